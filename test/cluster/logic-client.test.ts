@@ -63,8 +63,10 @@ describe('a logic client', () => {
   it('with a table from before a change of epoch needs at most one hop more', async () => {
     const client = cluster.logicClient()
     for (const set of ['s1', 's2']) await extraHops(client, set)
-    let outdated = 0
-    for (const set of ['s1', 's2', 's1']) {
+    // Idle links carry a new table within half a second, so the client often has it before its
+    // request. The rounds continue until two requests have started with an outdated one.
+    for (let round = 0, outdated = 0; outdated < 2; round++) {
+      const [set, other] = round % 2 === 0 ? ['s1', 's2'] : ['s2', 's1']
       const { epoch } = await cluster.status()
       const old = await cluster.killLeader(set)
       const leader = await cluster.leader(set, old)
@@ -74,13 +76,11 @@ describe('a logic client', () => {
       const known = client.tableEpoch
       if (known <= epoch) outdated++
       expect(await extraHops(client, set), `epoch ${known} after ${epoch}`).toBeLessThanOrEqual(1)
-      const other = set === 's1' ? 's2' : 's1'
       expect(await extraHops(client, other)).toBe(0)
       await cluster.startAll()
       const { epoch: now } = await cluster.status()
       await extraHops(client, set)
       await eventually('it has the newest table', 5_000, () => client.tableEpoch >= now)
     }
-    expect(outdated, 'the table was outdated at least once').toBeGreaterThan(0)
   })
 })
