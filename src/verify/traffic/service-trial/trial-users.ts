@@ -5,6 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { createToken } from '../../../backend/create-token.ts'
 import type { LogicClient } from '../../../backend/logic-client.ts'
 import type { RingsetError } from '../../../base/errors.ts'
+import { silentLog } from '../../../base/ports.ts'
 import type { BasicClient, ClientOptions, ClientSettings, Message } from '../../../client/api.ts'
 import { MeteredClient } from '../../../client/node/metered-client.ts'
 import { createClient } from '../../../client/node/node.ts'
@@ -196,7 +197,8 @@ export class TrialUsers {
   #lastingOptions(uid: string): ClientOptions {
     const { addresses, secret } = this.#options
     const token = createToken(secret, uid, Date.now() + dayMs)
-    return { uid, token, addresses, class: 'mobile' }
+    // Steps end these clients on purpose, which must not appear as a warning of the drill.
+    return { uid, token, addresses, class: 'mobile', log: silentLog }
   }
 }
 
