@@ -14,7 +14,7 @@ export const operationErrors = {
     'not-done',
     false,
     'A process already uses this data folder or port.',
-    'If the message names a port, `ss -ltnp` shows which process uses it: stop that process, or choose another port. Otherwise stop the cluster of this data folder (`ringset down`), or choose another `--data`.'
+    'If the message names a port, `ss -ltnp` shows which process uses it: stop that process, or choose another port. If it names a drill or another command, wait until that ends. Otherwise stop the cluster of this data folder (`ringset down`), or choose another `--data`.'
   ),
   NOT_RUNNING: entry(
     102,
@@ -204,6 +204,13 @@ export const operationErrors = {
     false,
     'This cluster or machine does not support a step of the scenario.',
     'Remove what the message names, choose another scenario, or omit the option.'
+  ),
+  RECORD_DAMAGED: entry(
+    169,
+    'not-done',
+    false,
+    'A file in which a command records its processes or changes is malformed.',
+    'No messages are affected. For `cluster.json`, end the processes of the nodes, delete the file, and run `ringset up`. For `drill.json`, delete the file; `ringset status` then shows nodes that are down and gateways that are draining.'
   ),
   REPLICA_UNKNOWN: entry(
     130,

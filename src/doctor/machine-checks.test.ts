@@ -108,6 +108,12 @@ describe('the checks of a data folder', () => {
       'harsh ended without undoing its changes: nodes ended or paused: s1-a; slots moved to other sets: 1'
     const remedy = 'ringset chaos undo'
     expect(drills(folder)).toEqual([{ check: 'drills', level: 'fail', text, remedy }])
+    for (const damaged of [dead.slice(0, 20), dead.replace('[', '[null,')]) {
+      writeFileSync(folder.drillFile, damaged)
+      expect(drills(folder)).toMatchObject([
+        { level: 'fail', remedy: expect.stringContaining('delete the file') }
+      ])
+    }
     changes.end(changes.of('node'))
     changes.end(changes.of('slot'))
     expect(drills(folder)).toEqual([])

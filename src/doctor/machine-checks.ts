@@ -10,7 +10,7 @@ import { readHexFile } from '../config/secrets.ts'
 import { textOf } from '../config/text-of.ts'
 import { holderLives } from '../launch/launch-lock.ts'
 import { logTail } from '../launch/node-process.ts'
-import { changesText, drillLives, readDrill } from '../launch/open-changes.ts'
+import { changesText, type DrillRecord, drillLives, readDrill } from '../launch/open-changes.ts'
 import { type Finding, fail, ok, orOk, warn } from './finding.ts'
 
 const leastNode = [20, 19] as const
@@ -119,7 +119,13 @@ export function locks(folder: DataFolder): Finding[] {
 
 /** Empty unless a drill has changes to undo. */
 export function drills(folder: DataFolder): Finding[] {
-  const left = readDrill(folder)
+  let left: DrillRecord | undefined
+  try {
+    left = readDrill(folder)
+  } catch (error) {
+    if (!(error instanceof RingsetError)) throw error
+    return [fail('drills', error.message, error.remedy)]
+  }
   if (left === undefined) return []
   const what = changesText(left.changes)
   if (drillLives(left)) {

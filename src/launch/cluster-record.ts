@@ -13,7 +13,7 @@ export interface ClusterRecord {
 }
 
 /**
- * Undefined when no cluster was started from the folder. Throws DATA_DAMAGED when the file is
+ * Undefined when no cluster was started from the folder. Throws RECORD_DAMAGED when the file is
  * malformed.
  */
 export function readRecord(folder: DataFolder): ClusterRecord | undefined {
@@ -26,7 +26,7 @@ export function readRecord(folder: DataFolder): ClusterRecord | undefined {
   }
   const record = parseRecord(text)
   if (record !== undefined) return record
-  throw new RingsetError('DATA_DAMAGED', `${folder.clusterFile} is malformed`, {
+  throw new RingsetError('RECORD_DAMAGED', `${folder.clusterFile} is malformed`, {
     file: folder.clusterFile
   })
 }

@@ -1,5 +1,6 @@
 import { mkdirSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
+import { z } from 'zod'
 import { RingsetError } from '../base/errors.ts'
 import type { DataFolder } from '../config/data-folder.ts'
 import { textOf } from '../config/text-of.ts'
@@ -25,6 +26,20 @@ export interface DrillRecord extends DrillIdentity {
   readonly holder: string
   readonly changes: readonly OpenChange[]
 }
+
+const drillRecord: z.ZodType<DrillRecord> = z.object({
+  version: z.literal(1),
+  scenario: z.string(),
+  connect: z.string().optional(),
+  credential: z.string().optional(),
+  holder: z.string(),
+  changes: z.array(
+    z.union([
+      z.object({ kind: z.enum(['node', 'gateway']), id: z.string() }),
+      z.object({ kind: z.literal('slot'), id: z.string(), home: z.string() })
+    ])
+  )
+})
 
 /**
  * Changes that a drill has made to a cluster and not undone yet. Each change is written to
@@ -77,18 +92,16 @@ export class OpenChanges {
   }
 }
 
-/** Undefined when no drill has changes to undo. Throws DATA_DAMAGED when the file is malformed. */
+/** Undefined when no drill has changes to undo. Throws RECORD_DAMAGED. */
 export function readDrill(folder: DataFolder): DrillRecord | undefined {
   const text = textOf(folder.drillFile)
   if (text === undefined) return undefined
   try {
-    const record = JSON.parse(text) as DrillRecord
-    if (record.version === 1 && Array.isArray(record.changes)) return record
-  } catch {
-    // Invalid JSON is reported like any invalid content below.
+    return drillRecord.parse(JSON.parse(text))
+  } catch (error) {
+    const file = folder.drillFile
+    throw new RingsetError('RECORD_DAMAGED', `${file} is malformed`, { file }, error)
   }
-  const file = folder.drillFile
-  throw new RingsetError('DATA_DAMAGED', `${file} is malformed`, { file })
 }
 
 export function drillLives({ holder }: DrillRecord): boolean {
