@@ -128,21 +128,56 @@ function row(cells: readonly [string, string, string, string, string]): void {
   console.log(`${name.padEnd(22)} ${scenario.padEnd(28)} ${figures}  ${noticed}`)
 }
 
-/** Whether some seed is noticed by an expected check. */
-async function judge({ name, scenario, noticedBy }: BrokenBuild): Promise<boolean> {
-  for (let seed = 1; seed <= budget; seed++) {
+/** Whether the drill has the verdict `fail` with one of the seeds, and an expected check fails. */
+async function judge(build: BrokenBuild, seeds: number): Promise<boolean> {
+  const { name, scenario, noticedBy } = build
+  for (let seed = 1; seed <= seeds; seed++) {
     const done = await drill(scenario, seed, name)
+    const { verdict = 'fail', checks = [] } = done.report ?? {}
     const failed = failedChecks(done)
-    const caught = failed.some(check => noticedBy.includes(check))
-    const others = failed.length === 0 ? 'nothing' : failed.join(', ')
-    const noticed = caught || failed.length === 0 ? others : `${others} (unexpected)`
+    const isExpected = failed.some(check => noticedBy.includes(check))
+    const remark = verdict !== 'fail' ? ` (${verdict})` : isExpected ? '' : ' (unexpected)'
+    const noticed = `${failed.join(', ') || 'nothing'}${remark}`
     row([name, scenario, `${seed}`, done.seconds.toFixed(0), noticed])
-    const reason = done.report?.checks.find(one => one.ok === false && noticedBy.includes(one.name))
+    const reason = checks.find(one => one.ok === false && noticedBy.includes(one.name))
     if (reason) console.log(`  ${reason.name}: ${reason.examples[0] ?? reason.detail}`)
-    if (caught) return true
+    if (verdict === 'fail' && isExpected) return true
   }
-  row([name, scenario, '-', '-', 'SURVIVED'])
   return false
+}
+
+/**
+ * Returns the builds that were not detected. Concurrent drills can saturate the machine, which
+ * makes them inconclusive, so a build that they miss is tested again alone.
+ */
+async function survivors(builds: readonly BrokenBuild[]): Promise<BrokenBuild[]> {
+  const left = new Set(builds)
+  const waiting = builds.values()
+  const worker = async (): Promise<void> => {
+    for (const build of waiting) if (await judge(build, 1)) left.delete(build)
+  }
+  const workers = jobs > 1 ? Array.from({ length: jobs }, worker) : []
+  // After an error, the other drills still clean up.
+  await Promise.allSettled(workers)
+  await Promise.all(workers)
+  for (const build of left) if (await judge(build, budget)) left.delete(build)
+  return [...left]
+}
+
+/** Returns the number of builds that were not detected, and of drills with a false alarm. */
+async function runBroken(
+  scenarios: readonly string[],
+  builds: readonly BrokenBuild[]
+): Promise<number> {
+  const left = await survivors(builds)
+  for (const { name, scenario } of left) row([name, scenario, '-', '-', 'SURVIVED'])
+  console.log(`${builds.length - left.length} of ${builds.length} broken builds failed their drill`)
+  let bad = left.length
+  for (const scenario of scenarios) {
+    const own = builds.filter(one => one.scenario === scenario)
+    if (!(await passes(scenario, own))) bad++
+  }
+  return bad
 }
 
 /**
@@ -197,19 +232,7 @@ try {
   ])
   row(['broken rule', 'drill', 'seed', 'seconds', 'checks that failed'])
   const scenarios = [...new Set(chosen.map(one => one.scenario))]
-  let bad = healthyRuns > 0 ? await runHealthy(scenarios) : 0
-  for (const scenario of healthyRuns > 0 ? [] : scenarios) {
-    const builds = chosen.filter(one => one.scenario === scenario)
-    if (!(await passes(scenario, builds))) bad++
-    const waiting = builds.values()
-    const worker = async (): Promise<void> => {
-      for (const build of waiting) if (!(await judge(build))) bad++
-    }
-    const workers = Array.from({ length: jobs }, worker)
-    // After an error, the other drills still clear up.
-    await Promise.allSettled(workers)
-    await Promise.all(workers)
-  }
+  const bad = healthyRuns > 0 ? await runHealthy(scenarios) : await runBroken(scenarios, chosen)
   if (bad > 0) {
     console.log(`${bad} FAILED`)
     process.exitCode = 1
