@@ -7,7 +7,8 @@ import type { AttachOptions } from '../../src/verify/chaos/cluster/attach.ts'
 import { undoDrill } from '../../src/verify/chaos/cluster/undo.ts'
 import type { RollWork } from '../../src/verify/chaos/faults/operations.ts'
 import { setsOn } from '../../src/verify/chaos/faults/targets.ts'
-import { compareReports, readReports } from '../../src/verify/chaos/report/compare.ts'
+import { compareReports } from '../../src/verify/chaos/report/compare.ts'
+import { readReports } from '../../src/verify/chaos/report/read-reports.ts'
 import { runChaos } from '../../src/verify/chaos/run.ts'
 import { findScenario, shippedScenarios } from '../../src/verify/chaos/scenario-files.ts'
 import { withDuration } from '../../src/verify/chaos/scenario-length.ts'
@@ -195,7 +196,7 @@ function listScenarios(json: boolean): void {
 
 async function runScenario(nameOrFile: string, options: RunOptions): Promise<void> {
   const { seed = drawnSeed(), duration, report, json } = options
-  const named = findScenario(nameOrFile)
+  const named = findScenario(nameOrFile, options.attach ? 'running' : 'temporary')
   const scenario = duration === undefined ? named : withDuration(named, duration)
   const attach = attachOptions(options)
   if (report !== undefined) makeReportFolder(report)
@@ -232,7 +233,8 @@ function attachOptions(options: RunOptions): AttachOptions | undefined {
 async function suite(options: SuiteCommandOptions): Promise<void> {
   const { minutes: budget, runs, only, report, json, seed = drawnSeed() } = options
   const scenarios =
-    only?.map(findScenario) ?? shippedScenarios().filter(({ byNameOnly }) => !byNameOnly)
+    only?.map(name => findScenario(name)) ??
+    shippedScenarios().filter(({ byNameOnly }) => !byNameOnly)
   const twice = scenarios.find(({ name }, i) => scenarios.findIndex(one => one.name === name) < i)
   if (twice !== undefined) {
     throw new RingsetError('USAGE', `two scenarios have the name ${twice.name}`)

@@ -1,8 +1,9 @@
-import { readFileSync, statSync } from 'node:fs'
 import { isNode, LineCounter, parseDocument } from 'yaml'
 import type { z } from 'zod'
+import { counted } from '../base/counted.ts'
 import { RingsetError } from '../base/errors.ts'
 import { nearest } from './nearest.ts'
+import { textUpTo } from './text-of.ts'
 
 export type FieldPath = readonly (string | number)[]
 
@@ -56,7 +57,8 @@ export function readYaml(path: string): string {
     throw new RingsetError('CONFIG_INVALID', `${path}: ${why}`, { file: path }, cause)
   }
   try {
-    if (statSync(path).size <= maxFileBytes) return readFileSync(path, 'utf8')
+    const text = textUpTo(path, maxFileBytes)
+    if (text !== undefined) return text
   } catch (error) {
     return fail(`cannot be read (${(error as NodeJS.ErrnoException).code ?? String(error)})`, error)
   }
@@ -169,9 +171,9 @@ function issueProblem(issue: Issue, value: unknown, locate: Locate): ConfigProbl
 function issueText(issue: Issue): string {
   switch (issue.code) {
     case 'too_small':
-      return `must ${issue.origin === 'array' ? 'have' : 'be'} at least ${issue.minimum}`
+      return boundText(issue.origin, 'at least', issue.minimum)
     case 'too_big':
-      return `must ${issue.origin === 'array' ? 'have' : 'be'} at most ${issue.maximum}`
+      return boundText(issue.origin, 'at most', issue.maximum)
     case 'invalid_type':
       return `must be ${issue.expected}`
     case 'invalid_value':
@@ -181,6 +183,11 @@ function issueText(issue: Issue): string {
     default:
       return issue.message
   }
+}
+
+function boundText(origin: string, side: string, bound: number | bigint): string {
+  if (origin === 'string') return `must have ${side} ${counted(Number(bound), 'character')}`
+  return `must ${origin === 'array' ? 'have' : 'be'} ${side} ${bound}`
 }
 
 function oneOf(values: readonly unknown[]): string {

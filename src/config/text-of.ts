@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { closeSync, openSync, readFileSync, readSync } from 'node:fs'
 
 /** The content of a file; undefined if it cannot be read. */
 export function textOf(path: string): string | undefined {
@@ -6,5 +6,28 @@ export function textOf(path: string): string | undefined {
     return readFileSync(path, 'utf8')
   } catch {
     return undefined
+  }
+}
+
+const chunkBytes = 64 * 1024
+
+/**
+ * The text of a file; undefined if it has more than `maxBytes`. The limit also applies to pipes and
+ * devices, which have no size. Throws the errors of the file system.
+ */
+export function textUpTo(path: string, maxBytes: number): string | undefined {
+  const descriptor = openSync(path, 'r')
+  try {
+    const buffer = Buffer.allocUnsafe(chunkBytes)
+    const chunks: Buffer[] = []
+    for (let sizeBytes = 0; sizeBytes <= maxBytes; ) {
+      const readBytes = readSync(descriptor, buffer)
+      if (readBytes === 0) return Buffer.concat(chunks).toString()
+      chunks.push(Buffer.from(buffer.subarray(0, readBytes)))
+      sizeBytes += readBytes
+    }
+    return undefined
+  } finally {
+    closeSync(descriptor)
   }
 }

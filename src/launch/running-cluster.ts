@@ -138,6 +138,13 @@ export class RunningCluster {
     })
   }
 
+  /** How a process ended: `SIGKILL`, `exit code 1`. Undefined unless this instance started it. */
+  async endingOf({ pid }: NodeProcess): Promise<string | undefined> {
+    // The process can disappear shortly before its exit event arrives.
+    const ending = await Promise.race([this.#endings.get(pid), sleep(endingMs)])
+    return ending === undefined ? undefined : (ending.signal ?? `exit code ${ending.code}`)
+  }
+
   isRunning(id: string): boolean {
     const known = this.#process(id)
     return known !== undefined && isRunning(known, this.#folder)
@@ -352,10 +359,8 @@ export class RunningCluster {
   async #mustLive(id: string): Promise<void> {
     const known = this.#process(id)
     if (known !== undefined && isRunning(known, this.#folder)) return
-    // The process can disappear shortly before its exit event arrives.
-    const told = known === undefined ? undefined : this.#endings.get(known.pid)
-    const ending = await Promise.race([told, sleep(endingMs)])
-    const how = ending === undefined ? '' : ` (${ending.signal ?? `exit code ${ending.code}`})`
+    const ending = known && (await this.endingOf(known))
+    const how = ending === undefined ? '' : ` (${ending})`
     const last = logTail(id, this.#folder).at(-1)?.slice(0, 300) ?? 'its log is empty'
     throw new RingsetError('NODE_FAILED', `node ${id} has ended${how}: ${last}`, { id })
   }

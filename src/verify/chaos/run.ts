@@ -135,6 +135,7 @@ class ChaosRun {
     else missing.push('messages were not read back, because the cluster had not settled')
     this.#phase = 'judging'
     this.#progress()
+    await this.#deaths?.look()
     // Let an interruption be noticed before the synchronous work begins.
     await pause(0)
     this.#throwIfStopped()
@@ -222,7 +223,7 @@ class ChaosRun {
     const ticker = setInterval(() => {
       this.#progress()
       processors.look()
-      this.#deaths?.look()
+      void this.#deaths?.look()
       void this.#followTable(workload)
     }, progressMs)
     try {
@@ -327,7 +328,6 @@ class ChaosRun {
     const { scenario, seed, reportDirectory, signal } = this.#options
     const { cluster, processes } = this.#arena
     const gatewaysOf = (node: string): string[] => gatewaysOn(node, cluster.config)
-    this.#deaths?.look()
     const { faults, outcomes, failStops, failures } = this.#schedule
     const workload = this.#workload!
     const idle = this.#trial?.idle

@@ -4,7 +4,7 @@ import { RingsetError } from '../../base/errors.ts'
 import { accepted, checkYaml, readYaml } from '../../config/checked-yaml.ts'
 import { packagePath } from '../../config/package-path.ts'
 import { type Scenario, scenarioSchema } from './scenario.ts'
-import { violations } from './scenario-rules.ts'
+import { type ClusterKind, violations } from './scenario-rules.ts'
 
 /** All built-in scenarios by name. */
 export function shippedScenarios(): Scenario[] {
@@ -14,8 +14,8 @@ export function shippedScenarios(): Scenario[] {
 }
 
 /** @param nameOrFile name of a built-in scenario, or a path. Throws CONFIG_INVALID. */
-export function findScenario(nameOrFile: string): Scenario {
-  if (/[/\\.]/.test(nameOrFile)) return loadScenario(nameOrFile)
+export function findScenario(nameOrFile: string, cluster?: ClusterKind): Scenario {
+  if (/[/\\.]/.test(nameOrFile)) return loadScenario(nameOrFile, cluster)
   const known = shippedScenarios()
   const found = known.find(({ name }) => name === nameOrFile)
   if (found !== undefined) return found
@@ -23,13 +23,21 @@ export function findScenario(nameOrFile: string): Scenario {
   throw new RingsetError('USAGE', `unknown scenario ${nameOrFile}; built-in scenarios: ${names}`)
 }
 
-function loadScenario(file: string): Scenario {
-  return parseScenario(readYaml(file), file)
+function loadScenario(file: string, cluster?: ClusterKind): Scenario {
+  return parseScenario(readYaml(file), file, cluster)
 }
 
 /**
  * @param file name for error messages. Throws CONFIG_INVALID with line and rule of every problem.
  */
-export function parseScenario(text: string, file: string): Scenario {
-  return accepted(file, checkYaml(text, { schema: scenarioSchema, violations }))
+export function parseScenario(
+  text: string,
+  file: string,
+  cluster: ClusterKind = 'temporary'
+): Scenario {
+  const checked = checkYaml(text, {
+    schema: scenarioSchema,
+    violations: written => violations(written, cluster)
+  })
+  return accepted(file, checked)
 }

@@ -1,12 +1,18 @@
 import type { FieldPath, Violation } from '../../config/checked-yaml.ts'
+import { plannedNames } from './cluster/cluster-plan.ts'
+import { type ClusterNames, parseTarget, targetFields } from './faults/targets.ts'
 import {
   type FaultAction,
   faultActions,
   isLinkAction,
   isOperation,
   type Scenario,
-  type ScenarioFault
+  type ScenarioFault,
+  scenarioSchema
 } from './scenario.ts'
+
+/** The scenario describes a `temporary` cluster. The nodes of a `running` one are checked later. */
+export type ClusterKind = 'temporary' | 'running'
 
 type FaultField = Exclude<keyof ScenarioFault, 'do' | 'at' | 'every' | 'alone' | 'times'>
 type Written = Readonly<Record<string, unknown>>
@@ -57,15 +63,29 @@ const subjects: Readonly<
 }
 
 /**
- * All rules that the schema of single fields cannot express. Also needs the scenario as written,
- * because the parsed one has defaults for every field.
+ * All rules that the schema of single fields cannot express. Each rule reads only the fields that
+ * it needs, so that an invalid field does not hide problems of others.
  */
-export function violations(written: unknown, scenario: Scenario | undefined): Violation[] {
-  const { faults } = asObject(written)
-  const ofFaults = (Array.isArray(faults) ? faults : []).flatMap((fault, i) =>
-    faultViolations(asObject(fault), ['faults', i])
-  )
-  return scenario === undefined ? ofFaults : [...ofFaults, ...wholeViolations(scenario, written)]
+export function violations(written: unknown, cluster: ClusterKind): Violation[] {
+  const file = asObject(written)
+  const faults = (Array.isArray(file.faults) ? file.faults : []).map(asObject)
+  const [sets, layout] = [valid(file, 'sets'), valid(file, 'layout')]
+  const isKnown = cluster === 'temporary' && sets !== undefined && layout !== undefined
+  const names = isKnown ? plannedNames({ sets, layout }) : undefined
+  return [
+    ...faults.flatMap((fault, i) => [
+      ...faultViolations(fault, ['faults', i]),
+      ...targetViolations(fault, ['faults', i], names)
+    ]),
+    ...timeViolations(file, faults),
+    ...workloadViolations(file),
+    ...unmetNeeds(file, faults, names)
+  ]
+}
+
+/** The value of a field, or its default; undefined if it is invalid. */
+function valid<K extends keyof Scenario>(file: Written, field: K): Scenario[K] | undefined {
+  return scenarioSchema.shape[field].safeParse(file[field]).data as Scenario[K] | undefined
 }
 
 function faultViolations(fault: Written, path: FieldPath): Violation[] {
@@ -93,22 +113,48 @@ function faultViolations(fault: Written, path: FieldPath): Violation[] {
   return found
 }
 
-function wholeViolations(scenario: Scenario, written: unknown): Violation[] {
-  const { faults, seconds, leastSeconds, untilDone, workload, expect } = scenario
+function targetViolations(fault: Written, at: FieldPath, names?: ClusterNames): Violation[] {
+  return targetFields.flatMap(field => {
+    const text = fault[field]
+    if (typeof text !== 'string') return []
+    const path = [...at, field]
+    const target = parseTarget(text, names)
+    if (typeof target === 'string') return { path, rule: 'target', text: target }
+    if (target.kind === 'clients' && field !== 'to') {
+      return noEffect(path, 'with `clients`, which applies to `to`')
+    }
+    if (field === 'to' && text === fault.from && ['node', 'leader'].includes(target.kind)) {
+      return noEffect(path, 'with the same node as `from`')
+    }
+    const isArbiter = names !== undefined && 'group' in target && target.group === 'arbiter'
+    return fault.do === 'drain' && isArbiter ? noEffect(path, 'on nodes without a gateway') : []
+  })
+}
+
+function timeViolations(file: Written, faults: readonly Written[]): Violation[] {
+  const seconds = valid(file, 'seconds') ?? Number.POSITIVE_INFINITY
   const found: Violation[] = []
-  for (const [i, { at, every = 0 }] of faults.entries()) {
-    if ((at ?? every) < seconds) continue
+  for (const [i, { at, every }] of faults.entries()) {
+    const first = at ?? every
+    if (typeof first !== 'number' || first < seconds) continue
     const text = `is after the end of the load (${seconds} s)`
     found.push({ path: ['faults', i], rule: 'within-load', text })
   }
-  if (leastSeconds !== undefined && leastSeconds > seconds) {
+  if ((valid(file, 'leastSeconds') ?? 0) > seconds) {
     found.push({ path: ['leastSeconds'], rule: 'within-load', text: 'is more than `seconds`' })
   }
   const endless = faults.some(({ every, times }) => every !== undefined && times === undefined)
-  if (untilDone && (endless || faults.length === 0)) {
+  if (valid(file, 'untilDone') && (endless || faults.length === 0)) {
     const why = endless ? 'with a fault of `every` without `times`' : 'without faults'
     found.push(noEffect(['untilDone'], why))
   }
+  return found
+}
+
+function workloadViolations(file: Written): Violation[] {
+  const workload = valid(file, 'workload')
+  if (workload === undefined) return []
+  const found: Violation[] = []
   if (workload.users < 2 * workload.tenants) {
     const text = 'requires at least two users per tenant'
     found.push({ path: ['workload'], rule: 'users-for-tenants', text })
@@ -119,16 +165,28 @@ function wholeViolations(scenario: Scenario, written: unknown): Violation[] {
     const text = `makes each user send ${Math.round(largeBytes)} bytes per second; the limit is ${userBudgetBytes}`
     found.push({ path: ['workload', 'largeMessages'], rule: 'user-budget', text })
   }
-  if (
-    workload.backends === 0 &&
-    'backendOperationsPerSecond' in asObject(asObject(written).workload)
-  ) {
+  if (workload.backends === 0 && 'backendOperationsPerSecond' in asObject(file.workload)) {
     found.push(noEffect(['workload', 'backendOperationsPerSecond'], 'without `backends`'))
   }
+  return found
+}
+
+/** Expectations and operations that need a fault which the scenario does not have. */
+function unmetNeeds(file: Written, faults: readonly Written[], names?: ClusterNames): Violation[] {
+  const actions = faults.flatMap(fault => faultActions.find(known => known === fault.do) ?? [])
+  // A misspelled fault may be the one that is needed.
+  if (actions.length < faults.length) return []
+  const found: Violation[] = []
   for (const [field, [what, fits]] of Object.entries(subjects)) {
-    if (expect[field as keyof typeof subjects] === undefined) continue
-    if (faults.some(fault => fits(fault.do))) continue
+    if (asObject(file.expect)[field] === undefined || actions.some(fits)) continue
     found.push(noEffect(['expect', field], `without ${what}`))
+  }
+  if (actions.includes('addSet')) return found
+  for (const [i, action] of actions.entries()) {
+    if (action === 'removeSet') found.push(noEffect(['faults', i], 'without `addSet`'))
+    if (action === 'moveSlots' && names?.sets.length === 1) {
+      found.push(noEffect(['faults', i], 'with only one set'))
+    }
   }
   return found
 }

@@ -1,7 +1,14 @@
 import { describe, expect, it } from 'vitest'
 import { Prng } from '../../base/prng.ts'
 import { parseConfig } from '../../config/config.ts'
-import { nodesOf, parseTarget, setsOn } from './faults/targets.ts'
+import {
+  namesOf,
+  nodesOf,
+  parseTarget,
+  selectionsOf,
+  setsOn,
+  type Target
+} from './faults/targets.ts'
 import { findScenario, parseScenario, shippedScenarios } from './scenario-files.ts'
 
 const router = (set: string, replica: number) => ({ role: 'router' as const, set, replica })
@@ -31,8 +38,15 @@ const leaders = new Map([
   ['s1', 's1-2'],
   ['arbiter', 's1-3']
 ])
+const names = namesOf(config)
 const pick = (text: string, seed = 1, taken: readonly string[] = []): string[] =>
-  nodesOf(parseTarget(text, config), config, leaders, new Prng(seed), id => !taken.includes(id))
+  nodesOf(
+    parseTarget(text, names) as Target,
+    config,
+    leaders,
+    new Prng(seed),
+    id => !taken.includes(id)
+  )
 
 describe('scenarios', () => {
   it('that are built in are valid, named like their files, and say what they prove', () => {
@@ -66,7 +80,7 @@ describe('scenarios', () => {
       'faults:',
       '  - { do: melt, target: everything, at: 1 }',
       '  - { do: kill, tarqet: everything, every: 6, slots: 3 }',
-      '  - { do: handOver, target: leader of any, at: 1, seconds: 4 }'
+      '  - { do: handOver, target: leader of s77, at: 1, seconds: 4 }'
     )
     expect(found).toEqual([
       '3:1: speed is unknown [unknown-field]',
@@ -75,14 +89,22 @@ describe('scenarios', () => {
         /^7:11: faults\[0\]\.do must be kill, .* or removeSet \[invalid-value\]$/
       ),
       '8:5: faults[1] needs a `target` [required]',
+      '8:5: faults[1] is after the end of the load (5 s) [within-load]',
       '8:17: faults[1].tarqet is unknown; did you mean target? [unknown-field]',
       '8:54: faults[1].slots has no effect on `kill`; it applies to `moveSlots` [no-effect]',
+      '9:29: faults[2].target names the unknown group s77; the groups are any, s1, s2, arbiter [target]',
       '9:60: faults[2].seconds has no effect on `handOver` [no-effect]'
     ])
   })
 
   it.each([
     ['do: kill, target: everything', /needs `at` .* or `every`/],
+    ['do: kill, target: leeder of s1, at: 1', /target must be everything/],
+    ['do: kill, target: node s1-t1, at: 1', /unknown node s1-t1; the nodes are s1-a/],
+    ['do: kill, target: clients, at: 1', /no effect with `clients`/],
+    ['do: cut, from: node s1-a, to: node s1-a, at: 1', /no effect with the same node/],
+    ['do: drain, target: leader of arbiter, at: 1', /no effect on nodes without a gateway/],
+    ['do: removeSet, at: 1', /no effect without `addSet`/],
     ['do: kill, at: 1', /needs a `target`/],
     ['do: cut, at: 1', /needs either `target` .* or `from`/],
     ['do: cut, target: zone a, from: zone b, at: 1', /needs either `target`/],
@@ -109,9 +131,21 @@ describe('scenarios', () => {
     ['workload: { users: 3, tenants: 2 }', /requires at least two users per tenant/],
     ['workload: { users: 2, largeMessages: 1 }', /largeMessages makes each user send 614400 bytes/],
     ['workload: { backends: 0, backendOperationsPerSecond: 9 }', /without `backends`/],
+    ['sets: 1\nfaults: [{ do: moveSlots, at: 1 }]', /no effect with only one set/],
     ['faults: [', /\[yaml\]/]
   ])('have no field without effect: %s', (line, expected) => {
     expect(problemsOf(line)).toEqual([expect.stringMatching(expected)])
+  })
+
+  it('for a running cluster are refused with all names that this cluster does not have', () => {
+    const nodes = ['s1-1', 'x', 'y'].map(id => `{ do: kill, target: node ${id}, at: 1 }`)
+    const text = `{ name: a, proves: it does something, faults: [${nodes}] }`
+    const { faults } = parseScenario(text, 'x', 'running')
+    expect(() => selectionsOf(faults, names)).toThrow(/^faults\[1\].* node x;.*\n.* node y;/)
+  })
+
+  it('are not read from a device without an end', () => {
+    expect(() => findScenario('/dev/zero')).toThrow(/is over 4194304 bytes/)
   })
 
   it('are objects', () => {
@@ -168,9 +202,7 @@ describe('targets', () => {
   it.each(['leader', 'leader of s3', 'node x', 'zone x', 'king of s1', 'transfer of arbiter', ''])(
     'are refused if they are invalid: %j',
     text => {
-      expect(() => parseTarget(text, config)).toThrow(
-        expect.objectContaining({ code: 'CONFIG_INVALID' })
-      )
+      expect(parseTarget(text, names)).toBeTypeOf('string')
     }
   )
 })

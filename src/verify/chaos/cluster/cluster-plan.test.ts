@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { parseConfig } from '../../../config/config.ts'
 import { userGroups } from '../../traffic/user-names.ts'
-import { clusterPlan } from './cluster-plan.ts'
+import { namesOf } from '../faults/targets.ts'
+import { clusterPlan, plannedNames } from './cluster-plan.ts'
 
 /** `node: roles` for each process. */
 async function processes(sets: number, layout: 'together' | 'apart' | 'split'): Promise<string[]> {
@@ -63,5 +64,14 @@ describe('the processes of a drill', () => {
   it('are in three zones', async () => {
     const { nodes } = await clusterPlan({ sets: 1, layout: 'split' })
     expect(nodes.map(({ zone }) => zone).join('')).toBe('aaabbbcabc')
+  })
+})
+
+it.each(['together', 'apart', 'split'] as const)('names are known in advance: %s', async layout => {
+  const planned = plannedNames({ sets: 2, layout })
+  const actual = namesOf(parseConfig(await clusterPlan({ sets: 2, layout })))
+  expect({ ...planned, nodes: planned.nodes.toSorted() }).toEqual({
+    ...actual,
+    nodes: actual.nodes.toSorted()
   })
 })

@@ -3,6 +3,7 @@ import type { ClusterConfigInput } from '../../../config/schema.ts'
 import { freePorts } from '../../../launch/free-ports.ts'
 import { wholeClusterConfig } from '../../../launch/whole-cluster.ts'
 import { tenantPrefix } from '../../traffic/user-names.ts'
+import type { ClusterNames } from '../faults/targets.ts'
 import type { Scenario } from '../scenario.ts'
 
 type NodeInput = ClusterConfigInput['nodes'][number]
@@ -15,6 +16,16 @@ const standAlone: Readonly<Record<Scenario['layout'], readonly RoleInput['role']
   split: ['logic', 'transfer']
 }
 
+const zones = ['a', 'b', 'c']
+const setIds = (count: number): string[] => Array.from({ length: count }, (_, i) => `s${i + 1}`)
+
+/** The names in the result of `clusterPlan`. */
+export function plannedNames({ sets, layout }: Pick<Scenario, 'sets' | 'layout'>): ClusterNames {
+  const alone = standAlone[layout].flatMap(([initial]) => [`${initial}1`, `${initial}2`])
+  const ofSets = setIds(sets).flatMap(set => [...zones, ...alone].map(end => `${set}-${end}`))
+  return { nodes: [...ofSets, 'a1', 'a2', 'a3'], zones, sets: setIds(sets) }
+}
+
 /**
  * The cluster of a drill, on free ports. Every set and the arbiter group are spread over the zones
  * a, b and c. One arbiter is also an entry point, where test users sign in.
@@ -24,9 +35,7 @@ export async function clusterPlan(
   { sets, layout }: Pick<Scenario, 'sets' | 'layout'>,
   tenantCount = 0
 ): Promise<ClusterConfigInput> {
-  const setIds = Array.from({ length: sets }, (_, i) => `s${i + 1}`)
-  const config = await wholeClusterConfig(setIds)
-  const zones = ['a', 'b', 'c']
+  const config = await wholeClusterConfig(setIds(sets))
   const alone = ({ role }: RoleInput): boolean => standAlone[layout].includes(role)
   const together = config.nodes.map((node, i) => ({ ...node, zone: zones[i % 3]! }))
   const ports = await portsBeside(together)

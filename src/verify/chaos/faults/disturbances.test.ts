@@ -6,7 +6,7 @@ import { linkDisturbances, nodeDisturbances, orderOf } from './disturbances.ts'
 
 function fault(text: string): ScenarioFault {
   const head = 'name: a\nproves: it does something\nfaults:\n'
-  return parseScenario(`${head}  - { ${text}, at: 1 }`, 'a.yaml').faults[0]!
+  return parseScenario(`${head}  - { ${text}, at: 1 }`, 'a.yaml', 'running').faults[0]!
 }
 
 /** `node: peer direction what` for each fault. */

@@ -21,8 +21,10 @@ import {
   drawn,
   drawnInTime,
   type Leaders,
+  namesOf,
   nodesOf,
-  parseTarget,
+  type Selection,
+  selectionsOf,
   setsOn,
   type Target
 } from './targets.ts'
@@ -48,12 +50,6 @@ export interface FaultScheduleOptions {
   readonly signal: AbortSignal
   /** A fault or operation began or ended, as text. */
   readonly onEvent: (event: string) => void
-}
-
-interface Selection {
-  readonly target: Target | undefined
-  readonly from: Target | undefined
-  readonly to: Target | undefined
 }
 
 /** Faults after which no new leader is expected. */
@@ -95,13 +91,9 @@ export class FaultSchedule {
     const { cluster, processes } = arena
     this.#options = options
     this.#cluster = cluster
-    const parsed = (text: string | undefined): Target | undefined =>
-      text === undefined ? undefined : parseTarget(text, cluster.config)
     // Each fault of the scenario adds a listener.
     setMaxListeners(0, this.#ended.signal)
-    this.#selections = scenario.faults.map(({ target, from, to }) => {
-      return { target: parsed(target), from: parsed(from), to: parsed(to) }
-    })
+    this.#selections = selectionsOf(scenario.faults, namesOf(cluster.config))
     this.#leased = new LeasedFaults(cluster)
     this.#injector = processes && new FaultInjector(processes, random, this.#leased, arena)
     const { signal } = this.#ended

@@ -2,6 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { RingsetError } from '../../../base/errors.ts'
 import type { Prng } from '../../../base/prng.ts'
 import type { ClusterConfig } from '../../../config/schema.ts'
+import type { ScenarioFault } from '../scenario.ts'
 
 const drawAgainMs = 50
 
@@ -22,41 +23,68 @@ export type Target =
   | { readonly kind: GroupPart; readonly group: string }
   | { readonly kind: 'role'; readonly role: RoleName; readonly group: string }
 
+/** What targets can refer to. */
+export interface ClusterNames {
+  readonly nodes: readonly string[]
+  readonly zones: readonly string[]
+  readonly sets: readonly string[]
+}
+
+export function namesOf({ nodes, sets }: ClusterConfig): ClusterNames {
+  return {
+    nodes: nodes.map(({ id }) => id),
+    zones: [...new Set(nodes.map(({ zone }) => zone))],
+    sets: sets.map(({ id }) => id)
+  }
+}
+
 /**
  * Syntax: `everything` · `node ID` · `zone ZONE` · `leader|follower|followers|minority|majority|all
  * of GROUP` · `router|transfer|logic of SET` · `clients`. GROUP is a set id, `arbiter` or `any`.
- * Throws CONFIG_INVALID.
+ * @param names undefined: the cluster is not known yet, so every name is accepted.
+ * @returns the target, or a text that says why it is invalid.
  */
-export function parseTarget(text: string, config: ClusterConfig): Target {
-  const wrong = (why: string): never => {
-    throw new RingsetError('CONFIG_INVALID', `target "${text}": ${why}`, { target: text })
-  }
+export function parseTarget(text: string, names: ClusterNames | undefined): Target | string {
   if (text === 'everything' || text === 'clients') return { kind: text }
-  const [, kind, name] = /^(node|zone) (\S+)$/.exec(text) ?? []
-  if (kind === 'node') {
-    if (config.nodes.some(({ id }) => id === name)) return { kind, id: name! }
-    return wrong(`the nodes are ${config.nodes.map(({ id }) => id).join(', ')}`)
-  }
-  if (kind === 'zone') {
-    const zones = [...new Set(config.nodes.map(({ zone }) => zone))]
-    if (zones.includes(name!)) return { kind, zone: name! }
-    return wrong(`the zones are ${zones.join(', ')}`)
-  }
-  const [, what, group] = /^(\w+) of (\S+)$/.exec(text) ?? []
-  const groups = ['any', ...config.sets.map(({ id }) => id), 'arbiter']
-  if (what === undefined || group === undefined) {
-    const parts = [...groupParts, ...roles].join(', ')
-    return wrong(`must be everything, clients, node ID, zone ZONE, or one of ${parts} of GROUP`)
-  }
-  if (!groups.includes(group)) return wrong(`the groups are ${groups.join(', ')}`)
+  const [, kind, name = ''] = /^(node|zone) (\S+)$/.exec(text) ?? []
+  if (kind === 'node') return unknownName(kind, name, names?.nodes) ?? { kind, id: name }
+  if (kind === 'zone') return unknownName(kind, name, names?.zones) ?? { kind, zone: name }
+  const [, what, group = ''] = /^(\w+) of (\S+)$/.exec(text) ?? []
+  const unknown = unknownName('group', group, names && ['any', ...names.sets, 'arbiter'])
   const part = groupParts.find(known => known === what)
-  if (part !== undefined) return { kind: part, group }
+  if (part !== undefined) return unknown ?? { kind: part, group }
   const role = roles.find(known => known === what)
   if (role === undefined) {
-    return wrong(`${what} is none of ${[...groupParts, ...roles].join(', ')}`)
+    const parts = [...groupParts, ...roles].join(', ')
+    return `must be everything, clients, node ID, zone ZONE, or one of ${parts} of GROUP`
   }
-  if (group === 'arbiter') return wrong('the arbiter group has no such role')
-  return { kind: 'role', role, group }
+  if (group === 'arbiter') return 'names a role that the arbiter group does not have'
+  return unknown ?? { kind: 'role', role, group }
+}
+
+function unknownName(kind: string, name: string, known?: readonly string[]): string | undefined {
+  if (known === undefined || known.includes(name)) return undefined
+  return `names the unknown ${kind} ${name}; the ${kind}s are ${known.join(', ')}`
+}
+
+export const targetFields = ['target', 'from', 'to'] as const
+export type Selection = Partial<Record<(typeof targetFields)[number], Target>>
+
+/** The targets of each fault. Throws CONFIG_INVALID with all that the cluster does not have. */
+export function selectionsOf(faults: readonly ScenarioFault[], names: ClusterNames): Selection[] {
+  const problems: string[] = []
+  const selections = faults.map((fault, i) => {
+    const selection: Selection = {}
+    for (const field of targetFields) {
+      if (fault[field] === undefined) continue
+      const parsed = parseTarget(fault[field], names)
+      if (typeof parsed === 'string') problems.push(`faults[${i}].${field} ${parsed}`)
+      else selection[field] = parsed
+    }
+    return selection
+  })
+  if (problems.length > 0) throw new RingsetError('CONFIG_INVALID', problems.join('\n'))
+  return selections
 }
 
 /** Replaces `any` by a random set, so that two targets of one fault mean the same set. */

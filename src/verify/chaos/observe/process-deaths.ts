@@ -10,7 +10,7 @@ export interface ProcessDeath {
   readonly node: string
   /** When its end was noticed, by `performance.now`. */
   readonly atMs: number
-  /** The cause according to its log. */
+  /** Its signal or exit code, and the cause according to its log. */
   readonly cause: string
 }
 
@@ -25,13 +25,16 @@ export class ProcessDeaths {
   }
 
   /** Call it often: once a node has restarted, the end of its old process is no longer visible. */
-  look(): void {
+  async look(): Promise<void> {
     const folder = dataFolder(this.#cluster.dataDirectory)
     for (const died of this.#cluster.endedByThemselves()) {
       if (this.#known.has(died.pid)) continue
       this.#known.add(died.pid)
-      const cause = causeOfDeath(logTail(died.id, folder, tailBytes), died)
-      this.found.push({ node: died.id, atMs: performance.now(), cause })
+      const atMs = performance.now()
+      const failure = causeOfDeath(logTail(died.id, folder, tailBytes), died)
+      const ending = await this.#cluster.endingOf(died)
+      const cause = ending === undefined ? failure : `ended with ${ending}, ${failure}`
+      this.found.push({ node: died.id, atMs, cause })
     }
   }
 }

@@ -44,7 +44,11 @@ describe('the use of processors', () => {
     const saturated = (busyShare: number, waitShare: number | null) =>
       isSaturated({ count: 2, busyShare, waitShare })
     expect(saturated(1, 0.2)).toBe(false)
-    expect(saturated(1, 0.8)).toBe(true)
+    expect(saturated(1, 0.6)).toBe(true)
+    // A drill alone on two cores.
+    expect(saturated(0.88, 0.6)).toBe(false)
+    // A container with a small quota on a large machine.
+    expect(saturated(0.1, 0.9)).toBe(true)
     expect(saturated(1, null)).toBe(true)
     expect(saturated(0.8, null)).toBe(false)
     expect(isSaturated(null)).toBe(false)

@@ -26,10 +26,15 @@ export interface ProcessorMeterOptions {
   read?(pid: number | 'self'): string | undefined
 }
 
-/** Above this, measured times depend more on the machine than on the build; see docs/chaos.md. */
-const saturatedWaitShare = 0.5
-/** Limit for systems that do not report how long processes wait. */
-const saturatedBusyShare = 0.97
+/** From this on, the processors have no idle time. */
+const fullBusyShare = 0.97
+/**
+ * Processes that wake each other reach this share on two cores with idle time, so it counts only
+ * without idle time. See docs/chaos.md for measurements.
+ */
+const contendedWaitShare = 0.5
+/** Counts also with idle time: a quota or an affinity may keep the drill from using it. */
+const starvedWaitShare = 0.8
 
 /** Measures the use of the processors from its creation on. */
 export class ProcessorMeter {
@@ -90,19 +95,9 @@ function timesOf(processors: Processors): { idle: number; total: number } {
 /** Whether measured times say nothing about the build. */
 export function isSaturated(use: ProcessorUse | null): boolean {
   if (use === null) return false
-  if (use.waitShare === null) return use.busyShare >= saturatedBusyShare
-  return use.waitShare >= saturatedWaitShare
-}
-
-/** An idle machine acknowledges messages within a tenth of this time. */
-const delayedAckMs = 100
-
-/**
- * Whether a saturated machine may be the reason why something took long. It delays all messages, so
- * their median shows it.
- */
-export function explainsDelays(use: ProcessorUse | null, ackP50Ms: number): boolean {
-  return isSaturated(use) && ackP50Ms >= delayedAckMs
+  const isFull = use.busyShare >= fullBusyShare
+  if (use.waitShare === null) return isFull
+  return use.waitShare >= (isFull ? contendedWaitShare : starvedWaitShare)
 }
 
 /** `2 × Xeon, 8 GiB`. Times of different machines are not comparable. */

@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { facts } from '../../../../test/support/drill-facts.ts'
-import { compareReports, readReports } from './compare.ts'
+import { compareReports } from './compare.ts'
+import { readReports } from './read-reports.ts'
 import { buildReport, type ChaosReport } from './report.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'ringset-compare-'))
@@ -61,12 +62,12 @@ describe('compared reports', () => {
     expect(worse(compareReports(runs([100]), runs([9_000])))).toEqual(['first-ack p50'])
   })
 
-  it('show measures that are missing in the second report', () => {
+  it('call it worse if sets no longer recover', () => {
     const never = runs([1], recovered(null))
     const { figures } = compareReports(runs([80]), never)
-    expect(figures.filter(({ change }) => change === 'never')).toMatchObject([
-      { measure: 'first-ack p50', before: 80, after: null, ratio: null },
-      { measure: 'first-ack p99', before: 80, after: null, ratio: null }
+    expect(figures.filter(({ change }) => change !== 'same')).toMatchObject([
+      { measure: 'first-ack p50', before: 80, after: null, ratio: null, change: 'worse' },
+      { measure: 'first-ack p99', before: 80, after: null, ratio: null, change: 'never' }
     ])
   })
 
@@ -76,6 +77,12 @@ describe('compared reports', () => {
     const { broken, verdicts, onlyBefore, onlyAfter } = compareReports(before, after)
     expect([broken, onlyBefore, onlyAfter]).toEqual([['a'], ['b'], ['c']])
     expect(verdicts).toEqual([{ scenario: 'a', before: 'pass', after: 'fail' }])
+  })
+
+  it('show a new failure without times if the machine was saturated', () => {
+    const conditions = { ...report.conditions, saturated: true }
+    const failed = runs([1], { verdict: 'fail', conditions })
+    expect(compareReports(runs([1]), failed)).toMatchObject({ broken: ['a'], figures: [] })
   })
 
   it('are refused with all reasons if their conditions differ', () => {
@@ -106,9 +113,11 @@ describe('compared reports', () => {
 
   it.each([
     ['{', /not valid JSON/],
+    [JSON.stringify({ ...report, verdict: 'good' }), /verdict is missing or invalid/],
+    [JSON.stringify({ ...report, ...recovered(-1) }), /recoveries.0.firstAckMs is missing or inv/],
     ['null', /not a drill report of this version/],
     ['{"format":1}', /not a drill report of this version/]
-  ])('are refused with other content: %s', (text, reason) => {
+  ])('are refused with other content, in case %#', (text, reason) => {
     const file = join(folder, 'other.json')
     writeFileSync(file, text)
     expect(() => readReports(file)).toThrow(reason)

@@ -1,8 +1,6 @@
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
-import { join } from 'node:path'
 import { RingsetError } from '../../../base/errors.ts'
 import { percentiles } from './recovery.ts'
-import { type ChaosReport, reportFormat } from './report.ts'
+import type { ChaosReport } from './report.ts'
 import { measuresOf, type SuiteMeasures, worstVerdict } from './suite-rows.ts'
 
 /** One measure of a scenario in two reports: the median over its runs. */
@@ -41,7 +39,8 @@ const single = { times: 3, ms: 300 }
 const several = { runs: 5, times: 2, ms: 100 }
 /** Medians of fewer times are not reliable. */
 const timesLeast = 5
-const maxFileBytes = 512 * 1024 * 1024
+/** Every set that recovers has these times. The others depend on which nodes a fault hits. */
+const ofEveryRecovery: readonly (keyof SuiteMeasures)[] = ['firstAck', 'firstDelivery', 'fullRate']
 
 const measureNames: Readonly<Record<keyof SuiteMeasures, string>> = {
   ack: 'ack',
@@ -54,33 +53,6 @@ const measureNames: Readonly<Record<keyof SuiteMeasures, string>> = {
   fullRate: 'full-rate',
   wrongOnline: 'wrong-online',
   usersBack: 'users-back'
-}
-
-/**
- * @param path a `report.json`, the report folder of a drill, or that of a suite. Throws USAGE.
- */
-export function readReports(path: string): ChaosReport[] {
-  if (!existsSync(path)) throw new RingsetError('USAGE', `${path}: no such file or folder`)
-  if (!statSync(path).isDirectory()) return [readReport(path)]
-  const folders = [path, ...readdirSync(path).map(name => join(path, name))]
-  const files = folders.map(folder => join(folder, 'report.json')).filter(existsSync)
-  if (files.length === 0) throw new RingsetError('USAGE', `${path}: no report.json`)
-  return files.map(readReport)
-}
-
-function readReport(file: string): ChaosReport {
-  const fail = (why: string): never => {
-    throw new RingsetError('USAGE', `${file}: ${why}`, { file })
-  }
-  if (statSync(file).size > maxFileBytes) fail('too large for a report')
-  let report: ChaosReport | null = null
-  try {
-    report = JSON.parse(readFileSync(file, 'utf8'))
-  } catch {
-    fail('not valid JSON')
-  }
-  if (report?.format !== reportFormat) fail('not a drill report of this version')
-  return report as ChaosReport
 }
 
 /** Throws USAGE with all reasons why the runs are not comparable. */
@@ -110,7 +82,9 @@ export function compareReports(
   })
   const broken = compared.filter(pair => pair.before === 'pass' && pair.after !== 'pass')
   return {
-    figures: pairs.flatMap(pair => figuresOf(pair.scenario, pair.before, pair.after)),
+    figures: pairs
+      .filter(pair => !hasSaturated([...pair.before, ...pair.after]))
+      .flatMap(pair => figuresOf(pair.scenario, pair.before, pair.after)),
     verdicts: compared,
     onlyBefore: names(before).filter(name => !both.includes(name)),
     onlyAfter: names(after).filter(name => !both.includes(name)),
@@ -135,11 +109,16 @@ function obstacles(before: readonly ChaosReport[], after: readonly ChaosReport[]
   }
   const machines = [...new Set(known.map(({ machine }) => machine))]
   if (machines.length > 1) found.push(`the machines differ: ${machines.join(' and ')}`)
+  // A saturated machine does not cause a failure, so the verdicts are comparable without the times.
+  if (worstVerdict(before) === 'pass' && worstVerdict(after) === 'fail') return found
   for (const [name, runs] of [['A', before] as const, ['B', after] as const]) {
-    const saturated = runs.filter(({ conditions }) => conditions.saturated)
-    if (saturated.length > 0) found.push(`the machine was saturated in ${name}`)
+    if (hasSaturated(runs)) found.push(`the machine was saturated in ${name}`)
   }
   return found
+}
+
+function hasSaturated(runs: readonly ChaosReport[]): boolean {
+  return runs.some(({ conditions }) => conditions.saturated)
 }
 
 function figuresOf(
@@ -158,7 +137,8 @@ function figuresOf(
       const measure = `${measureNames[field]} ${percentile.slice(0, 3)}`
       const count = (all: readonly SuiteMeasures[]): number =>
         all.reduce((sum, one) => sum + one[field].count, 0)
-      const few = Math.min(count(old), count(now)) < timesLeast
+      const unrecovered = count(now) === 0 && ofEveryRecovery.includes(field)
+      const few = count(old) < timesLeast || (count(now) < timesLeast && !unrecovered)
       const judged = percentile === 'p50Ms' && !few
       return [{ scenario, measure, ...changeOf(times(old), times(now), judged) }]
     })
@@ -173,7 +153,9 @@ type Change = Omit<ComparedFigure, 'scenario' | 'measure'>
  */
 function changeOf(old: readonly number[], now: readonly number[], judged: boolean): Change {
   const before = percentiles(old).p50Ms
-  if (now.length === 0) return { before, after: null, ratio: null, change: 'never' }
+  if (now.length === 0) {
+    return { before, after: null, ratio: null, change: judged ? 'worse' : 'never' }
+  }
   const after = percentiles(now).p50Ms
   const worse = judged && isClearlyMore(now, old)
   const better = judged && isClearlyMore(old, now)

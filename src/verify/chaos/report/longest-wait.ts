@@ -89,9 +89,9 @@ function faultBehind(wait: Wait, faults: readonly FaultRecord[], endMs: number):
   const sets = [wait.user === wait.sample.sender ? senderSet : receiverSet, homeSet]
   const toMs = wait.untilMs || endMs
   let best: { readonly index: number; readonly overlapMs: number } | undefined
-  for (const [index, { atMs, repairedMs, sets: touched }] of faults.entries()) {
+  for (const [index, { atMs, inForceMs, repairedMs, sets: touched }] of faults.entries()) {
     const overMs = repairedMs || endMs
-    const related = touched.some(set => sets.includes(set))
+    const related = inForceMs > 0 && touched.some(set => sets.includes(set))
     // A fault in the second half cannot have caused the wait, nor one after a long wait.
     const latestMs = Math.min((wait.fromMs + toMs) / 2, wait.fromMs + longMs)
     if (!related || atMs > latestMs) continue

@@ -134,7 +134,7 @@ function settled({ missing }: RunFacts): ReportCheck {
   const ok = missing.length === 0
   const detail = ok
     ? 'all devices and replicas are up to date'
-    : `${counted(missing.length, 'item')} missing a minute after the last fault`
+    : `${counted(missing.length, 'item')} still missing at the end`
   return { name: 'settled', ok, detail, examples: missing.slice(0, examplesMax) }
 }
 
@@ -232,7 +232,7 @@ function happened({ faults, scenario }: RunFacts): ReportCheck {
     ok: none ? false : idle.length === 0 || 'unknown',
     detail: `${counted(faults.length, 'fault')} injected`,
     examples: idle.slice(0, examplesMax).map(({ fault, line }) => {
-      return `line ${line + 1}, ${[fault.do, fault.target ?? fault.from].join(' ').trim()}: never`
+      return `faults[${line}], ${[fault.do, fault.target ?? fault.from].join(' ').trim()}: never in force`
     })
   }
 }

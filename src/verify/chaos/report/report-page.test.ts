@@ -56,14 +56,19 @@ describe('the page of a report', () => {
     const busy = { count: 2, busyShare: 1, waitShare: 0.7 }
     const samples = traffic(6_000, 6_600, 12_000)
     const late = buildReport(facts({ samples, processors: busy }))
-    expect(verdictText(late)).toMatch(/^Too slow: first-ack \(p99 605 ms .*All 1,100 acknowledged/)
-    expect(verdictText(late)).toContain('so the build is probably the cause')
-    const delayed = samples.map(one => ({ ...one, ackedMs: one.ackedMs + 300 }))
-    const slow = buildReport(facts({ samples: delayed, processors: busy }))
-    expect(verdictText(slow)).toContain('The machine was saturated')
-    expect(longestWaitText(late)).not.toContain('saturated')
+    expect(verdictText(late)).toMatch(
+      /^The machine was saturated .* Too slow: first-ack \(p99 605 ms .*All 1,100 acknowledged/
+    )
+    expect(adviceText(late)).toContain('less busy machine')
     expect(reportPage(late)).toContain('>too slow</b>')
     expect(reportPage(late)).not.toContain('>fail</b>')
+  })
+
+  it('names the first dead process before the failures that follow from it', () => {
+    const deaths = ['s1-b', 's1-c'].map(node => ({ node, atMs: 4_000, cause: 'SIGKILL' }))
+    expect(verdictText(buildReport(facts({ deaths, missing: ['x'] })))).toContain(
+      'First findings: processes (2 processes died unexpectedly, first s1-b at 3.0 s: SIGKILL), settled'
+    )
   })
 
   it('shows failed checks first', () => {

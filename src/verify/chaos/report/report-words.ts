@@ -1,7 +1,8 @@
 import { counted, grouped } from '../../../base/counted.ts'
-import { explainsDelays, useText } from '../observe/processor-use.ts'
+import { useText } from '../observe/processor-use.ts'
 import { consequences } from './consequences.ts'
 import type { ChaosReport } from './report.ts'
+import type { ReportCheck } from './report-checks.ts'
 import { duration } from './report-html.ts'
 
 /** The fault and its nodes: `kill s1-a`. */
@@ -26,7 +27,7 @@ export function verdictText(report: ChaosReport): string {
   const open = checks.filter(({ ok }) => ok === 'unknown').map(({ name }) => name)
   const undecided = open.length === 0 ? '' : ` Undecided: ${open.join(', ')}.`
   if (verdict === 'inconclusive' && failed.length > 0) {
-    return `Too slow: ${findings(failed)} ${machineText(report)}${undecided || ` ${intact}`}`
+    return `${machineText(report)} Too slow: ${findings(failed)}${undecided || ` ${intact}`}`
   }
   if (failed.length > 0) {
     const effects = consequences(failed)
@@ -39,16 +40,17 @@ export function verdictText(report: ChaosReport): string {
 const findingsMax = 3
 
 /**
- * The first example of each check: it names the function, user, session or message. Missed time
- * limits come last, because a busy machine can cause them.
+ * The first example of each check: it names the function, user, session or message. A dead process
+ * comes first, because it causes other failures. Missed time limits come last, because a busy
+ * machine can cause them.
  */
-function findings(failed: ChaosReport['checks']): string {
-  const ordered = [
-    ...failed.filter(({ timeLimit }) => !timeLimit),
-    ...failed.filter(({ timeLimit }) => timeLimit)
-  ]
+function findings(failed: readonly ReportCheck[]): string {
+  const rank = ({ name, timeLimit }: ReportCheck): number =>
+    name === 'processes' ? 0 : timeLimit ? 2 : 1
+  const ordered = failed.toSorted((a, b) => rank(a) - rank(b))
   const texts = ordered.slice(0, findingsMax).map(({ name, detail, examples }) => {
-    return `${name} (${examples[0] ?? detail})`
+    // The detail of `processes` has the first death, and its examples have the later ones.
+    return `${name} (${name === 'processes' ? detail : (examples[0] ?? detail)})`
   })
   const others = ordered.slice(findingsMax).map(({ name }) => name)
   return `${[...texts, ...others].join(', ')}.`
@@ -63,35 +65,31 @@ function harmText({ messages }: ChaosReport): string {
   return harm.length === 0 ? '' : ` (${harm.join(', ')})`
 }
 
-/** Whether the machine can be the reason for a missed time limit. */
-function machineText(report: ChaosReport): string {
-  const { processors, messages } = report
+/** Why a missed time limit is no failure. */
+function machineText({ processors }: ChaosReport): string {
   const use = processors === null ? 'unknown' : useText(processors)
-  const ack = `the usual median acknowledgement took ${duration(messages.usualAckMs)}`
-  return isDelayed(report)
-    ? `The machine was saturated (processors: ${use}), and ${ack}, so the build may not be the cause. Run the drill again on a less busy machine.`
-    : `The processors were busy (${use}), but ${ack}, so the build is probably the cause. Run the drill again to see whether it repeats.`
+  return `The machine was saturated (processors: ${use}), so the build may not be the cause of the delays.`
 }
-
-const isDelayed = ({ processors, messages }: ChaosReport): boolean =>
-  explainsDelays(processors, messages.usualAckMs)
 
 /** What the reader should do next. Empty if the verdict says it. */
 export function adviceText(report: ChaosReport): string {
   const { verdict } = report
   if (verdict === 'pass') {
-    const slow = isDelayed(report)
-      ? ' The machine was saturated, so users waited longer than usual.'
+    const slow = report.conditions.saturated
+      ? ' The machine was saturated, so the times may be longer than usual and cannot be compared.'
       : ''
     const scope =
       report.faults.length === 0
         ? 'This drill had no faults.'
-        : 'A pass covers only the faults listed below.'
+        : 'A pass covers only the faults of this drill.'
     return `${scope} Run all drills before a release: ringset chaos suite.${slow}`
   }
+  if (verdict === 'inconclusive' && report.conditions.saturated) {
+    return 'Run the drill again on a less busy machine.'
+  }
   if (verdict !== 'fail') return ''
-  const cause = isDelayed(report)
-    ? ' The machine was saturated. That explains late messages, but not lost or wrong ones.'
+  const cause = report.conditions.saturated
+    ? ' The machine was saturated. That can explain late messages, but not lost or wrong ones.'
     : ''
   return `Do not deploy this build before the cause of the failed checks is known and corrected.${cause}`
 }
@@ -106,7 +104,7 @@ export function longestWaitText(report: ChaosReport): string | undefined {
     ? `for the acknowledgement of a message to ${peer}`
     : `for an acknowledged message in the conversation with ${peer}`
   const cause = fault === null ? undefined : faults[fault]!
-  const unexplained = isDelayed(report)
+  const unexplained = report.conditions.saturated
     ? 'not explained by a fault; the machine was saturated'
     : 'not explained by a fault'
   const why =

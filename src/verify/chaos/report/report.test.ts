@@ -304,10 +304,14 @@ describe('a report', () => {
   })
 
   it('decides only final checks of an interrupted drill', () => {
-    const missing = ['b/d lacks message 2']
-    const open = buildReport(facts({ interrupted: true, missing }))
+    const open = buildReport(facts({ interrupted: true, judgement: oneAcknowledged().judge() }))
     expect(open.verdict).toBe('interrupted')
-    expect(open.checks.find(({ name }) => name === 'settled')?.ok).toBe('unknown')
+    for (const name of ['loss', 'settled', 'serving']) {
+      const check = open.checks.find(one => one.name === name)
+      expect(check).toMatchObject({ ok: 'unknown', examples: [] })
+    }
+    const deaths = [{ node: 's1-b', atMs: 4_000, cause: 'SIGKILL' }]
+    expect(buildReport(facts({ interrupted: true, deaths })).verdict).toBe('fail')
     const history = oneAcknowledged()
     const received = { uid: 'b', device: 'd', session: 'p2p/a/b', msgid: 1, clientMsgId: 9 }
     history.add('b/d', 'ok', 'receive', null, { ...received, sender: 'a', senderDevice: 'd' })

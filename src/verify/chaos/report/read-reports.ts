@@ -1,0 +1,60 @@
+import { existsSync, readdirSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { z } from 'zod'
+import { RingsetError } from '../../../base/errors.ts'
+import { textUpTo } from '../../../config/text-of.ts'
+import { type ChaosReport, reportFormat } from './report.ts'
+
+const maxFileBytes = 256 * 1024 * 1024
+
+const ms = z.number().min(0)
+const times = z.object({ count: z.int().min(0), p50Ms: ms, p99Ms: ms, maxMs: ms })
+/** The fields that a comparison uses. */
+const compared = z.object({
+  scenario: z.string(),
+  seed: z.int(),
+  verdict: z.enum(['pass', 'fail', 'inconclusive', 'interrupted']),
+  conditions: z.object({ scenarioCrc32: z.int(), machine: z.string(), saturated: z.boolean() }),
+  messages: z.object({ ack: times, delivery: times }),
+  recoveries: z.array(
+    z.object({
+      detectedMs: ms.nullable(),
+      electedMs: ms.nullable(),
+      convergedMs: ms.nullable(),
+      firstAckMs: ms.nullable(),
+      firstDeliveryMs: ms.nullable(),
+      fullRateMs: ms.nullable()
+    })
+  ),
+  wrongOnline: z.array(z.object({ ms })),
+  usersBack: z.array(z.object({ ms: z.array(ms) }))
+})
+
+/**
+ * @param path a `report.json`, the report folder of a drill, or that of a suite. Throws USAGE.
+ */
+export function readReports(path: string): ChaosReport[] {
+  if (!existsSync(path)) throw new RingsetError('USAGE', `${path}: no such file or folder`)
+  if (!statSync(path).isDirectory()) return [readReport(path)]
+  const folders = [path, ...readdirSync(path).map(name => join(path, name))]
+  const files = folders.map(folder => join(folder, 'report.json')).filter(existsSync)
+  if (files.length === 0) throw new RingsetError('USAGE', `${path}: no report.json`)
+  return files.map(readReport)
+}
+
+function readReport(file: string): ChaosReport {
+  const fail = (why: string): never => {
+    throw new RingsetError('USAGE', `${file}: ${why}`, { file })
+  }
+  const text = textUpTo(file, maxFileBytes) ?? fail('too large for a report')
+  let report: ChaosReport | null = null
+  try {
+    report = JSON.parse(text)
+  } catch {
+    fail('not valid JSON')
+  }
+  if (report?.format !== reportFormat) fail('not a drill report of this version')
+  const issue = compared.safeParse(report).error?.issues[0]
+  if (issue !== undefined) fail(`${issue.path.join('.')} is missing or invalid`)
+  return report as ChaosReport
+}
