@@ -1,6 +1,5 @@
 import { mkdirSync, rmSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { z } from 'zod'
 import { RingsetError } from '../base/errors.ts'
 import type { DataFolder } from '../config/data-folder.ts'
 import { textOf } from '../config/text-of.ts'
@@ -26,20 +25,6 @@ export interface DrillRecord extends DrillIdentity {
   readonly holder: string
   readonly changes: readonly OpenChange[]
 }
-
-const drillRecord: z.ZodType<DrillRecord> = z.object({
-  version: z.literal(1),
-  scenario: z.string(),
-  connect: z.string().optional(),
-  credential: z.string().optional(),
-  holder: z.string(),
-  changes: z.array(
-    z.union([
-      z.object({ kind: z.enum(['node', 'gateway']), id: z.string() }),
-      z.object({ kind: z.literal('slot'), id: z.string(), home: z.string() })
-    ])
-  )
-})
 
 /**
  * Changes that a drill has made to a cluster and not undone yet. Each change is written to
@@ -97,11 +82,20 @@ export function readDrill(folder: DataFolder): DrillRecord | undefined {
   const text = textOf(folder.drillFile)
   if (text === undefined) return undefined
   try {
-    return drillRecord.parse(JSON.parse(text))
-  } catch (error) {
-    const file = folder.drillFile
-    throw new RingsetError('RECORD_DAMAGED', `${file} is malformed`, { file }, error)
+    const record = JSON.parse(text) as DrillRecord
+    const { version, holder, changes } = record
+    if (version === 1 && typeof holder === 'string' && changes.every(isChange)) return record
+  } catch {
+    // Invalid JSON is reported like any invalid content below.
   }
+  const file = folder.drillFile
+  throw new RingsetError('RECORD_DAMAGED', `${file} is malformed`, { file })
+}
+
+function isChange(change: OpenChange): boolean {
+  if (typeof change.id !== 'string') return false
+  if (change.kind === 'slot') return typeof change.home === 'string'
+  return change.kind === 'node' || change.kind === 'gateway'
 }
 
 export function drillLives({ holder }: DrillRecord): boolean {
