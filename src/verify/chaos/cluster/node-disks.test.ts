@@ -1,4 +1,5 @@
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import {
   closeSync,
   existsSync,
@@ -11,7 +12,7 @@ import {
 } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, describe, expect, it, vi } from 'vitest'
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { dataFolder } from '../../../config/data-folder.ts'
 import { detachDisks, NodeDisks } from './node-disks.ts'
 
@@ -63,6 +64,10 @@ describe('disks of nodes', () => {
       append(join(nodeFolder(id), 'new'), 'not synced', false)
       append(nodeLogFile(id), 'log', false)
     }
+    // Like a container that starts during the drill, it keeps a copy of all mounts.
+    const other = spawn('unshare', ['--mount', 'sh', '-c', 'echo; exec cat'])
+    onTestFinished(() => void other.kill())
+    await once(other.stdout, 'readable')
     await disks.losePower('a')
     const read = (id: string) => readFileSync(join(nodeFolder(id), 'data'), 'utf8')
     expect([read('a'), read('b')]).toEqual(['synced', 'synced, not synced'])

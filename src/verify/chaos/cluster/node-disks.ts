@@ -1,5 +1,12 @@
 import { execFile } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  writeFileSync
+} from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { promisify } from 'node:util'
@@ -56,6 +63,7 @@ export class NodeDisks {
     // From now on the file system writes nothing, not even when it is unmounted.
     await runTool('mount', ['-o', 'remount,abort', place])
     await detach(place)
+    await replaceByCopy(join(imagesIn(this.#folder), nodeId))
     await attach(this.#folder, nodeId)
     writeFileSync(logFile, log)
   }
@@ -72,6 +80,16 @@ export async function detachDisks(directory: string): Promise<void> {
 
 function imagesIn({ root }: DataFolder): string {
   return join(root, 'disks')
+}
+
+/**
+ * A container or service that started during the drill has its own copy of the mount. That keeps
+ * the aborted file system open, and a new mount of the same image would share it.
+ */
+async function replaceByCopy(image: string): Promise<void> {
+  const copy = `${image}.copy`
+  await runTool('cp', ['--sparse=always', image, copy])
+  renameSync(copy, image)
 }
 
 async function attach(folder: DataFolder, id: string): Promise<void> {
