@@ -187,9 +187,10 @@ async function runBroken(
 async function passes(scenario: string, builds: readonly BrokenBuild[]): Promise<boolean> {
   const done = await drill(scenario, 1, '')
   const { verdict = failedChecks(done)[0]!, checks = [] } = done.report ?? {}
-  const open = checks.filter(({ ok }) => ok !== true).map(({ name }) => name)
-  const alarms = open.filter(check => builds.some(one => one.noticedBy.includes(check)))
-  row(['(none)', scenario, '1', done.seconds.toFixed(0), [verdict, ...open].join(', ')])
+  const open = checks.filter(({ ok }) => ok !== true)
+  const alarms = open.filter(({ name }) => builds.some(one => one.noticedBy.includes(name)))
+  const reasons = open.map(({ name, detail }) => `${name}: ${detail}`)
+  row(['(none)', scenario, '1', done.seconds.toFixed(0), [verdict, ...reasons].join('; ')])
   return done.report !== undefined && alarms.length === 0
 }
 

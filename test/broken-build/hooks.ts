@@ -24,9 +24,13 @@ export const resolve: ResolveHook = (specifier, context, nextResolve) => {
 /** Plants the defect of an `Edit` in the program text. */
 export const load: LoadHook = async (url, context, nextLoad) => {
   const loaded = await nextLoad(url, context)
-  const change = edit?.changes.find(({ module }) => url.endsWith(`/src/${module}.js`))
-  if (change === undefined) return loaded
-  const parts = String(loaded.source).split(change.find)
-  if (parts.length !== 2) throw new Error(`${url} does not have this text once: ${change.find}`)
-  return { ...loaded, source: parts.join(change.put) }
+  const changes = edit?.changes.filter(({ module }) => url.endsWith(`/src/${module}.js`)) ?? []
+  if (changes.length === 0) return loaded
+  let source = String(loaded.source)
+  for (const { find, put } of changes) {
+    const parts = source.split(find)
+    if (parts.length !== 2) throw new Error(`${url} does not have this text once: ${find}`)
+    source = parts.join(put)
+  }
+  return { ...loaded, source }
 }

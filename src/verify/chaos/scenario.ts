@@ -156,8 +156,8 @@ export const scenarioSchema = z.strictObject({
       /** From due to acknowledged, without faults, at the 99th percentile. */
       ackMs: z.number().min(1).default(1_000),
       /**
-       * From acknowledgement to delivery on the last connected device, without faults, at the 99th
-       * percentile.
+       * From acknowledgement to delivery on the last connected device, at the 99th percentile. See
+       * `liveDeliveries` for the messages that count.
        */
       deliveryMs: z.number().min(1).default(1_000),
       /**

@@ -177,9 +177,12 @@ class HistoryChecker {
   #observe(line: HistoryLine): void {
     const number = this.#number
     switch (line.f) {
-      case 'receive':
-        this.#inboxes.receive(readReceive(this.#ok(line), number), number)
+      case 'receive': {
+        const receive = readReceive(this.#ok(line), number)
+        this.#inboxes.receive(receive, number)
+        this.#reads.received(receive)
         break
+      }
       case 'member':
         this.#inboxes.member(readMember(this.#ok(line), number))
         break

@@ -34,6 +34,35 @@ const without = ['loss'] as const
 const problems = (...lines: Parameters<typeof at>) => red(judge(at(...lines), { without }))
 
 describe('pages of history', () => {
+  const received = (uid: string, atMs?: number) => {
+    const value = { uid, device: 'd', session, msgid: 1, clientMsgId: 1, sender: 'a', atMs }
+    return of('receive', 'ok', value, `${uid}/d`)
+  }
+
+  it.each([
+    ['b', 1, 0, ['reads']],
+    ['b', undefined, 3, ['reads']],
+    // The sender knows the message from its acknowledgement.
+    ['a', 1, 0, []]
+  ])(
+    'have what the reader has received, also if stale, in case %#',
+    (uid, from, latest, failed) => {
+      const read = of('history', 'invoke', { from, uid }, 'b')
+      const empty = got({ latest, stale: true, messages: [] })
+      expect(problems(...three, received(uid), read, empty)).toEqual(failed)
+      expect(problems(...three, read, received(uid), empty)).toEqual([])
+    }
+  )
+
+  it('have the time with which a message was received', () => {
+    const page = (atMs: number) => {
+      const timed = { ...message(1), atMs }
+      return got({ latest: 3, messages: [timed] })
+    }
+    expect(problems(...three, received('b', 7), asked(1), page(7))).toEqual([])
+    expect(problems(...three, received('b', 7), asked(1), page(0))).toEqual(['content'])
+  })
+
   it.each([
     ['from a msgid on', 2, { latest: 3, messages: [message(2), message(3)] }],
     ['cut by their size', 1, { latest: 3, messages: [message(1)] }],

@@ -1,12 +1,14 @@
 import { Findings, quote } from './findings.ts'
 import type { Messages } from './messages.ts'
 import type { Recipients } from './recipients.ts'
-import type { HistoryPage, HistoryRequest } from './values.ts'
+import type { HistoryPage, HistoryRequest, Receive } from './values.ts'
 
 /** A `history` operation that has not ended yet. */
 export interface HistoryRead extends HistoryRequest {
   /** The newest msgid of the session in any line before the invocation. */
   readonly known: number
+  /** The newest msgid that the reader had received from others before; 0: none. */
+  readonly received: number
 }
 
 /** The check `reads`: pages of history are complete, and not older than what was known before. */
@@ -14,14 +16,24 @@ export class HistoryReads {
   readonly #messages: Messages
   readonly #recipients: Recipients
   readonly #findings = new Findings()
+  /** Session and uid → see `HistoryRead.received`. */
+  readonly #received = new Map<string, number>()
 
   constructor(messages: Messages, recipients: Recipients) {
     this.#messages = messages
     this.#recipients = recipients
   }
 
+  /** Messages of others come from the copy in the user's set, so stale pages have them too. */
+  received({ session, uid, sender, msgid }: Receive): void {
+    if (uid === undefined || uid === sender) return
+    const key = keyOf(session, uid)
+    this.#received.set(key, Math.max(this.#received.get(key) ?? 0, msgid))
+  }
+
   invoked(session: string, request: HistoryRequest): HistoryRead {
-    return { ...request, known: this.#messages.session(session).newest }
+    const received = this.#received.get(keyOf(session, request.uid ?? '')) ?? 0
+    return { ...request, known: this.#messages.session(session).newest, received }
   }
 
   ended(session: string, read: HistoryRead, page: HistoryPage, line: number): void {
@@ -34,7 +46,7 @@ export class HistoryReads {
     if (uid !== undefined && page.messages.length > 0) {
       this.#recipients.got(session, uid, page.messages.length, line)
     }
-    const problem = lateness(read, page) ?? gap(read, page)
+    const problem = lateness(read, page) ?? gap(read, page) ?? behindReader(read, page)
     if (problem !== undefined) {
       this.#findings.bad(() => `line ${line}: the page of ${quote(session)} ${problem}`)
     }
@@ -43,6 +55,15 @@ export class HistoryReads {
   check() {
     return this.#findings.check('reads', 'pages of history')
   }
+}
+
+/** Names have no control characters. */
+const keyOf = (session: string, uid: string): string => `${session}\n${uid}`
+
+function behindReader({ from, received }: HistoryRead, page: HistoryPage): string | undefined {
+  const newest = from === undefined ? (page.messages.at(-1)?.msgid ?? 0) : page.latest
+  if (newest >= received) return undefined
+  return `ends at msgid ${newest}, but its reader had received ${received} before the read`
 }
 
 function lateness(read: HistoryRead, { latest, stale }: HistoryPage): string | undefined {

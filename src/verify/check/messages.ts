@@ -23,6 +23,8 @@ interface Message {
   readonly clientMsgId: number
   /** As it was sent; undefined: not recorded. */
   content?: MessageContent
+  /** Its time, as it was first received or read. */
+  atMs?: number
   sends: number
   /** Number of its sends that certainly failed. */
   failures: number
@@ -90,6 +92,13 @@ export class SessionMessages {
   /** The content that was sent; undefined: not recorded. */
   contentOf(number: number): MessageContent | undefined {
     return this.#messages[number]!.content
+  }
+
+  /** The time that the message had when it was first seen with one. */
+  firstTime(number: number, atMs: number): number {
+    const message = this.#messages[number]!
+    message.atMs ??= atMs
+    return message.atMs
   }
 
   /** Whether the other session has a sent message with the same identity. */
@@ -186,7 +195,7 @@ export class SessionMessages {
 
 /**
  * The checks `reassigned` (a msgid identifies one message everywhere), `phantoms` (received
- * messages were sent) and `content` (with the content that was sent).
+ * messages were sent) and `content` (with the content that was sent, and always the same time).
  */
 export class Messages {
   readonly #sessions = new Map<string, SessionMessages>()
@@ -273,25 +282,21 @@ export class Messages {
     return ''
   }
 
-  #compare(
-    messages: SessionMessages,
-    number: number,
-    received: RecordedContent,
-    line: number
-  ): void {
+  #compare(messages: SessionMessages, number: number, received: Sighting, line: number): void {
     const sent = messages.contentOf(number)
-    const { bytes, checksum } = received
-    if (sent === undefined || bytes === undefined || checksum === undefined) return
+    const { bytes, checksum, atMs } = received
+    const hasContent = sent !== undefined && bytes !== undefined && checksum !== undefined
+    if (!hasContent && atMs === undefined) return
     this.#content.judged++
-    if (sent.bytes === bytes && sent.checksum === checksum) return
-    this.#content.bad(() => {
-      const what = `${messages.nameOf(number)} in ${quote(messages.session)}`
-      const damage =
-        sent.bytes === bytes
-          ? `another type, or other content in its ${sent.bytes} bytes`
-          : `${bytes} bytes, but was sent with ${sent.bytes}`
-      return `line ${line}: ${what} has ${damage}`
-    })
+    const firstAtMs = atMs === undefined ? undefined : messages.firstTime(number, atMs)
+    const bad = (damage: string): void =>
+      this.#content.bad(() => {
+        return `line ${line}: ${messages.nameOf(number)} in ${quote(messages.session)} has ${damage}`
+      })
+    if (hasContent && sent.bytes !== bytes) bad(`${bytes} bytes, but was sent with ${sent.bytes}`)
+    else if (hasContent && sent.checksum !== checksum) {
+      bad(`another type, or other content in its ${sent.bytes} bytes`)
+    } else if (atMs !== firstAtMs) bad(`the time ${atMs}, but had ${firstAtMs} before`)
   }
 
   #assign(messages: SessionMessages, number: number, msgid: number, line: number): void {

@@ -10,6 +10,7 @@ interface ReadPage {
     /** Empty for a break. */
     readonly from: string
     readonly deviceId: string
+    readonly atMs?: number
     readonly type: number
     readonly body: Buffer
   }[]
@@ -24,10 +25,10 @@ export function pageValue({ first, latest, stale, messages }: ReadPage) {
     first,
     latest,
     stale,
-    messages: messages.map(({ msgid, from, deviceId, type, body }) => {
+    messages: messages.map(({ msgid, from, deviceId, atMs, type, body }) => {
       if (from === '') return { msgid, after: Number(body) }
       const identity = { clientMsgId: numberIn(body), sender: from, senderDevice: deviceId }
-      return { msgid, ...identity, ...contentOf(type, body) }
+      return { msgid, ...identity, ...contentOf(type, body), atMs }
     })
   }
 }

@@ -27,7 +27,13 @@ export type SendResult = ReturnType<typeof readSendResult>
  * The message in `receive` and `history`. The deviceId of the sender may be omitted if clientMsgId
  * is unique over the devices of the sender.
  */
-const identity = { clientMsgId: count, sender: name, senderDevice: name.optional(), ...content }
+const identity = {
+  clientMsgId: count,
+  sender: name,
+  senderDevice: name.optional(),
+  atMs: count.optional(),
+  ...content
+}
 
 /**
  * `receive`: the application of a device received a message for the first time. The receiving user

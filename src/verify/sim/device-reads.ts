@@ -12,13 +12,15 @@ const pageMessages = 5
 /** Reads the end of a device's sessions, where a lagging replica would be visible. */
 export class DeviceReads {
   readonly #world: World
+  readonly #uid: string
   readonly #name: string
   readonly #sessions: readonly string[]
   readonly #random: Prng
   #count = 0
 
-  constructor(world: World, name: string, sessions: readonly string[]) {
+  constructor(world: World, uid: string, name: string, sessions: readonly string[]) {
     this.#world = world
+    this.#uid = uid
     this.#name = name
     this.#sessions = sessions
     this.#random = new Prng(world.seed, `reads ${name}`)
@@ -47,7 +49,7 @@ export class DeviceReads {
     const { history, marks } = this.#world
     const process = `${this.#name}?${++this.#count}`
     const from = Math.max(this.#world.latestOf(session) - this.#random.below(3), 1)
-    history.add(process, 'invoke', 'history', session, { from })
+    history.add(process, 'invoke', 'history', session, { from, uid: this.#uid })
     core.request('HISTORY', { session, from, limit: pageMessages }, deadlineMs, result => {
       if (isFailure(result)) history.failed(process, 'history', session, result)
       else {

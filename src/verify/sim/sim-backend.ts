@@ -95,7 +95,7 @@ export class SimBackend extends RouteRole {
   #history(session: string): void {
     const from = Math.max(this.#world.latestOf(session) - this.#env.random.below(3), 1)
     const range = { uid: this.#pick(this.#world.members(session)), session, from, limit: 5 }
-    this.#run<'HISTORY_READ'>('history', session, { from }, pageValue, options =>
+    this.#run<'HISTORY_READ'>('history', session, { from, uid: range.uid }, pageValue, options =>
       this.#reads.read({ ...range, copy: false }, options)
     )
   }

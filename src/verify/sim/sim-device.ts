@@ -91,7 +91,7 @@ export class SimDevice implements ClientEnd {
     this.#random = new Prng(world.seed, `device ${this.name}`)
     this.#order = new SendingOrder(this.name)
     this.#repeats = new LateRepeats(world)
-    this.#reads = new DeviceReads(world, this.name, sessions)
+    this.#reads = new DeviceReads(world, this.uid, this.name, sessions)
     this.reader = new ReadFollower(world, this.name, this.uid)
     this.presence = new PresenceFollower(world, this.name, this.uid, who.class !== 'desktop')
     this.#signals = new SignalFollower(world, this.name, this.uid)

@@ -18,8 +18,8 @@ export function numberIn({ body }: Pick<Message, 'body'>): number {
 
 /** The result of a `history` call, as the checks know it. */
 export function pageValue(history: History) {
-  const messages = history.messages.map(({ msgid, from, deviceId, type, body }) => {
-    return { msgid, from, deviceId, type: numberOf(type), body: bufferOf(body) }
+  const messages = history.messages.map(({ msgid, from, deviceId, atMs, type, body }) => {
+    return { msgid, from, deviceId, atMs, type: numberOf(type), body: bufferOf(body) }
   })
   return page.pageValue({ ...history, messages })
 }

@@ -126,8 +126,9 @@ export class Devices {
         const [has, latest] = [held.get(session) ?? 0, this.latestOf(session)]
         return has < latest ? [`${name} has ${has} of ${latest} messages of ${session}`] : []
       })
-      const { state } = client.status
-      return state === 'connected' ? lacking : [`${name} is ${state}`, ...lacking]
+      const { state, error } = client.status
+      const reason = error === undefined ? '' : ` (${error.code})`
+      return state === 'connected' ? lacking : [`${name} is ${state}${reason}`, ...lacking]
     })
   }
 
@@ -182,10 +183,10 @@ export class Devices {
 
   #received(device: Device, message: Message): void {
     const { uid, deviceId, held } = device
-    const { session, msgid, from: sender, deviceId: senderDevice } = message
+    const { session, msgid, from: sender, deviceId: senderDevice, atMs } = message
     const clientMsgId = numberIn(message)
     const identity = { session, msgid, clientMsgId, sender, senderDevice }
-    const value = { uid, device: deviceId, ...identity, ...contentOf(message) }
+    const value = { uid, device: deviceId, ...identity, ...contentOf(message), atMs }
     this.#options.history.add(`${uid}/${deviceId}`, 'ok', 'receive', session, value)
     held.set(session, Math.max(held.get(session) ?? 0, msgid))
     this.raise(session, msgid)

@@ -8,7 +8,7 @@ const ofHistory: Readonly<Record<JudgeName, string>> = {
   contiguity: 'devices lack messages in the middle of conversations',
   reassigned: 'different messages have the same number, so devices may show only one of them',
   phantoms: 'users received messages that were not sent',
-  content: 'messages arrived with wrong content',
+  content: 'messages arrived with wrong content or times',
   recipients: 'users received messages from conversations of others',
   'session-log': 'acknowledged messages were replaced or moved in their conversation',
   reads: 'the history lacked messages',

@@ -192,29 +192,6 @@ function fullRateAt(
 }
 
 /**
- * A fault destroys pushes of messages that were acknowledged shortly before it. After its repair,
- * sets elect leaders and devices reconnect for this long.
- */
-const aroundFaultMs = 1_000
-
-/**
- * Messages that were acknowledged without a fault in force, and received. A push that a fault
- * destroyed is repeated with the next heartbeat, which says nothing about live delivery.
- */
-export function deliveredLive(
-  faults: readonly FaultRecord[],
-  samples: readonly MessageSample[]
-): MessageSample[] {
-  return samples.filter(({ ackedMs, deliveredMs }) => {
-    const disturbed = faults.some(({ atMs, repairedMs }) => {
-      const over = repairedMs > 0 && ackedMs > repairedMs + aroundFaultMs
-      return ackedMs >= atMs - aroundFaultMs && !over
-    })
-    return ackedMs > 0 && deliveredMs > 0 && !disturbed
-  })
-}
-
-/**
  * How long acknowledgements took before the first fault, from there until the last fault ended, and
  * afterwards, while restarted processes catch up.
  */

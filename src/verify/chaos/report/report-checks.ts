@@ -1,7 +1,7 @@
 import { counted } from '../../../base/counted.ts'
 import type { Judgement } from '../../check/check.ts'
 import type { MessageSample, ReadSample } from '../../traffic/message-sample.ts'
-import { promptMs } from '../../traffic/service-trial/trial-users.ts'
+import { tokenMs } from '../../traffic/service-trial/trial-users.ts'
 import type { FailStop } from '../faults/fault-injector.ts'
 import type { OperationOutcome } from '../faults/fault-schedule.ts'
 import type { EpochChange, LeaderChange, NodeSights } from '../observe/cluster-watch.ts'
@@ -12,7 +12,7 @@ import type { ProcessDeath } from '../observe/process-deaths.ts'
 import type { ProcessorUse } from '../observe/processor-use.ts'
 import type { UsersBack } from '../observe/users-back.ts'
 import { isOperation, type Scenario } from '../scenario.ts'
-import { deliveredLive, type FaultRecord, percentiles } from './recovery.ts'
+import { type FaultRecord, percentiles } from './recovery.ts'
 import { duration } from './report-html.ts'
 
 /** The observations of a drill, from which the report is made. Times by `performance.now`. */
@@ -99,6 +99,8 @@ const lateCodes: readonly string[] = [
 const outOfProportionTimes = 3
 /** A step of the service trial needs up to this many responses, one after another. */
 const stepResponses = 10
+/** The shortest time limit of the service trial: a client has this long to renew its token. */
+const shortestLimitMs = tokenMs / 2
 
 export function judgeChecks({ checks }: Judgement): ReportCheck[] {
   return checks
@@ -108,11 +110,16 @@ export function judgeChecks({ checks }: Judgement): ReportCheck[] {
 
 /**
  * Checks that need more than the history.
+ * @param live see `liveDeliveries`.
  * @param slowUsers waited much longer than the others without a fault.
  */
-export function ownChecks(facts: RunFacts, slowUsers: ReadonlySet<string>): ReportCheck[] {
+export function ownChecks(
+  facts: RunFacts,
+  live: readonly MessageSample[],
+  slowUsers: ReadonlySet<string>
+): ReportCheck[] {
   const { expect } = facts.scenario
-  const checks = [settled(facts), serving(facts), delivered(facts, slowUsers)]
+  const checks = [settled(facts), serving(facts), delivered(facts, live, slowUsers)]
   checks.push(happened(facts), carriedOut(facts))
   if (facts.invalid !== undefined) checks.push(unreadable(facts.invalid))
   if (facts.deaths !== undefined) checks.push(survived(facts, facts.deaths))
@@ -179,7 +186,7 @@ function served(
     ok: problems.length === 0,
     detail: texts.join('; '),
     examples: distinct(problems).slice(0, problemsShown),
-    timeLimit: wrong.length === 0 && ackMs * stepResponses * outOfProportionTimes >= promptMs
+    timeLimit: wrong.length === 0 && ackMs * stepResponses * outOfProportionTimes >= shortestLimitMs
   }
 }
 
@@ -196,11 +203,11 @@ function distinct(texts: readonly string[]): string[] {
  * those of all users, so a user who is always slow does not count.
  */
 function delivered(
-  { faults, samples, scenario }: RunFacts,
+  { samples, scenario }: RunFacts,
+  live: readonly MessageSample[],
   slowUsers: ReadonlySet<string>
 ): ReportCheck {
   const { deliveryMs: mostMs } = scenario.expect
-  const live = deliveredLive(faults, samples)
   const { count, p50Ms, p99Ms, maxMs } = percentiles(live.map(({ liveWaitMs }) => liveWaitMs))
   const usual = live.filter(({ sender }) => !slowUsers.has(sender))
   const longestAckMs = percentiles(usual.map(({ dueMs, ackedMs }) => ackedMs - dueMs)).maxMs
@@ -224,13 +231,14 @@ function delivered(
 
 /** A fault of the scenario without a confirmed effect proves nothing. */
 function happened({ faults, scenario }: RunFacts): ReportCheck {
-  const seen = new Set(faults.filter(({ inForceMs }) => inForceMs > 0).map(({ line }) => line))
+  const inForce = faults.filter(({ inForceMs }) => inForceMs > 0)
+  const seen = new Set(inForce.map(({ line }) => line))
   const idle = scenario.faults.flatMap((fault, line) => (seen.has(line) ? [] : [{ fault, line }]))
   const none = seen.size === 0 && idle.length > 0
   return {
     name: 'faults',
     ok: none ? false : idle.length === 0 || 'unknown',
-    detail: `${counted(faults.length, 'fault')} injected`,
+    detail: `${counted(inForce.length, 'fault')} injected`,
     examples: idle.slice(0, examplesMax).map(({ fault, line }) => {
       return `faults[${line}], ${[fault.do, fault.target ?? fault.from].join(' ').trim()}: never in force`
     })

@@ -40,13 +40,13 @@ export function verdictText(report: ChaosReport): string {
 const findingsMax = 3
 
 /**
- * The first example of each check: it names the function, user, session or message. A dead process
- * comes first, because it causes other failures. Missed time limits come last, because a busy
- * machine can cause them.
+ * The first example of each check: it names the function, user, session or message. Dead processes
+ * and faults that were not undone come first, because they cause other failures. Missed time limits
+ * come last, because a busy machine can cause them.
  */
 function findings(failed: readonly ReportCheck[]): string {
   const rank = ({ name, timeLimit }: ReportCheck): number =>
-    name === 'processes' ? 0 : timeLimit ? 2 : 1
+    name === 'processes' ? 0 : name === 'carried-out' ? 1 : timeLimit ? 3 : 2
   const ordered = failed.toSorted((a, b) => rank(a) - rank(b))
   const texts = ordered.slice(0, findingsMax).map(({ name, detail, examples }) => {
     // The detail of `processes` has the first death, and its examples have the later ones.

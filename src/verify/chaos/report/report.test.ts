@@ -66,7 +66,8 @@ describe('a report', () => {
   /** Messages that are acknowledged in this period arrive with a heartbeat. */
   const heartbeatsAlone = (fromMs: number, toMs: number, liveWaitMs = 10_600) =>
     traffic(6_000, 6_200, 12_000).map(one => {
-      return one.ackedMs < fromMs || one.ackedMs > toMs ? one : { ...one, liveWaitMs }
+      const isLate = one.ackedMs >= fromMs && one.ackedMs <= toMs
+      return isLate ? { ...one, receiverSet: 's1', liveWaitMs } : one
     })
 
   const heartbeatsUntilRepair = { samples: heartbeatsAlone(6_000, 9_900) }
@@ -119,7 +120,7 @@ describe('a report', () => {
     [false, 'delivery', { samples: heartbeatsAlone(9_000, 10_000) }],
     [true, 'delivery', { samples: heartbeatsAlone(5_000, 8_000) }],
     [false, 'delivery', { samples: heartbeatsAlone(9_000, 9_015) }],
-    ['unknown', 'delivery', { faults: [{ ...kill, atMs: 0, repairedMs: 0 }] }],
+    ['unknown', 'delivery', { faults: [{ ...kill, sets: ['s1', 's2'], atMs: 0, repairedMs: 0 }] }],
     [true, 'delivery', { ...heartbeatsUntilRepair, faults: [{ ...kill, repairedMs: 9_000 }] }],
     [false, 'delivery', { ...heartbeatsUntilRepair, faults: [{ ...kill, repairedMs: 8_000 }] }],
     [true, 'users-back', expecting({ usersBackMs: 300 })],
@@ -162,7 +163,7 @@ describe('a report', () => {
   const busy = { processors: { count: 2, busyShare: 1, waitShare: 0.7 } }
   const slow = { samples: traffic(6_000, 6_600, 12_000) }
   const sluggish = {
-    samples: traffic(6_000, 6_200, 12_000).map(one => ({ ...one, ackedMs: one.dueMs + 200 }))
+    samples: traffic(6_000, 6_200, 12_000).map(one => ({ ...one, ackedMs: one.dueMs + 60 }))
   }
 
   it.each([

@@ -7,9 +7,9 @@ import type { UsersBack } from '../observe/users-back.ts'
 import { crc32OfScenario } from '../scenario.ts'
 import { untilInterrupted } from './interrupted.ts'
 import { type Leaderless, leaderlessTimes } from './leaderless.ts'
+import { liveDeliveries } from './live-deliveries.ts'
 import { type LongestWait, longestWait } from './longest-wait.ts'
 import {
-  deliveredLive,
   type FaultRecord,
   type Percentiles,
   percentiles,
@@ -65,7 +65,7 @@ export interface ChaosReport {
     /** Median time to the acknowledgement without a fault, or with faults if there is no other. */
     readonly usualAckMs: number
     readonly delivery: Percentiles
-    /** From the acknowledgement to delivery on the last connected device, without faults. */
+    /** From the acknowledgement to delivery on the last connected device; see `liveDeliveries`. */
     readonly live: Percentiles
   }
   /** Null if no message was due. */
@@ -114,10 +114,11 @@ export function buildReport(facts: RunFacts): ChaosReport {
   const { scenario, seed, startMs, endMs, samples, faults, judgement } = facts
   const second = (atMs: number): number => Math.round(Math.max(0, atMs - startMs)) / 1_000
   const found = recoveries(faults, samples, facts, endMs)
+  const live = liveDeliveries(faults, found, samples)
   const usual = usualWaits(facts)
   const sending = sendingOrder(samples)
   const own = [
-    ...ownChecks(facts, new Set(usual.slowMs.keys())),
+    ...ownChecks(facts, live, new Set(usual.slowMs.keys())),
     ...userChecks(usual, sending, scenario.expect.ackMs),
     ...readChecks(facts),
     ...resourceChecks(facts),
@@ -157,7 +158,7 @@ export function buildReport(facts: RunFacts): ChaosReport {
       ack,
       usualAckMs: usual.users > 0 ? usual.usualMs : ack.p50Ms,
       delivery: percentiles(delivered.map(({ dueMs, deliveredMs }) => deliveredMs - dueMs)),
-      live: percentiles(deliveredLive(faults, samples).map(({ liveWaitMs }) => liveWaitMs))
+      live: percentiles(live.map(({ liveWaitMs }) => liveWaitMs))
     },
     longestWait: longestWait(facts, usual) ?? null,
     faults: faults.map(({ action, target, nodes, sets, atMs, repairedMs }) => {

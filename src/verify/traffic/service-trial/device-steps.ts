@@ -161,6 +161,25 @@ export async function loseGateway(
 }
 
 /**
+ * A phone and a browser that know only gateways of other sets must reach their own set.
+ * @param foreign returns the addresses of those gateways, for WebSocket or for TCP.
+ */
+export async function followRedirects(
+  users: TrialUsers,
+  uid: string,
+  foreign: (web: boolean) => readonly string[]
+): Promise<void> {
+  for (const deviceClass of ['mobile', 'web'] as const) {
+    const addresses = foreign(deviceClass === 'web')
+    if (addresses.length === 0) continue
+    const device = users.add(uid, deviceClass, { addresses })
+    const what = `a ${deviceClass} device of ${uid} is redirected to a gateway of its set`
+    await users.soon(what, () => isConnected(device))
+    await device.client.close()
+  }
+}
+
+/**
  * The user connects with new phones until the first one is replaced.
  * @param limit of connected phones.
  * @returns the new ones.

@@ -14,6 +14,7 @@ import {
   changeNetwork,
   countDevices,
   findEveryone,
+  followRedirects,
   loseGateway,
   openBrowser,
   replacePhone
@@ -238,14 +239,19 @@ export class ServiceTrial {
 
   /** Steps with users of their own. */
   #ofFurtherUsers(backend: LogicClient): Promise<void>[] {
-    const { config, prefix, secret } = this.#options
+    const { config, prefix, secret, setOf } = this.#options
     const users = this.#users
     const named = (name: string): string => `${prefix}trial-${name}`
     /** A user, and the gateways of the user's set. */
     const placed = (name: string) => [named(name), this.#gatewaysOf(named(name))] as const
     // Conversations have long names, too: a slash takes three bytes there.
     const longName = named('ned').padEnd(hardLimits.uidBytes, '/')
+    const foreign = (web: boolean): string[] => {
+      const own = gatewayAddresses(config, web, setOf(named('ray')))
+      return [...gatewayAddresses(config, web).keys()].filter(address => !own.has(address))
+    }
     return [
+      this.#try('redirects', followRedirects(users, named('ray'), foreign)),
       this.#try('notes', writeNotes(users, longName, config.devices)),
       this.#try('privacy', watchOthers(users, backend, `${prefix}trial-`)),
       this.#try('invalid tokens', tryInvalidTokens(users, secret, named('eve'))),

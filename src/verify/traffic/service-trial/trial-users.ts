@@ -76,7 +76,7 @@ export class TrialUsers {
   add(
     uid: string,
     deviceClass: 'mobile' | 'desktop' | 'web',
-    settings: Pick<ClientSettings, 'deviceId' | 'startAt'> = {}
+    settings: Pick<ClientSettings, 'deviceId' | 'startAt' | 'addresses'> = {}
   ): TrialUser {
     const { addresses, webAddresses, secret } = this.#options
     const isWeb = deviceClass === 'web' && webAddresses.length > 0

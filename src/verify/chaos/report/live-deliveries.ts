@@ -1,0 +1,77 @@
+import type { MessageSample } from '../../traffic/message-sample.ts'
+import type { FaultAction } from '../scenario.ts'
+import type { FaultRecord, Recovery } from './recovery.ts'
+
+/** A time in which pushes may be lost or delayed. */
+interface Disturbance {
+  /** Undefined: all sets. */
+  readonly set?: string
+  readonly fromMs: number
+  readonly toMs: number
+}
+
+/**
+ * A fault destroys pushes of messages that were acknowledged shortly before it. After its repair,
+ * sets elect leaders and devices reconnect for this long.
+ */
+const marginMs = 1_000
+/** After an outage, a set may need this much longer for the messages that have waited. */
+const backlogMs = 3_000
+/**
+ * Faults that end the connections of their nodes. Under the others, a device may stay connected to
+ * a gateway that cannot serve it.
+ */
+const disconnecting: readonly FaultAction[] = [
+  'kill',
+  'terminate',
+  'powerLoss',
+  'wipe',
+  'bitRot',
+  'drain'
+]
+
+/**
+ * The received messages that the cluster had to deliver at once. A push that a fault destroyed is
+ * repeated with the next heartbeat, which says nothing about live delivery.
+ */
+export function liveDeliveries(
+  faults: readonly FaultRecord[],
+  recoveries: readonly Recovery[],
+  samples: readonly MessageSample[]
+): MessageSample[] {
+  const disturbances = [
+    ...recoveries.flatMap(recovery => ofSet(faults[recovery.fault]!, recovery)),
+    ...ofMoves(faults)
+  ]
+  return samples.filter(({ dueMs, ackedMs, deliveredMs, senderSet, homeSet, receiverSet }) => {
+    if (ackedMs === 0 || deliveredMs === 0) return false
+    return !disturbances.some(({ set, fromMs, toMs }) => {
+      if (ackedMs < fromMs || dueMs > toMs) return false
+      return set === undefined || set === senderSet || set === homeSet || set === receiverSet
+    })
+  })
+}
+
+/** A set that acknowledges messages without the nodes of a fault must deliver them as well. */
+function ofSet(fault: FaultRecord, { set, firstAckMs, fullRateMs }: Recovery): Disturbance[] {
+  const { fromMs, toMs } = periodOf(fault)
+  const caughtUpMs = Math.min(
+    fault.atMs + (fullRateMs ?? Number.POSITIVE_INFINITY),
+    toMs + backlogMs
+  )
+  const whole = { set, fromMs, toMs: Math.max(toMs, caughtUpMs) }
+  if (firstAckMs === null || !disconnecting.includes(fault.action)) return [whole]
+  const failover = { ...whole, toMs: Math.min(whole.toMs, fault.atMs + firstAckMs + marginMs) }
+  return fault.undoneMs === 0 ? [failover] : [failover, { ...whole, fromMs: fault.undoneMs }]
+}
+
+/** A fault of one set can delay the slots that move between it and any other set. */
+function ofMoves(faults: readonly FaultRecord[]): Disturbance[] {
+  const moves = faults.filter(({ nodes }) => nodes.length === 0).map(periodOf)
+  const others = faults.filter(({ nodes }) => nodes.length > 0).map(periodOf)
+  return moves.filter(move => others.some(one => one.fromMs < move.toMs && move.fromMs < one.toMs))
+}
+
+function periodOf({ atMs, repairedMs }: FaultRecord): Disturbance {
+  return { fromMs: atMs - marginMs, toMs: (repairedMs || Number.POSITIVE_INFINITY) + marginMs }
+}
