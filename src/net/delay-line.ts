@@ -38,6 +38,14 @@ const resetShare = 0.01
 const windowBytes = 64 * 1024
 const delayedWindowBytes = 1024 * 1024
 
+interface Chunk {
+  /** When its last byte has passed the limit of the rate. */
+  sentMs: number
+  /** Its delay from then on. */
+  readonly lateMs: number
+  readonly bytes: Buffer | undefined
+}
+
 interface LineOwner {
   /**
    * Called in the order of `push`.
@@ -57,10 +65,9 @@ interface LineOwner {
 export class DelayLine {
   readonly #ports: FaultPorts
   readonly #owner: LineOwner
-  readonly #queue: { readonly dueMs: number; readonly bytes: Buffer | undefined }[] = []
+  readonly #queue: Chunk[] = []
   #plan = freeLine
   #freeAtMs = 0
-  #lastDueMs = 0
   #cancel: (() => void) | undefined
   #full = false
   /** Bytes in transit. */
@@ -76,6 +83,7 @@ export class DelayLine {
   }
 
   set plan(plan: LinePlan) {
+    this.#changeRate(plan.bytesPerSecond)
     this.#plan = plan
     this.#run()
   }
@@ -101,8 +109,7 @@ export class DelayLine {
     const startMs = Math.max(nowMs, this.#freeAtMs)
     this.#freeAtMs = bytesPerSecond > 0 ? startMs + (sizeBytes * 1_000) / bytesPerSecond : nowMs
     const lateMs = delayMs + jitterMs * this.#ports.random() + this.#resentMs(sizeBytes)
-    this.#lastDueMs = Math.max(this.#lastDueMs, this.#freeAtMs + lateMs)
-    this.#queue.push({ dueMs: this.#lastDueMs, bytes })
+    this.#queue.push({ sentMs: this.#freeAtMs, lateMs, bytes })
     this.bytes += sizeBytes
     this.#run()
   }
@@ -113,6 +120,16 @@ export class DelayLine {
     this.#cancel = undefined
     this.#queue.length = 0
     this.bytes = 0
+  }
+
+  /** Data that is not sent yet gets the new rate. Otherwise a fault would outlast its repair. */
+  #changeRate(bytesPerSecond: number): void {
+    const nowMs = this.#ports.nowMs()
+    const factor = bytesPerSecond === 0 ? 0 : this.#plan.bytesPerSecond / bytesPerSecond
+    const changed = (atMs: number): number =>
+      atMs > nowMs ? nowMs + (atMs - nowMs) * factor : atMs
+    for (const chunk of this.#queue) chunk.sentMs = changed(chunk.sentMs)
+    this.#freeAtMs = changed(this.#freeAtMs)
   }
 
   /** Additional delay by retransmissions, determined by the segment with the most losses. */
@@ -134,8 +151,8 @@ export class DelayLine {
     this.#cancel = undefined
     if (this.#plan.cut) return
     while (this.#queue.length > 0) {
-      const { dueMs, bytes } = this.#queue[0]!
-      const waitMs = dueMs - this.#ports.nowMs()
+      const { sentMs, lateMs, bytes } = this.#queue[0]!
+      const waitMs = sentMs + lateMs - this.#ports.nowMs()
       if (waitMs > 0) {
         this.#cancel = this.#ports.after(waitMs, () => this.#run())
         break

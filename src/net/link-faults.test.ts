@@ -254,6 +254,17 @@ describe('a delay line', () => {
     expect(narrow.all()[2]).toBe('1000 at 1001005')
   })
 
+  it.each([
+    [0, 10_000],
+    [5_000, 19_000],
+    [500, 100_000]
+  ])('sends the rest of its data at a new rate of %i', (bytesPerSecond, atMs) => {
+    const narrow = new Line({ bytesPerSecond: 500 }).push(50_000)
+    narrow.time.advance(10_000)
+    narrow.line.plan = { ...narrow.line.plan, bytesPerSecond }
+    expect(narrow.push(0).all()).toEqual([`50000 at ${atMs}`, `0 at ${atMs}`])
+  })
+
   it('reports when it is full and when it accepts data again', () => {
     const narrow = new Line({ bytesPerSecond: 64 * 1024 }).push(32 * 1024)
     expect(narrow.line.full).toBe(false)
