@@ -1,7 +1,13 @@
 import { type ErrorCode, errorCodes } from '../base/error-codes.ts'
 import { RingsetError } from '../base/errors.ts'
 import { clientError } from '../protocol/client-errors.ts'
-import { answerTo, type KindName, type PayloadOf, requestsWith } from '../protocol/kinds.ts'
+import {
+  type AnswerKind,
+  answerTo,
+  type KindName,
+  type PayloadOf,
+  requestsWith
+} from '../protocol/kinds.ts'
 import type { Page } from '../protocol/layouts.ts'
 import { answer, type Packet } from '../protocol/packet.ts'
 import type { RoleEnv } from '../protocol/role.ts'
@@ -230,7 +236,10 @@ export class ClientRequests {
       this.#ask(read, 'HISTORY_READ', range, 'HISTORY_OK')
     } else if (request.kind === 'WATCH') {
       const { uids } = request.payload
-      this.#ask(read, 'CONTACTS', { uid: connection.uid, uids }, 'WATCH_OK')
+      const subscribed = this.#watches.subscribe(connection, uids)
+      this.#ask(read, 'CONTACTS', { uid: connection.uid, uids }, 'WATCH_OK', sent =>
+        subscribed(sent?.contacts)
+      )
     } else this.#ask(read, request.kind, request.payload, answerTo[request.kind])
     return true
   }
@@ -285,12 +294,16 @@ export class ClientRequests {
     return false
   }
 
-  /** @param kind of the request to logic, whose answer goes to the client as `answerKind`. */
+  /**
+   * @param kind of the request to logic, whose answer goes to the client as `answerKind`.
+   * @param onDone gets that answer after it was sent; undefined: none was sent.
+   */
   #ask<K extends LogicRequest>(
     { connection, request, costBytes }: Read,
     kind: K,
     payload: PayloadOf<K>,
-    answerKind: KindName
+    answerKind: KindName,
+    onDone?: (sent: PayloadOf<AnswerKind<K>> | undefined) => void
   ): void {
     const { uid } = connection
     this.#caller.request(kind, payload, this.#options.times.requestDeadlineMs, result => {
@@ -300,15 +313,14 @@ export class ClientRequests {
       if (failed && errorCodes[result.code].retry) this.#failWaiting(uid, result)
       const readBytes = failed ? messageCostBytes : answerCostBytes(request, result.payload)
       this.#reads.finished(uid, costBytes, readBytes, this.#env.nowMs())
-      if (connection.phase !== 'open') return
-      if (failed) {
-        this.#fail(connection, request, result)
+      const isOpen = connection.phase === 'open'
+      if (isOpen && !failed) {
+        this.#links.send(connection.connId, answer(request, answerKind, result.payload))
+        onDone?.(result.payload as PayloadOf<AnswerKind<K>>)
         return
       }
-      this.#links.send(connection.connId, answer(request, answerKind, result.payload))
-      if (request.kind !== 'WATCH') return
-      const { contacts } = result.payload as PayloadOf<'CONTACTS_OK'>
-      this.#watches.watch(connection, request.payload.uids, contacts)
+      if (isOpen && failed) this.#fail(connection, request, result)
+      onDone?.(undefined)
     })
   }
 

@@ -68,6 +68,18 @@ describe('a connection that watches contacts', () => {
     expect(lists()).toEqual([['bob', 'eve']])
   })
 
+  it('gets the presence of a user whose first message overtakes the list of contacts', () => {
+    online = ['bob', 'eve']
+    bench.client(connId, packet('WATCH', { uids: online }, { bootId: 9, sequence: 1 }))
+    const [request] = bench.take('CONTACTS')
+    const written = page('p2p/a/eve', 1, 1)
+    const messages = written.messages.map(message => ({ ...message, from: 'eve' }))
+    bench.deliver([connId], [{ ...written, messages }])
+    bench.reply(request!, 'CONTACTS_OK', { contacts: [], visible: true, changes: 0 })
+    answer()
+    expect(lists()).toEqual([['eve']])
+  })
+
   it('shares the requests with other connections, which end with the last of them', () => {
     const other = bench.online(bench.uid, 'tablet')
     watch(['bob'], ['bob'])

@@ -35,6 +35,8 @@ export interface Watch {
   end(): void
 }
 
+type Subscription = (contacts: readonly string[] | undefined) => void
+
 /**
  * Sends each connection the list of its contacts that are online. The presence of a contact is
  * requested from its set at regular intervals, once for all connections. A connection receives the
@@ -48,6 +50,8 @@ export class Watches {
   readonly #users = new Map<string, Watched>()
   /** They do not have the current list. */
   readonly #outdated = new Set<Watch>()
+  /** For each subscription in progress: its users from whom no message has arrived since. */
+  readonly #subscribing = new Map<Connection, Set<Set<string>>>()
   #nextMs = 0
 
   constructor(env: RoleEnv, links: ClientLinks, caller: LogicCaller) {
@@ -56,17 +60,33 @@ export class Watches {
     this.#caller = caller
   }
 
-  /** Replaces what the connection watches. @param contacts those who have written to its user. */
-  watch(connection: Connection, uids: readonly string[], contacts: readonly string[]): void {
-    connection.watch?.end()
+  /**
+   * Call before the set is asked which of `uids` have written to the user, because the push of a
+   * first message can overtake its answer.
+   * @returns a function that takes the answer and replaces what the connection watches. Call it
+   * with undefined if the request has failed or the connection has ended.
+   */
+  subscribe(connection: Connection, uids: readonly string[]): Subscription {
     const others = new Set(uids)
-    const watch: Watch = { connection, contacts: [], others, end: () => this.#end(watch) }
-    connection.watch = watch
-    this.#add(watch, contacts)
+    const inProgress = this.#subscribing.get(connection) ?? new Set()
+    this.#subscribing.set(connection, inProgress.add(others))
+    return contacts => {
+      inProgress.delete(others)
+      if (inProgress.size === 0) this.#subscribing.delete(connection)
+      if (contacts === undefined) return
+      connection.watch?.end()
+      const watch: Watch = { connection, contacts: [], others, end: () => this.#end(watch) }
+      connection.watch = watch
+      this.#add(watch, [...new Set([...contacts, ...uids.filter(uid => !others.has(uid))])])
+    }
   }
 
   /** A message shows that its sender has written to the user. */
-  received({ watch }: Connection, { messages }: Page): void {
+  received(connection: Connection, { messages }: Page): void {
+    this.#subscribing.get(connection)?.forEach(others => {
+      for (const { from } of messages) others.delete(from)
+    })
+    const { watch } = connection
     if (watch === undefined || watch.others.size === 0) return
     for (const { from } of messages) if (watch.others.has(from)) this.#add(watch, [from])
   }
