@@ -362,7 +362,9 @@ export class RunningCluster {
     const ending = known && (await this.endingOf(known))
     const how = ending === undefined ? '' : ` (${ending})`
     const last = logTail(id, this.#folder).at(-1)?.slice(0, 300) ?? 'its log is empty'
-    throw new RingsetError('NODE_FAILED', `node ${id} has ended${how}: ${last}`, { id })
+    // SIGKILL comes from outside the process, so its log does not have the cause.
+    const cause = ending === 'SIGKILL' ? '' : `: ${last}`
+    throw new RingsetError('NODE_FAILED', `node ${id} has ended${how}${cause}`, { id })
   }
 }
 

@@ -34,7 +34,7 @@ describe.skipIf(process.platform !== 'linux')('a drill that cannot be carried ou
       ok: false,
       examples: [
         expect.stringMatching(/^kill: NOT_RUNNING, /),
-        expect.stringMatching(/^the cluster did not recover: NODE_FAILED, node s1-b /)
+        expect.stringMatching(/^the cluster did not recover completely: NODE_FAILED, node s1-b /)
       ]
     })
     expect(readFileSync(join(drill.report, 'history.jsonl'), 'utf8')).toContain('"receive"')

@@ -251,7 +251,7 @@ class ChaosRun {
       await this.#schedule.end()
     } catch (error) {
       this.#throwIfStopped()
-      this.#failures.push(`the cluster did not recover: ${failureText(error)}`)
+      this.#failures.push(`the cluster did not recover completely: ${failureText(error)}`)
     }
   }
 

@@ -21,7 +21,7 @@ const ofHistory: Readonly<Record<JudgeName, string>> = {
   leaders: 'two replicas led the same group'
 }
 const others: Readonly<Record<string, string>> = {
-  settled: 'devices or replicas still lacked data at the end',
+  settled: 'devices or replicas were unreachable or not up to date at the end',
   serving: 'messages were not accepted at the end',
   delivery: 'connected devices received messages late',
   service: 'functions of the messenger did not work',

@@ -141,7 +141,7 @@ function settled({ missing }: RunFacts): ReportCheck {
   const ok = missing.length === 0
   const detail = ok
     ? 'all devices and replicas are up to date'
-    : `${counted(missing.length, 'item')} still missing at the end`
+    : `${counted(missing.length, 'problem')} with devices or replicas at the end`
   return { name: 'settled', ok, detail, examples: missing.slice(0, examplesMax) }
 }
 
@@ -203,7 +203,7 @@ function distinct(texts: readonly string[]): string[] {
  * those of all users, so a user who is always slow does not count.
  */
 function delivered(
-  { samples, scenario }: RunFacts,
+  { faults, samples, scenario }: RunFacts,
   live: readonly MessageSample[],
   slowUsers: ReadonlySet<string>
 ): ReportCheck {
@@ -216,10 +216,11 @@ function delivered(
   const acked = samples.filter(({ ackedMs }) => ackedMs > 0)
   const ackMs = percentiles(acked.map(({ dueMs, ackedMs }) => ackedMs - dueMs)).p50Ms
   const times = `p50 ${duration(p50Ms)}, p99 ${duration(p99Ms)}, longest ${duration(maxMs)}`
+  const scope = faults.length === 0 ? '' : 'except near planned faults, '
   return {
     name: 'delivery',
     ok: count === 0 ? 'unknown' : p99Ms <= mostMs && forgotten.length === 0,
-    detail: `connected devices received ${counted(count, 'message')} ${times} after the acknowledgement, which took p50 ${duration(ackMs)}; limits: p99 ${duration(mostMs)}, each ${duration(forgottenMs)}`,
+    detail: `${scope}connected devices received ${counted(count, 'message')} ${times} after the acknowledgement, which took p50 ${duration(ackMs)}; limits: p99 ${duration(mostMs)}, each ${duration(forgottenMs)}`,
     examples: forgotten.slice(0, examplesMax).map(one => {
       const { session, msgid, sender, receiver, liveWaitMs, ownWait } = one
       const user = ownWait ? sender : receiver

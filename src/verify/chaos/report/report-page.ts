@@ -19,6 +19,7 @@ export function reportPage(report: ChaosReport): string {
 <section class="${verdict}"><h2>${verdict}</h2><p>${verdictText(report)}</p><p>${longestWaitText(report) ?? ''}</p><p>${adviceText(report)}</p></section>
 ${factList(report)}
 <h2>Timeline</h2>
+<p>Shaded periods are planned faults. The bars show the leader of each group; amber means that it had none.</p>
 <div class="wide">${timeline(report)}</div>
 <h2>Checks</h2>
 ${checksTable(report)}
@@ -26,13 +27,13 @@ ${checksTable(report)}
 <p>The path of each message from sender to receiver, with the leaders of the sets on it. One message represents all that waited for the same sets at the same time.</p>
 ${worstTable(report)}
 <h2>Recovery</h2>
-<p>Time from a fault until a set that it affected works again, for all faults of a kind.</p>
+<p>Time from a planned fault until a set that it affected works again, for all faults of a kind. Single users may wait longer.</p>
 ${recoveryTable(report)}
 <h2>Faults</h2>
 <p>A fault lasts until its nodes run and its links work again.</p>
 ${faultTable(report)}
 ${operationTable(report)}
-<footer>Created by ringset ${program.ringset} with Node ${program.node} at ${program.startedAt}. report.json contains all data of this page. <code>ringset check history.jsonl</code> checks the history again.</footer>
+<footer>Created by ringset ${program.ringset} with Node ${program.node}. The load began at ${program.startedAt}. report.json contains all data of this page. <code>ringset check history.jsonl</code> checks the history again.</footer>
 </body></html>
 `.text
 }
@@ -50,7 +51,7 @@ function factList(report: ChaosReport): Markup {
     ['duplicated', grouped(duplicated)],
     ['time to acknowledgement', halfAndMost(ack)],
     ['time to delivery at the first device', halfAndMost(delivery)],
-    ['acknowledgement to delivery, without faults', halfAndMost(messages.live)],
+    ['acknowledgement to delivery, except near planned faults', halfAndMost(messages.live)],
     ['slots sealed for', halfAndMost(report.sealedMs)],
     ['reconnected to a gateway after', halfAndMost(report.usersBackMs)],
     ['lookups returned a dead gateway for', halfAndMost(report.wrongOnlineMs)],
@@ -102,7 +103,7 @@ function recoveryTable({ recoveryMs }: ChaosReport): Markup {
     ...[times.detected, times.elected, times.converged].map(halfAndMost),
     ...[times.firstAck, times.firstDelivery, times.fullRate].map(halfAndMost)
   ])
-  const until = ['failure detected', 'new leader', 'all replicas follow']
+  const until = ['failure detected', 'new leader', 'other replicas follow']
   return table(['fault', ...until, 'first acknowledgement', 'first delivery', '95 % rate'], rows)
 }
 

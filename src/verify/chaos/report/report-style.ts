@@ -17,6 +17,8 @@ dl { display: grid; grid-template-columns: repeat(auto-fill, minmax(190px, 1fr))
 dd { margin: 0; font-weight: 600 }
 table { border-collapse: collapse; width: 100% }
 th, td { text-align: left; vertical-align: top; padding: .4rem .9rem .4rem 0; border-bottom: 1px solid var(--line) }
+th { overflow-wrap: normal }
+td:nth-child(-n+2) { white-space: nowrap }
 .wide { overflow-x: auto }
 svg { width: 100%; min-width: 640px }
 svg text { font-size: 11px; fill: var(--soft) }
