@@ -106,22 +106,28 @@ export function withLayers(architecturePage: string): string {
   return lines.join('\n')
 }
 
-/** docs/testing.md with a row for each rule whose breaking a user would notice. */
-export function withComplaints(testingPage: string): string {
-  const head = '| complaint | defect | simulation | shortest drill |\n|---|---|---|---|\n'
-  const [before = '', after] = testingPage.split(head)
-  if (after === undefined) throw new Error('docs/testing.md has no table of complaints')
-  const rows = [...mutants, ...wrongPackets, ...edits].flatMap(
-    ({ name, complaint, breaks, noticedBy }) => {
-      if (complaint === undefined) return []
-      const simulated = typeof noticedBy === 'string' ? [] : noticedBy
-      const build = brokenBuilds.find(one => one.name === name)
-      const drill = build ? `\`${build.scenario}\`: ${checksCell(build.noticedBy)}` : '–'
-      const defect = `\`${name}\`: ${breaks}`
-      return [`| ${complaint} | ${defect} | ${checksCell(simulated)} | ${drill} |\n`]
-    }
-  )
-  return before + head + rows.join('') + after.slice(after.indexOf('\n\n') + 1)
+/** docs/testing.md with a row for each complaint, and for each other broken build. */
+export function withDefects(testingPage: string): string {
+  const noticeable = [...mutants, ...wrongPackets, ...edits].filter(one => one.complaint)
+  const complaints = noticeable.map(({ name, complaint, breaks, noticedBy }) => {
+    const simulated = typeof noticedBy === 'string' ? [] : noticedBy
+    const build = brokenBuilds.find(one => one.name === name)
+    const drill = build ? `\`${build.scenario}\`: ${checksCell(build.noticedBy)}` : '–'
+    return `| ${complaint} | \`${name}\`: ${breaks} | ${checksCell(simulated)} | ${drill} |`
+  })
+  const others = brokenBuilds
+    .filter(({ name }) => !noticeable.some(one => one.name === name))
+    .map(one => `| \`${one.name}\` | \`${one.scenario}\` | ${checksCell(one.noticedBy)} |`)
+  const page = withRows(testingPage, '| rule broken | drill | noticed by |', others)
+  return withRows(page, '| complaint | defect | simulation | shortest drill |', complaints)
+}
+
+/** Replaces the rows of the table that has this first line. */
+function withRows(page: string, head: string, rows: readonly string[]): string {
+  const lines = page.split('\n')
+  const at = lines.indexOf(head)
+  if (at < 0) throw new Error(`the page has no table that begins with ${head}`)
+  return [...lines.slice(0, at + 2), ...rows, ...lines.slice(lines.indexOf('', at))].join('\n')
 }
 
 const checksCell = (checks: readonly string[]): string =>

@@ -6,7 +6,7 @@ import { brokenBuilds } from '../broken-build/builds.ts'
 import { edits } from '../broken-build/edits.ts'
 import { wrongPackets } from '../broken-build/wrong-packets.ts'
 import { readText, writtenFiles } from './files.ts'
-import { withComplaints } from './pages.ts'
+import { withDefects } from './pages.ts'
 
 /** Scenarios that the catalogue numbers. */
 const last = 104
@@ -116,14 +116,13 @@ describe('rules that are broken on purpose', () => {
   )
   const complained = new Set(noticed.map(({ name }) => name))
 
-  it('are listed with what users would complain about, as the code has them', () => {
+  it('are listed with their complaints, drills and checks, as the code has them', () => {
     expect(noticed.length).toBeGreaterThanOrEqual(20)
-    expect(withComplaints(text)).toBe(text)
+    expect(withDefects(text)).toBe(text)
   })
 
   it('are each seen in a drill on real processes, or it is said why not', () => {
     const own = brokenBuilds.map(({ name }) => name).filter(name => !complained.has(name))
-    expect(named(builds)).toEqual(own)
     const all = [...named(builds), ...named(others), ...complained]
     const simulated = mutants.map(({ name }) => name)
     const notSimulated = own.filter(name => !simulated.includes(name))
