@@ -23,8 +23,9 @@ export class SentMessages {
   /** @param content as far as it is known. */
   add(sent: Sent, content: Content): void {
     const key = keyOf(sent)
-    // A repeated message with the same key is the first one.
-    if (!this.#sent.has(key)) this.#sent.set(key, { ...content, atMs: sent.atMs })
+    // A duplicate may repeat the key of another device, whose acknowledgement is late.
+    if (!sent.duplicate && !this.#sent.has(key))
+      this.#sent.set(key, { ...content, atMs: sent.atMs })
   }
 
   /** Describes the first difference; undefined: there is none. Other messages are ignored. */
