@@ -77,7 +77,7 @@ export const operationErrors = {
     'not-done',
     false,
     'A node process exited unexpectedly.',
-    'Read the end of nodes/ID/node.log in the data folder.'
+    'Read the end of its log: nodes/ID/node.log in the data folder, or logs/ID.log in the --report folder of a drill.'
   ),
   SLOT_UNKNOWN: entry(
     145,

@@ -28,7 +28,7 @@ export const requestErrors = {
     'unknown',
     false,
     'The caller or the process stopped before a response arrived.',
-    'Repeat it if it is still needed; a message needs the same key or id.'
+    'Repeat it if it is still needed. If it was a message, use the same key or id.'
   ),
   OVERLOADED: entry(
     5,
