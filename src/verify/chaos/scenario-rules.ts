@@ -1,11 +1,13 @@
 import type { FieldPath, Violation } from '../../config/checked-yaml.ts'
-import { plannedNames } from './cluster/cluster-plan.ts'
+import { mayHaveGateway, plannedNames } from './cluster/cluster-plan.ts'
 import { type ClusterNames, parseTarget, targetFields } from './faults/targets.ts'
 import {
   type FaultAction,
   faultActions,
   isLinkAction,
   isOperation,
+  killsNodes,
+  mayDisconnect,
   type Scenario,
   type ScenarioFault,
   scenarioSchema
@@ -16,6 +18,9 @@ export type ClusterKind = 'temporary' | 'running'
 
 type FaultField = Exclude<keyof ScenarioFault, 'do' | 'at' | 'every' | 'alone' | 'times'>
 type Written = Readonly<Record<string, unknown>>
+/** The cluster that the drill starts. */
+type Planned = ClusterNames & Pick<Scenario, 'layout'>
+type Fits = (action: FaultAction, mayHitGateway: boolean) => boolean
 
 const movers: readonly FaultAction[] = ['moveSlots', 'addSet', 'removeSet']
 /** Faults that are complete when they end, and need not be undone. */
@@ -47,9 +52,7 @@ const userBudgetBytes = 64 * 1024
 const largeMeanBytes = 12 * 1024
 
 /** The faults that an expectation needs, because it cannot be checked without them. */
-const subjects: Readonly<
-  Partial<Record<keyof Scenario['expect'], readonly [string, (action: FaultAction) => boolean]>>
-> = {
+const subjects: Readonly<Partial<Record<keyof Scenario['expect'], readonly [string, Fits]>>> = {
   refusals: ['operations', isOperation],
   operations: ['operations', isOperation],
   slotsMoved: ['moves of slots', action => movers.includes(action)],
@@ -58,8 +61,9 @@ const subjects: Readonly<
   firstAckMedianMs: ['faults', () => true],
   untouchedTimes: ['faults', () => true],
   duringMs: ['faults', () => true],
-  wrongOnlineMs: ['faults', () => true],
-  usersBackMs: ['faults', () => true]
+  convergeMs: ['faults', () => true],
+  wrongOnlineMs: ['a fault that kills a gateway', (action, hits) => hits && killsNodes(action)],
+  usersBackMs: ['a fault that disconnects users', (action, hits) => hits && mayDisconnect(action)]
 }
 
 /**
@@ -71,7 +75,7 @@ export function violations(written: unknown, cluster: ClusterKind): Violation[] 
   const faults = (Array.isArray(file.faults) ? file.faults : []).map(asObject)
   const [sets, layout] = [valid(file, 'sets'), valid(file, 'layout')]
   const isKnown = cluster === 'temporary' && sets !== undefined && layout !== undefined
-  const names = isKnown ? plannedNames({ sets, layout }) : undefined
+  const names = isKnown ? { ...plannedNames({ sets, layout }), layout } : undefined
   return [
     ...faults.flatMap((fault, i) => [
       ...faultViolations(fault, ['faults', i]),
@@ -102,6 +106,14 @@ function faultViolations(fault: Written, path: FieldPath): Violation[] {
   if (has('to') && !has('from') && isLinkAction(action)) {
     found.push(noEffect([...path, 'to'], 'without `from`'))
   }
+  if (action === 'clockOffset' && fault.offsetMs === 0) {
+    found.push(noEffect([...path, 'offsetMs'], 'with the value 0'))
+  }
+  const flap =
+    action === 'flap' ? scenarioSchema.shape.faults.safeParse([fault]).data?.[0] : undefined
+  if (flap !== undefined && flap.flapMs >= flap.seconds * 1_000) {
+    found.push(noEffect([...path, 'flapMs'], 'unless it is shorter than `seconds`; use `cut`'))
+  }
   if (!has('at') && !has('every')) {
     found.push(needs('`at` (seconds after the fault-free start) or `every` (interval in seconds)'))
   }
@@ -113,7 +125,7 @@ function faultViolations(fault: Written, path: FieldPath): Violation[] {
   return found
 }
 
-function targetViolations(fault: Written, at: FieldPath, names?: ClusterNames): Violation[] {
+function targetViolations(fault: Written, at: FieldPath, names?: Planned): Violation[] {
   return targetFields.flatMap(field => {
     const text = fault[field]
     if (typeof text !== 'string') return []
@@ -126,9 +138,17 @@ function targetViolations(fault: Written, at: FieldPath, names?: ClusterNames): 
     if (field === 'to' && text === fault.from && ['node', 'leader'].includes(target.kind)) {
       return noEffect(path, 'with the same node as `from`')
     }
-    const isArbiter = names !== undefined && 'group' in target && target.group === 'arbiter'
-    return fault.do === 'drain' && isArbiter ? noEffect(path, 'on nodes without a gateway') : []
+    const isIdle = fault.do === 'drain' && field === 'target' && !mayHitGateway(fault, names)
+    return isIdle ? noEffect(path, 'on nodes without a gateway') : []
   })
+}
+
+/** True also if the cluster or the target is not known. */
+function mayHitGateway(fault: Written, names?: Planned): boolean {
+  const text = fault.target ?? fault.from
+  if (names === undefined || typeof text !== 'string') return true
+  const target = parseTarget(text, names)
+  return typeof target === 'string' || mayHaveGateway(target, names.layout)
 }
 
 function timeViolations(file: Written, faults: readonly Written[]): Violation[] {
@@ -172,13 +192,14 @@ function workloadViolations(file: Written): Violation[] {
 }
 
 /** Expectations and operations that need a fault which the scenario does not have. */
-function unmetNeeds(file: Written, faults: readonly Written[], names?: ClusterNames): Violation[] {
+function unmetNeeds(file: Written, faults: readonly Written[], names?: Planned): Violation[] {
   const actions = faults.flatMap(fault => faultActions.find(known => known === fault.do) ?? [])
   // A misspelled fault may be the one that is needed.
   if (actions.length < faults.length) return []
   const found: Violation[] = []
   for (const [field, [what, fits]] of Object.entries(subjects)) {
-    if (asObject(file.expect)[field] === undefined || actions.some(fits)) continue
+    if (asObject(file.expect)[field] === undefined) continue
+    if (actions.some((action, i) => fits(action, mayHitGateway(faults[i]!, names)))) continue
     found.push(noEffect(['expect', field], `without ${what}`))
   }
   if (actions.includes('addSet')) return found

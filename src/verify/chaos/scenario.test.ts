@@ -104,6 +104,9 @@ describe('scenarios', () => {
     ['do: kill, target: clients, at: 1', /no effect with `clients`/],
     ['do: cut, from: node s1-a, to: node s1-a, at: 1', /no effect with the same node/],
     ['do: drain, target: leader of arbiter, at: 1', /no effect on nodes without a gateway/],
+    ['do: drain, target: node s1-c, at: 1', /no effect on nodes without a gateway/],
+    ['do: clockOffset, target: zone a, offsetMs: 0, at: 1', /offsetMs has no effect/],
+    ['do: flap, target: zone a, flapMs: 1000, at: 1', /flapMs has no effect unless it is shorter/],
     ['do: removeSet, at: 1', /no effect without `addSet`/],
     ['do: kill, at: 1', /needs a `target`/],
     ['do: cut, at: 1', /needs either `target` .* or `from`/],
@@ -128,6 +131,15 @@ describe('scenarios', () => {
     ['leastSeconds: 31', /leastSeconds is more than `seconds`/],
     ['expect: { refusals: 0 }', /expect.refusals has no effect without operations/],
     ['expect: { firstAckMs: 500 }', /expect.firstAckMs has no effect without faults/],
+    ['expect: { convergeMs: 500 }', /expect.convergeMs has no effect without faults/],
+    [
+      'expect: { wrongOnlineMs: 1, usersBackMs: 1 }\nfaults: [{ do: pause, target: zone a, at: 1 }]',
+      /wrongOnlineMs has no effect without a fault that kills a gateway/
+    ],
+    [
+      'expect: { usersBackMs: 1 }\nlayout: split\nfaults: [{ do: kill, target: leader of s1, at: 1 }]',
+      /usersBackMs has no effect without a fault that disconnects users/
+    ],
     ['workload: { users: 3, tenants: 2 }', /requires at least two users per tenant/],
     ['workload: { users: 2, largeMessages: 1 }', /largeMessages makes each user send 614400 bytes/],
     ['workload: { backends: 0, backendOperationsPerSecond: 9 }', /without `backends`/],

@@ -57,6 +57,12 @@ export const isLinkAction = (action: FaultAction): action is LinkAction =>
   linkActions.some(known => known === action)
 export const isOperation = (action: FaultAction): action is Operation =>
   operations.some(known => known === action)
+/** The fault begins with SIGKILL, and its nodes are down until it ends. */
+export const killsNodes = (action: FaultAction): boolean =>
+  ['kill', 'wipe', 'bitRot', 'powerLoss'].includes(action)
+/** The fault can end the connections of users. */
+export const mayDisconnect = (action: FaultAction): boolean =>
+  !isOperation(action) && !isNodeAction(action)
 
 const seconds = z.number().min(0.05).max(86_400)
 const selection = z.string().min(1).max(80)

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest'
+import { Prng } from '../../../base/prng.ts'
 import { parseConfig } from '../../../config/config.ts'
 import { userGroups } from '../../traffic/user-names.ts'
-import { namesOf } from '../faults/targets.ts'
-import { clusterPlan, plannedNames } from './cluster-plan.ts'
+import { gatewaysOn, namesOf, nodesOf, parseTarget, type Target } from '../faults/targets.ts'
+import { clusterPlan, mayHaveGateway, plannedNames } from './cluster-plan.ts'
 
 /** `node: roles` for each process. */
 async function processes(sets: number, layout: 'together' | 'apart' | 'split'): Promise<string[]> {
@@ -75,3 +76,26 @@ it.each(['together', 'apart', 'split'] as const)('names are known in advance: %s
     nodes: actual.nodes.toSorted()
   })
 })
+
+it.each(['together', 'apart', 'split'] as const)(
+  'gateways are known in advance: %s',
+  async layout => {
+    const config = parseConfig(await clusterPlan({ sets: 1, layout }))
+    const names = namesOf(config)
+    const parts = ['leader', 'follower', 'followers', 'minority', 'majority', 'all']
+    for (const text of [
+      ...['everything', 'clients', 'router of s1', 'transfer of any', 'logic of s1'],
+      ...names.nodes.map(id => `node ${id}`),
+      ...names.zones.map(zone => `zone ${zone}`),
+      ...parts.flatMap(part => [`${part} of s1`, `${part} of arbiter`])
+    ]) {
+      const target = parseTarget(text, names) as Target
+      const selected = Array.from({ length: 30 }, (_, seed) => {
+        const leaders = new Map([['s1', `s1-${'abc'[seed % 3]}`]]).set('arbiter', 'a1')
+        return nodesOf(target, config, leaders, new Prng(seed), () => true)
+      })
+      const gateways = selected.flat().flatMap(node => gatewaysOn(node, config))
+      expect(mayHaveGateway(target, layout), text).toBe(gateways.length > 0)
+    }
+  }
+)

@@ -3,7 +3,7 @@ import type { ClusterConfigInput } from '../../../config/schema.ts'
 import { freePorts } from '../../../launch/free-ports.ts'
 import { wholeClusterConfig } from '../../../launch/whole-cluster.ts'
 import { tenantPrefix } from '../../traffic/user-names.ts'
-import type { ClusterNames } from '../faults/targets.ts'
+import type { ClusterNames, Target } from '../faults/targets.ts'
 import type { Scenario } from '../scenario.ts'
 
 type NodeInput = ClusterConfigInput['nodes'][number]
@@ -24,6 +24,18 @@ export function plannedNames({ sets, layout }: Pick<Scenario, 'sets' | 'layout'>
   const alone = standAlone[layout].flatMap(([initial]) => [`${initial}1`, `${initial}2`])
   const ofSets = setIds(sets).flatMap(set => [...zones, ...alone].map(end => `${set}-${end}`))
   return { nodes: [...ofSets, 'a1', 'a2', 'a3'], zones, sets: setIds(sets) }
+}
+
+/** Whether the target can select a node with a gateway in the result of `clusterPlan`. */
+export function mayHaveGateway(target: Target, layout: Scenario['layout']): boolean {
+  const isAlone = standAlone[layout].includes('transfer')
+  if (target.kind === 'everything') return true
+  if (target.kind === 'clients') return false
+  if (target.kind === 'node') return (isAlone ? /-t\d$/ : /-[ab]$/).test(target.id)
+  if (target.kind === 'zone') return target.zone !== 'c'
+  if (target.group === 'arbiter') return false
+  if (target.kind !== 'role') return target.kind === 'all' || !isAlone
+  return target.role === 'transfer' || !(isAlone || standAlone[layout].includes(target.role))
 }
 
 /**

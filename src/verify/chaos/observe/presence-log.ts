@@ -1,4 +1,5 @@
 import type { FaultRecord } from '../report/recovery.ts'
+import { killsNodes } from '../scenario.ts'
 
 /** How long lookups returned a dead gateway for some user. */
 export interface WrongOnline {
@@ -87,7 +88,7 @@ export class PresenceLog {
   ): WrongOnline[] {
     const found: WrongOnline[] = []
     for (const [fault, { action, nodes, atMs }] of faults.entries()) {
-      if (action !== 'kill' && action !== 'wipe' && action !== 'bitRot') continue
+      if (!killsNodes(action)) continue
       for (const transfer of nodes.flatMap(gatewaysOf)) {
         const dead = [...this.#lives.values()]
           .filter(one => one.transfer === transfer && one.firstMs < atMs)

@@ -1,7 +1,7 @@
 import type { Outage } from '../../traffic/connection-log.ts'
 import type { IdleCut } from '../../traffic/service-trial/idle-users.ts'
 import type { FaultRecord } from '../report/recovery.ts'
-import { isNodeAction, isOperation } from '../scenario.ts'
+import { mayDisconnect } from '../scenario.ts'
 
 /** How long devices took to reconnect after a fault of their gateway. */
 export interface UsersBack {
@@ -28,7 +28,7 @@ export function usersBack(
   endMs: number
 ): UsersBack[] {
   const takes = faults.map(({ action, nodes }) => {
-    return isOperation(action) || isNodeAction(action) ? [] : nodes.flatMap(gatewaysOf)
+    return mayDisconnect(action) ? nodes.flatMap(gatewaysOf) : []
   })
   return faults.flatMap(({ atMs, undoneMs }, fault) => {
     const overMs = undoneMs || endMs
