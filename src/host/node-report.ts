@@ -148,8 +148,8 @@ function entriesOf({ host, roles }: NodeConfig, scheme: string): NodeStatus['ent
 }
 
 function sightOf(set: string, api: ReplicaApi): NodeSight['replicas'][number] {
-  const { id: replica, term, leader } = api.status()
-  return { set, replica, term, leader }
+  const { id: replica, term, leader, commit, lastIndex } = api.status()
+  return { set, replica, term, leader, commit, lastIndex }
 }
 
 /** @param listed whether the replica is in the routing table. */

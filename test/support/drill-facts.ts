@@ -95,6 +95,7 @@ export function facts(change: Partial<RunFacts> = {}): RunFacts {
       { atMs: 900, group: 's1', node: 's1-a', term: 1, untilMs: 6_000 },
       { atMs: 6_150, group: 's1', node: 's1-b', term: 2, untilMs: 12_000 }
     ],
+    commitWaits: [],
     followings: [
       { ...following, atMs: 900, node: 's1-a' },
       { ...following, atMs: 950, node: 's1-b' },

@@ -100,7 +100,6 @@ class ChaosRun {
     const { scenario, seed, roll, signal } = options
     this.#options = options
     this.#arena = arena
-    this.#deaths = arena.processes && new ProcessDeaths(arena.processes)
     const leaders = new Map<string, string>()
     this.#schedule = new FaultSchedule({
       arena,
@@ -111,7 +110,8 @@ class ChaosRun {
       signal,
       onEvent: event => this.#reportEvent(event)
     })
-    // Must be last: it polls the cluster until `end`.
+    // Must be last: they poll the cluster until `end`.
+    this.#deaths = arena.processes && new ProcessDeaths(arena.processes)
     this.#watch = new ClusterWatch(arena.cluster, this.#history, leaders)
   }
 
@@ -135,7 +135,6 @@ class ChaosRun {
     else missing.push('messages were not read back, because the cluster had not settled')
     this.#phase = 'judging'
     this.#progress()
-    await this.#deaths?.look()
     // Let an interruption be noticed before the synchronous work begins.
     await pause(0)
     this.#throwIfStopped()
@@ -157,7 +156,7 @@ class ChaosRun {
     } finally {
       await this.#watch.end()
       await this.#presence?.end()
-      await Promise.all([this.#workload?.close(), this.#trial?.close()])
+      await Promise.all([this.#deaths?.end(), this.#workload?.close(), this.#trial?.close()])
     }
   }
 
@@ -223,7 +222,6 @@ class ChaosRun {
     const ticker = setInterval(() => {
       this.#progress()
       processors.look()
-      void this.#deaths?.look()
       void this.#followTable(workload)
     }, progressMs)
     try {
@@ -324,7 +322,8 @@ class ChaosRun {
     if (this.#options.signal.aborted) throw new RingsetError('CANCELLED', 'the drill was stopped')
   }
 
-  #report(startMs: number, endMs: number, missing: readonly string[]): ChaosReport {
+  async #report(startMs: number, endMs: number, missing: readonly string[]): Promise<ChaosReport> {
+    const deaths = await this.#deaths?.end()
     const { scenario, seed, reportDirectory, signal } = this.#options
     const { cluster, processes } = this.#arena
     const gatewaysOf = (node: string): string[] => gatewaysOn(node, cluster.config)
@@ -358,11 +357,12 @@ class ChaosRun {
       failStops,
       powerLossUnable: this.#arena.disks?.unable,
       failures: [...failures, ...this.#failures],
-      deaths: this.#deaths?.found,
+      deaths,
       wrongOnline: this.#presenceLog.after(faults, gatewaysOf, endMs),
       usersBack: usersBack(faults, outages, gatewaysOf, endMs),
       gatewaysOf: (uid, atMs) => this.#presenceLog.gatewaysOf(uid, atMs),
       leaderChanges: this.#watch.leaderChanges,
+      commitWaits: this.#watch.commitWaits.long,
       followings: this.#watch.followings,
       epochChanges: this.#watch.epochChanges,
       sights: this.#watch.sights,

@@ -4,6 +4,7 @@ import type { NodeConfig } from '../../../config/schema.ts'
 import type { NodeSight } from '../../../control/control-source.ts'
 import type { HistoryRecorder } from '../../traffic/history-recorder.ts'
 import type { DrillCluster } from '../cluster/arena.ts'
+import { CommitWaits } from './commit-waits.ts'
 import type { FollowingChange } from './followings.ts'
 
 /** Interval for polling a node. */
@@ -60,6 +61,7 @@ export class ClusterWatch {
   readonly leaderChanges: LeaderChange[] = []
   readonly epochChanges: EpochChange[] = []
   readonly followings: FollowingChange[] = []
+  readonly commitWaits = new CommitWaits()
   /** All processes that ran at any time. */
   readonly sights: NodeSights[] = []
   /** All nodes that existed at any time. */
@@ -176,7 +178,8 @@ export class ClusterWatch {
     this.followings.push(change)
   }
 
-  #sawLeader(id: string, { set, replica, term, leader }: NodeSight['replicas'][number]): void {
+  #sawLeader(id: string, sight: NodeSight['replicas'][number]): void {
+    const { set, replica, term, leader } = sight
     if (leader === 0) return
     const group = groupOf(set)
     const endpoint = set === '' ? 'arbiter' : `router/${set}`
@@ -184,6 +187,7 @@ export class ClusterWatch {
     const last = this.#leading.get(group)
     if (leader !== replica || term < (last?.term ?? 0)) return
     const atMs = performance.now()
+    this.commitWaits.saw(group, id, sight, atMs)
     if (last?.term === term && atMs - last.untilMs <= silentMs) {
       last.untilMs = atMs
       return

@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { causeOfDeath } from './process-deaths.ts'
+import { until } from '../../../../test/support/until.ts'
+import type { NodeProcess } from '../../../launch/node-process.ts'
+import { causeOfDeath, ProcessDeaths } from './process-deaths.ts'
 
 const startedAtMs = Date.parse('2026-12-23T10:00:00.000Z')
 const line = (second: number, facts: object): string =>
@@ -33,4 +35,26 @@ describe('the cause of a death', () => {
     const before = [failed(-5, 'of the process before')]
     expect(causeOfDeath(before, { startedAtMs })).toContain('no failure in its log')
   })
+})
+
+it('deaths are found when they happen, each once, also if the node runs again at the end', async () => {
+  let ended = [{ id: 's1-a', pid: 1, startedAtMs }] as NodeProcess[]
+  let looks = 0
+  const deaths = new ProcessDeaths({
+    dataDirectory: 'nowhere',
+    endedByThemselves: () => {
+      looks++
+      return ended
+    },
+    endingOf: async () => 'SIGKILL'
+  })
+  await until('the processes were examined twice', () => looks >= 2)
+  ended = [{ id: 's1-b', pid: 2, startedAtMs }] as NodeProcess[]
+  const endMs = performance.now()
+  const found = await deaths.end()
+  expect(found.map(({ node, atMs }) => [node, atMs < endMs])).toEqual([
+    ['s1-a', true],
+    ['s1-b', false]
+  ])
+  expect(found[0]!.cause).toBe('ended with SIGKILL, no failure in its log')
 })

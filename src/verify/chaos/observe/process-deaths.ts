@@ -4,6 +4,8 @@ import type { RunningCluster } from '../../../launch/running-cluster.ts'
 
 const tailBytes = 64 * 1024
 const causeMaxLength = 300
+/** Once a node has restarted, the end of its old process is no longer visible. */
+const lookMs = 500
 
 /** A process that ended without a fault or operation. */
 export interface ProcessDeath {
@@ -14,28 +16,38 @@ export interface ProcessDeath {
   readonly cause: string
 }
 
-/** Finds processes of a cluster that end unexpectedly. */
-export class ProcessDeaths {
-  readonly found: ProcessDeath[] = []
-  readonly #cluster: RunningCluster
-  readonly #known = new Set<number>()
+type Processes = Pick<RunningCluster, 'dataDirectory' | 'endedByThemselves' | 'endingOf'>
 
-  constructor(cluster: RunningCluster) {
+/** Finds processes of a cluster that end unexpectedly, from its creation until `end`. */
+export class ProcessDeaths {
+  readonly #cluster: Processes
+  readonly #found = new Map<number, Promise<ProcessDeath>>()
+  readonly #timer = setInterval(() => this.#look(), lookMs)
+
+  constructor(cluster: Processes) {
     this.#cluster = cluster
   }
 
-  /** Call it often: once a node has restarted, the end of its old process is no longer visible. */
-  async look(): Promise<void> {
-    const folder = dataFolder(this.#cluster.dataDirectory)
+  /** Returns the deaths in the order in which they were noticed. */
+  end(): Promise<ProcessDeath[]> {
+    clearInterval(this.#timer)
+    this.#look()
+    return Promise.all(this.#found.values())
+  }
+
+  #look(): void {
     for (const died of this.#cluster.endedByThemselves()) {
-      if (this.#known.has(died.pid)) continue
-      this.#known.add(died.pid)
-      const atMs = performance.now()
-      const failure = causeOfDeath(logTail(died.id, folder, tailBytes), died)
-      const ending = await this.#cluster.endingOf(died)
-      const cause = ending === undefined ? failure : `ended with ${ending}, ${failure}`
-      this.found.push({ node: died.id, atMs, cause })
+      if (!this.#found.has(died.pid)) this.#found.set(died.pid, this.#describe(died))
     }
+  }
+
+  async #describe(died: NodeProcess): Promise<ProcessDeath> {
+    const atMs = performance.now()
+    const folder = dataFolder(this.#cluster.dataDirectory)
+    const failure = causeOfDeath(logTail(died.id, folder, tailBytes), died)
+    const ending = await this.#cluster.endingOf(died)
+    const cause = ending === undefined ? failure : `ended with ${ending}, ${failure}`
+    return { node: died.id, atMs, cause }
   }
 }
 

@@ -71,6 +71,28 @@ describe('compared reports', () => {
     ])
   })
 
+  it('call it worse if sets recover only after a few of the faults', () => {
+    const changeWith = (never: number) => {
+      const recoveries = [recovered(80, 12 - never), recovered(null, never)].flatMap(
+        one => one.recoveries!
+      )
+      const { figures } = compareReports(runs([80]), runs([1], { recoveries }))
+      return figures.find(({ measure }) => measure === 'first-ack p50')!.change
+    }
+    expect([changeWith(1), changeWith(7)]).toEqual(['same', 'worse'])
+  })
+
+  it('show the longest wait, and compare it over several runs', () => {
+    const waitOf = (count: number) => {
+      const waited = (ms: number) =>
+        runs(Array(count).fill(80), { longestWait: { ...report.longestWait!, ms } })
+      const { figures } = compareReports(waited(6_500), waited(90_000))
+      return figures.find(({ measure }) => measure === 'longest wait')
+    }
+    expect(waitOf(1)).toMatchObject({ before: 6_500, after: 90_000, change: 'same' })
+    expect(waitOf(5)).toMatchObject({ change: 'worse' })
+  })
+
   it('list scenarios that no longer pass, and those of only one report', () => {
     const before = [...runs([1]), ...runs([1], { scenario: 'b' })]
     const after = [...runs([1], { verdict: 'fail' }), ...runs([1], { scenario: 'c' })]

@@ -1,5 +1,5 @@
 import { RingsetError } from '../../../base/errors.ts'
-import { percentiles } from './recovery.ts'
+import { type Percentiles, percentiles } from './recovery.ts'
 import type { ChaosReport } from './report.ts'
 import { measuresOf, type SuiteMeasures, worstVerdict } from './suite-rows.ts'
 
@@ -9,7 +9,7 @@ export interface ComparedFigure {
   /** `first-ack p99` and the like, in milliseconds. */
   readonly measure: string
   readonly before: number
-  /** Null: measured before, but in no run now. The cluster may not have recovered. */
+  /** Null: measured before, but now in no run, or after less than half of the faults. */
   readonly after: number | null
   /** `after / before`; null if `before` is 0 or `after` is null. */
   readonly ratio: number | null
@@ -40,7 +40,8 @@ const several = { runs: 5, times: 2, ms: 100 }
 /** Medians of fewer times are not reliable. */
 const timesLeast = 5
 /** Every set that recovers has these times. The others depend on which nodes a fault hits. */
-const ofEveryRecovery: readonly (keyof SuiteMeasures)[] = ['firstAck', 'firstDelivery', 'fullRate']
+const isOfEveryRecovery = (field: keyof SuiteMeasures): boolean =>
+  ['firstAck', 'firstDelivery', 'fullRate'].includes(field)
 
 const measureNames: Readonly<Record<keyof SuiteMeasures, string>> = {
   ack: 'ack',
@@ -126,23 +127,36 @@ function figuresOf(
   before: readonly ChaosReport[],
   after: readonly ChaosReport[]
 ): ComparedFigure[] {
-  const perRun = (runs: readonly ChaosReport[]): SuiteMeasures[] =>
-    runs.map(run => measuresOf([run]))
-  const [old, now] = [perRun(before), perRun(after)]
-  return (Object.keys(measureNames) as (keyof SuiteMeasures)[]).flatMap(field =>
-    (['p50Ms', 'p99Ms'] as const).flatMap(percentile => {
-      const times = (all: readonly SuiteMeasures[]): number[] =>
-        all.flatMap(one => (one[field].count === 0 ? [] : [one[field][percentile]]))
-      if (times(old).length === 0) return []
+  const figures = (Object.keys(measureNames) as (keyof SuiteMeasures)[]).flatMap(field => {
+    const [old, now] = [timesOf(before, field), timesOf(after, field)]
+    if (old.length === 0) return []
+    const count = (all: readonly Percentiles[]): number =>
+      all.reduce((sum, one) => sum + one.count, 0)
+    const unrecovered = now.length === 0 && isOfEveryRecovery(field)
+    const few = count(old) < timesLeast || (count(now) < timesLeast && !unrecovered)
+    return (['p50Ms', 'p99Ms'] as const).map(percentile => {
       const measure = `${measureNames[field]} ${percentile.slice(0, 3)}`
-      const count = (all: readonly SuiteMeasures[]): number =>
-        all.reduce((sum, one) => sum + one[field].count, 0)
-      const unrecovered = count(now) === 0 && ofEveryRecovery.includes(field)
-      const few = count(old) < timesLeast || (count(now) < timesLeast && !unrecovered)
+      const times = (all: readonly Percentiles[]): number[] => all.map(one => one[percentile])
       const judged = percentile === 'p50Ms' && !few
-      return [{ scenario, measure, ...changeOf(times(old), times(now), judged) }]
+      return { scenario, measure, ...changeOf(times(old), times(now), judged) }
     })
-  )
+  })
+  const waits = (runs: readonly ChaosReport[]): number[] =>
+    runs.flatMap(({ longestWait }) => longestWait?.ms ?? [])
+  if (waits(before).length === 0) return figures
+  // The longest wait is a single time, so only several runs are reliable.
+  const wait = changeOf(waits(before), waits(after), before.length >= several.runs)
+  return [...figures, { scenario, measure: 'longest wait', ...wait }]
+}
+
+/** The times of the runs that have any. There is no median if sets mostly did not recover. */
+function timesOf(runs: readonly ChaosReport[], field: keyof SuiteMeasures): Percentiles[] {
+  return runs.flatMap(run => {
+    const times = measuresOf([run])[field]
+    const ofSets = run.recoveries.filter(({ set }) => set !== 'arbiter').length
+    const leastCount = isOfEveryRecovery(field) ? ofSets / 2 : 0
+    return times.count > 0 && times.count >= leastCount ? [times] : []
+  })
 }
 
 type Change = Omit<ComparedFigure, 'scenario' | 'measure'>

@@ -1,6 +1,6 @@
 import type { MessageSample } from '../../traffic/message-sample.ts'
 import type { FaultRecord } from './recovery.ts'
-import type { RunFacts } from './report-checks.ts'
+import { type RunFacts, unexpectedDeaths } from './report-checks.ts'
 import type { UsualWaits } from './user-checks.ts'
 
 /** The user who waited longest in a drill, and how many others waited. */
@@ -17,6 +17,8 @@ export interface LongestWait {
   readonly from: number
   /** Index of the fault that explains the wait; null: none does. */
   readonly fault: number | null
+  /** The node that had last died unexpectedly when the wait began; null: none had. */
+  readonly died: string | null
   /** The user waits this long without any fault, much longer than the others; null: no. */
   readonly usualMs: number | null
   /** Users who sent or received a message, and how many of them waited more than a second. */
@@ -74,6 +76,8 @@ export function longestWait(facts: RunFacts, usual: UsualWaits): LongestWait | u
     ended: untilMs > 0,
     from: Math.round(Math.max(0, fromMs - startMs)) / 1_000,
     fault: isUsual ? null : faultBehind(worst, faults, endMs),
+    // A death is noticed with a delay.
+    died: unexpectedDeaths(facts).findLast(({ atMs }) => atMs < fromMs + longMs)?.node ?? null,
     usualMs: isUsual ? slowMs : null,
     users: longest.size,
     waitedOverSecond: [...longest.values()].filter(ms => ms > longMs).length

@@ -16,8 +16,10 @@ const compared = z.object({
   verdict: z.enum(['pass', 'fail', 'inconclusive', 'interrupted']),
   conditions: z.object({ scenarioCrc32: z.int(), machine: z.string(), saturated: z.boolean() }),
   messages: z.object({ ack: times, delivery: times }),
+  longestWait: z.object({ ms }).nullable(),
   recoveries: z.array(
     z.object({
+      set: z.string(),
       detectedMs: ms.nullable(),
       electedMs: ms.nullable(),
       convergedMs: ms.nullable(),

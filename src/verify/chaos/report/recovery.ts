@@ -2,7 +2,7 @@ import type { MessageSample } from '../../traffic/message-sample.ts'
 import type { LeaderChange } from '../observe/cluster-watch.ts'
 import { type FollowingChange, followedAt, noticedAt } from '../observe/followings.ts'
 import type { FaultAction } from '../scenario.ts'
-import { SetTraffic } from './set-traffic.ts'
+import { inTimeMs, SetTraffic } from './set-traffic.ts'
 
 /** A fault that was injected. */
 export interface FaultRecord {
@@ -47,8 +47,8 @@ export interface Recovery {
   readonly firstDeliveryMs: number | null
   /**
    * End of the first half second after the first acknowledgement in which the share of messages
-   * acknowledged in time is 95 % of that before the fault. Messages of the backlog were due earlier
-   * and do not count.
+   * acknowledged in time is 95 % of that before the fault, and remains so for the rest of the
+   * fault. Messages of the backlog were due earlier and do not count.
    */
   readonly fullRateMs: number | null
 }
@@ -116,7 +116,7 @@ export function recoveries(
   const sets = new Set([...faults.flatMap(fault => fault.sets), 'arbiter'])
   const traffics = new Map([...sets].map(set => [set, new SetTraffic(set, samples)]))
   return faults.flatMap((record, fault) => {
-    const { atMs, inForceMs, sets: own } = record
+    const { atMs, inForceMs, undoneMs, sets: own } = record
     // Acknowledgements before the fault was in force say nothing about it.
     const fromMs = Math.max(atMs, inForceMs)
     const since = (seenMs: number | null | undefined): number | null => {
@@ -127,6 +127,9 @@ export function recoveries(
       const traffic = traffics.get(set)!
       const led = succession(faults, record, set, leadership, endMs)
       const firstAckMs = traffic.firstAck(fromMs, endMs)
+      const later = faults.filter(one => one.atMs > atMs && one.sets.includes(set))
+      // The repair and the next fault delay messages for reasons of their own.
+      const aloneMs = Math.min(undoneMs || endMs, ...later.map(one => one.atMs)) - inTimeMs
       return {
         fault,
         set,
@@ -136,7 +139,10 @@ export function recoveries(
         firstAckMs: since(firstAckMs),
         firstDeliveryMs: since(traffic.firstDelivery(fromMs, endMs)),
         // Earlier acknowledgements belong to requests that were in progress when the fault began.
-        fullRateMs: firstAckMs === null ? null : since(fullRateAt(traffic, atMs, firstAckMs, endMs))
+        fullRateMs:
+          firstAckMs === null
+            ? null
+            : since(fullRateAt(traffic, { atMs, firstAckMs, aloneMs, endMs }))
       }
     })
   })
@@ -176,17 +182,21 @@ function succession(
   }
 }
 
+/**
+ * Half a second has few messages, and may lack those of the users who still wait. So the rate must
+ * also hold from there until `aloneMs`.
+ */
 function fullRateAt(
   traffic: SetTraffic,
-  atMs: number,
-  firstAckMs: number,
-  endMs: number
+  times: Readonly<Record<'atMs' | 'firstAckMs' | 'aloneMs' | 'endMs', number>>
 ): number | null {
+  const { atMs, firstAckMs, aloneMs, endMs } = times
   const wanted = fullRate * (traffic.inTime(atMs - rateBeforeMs, atMs) ?? 0)
   if (wanted === 0) return null
   for (let fromMs = firstAckMs; fromMs + rateWindowMs <= endMs; fromMs += rateWindowMs / 5) {
     const toMs = fromMs + rateWindowMs
-    if ((traffic.inTime(fromMs, toMs) ?? 0) >= wanted) return toMs
+    const holds = (untilMs: number): boolean => (traffic.inTime(fromMs, untilMs) ?? 0) >= wanted
+    if (holds(toMs) && holds(Math.max(toMs, aloneMs))) return toMs
   }
   return null
 }

@@ -1,9 +1,9 @@
 import { grouped } from '../../../base/counted.ts'
-import { lostMajority } from './leaderless.ts'
 import type { ChaosReport } from './report.ts'
 import { duration, html, type Markup } from './report-html.ts'
 import type { SecondRow } from './report-seconds.ts'
 import { faultText } from './report-words.ts'
+import { lostMajority } from './stalls.ts'
 
 const widthPx = 1_000
 const leftPx = 80
@@ -33,7 +33,7 @@ const latencies: readonly Line[] = [
 
 /** Faults, message rates, latencies and leaders over one time axis. */
 export function timeline(report: ChaosReport): Markup {
-  const { seconds, faults, leaders, leaderless, durationSeconds } = report
+  const { seconds, faults, leaders, stalls, durationSeconds } = report
   const length = Math.max(1, durationSeconds)
   const x = (second: number): number =>
     leftPx + (Math.min(second, length) / length) * (widthPx - leftPx)
@@ -64,15 +64,15 @@ export function timeline(report: ChaosReport): Markup {
         const label = px > node.length * 8 ? node : ''
         return html`<g><rect class="leader" x="${x(at)}" width="${px}" height="18"/><text class="inside" x="${x(at) + 5}" y="13">${label}</text><title>${node} leads ${group} in term ${term} from ${at.toFixed(1)} s</title></g>`
       })
-    const gaps = leaderless
+    const gaps = stalls
       .filter(one => one.group === group)
       .map(gap => {
-        const { from, to, answering, replicas } = gap
+        const { from, to } = gap
         const lost = lostMajority(gap)
         const state = lost ? 'majority lost' : 'no leader'
         const px = Math.max(1, x(to) - x(from))
         const label = px > state.length * 7 ? state : ''
-        return html`<g><rect class="${lost ? 'minority' : 'leaderless'}" x="${x(from)}" width="${px}" height="18"/><text class="inside" x="${x(from) + 5}" y="13">${label}</text><title>${group}: ${state} for ${duration((to - from) * 1_000)} from ${from.toFixed(1)} s, ${answering} of ${replicas} replicas respond</title></g>`
+        return html`<g><rect class="${lost ? 'minority' : 'leaderless'}" x="${x(from)}" width="${px}" height="18"/><text class="inside" x="${x(from) + 5}" y="13">${label}</text><title>${group}: ${state} for ${duration((to - from) * 1_000)} from ${from.toFixed(1)} s${lost ? `: ${lost}` : ''}</title></g>`
       })
     return html`<g transform="translate(0 ${lanesTop + i * lanePx})"><text y="13">${group}</text>${bars}${gaps}</g>\n`
   })
@@ -81,7 +81,8 @@ export function timeline(report: ChaosReport): Markup {
     const { from, to } = fault
     return html`<rect class="fault" x="${x(from)}" y="${topPx}" width="${Math.max(2, x(to) - x(from))}" height="${bottom - topPx}"><title>${i + 1}: ${faultText(fault)}, ${from.toFixed(1)} to ${to.toFixed(1)} s</title></rect>\n`
   })
-  const axis = Array.from({ length: ticks }, (_, i) => (i * length) / ticks).map(
+  const step = Math.ceil(length / ticks)
+  const axis = Array.from({ length: Math.round(length / step) }, (_, i) => i * step).map(
     second => html`<text x="${x(second)}" y="${bottom + 16}">${second} s</text>`
   )
   return html`<svg viewBox="0 0 ${widthPx} ${bottom + 24}" role="img" aria-label="Timeline of the drill">

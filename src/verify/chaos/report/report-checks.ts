@@ -5,6 +5,7 @@ import { tokenMs } from '../../traffic/service-trial/trial-users.ts'
 import type { FailStop } from '../faults/fault-injector.ts'
 import type { OperationOutcome } from '../faults/fault-schedule.ts'
 import type { EpochChange, LeaderChange, NodeSights } from '../observe/cluster-watch.ts'
+import type { CommitWait } from '../observe/commit-waits.ts'
 import type { FollowingChange } from '../observe/followings.ts'
 import type { LogGrowth } from '../observe/log-growth.ts'
 import type { WrongOnline } from '../observe/presence-log.ts'
@@ -42,6 +43,7 @@ export interface RunFacts {
   /** The gateways that held a connection of a user; empty: unknown. */
   readonly gatewaysOf: (uid: string, atMs: number) => string
   readonly leaderChanges: readonly LeaderChange[]
+  readonly commitWaits: readonly CommitWait[]
   readonly followings: readonly FollowingChange[]
   readonly epochChanges: readonly EpochChange[]
   readonly sights: readonly NodeSights[]
@@ -122,7 +124,7 @@ export function ownChecks(
   const checks = [settled(facts), serving(facts), delivered(facts, live, slowUsers)]
   checks.push(happened(facts), carriedOut(facts))
   if (facts.invalid !== undefined) checks.push(unreadable(facts.invalid))
-  if (facts.deaths !== undefined) checks.push(survived(facts, facts.deaths))
+  if (facts.deaths !== undefined) checks.push(survived(facts))
   if (facts.trial !== undefined) checks.push(served(facts, facts.trial))
   if (facts.failStops.length > 0) checks.push(stopped(facts))
   if (facts.powerLossUnable !== undefined) checks.push(untestedPowerLoss(facts.powerLossUnable))
@@ -263,15 +265,20 @@ function carriedOut({ faults, failures }: RunFacts): ReportCheck {
  * A process with a failed disk must stop. The drill itself kills all other processes that a fault
  * ends.
  */
-function survived({ faults, startMs }: RunFacts, deaths: readonly ProcessDeath[]): ReportCheck {
-  const own = deaths.filter(({ node, atMs }) => {
+export function unexpectedDeaths({ faults, deaths = [] }: RunFacts): ProcessDeath[] {
+  return deaths.filter(({ node, atMs }) => {
     return !faults.some(({ action, nodes, atMs: fromMs, undoneMs }) => {
       const fails = action === 'diskFull' || action === 'syncError'
       return fails && nodes.includes(node) && atMs >= fromMs && (undoneMs || atMs) >= atMs
     })
   })
+}
+
+function survived(facts: RunFacts): ReportCheck {
+  const own = unexpectedDeaths(facts)
   const texts = own.map(({ node, atMs, cause }) => {
-    return `${node} at ${((atMs - startMs) / 1_000).toFixed(1)} s: ${cause}`
+    const seconds = (atMs - facts.startMs) / 1_000
+    return `${node} ${seconds < 0 ? 'before the load' : `at ${seconds.toFixed(1)} s`}: ${cause}`
   })
   return {
     name: 'processes',

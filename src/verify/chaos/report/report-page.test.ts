@@ -50,6 +50,20 @@ describe('the page of a report', () => {
     expect(verdictText(alone)).toBe(
       'No check failed, but 1 of 20 checks could not be decided: untouched.'
     )
+    const saturated = { ...alone, conditions: { ...alone.conditions, saturated: true } }
+    expect(adviceText(saturated)).toMatch(/^The undecided checks/)
+  })
+
+  it('prefers an unexpected death to a fault that was over as the cause of the longest wait', () => {
+    const causeOf = (change: Partial<RunFacts>): string | undefined =>
+      /\((.*)\)/.exec(longestWaitText(buildReport(facts(change)))!)?.[1]
+    const samples = traffic(9_000, 9_900, 12_000)
+    const died = (atMs: number) => [{ node: 's1-c', atMs, cause: 'SIGKILL' }]
+    const planned = 'fault 1: kill s1-a, 5.0 to 6.0 s'
+    expect(causeOf({ samples })).toBe(`shortly after ${planned}`)
+    expect(causeOf({ samples, deaths: died(11_000) })).toBe(`shortly after ${planned}`)
+    expect(causeOf({ samples, deaths: died(9_300) })).toBe('s1-c had died unexpectedly')
+    expect(causeOf({ deaths: died(5_000) })).toBe(`${planned}; s1-c had died unexpectedly`)
   })
 
   it('begins an inconclusive verdict with its reason', () => {

@@ -19,7 +19,7 @@ export function reportPage(report: ChaosReport): string {
 <section class="${verdict}"><h2>${verdict}</h2><p>${verdictText(report)}</p><p>${longestWaitText(report) ?? ''}</p><p>${adviceText(report)}</p></section>
 ${factList(report)}
 <h2>Timeline</h2>
-<p>Shaded periods are planned faults. The bars show the leader of each group; amber means that it had none.</p>
+<p>Shaded periods are planned faults. The bars show the leader of each group; amber means that it was electing one, and red that it had no majority, so it could not store anything.</p>
 <div class="wide">${timeline(report)}</div>
 <h2>Checks</h2>
 ${checksTable(report)}

@@ -1,6 +1,7 @@
 import { counted, grouped } from '../../../base/counted.ts'
 import { useText } from '../observe/processor-use.ts'
 import { consequences } from './consequences.ts'
+import type { LongestWait } from './longest-wait.ts'
 import type { ChaosReport } from './report.ts'
 import type { ReportCheck } from './report-checks.ts'
 import { duration } from './report-html.ts'
@@ -84,8 +85,10 @@ export function adviceText(report: ChaosReport): string {
         : 'A pass covers only the faults of this drill.'
     return `${scope} Run all drills before a release: ringset chaos suite.${slow}`
   }
-  if (verdict === 'inconclusive' && report.conditions.saturated) {
-    return 'Run the drill again on a less busy machine.'
+  if (verdict === 'inconclusive') {
+    return report.checks.some(({ ok }) => ok === false)
+      ? 'Run the drill again on a less busy machine.'
+      : 'The undecided checks say what they lacked. Change the scenario or the machine, and run the drill again.'
   }
   if (verdict !== 'fail') return ''
   const cause = report.conditions.saturated
@@ -96,27 +99,35 @@ export function adviceText(report: ChaosReport): string {
 
 /** The user who waited longest, with the reason. Undefined if no message was due. */
 export function longestWaitText(report: ChaosReport): string | undefined {
-  const { longestWait, faults } = report
+  const { longestWait } = report
   if (longestWait === null) return undefined
-  const { user, peer, ms, ended, from, fault, usualMs, users, waitedOverSecond } = longestWait
+  const { user, peer, ms, ended, from, users, waitedOverSecond } = longestWait
   const acknowledgement = longestWait.for === 'acknowledgement'
   const what = acknowledgement
     ? `for the acknowledgement of a message to ${peer}`
     : `for an acknowledged message in the conversation with ${peer}`
-  const cause = fault === null ? undefined : faults[fault]!
-  const unexplained = report.conditions.saturated
-    ? 'not explained by a fault; the machine was saturated'
-    : 'not explained by a fault'
-  const why =
-    cause !== undefined
-      ? `fault ${fault! + 1}: ${faultText(cause)}, ${cause.from.toFixed(1)} to ${cause.to.toFixed(1)} s`
-      : usualMs === null
-        ? unexplained
-        : `not explained by a fault: this user usually waits ${duration(usualMs)}, also without a fault`
+  const why = causeText(longestWait, report)
   const others =
     waitedOverSecond === 0
       ? `None of ${users} users waited more than a second.`
       : `${waitedOverSecond} of ${users} users waited more than a second.`
   const length = `${duration(ms)}${ended ? '' : ', until the drill ended,'}`
   return `Longest wait: ${user} waited ${length} ${what}, starting at ${from.toFixed(1)} s (${why}). ${others}`
+}
+
+/** What may explain the wait. A planned fault that was over is the least likely cause. */
+function causeText(wait: LongestWait, { faults, conditions }: ChaosReport): string {
+  const { from, fault, died, usualMs } = wait
+  const cause = fault === null ? undefined : faults[fault]!
+  const planned =
+    cause &&
+    `fault ${fault! + 1}: ${faultText(cause)}, ${cause.from.toFixed(1)} to ${cause.to.toFixed(1)} s`
+  const death = died === null ? undefined : `${died} had died unexpectedly`
+  if (cause !== undefined && cause.to >= from) return [planned, death].filter(Boolean).join('; ')
+  if (death !== undefined) return death
+  if (planned !== undefined) return `shortly after ${planned}`
+  if (usualMs !== null) {
+    return `not explained by a fault: this user usually waits ${duration(usualMs)}, also without a fault`
+  }
+  return `not explained by a fault${conditions.saturated ? '; the machine was saturated' : ''}`
 }

@@ -211,6 +211,7 @@ describe('a report', () => {
     const ack = { user: 'a', for: 'acknowledgement', peer: 'b', ms: 205, from: 5, fault: 0 }
     expect(longestWait).toEqual({
       ...ack,
+      died: null,
       usualMs: null,
       ended: true,
       users: 2,
@@ -246,12 +247,23 @@ describe('a report', () => {
       answering('s1-b', untilMs),
       answering('s1-c', 12_000)
     ]
-    const gap = { group: 's1', from: 5, to: 5.15, replicas: 3 }
-    const { leaderless } = buildReport(facts({ sights: sights(12_000) }))
-    expect(leaderless).toEqual([{ ...gap, answering: 2 }])
+    const gap = { group: 's1', from: 5, to: 5.15, leader: null, replicas: 3 }
+    const election = buildReport(facts({ sights: sights(12_000) }))
+    expect(election.stalls).toEqual([{ ...gap, answering: 2 }])
+    expect(reportPage(election)).not.toContain('majority lost')
     const lost = buildReport(facts({ sights: sights(6_000) }))
-    expect(lost.leaderless).toEqual([{ ...gap, answering: 1 }])
+    expect(lost.stalls).toEqual([{ ...gap, answering: 1 }])
     expect(reportPage(lost)).toContain('s1: majority lost for 150\u00a0ms')
+    const pageOf = (change: Partial<RunFacts>): string =>
+      reportPage(buildReport(facts({ sights: sights(12_000), ...change })))
+    const [first, second] = facts().leaderChanges
+    expect(pageOf({ leaderChanges: [first!, { ...second!, atMs: 9_000 }] })).toMatch(
+      /majority lost for 3.0.s from 5.0 s: 2 of 3 replicas respond, but cannot elect a leader/
+    )
+    const commitWaits = [{ group: 's1', node: 's1-b', fromMs: 7_000, untilMs: 9_000 }]
+    expect(pageOf({ commitWaits })).toMatch(
+      /majority lost .* no majority stores the entries of s1-b/
+    )
   })
 
   it('fails if the history fails, and is unknown without data to compare', () => {

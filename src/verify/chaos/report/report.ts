@@ -6,7 +6,6 @@ import { isSaturated, machineText, type ProcessorUse } from '../observe/processo
 import type { UsersBack } from '../observe/users-back.ts'
 import { crc32OfScenario } from '../scenario.ts'
 import { untilInterrupted } from './interrupted.ts'
-import { type Leaderless, leaderlessTimes } from './leaderless.ts'
 import { liveDeliveries } from './live-deliveries.ts'
 import { type LongestWait, longestWait } from './longest-wait.ts'
 import {
@@ -22,11 +21,12 @@ import { judgeChecks, ownChecks, type ReportCheck, type RunFacts } from './repor
 import { type SecondRow, secondRows } from './report-seconds.ts'
 import { type WorstMessage, worstMessages } from './report-worst.ts'
 import { resourceChecks } from './resource-checks.ts'
+import { type Stall, stalls } from './stalls.ts'
 import { timeLimits } from './time-limits.ts'
 import { readChecks, sendingOrder, userChecks, usualWaits } from './user-checks.ts'
 
 /** Changes with the fields of the report. */
-export const reportFormat = 5
+export const reportFormat = 6
 
 /** Times of two runs are comparable only if these are equal. */
 interface RunConditions {
@@ -99,7 +99,7 @@ export interface ChaosReport {
     /** When it was last seen as leader. */
     readonly to: number
   }[]
-  readonly leaderless: readonly Leaderless[]
+  readonly stalls: readonly Stall[]
   readonly epochs: readonly { readonly at: number; readonly epoch: number }[]
   readonly seconds: readonly SecondRow[]
   /** Slowest first. */
@@ -175,7 +175,7 @@ export function buildReport(facts: RunFacts): ChaosReport {
     leaders: facts.leaderChanges.map(({ atMs, group, node, term, untilMs }) => {
       return { at: second(atMs), group, node, term, to: second(untilMs) }
     }),
-    leaderless: leaderlessTimes(facts),
+    stalls: stalls(facts),
     epochs: facts.epochChanges.map(({ atMs, epoch }) => ({ at: second(atMs), epoch })),
     seconds: secondRows(samples, startMs, endMs),
     worst: worstMessages(facts),

@@ -3,7 +3,7 @@ import type { MessageSample } from '../../traffic/message-sample.ts'
 type Seen = 'ackedMs' | 'deliveredMs'
 
 /** The time within which an acknowledgement counts as in time. */
-const inTimeMs = 200
+export const inTimeMs = 200
 
 /** The messages of one set, sorted so that queries for a period need not scan all of them. */
 export class SetTraffic {
@@ -11,11 +11,20 @@ export class SetTraffic {
   readonly #sent: readonly MessageSample[]
   /** Messages to receivers who belong to this set, by due time. */
   readonly #received: readonly MessageSample[]
+  /** Messages whose acknowledgement needs this set, as home or as set of the sender. */
+  readonly #passing: readonly MessageSample[]
+  /** Index in `#passing` → the number of earlier messages that were acknowledged in time. */
+  readonly #inTimeBefore: number[] = [0]
 
   constructor(set: string, samples: readonly MessageSample[]) {
     const byDue = (a: MessageSample, b: MessageSample): number => a.dueMs - b.dueMs
     this.#sent = samples.filter(({ homeSet }) => homeSet === set).sort(byDue)
     this.#received = samples.filter(({ receiverSet }) => receiverSet === set).sort(byDue)
+    this.#passing = samples.filter(one => one.homeSet === set || one.senderSet === set).sort(byDue)
+    for (const [i, { dueMs, ackedMs }] of this.#passing.entries()) {
+      const isInTime = ackedMs > 0 && ackedMs - dueMs <= inTimeMs
+      this.#inTimeBefore.push(this.#inTimeBefore[i]! + Number(isInTime))
+    }
   }
 
   /**
@@ -34,13 +43,9 @@ export class SetTraffic {
    * due.
    */
   inTime(fromMs: number, toMs: number): number | undefined {
-    const first = firstWhere(this.#sent, ({ dueMs }) => dueMs > fromMs)
-    const end = firstWhere(this.#sent, ({ dueMs }) => dueMs > toMs)
-    let inTime = 0
-    for (let i = first; i < end; i++) {
-      const { dueMs, ackedMs } = this.#sent[i]!
-      if (ackedMs > 0 && ackedMs - dueMs <= inTimeMs) inTime++
-    }
+    const first = firstWhere(this.#passing, ({ dueMs }) => dueMs > fromMs)
+    const end = firstWhere(this.#passing, ({ dueMs }) => dueMs > toMs)
+    const inTime = this.#inTimeBefore[end]! - this.#inTimeBefore[first]!
     return end > first ? inTime / (end - first) : undefined
   }
 }

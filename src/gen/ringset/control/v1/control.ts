@@ -47,7 +47,7 @@ export interface WatchResponse {
   replicas: ReplicaSight[];
 }
 
-/** The leader that a replica knows. */
+/** The leader that a replica knows, and the progress of its log. */
 export interface ReplicaSight {
   /** Set of the group; empty for the arbiter group. */
   set: string;
@@ -57,6 +57,10 @@ export interface ReplicaSight {
   term: number;
   /** Number of the leader, according to this replica; 0: unknown. */
   leader: number;
+  /** Index of the last entry that the replica knows to be committed. */
+  commit: number;
+  /** Index of the last entry in its log. */
+  lastIndex: number;
 }
 
 /** The status of a node at one time. Counters start at 0 with the process; two samples give a rate. */
@@ -978,7 +982,7 @@ export const WatchResponse: MessageFns<WatchResponse> = {
 };
 
 function createBaseReplicaSight(): ReplicaSight {
-  return { set: "", replica: 0, term: 0, leader: 0 };
+  return { set: "", replica: 0, term: 0, leader: 0, commit: 0, lastIndex: 0 };
 }
 
 export const ReplicaSight: MessageFns<ReplicaSight> = {
@@ -994,6 +998,12 @@ export const ReplicaSight: MessageFns<ReplicaSight> = {
     }
     if (message.leader !== 0) {
       writer.uint32(32).uint32(message.leader);
+    }
+    if (message.commit !== 0) {
+      writer.uint32(40).uint64(message.commit);
+    }
+    if (message.lastIndex !== 0) {
+      writer.uint32(48).uint64(message.lastIndex);
     }
     return writer;
   },
@@ -1043,6 +1053,22 @@ export const ReplicaSight: MessageFns<ReplicaSight> = {
             message.leader = reader.uint32();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.commit = longToNumber(reader.uint64());
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.lastIndex = longToNumber(reader.uint64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1064,6 +1090,8 @@ export const ReplicaSight: MessageFns<ReplicaSight> = {
     message.replica = object.replica ?? 0;
     message.term = object.term ?? 0;
     message.leader = object.leader ?? 0;
+    message.commit = object.commit ?? 0;
+    message.lastIndex = object.lastIndex ?? 0;
     return message;
   },
 };

@@ -1,0 +1,37 @@
+import type { NodeSight } from '../../../control/control-source.ts'
+
+/** A period in which a leader had entries, and did not commit any. Times by `performance.now`. */
+export interface CommitWait {
+  /** Set id or `arbiter`. */
+  readonly group: string
+  readonly node: string
+  readonly fromMs: number
+  untilMs: number
+}
+
+type Progress = Pick<NodeSight['replicas'][number], 'term' | 'commit' | 'lastIndex'>
+
+/** A slow disk or a busy machine can cause a shorter wait. */
+const leastMs = 1_000
+
+/** Finds replicas that remain leaders although no majority stores their entries. */
+export class CommitWaits {
+  /** Those that took at least a second. */
+  readonly long: CommitWait[] = []
+  /** Group → the present wait of its leader. */
+  readonly #open = new Map<string, { readonly progress: Progress; readonly wait: CommitWait }>()
+
+  /** Call it for each observation of the newest leader of a group. */
+  saw(group: string, node: string, progress: Progress, atMs: number): void {
+    const { term, commit, lastIndex } = progress
+    const open = this.#open.get(group)
+    if (open?.progress.term === term && open.progress.commit === commit) {
+      const { wait } = open
+      const wasLong = wait.untilMs - wait.fromMs >= leastMs
+      wait.untilMs = atMs
+      if (!wasLong && atMs - wait.fromMs >= leastMs) this.long.push(wait)
+    } else if (lastIndex > commit) {
+      this.#open.set(group, { progress, wait: { group, node, fromMs: atMs, untilMs: atMs } })
+    } else this.#open.delete(group)
+  }
+}
