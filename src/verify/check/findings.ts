@@ -52,7 +52,7 @@ export class Findings {
       const examples = this.#undecidedExamples
       return { name, ok: 'unknown', judged, violations, detail, examples }
     }
-    const detail = judged === 0 ? 'nothing recorded' : `${judged} ${unit}`
+    const detail = judged === 0 ? 'nothing recorded' : `0 violations ${of}`
     return { name, ok: true, judged, violations, detail, examples: [] }
   }
 }

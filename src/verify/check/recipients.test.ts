@@ -36,7 +36,9 @@ describe('the recipients of a message', () => {
   it('may not be other users, by delivery or by reading', () => {
     const delivered = judged('recipients', receive('c'))
     expect(delivered.red).toEqual(['recipients'])
-    expect(delivered.example).toBe('"c" is no member, and got 1 of "p2p/a/b", first in line 2')
+    expect(delivered.example).toBe(
+      '"c" is no member, and got 1 message of "p2p/a/b", first in line 2'
+    )
     expect(judged('recipients', ...read('c')).red).toEqual(['recipients'])
   })
 

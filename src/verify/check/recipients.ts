@@ -1,3 +1,4 @@
+import { counted } from '../../base/counted.ts'
 import { Findings, quote } from './findings.ts'
 
 interface Share {
@@ -35,7 +36,7 @@ export class Recipients {
       for (const [uid, { line, count }] of shares) {
         findings.judged += count
         if (members.has(uid)) continue
-        const what = `${count} of ${quote(session)}, first in line ${line}`
+        const what = `${counted(count, 'message')} of ${quote(session)}, first in line ${line}`
         findings.bad(() => `${quote(uid)} is no member, and got ${what}`, count)
       }
     }

@@ -26,7 +26,7 @@ describe('the use of processors', () => {
     expect(use.count).toBe(2)
     expect(use.busyShare).toBeCloseTo(0.85)
     expect(use.waitShare).toBeCloseTo(0.3)
-    const text = '2, 85 % busy, runnable processes waited 30 % of the time'
+    const text = '2 cores, 85 % busy, runnable processes waited 30 % of the time'
     expect(useText(use)).toBe(text)
   })
 

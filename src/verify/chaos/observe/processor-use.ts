@@ -1,4 +1,5 @@
 import { cpus, totalmem } from 'node:os'
+import { counted } from '../../../base/counted.ts'
 import { textOf } from '../../../config/text-of.ts'
 
 /** Use of the processors of the machine on which the drill runs. */
@@ -107,10 +108,10 @@ export function machineText(): string {
   return `${processors.length} × ${processors[0]?.model.trim() || 'processor'}, ${memory}`
 }
 
-/** `2, 88 % busy, runnable processes waited 12 % of the time`. */
+/** `2 cores, 88 % busy, runnable processes waited 12 % of the time`. */
 export function useText({ count, busyShare, waitShare }: ProcessorUse): string {
   const percent = (share: number): string => `${Math.round(share * 100)} %`
   const waits =
     waitShare === null ? '' : `, runnable processes waited ${percent(waitShare)} of the time`
-  return `${count}, ${percent(busyShare)} busy${waits}`
+  return `${counted(count, 'core')}, ${percent(busyShare)} busy${waits}`
 }

@@ -41,7 +41,9 @@ export function timeline(report: ChaosReport): Markup {
     1,
     ...seconds.map(({ sent, acked, delivered }) => Math.max(sent, acked, delivered))
   )
-  const rate = plot('messages per second', rates, seconds, x, value => value / most, [
+  // The lower count of an incomplete second would look like an outage.
+  const whole = seconds.filter(({ second }) => second + 1 <= durationSeconds)
+  const rate = plot('messages per second', rates, whole, x, value => value / most, [
     [0, '0'],
     [most, grouped(most)]
   ])

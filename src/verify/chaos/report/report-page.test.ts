@@ -38,7 +38,7 @@ describe('the page of a report', () => {
       'All 20 checks passed under 1 fault. All 1,100 acknowledged messages arrived once, in the same order on all devices.'
     )
     expect(longestWaitText(passed)).toBe(
-      'Longest wait: a waited 205\u00a0ms for the acknowledgement of a message to b, starting at 5.0 s (fault 1: kill s1-a, 5.0 to 6.0 s). None of 2 users waited more than a second.'
+      'Longest wait: a waited 205\u00a0ms for the acknowledgement of a message to b, starting at 5.0 s (fault 1: kill s1-a, 5.0 to 6.0 s). None of the 2 users of the load waited more than a second.'
     )
     const lossy = buildReport(facts({ judgement: oneAcknowledged().judge(), missing: ['x'] }))
     expect(verdictText(lossy)).toMatch(
@@ -85,6 +85,23 @@ describe('the page of a report', () => {
     )
   })
 
+  it('begins with the number of messages that wrong users received', () => {
+    const history = oneAcknowledged()
+    const message = { session: 'p2p/a/b', msgid: 1, clientMsgId: 1, sender: 'a', senderDevice: 'd' }
+    history.add('c/d', 'ok', 'receive', null, { ...message, uid: 'c', device: 'd' })
+    const report = buildReport(facts({ judgement: history.judge() }))
+    expect(verdictText(report)).toMatch(
+      /failed \(1 delivery to wrong users, 1 delivery lost\): users received messages from conversations of others; .* First findings: recipients/
+    )
+    expect(reportPage(report)).toContain('<dt>shown to wrong users</dt><dd>1</dd>')
+  })
+
+  it('draws no rate for an incomplete second', () => {
+    const points = (endMs: number) =>
+      /class="due" points="([^"]*)"/.exec(pageOf({ endMs }))![1]!.trim().split(' ').length
+    expect([points(12_000), points(12_200)]).toEqual([11, 11])
+  })
+
   it('shows failed checks first', () => {
     const page = pageOf({ missing: ['b/d holds 0 of 1'] })
     const checks = page.slice(page.indexOf('<h2>Checks</h2>'))
@@ -109,7 +126,7 @@ describe('the page of a report', () => {
     const page = pageOf({ sealedMs: [41, 20], outcomes: [done] })
     for (const words of [
       'slots sealed for',
-      '2, 88 % busy',
+      '2 cores, 88 % busy',
       'first-ack',
       'leader of s1',
       'TIMEOUT 2 times',

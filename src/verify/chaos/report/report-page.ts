@@ -18,6 +18,7 @@ export function reportPage(report: ChaosReport): string {
 <h1>${scenario}</h1><p>Tested claim: ${proves}</p>
 <section class="${verdict}"><h2>${verdict}</h2><p>${verdictText(report)}</p><p>${longestWaitText(report) ?? ''}</p><p>${adviceText(report)}</p></section>
 ${factList(report)}
+<p>These figures and the timeline describe the users of the load. The check <code>service</code> tries the functions of the messenger afterwards, with other users and messages.</p>
 <h2>Timeline</h2>
 <p>Shaded periods are planned faults. The bars show the leader of each group; amber means that it was electing one, and red that it had no majority, so it could not store anything.</p>
 <div class="wide">${timeline(report)}</div>
@@ -27,7 +28,7 @@ ${checksTable(report)}
 <p>The path of each message from sender to receiver, with the leaders of the sets on it. One message represents all that waited for the same sets at the same time.</p>
 ${worstTable(report)}
 <h2>Recovery</h2>
-<p>Time from a planned fault until a set that it affected works again, for all faults of a kind. Single users may wait longer.</p>
+<p>Users are divided into sets of servers. Time from a planned fault until a set that it affected works again, for all faults of a kind. Single users may wait longer.</p>
 ${recoveryTable(report)}
 <h2>Faults</h2>
 <p>A fault lasts until its nodes run and its links work again.</p>
@@ -40,7 +41,7 @@ ${operationTable(report)}
 
 function factList(report: ChaosReport): Markup {
   const { seed, durationSeconds, messages, historyLines, processors } = report
-  const { acked, sent, delivered, lost, duplicated, ack, delivery, errors } = messages
+  const { acked, sent, delivered, lost, duplicated, misdirected, ack, delivery, errors } = messages
   const failed = Object.entries(errors).map(([code, times]) => `${code} ${counted(times, 'time')}`)
   const facts: readonly (readonly [string, string])[] = [
     ['seed', `${seed}`],
@@ -49,6 +50,7 @@ function factList(report: ChaosReport): Markup {
     ['delivered', grouped(delivered)],
     ['lost', grouped(lost)],
     ['duplicated', grouped(duplicated)],
+    ['shown to wrong users', grouped(misdirected)],
     ['time to acknowledgement', halfAndMost(ack)],
     ['time to delivery at the first device', halfAndMost(delivery)],
     ['acknowledgement to delivery, except near planned faults', halfAndMost(messages.live)],

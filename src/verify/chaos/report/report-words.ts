@@ -31,7 +31,7 @@ export function verdictText(report: ChaosReport): string {
     return `${machineText(report)} Too slow: ${findings(failed)}${undecided || ` ${intact}`}`
   }
   if (failed.length > 0) {
-    const effects = consequences(failed)
+    const effects = consequences(byImportance(failed))
     const first = effects.length === 0 ? '' : `${effects.join('; ')}. First findings: `
     return `${failed.length} of ${counted(checks.length, 'check')} failed${harmText(report)}: ${first}${findings(failed)}`
   }
@@ -39,16 +39,19 @@ export function verdictText(report: ChaosReport): string {
 }
 
 const findingsMax = 3
+/** These failures cause others. */
+const causes = ['processes', 'carried-out', 'recipients']
 
-/**
- * The first example of each check: it names the function, user, session or message. Dead processes
- * and faults that were not undone come first, because they cause other failures. Missed time limits
- * come last, because a busy machine can cause them.
- */
-function findings(failed: readonly ReportCheck[]): string {
+/** Missed time limits come last, because a busy machine can cause them. */
+function byImportance(failed: readonly ReportCheck[]): ReportCheck[] {
   const rank = ({ name, timeLimit }: ReportCheck): number =>
-    name === 'processes' ? 0 : name === 'carried-out' ? 1 : timeLimit ? 3 : 2
-  const ordered = failed.toSorted((a, b) => rank(a) - rank(b))
+    causes.includes(name) ? causes.indexOf(name) : causes.length + (timeLimit ? 1 : 0)
+  return failed.toSorted((a, b) => rank(a) - rank(b))
+}
+
+/** The first example of each check: it names the function, user, session or message. */
+function findings(failed: readonly ReportCheck[]): string {
+  const ordered = byImportance(failed)
   const texts = ordered.slice(0, findingsMax).map(({ name, detail, examples }) => {
     // The detail of `processes` has the first death, and its examples have the later ones.
     return `${name} (${name === 'processes' ? detail : (examples[0] ?? detail)})`
@@ -58,8 +61,11 @@ function findings(failed: readonly ReportCheck[]): string {
 }
 
 function harmText({ messages }: ChaosReport): string {
-  const { lost, duplicated } = messages
+  const { lost, duplicated, misdirected } = messages
   const harm = [
+    ...(misdirected > 0
+      ? [`${counted(misdirected, 'delivery', 'deliveries')} to wrong users`]
+      : []),
     ...(lost > 0 ? [`${counted(lost, 'delivery', 'deliveries')} lost`] : []),
     ...(duplicated > 0 ? [`${counted(duplicated, 'duplicate')}`] : [])
   ]
@@ -109,8 +115,8 @@ export function longestWaitText(report: ChaosReport): string | undefined {
   const why = causeText(longestWait, report)
   const others =
     waitedOverSecond === 0
-      ? `None of ${users} users waited more than a second.`
-      : `${waitedOverSecond} of ${users} users waited more than a second.`
+      ? `None of the ${users} users of the load waited more than a second.`
+      : `${waitedOverSecond} of the ${users} users of the load waited more than a second.`
   const length = `${duration(ms)}${ended ? '' : ', until the drill ended,'}`
   return `Longest wait: ${user} waited ${length} ${what}, starting at ${from.toFixed(1)} s (${why}). ${others}`
 }

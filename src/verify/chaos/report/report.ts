@@ -58,6 +58,8 @@ export interface ChaosReport {
     readonly delivered: number
     readonly lost: number
     readonly duplicated: number
+    /** How often a user received or read a message of a conversation of others. */
+    readonly misdirected: number
     /** Messages that came before the previous one of their sender in the same conversation. */
     readonly reversed: number
     readonly errors: Readonly<Record<string, number>>
@@ -153,6 +155,7 @@ export function buildReport(facts: RunFacts): ChaosReport {
       // Messages in transit when the drill was interrupted are not lost.
       lost: facts.interrupted ? 0 : violationsOf(judgement, 'loss'),
       duplicated: violationsOf(judgement, 'duplicates'),
+      misdirected: violationsOf(judgement, 'recipients'),
       reversed: sending.reversed,
       errors: Object.fromEntries([...facts.errors].sort()),
       ack,
