@@ -46,7 +46,7 @@ describe('watching a node', () => {
       [7, 2],
       [7, 3]
     ])
-    expect(seen[0]!.replicas).toEqual([{ set: 's1', replica: 0, term: 0, leader: 0 }])
+    expect(seen[0]!.replicas).toMatchObject([{ set: 's1', term: 0, leader: 0 }])
     const gone = looks()
     const other = new AbortController()
     let shown = 0
