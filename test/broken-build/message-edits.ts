@@ -164,8 +164,8 @@ export const messageEdits: readonly Edit[] = [
   },
   {
     name: 'long-names',
-    breaks: 'Ids of conversations have the limit of other names.',
-    complaint: 'I cannot write to a colleague with a long name.',
+    breaks: 'Ids of conversations have the limit of other names in most requests.',
+    complaint: 'I cannot open the conversation with a colleague who has a long name.',
     scenario: 'everyday.yaml',
     noticedBy: 'service',
     changes: [

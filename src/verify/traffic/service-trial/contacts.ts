@@ -35,7 +35,12 @@ export class Contacts {
         if (online) shown.add(other)
         else shown.delete(other)
       })
-      client.watchPresence(othersOf(uid))
+      // A gateway also learns contacts from the messages that it pushes. They must come first, so
+      // that only the answer of the set counts.
+      const awaited = new Set(othersOf(uid))
+      client.on('message', ({ from }) => {
+        if (awaited.delete(from) && awaited.size === 0) client.watchPresence(othersOf(uid))
+      })
       void client.connect({ timeoutMs: dayMs }).catch(() => {})
       return { client, online: shown }
     })

@@ -6,8 +6,11 @@ import { p2pSession } from '../../../protocol/session.ts'
 import { messages, otherNames } from './sending.ts'
 import { type Pair, sessionOf, type TrialUsers } from './trial-users.ts'
 
-/** More than the requests that a gateway handles for one user at a time. */
-const reopenCount = 6
+/**
+ * Several times the requests that a gateway handles for one user at a time, because some are lost
+ * with their connection, or answered before it ends.
+ */
+const reopenCount = 16
 
 /** Both users and a back end read the conversation, each in another way. */
 export async function readHistory(

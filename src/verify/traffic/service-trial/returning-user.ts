@@ -105,15 +105,18 @@ export class ReturningUser {
     await Promise.all([friend.close(), again.close()])
   }
 
-  /** A browser that the friend opens now must show the receipt, too. */
+  /**
+   * A browser that the friend opens now must show the receipt, too. A receipt may be late after a
+   * change of the leader, which a busy machine can cause.
+   */
   async #judgeReceipt(msgid: number): Promise<void> {
     const browser = this.#users.lasting(this.#friend, { class: 'web' })
     await this.#users.connect(browser)
     const { items } = await browser.conversations()
     const shown = items.find(({ peer }) => peer === this.#uid)?.peerDeliveredTo
     if (shown !== msgid) {
-      const text = `messages up to ${shown} as delivered instead of ${msgid}`
-      this.#users.wrong.push(`a new browser shows ${text}`)
+      const results = shown !== undefined && shown < msgid ? this.#users.late : this.#users.wrong
+      results.push(`a new browser shows messages up to ${shown} as delivered instead of ${msgid}`)
     }
     await browser.close()
   }

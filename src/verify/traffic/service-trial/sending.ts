@@ -105,7 +105,7 @@ async function repeatKey(
     return sent === undefined || (sent.msgid === msgid && sent.atMs === atMs && sent.duplicate)
   })
   if (!isSame) {
-    users.wrong.push('the same key on two devices or in a back end gave a second message')
+    users.wrong.push('the same key on two devices or in a back end gave another message or time')
   }
   await Promise.all([
     refused(users, 'use a key for another text', 'MESSAGE_ID_REUSED', () =>
@@ -185,7 +185,7 @@ export async function writeNotes(
   const got: string[] = []
   laptop.on('message', ({ text }) => got.push(text))
   await Promise.all([phone, laptop, ...others].map(client => client.connect()))
-  await phone.send({ to: uid }, 'buy milk 🥛')
+  const { session } = await phone.send({ to: uid }, 'buy milk 🥛')
   await users.soon('a note appears on the other device', () => got.length > 0)
   if (!others.every(client => isConnected({ client }))) {
     users.wrong.push('a second browser or bot of a user ended the connection of the first')
@@ -196,6 +196,8 @@ export async function writeNotes(
   if (`${shown}` !== expected) {
     users.wrong.push(`the list of a user with notes shows "${shown}" instead of "${expected}"`)
   }
+  const { messages: read } = await laptop.history(session)
+  if (read.length !== 1) users.wrong.push(`the history of one note has ${read.length} messages`)
   got.length = 0
   const notes = Array.from({ length: noteCount }, (_, i) => `${i + 1}`)
   const sent = sendNotes(phone, notes)
