@@ -95,7 +95,7 @@ export const presenceEdits: readonly Edit[] = [
     name: 'leases-forgotten',
     breaks: 'A new leader does not expire the lease of a gateway that failed with the old leader.',
     complaint: 'A friend who disconnected days ago is still shown as online.',
-    scenario: 'leader-kill',
+    scenario: 'brief-set-down.yaml',
     noticedBy: 'service',
     changes: [{ module: 'router/leader/leases', find: 'if (alive)', put: 'if (false)' }]
   },

@@ -136,14 +136,18 @@ export async function keepWatching(
   const before = users.lasting(contact)
   const states: string[] = []
   let online = false
+  let onlineOnLaptop = false
   phone.client.on('state', ({ state }) => states.push(state))
   phone.client.on('presence', shown => {
     online = shown.online
   })
+  laptop.on('presence', shown => {
+    onlineOnLaptop = shown.online
+  })
   for (const client of [phone.client, laptop]) client.watchPresence([contact])
   await backend.append({ uid: contact, to: uid, body: 'hello' })
   await Promise.all([before, phone.client, laptop].map(client => users.connect(client)))
-  await users.soon('a contact is shown as online', () => online)
+  await users.soon('a contact is shown as online on two devices', () => online && onlineOnLaptop)
   await laptop.close()
   await before.close()
   await users.soon('a contact is shown as offline after another device has left', () => !online)
