@@ -130,7 +130,7 @@ class ChaosRun {
     const endMs = performance.now()
     await this.#watch.end()
     await this.#presence?.end()
-    if (this.#trial !== undefined) await this.#unlessStopped(this.#trial.run())
+    await this.#runTrial(workload)
     if (missing.length === 0) missing.push(...(await this.#unread(workload)))
     else missing.push('messages were not read back, because the cluster had not settled')
     this.#phase = 'judging'
@@ -280,6 +280,14 @@ class ChaosRun {
     } finally {
       this.#tableAsked = false
     }
+  }
+
+  /** Slots may have moved after the end of the load, and sets may have been added. */
+  async #runTrial(workload: Workload): Promise<void> {
+    const { cluster } = this.#arena
+    const { table } = await this.#unlessStopped(cluster.control.sample())
+    if (table !== undefined) workload.adopt(compileTable(table))
+    if (this.#trial !== undefined) await this.#unlessStopped(this.#trial.run(cluster.config))
   }
 
   /** Reads all messages back and returns those that could not be read. */

@@ -23,6 +23,14 @@ export function gatewayAddresses(
   return all
 }
 
+/** Whether entry points have no reason to prefer a gateway: no zone, pool or weight. */
+export function gatewaysAreEqual({ entry, nodes }: ClusterConfig): boolean {
+  const kinds = nodes.flatMap(({ roles }) =>
+    roles.flatMap(role => (role.role === 'transfer' ? [`${role.pool} ${role.weight}`] : []))
+  )
+  return entry.networks.length === 0 && new Set(kinds).size === 1
+}
+
 /** URL of an entry point where every name is accepted without a password, if there is one. */
 export function demoEntryPoint({ entry, nodes }: ClusterConfig): string | undefined {
   if (entry.signIn !== 'demo') return undefined

@@ -6,37 +6,44 @@ import { createClient } from '../../../client/node/node.ts'
 import { MemoryStore } from '../../../client/store.ts'
 import { isConnected, promptMs, refused, type TrialUsers } from './trial-users.ts'
 
-/** Enough that each gateway of a set is the first choice of some user. */
-const signInCount = 40
+/** Enough that the users of a set do not all choose the same gateway by chance. */
+const sameSetCount = 32
 /** Enough that they probably belong to several sets. */
 const ownTokenCount = 8
+
+/** What the configuration and the routing table say about the choice of gateways. */
+export interface ExpectedGateways {
+  /** Addresses of the gateways of the user's set. */
+  of(uid: string): readonly string[]
+  /** Whether no gateway is preferred to the others of its set. */
+  readonly areEqual: boolean
+}
 
 /**
  * Users sign in. One renews the sign-in, and connects with the new token to the gateways of the
  * answer.
- * @param gatewaysOf addresses of the gateways of the user's set.
  */
 export async function signIn(
   users: TrialUsers,
   entry: string,
   name: string,
-  gatewaysOf: (uid: string) => readonly string[]
+  expected: ExpectedGateways
 ): Promise<void> {
   const api = new EntryApi(entry, ['tcp'])
   try {
-    const names = Array.from({ length: signInCount }, (_, i) => `${name}-${i + 1}`)
-    const answers = await Promise.all(names.map(user => api.login(proofOf(user))))
-    const first = new Set(answers.map(({ gateways }) => gateways[0]))
-    const idle = names.flatMap(gatewaysOf).find(address => !first.has(address))
-    if (idle !== undefined) users.wrong.push(`no user is sent to the gateway ${idle}`)
+    const names = Array.from({ length: ownTokenCount }, (_, i) => `${name}-${i + 1}`)
+    const [answers] = await Promise.all([
+      Promise.all(names.map(user => api.login(proofOf(user)))),
+      spreadUsers(users, api, name, expected)
+    ])
     const { renewal } = answers[0]!
     const { uid, token, gateways } = await api.renew(renewal)
     const client = users.lasting(uid, { token, addresses: gateways })
     void client.connect().catch(() => {})
     await users.soon('a user who has signed in is connected', () => isConnected({ client }))
-    for (const own of answers.slice(0, ownTokenCount)) {
-      const expected = gatewaysOf(own.uid)
-      const other = (await api.gateways(own.token)).gateways.find(one => !expected.includes(one))
+    for (const own of answers) {
+      const ofSet = expected.of(own.uid)
+      const other = (await api.gateways(own.token)).gateways.find(one => !ofSet.includes(one))
       if (other !== undefined) users.wrong.push(`${own.uid} is sent to ${other}, of another set`)
     }
     await signOut(users, entry, names[1]!)
@@ -55,6 +62,25 @@ export async function signIn(
     const results = isLate ? users.late : users.wrong
     results.push(`a user cannot sign in and renew the sign-in: ${String(error)}`)
   }
+}
+
+/** The users of one set must not all be sent to the same one of several equal gateways. */
+async function spreadUsers(
+  users: TrialUsers,
+  api: EntryApi,
+  name: string,
+  expected: ExpectedGateways
+): Promise<void> {
+  const ofSet = expected.of(name)
+  if (!expected.areEqual || ofSet.length < 2) return
+  const names: string[] = []
+  for (let i = 1; names.length < sameSetCount; i++) {
+    if (expected.of(`${name} ${i}`)[0] === ofSet[0]) names.push(`${name} ${i}`)
+  }
+  const answers = await Promise.all(names.map(user => api.login(proofOf(user))))
+  const [first, ...others] = new Set(answers.map(({ gateways }) => gateways[0]))
+  if (others.length > 0) return
+  users.wrong.push(`all ${sameSetCount} users of a set are sent to the same gateway, ${first}`)
 }
 
 /** Nothing that continues the session may remain in the store. */

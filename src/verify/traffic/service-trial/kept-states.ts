@@ -30,11 +30,12 @@ export class KeptStates {
   constructor(users: TrialUsers, prefix: string, setOf: (uid: string) => string) {
     this.#users = users
     const uids = Array.from({ length: count }, (_, i) => `${prefix}reader-${i + 1}`)
-    const readers = uids.map(uid => {
+    this.#readers = uids.flatMap(uid => {
       const near = uids.filter(other => setOf(other) === setOf(uid))
-      return { uid, friend: near[(near.indexOf(uid) + 1) % near.length]! }
+      // Two readers would be friends of each other, and write into the same session.
+      if (near.length < 3) return []
+      return [{ uid, friend: near[(near.indexOf(uid) + 1) % near.length]! }]
     })
-    this.#readers = readers.filter(({ uid, friend }) => uid !== friend)
   }
 
   /** Rejects with errors of the cluster. */

@@ -5,7 +5,12 @@ import { RingsetError } from '../../../base/errors.ts'
 import { inTime } from '../../../client/in-time.ts'
 import type { ClusterConfig } from '../../../config/schema.ts'
 import { hardLimits } from '../../../protocol/layouts.ts'
-import { demoEntryPoint, gatewayAddresses, routerAddresses } from '../addresses.ts'
+import {
+  demoEntryPoint,
+  gatewayAddresses,
+  gatewaysAreEqual,
+  routerAddresses
+} from '../addresses.ts'
 import { block, kick, tryInvalidTokens, tryOtherConversation } from './access-steps.ts'
 import { restartApplication } from './application-restart.ts'
 import { Contacts } from './contacts.ts'
@@ -82,6 +87,7 @@ export class ServiceTrial {
   readonly #returning: ReturningUser
   readonly #vanished: VanishedUsers
   readonly #silent: SilentUser
+  #config: ClusterConfig
   #backend: LogicClient | undefined
   /** Whether all data from before the faults was stored. */
   #isPrepared = false
@@ -89,6 +95,7 @@ export class ServiceTrial {
   constructor(options: ServiceTrialOptions) {
     const { config, secret, prefix, signal, setOf } = options
     this.#options = options
+    this.#config = config
     const gateways = gatewayAddresses(config)
     this.#users = new TrialUsers({
       addresses: [...gateways.keys()],
@@ -136,8 +143,12 @@ export class ServiceTrial {
     })
   }
 
-  /** Call when the cluster has recovered from all faults. */
-  async run(): Promise<void> {
+  /**
+   * Call when the cluster has recovered from all faults, and `setOf` knows the last move.
+   * @param config the current one: faults may have added sets.
+   */
+  async run(config: ClusterConfig): Promise<void> {
+    this.#config = config
     if (!this.#cutShort()) await this.#withBackend(promptMs, backend => this.#steps(backend))
     await this.close()
   }
@@ -151,9 +162,9 @@ export class ServiceTrial {
     deadlineMs: number,
     work: (backend: LogicClient) => Promise<void>
   ): Promise<void> {
-    const { config, secret, prefix, signal } = this.#options
+    const { secret, prefix, signal } = this.#options
     const name = `${prefix}trial`
-    const addresses = routerAddresses(config)
+    const addresses = routerAddresses(this.#config)
     // Back ends do not need the secret of the cluster.
     const credential = createHmac('sha256', secret).update('ringset logic client').digest()
     const backend = new LogicClient({ addresses, secret: credential, name, deadlineMs })
@@ -176,7 +187,8 @@ export class ServiceTrial {
   }
 
   async #steps(backend: LogicClient): Promise<void> {
-    const { config, prefix, others } = this.#options
+    const { prefix, others } = this.#options
+    const config = this.#config
     const { devices, limits, presence } = config
     const entry = demoEntryPoint(config)
     const users = this.#users
@@ -213,9 +225,10 @@ export class ServiceTrial {
     if (near.length > 1) await this.#try('another gateway', loseGateway(users, guest, near))
     await this.#try('new browser', openBrowser(users, pair))
     if (entry !== undefined) {
-      const gatewaysOf = (uid: string): readonly string[] => this.#gatewaysOf(uid)
+      const of = (uid: string): readonly string[] => this.#gatewaysOf(uid)
+      const expected = { of, areEqual: gatewaysAreEqual(config) }
       await Promise.all([
-        this.#try('sign-in', signIn(users, entry, `${prefix}trial José Lee`, gatewaysOf)),
+        this.#try('sign-in', signIn(users, entry, `${prefix}trial José Lee`, expected)),
         this.#try('chat page', openPage(users, entry, `${prefix}trial José Lee`))
       ])
     }
@@ -239,7 +252,8 @@ export class ServiceTrial {
 
   /** Steps with users of their own. */
   #ofFurtherUsers(backend: LogicClient): Promise<void>[] {
-    const { config, prefix, secret, setOf } = this.#options
+    const { prefix, secret, setOf } = this.#options
+    const config = this.#config
     const users = this.#users
     const named = (name: string): string => `${prefix}trial-${name}`
     /** A user, and the gateways of the user's set. */
@@ -322,8 +336,7 @@ export class ServiceTrial {
 
   /** Addresses of the gateways of the user's set. */
   #gatewaysOf(uid: string): readonly string[] {
-    const { config, setOf } = this.#options
-    return [...gatewayAddresses(config, false, setOf(uid)).keys()]
+    return [...gatewayAddresses(this.#config, false, this.#options.setOf(uid)).keys()]
   }
 
   /** The name of a user of each set; at least three names. */
