@@ -18,6 +18,7 @@ const unreachable: readonly ErrorCode[] = [
   'TIMEOUT',
   'CANCELLED',
   'NOT_RUNNING',
+  'NO_GATEWAY',
   'NO_LEADER',
   'NO_TABLE',
   'WRONG_NODE',

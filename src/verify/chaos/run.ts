@@ -339,8 +339,10 @@ class ChaosRun {
     const workload = this.#workload!
     const idle = this.#trial?.idle
     const outages = [...workload.outages, ...(idle?.outages ?? [])]
-    const sinceMs = Date.now() - endMs + startMs
-    const logs = processes && { cluster: processes, nodes: this.#watch.nodes, sinceMs }
+    const sinceMs = Date.now() - performance.now() + startMs
+    const logsMoves =
+      processes !== undefined && ['debug', 'info'].includes(cluster.config.log.level)
+    const logs = logsMoves ? { cluster: processes, nodes: this.#watch.nodes, sinceMs } : undefined
     const taken = logs === undefined ? [] : takings(logs)
     for (const { node, ...owner } of taken) this.#history.add(node, 'ok', 'owner', null, owner)
     // Written first, because a history that cannot be checked is needed for debugging.
@@ -384,7 +386,7 @@ class ChaosRun {
       ],
       ...judged,
       processors: this.#processors,
-      ...(logs && { sealedMs: sealedTimes(logs) })
+      sealedMs: logs && sealedTimes(logs)
     }
     const report = buildReport(facts)
     if (reportDirectory !== undefined) writeReport(reportDirectory, report)

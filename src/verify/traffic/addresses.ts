@@ -1,5 +1,5 @@
 import { hostPort, isWebSocket } from '../../base/host-port.ts'
-import { clientAddresses } from '../../config/node-ports.ts'
+import { clientAddresses, isEncrypted } from '../../config/node-ports.ts'
 import type { ClusterConfig, ClusterConfigInput } from '../../config/schema.ts'
 
 /**
@@ -32,11 +32,12 @@ export function gatewaysAreEqual({ entry, nodes }: ClusterConfig): boolean {
 }
 
 /** URL of an entry point where every name is accepted without a password, if there is one. */
-export function demoEntryPoint({ entry, nodes }: ClusterConfig): string | undefined {
-  if (entry.signIn !== 'demo') return undefined
-  const urls = nodes.flatMap(({ host, roles }) =>
+export function demoEntryPoint(config: ClusterConfig): string | undefined {
+  if (config.entry.signIn !== 'demo') return undefined
+  const scheme = isEncrypted(config) ? 'https' : 'http'
+  const urls = config.nodes.flatMap(({ host, roles }) =>
     roles.flatMap(role => {
-      return role.role === 'entry' ? [`http://${hostPort(host, role.httpPort)}`] : []
+      return role.role === 'entry' ? [`${scheme}://${hostPort(host, role.httpPort)}`] : []
     })
   )
   return urls[0]

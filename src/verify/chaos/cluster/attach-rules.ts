@@ -1,3 +1,4 @@
+import type { ClusterConfig } from '../../../config/schema.ts'
 import {
   type FaultAction,
   isLinkAction,
@@ -39,6 +40,43 @@ export function damaging(scenario: Scenario): FaultAction[] {
 
 function actionsOf({ faults }: Scenario, fits: (action: FaultAction) => boolean): FaultAction[] {
   return [...new Set(faults.map(fault => fault.do).filter(fits))]
+}
+
+/** Devices of a user of the load, and a user who joins later. */
+const connectionsPerUser = 4
+const trialConnections = 100
+
+/**
+ * The limits of the cluster that the users of the drill would exceed, as text. The cluster would
+ * rightly delay or refuse them, and the drill would report that as a failure.
+ */
+export function tooTight({ workload }: Scenario, { limits, entry }: ClusterConfig): string[] {
+  // All users have one address, and may be on one gateway.
+  const connections = workload.users * connectionsPerUser + trialConnections
+  const least = {
+    bodyBytes: 256,
+    sendBytesPerSecondPerUser: 16_384,
+    readBytesPerSecondPerUser: 131_072,
+    connectionsPerSecondPerAddress: 10,
+    connectionsPerAddress: connections,
+    connectionsPerTransfer: connections
+  }
+  const fields = Object.keys(least) as (keyof typeof least)[]
+  const needs = fields.map(field => ({
+    name: `limits.${field}`,
+    value: limits[field],
+    leastValue: least[field]
+  }))
+  if (entry.signIn === 'demo') {
+    const value = entry.requestsPerMinutePerAddress
+    needs.push({ name: 'entry.requestsPerMinutePerAddress', value, leastValue: 120 })
+  }
+  // 0 turns a limit off.
+  return needs
+    .filter(({ value, leastValue }) => value > 0 && value < leastValue)
+    .map(
+      ({ name, value, leastValue }) => `\`${name}\` must be at least ${leastValue}, not ${value}`
+    )
 }
 
 /** Explains what the drill will do to a running cluster. */

@@ -1,9 +1,17 @@
 import { describe, expect, it } from 'vitest'
 import { RingsetError } from '../../../base/errors.ts'
+import { loadConfig } from '../../../config/config.ts'
 import type { Scenario } from '../scenario.ts'
 import { parseScenario, shippedScenarios } from '../scenario-files.ts'
 import { mustLetBeDisturbed, withRunningCluster } from './attach.ts'
-import { consentText, damaging, disturbing, needProcesses, needThrowAway } from './attach-rules.ts'
+import {
+  consentText,
+  damaging,
+  disturbing,
+  needProcesses,
+  needThrowAway,
+  tooTight
+} from './attach-rules.ts'
 
 const scenarioOf = (...faults: string[]): Scenario => {
   const lines = faults.map(fault => `  - { ${fault}, at: 1 }`)
@@ -30,6 +38,23 @@ describe('a scenario for a running cluster', () => {
     expect(needProcesses(all)).toEqual(['kill', 'diskFull', 'wipe', 'roll', 'nearlyFullDisk'])
     expect(disturbing(all)).toEqual(['cut', 'slowDisk', 'diskFull'])
     expect(damaging(all)).toEqual(['wipe'])
+  })
+
+  it('needs limits that admit its users', () => {
+    const usual = loadConfig('cluster-configs/local.yaml')
+    const tight = (limits: object, entry: object = {}) =>
+      tooTight(scenarioOf(kill), {
+        ...usual,
+        limits: { ...usual.limits, ...limits },
+        entry: { ...usual.entry, ...entry }
+      })
+    expect(tight({})).toEqual([])
+    expect(tight({ bodyBytes: 256, sendBytesPerSecondPerUser: 0 })).toEqual([])
+    expect(tight({}, { signIn: 'none', requestsPerMinutePerAddress: 30 })).toEqual([])
+    expect(tight({ connectionsPerAddress: 50 }, { requestsPerMinutePerAddress: 30 })).toEqual([
+      '`limits.connectionsPerAddress` must be at least 260, not 50',
+      '`entry.requestsPerMinutePerAddress` must be at least 120, not 30'
+    ])
   })
 
   it('is described before the operator consents', () => {

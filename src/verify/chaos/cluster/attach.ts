@@ -10,9 +10,17 @@ import { openCluster } from '../../../launch/launch.ts'
 import { withRollLock } from '../../../launch/launch-lock.ts'
 import { changesText, drillLives, OpenChanges, readDrill } from '../../../launch/open-changes.ts'
 import type { RunningCluster } from '../../../launch/running-cluster.ts'
+import { gatewayAddresses } from '../../traffic/addresses.ts'
 import type { Scenario } from '../scenario.ts'
 import type { Arena, DrillCluster } from './arena.ts'
-import { consentText, damaging, disturbing, needProcesses, needThrowAway } from './attach-rules.ts'
+import {
+  consentText,
+  damaging,
+  disturbing,
+  needProcesses,
+  needThrowAway,
+  tooTight
+} from './attach-rules.ts'
 import { LogKeeper } from './log-keeper.ts'
 import { RemoteCluster } from './remote-cluster.ts'
 
@@ -62,6 +70,9 @@ export async function withRunningCluster<T>(
   const reached = await reach(attach)
   try {
     const { cluster, processes } = reached
+    mustHaveGateways(scenario, cluster)
+    // The limits of a remote cluster are unknown.
+    if (processes !== undefined) mustAdmitUsers(scenario, cluster)
     mustConsent(options, cluster)
     return await alone(processes, async () => {
       mustBeUndone(attach)
@@ -160,6 +171,19 @@ function mustFit(scenario: Scenario, { connect }: AttachOptions): void {
     const text = `${name} must control processes for ${local.join(', ')}; run it with --data on the machine of the cluster`
     throw new RingsetError('DRILL_UNABLE', text)
   }
+}
+
+function mustHaveGateways({ name, workload }: Scenario, { config }: DrillCluster): void {
+  if (!workload.webSocket || gatewayAddresses(config, true).size > 0) return
+  const text = `${name} has \`workload.webSocket\`, but no gateway has a \`wsPort\``
+  throw new RingsetError('DRILL_UNABLE', text)
+}
+
+function mustAdmitUsers(scenario: Scenario, { config }: DrillCluster): void {
+  const limits = tooTight(scenario, config)
+  if (limits.length === 0) return
+  const text = `the users of ${scenario.name} would exceed limits of this cluster: ${limits.join('; ')}`
+  throw new RingsetError('DRILL_UNABLE', text)
 }
 
 /**

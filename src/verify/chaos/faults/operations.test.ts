@@ -8,7 +8,7 @@ import { OperatorActions } from './operations.ts'
 import { putBack } from './put-back.ts'
 
 /** Sixteen slots of two sets. The cluster completes moves at once. */
-function setUp(setIds: readonly string[] = ['s1', 's2']) {
+function setUp(setIds: readonly string[] = ['s1', 's2'], pins: readonly object[] = []) {
   const owners: string[] = Array.from({ length: 16 }, (_, slot) => (slot < 8 ? 's1' : 's2'))
   let epoch = 1
   const table = () => ({
@@ -17,9 +17,16 @@ function setUp(setIds: readonly string[] = ['s1', 's2']) {
     slotCount: 16,
     runs: owners.map((setId, first) => ({ first, count: 1, setId, slotEpoch: 1 })),
     moves: [],
-    pins: [],
+    pins,
     grey: [],
-    sets: setIds.map(id => ({ id, transfers: [], logics: [], routers: [] })),
+    tenants: [{ id: 'acme', prefix: 'acme-', first: 1, count: 7 }],
+    sets: setIds.map(id => ({
+      id,
+      state: id === 'old' ? 'draining' : 'active',
+      transfers: [],
+      logics: [],
+      routers: []
+    })),
     arbiters: []
   })
   const orders: string[] = []
@@ -74,6 +81,14 @@ describe('slots that a drill moves', () => {
     expect(owners).toEqual(before)
   })
 
+  it('are not pinned ones, and do not go to a set that is being emptied', async () => {
+    const pin = { match: 'tenant', value: 'acme', setId: 's1' }
+    const { owners, orders, actions } = setUp(['s1', 's2', 'old'], [pin])
+    await actions.do({ fault: { ...fault!, slots: 16 }, nodes: [], ledGroups: [] })
+    expect(owners).toEqual(['s2', ...Array(15).fill('s1')])
+    expect(orders).not.toContain('old')
+  })
+
   it('stay if there is no other set or the load has ended', async () => {
     const order = { fault: fault!, nodes: [], ledGroups: [] }
     const alone = setUp(['s1'])
@@ -86,16 +101,20 @@ describe('slots that a drill moves', () => {
 })
 
 describe('a gateway that a drill drains', () => {
-  it('gets the order to accept clients until it does', async () => {
+  /** The first three orders to accept clients have no effect. */
+  function gatewayIn(state: 'up' | 'draining') {
     const refusals = [new RingsetError('UNREACHABLE'), new RingsetError('TIMEOUT')]
     let ineffective = 1
     const told: string[] = []
-    const transfer = { id: 't1', set: 's1', state: 'draining', connections: 0, moved: 0 }
+    const transfer = { id: 't1', set: 's1', state, connections: 0, moved: 0 }
     const status = StatusResponse.fromPartial({ nodeId: 'n1', transfers: [transfer] })
     const node = {
       status: async () => status,
       calls: {
-        drainTransfer: async () => ({ changed: true }),
+        drainTransfer: async () => {
+          status.transfers[0]!.state = 'draining'
+          return { changed: true }
+        },
         undrainTransfer: async ({ transfer: id }: { transfer: string }) => {
           told.push(id)
           const refusal = refusals.shift()
@@ -141,12 +160,25 @@ describe('a gateway that a drill drains', () => {
       over: new AbortController().signal
     })
     const order = { fault: { do: 'drain' } as never, nodes: ['n1'], ledGroups: [] }
+    return { told, actions, order, back: () => putBack(control as never, changes) }
+  }
+
+  it('stays drained if an operator had drained it', async () => {
+    const { told, actions, order, back } = gatewayIn('draining')
+    await actions.do(order)
+    await actions.undo(order)
+    await back()
+    expect(told).toEqual([])
+  })
+
+  it('gets the order to accept clients until it does', async () => {
+    const { told, actions, order, back } = gatewayIn('up')
     await actions.do(order)
     await actions.undo(order)
     expect(told).toHaveLength(1)
-    await putBack(control as never, changes)
+    await back()
     expect(told).toHaveLength(4)
-    await putBack(control as never, changes)
+    await back()
     expect(told).toHaveLength(4)
   })
 })

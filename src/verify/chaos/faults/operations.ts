@@ -6,10 +6,11 @@ import { SlotOperator } from '../../../control/slot-operator.ts'
 import { TransferOperator } from '../../../control/transfer-operator.ts'
 import type { OpenChanges } from '../../../launch/open-changes.ts'
 import type { RunningCluster } from '../../../launch/running-cluster.ts'
+import { pinnedSlots } from '../../../table/pins.ts'
 import { ownersOf } from '../../../table/runs.ts'
 import type { DrillCluster } from '../cluster/arena.ts'
 import type { ScenarioFault } from '../scenario.ts'
-import { undrain } from './put-back.ts'
+import { drainedIn, undrain } from './put-back.ts'
 import { SetActions } from './set-operations.ts'
 import { gatewaysOn } from './targets.ts'
 
@@ -90,7 +91,8 @@ export class OperatorActions {
   /** Ends a drain. Other operations are not undone. */
   async undo({ fault, nodes }: OperationOrder): Promise<void> {
     if (fault.do !== 'drain') return
-    await undrain(this.#cluster.control, this.#changes, this.#gateways(nodes))
+    const own = this.#gateways(nodes).filter(id => drainedIn(this.#changes).includes(id))
+    await undrain(this.#cluster.control, this.#changes, own)
   }
 
   async #handOver(groups: readonly string[]): Promise<string> {
@@ -110,11 +112,16 @@ export class OperatorActions {
     atOnce,
     perSecond
   }: ScenarioFault): Promise<string | undefined> {
-    const { sets, runs, slotCount, moves } = await this.#cluster.control.any(node => node.table())
-    if (sets.length < 2) throw new RingsetError('DRILL_UNABLE', 'the cluster has only one set')
+    const table = await this.#cluster.control.any(node => node.table())
+    const { runs, slotCount, moves } = table
+    const sets = table.sets.filter(({ state }) => state === 'active')
+    if (sets.length < 2) {
+      throw new RingsetError('DRILL_UNABLE', 'the cluster has only one set that accepts slots')
+    }
     const owners = ownersOf(runs)
+    const pinned = pinnedSlots(table)
     const resting = Array.from({ length: slotCount }, (_, slot) => slot).filter(
-      slot => !moves.some(move => move.slot === slot)
+      slot => !pinned.has(slot) && !moves.some(move => move.slot === slot)
     )
     const plan = []
     while (plan.length < count && resting.length > 0) {
@@ -138,11 +145,21 @@ export class OperatorActions {
     const operator = new TransferOperator(this.#cluster.control)
     const gateways = this.#gateways(nodes)
     if (gateways.length === 0) throw new RingsetError('DRILL_UNABLE', 'the nodes have no gateway')
-    this.#changes.begin(gateways.map(id => ({ kind: 'gateway', id })))
+    // A gateway that an operator has drained must stay drained after the drill.
+    const draining = await this.#draining()
+    const own = gateways.filter(id => !draining.includes(id))
+    this.#changes.begin(own.map(id => ({ kind: 'gateway', id })))
     const reports = await Promise.all(gateways.map(gateway => operator.drain(gateway)))
     return reports
       .map(({ transfer, moved }) => `${transfer} sent ${counted(moved, 'client')} away`)
       .join(', ')
+  }
+
+  /** The gateways that are draining now. */
+  async #draining(): Promise<string[]> {
+    const { nodes } = await this.#cluster.control.sample()
+    const gateways = nodes.flatMap(({ status }) => status?.transfers ?? [])
+    return gateways.filter(({ state }) => state === 'draining').map(({ id }) => id)
   }
 
   #gateways(nodes: readonly string[]): string[] {

@@ -47,7 +47,7 @@ export interface RunFacts {
   readonly followings: readonly FollowingChange[]
   readonly epochChanges: readonly EpochChange[]
   readonly sights: readonly NodeSights[]
-  /** How long each moving slot was unavailable; undefined: the logs cannot be read. */
+  /** How long each moving slot was unavailable; undefined: no readable log has the moves. */
   readonly sealedMs?: readonly number[] | undefined
   /** Undefined: the logs cannot be read. */
   readonly logs?: LogGrowth | undefined
@@ -324,12 +324,18 @@ function erred({ errors }: RunFacts, most: number): ReportCheck {
   }
 }
 
+/** The result of a check that needs the log lines of slot moves, if there are none. */
+export function withoutMoveLogs(name: string): ReportCheck {
+  const detail = 'needs the logs of the nodes, with the `log.level` info or debug'
+  return { name, ok: 'unknown', detail, examples: [] }
+}
+
 function moved({ sealedMs }: RunFacts, least: number): ReportCheck {
-  const count = sealedMs?.length ?? 0
+  if (sealedMs === undefined) return withoutMoveLogs('moves')
   return {
     name: 'moves',
-    ok: sealedMs === undefined ? 'unknown' : count >= least,
-    detail: `${counted(count, 'slot')} moved; required: ${least}`,
+    ok: sealedMs.length >= least,
+    detail: `${counted(sealedMs.length, 'slot')} moved; required: ${least}`,
     examples: []
   }
 }

@@ -8,7 +8,7 @@ import {
   untouched,
   type Waits
 } from './recovery.ts'
-import { examplesMax, type ReportCheck, type RunFacts } from './report-checks.ts'
+import { examplesMax, type ReportCheck, type RunFacts, withoutMoveLogs } from './report-checks.ts'
 
 /** Checks that fail only because something took too long. */
 export function timeLimits(facts: RunFacts, found: readonly Recovery[]): ReportCheck[] {
@@ -31,7 +31,8 @@ export function timeLimits(facts: RunFacts, found: readonly Recovery[]): ReportC
   return checks.map(check => ({ ...check, timeLimit: true }))
 }
 
-function sealed({ sealedMs = [] }: RunFacts, mostMs: number): ReportCheck {
+function sealed({ sealedMs }: RunFacts, mostMs: number): ReportCheck {
+  if (sealedMs === undefined) return withoutMoveLogs('sealed')
   const { count, p50Ms, p99Ms, maxMs } = percentiles(sealedMs)
   const times = `p50 ${Math.round(p50Ms)} ms, p99 ${Math.round(p99Ms)} ms, longest ${Math.round(maxMs)} ms`
   return {

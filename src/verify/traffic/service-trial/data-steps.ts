@@ -1,22 +1,27 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { LogicClient } from '../../../backend/logic-client.ts'
+import type { ClusterConfig } from '../../../config/schema.ts'
 import { countDevices } from './device-steps.ts'
 import { isConnected, type TrialUsers } from './trial-users.ts'
 
 const idleMs = 5_000
-/** Four heartbeats. One can be due in this time. */
-const idleMaxBytes = 200
+const heartbeatBytes = 50
+/** In addition to those that the cluster demands in this time. One can be due at any time. */
+const spareHeartbeats = 4
 const messages = 10
-const messageBytes = 2_000
-/** Permits headers, but not a second copy of the messages. */
-const overheadTimes = 1.5
+const wantedBytes = 2_000
+/** Permits headers, but not a second copy of a message of the wanted size. */
+const overheadBytes = 1_000
 
 /** Limits the data that a phone receives while it is idle, and for messages. */
 export async function measureData(
   users: TrialUsers,
   backend: LogicClient,
-  prefix: string
+  prefix: string,
+  { limits, presence }: ClusterConfig
 ): Promise<void> {
+  const heartbeats = Math.floor(idleMs / presence.heartbeatMaxMs) + spareHeartbeats
+  const messageBytes = Math.min(wantedBytes, limits.bodyBytes)
   const phone = users.metered(`${prefix}kim`)
   const { client } = phone
   let received = 0
@@ -27,7 +32,7 @@ export async function measureData(
   let beforeBytes = phone.receivedBytes
   await pause(idleMs)
   const idleBytes = phone.receivedBytes - beforeBytes
-  if (isConnected(phone) && idleBytes > idleMaxBytes) {
+  if (isConnected(phone) && idleBytes > heartbeats * heartbeatBytes) {
     users.wrong.push(`an idle phone received ${idleBytes} bytes in ${idleMs / 1_000} s`)
   }
   beforeBytes = phone.receivedBytes
@@ -37,7 +42,7 @@ export async function measureData(
     await users.soon('a phone receives a message', () => received === number)
   }
   const bytes = phone.receivedBytes - beforeBytes
-  if (bytes > messages * messageBytes * overheadTimes) {
+  if (bytes > messages * (messageBytes + overheadBytes)) {
     const text = `${messages} messages of ${messageBytes} bytes`
     users.wrong.push(`a phone received ${bytes} bytes for ${text}`)
   }

@@ -1,5 +1,6 @@
 import { once } from 'node:events'
 import { type IncomingMessage, request } from 'node:http'
+import { request as secureRequest } from 'node:https'
 import { RingsetError } from '../../../base/errors.ts'
 import { EntryApi } from '../../../client/entry-api.ts'
 import { createClient } from '../../../client/node/node.ts'
@@ -29,7 +30,7 @@ export async function signIn(
   name: string,
   expected: ExpectedGateways
 ): Promise<void> {
-  const api = new EntryApi(entry, ['tcp'])
+  const api = new EntryApi(entry, ['tcp', 'tls'])
   try {
     const names = Array.from({ length: ownTokenCount }, (_, i) => `${name}-${i + 1}`)
     const [answers] = await Promise.all([
@@ -121,7 +122,7 @@ export async function openPage(users: TrialUsers, entry: string, user: string): 
   if (!method.includes('"demo"')) users.wrong.push(`the chat page asks users for ${method}`)
   const status = await signInAtLocalhost(entry, user)
   if (status !== 200) {
-    users.wrong.push(`a sign-in on the chat page at http://localhost gets the status ${status}`)
+    users.wrong.push(`a sign-in on the chat page at localhost gets the status ${status}`)
   }
   const { gateways } = await new EntryApi(entry, ['ws', 'wss']).login(proofOf(user))
   const refused = gateways.find(address => policy !== null && !permits(policy, address))
@@ -130,10 +131,16 @@ export async function openPage(users: TrialUsers, entry: string, user: string): 
 
 /** Sends the headers of a browser that has opened the page by the name `localhost`. */
 async function signInAtLocalhost(entry: string, user: string): Promise<number | undefined> {
-  const host = `localhost:${new URL(entry).port}`
-  const headers = { host, origin: `http://${host}`, 'content-type': 'application/json' }
-  const sent = request(new URL('/v1/login', entry), { method: 'POST', headers })
-  sent.end(JSON.stringify({ user, schemes: 'ws' }))
+  const url = new URL('/v1/login', entry)
+  const host = `localhost:${url.port}`
+  const headers = { host, origin: `${url.protocol}//${host}`, 'content-type': 'application/json' }
+  const options = { method: 'POST', headers }
+  // Without a server name, the certificate is compared with the URL instead of the header.
+  const sent =
+    url.protocol === 'https:'
+      ? secureRequest(url, { ...options, servername: '' })
+      : request(url, options)
+  sent.end(JSON.stringify({ user, schemes: 'ws,wss' }))
   const [response] = (await once(sent, 'response')) as [IncomingMessage]
   response.resume()
   return response.statusCode

@@ -11,7 +11,6 @@ const messageCount = 300
 const pageMessages = 100
 /** Together more than a page, in the long conversation and in the list. */
 const largeCount = 8
-const largeBytes = 65_536
 
 /**
  * A user with many conversations, one of them long. All of it was written before the faults, while
@@ -26,11 +25,11 @@ export class ReturningUser {
 
   /**
    * @param prefix of the names.
-   * @param bodyBytes limit of a message.
+   * @param largeBytes size of its large messages.
    */
-  constructor(users: TrialUsers, prefix: string, bodyBytes: number) {
+  constructor(users: TrialUsers, prefix: string, largeBytes: number) {
     this.#users = users
-    this.#textBytes = Math.min(bodyBytes, largeBytes)
+    this.#textBytes = largeBytes
     this.#uid = `${prefix}returning`
     this.#friend = `${prefix}faithful`
     this.#others = Array.from({ length: otherCount }, (_, i) => `${prefix}other-${i + 1}`)
@@ -52,7 +51,7 @@ export class ReturningUser {
     await Promise.all(others)
   }
 
-  /** The first texts are as long as permitted. */
+  /** The first texts are large. */
   #text(i: number): string {
     return `${i + 1}`.padEnd(i < largeCount ? this.#textBytes : 0)
   }

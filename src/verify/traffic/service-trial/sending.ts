@@ -144,14 +144,15 @@ export async function answerAtOnce(users: TrialUsers, uid: string): Promise<void
   }
 }
 
-/** A user gets messages of the largest size, first when connecting, and then one from a browser. */
-export async function sendLargest(
+/** A user gets large messages, first when connecting, and then one from a browser. */
+export async function sendLarge(
   users: TrialUsers,
-  { friend: { client } }: Pair,
   backend: LogicClient,
   to: string,
   bodyBytes: number
 ): Promise<void> {
+  // The gateway delays the sender afterwards. A short token could expire in that time.
+  const client = users.lastingBrowser(`${to}'s friend`)
   const text = 'ä'.repeat(Math.floor(bodyBytes / 2))
   const what = `messages of ${bodyBytes} bytes`
   // The gateway would delay a user who sends them all.
@@ -160,7 +161,7 @@ export async function sendLargest(
   const receiver = users.lasting(to)
   const got: string[] = []
   receiver.on('message', message => got.push(message.text))
-  await users.connect(receiver)
+  await Promise.all([users.connect(receiver), users.connect(client)])
   await users.soon(`all ${what} arrive when their receiver connects`, () => {
     return got.length === largeCount
   })

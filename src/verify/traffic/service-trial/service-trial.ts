@@ -28,6 +28,7 @@ import { openPage, signIn } from './entry-steps.ts'
 import { IdleUsers } from './idle-users.ts'
 import { KeptData } from './kept-data.ts'
 import { KeptStates } from './kept-states.ts'
+import { largeMessageBytes } from './large-messages.ts'
 import { keepWatching, seeOnline, showTyping, watchOthers } from './presence-steps.ts'
 import { markRead } from './read-state.ts'
 import { listConversations, readHistory, reopenQuickly } from './reading.ts'
@@ -37,7 +38,7 @@ import {
   beginOthers,
   judgeNotifications,
   send,
-  sendLargest,
+  sendLarge,
   writeNotes
 } from './sending.ts'
 import { SilentUser } from './silent-user.ts'
@@ -94,6 +95,7 @@ export class ServiceTrial {
 
   constructor(options: ServiceTrialOptions) {
     const { config, secret, prefix, signal, setOf } = options
+    const { limits, presence } = config
     this.#options = options
     this.#config = config
     const gateways = gatewayAddresses(config)
@@ -107,9 +109,9 @@ export class ServiceTrial {
     this.#idle = new IdleUsers(this.#users, prefix, gateways)
     this.#kept = new KeptData(prefix)
     this.#states = new KeptStates(this.#users, prefix, setOf)
-    this.#returning = new ReturningUser(this.#users, prefix, config.limits.bodyBytes)
-    this.#vanished = new VanishedUsers(this.#users, prefix)
-    this.#silent = new SilentUser(this.#users, `${prefix}silent`)
+    this.#returning = new ReturningUser(this.#users, prefix, largeMessageBytes(limits))
+    this.#vanished = new VanishedUsers(this.#users, prefix, presence.transferLeaseMs)
+    this.#silent = new SilentUser(this.#users, `${prefix}silent`, presence.heartbeatMinMs)
     this.#contacts = new Contacts(this.#users, this.#ofAllSets(`${prefix}contact`))
   }
 
@@ -189,7 +191,7 @@ export class ServiceTrial {
   async #steps(backend: LogicClient): Promise<void> {
     const { prefix, others } = this.#options
     const config = this.#config
-    const { devices, limits, presence } = config
+    const { devices, limits } = config
     const entry = demoEntryPoint(config)
     const users = this.#users
     const [ann, lou] = [`${prefix}trial-ann`, `${prefix}trial-lou`]
@@ -214,7 +216,7 @@ export class ServiceTrial {
       this.#try('read state on all devices', markRead(users, pair)),
       this.#try('typing', showTyping(users, pair)),
       this.#try('presence', seeOnline(users, phone, friend)),
-      this.#try('large messages', sendLargest(users, pair, backend, lou, limits.bodyBytes)),
+      this.#try('large messages', sendLarge(users, backend, lou, largeMessageBytes(limits))),
       this.#try('conversations of others', tryOtherConversation(users, phone, backend, others)),
       ...this.#ofFurtherUsers(backend),
       ...(this.#isPrepared ? this.#fromTheStart(backend) : [])
@@ -243,10 +245,8 @@ export class ServiceTrial {
     await countDevices(users, backend, ann, connected)
     await this.#try('kick', kick(users, backend, newPhones[0]!, friend))
     await this.#try('block', block(users, backend, friend))
-    await this.#try(
-      'users who have vanished',
-      this.#vanished.judge(backend, presence.transferLeaseMs)
-    )
+    const vanished = this.#vanished
+    if (vanished.isDue) await this.#try('users who have vanished', vanished.judge(backend))
     if (this.#silent.isOver) await this.#try('device without power', this.#silent.judge(backend))
   }
 
@@ -269,7 +269,7 @@ export class ServiceTrial {
       this.#try('notes', writeNotes(users, longName, config.devices)),
       this.#try('privacy', watchOthers(users, backend, `${prefix}trial-`)),
       this.#try('invalid tokens', tryInvalidTokens(users, secret, named('eve'))),
-      this.#try('use of data', measureData(users, backend, `${prefix}trial-`)),
+      this.#try('use of data', measureData(users, backend, `${prefix}trial-`, config)),
       this.#try('change of the network', changeNetwork(users, backend, ...placed('pat'))),
       this.#try('restart of an application', restartApplication(users, backend, named('rob'))),
       this.#try('opening several times', reopenQuickly(users, ...placed('sam'))),

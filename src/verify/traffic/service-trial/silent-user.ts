@@ -1,16 +1,21 @@
 import type { LogicClient } from '../../../backend/logic-client.ts'
 import type { TrialUsers } from './trial-users.ts'
 
-/** A client announces a heartbeat every 30 s at first, and gateways wait for two. */
-const patienceMs = 62_000
+/** A client announces this interval at first, unless the cluster demands a longer one. */
+const firstHeartbeatMs = 30_000
+const marginMs = 2_000
 
 /** A user whose device has lost its power. Its connection stays open, but nothing is sent. */
 export class SilentUser {
   readonly #users: TrialUsers
   readonly #uid: string
+  readonly #patienceMs: number
   #silentMs = Number.POSITIVE_INFINITY
 
-  constructor(users: TrialUsers, uid: string) {
+  /** @param heartbeatMinMs shortest interval that the cluster accepts. */
+  constructor(users: TrialUsers, uid: string, heartbeatMinMs: number) {
+    // Gateways wait for two heartbeats.
+    this.#patienceMs = 2 * Math.max(firstHeartbeatMs, heartbeatMinMs) + marginMs
     this.#users = users
     this.#uid = uid
   }
@@ -27,7 +32,7 @@ export class SilentUser {
 
   /** Whether the user must be offline by now. In a short drill, the gateway still waits. */
   get isOver(): boolean {
-    return performance.now() - this.#silentMs > patienceMs
+    return performance.now() - this.#silentMs > this.#patienceMs
   }
 
   /** Rejects with errors of the cluster. */

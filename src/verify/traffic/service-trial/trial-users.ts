@@ -111,6 +111,15 @@ export class TrialUsers {
     return client
   }
 
+  /** Like `lasting`, over WebSocket if the gateways accept it. */
+  lastingBrowser(uid: string): BasicClient {
+    const { webAddresses: addresses } = this.#options
+    if (addresses.length === 0) return this.lasting(uid, { class: 'web' })
+    const client = this.#browser({ ...this.#lastingOptions(uid), addresses, class: 'web' })
+    this.#lasting.push(client)
+    return client
+  }
+
   /** Like `lasting`. */
   metered(uid: string, settings: ClientSettings = {}): MeteredClient {
     const metered = new MeteredClient({ ...this.#lastingOptions(uid), ...settings })
@@ -221,7 +230,9 @@ export async function refused(
 ): Promise<void> {
   const code = await work().then(
     () => undefined,
-    error => (error as RingsetError).code
+    // A message that is refused after an attempt without a response ends with CANCELLED.
+    ({ code, facts }: RingsetError) =>
+      code === 'CANCELLED' && facts.reason === expected ? expected : code
   )
   if (code === undefined) users.wrong.push(`a user could ${what}`)
   // CANCELLED: the trial did not wait for it any longer.

@@ -4,6 +4,8 @@ import type { TrialUsers } from './trial-users.ts'
 
 /** Some of them are connected to any gateway that fails. */
 const count = 16
+/** The trial does not wait longer for the end of a lease. */
+const waitMaxMs = 30_000
 
 /** Users who lose their connection in a fault, and do not return. They must not stay online. */
 export class VanishedUsers {
@@ -11,10 +13,15 @@ export class VanishedUsers {
   readonly #uids: readonly string[]
   /** User → when the connection was lost, by `performance.now`. */
   readonly #lostMs = new Map<string, number>()
+  readonly #leaseMs: number
 
-  /** @param prefix of the names. */
-  constructor(users: TrialUsers, prefix: string) {
+  /**
+   * @param prefix of the names.
+   * @param leaseMs time after which the cluster ignores a failed gateway.
+   */
+  constructor(users: TrialUsers, prefix: string, leaseMs: number) {
     this.#users = users
+    this.#leaseMs = leaseMs
     this.#uids = Array.from({ length: count }, (_, i) => `${prefix}vanished-${i + 1}`)
   }
 
@@ -33,14 +40,21 @@ export class VanishedUsers {
     }
   }
 
-  /**
-   * Rejects with errors of the cluster.
-   * @param leaseMs time after which the cluster ignores a failed gateway.
-   */
-  async judge(backend: LogicClient, leaseMs: number): Promise<void> {
+  /** Whether the users must be offline soon. A long lease may outlast the drill. */
+  get isDue(): boolean {
+    return this.#leftMs <= waitMaxMs
+  }
+
+  /** Time until the leases of all failed gateways have ended. */
+  get #leftMs(): number {
+    const endsMs = [...this.#lostMs.values()].map(lostMs => lostMs + this.#leaseMs)
+    return Math.max(0, ...endsMs.map(endMs => endMs - performance.now()))
+  }
+
+  /** Rejects with errors of the cluster. */
+  async judge(backend: LogicClient): Promise<void> {
     const uids = [...this.#lostMs.keys()]
-    const lastMs = Math.max(0, ...this.#lostMs.values())
-    await pause(Math.max(0, lastMs + leaseMs - performance.now()))
+    await pause(this.#leftMs)
     let online = 0
     await this.#users.soon(
       'users who have lost their connection are offline',

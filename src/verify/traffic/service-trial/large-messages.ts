@@ -1,0 +1,22 @@
+import type { ClusterConfig } from '../../../config/schema.ts'
+
+type Limits = Pick<
+  ClusterConfig['limits'],
+  'bodyBytes' | 'sendBytesPerSecondPerUser' | 'readBytesPerSecondPerUser'
+>
+
+/** The default of `limits.bodyBytes`. */
+const largestBytes = 65_536
+/** A returning user reads 16 such messages, and then half of them again. */
+const readsPerSecond = 32
+
+/**
+ * Size of the largest messages of the trial. Gateways delay a user for at most a second because of
+ * them, so the time limits of the trial apply to every configuration.
+ */
+export function largeMessageBytes(limits: Limits): number {
+  const { bodyBytes, sendBytesPerSecondPerUser, readBytesPerSecondPerUser } = limits
+  // 0 turns a limit off.
+  const budgets = [sendBytesPerSecondPerUser, readBytesPerSecondPerUser / readsPerSecond]
+  return Math.floor(Math.min(largestBytes, bodyBytes, ...budgets.filter(bytes => bytes > 0)))
+}

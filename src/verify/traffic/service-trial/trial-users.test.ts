@@ -1,0 +1,27 @@
+import { describe, expect, it } from 'vitest'
+import { RingsetError } from '../../../base/errors.ts'
+import { refusal } from '../../../route/message-refusal.ts'
+import { refused, TrialUsers } from './trial-users.ts'
+
+async function problemsOf(error: RingsetError): Promise<number> {
+  const users = new TrialUsers({
+    addresses: [],
+    webAddresses: [],
+    origin: undefined,
+    secret: Buffer.alloc(32),
+    signal: new AbortController().signal
+  })
+  await refused(users, 'write to others', 'FORBIDDEN', () => Promise.reject(error))
+  return users.wrong.length + users.late.length
+}
+
+describe('a message that must be refused', () => {
+  it.each([false, true])('needs the expected reason; retried: %s', async retried => {
+    expect(await problemsOf(refusal(new RingsetError('FORBIDDEN'), retried))).toBe(0)
+    expect(await problemsOf(refusal(new RingsetError('BAD_SESSION'), retried))).toBe(1)
+  })
+
+  it('needs a response', async () => {
+    expect(await problemsOf(new RingsetError('CANCELLED'))).toBe(1)
+  })
+})
