@@ -254,7 +254,9 @@ class ChaosRun {
   }
 
   get #patienceMs(): number {
-    return this.#failures.length === 0 ? settleMs : failedSettleMs
+    if (this.#failures.length > 0) return failedSettleMs
+    // A device finds the last message of a session with its next heartbeat, if the push was lost.
+    return Math.max(settleMs, this.#arena.cluster.config.presence.heartbeatMinMs + settleMs / 2)
   }
 
   /** Waits for the work, or until the drill is interrupted. */
