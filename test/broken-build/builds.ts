@@ -125,8 +125,8 @@ export const brokenBuilds: readonly BrokenBuild[] = [
   build('many-moves.yaml', 'block-left-behind', ['service']),
   build('many-moves.yaml', 'dedup-left-behind', ['service']),
   build('many-moves.yaml', 'reads-stay-behind', ['service']),
-  build('thousand-moves', 'takes-unasked', ['ownership', 'reassigned', 'loss', 'settled']),
-  build('thousand-moves', 'unseals-early', ['ownership', 'reassigned', 'session-log', 'settled'])
+  build('many-moves.yaml', 'takes-unasked', ['ownership', 'reassigned', 'loss', 'settled']),
+  build('many-moves.yaml', 'unseals-early', ['ownership', 'reassigned', 'session-log', 'settled'])
 ]
 
 export function buildNamed(name: string): BrokenBuild {

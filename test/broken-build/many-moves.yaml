@@ -1,5 +1,5 @@
 name: many-moves
-proves: Blocks of users and keys of messages move with their slots.
+proves: Slots move with all their data, and one set at a time serves each.
 seconds: 8
 workload: { users: 16, messagesPerSecond: 20 }
 faults:

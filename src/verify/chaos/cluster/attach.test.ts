@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { RingsetError } from '../../../base/errors.ts'
 import { loadConfig } from '../../../config/config.ts'
@@ -55,6 +56,27 @@ describe('a scenario for a running cluster', () => {
       '`limits.connectionsPerAddress` must be at least 260, not 50',
       '`entry.requestsPerMinutePerAddress` must be at least 120, not 30'
     ])
+  })
+
+  it('needs the least values that the documentation lists', () => {
+    const usual = loadConfig('cluster-configs/local.yaml')
+    const limits = Object.fromEntries(Object.keys(usual.limits).map(field => [field, 1]))
+    const lowest = {
+      ...usual,
+      limits: limits as typeof usual.limits,
+      entry: { ...usual.entry, requestsPerMinutePerAddress: 1 }
+    }
+    const scenario = scenarioOf(kill)
+    const [, table = ''] = readFileSync('docs/chaos.md', 'utf8').split('least value for a drill |')
+    const listed = [...table.matchAll(/^\| (`.+) \| ([\d,]+)(?: × .+ \+ (\d+))?/gm)].flatMap(
+      ([, settings = '', first = '', more]) => {
+        const value = Number(first.replaceAll(',', ''))
+        const least = more === undefined ? value : value * scenario.workload.users + Number(more)
+        const names = settings.split(', if')[0]!.split(', ')
+        return names.map(name => `${name} must be at least ${least}, not 1`)
+      }
+    )
+    expect(tooTight(scenario, lowest)).toEqual(listed)
   })
 
   it('is described before the operator consents', () => {

@@ -8,7 +8,11 @@ import { OperatorActions } from './operations.ts'
 import { putBack } from './put-back.ts'
 
 /** Sixteen slots of two sets. The cluster completes moves at once. */
-function setUp(setIds: readonly string[] = ['s1', 's2'], pins: readonly object[] = []) {
+function setUp(
+  setIds: readonly string[] = ['s1', 's2'],
+  pins: readonly object[] = [],
+  onOrder = () => {}
+) {
   const owners: string[] = Array.from({ length: 16 }, (_, slot) => (slot < 8 ? 's1' : 's2'))
   let epoch = 1
   const table = () => ({
@@ -36,6 +40,7 @@ function setUp(setIds: readonly string[] = ['s1', 's2'], pins: readonly object[]
       moveSlots: async ({ slots, to }: { slots: number[]; to: string }) => {
         for (const slot of slots) owners[slot] = to
         orders.push(to)
+        onOrder()
         return { epoch: ++epoch }
       }
     }
@@ -87,6 +92,16 @@ describe('slots that a drill moves', () => {
     await actions.do({ fault: { ...fault!, slots: 16 }, nodes: [], ledGroups: [] })
     expect(owners).toEqual(['s2', ...Array(15).fill('s1')])
     expect(orders).not.toContain('old')
+  })
+
+  it('are all accounted for if the load ends during the moves', async () => {
+    const { actions, stop, orders } = setUp(['s1', 's2'], [], () => {
+      if (orders.length === 3) stop.abort()
+    })
+    const order = { fault: { ...fault!, atOnce: 1 }, nodes: [], ledGroups: [] }
+    expect(await actions.do(order)).toMatch(
+      /^2 of 5 slots moved in [\d.]+ s, 0 aborted, 3 not finished at the end of the load$/
+    )
   })
 
   it('stay if there is no other set or the load has ended', async () => {

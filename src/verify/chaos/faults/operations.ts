@@ -134,7 +134,9 @@ export class OperatorActions {
     const operator = new SlotOperator(this.#cluster.control, undefined, this.#over)
     const how = { atOnce, perSecond, signal: this.#signal }
     const { moved, aborted, seconds } = await operator.carry(plan, how)
-    const text = `${moved} of ${plan.length} slots moved in ${seconds} s, ${aborted.length} aborted`
+    const open = plan.length - moved - aborted.length
+    const rest = open > 0 ? `, ${open} not finished at the end of the load` : ''
+    const text = `${moved} of ${plan.length} slots moved in ${seconds} s, ${aborted.length} aborted${rest}`
     // Moves may be aborted when leaders die, but a drill in which no slot moves proves nothing.
     if (moved === 0 && this.#signal.aborted) return undefined
     if (moved === 0) throw new RingsetError('CANCELLED', text)
