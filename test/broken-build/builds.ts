@@ -106,6 +106,7 @@ export const brokenBuilds: readonly BrokenBuild[] = [
   build('retry-storm', 'new-id-on-retry', ['duplicates', 'reassigned']),
   // The batch must contain two messages of one session, as after an outage of some seconds.
   build('brief-set-down.yaml', 'channel-repeats', ['reassigned', 'duplicates', 'loss']),
+  build('brief-set-down.yaml', 'reads-from-copy', ['reads']),
   build('brief-set-down.yaml', 'presence-frozen', ['service']),
   build('brief-set-down.yaml', 'outbox-trimmed-early', ['NODE_FAILED', 'loss', 'settled']),
   build('brief-set-down.yaml', 'backlog-reversed', ['sending-order'], reversesBacklog),
@@ -125,6 +126,9 @@ export const brokenBuilds: readonly BrokenBuild[] = [
   build('many-moves.yaml', 'block-left-behind', ['service']),
   build('many-moves.yaml', 'dedup-left-behind', ['service']),
   build('many-moves.yaml', 'reads-stay-behind', ['service']),
+  build('many-moves.yaml', 'index-left-behind', ['loss', 'settled', 'service']),
+  build('many-moves.yaml', 'any-epoch-rejects', ['loss', 'settled', 'serving']),
+  build('many-moves.yaml', 'epoch-by-set', ['loss', 'settled', 'serving']),
   build('many-moves.yaml', 'takes-unasked', ['ownership', 'reassigned', 'loss', 'settled']),
   build('many-moves.yaml', 'unseals-early', ['ownership', 'reassigned', 'session-log', 'settled'])
 ]
