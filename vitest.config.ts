@@ -32,7 +32,13 @@ export default defineConfig({
       { test: { name: 'contract', include: ['test/contract/**/*.test.ts'], testTimeout } },
       { test: { name: 'script', include: ['test/script/**/*.test.ts'], testTimeout, isolate } },
       {
-        test: { name: 'scenario', include: ['test/scenario/**/*.test.ts'], testTimeout: 120_000 }
+        test: {
+          name: 'scenario',
+          include: ['test/scenario/**/*.test.ts'],
+          testTimeout: 120_000,
+          // The simulation allocates many short-lived objects.
+          execArgv: ['--max-semi-space-size=64']
+        }
       },
       { test: { name: 'tidy', include: ['test/tidy/**/*.test.ts'], testTimeout, isolate } },
       {

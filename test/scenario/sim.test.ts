@@ -38,11 +38,13 @@ describe('the simulation', () => {
 
   it.each(broken)('notices the broken rule %s within a few seeds, and nothing without it', name => {
     const { world, noticedBy } = mutantNamed(name)
-    const run = (seed: number): string | undefined =>
-      simulate({ seed, faultMs: 10_000, mutant: name }).check
-    const noticed = [1, 2, 3, 4, 5, 6, 7, 8].find(seed => run(seed) !== undefined)
-    expect(noticedBy).toContain(run(noticed ?? 1))
-    expect(simulate({ seed: noticed ?? 1, faultMs: 10_000, swarm: world }).check).toBeUndefined()
+    let seed = 0
+    let check: string | undefined
+    while (check === undefined && ++seed <= 8) {
+      check = simulate({ seed, faultMs: 10_000, mutant: name }).check
+    }
+    expect(noticedBy).toContain(check)
+    expect(simulate({ seed, faultMs: 10_000, swarm: world }).check).toBeUndefined()
   })
 
   it('has many rules to break, each by a name of its own', () => {
