@@ -1,7 +1,7 @@
 import { counted, grouped } from '../src/base/counted.ts'
 import type { ChaosProgress } from '../src/verify/chaos/chaos-options.ts'
 import { useText } from '../src/verify/chaos/observe/processor-use.ts'
-import type { Comparison } from '../src/verify/chaos/report/compare.ts'
+import type { ComparedFigure, Comparison } from '../src/verify/chaos/report/compare.ts'
 import type { Percentiles, RecoveryTimes } from '../src/verify/chaos/report/recovery.ts'
 import type { ChaosReport } from '../src/verify/chaos/report/report.ts'
 import {
@@ -181,13 +181,20 @@ function passedOf(runs: readonly { readonly verdict: string }[]): number {
   return runs.filter(({ verdict }) => verdict === 'pass').length
 }
 
+const changeWords: Readonly<Record<ComparedFigure['change'], string>> = {
+  better: 'better',
+  worse: 'worse',
+  same: '',
+  unjudged: 'not judged',
+  never: 'never seen in B; not judged'
+}
+
 export function printComparison(comparison: Comparison): void {
   const { figures, verdicts, onlyBefore, onlyAfter, broken } = comparison
   const rows = figures.map(({ scenario, measure, before, after, ratio, change }) => {
     const times = ratio === null ? '–' : `${ratio.toFixed(2)} ×`
-    const word = change === 'same' ? '' : change === 'never' ? 'never seen in B' : change
     const now = after === null ? '–' : `${Math.round(after)} ms`
-    return [scenario, measure, `${Math.round(before)} ms`, now, times, word]
+    return [scenario, measure, `${Math.round(before)} ms`, now, times, changeWords[change]]
   })
   for (const line of tableLines(['scenario', 'measure', 'A', 'B', 'B to A', ''], rows)) print(line)
   print()
@@ -197,9 +204,11 @@ export function printComparison(comparison: Comparison): void {
   if (onlyBefore.length > 0) print(clean(`only in A: ${onlyBefore.join(', ')}`))
   if (onlyAfter.length > 0) print(clean(`only in B: ${onlyAfter.join(', ')}`))
   const count = (wanted: string) => figures.filter(({ change }) => change === wanted).length
-  const never = count('never') === 0 ? '' : `, ${count('never')} never seen in B`
-  print(
-    `${figures.length} figures compared: ${count('worse')} worse, ${count('better')} better in B${never}`
-  )
+  const open = count('unjudged') + count('never')
+  const judged = counted(figures.length - open, 'figure')
+  print(`${judged} judged: ${count('worse')} worse, ${count('better')} better in B`)
+  if (open > 0) {
+    print(`${open} not judged: 99th percentiles, or fewer than five times (see chaos suite --runs)`)
+  }
   if (broken.length > 0) print(paint(clean(`no longer passed: ${broken.join(', ')}`), 'red'))
 }

@@ -24,7 +24,7 @@ import { ProcessDeaths } from './observe/process-deaths.ts'
 import { ProcessorMeter, type ProcessorUse } from './observe/processor-use.ts'
 import { readBack } from './observe/read-back.ts'
 import { RecentRate } from './observe/recent-rate.ts'
-import { sealedTimes, takings } from './observe/sealed-times.ts'
+import { logsWithMoves, sealedTimes, takings } from './observe/sealed-times.ts'
 import { cutWhileIdle, droppedEarly, usersBack } from './observe/users-back.ts'
 import { buildReport, type ChaosReport } from './report/report.ts'
 import type { RunFacts } from './report/report-checks.ts'
@@ -289,7 +289,8 @@ class ChaosRun {
     const { cluster } = this.#arena
     const { table } = await this.#unlessStopped(cluster.control.sample())
     if (table !== undefined) workload.adopt(compileTable(table))
-    if (this.#trial !== undefined) await this.#unlessStopped(this.#trial.run(cluster.config))
+    const electedMs = Math.max(0, ...this.#watch.leaderChanges.map(({ atMs }) => atMs))
+    if (this.#trial) await this.#unlessStopped(this.#trial.run(cluster.config, electedMs))
   }
 
   /** Reads all messages back and returns those that could not be read. */
@@ -335,16 +336,13 @@ class ChaosRun {
   async #report(startMs: number, endMs: number, missing: readonly string[]): Promise<ChaosReport> {
     const deaths = await this.#deaths?.end()
     const { scenario, seed, reportDirectory, signal } = this.#options
-    const { cluster, processes } = this.#arena
+    const { cluster } = this.#arena
     const gatewaysOf = (node: string): string[] => gatewaysOn(node, cluster.config)
     const { faults, outcomes, failStops, failures } = this.#schedule
     const workload = this.#workload!
     const idle = this.#trial?.idle
     const outages = [...workload.outages, ...(idle?.outages ?? [])]
-    const sinceMs = Date.now() - performance.now() + startMs
-    const logsMoves =
-      processes !== undefined && ['debug', 'info'].includes(cluster.config.log.level)
-    const logs = logsMoves ? { cluster: processes, nodes: this.#watch.nodes, sinceMs } : undefined
+    const logs = logsWithMoves(this.#arena, this.#watch.nodes, startMs)
     const taken = logs === undefined ? [] : takings(logs)
     for (const { node, ...owner } of taken) this.#history.add(node, 'ok', 'owner', null, owner)
     // Written first, because a history that cannot be checked is needed for debugging.
@@ -373,6 +371,7 @@ class ChaosRun {
       wrongOnline: this.#presenceLog.after(faults, gatewaysOf, endMs),
       usersBack: usersBack(faults, outages, gatewaysOf, endMs),
       gatewaysOf: (uid, atMs) => this.#presenceLog.gatewaysOf(uid, atMs),
+      electionMinMs: cluster.config.raft.electionMinMs,
       leaderChanges: this.#watch.leaderChanges,
       commitWaits: this.#watch.commitWaits.long,
       followings: this.#watch.followings,

@@ -154,11 +154,17 @@ function mayHitGateway(fault: Written, names?: Planned): boolean {
 function timeViolations(file: Written, faults: readonly Written[]): Violation[] {
   const seconds = valid(file, 'seconds') ?? Number.POSITIVE_INFINITY
   const found: Violation[] = []
-  for (const [i, { at, every }] of faults.entries()) {
+  for (const [i, { at, every, times }] of faults.entries()) {
     const first = at ?? every
-    if (typeof first !== 'number' || first < seconds) continue
-    const text = `is after the end of the load (${seconds} s)`
-    found.push({ path: ['faults', i], rule: 'within-load', text })
+    if (typeof first !== 'number') continue
+    if (first >= seconds) {
+      const text = `is after the end of the load (${seconds} s)`
+      found.push({ path: ['faults', i], rule: 'within-load', text })
+    } else if (typeof every === 'number' && every > 0 && typeof times === 'number') {
+      const fitting = Math.ceil((seconds - first) / every)
+      const text = `is more than the ${fitting} that fit into the load (${seconds} s)`
+      if (times > fitting) found.push({ path: ['faults', i, 'times'], rule: 'within-load', text })
+    }
   }
   if ((valid(file, 'leastSeconds') ?? 0) > seconds) {
     found.push({ path: ['leastSeconds'], rule: 'within-load', text: 'is more than `seconds`' })
@@ -187,6 +193,9 @@ function workloadViolations(file: Written): Violation[] {
   }
   if (workload.backends === 0 && 'backendOperationsPerSecond' in asObject(file.workload)) {
     found.push(noEffect(['workload', 'backendOperationsPerSecond'], 'without `backends`'))
+  }
+  if (workload.secondDevices === 0 && asObject(file.workload).reconnectsPerSecond) {
+    found.push(noEffect(['workload', 'reconnectsPerSecond'], 'without `secondDevices`'))
   }
   return found
 }

@@ -117,6 +117,7 @@ describe('scenarios', () => {
       /from has no effect on `kill`; it applies to `cut`/
     ],
     ['do: moveSlots, target: zone a, at: 1', /target has no effect on `moveSlots`/],
+    ['do: kill, target: everything, every: 10, times: 3', /times is more than the 2 that fit/],
     ['do: kill, target: everything, at: 1, times: 3', /times has no effect without `every`/],
     [
       'do: kill, target: everything, at: 30',
@@ -143,6 +144,10 @@ describe('scenarios', () => {
     ['workload: { users: 3, tenants: 2 }', /requires at least two users per tenant/],
     ['workload: { users: 2, largeMessages: 1 }', /largeMessages makes each user send 614400 bytes/],
     ['workload: { backends: 0, backendOperationsPerSecond: 9 }', /without `backends`/],
+    [
+      'workload: { secondDevices: 0, reconnectsPerSecond: 3 }',
+      /reconnectsPerSecond has no effect without `secondDevices`/
+    ],
     ['sets: 1\nfaults: [{ do: moveSlots, at: 1 }]', /no effect with only one set/],
     ['faults: [', /\[yaml\]/]
   ])('have no field without effect: %s', (line, expected) => {

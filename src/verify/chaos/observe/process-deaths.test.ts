@@ -25,6 +25,12 @@ describe('the cause of a death', () => {
     expect(causeOfDeath(lines, { startedAtMs })).toBe(cause)
   })
 
+  it('includes what the system has reported', () => {
+    const error = { code: 'DISK_FAILED', message: 'no write', facts: { detail: 'File too large' } }
+    const lines = [line(1, { level: 'error', event: 'node_failed', error })]
+    expect(causeOfDeath(lines, { startedAtMs })).toMatch(/no write \(File too large\)$/)
+  })
+
   it('is the last error if the log has no failure of the node', () => {
     const error = { level: 'error', event: 'storage_failed', code: 'DISK_FULL' }
     const lines = [line(1, error), line(2, { level: 'info', event: 'slot_step' })]

@@ -3,7 +3,7 @@ import { logTail, type NodeProcess } from '../../../launch/node-process.ts'
 import type { RunningCluster } from '../../../launch/running-cluster.ts'
 
 const tailBytes = 64 * 1024
-const causeMaxLength = 300
+const causeMaxLength = 400
 /** Once a node has restarted, the end of its old process is no longer visible. */
 const lookMs = 500
 
@@ -51,7 +51,7 @@ export class ProcessDeaths {
   }
 }
 
-/** The failure that the process logged: level, event, code and message. */
+/** The failure that the process logged: level, event, code, message and detail. */
 export function causeOfDeath(
   lines: readonly string[],
   { startedAtMs }: Pick<NodeProcess, 'startedAtMs'>
@@ -63,7 +63,8 @@ export function causeOfDeath(
   if (failure === undefined) return 'no failure in its log'
   const { level, event, error, ...facts } = failure
   const { code, name, message, reason } = error ?? facts
-  const words = [level, event, code ?? name, message ?? reason]
+  const detail = error?.facts?.detail ?? facts.detail
+  const words = [level, event, code ?? name, message ?? reason, detail && `(${detail})`]
   return words.filter(Boolean).join(' ').slice(0, causeMaxLength)
 }
 
@@ -71,11 +72,13 @@ interface LoggedLine {
   readonly [fact: string]: string | undefined
 }
 
+type LoggedError = LoggedLine & { readonly facts?: LoggedLine }
+
 /**
  * Parses a log line. Returns no fields if it is not JSON, as the incomplete last line of a killed
  * process.
  */
-function logged(line: string): LoggedLine & { readonly error?: LoggedLine } {
+function logged(line: string): LoggedLine & { readonly error?: LoggedError } {
   try {
     return JSON.parse(line) ?? {}
   } catch {

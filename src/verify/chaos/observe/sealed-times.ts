@@ -2,6 +2,7 @@ import { closeSync, openSync, readSync, statSync } from 'node:fs'
 import { dataFolder } from '../../../config/data-folder.ts'
 import type { NodeConfig } from '../../../config/schema.ts'
 import type { RunningCluster } from '../../../launch/running-cluster.ts'
+import type { Arena } from '../cluster/arena.ts'
 
 const blockBytes = 1024 * 1024
 /** Longer lines cannot be about a slot and are skipped. */
@@ -14,6 +15,19 @@ export interface LogsOfRun {
   readonly nodes: readonly NodeConfig[]
   /** Wall clock; earlier lines are ignored. */
   readonly sinceMs: number
+}
+
+/**
+ * Undefined if the logs are not accessible, or their level omits moves.
+ * @param startMs by `performance.now`.
+ */
+export function logsWithMoves(
+  { cluster, processes }: Arena,
+  nodes: readonly NodeConfig[],
+  startMs: number
+): LogsOfRun | undefined {
+  if (processes === undefined || !['debug', 'info'].includes(cluster.config.log.level)) return
+  return { cluster: processes, nodes, sinceMs: Date.now() - performance.now() + startMs }
 }
 
 /** How long each moved slot was unavailable, in milliseconds, as logged by its new leader. */

@@ -65,7 +65,7 @@ describe('compared reports', () => {
   it('call it worse if sets no longer recover', () => {
     const never = runs([1], recovered(null))
     const { figures } = compareReports(runs([80]), never)
-    expect(figures.filter(({ change }) => change !== 'same')).toMatchObject([
+    expect(figures.filter(({ change }) => !['same', 'unjudged'].includes(change))).toMatchObject([
       { measure: 'first-ack p50', before: 80, after: null, ratio: null, change: 'worse' },
       { measure: 'first-ack p99', before: 80, after: null, ratio: null, change: 'never' }
     ])
@@ -89,7 +89,7 @@ describe('compared reports', () => {
       const { figures } = compareReports(waited(6_500), waited(90_000))
       return figures.find(({ measure }) => measure === 'longest wait')
     }
-    expect(waitOf(1)).toMatchObject({ before: 6_500, after: 90_000, change: 'same' })
+    expect(waitOf(1)).toMatchObject({ before: 6_500, after: 90_000, change: 'unjudged' })
     expect(waitOf(5)).toMatchObject({ change: 'worse' })
   })
 
@@ -118,6 +118,11 @@ describe('compared reports', () => {
       })
     )
     expect(() => compareReports(runs([1]), runs([1], { scenario: 'b' }))).toThrow(/no scenario in/)
+  })
+
+  it('are refused if a run was interrupted', () => {
+    const partial = runs([100], { verdict: 'interrupted' })
+    expect(() => compareReports(runs([100]), partial)).toThrow('a run in B was interrupted')
   })
 
   it('are read from a file, or from the folder of a drill or a suite', () => {

@@ -13,7 +13,8 @@ export interface ComparedFigure {
   readonly after: number | null
   /** `after / before`; null if `before` is 0 or `after` is null. */
   readonly ratio: number | null
-  readonly change: 'better' | 'worse' | 'same' | 'never'
+  /** `unjudged` and `never`: a 99th percentile, or too few times for a verdict. */
+  readonly change: 'better' | 'worse' | 'same' | 'unjudged' | 'never'
 }
 
 export interface Comparison {
@@ -114,6 +115,9 @@ function obstacles(before: readonly ChaosReport[], after: readonly ChaosReport[]
   if (worstVerdict(before) === 'pass' && worstVerdict(after) === 'fail') return found
   for (const [name, runs] of [['A', before] as const, ['B', after] as const]) {
     if (hasSaturated(runs)) found.push(`the machine was saturated in ${name}`)
+    if (runs.some(({ verdict }) => verdict === 'interrupted')) {
+      found.push(`a run in ${name} was interrupted`)
+    }
   }
   return found
 }
@@ -171,10 +175,10 @@ function changeOf(old: readonly number[], now: readonly number[], judged: boolea
     return { before, after: null, ratio: null, change: judged ? 'worse' : 'never' }
   }
   const after = percentiles(now).p50Ms
-  const worse = judged && isClearlyMore(now, old)
-  const better = judged && isClearlyMore(old, now)
-  const change = worse ? 'worse' : better ? 'better' : 'same'
-  return { before, after, ratio: before === 0 ? null : after / before, change }
+  const times = { before, after, ratio: before === 0 ? null : after / before }
+  if (!judged) return { ...times, change: 'unjudged' }
+  if (isClearlyMore(now, old)) return { ...times, change: 'worse' }
+  return { ...times, change: isClearlyMore(old, now) ? 'better' : 'same' }
 }
 
 function isClearlyMore(more: readonly number[], less: readonly number[]): boolean {

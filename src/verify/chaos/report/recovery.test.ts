@@ -123,6 +123,21 @@ describe('recovery', () => {
     expect(one!.fullRateMs).toBeGreaterThan(2_500)
   })
 
+  it('does not reach the rate while users wait, also if the machine was slow before', () => {
+    const samples = traffic(6_000, 6_200, 12_000).map((one, i) => {
+      if (one.dueMs < 5_500) return i % 3 === 0 ? { ...one, ackedMs: one.dueMs + 400 } : one
+      const waits = one.dueMs > 6_200 && one.dueMs < 10_000 && i % 5 === 0
+      return waits ? { ...one, ackedMs: 10_500 } : one
+    })
+    const pause = { ...kill, undoneMs: 10_000, repairedMs: 10_000 }
+    expect(recoveries([pause], samples, facts(), 12_000)[0]!.fullRateMs).toBeGreaterThan(4_000)
+  })
+
+  it('is unknown for a fault that was never in force', () => {
+    const [one] = recoveries([{ ...kill, inForceMs: 0 }], facts().samples, facts(), 12_000)
+    expect(one).toMatchObject({ electedMs: null, firstAckMs: null, fullRateMs: null })
+  })
+
   it.each([
     ['to the same set', 's1'],
     ['to another set', 's2']

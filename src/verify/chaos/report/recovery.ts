@@ -2,7 +2,7 @@ import type { MessageSample } from '../../traffic/message-sample.ts'
 import type { LeaderChange } from '../observe/cluster-watch.ts'
 import { type FollowingChange, followedAt, noticedAt } from '../observe/followings.ts'
 import type { FaultAction } from '../scenario.ts'
-import { inTimeMs, SetTraffic } from './set-traffic.ts'
+import { SetTraffic } from './set-traffic.ts'
 
 /** A fault that was injected. */
 export interface FaultRecord {
@@ -26,7 +26,7 @@ export interface FaultRecord {
 
 /**
  * How a set recovered after a fault, whatever other faults came meanwhile. Milliseconds since the
- * fault; null: not observed.
+ * fault; null: not observed, or the fault was never in force.
  */
 export interface Recovery {
   readonly fault: number
@@ -114,13 +114,14 @@ export function recoveries(
   endMs: number
 ): Recovery[] {
   const sets = new Set([...faults.flatMap(fault => fault.sets), 'arbiter'])
-  const traffics = new Map([...sets].map(set => [set, new SetTraffic(set, samples)]))
+  const firstMs = Math.min(...faults.map(({ atMs }) => atMs))
+  const traffics = new Map([...sets].map(set => [set, new SetTraffic(set, samples, firstMs)]))
   return faults.flatMap((record, fault) => {
     const { atMs, inForceMs, undoneMs, sets: own } = record
     // Acknowledgements before the fault was in force say nothing about it.
     const fromMs = Math.max(atMs, inForceMs)
     const since = (seenMs: number | null | undefined): number | null => {
-      return seenMs === undefined || seenMs === null ? null : seenMs - atMs
+      return inForceMs === 0 || seenMs === undefined || seenMs === null ? null : seenMs - atMs
     }
     const groups = record.ledGroups.includes('arbiter') ? [...own, 'arbiter'] : own
     return groups.map(set => {
@@ -129,7 +130,7 @@ export function recoveries(
       const firstAckMs = traffic.firstAck(fromMs, endMs)
       const later = faults.filter(one => one.atMs > atMs && one.sets.includes(set))
       // The repair and the next fault delay messages for reasons of their own.
-      const aloneMs = Math.min(undoneMs || endMs, ...later.map(one => one.atMs)) - inTimeMs
+      const aloneMs = Math.min(undoneMs || endMs, ...later.map(one => one.atMs)) - traffic.inTimeMs
       return {
         fault,
         set,

@@ -3,7 +3,6 @@ import type { ChaosReport } from './report.ts'
 import { duration, html, type Markup } from './report-html.ts'
 import type { SecondRow } from './report-seconds.ts'
 import { faultText } from './report-words.ts'
-import { lostMajority } from './stalls.ts'
 
 const widthPx = 1_000
 const leftPx = 80
@@ -68,9 +67,7 @@ export function timeline(report: ChaosReport): Markup {
       })
     const gaps = stalls
       .filter(one => one.group === group)
-      .map(gap => {
-        const { from, to } = gap
-        const lost = lostMajority(gap)
+      .map(({ from, to, lostMajority: lost }) => {
         const state = lost ? 'majority lost' : 'no leader'
         const px = Math.max(1, x(to) - x(from))
         const label = px > state.length * 7 ? state : ''
@@ -83,6 +80,10 @@ export function timeline(report: ChaosReport): Markup {
     const { from, to } = fault
     return html`<rect class="fault" x="${x(from)}" y="${topPx}" width="${Math.max(2, x(to) - x(from))}" height="${bottom - topPx}"><title>${i + 1}: ${faultText(fault)}, ${from.toFixed(1)} to ${to.toFixed(1)} s</title></rect>\n`
   })
+  const marks = report.deaths.map(
+    ({ node, at }) =>
+      html`<rect class="minority" x="${x(at)}" y="${topPx}" width="2" height="${bottom - topPx}"><title>${node} found dead at ${at.toFixed(1)} s</title></rect>\n`
+  )
   const step = Math.ceil(length / ticks)
   const axis = Array.from({ length: Math.round(length / step) }, (_, i) => i * step).map(
     second => html`<text x="${x(second)}" y="${bottom + 16}">${second} s</text>`
@@ -90,7 +91,7 @@ export function timeline(report: ChaosReport): Markup {
   return html`<svg viewBox="0 0 ${widthPx} ${bottom + 24}" role="img" aria-label="Timeline of the drill">
 ${bands}<g transform="translate(0 ${topPx})">${rate}</g>
 <g transform="translate(0 ${topPx + plotPx + gapPx})">${latency}</g>
-${lanes}${axis}</svg>`
+${lanes}${marks}${axis}</svg>`
 }
 
 /** @param share the height of a value, from 0 to 1. */

@@ -42,6 +42,8 @@ export interface RunFacts {
   readonly usersBack: readonly UsersBack[]
   /** The gateways that held a connection of a user; empty: unknown. */
   readonly gatewaysOf: (uid: string, atMs: number) => string
+  /** The setting `raft.electionMinMs` of the cluster. */
+  readonly electionMinMs: number
   readonly leaderChanges: readonly LeaderChange[]
   readonly commitWaits: readonly CommitWait[]
   readonly followings: readonly FollowingChange[]

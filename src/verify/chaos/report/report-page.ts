@@ -20,15 +20,15 @@ export function reportPage(report: ChaosReport): string {
 ${factList(report)}
 <p>These figures and the timeline describe the users of the load. The check <code>service</code> tries the functions of the messenger afterwards, with other users and messages.</p>
 <h2>Timeline</h2>
-<p>Shaded periods are planned faults. The bars show the leader of each group; amber means that it was electing one, and red that it had no majority, so it could not store anything.</p>
+<p>Shaded periods are planned faults.${report.deaths.length > 0 ? ' A red line marks when a process was found dead.' : ''} The bars show the leader of each group; amber means that it was electing one, and red that it had no majority, so it could not store anything.</p>
 <div class="wide">${timeline(report)}</div>
 <h2>Checks</h2>
 ${checksTable(report)}
 <h2>Slowest messages</h2>
-<p>The path of each message from sender to receiver, with the leaders of the sets on it. One message represents all that waited for the same sets at the same time.</p>
+<p>The path of each message from sender to receiver, with the leaders of the sets on it. One message represents all that waited for the same sets at the same time. Both times count from the moment of sending; the longest wait above counts a delivery from the acknowledgement.</p>
 ${worstTable(report)}
 <h2>Recovery</h2>
-<p>Users are divided into sets of servers. Time from a planned fault until a set that it affected works again, for all faults of a kind. Single users may wait longer.</p>
+<p>Users are divided into sets of servers. Time from a planned fault until a set that it affected works again, for all faults of a kind. Single users may wait longer, for example while their gateway does not respond.</p>
 ${recoveryTable(report)}
 <h2>Faults</h2>
 <p>A fault lasts until its nodes run and its links work again.</p>
@@ -43,12 +43,13 @@ function factList(report: ChaosReport): Markup {
   const { seed, durationSeconds, messages, historyLines, processors } = report
   const { acked, sent, delivered, lost, duplicated, misdirected, ack, delivery, errors } = messages
   const failed = Object.entries(errors).map(([code, times]) => `${code} ${counted(times, 'time')}`)
+  const isComplete = report.checks.some(({ name, ok }) => name === 'settled' && ok === true)
   const facts: readonly (readonly [string, string])[] = [
     ['seed', `${seed}`],
     ['duration', `${durationSeconds.toFixed(0)} s`],
     ['acknowledged', `${grouped(acked)} of ${grouped(sent)}`],
     ['delivered', grouped(delivered)],
-    ['lost', grouped(lost)],
+    ['lost', `${grouped(lost)}${isComplete ? '' : ' found; not all data could be checked'}`],
     ['duplicated', grouped(duplicated)],
     ['shown to wrong users', grouped(misdirected)],
     ['time to acknowledgement', halfAndMost(ack)],
@@ -118,6 +119,7 @@ function faultTable({ faults, recoveries }: ChaosReport): Markup {
       `${from.toFixed(1)} to ${to.toFixed(1)} s`,
       html`${faultText(fault)}<p>${target}</p>`,
       own.map(({ set, electedMs, firstAckMs }) => {
+        if (!fault.inForce) return html`<p>${set}: the fault was never in force</p>`
         const elected = electedMs === null ? '' : `new leader ${duration(electedMs)}, `
         return html`<p>${set}: ${elected}first acknowledgement ${known(firstAckMs)}</p>`
       })

@@ -98,7 +98,7 @@ export function adviceText(report: ChaosReport): string {
   }
   if (verdict !== 'fail') return ''
   const cause = report.conditions.saturated
-    ? ' The machine was saturated. That can explain late messages, but not lost or wrong ones.'
+    ? ' The machine was saturated. That may explain delays, but it is not the reason for this verdict.'
     : ''
   return `Do not deploy this build before the cause of the failed checks is known and corrected.${cause}`
 }
@@ -111,7 +111,7 @@ export function longestWaitText(report: ChaosReport): string | undefined {
   const acknowledgement = longestWait.for === 'acknowledgement'
   const what = acknowledgement
     ? `for the acknowledgement of a message to ${peer}`
-    : `for an acknowledged message in the conversation with ${peer}`
+    : `to receive a message in the conversation with ${peer}`
   const why = causeText(longestWait, report)
   const others =
     waitedOverSecond === 0

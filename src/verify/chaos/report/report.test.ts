@@ -201,6 +201,7 @@ describe('a report', () => {
       detail: `2 processes died unexpectedly, first s1-b at 3.0 s: ${cause}`,
       examples: ['s1-c at 3.5 s: another']
     })
+    expect(reportPage(buildReport(facts({ deaths })))).toContain('s1-c found dead at 3.5 s')
     const diskFull = { ...kill, action: 'diskFull' as const, nodes: ['s1-b'], atMs: 3_900 }
     const hit = buildReport(facts({ deaths: deaths.slice(0, 1), faults: [kill, diskFull] }))
     expect(hit.checks.find(({ name }) => name === 'processes')).toMatchObject({ ok: true })
@@ -249,10 +250,10 @@ describe('a report', () => {
     ]
     const gap = { group: 's1', from: 5, to: 5.15, leader: null, replicas: 3 }
     const election = buildReport(facts({ sights: sights(12_000) }))
-    expect(election.stalls).toEqual([{ ...gap, answering: 2 }])
+    expect(election.stalls).toEqual([{ ...gap, answering: 2, lostMajority: null }])
     expect(reportPage(election)).not.toContain('majority lost')
     const lost = buildReport(facts({ sights: sights(6_000) }))
-    expect(lost.stalls).toEqual([{ ...gap, answering: 1 }])
+    expect(lost.stalls).toMatchObject([{ ...gap, answering: 1 }])
     expect(reportPage(lost)).toContain('s1: majority lost for 150\u00a0ms')
     const pageOf = (change: Partial<RunFacts>): string =>
       reportPage(buildReport(facts({ sights: sights(12_000), ...change })))
@@ -260,6 +261,16 @@ describe('a report', () => {
     expect(pageOf({ leaderChanges: [first!, { ...second!, atMs: 9_000 }] })).toMatch(
       /majority lost for 3.0.s from 5.0 s: 2 of 3 replicas respond, but cannot elect a leader/
     )
+    const slowly = { leaderChanges: [first!, { ...second!, atMs: 11_000 }], electionMinMs: 2_000 }
+    expect(pageOf(slowly)).not.toContain('majority lost')
+    const restarted = sights(6_000).flatMap(({ node }) => [
+      answering(node, 6_000),
+      { ...answering(node, 12_000), answered: [{ fromMs: 8_000, untilMs: 12_000 }] }
+    ])
+    expect(buildReport(facts({ ...slowly, sights: restarted })).stalls).toMatchObject([
+      { from: 5, to: 7, lostMajority: '0 of 3 replicas respond' },
+      { from: 7, to: 10, answering: 3, lostMajority: null }
+    ])
     const commitWaits = [{ group: 's1', node: 's1-b', fromMs: 7_000, untilMs: 9_000 }]
     expect(pageOf({ commitWaits })).toMatch(
       /majority lost .* no majority stores the entries of s1-b/

@@ -17,7 +17,13 @@ import {
   recoveries,
   recoveryTimes
 } from './recovery.ts'
-import { judgeChecks, ownChecks, type ReportCheck, type RunFacts } from './report-checks.ts'
+import {
+  judgeChecks,
+  ownChecks,
+  type ReportCheck,
+  type RunFacts,
+  unexpectedDeaths
+} from './report-checks.ts'
 import { type SecondRow, secondRows } from './report-seconds.ts'
 import { type WorstMessage, worstMessages } from './report-worst.ts'
 import { resourceChecks } from './resource-checks.ts'
@@ -26,7 +32,7 @@ import { timeLimits } from './time-limits.ts'
 import { readChecks, sendingOrder, userChecks, usualWaits } from './user-checks.ts'
 
 /** Changes with the fields of the report. */
-export const reportFormat = 6
+export const reportFormat = 7
 
 /** Times of two runs are comparable only if these are equal. */
 interface RunConditions {
@@ -80,7 +86,11 @@ export interface ChaosReport {
     readonly from: number
     /** When its nodes ran again, or its links worked again. */
     readonly to: number
+    /** False: it could not be injected, or no node confirmed it. */
+    readonly inForce: boolean
   }[]
+  /** Processes that died without a fault, and the second in which that was noticed. */
+  readonly deaths: readonly { readonly node: string; readonly at: number }[]
   readonly recoveries: readonly Recovery[]
   /** For all faults of a kind. */
   readonly recoveryMs: Readonly<Record<string, RecoveryTimes>>
@@ -164,9 +174,11 @@ export function buildReport(facts: RunFacts): ChaosReport {
       live: percentiles(live.map(({ liveWaitMs }) => liveWaitMs))
     },
     longestWait: longestWait(facts, usual) ?? null,
-    faults: faults.map(({ action, target, nodes, sets, atMs, repairedMs }) => {
-      return { action, target, nodes, sets, from: second(atMs), to: second(repairedMs || endMs) }
+    faults: faults.map(({ action, target, nodes, sets, atMs, inForceMs, repairedMs }) => {
+      const times = { from: second(atMs), to: second(repairedMs || endMs) }
+      return { action, target, nodes, sets, ...times, inForce: inForceMs > 0 }
     }),
+    deaths: unexpectedDeaths(facts).map(({ node, atMs }) => ({ node, at: second(atMs) })),
     recoveries: found,
     recoveryMs: recoveryTable(faults, found),
     wrongOnline: facts.wrongOnline,

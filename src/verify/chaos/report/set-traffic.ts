@@ -2,11 +2,18 @@ import type { MessageSample } from '../../traffic/message-sample.ts'
 
 type Seen = 'ackedMs' | 'deliveredMs'
 
-/** The time within which an acknowledgement counts as in time. */
-export const inTimeMs = 200
+/** An acknowledgement within this time is in time on any machine. */
+const promptMs = 200
+/** The share of the messages before the first fault that count as in time. */
+const usualShare = 0.95
 
 /** The messages of one set, sorted so that queries for a period need not scan all of them. */
 export class SetTraffic {
+  /**
+   * The time within which an acknowledgement counts as in time. If many messages were late without
+   * a fault, users who wait for seconds would not lower the share below the usual one.
+   */
+  readonly inTimeMs: number
   /** Messages of sessions whose home is this set, by due time. */
   readonly #sent: readonly MessageSample[]
   /** Messages to receivers who belong to this set, by due time. */
@@ -16,13 +23,17 @@ export class SetTraffic {
   /** Index in `#passing` → the number of earlier messages that were acknowledged in time. */
   readonly #inTimeBefore: number[] = [0]
 
-  constructor(set: string, samples: readonly MessageSample[]) {
+  /** @param faultMs time of the first fault. */
+  constructor(set: string, samples: readonly MessageSample[], faultMs: number) {
     const byDue = (a: MessageSample, b: MessageSample): number => a.dueMs - b.dueMs
     this.#sent = samples.filter(({ homeSet }) => homeSet === set).sort(byDue)
     this.#received = samples.filter(({ receiverSet }) => receiverSet === set).sort(byDue)
     this.#passing = samples.filter(one => one.homeSet === set || one.senderSet === set).sort(byDue)
+    const usual = this.#passing.filter(({ ackedMs }) => ackedMs > 0 && ackedMs <= faultMs)
+    const waitsMs = Float64Array.from(usual, ({ dueMs, ackedMs }) => ackedMs - dueMs).sort()
+    this.inTimeMs = Math.max(promptMs, waitsMs[Math.ceil(usualShare * waitsMs.length) - 1] ?? 0)
     for (const [i, { dueMs, ackedMs }] of this.#passing.entries()) {
-      const isInTime = ackedMs > 0 && ackedMs - dueMs <= inTimeMs
+      const isInTime = ackedMs > 0 && ackedMs - dueMs <= this.inTimeMs
       this.#inTimeBefore.push(this.#inTimeBefore[i]! + Number(isInTime))
     }
   }

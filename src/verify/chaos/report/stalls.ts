@@ -11,46 +11,80 @@ export interface Stall {
   /** Number of replicas, and how many of them responded in the middle of the period. */
   readonly replicas: number
   readonly answering: number
+  /** Why the group had no majority; null: it had one, and was electing a leader. */
+  readonly lostMajority: string | null
+}
+
+interface Period {
+  readonly fromMs: number
+  readonly untilMs: number
 }
 
 /** Replicas are polled ten times a second, so a shorter gap may lie between two polls. */
 const leastMs = 150
-/** Replicas that reach each other need at most a few election timeouts of 250 to 500 ms. */
-const electionSeconds = 2
+/** Replicas that reach each other elect a leader within this many minimum election timeouts. */
+const electionTimeouts = 8
 
 /** @param facts of a drill in which each replica was seen at least once. */
 export function stalls(facts: RunFacts): Stall[] {
-  const { leaderChanges, commitWaits, followings, sights, startMs, endMs } = facts
-  const second = (atMs: number): number => Math.round(Math.max(0, atMs - startMs)) / 1_000
-  const stall = (group: string, leader: string | null, fromMs: number, toMs: number): Stall[] => {
-    if (toMs - fromMs < leastMs || toMs <= startMs) return []
-    const seen = followings.filter(one => one.group === group).map(({ node }) => node)
-    const replicas = [...new Set(seen)]
-    const middleMs = (fromMs + toMs) / 2
-    const answering = replicas.filter(replica =>
-      sights.some(({ node, answered }) => {
-        if (node !== replica) return false
-        return answered.some(one => one.fromMs <= middleMs && one.untilMs >= middleMs)
-      })
-    )
-    const times = { from: second(fromMs), to: second(toMs) }
-    return [{ group, ...times, leader, replicas: replicas.length, answering: answering.length }]
-  }
+  const { leaderChanges, commitWaits, sights, endMs } = facts
   const lastMs = sights.reduce((last, one) => Math.max(last, one.lastMs), 0) || endMs
   const groups = new Set(leaderChanges.map(({ group }) => group))
   const leaderless = [...groups].flatMap(group => {
     const own = leaderChanges.filter(one => one.group === group)
-    return own.flatMap(({ untilMs }, i) => stall(group, null, untilMs, own[i + 1]?.atMs ?? lastMs))
+    return own.flatMap(({ untilMs }, i) =>
+      stallsIn({ fromMs: untilMs, untilMs: own[i + 1]?.atMs ?? lastMs }, group, null, facts)
+    )
   })
-  const led = commitWaits.flatMap(one => stall(one.group, one.node, one.fromMs, one.untilMs))
+  const led = commitWaits.flatMap(one => stallsIn(one, one.group, one.node, facts))
   return [...leaderless, ...led]
 }
 
-/** Why the group had no majority; undefined: it had one, and was electing a leader. */
-export function lostMajority(stall: Stall): string | undefined {
-  const { from, to, leader, replicas, answering } = stall
-  const responding = `${answering} of ${replicas} replicas respond`
-  if (answering * 2 <= replicas) return `only ${responding}`
-  if (leader !== null) return `${responding}, but no majority stores the entries of ${leader}`
-  return to - from > electionSeconds ? `${responding}, but cannot elect a leader` : undefined
+/** A new stall begins when a majority of the replicas begins or ceases to respond. */
+function stallsIn(whole: Period, group: string, leader: string | null, facts: RunFacts): Stall[] {
+  const { followings, sights, startMs, electionMinMs } = facts
+  if (whole.untilMs - whole.fromMs < leastMs) return []
+  const nodes = new Set(followings.filter(one => one.group === group).map(({ node }) => node))
+  const seen = sights.filter(({ node }) => nodes.has(node))
+  const answeringIn = ({ fromMs, untilMs }: Period): number => {
+    const middleMs = (fromMs + untilMs) / 2
+    const covers = (one: Period): boolean => one.fromMs <= middleMs && one.untilMs >= middleMs
+    return new Set(seen.filter(one => one.answered.some(covers)).map(({ node }) => node)).size
+  }
+  const isMajority = (period: Period): boolean => answeringIn(period) * 2 > nodes.size
+  const changesMs = seen.flatMap(({ answered }) =>
+    answered.flatMap(one => [one.fromMs, one.untilMs])
+  )
+  const second = (atMs: number): number => Math.round(Math.max(0, atMs - startMs)) / 1_000
+  const parts = divided(whole, changesMs, isMajority).filter(({ untilMs }) => untilMs > startMs)
+  return parts.map(part => {
+    const answering = answeringIn(part)
+    const responding = `${answering} of ${nodes.size} replicas respond`
+    const isOverdue = part.untilMs - part.fromMs > electionTimeouts * electionMinMs
+    let lostMajority: string | null = null
+    if (!isMajority(part)) lostMajority = `${answering > 0 ? 'only ' : ''}${responding}`
+    else if (leader !== null) {
+      lostMajority = `${responding}, but no majority stores the entries of ${leader}`
+    } else if (isOverdue) lostMajority = `${responding}, but cannot elect a leader`
+    const times = { from: second(part.fromMs), to: second(part.untilMs) }
+    return { group, ...times, leader, replicas: nodes.size, answering, lostMajority }
+  })
+}
+
+/** Divides a period at the times at which `stateOf` changes, into parts of `leastMs` or more. */
+function divided(
+  whole: Period,
+  timesMs: readonly number[],
+  stateOf: (part: Period) => boolean
+): Period[] {
+  const cutsMs = [whole.fromMs]
+  for (const atMs of timesMs.toSorted((a, b) => a - b)) {
+    if (atMs - cutsMs.at(-1)! >= leastMs && whole.untilMs - atMs >= leastMs) cutsMs.push(atMs)
+  }
+  const pieces = cutsMs.map((fromMs, i) => ({ fromMs, untilMs: cutsMs[i + 1] ?? whole.untilMs }))
+  const firsts = pieces.filter((one, i) => i === 0 || stateOf(one) !== stateOf(pieces[i - 1]!))
+  return firsts.map(({ fromMs }, i) => ({
+    fromMs,
+    untilMs: firsts[i + 1]?.fromMs ?? whole.untilMs
+  }))
 }

@@ -54,8 +54,9 @@ function acknowledged(
   // Without new messages, there is nothing to acknowledge.
   const never = found.filter(({ fault, set, firstAckMs }) => {
     const { atMs, inForceMs } = faults[fault]!
+    if (inForceMs === 0 || firstAckMs !== null) return false
     const fromMs = Math.max(atMs, inForceMs)
-    return firstAckMs === null && samples.some(one => one.homeSet === set && one.dueMs > fromMs)
+    return samples.some(one => one.homeSet === set && one.dueMs > fromMs)
   })
   return {
     name: at === 'p99' ? 'first-ack' : 'first-ack-median',

@@ -148,10 +148,13 @@ export class ServiceTrial {
   /**
    * Call when the cluster has recovered from all faults, and `setOf` knows the last move.
    * @param config the current one: faults may have added sets.
+   * @param electedMs time of the last election in any set, by `performance.now`.
    */
-  async run(config: ClusterConfig): Promise<void> {
+  async run(config: ClusterConfig, electedMs: number): Promise<void> {
     this.#config = config
-    if (!this.#cutShort()) await this.#withBackend(promptMs, backend => this.#steps(backend))
+    if (!this.#cutShort()) {
+      await this.#withBackend(promptMs, backend => this.#steps(backend, electedMs))
+    }
     await this.close()
   }
 
@@ -188,7 +191,7 @@ export class ServiceTrial {
     }
   }
 
-  async #steps(backend: LogicClient): Promise<void> {
+  async #steps(backend: LogicClient, electedMs: number): Promise<void> {
     const { prefix, others } = this.#options
     const config = this.#config
     const { devices, limits } = config
@@ -245,8 +248,9 @@ export class ServiceTrial {
     await countDevices(users, backend, ann, connected)
     await this.#try('kick', kick(users, backend, newPhones[0]!, friend))
     await this.#try('block', block(users, backend, friend))
-    const vanished = this.#vanished
-    if (vanished.isDue) await this.#try('users who have vanished', vanished.judge(backend))
+    // Users of a failed gateway stay online until its lease ends.
+    if (!(await this.#vanished.leasesEnded(electedMs))) return
+    await this.#try('users who have vanished', this.#vanished.judge(backend))
     if (this.#silent.isOver) await this.#try('device without power', this.#silent.judge(backend))
   }
 

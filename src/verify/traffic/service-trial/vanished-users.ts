@@ -40,21 +40,23 @@ export class VanishedUsers {
     }
   }
 
-  /** Whether the users must be offline soon. A long lease may outlast the drill. */
-  get isDue(): boolean {
-    return this.#leftMs <= waitMaxMs
+  /**
+   * Waits until the leases of all failed gateways have ended. Returns false at once if they outlast
+   * the drill.
+   * @param electedMs time of the last election. A new leader grants each gateway a full lease.
+   */
+  async leasesEnded(electedMs: number): Promise<boolean> {
+    if (this.#lostMs.size === 0) return true
+    const endMs = Math.max(electedMs, ...this.#lostMs.values()) + this.#leaseMs
+    const leftMs = Math.max(0, endMs - performance.now())
+    if (leftMs > waitMaxMs) return false
+    await pause(leftMs)
+    return true
   }
 
-  /** Time until the leases of all failed gateways have ended. */
-  get #leftMs(): number {
-    const endsMs = [...this.#lostMs.values()].map(lostMs => lostMs + this.#leaseMs)
-    return Math.max(0, ...endsMs.map(endMs => endMs - performance.now()))
-  }
-
-  /** Rejects with errors of the cluster. */
+  /** Call after `leasesEnded`. Rejects with errors of the cluster. */
   async judge(backend: LogicClient): Promise<void> {
     const uids = [...this.#lostMs.keys()]
-    await pause(this.#leftMs)
     let online = 0
     await this.#users.soon(
       'users who have lost their connection are offline',
