@@ -39,6 +39,12 @@ describe('a message that arrives with the next heartbeat', () => {
     expect(isExcused([down], 's1', 6_000, 9_000)).toBe(true)
   })
 
+  it('is excused until the end of an election that outlasts the fault', () => {
+    const brief = { ...down, undoneMs: 3_500, repairedMs: 4_000 }
+    expect(isExcused([brief], 's1', 9_500, 9_000)).toBe(true)
+    expect(isExcused([brief], 's1', 10_500, 9_000)).toBe(false)
+  })
+
   it('is excused until the set has processed its backlog', () => {
     expect(isExcused([down], 's1', 10_500, 10_400)).toBe(true)
     expect(isExcused([down], 's1', 11_500, 10_400)).toBe(false)

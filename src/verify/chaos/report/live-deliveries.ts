@@ -54,14 +54,17 @@ export function liveDeliveries(
 
 /** A set that acknowledges messages without the nodes of a fault must deliver them as well. */
 function ofSet(fault: FaultRecord, { set, firstAckMs, fullRateMs }: Recovery): Disturbance[] {
-  const { fromMs, toMs } = periodOf(fault)
+  const { fromMs, toMs: repairedMs } = periodOf(fault)
+  // With a long election timeout, the outage outlasts the fault.
+  const servingMs = fault.atMs + (firstAckMs ?? 0) + marginMs
+  const toMs = Math.max(repairedMs, servingMs)
   const caughtUpMs = Math.min(
     fault.atMs + (fullRateMs ?? Number.POSITIVE_INFINITY),
     toMs + backlogMs
   )
   const whole = { set, fromMs, toMs: Math.max(toMs, caughtUpMs) }
   if (firstAckMs === null || !disconnecting.includes(fault.action)) return [whole]
-  const failover = { ...whole, toMs: Math.min(whole.toMs, fault.atMs + firstAckMs + marginMs) }
+  const failover = { ...whole, toMs: servingMs }
   return fault.undoneMs === 0 ? [failover] : [failover, { ...whole, fromMs: fault.undoneMs }]
 }
 

@@ -23,7 +23,7 @@ interface Period {
 /** Replicas are polled ten times a second, so a shorter gap may lie between two polls. */
 const leastMs = 150
 /** Replicas that reach each other elect a leader within this many minimum election timeouts. */
-const electionTimeouts = 8
+export const electionTimeouts = 8
 
 /** @param facts of a drill in which each replica was seen at least once. */
 export function stalls(facts: RunFacts): Stall[] {

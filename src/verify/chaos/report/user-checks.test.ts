@@ -33,6 +33,12 @@ describe('reading', () => {
     expect(named('reading', read('s2', 3_100))?.ok).toBe(false)
     expect(named('reading', read('s1', 3_100))).toBeUndefined()
   })
+
+  it('leaves out the time that slow elections take after a fault', () => {
+    const reads = [{ set: 's1', atMs: 25_000, ms: 3_100 }]
+    expect(named('reading', { reads })?.ok).toBe(false)
+    expect(named('reading', { reads, electionMinMs: 10_000 })).toBeUndefined()
+  })
 })
 
 describe('fairness', () => {

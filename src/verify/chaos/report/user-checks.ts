@@ -3,6 +3,7 @@ import type { MessageSample } from '../../traffic/message-sample.ts'
 import { type FaultRecord, percentiles } from './recovery.ts'
 import { examplesMax, type ReportCheck, type RunFacts } from './report-checks.ts'
 import { duration } from './report-html.ts'
+import { electionTimeouts } from './stalls.ts'
 
 /** How long users waited for acknowledgements without a fault. */
 export interface UsualWaits {
@@ -38,10 +39,10 @@ export function userChecks(usual: UsualWaits, sending: SendingOrder, ackMs: numb
   ]
 }
 
-export function usualWaits({ samples, faults, endMs }: RunFacts): UsualWaits {
+export function usualWaits({ samples, faults, endMs, electionMinMs }: RunFacts): UsualWaits {
   const waits = new Map<string, number[]>()
   for (const { sender, dueMs, ackedMs } of samples) {
-    if (isDisturbed(faults, dueMs)) continue
+    if (isDisturbed(faults, dueMs, electionMinMs)) continue
     const own = waits.get(sender)
     const waitMs = (ackedMs || endMs) - dueMs
     if (own === undefined) waits.set(sender, [waitMs])
@@ -57,9 +58,10 @@ export function usualWaits({ samples, faults, endMs }: RunFacts): UsualWaits {
   return { users: medians.length, usualMs, p99Ms, slowMs }
 }
 
-function isDisturbed(faults: readonly FaultRecord[], atMs: number): boolean {
+function isDisturbed(faults: readonly FaultRecord[], atMs: number, electionMinMs: number): boolean {
+  const afterMs = Math.max(afterFaultMs, electionTimeouts * electionMinMs)
   return faults.some(({ atMs: fromMs, repairedMs }) => {
-    const over = repairedMs > 0 && atMs > repairedMs + afterFaultMs
+    const over = repairedMs > 0 && atMs > repairedMs + afterMs
     return atMs >= fromMs - beforeFaultMs && !over
   })
 }
@@ -92,11 +94,16 @@ function fairness({ users, usualMs, slowMs }: UsualWaits): ReportCheck {
  * The time that users waited for a page of history. A copy in their own set must respond when the
  * home set of a conversation does not.
  */
-export function readChecks({ reads = [], faults, scenario }: RunFacts): ReportCheck[] {
+export function readChecks({
+  reads = [],
+  faults,
+  scenario,
+  electionMinMs
+}: RunFacts): ReportCheck[] {
   const { readMs: mostMs } = scenario.expect
   const own = reads.filter(({ set, atMs, ms }) => {
     const near = faults.filter(fault => fault.sets.includes(set))
-    return !isDisturbed(near, atMs) && !isDisturbed(near, atMs + ms)
+    return ![atMs, atMs + ms].some(oneMs => isDisturbed(near, oneMs, electionMinMs))
   })
   if (own.length === 0) return []
   const { count, p50Ms, p99Ms } = percentiles(own.map(({ ms }) => ms))
