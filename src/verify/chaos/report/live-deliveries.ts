@@ -54,10 +54,10 @@ export function liveDeliveries(
 
 /** A set that acknowledges messages without the nodes of a fault must deliver them as well. */
 function ofSet(fault: FaultRecord, { set, firstAckMs, fullRateMs }: Recovery): Disturbance[] {
-  const { fromMs, toMs: repairedMs } = periodOf(fault)
+  const { fromMs, toMs: afterRepairMs } = periodOf(fault)
   // With a long election timeout, the outage outlasts the fault.
   const servingMs = fault.atMs + (firstAckMs ?? 0) + marginMs
-  const toMs = Math.max(repairedMs, servingMs)
+  const toMs = Math.max(afterRepairMs, servingMs)
   const caughtUpMs = Math.min(
     fault.atMs + (fullRateMs ?? Number.POSITIVE_INFINITY),
     toMs + backlogMs

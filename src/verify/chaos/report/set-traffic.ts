@@ -10,8 +10,8 @@ const usualShare = 0.95
 /** The messages of one set, sorted so that queries for a period need not scan all of them. */
 export class SetTraffic {
   /**
-   * The time within which an acknowledgement counts as in time. If many messages were late without
-   * a fault, users who wait for seconds would not lower the share below the usual one.
+   * The time within which an acknowledgement counts as in time. It is longer on a slow machine:
+   * otherwise the usual share would be so low that it is reached while users still wait.
    */
   readonly inTimeMs: number
   /** Messages of sessions whose home is this set, by due time. */
