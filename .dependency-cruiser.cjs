@@ -5,69 +5,100 @@
  */
 const layers = {
   base: [],
-  table: ['base'],
-  protocol: ['base', 'table'],
+  'protocol/table': ['base'],
+  protocol: ['base', 'protocol/table'],
   raft: ['base'],
-  route: ['base', 'table', 'protocol'],
-  router: ['base', 'table', 'protocol', 'raft'],
-  arbiter: ['base', 'table', 'protocol', 'raft'],
-  logic: ['base', 'protocol', 'route'],
-  transfer: ['base', 'table', 'protocol', 'route'],
   storage: ['base', 'raft'],
-  net: ['base', 'table', 'protocol', 'transfer'],
-  observe: ['base'],
-  config: ['base', 'table'],
-  gen: [],
-  control: ['base', 'table', 'net', 'gen'],
-  entry: ['base', 'table', 'protocol', 'net', 'config'],
-  client: ['base', 'protocol', 'route', 'net'],
-  backend: ['base', 'table', 'protocol', 'route', 'net', 'client'],
-  page: ['client'],
-  packaging: [],
-  launch: ['base', 'config', 'control'],
-  host: [
+  net: ['base', 'protocol/table', 'protocol', 'roles/transfer'],
+  config: ['base', 'protocol/table'],
+  'roles/route': ['base', 'protocol/table', 'protocol'],
+  'roles/transfer': ['base', 'protocol/table', 'protocol', 'roles/route'],
+  'roles/logic': ['base', 'protocol', 'roles/route'],
+  'roles/router': ['base', 'protocol/table', 'protocol', 'raft'],
+  'roles/arbiter': ['base', 'protocol/table', 'protocol', 'raft'],
+  'services/entry': ['base', 'protocol/table', 'protocol', 'net', 'config'],
+  'node/observe': ['base'],
+  node: [
     'base',
-    'table',
+    'protocol/table',
     'protocol',
     'raft',
-    'route',
-    'router',
-    'arbiter',
-    'logic',
-    'transfer',
+    'roles/route',
+    'roles/router',
+    'roles/arbiter',
+    'roles/logic',
+    'roles/transfer',
     'storage',
     'net',
-    'observe',
+    'node/observe',
     'config',
-    'control',
-    'entry'
+    'operations/control',
+    'services/entry'
   ],
-  roll: ['base', 'table', 'config', 'control', 'launch', 'verify/check', 'verify/traffic'],
-  doctor: ['base', 'config', 'net', 'entry', 'control', 'launch'],
+  'operations/control/gen': [],
+  'operations/control': ['base', 'protocol/table', 'net', 'operations/control/gen'],
+  'operations/launch': ['base', 'config', 'operations/control'],
+  'operations/roll': [
+    'base',
+    'protocol/table',
+    'config',
+    'operations/control',
+    'operations/launch',
+    'verify/check',
+    'verify/traffic'
+  ],
+  'operations/doctor': [
+    'base',
+    'config',
+    'net',
+    'services/entry',
+    'operations/control',
+    'operations/launch'
+  ],
+  'sdk/client': ['base', 'protocol', 'roles/route', 'net'],
+  'sdk/backend': ['base', 'protocol/table', 'protocol', 'roles/route', 'net', 'sdk/client'],
+  'web/chat': ['sdk/client'],
   'verify/check': ['base'],
-  'verify/traffic': ['base', 'table', 'protocol', 'config', 'client', 'backend', 'verify/check'],
-  'verify/bench': ['base', 'protocol', 'client', 'backend', 'net', 'config', 'control', 'launch'],
+  'verify/traffic': [
+    'base',
+    'protocol/table',
+    'protocol',
+    'config',
+    'sdk/client',
+    'sdk/backend',
+    'verify/check'
+  ],
+  'verify/bench': [
+    'base',
+    'protocol',
+    'sdk/client',
+    'sdk/backend',
+    'net',
+    'config',
+    'operations/control',
+    'operations/launch'
+  ],
   'verify/sim': [
     'base',
-    'table',
+    'protocol/table',
     'protocol',
     'raft',
-    'route',
-    'router',
-    'arbiter',
-    'logic',
-    'transfer',
+    'roles/route',
+    'roles/router',
+    'roles/arbiter',
+    'roles/logic',
+    'roles/transfer',
     'storage',
     'verify/check',
-    'client'
+    'sdk/client'
   ],
   'verify/chaos': [
     'base',
-    'table',
+    'protocol/table',
     'config',
-    'control',
-    'backend',
-    'launch',
+    'operations/control',
+    'sdk/backend',
+    'operations/launch',
     'verify/check',
     'verify/traffic'
   ]
@@ -77,33 +108,42 @@ const layers = {
 const homes = {
   level: ['storage'],
   msgpackr: ['storage'],
-  '@grpc/grpc-js': ['control', 'gen'],
-  '@bufbuild/protobuf': ['gen'],
-  zod: ['config', 'entry', 'verify/check', 'verify/chaos'],
-  fastify: ['entry'],
-  '@fastify': ['entry'],
+  '@grpc/grpc-js': ['operations/control', 'operations/control/gen'],
+  '@bufbuild/protobuf': ['operations/control/gen'],
+  zod: ['config', 'services/entry', 'verify/check', 'verify/chaos'],
+  fastify: ['services/entry'],
+  '@fastify': ['services/entry'],
   yaml: ['config', 'verify/chaos'],
-  pino: ['observe'],
-  hashring: ['table'],
-  preact: ['page'],
-  '@preact/signals': ['page'],
-  ws: ['net', 'client']
+  pino: ['node/observe'],
+  hashring: ['protocol/table'],
+  preact: ['web/chat'],
+  '@preact/signals': ['web/chat'],
+  ws: ['net', 'sdk/client']
 }
 
 const pure = [
   'base',
-  'table',
+  'protocol/table',
   'protocol',
   'raft',
   'verify/check',
-  'route',
-  'router',
-  'arbiter',
-  'logic',
-  'transfer',
+  'roles/route',
+  'roles/router',
+  'roles/arbiter',
+  'roles/logic',
+  'roles/transfer',
   'verify/sim'
 ]
-const source = folder => `^src/${folder}/(?!.*\\.test\\.ts$)`
+
+/** A pattern for the files of these layers. It excludes other layers inside their folders. */
+function filesOf(folders) {
+  const patterns = folders.map(folder => {
+    const inner = Object.keys(layers).filter(other => other.startsWith(`${folder}/`))
+    return `${inner.map(other => `(?!${other}/)`).join('')}${folder}/`
+  })
+  return `^src/(${patterns.join('|')})`
+}
+const tests = '\\.test\\.ts$'
 
 module.exports = {
   forbidden: [
@@ -116,27 +156,28 @@ module.exports = {
     },
     ...Object.entries(layers).map(([folder, allowed]) => ({
       name: `layer-${folder}`,
+      comment: allowed.join(', '),
       severity: 'error',
-      from: { path: source(folder) },
-      to: { path: '^(src|cmd|test)/', pathNot: `^src/(${[folder, ...allowed].join('|')})/` }
+      from: { path: filesOf([folder]), pathNot: tests },
+      to: { path: '^(src|cmd|test)/', pathNot: filesOf([folder, ...allowed]) }
     })),
     ...Object.entries(homes).map(([name, folders]) => ({
       name: `home-of-${name}`,
       severity: 'error',
-      from: { path: '^src/', pathNot: `^src/(${folders.join('|')})/|\\.test\\.ts$` },
+      from: { path: '^src/', pathNot: [filesOf(folders), tests] },
       to: { path: `^node_modules/${name}/` }
     })),
     {
       name: 'pure-folders-know-no-node-modules',
       severity: 'error',
-      from: { path: `^src/(${pure.join('|')})/`, pathNot: '\\.test\\.ts$' },
+      from: { path: filesOf(pure), pathNot: tests },
       // The functions of this module are pure.
       to: { dependencyTypes: ['core'], pathNot: '^(node:)?buffer$' }
     },
     {
       name: 'clients-run-in-browsers',
       severity: 'error',
-      from: { path: '^src/client/(?!node/)', pathNot: '\\.test\\.ts$' },
+      from: { path: '^src/sdk/client/(?!node/)', pathNot: tests },
       to: { dependencyTypes: ['core'] }
     },
     {

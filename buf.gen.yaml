@@ -3,7 +3,7 @@ inputs:
   - directory: proto
 plugins:
   - local: protoc-gen-ts_proto
-    out: src/gen
+    out: src/operations/control/gen
     opt:
       - outputServices=grpc-js
       - outputJsonMethods=false

@@ -12,141 +12,141 @@ export const commandTable: readonly CommandEntry[] = [
   {
     name: 'up',
     summary: 'start a cluster and show its state',
-    load: async () => (await import('./commands/up.ts')).configureUp
+    load: async () => (await import('./commands/cluster/up.ts')).configureUp
   },
   {
     name: 'down',
     summary: 'stop the cluster',
-    load: async () => (await import('./commands/down.ts')).configureDown
+    load: async () => (await import('./commands/cluster/down.ts')).configureDown
   },
   {
     name: 'status',
     summary: 'show the state of the cluster',
-    load: async () => (await import('./commands/status.ts')).configureStatus
+    load: async () => (await import('./commands/cluster/status.ts')).configureStatus
   },
   {
     name: 'top',
     summary: 'show live rates of the cluster',
-    load: async () => (await import('./commands/top.ts')).configureTop
+    load: async () => (await import('./commands/cluster/top.ts')).configureTop
   },
   {
     name: 'doctor',
     summary: 'find problems and suggest remedies',
-    load: async () => (await import('./commands/doctor.ts')).configureDoctor
+    load: async () => (await import('./commands/cluster/doctor.ts')).configureDoctor
   },
   {
     name: 'node',
     summary: 'run, start, stop, kill, pause or resume one node',
-    load: async () => (await import('./commands/node.ts')).configureNode
+    load: async () => (await import('./commands/cluster/node.ts')).configureNode
   },
   {
     name: 'roll',
     summary: 'restart all nodes, one at a time, without downtime',
-    load: async () => (await import('./commands/roll.ts')).configureRoll
+    load: async () => (await import('./commands/cluster/roll.ts')).configureRoll
   },
   {
     name: 'router',
     summary: 'add, promote or remove replicas of a set, or change its leader',
-    load: async () => (await import('./commands/router.ts')).configureRouter
+    load: async () => (await import('./commands/cluster/router.ts')).configureRouter
   },
   {
     name: 'transfer',
     summary: 'drain a gateway, or cancel its drain',
-    load: async () => (await import('./commands/transfer.ts')).configureTransfer
+    load: async () => (await import('./commands/cluster/transfer.ts')).configureTransfer
   },
   {
     name: 'set',
     summary: 'add, remove or recover a set',
-    load: async () => (await import('./commands/set.ts')).configureSet
+    load: async () => (await import('./commands/routing/set.ts')).configureSet
   },
   {
     name: 'slot',
     summary: 'move slots between sets',
-    load: async () => (await import('./commands/slot.ts')).configureSlot
+    load: async () => (await import('./commands/routing/slot.ts')).configureSlot
   },
   {
     name: 'pin',
     summary: 'pin a user or a tenant to a set',
-    load: async () => (await import('./commands/pin.ts')).configurePin
+    load: async () => (await import('./commands/routing/pin.ts')).configurePin
   },
   {
     name: 'grey',
     summary: 'route some users to another version of the logic service',
-    load: async () => (await import('./commands/grey.ts')).configureGrey
+    load: async () => (await import('./commands/routing/grey.ts')).configureGrey
   },
   {
     name: 'table',
     summary: 'print the routing table',
-    load: async () => (await import('./commands/table.ts')).configureTable
+    load: async () => (await import('./commands/routing/table.ts')).configureTable
   },
   {
     name: 'route',
     summary: 'show the set of a user and the reason',
-    load: async () => (await import('./commands/route.ts')).configureRoute
+    load: async () => (await import('./commands/routing/route.ts')).configureRoute
   },
   {
     name: 'lbs',
     summary: 'explain which gateways a client gets',
-    load: async () => (await import('./commands/lbs.ts')).configureLbs
+    load: async () => (await import('./commands/routing/lbs.ts')).configureLbs
   },
   {
     name: 'user',
     summary: 'disconnect a user, or block and unblock one',
-    load: async () => (await import('./commands/user.ts')).configureUser
+    load: async () => (await import('./commands/users/user.ts')).configureUser
   },
   {
     name: 'token',
     summary: 'create a connect token for a user',
-    load: async () => (await import('./commands/token.ts')).configureToken
+    load: async () => (await import('./commands/users/token.ts')).configureToken
   },
   {
     name: 'send',
     summary: 'send one message',
-    load: async () => (await import('./commands/send.ts')).configureSend
+    load: async () => (await import('./commands/users/send.ts')).configureSend
   },
   {
     name: 'listen',
     summary: 'print messages as they arrive',
-    load: async () => (await import('./commands/listen.ts')).configureListen
+    load: async () => (await import('./commands/users/listen.ts')).configureListen
   },
   {
     name: 'history',
     summary: 'print the messages of a conversation',
-    load: async () => (await import('./commands/history.ts')).configureHistory
+    load: async () => (await import('./commands/users/history.ts')).configureHistory
   },
   {
     name: 'chat',
     summary: 'chat in the terminal',
-    load: async () => (await import('./commands/chat.ts')).configureChat
+    load: async () => (await import('./commands/users/chat.ts')).configureChat
   },
   {
     name: 'bench',
     summary: 'run benchmarks on this machine',
-    load: async () => (await import('./commands/bench.ts')).configureBench
+    load: async () => (await import('./commands/testing/bench.ts')).configureBench
   },
   {
     name: 'sim',
     summary: 'simulate clusters with faults in virtual time',
-    load: async () => (await import('./commands/sim.ts')).configureSim
+    load: async () => (await import('./commands/testing/sim.ts')).configureSim
   },
   {
     name: 'chaos',
     summary: 'run failure drills on real processes',
-    load: async () => (await import('./commands/chaos.ts')).configureChaos
+    load: async () => (await import('./commands/testing/chaos.ts')).configureChaos
   },
   {
     name: 'check',
     summary: 'check the history of a run',
-    load: async () => (await import('./commands/check.ts')).configureCheck
+    load: async () => (await import('./commands/testing/check.ts')).configureCheck
   },
   {
     name: 'config',
     summary: 'check a configuration or explain its fields',
-    load: async () => (await import('./commands/config.ts')).configureConfig
+    load: async () => (await import('./commands/cluster/config.ts')).configureConfig
   },
   {
     name: 'explain',
     summary: 'explain an error code',
-    load: async () => (await import('./commands/explain.ts')).configureExplain
+    load: async () => (await import('./commands/cluster/explain.ts')).configureExplain
   }
 ]

@@ -2,7 +2,7 @@ import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { RingsetError } from '../src/base/errors.ts'
 import { dataFolder } from '../src/config/data-folder.ts'
-import { tryLock } from '../src/launch/launch-lock.ts'
+import { tryLock } from '../src/operations/launch/launch-lock.ts'
 
 /** A device of the command line. Its state is in one file, which is locked while it is in use. */
 export interface Device {

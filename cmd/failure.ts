@@ -1,7 +1,7 @@
 import { CommanderError } from 'commander'
-import type { ErrorCode } from '../src/base/error-codes.ts'
+import type { ErrorCode } from '../src/base/error-codes/error-codes.ts'
 import { lacksDescriptors, RingsetError } from '../src/base/errors.ts'
-import { clean, coloured, note, paint } from './terminal.ts'
+import { clean, coloured, note, paint } from './output/terminal.ts'
 
 /** Exit codes of every command. */
 export const exitCodes = {

@@ -1,10 +1,14 @@
-import type { CarriedSlots, SetOperator, SetWork } from '../src/control/set-operator.ts'
-import { nodesOf, type RetiredSet, retireSet } from '../src/launch/set-change.ts'
+import type {
+  CarriedSlots,
+  SetOperator,
+  SetWork
+} from '../src/operations/control/operators/set-operator.ts'
+import { nodesOf, type RetiredSet, retireSet } from '../src/operations/launch/set-change.ts'
 import { exitCodes } from './failure.ts'
 import type { JsonOptions } from './options.ts'
+import { note, print, printJson } from './output/terminal.ts'
 import type { SetTarget } from './set-target.ts'
 import { slotsText } from './slot-list.ts'
-import { note, print, printJson } from './terminal.ts'
 
 /** Context of a command that changes sets. */
 export interface SetScene {

@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { defaultDataDirectory } from '../src/config/data-folder.ts'
-import { movesAtOnce, slotsAtOnce } from '../src/control/slot-operator.ts'
+import { movesAtOnce, slotsAtOnce } from '../src/operations/control/operators/slot-operator.ts'
 import { withProgram } from './invocation.ts'
 
 export interface DataOptions {

@@ -1,9 +1,13 @@
 import { RingsetError } from '../src/base/errors.ts'
-import { isBeyond, type LogEnd, type RecoveryPlan } from '../src/control/set-recovery.ts'
-import type { PlannedMove } from '../src/control/slot-operator.ts'
+import {
+  isBeyond,
+  type LogEnd,
+  type RecoveryPlan
+} from '../src/operations/control/operators/set-recovery.ts'
+import type { PlannedMove } from '../src/operations/control/operators/slot-operator.ts'
 import { leaveCluster, nodesToStop, type SetScene } from './leave-set.ts'
 import type { JsonOptions } from './options.ts'
-import { note, print, printJson, tableLines } from './terminal.ts'
+import { note, print, printJson, tableLines } from './output/terminal.ts'
 
 export interface RecoverOptions extends JsonOptions {
   readonly from?: number

@@ -4,7 +4,7 @@ import { version } from '../src/base/version.ts'
 import { commandTable } from './command-table.ts'
 import { reportFailure } from './failure.ts'
 import { withProgram } from './invocation.ts'
-import { outliveTerminal } from './terminal.ts'
+import { outliveTerminal } from './output/terminal.ts'
 
 /** Loads only the requested command, to keep the start-up time short. */
 async function main(words: readonly string[]): Promise<void> {

@@ -1,12 +1,12 @@
 import { hostPort } from '../src/base/host-port.ts'
 import { loadConfig } from '../src/config/config.ts'
 import { dataFolder } from '../src/config/data-folder.ts'
-import type { ClusterConfig } from '../src/config/schema.ts'
+import type { ClusterConfig } from '../src/config/schema/schema.ts'
 import { readHexFile } from '../src/config/secrets.ts'
-import { ClusterControl } from '../src/control/cluster-control.ts'
-import { openCluster } from '../src/launch/launch.ts'
-import { withRollLock } from '../src/launch/launch-lock.ts'
-import type { RunningCluster } from '../src/launch/running-cluster.ts'
+import { ClusterControl } from '../src/operations/control/cluster-control.ts'
+import { openCluster } from '../src/operations/launch/launch.ts'
+import { withRollLock } from '../src/operations/launch/launch-lock.ts'
+import type { RunningCluster } from '../src/operations/launch/running-cluster.ts'
 import type { DataOptions } from './options.ts'
 
 export interface SetTargetOptions extends DataOptions {

@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from 'commander'
-import { slotsAtOnce } from '../src/control/slot-operator.ts'
+import { slotsAtOnce } from '../src/operations/control/operators/slot-operator.ts'
 
 const slotMax = 65_535
 

@@ -1,7 +1,7 @@
 import { dataFolder } from '../src/config/data-folder.ts'
 import { readHexFile } from '../src/config/secrets.ts'
-import { ClusterControl } from '../src/control/cluster-control.ts'
-import { openCluster } from '../src/launch/launch.ts'
+import { ClusterControl } from '../src/operations/control/cluster-control.ts'
+import { openCluster } from '../src/operations/launch/launch.ts'
 import type { TargetOptions } from './options.ts'
 
 /**

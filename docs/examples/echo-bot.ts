@@ -8,7 +8,7 @@
 // Ends after the given number of messages, or on Ctrl-C.
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { connect } from '../../src/client/node/node.ts'
+import { connect } from '../../src/sdk/client/node/node.ts'
 
 const [uid = 'echo', addresses = 'tcp://127.0.0.1:7121', messages = 'Infinity'] =
   process.argv.slice(2)

@@ -4,7 +4,7 @@
 //
 //   export RINGSET_SECRET=$(cat .ringset/secret)
 //   npx tsx docs/examples/load.ts 127.0.0.1:7001 [appends per second] [seconds]
-import { LogicClient, RingsetError } from '../../src/backend/backend.ts'
+import { LogicClient, RingsetError } from '../../src/sdk/backend/backend.ts'
 
 const [addresses = '127.0.0.1:7001', perSecond = '200', seconds = '10'] = process.argv.slice(2)
 const everyMs = 1_000 / Number(perSecond)

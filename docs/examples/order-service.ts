@@ -3,7 +3,7 @@
 //
 //   export RINGSET_SECRET=$(cat .ringset/secret)
 //   npx tsx docs/examples/order-service.ts 127.0.0.1:7001 ann [orders]
-import { LogicClient, p2pSession } from '../../src/backend/backend.ts'
+import { LogicClient, p2pSession } from '../../src/sdk/backend/backend.ts'
 
 const [addresses = '127.0.0.1:7001', customer = 'ann', orders = '3'] = process.argv.slice(2)
 const shop = 'shop'

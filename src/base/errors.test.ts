@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { errorCodes } from './error-codes.ts'
+import { errorCodes } from './error-codes/error-codes.ts'
 import { RingsetError } from './errors.ts'
 
 it.each([undefined, ''])('an error with the text %j shows the summary of its code', text => {

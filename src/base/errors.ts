@@ -1,4 +1,4 @@
-import { type ErrorCode, errorCodes } from './error-codes.ts'
+import { type ErrorCode, errorCodes } from './error-codes/error-codes.ts'
 
 /** Facts of an error, for programs; never parsed out of the text. */
 export type ErrorFacts = Readonly<Record<string, string | number | boolean | undefined>>

@@ -8,9 +8,9 @@ import {
   readYaml,
   type YamlRules
 } from './checked-yaml.ts'
-import { violations } from './rules.ts'
-import { type ClusterConfig, configSchema } from './schema.ts'
-import { zoneWarnings } from './zone-rules.ts'
+import { violations } from './rules/rules.ts'
+import { zoneWarnings } from './rules/zone-rules.ts'
+import { type ClusterConfig, configSchema } from './schema/schema.ts'
 
 export interface ConfigVerdict {
   /** Present when there is no problem. */

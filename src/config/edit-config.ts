@@ -2,7 +2,7 @@ import { isMap, isSeq, parseDocument, type YAMLSeq } from 'yaml'
 import { RingsetError } from '../base/errors.ts'
 import { describeProblem } from './checked-yaml.ts'
 import { checkConfigText } from './config.ts'
-import type { ClusterConfigInput } from './schema.ts'
+import type { ClusterConfigInput } from './schema/schema.ts'
 
 type SetInput = ClusterConfigInput['sets'][number]
 type NodeInput = ClusterConfigInput['nodes'][number]

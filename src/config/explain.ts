@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { nearest } from './nearest.ts'
-import { configSchema } from './schema.ts'
+import { configSchema } from './schema/schema.ts'
 
 /** Documentation of one field of the configuration. */
 export interface FieldDoc {

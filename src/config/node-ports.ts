@@ -1,6 +1,6 @@
 import { hostPort } from '../base/host-port.ts'
 import type { FieldPath } from './checked-yaml.ts'
-import type { ClusterConfigInput } from './schema.ts'
+import type { ClusterConfigInput } from './schema/schema.ts'
 
 type NodeInput = ClusterConfigInput['nodes'][number]
 type RoleInput = NodeInput['roles'][number]

@@ -1,4 +1,4 @@
-import type { ClusterConfig } from './schema.ts'
+import type { ClusterConfig } from './schema/schema.ts'
 
 /** Pause before a candidate repeats a lost election: random, up to three times this value. */
 const recampaignMinMs = 50

@@ -1,5 +1,5 @@
 import type { Server } from 'node:net'
-import type { ErrorCode } from '../base/error-codes.ts'
+import type { ErrorCode } from '../base/error-codes/error-codes.ts'
 import { assert, lacksDescriptors, RingsetError } from '../base/errors.ts'
 import type { Log } from '../base/ports.ts'
 

@@ -8,8 +8,8 @@ import { startListener } from '../../test/support/client-listener-harness.ts'
 import { RawPeer } from '../../test/support/raw-peer.ts'
 import { noMetrics, silentLog } from '../base/ports.ts'
 import { Certificate, type CertificateFiles } from './certificate.ts'
-import { ClientConnection } from './client-connection.ts'
-import { gatewaySockets } from './gateway-sockets.ts'
+import { ClientConnection } from './clients/client-connection.ts'
+import { gatewaySockets } from './clients/gateway-sockets.ts'
 
 let folder: string
 let files: CertificateFiles

@@ -1,6 +1,6 @@
-import { type ErrorCode, errorCodes } from '../base/error-codes.ts'
+import { type ErrorCode, errorCodes } from '../base/error-codes/error-codes.ts'
 import { RingsetError } from '../base/errors.ts'
-import type { PeerLink } from './peer-link.ts'
+import type { PeerLink } from './peers/peer-link.ts'
 
 export interface DialFailure {
   readonly error: RingsetError

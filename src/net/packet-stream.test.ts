@@ -3,10 +3,10 @@ import { Duplex } from 'node:stream'
 import { describe, expect, it } from 'vitest'
 import { FakeTableKeeper } from '../../test/support/fake-table-keeper.ts'
 import { frameOf } from '../../test/support/raw-peer.ts'
-import { decodeFrame, FrameReader } from '../protocol/frame.ts'
-import { type Packet, packet, priorities } from '../protocol/packet.ts'
+import { decodeFrame, FrameReader } from '../protocol/packets/frame.ts'
+import { type Packet, packet, priorities } from '../protocol/packets/packet.ts'
 import { PacketStream, WriteTurn } from './packet-stream.ts'
-import { SocketTransport } from './socket-transport.ts'
+import { SocketTransport } from './transports/socket-transport.ts'
 import { turnEnd } from './turn-end.ts'
 
 const view = new FakeTableKeeper().view()

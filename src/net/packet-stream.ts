@@ -1,10 +1,10 @@
 import { ByteWriter } from '../base/bytes.ts'
 import { RingsetError } from '../base/errors.ts'
-import { decodeFrame, encodeFrame, type Frame, FrameReader } from '../protocol/frame.ts'
-import { isUrgent, type Packet } from '../protocol/packet.ts'
-import type { TableView } from '../table/table-view.ts'
+import { decodeFrame, encodeFrame, type Frame, FrameReader } from '../protocol/packets/frame.ts'
+import { isUrgent, type Packet } from '../protocol/packets/packet.ts'
+import type { TableView } from '../protocol/table/table-view.ts'
 import { type FrameQueue, HeldFrames, pieceBytes, type WriterPool } from './frame-queue.ts'
-import type { Transport, TransportOwner } from './transport.ts'
+import type { Transport, TransportOwner } from './transports/transport.ts'
 
 /** The routing table of the sender, as shown in each frame. */
 export type FrameStamp = Pick<TableView, 'clusterTag' | 'epoch'>

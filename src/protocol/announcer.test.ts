@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { FakeRoleEnv } from '../../test/support/fake-role-env.ts'
-import { type ErrorCode, errorCodes } from '../base/error-codes.ts'
+import { type ErrorCode, errorCodes } from '../base/error-codes/error-codes.ts'
 import { Announcer } from './announcer.ts'
-import { answer, packet } from './packet.ts'
+import { answer, packet } from './packets/packet.ts'
 
 const announceMs = 1_000
 

@@ -1,9 +1,9 @@
-import { errorCodes } from '../base/error-codes.ts'
-import type { TableView } from '../table/table-view.ts'
+import { errorCodes } from '../base/error-codes/error-codes.ts'
 import { arbiterEndpoint, type EndpointId } from './endpoint.ts'
-import type { PayloadOf } from './kinds.ts'
-import { type Packet, packet } from './packet.ts'
+import type { PayloadOf } from './packets/kinds.ts'
+import { type Packet, packet } from './packets/packet.ts'
 import type { RoleEnv } from './role.ts'
+import type { TableView } from './table/table-view.ts'
 
 /**
  * Far above the sequences that the roles of the process count from 1, because they share its boot

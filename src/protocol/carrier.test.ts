@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { emptyTableView } from '../table/compile-table.ts'
 import { TableCarrier } from './carrier.ts'
+import { emptyTableView } from './table/compile-table.ts'
 
 describe('TableCarrier', () => {
   it('attaches nothing before the other end has shown an epoch, and nothing without a table', () => {

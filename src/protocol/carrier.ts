@@ -1,5 +1,5 @@
-import type { TableKeeper } from '../table/table-keeper.ts'
-import type { TableView } from '../table/table-view.ts'
+import type { TableKeeper } from './table/table-keeper.ts'
+import type { TableView } from './table/table-view.ts'
 
 /**
  * `stamp`: the table is attached to the next packet for a receiver that has shown an older epoch ·

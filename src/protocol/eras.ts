@@ -1,5 +1,5 @@
 import { platformBytes } from '../base/platform-bytes.ts'
-import type { Message } from './layouts.ts'
+import type { Message } from './packets/layouts.ts'
 
 /**
  * After the loss of a set, its slots are recovered from one replica (docs/slot-moves.md). It is

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { FakeRoleEnv } from '../../test/support/fake-role-env.ts'
-import { errorCodeOf } from '../base/error-codes.ts'
-import type { PayloadOf } from './kinds.ts'
+import { errorCodeOf } from '../base/error-codes/error-codes.ts'
 import { Observer } from './observer.ts'
-import { answer, type Packet, packet } from './packet.ts'
+import type { PayloadOf } from './packets/kinds.ts'
+import { answer, type Packet, packet } from './packets/packet.ts'
 
 const deadlineMs = 500
 const life = (nodeId: string, bootId = 7) => ({ nodeId, bootId })

@@ -1,6 +1,6 @@
-import { type ErrorCode, errorCodes } from '../base/error-codes.ts'
+import { type ErrorCode, errorCodes } from '../base/error-codes/error-codes.ts'
 import { type EndpointId, observerEndpoint } from './endpoint.ts'
-import { answer, type Packet, packet } from './packet.ts'
+import { answer, type Packet, packet } from './packets/packet.ts'
 import type { Role, RoleEnv } from './role.ts'
 
 /**

@@ -1,7 +1,7 @@
 import type { Clock, Log, Metrics, Random } from '../base/ports.ts'
-import type { TableView } from '../table/table-view.ts'
 import type { EndpointId } from './endpoint.ts'
-import type { Packet } from './packet.ts'
+import type { Packet } from './packets/packet.ts'
+import type { TableView } from './table/table-view.ts'
 
 /**
  * The services that the driver (the host, or the simulator) provides to each role. All calls are

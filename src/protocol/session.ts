@@ -1,7 +1,7 @@
 import { crc32OfString } from '../base/crc32.ts'
 import { RingsetError } from '../base/errors.ts'
 import { platformBytes } from '../base/platform-bytes.ts'
-import { hardLimits } from './layouts.ts'
+import { hardLimits } from './packets/layouts.ts'
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: refusing control characters is the point.
 const controlCharacters = /[\u0000-\u001f\u007f-\u009f]/

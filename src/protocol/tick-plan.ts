@@ -1,4 +1,4 @@
-import type { KindName } from './kinds.ts'
+import type { KindName } from './packets/kinds.ts'
 import type { Role } from './role.ts'
 
 /** After work, no tick is skipped for this time: retries and deadlines of that work need them. */

@@ -1,4 +1,4 @@
-import type { ErrorCode } from '../base/error-codes.ts'
+import type { ErrorCode } from '../base/error-codes/error-codes.ts'
 import { RingsetError } from '../base/errors.ts'
 import { bestOf } from './hand-over.ts'
 import type { MembershipTarget } from './membership.ts'

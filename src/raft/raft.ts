@@ -26,7 +26,7 @@ import type {
   Refusal
 } from './raft-api.ts'
 import { ReadyBuilder } from './ready-builder.ts'
-import { tickRepairs } from './repair-turns.ts'
+import { tickRepairs } from './replica/repair-turns.ts'
 import {
   appendOwn,
   broadcastHeartbeat,

@@ -3,7 +3,7 @@ import { continueHandOver } from './hand-over.ts'
 import { entryBytes } from './log.ts'
 import type { Progress } from './progress.ts'
 import { jointValue } from './quorum.ts'
-import { mayRepair } from './repair-turns.ts'
+import { mayRepair } from './replica/repair-turns.ts'
 import type { RaftState } from './state.ts'
 import { type EntryKind, entryKinds, type MessageOf, type ReplicaId } from './types.ts'
 

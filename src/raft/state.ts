@@ -4,7 +4,7 @@ import { RaftLog } from './log.ts'
 import { Progress } from './progress.ts'
 import type { LogReader, RaftConfig } from './raft-api.ts'
 import { type ConfirmedRead, Reads } from './reads.ts'
-import type { RepairTurn } from './repair-turns.ts'
+import type { RepairTurn } from './replica/repair-turns.ts'
 import type {
   HardState,
   Membership,

@@ -2,7 +2,7 @@ import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { assert, type RingsetError } from '../base/errors.ts'
 import type { Log, Metrics } from '../base/ports.ts'
-import type { GroupStore } from '../raft/store.ts'
+import type { GroupStore } from '../raft/replica/store.ts'
 import type { DiskFaults } from './disk-faults.ts'
 import { type BatchSource, DiskWriter } from './disk-writer.ts'
 import type { GroupState } from './group-state.ts'
@@ -10,14 +10,20 @@ import { type GroupStoreParts, LevelGroupStore } from './group-store.ts'
 import { identityKey, superKey, superRange } from './keys.ts'
 import type { Level } from './level.ts'
 import { MetaFile } from './meta-file.ts'
-import { closeLevel, type LevelPlace, mustBeOpenable, openLevel, setAside } from './open-level.ts'
-import { type Recovered, recoverDatabase } from './recover-database.ts'
-import { freshGroup, garbageOf } from './recover-group.ts'
-import { Scrub } from './scrub.ts'
+import {
+  closeLevel,
+  type LevelPlace,
+  mustBeOpenable,
+  openLevel,
+  setAside
+} from './recovery/open-level.ts'
+import { type Recovered, recoverDatabase } from './recovery/recover-database.ts'
+import { freshGroup, garbageOf } from './recovery/recover-group.ts'
+import { Scrub } from './recovery/scrub.ts'
+import type { Identity } from './rows/state-rows.ts'
+import { Sweeper } from './rows/sweeper.ts'
 import { sealRecord } from './seal.ts'
-import type { Identity } from './state-rows.ts'
 import { storageError } from './storage-errors.ts'
-import { Sweeper } from './sweeper.ts'
 import type { WriteBatch } from './write-batch.ts'
 
 export interface DatabaseOptions {

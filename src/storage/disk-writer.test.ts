@@ -4,7 +4,7 @@ import { noMetrics, silentLog } from '../base/ports.ts'
 import { type BatchSource, DiskWriter } from './disk-writer.ts'
 import type { Level } from './level.ts'
 import type { MetaFile } from './meta-file.ts'
-import type { Sweeper } from './sweeper.ts'
+import type { Sweeper } from './rows/sweeper.ts'
 import type { WriteBatch } from './write-batch.ts'
 
 interface FakeWrite {

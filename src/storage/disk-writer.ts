@@ -5,9 +5,9 @@ import type { DiskFaults } from './disk-faults.ts'
 import { superKey } from './keys.ts'
 import type { Level } from './level.ts'
 import type { MetaFile } from './meta-file.ts'
+import type { Sweeper } from './rows/sweeper.ts'
 import { storageError } from './storage-errors.ts'
 import { encodeSuper } from './super-codec.ts'
-import type { Sweeper } from './sweeper.ts'
 import { WriteBatch } from './write-batch.ts'
 
 /** A source of writes: one group, or the database itself. */

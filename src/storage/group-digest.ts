@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
 import type { HardState } from '../raft/types.ts'
-import type { GroupLog } from './group-log.ts'
+import type { GroupLog } from './log/group-log.ts'
 
 interface Digested {
   readonly applied: number

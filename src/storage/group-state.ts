@@ -1,7 +1,7 @@
 import type { HardState, Membership, StandingRecord } from '../raft/types.ts'
-import type { GroupLog } from './group-log.ts'
 import type { GroupKeys } from './keys.ts'
-import type { Install } from './state-rows.ts'
+import type { GroupLog } from './log/group-log.ts'
+import type { Install } from './rows/state-rows.ts'
 
 /** The rest of a group after damage. No leader would build on it, but it may be the last copy. */
 export interface Remains {

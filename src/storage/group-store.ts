@@ -7,22 +7,22 @@ import type {
   RowPage,
   RowRange,
   SnapshotSource
-} from '../raft/store.ts'
+} from '../raft/replica/store.ts'
 import type { Entry, HardState, SnapshotMeta } from '../raft/types.ts'
 import type { BatchSource, DiskWriter } from './disk-writer.ts'
 import { GroupDigest } from './group-digest.ts'
 import type { GroupState, Remains } from './group-state.ts'
 import type { Level } from './level.ts'
 import type { MetaFile } from './meta-file.ts'
-import { RangeReads, type Unreadable } from './range-read.ts'
-import { readRecord } from './recover-group.ts'
-import { SmallRows } from './small-rows.ts'
-import { readChunk } from './snapshot-chunk.ts'
-import { LevelSnapshotSource } from './snapshot-source.ts'
-import { type Progress, sameMeta } from './state-rows.ts'
+import { readRecord } from './recovery/recover-group.ts'
+import { RangeReads, type Unreadable } from './rows/range-read.ts'
+import { SmallRows } from './rows/small-rows.ts'
+import { readChunk } from './rows/snapshot-chunk.ts'
+import { LevelSnapshotSource } from './rows/snapshot-source.ts'
+import { type Progress, sameMeta } from './rows/state-rows.ts'
+import { StoredRows } from './rows/stored-rows.ts'
+import type { Sweeper } from './rows/sweeper.ts'
 import { isDamage, storageError } from './storage-errors.ts'
-import { StoredRows } from './stored-rows.ts'
-import type { Sweeper } from './sweeper.ts'
 import type { WriteBatch } from './write-batch.ts'
 
 export interface GroupStoreParts {

@@ -13,7 +13,7 @@ import { dirname } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { pack, unpack } from 'msgpackr'
 import { assert, RingsetError } from '../base/errors.ts'
-import type { Identity } from './state-rows.ts'
+import type { Identity } from './rows/state-rows.ts'
 
 /**
  * A small file beside the database. It records what the node must know even when the database is

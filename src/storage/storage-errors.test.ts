@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { RingsetError } from '../base/errors.ts'
 import { superKey } from './keys.ts'
 import type { Level } from './level.ts'
-import { readRecord } from './recover-group.ts'
+import { readRecord } from './recovery/recover-group.ts'
 import { storageError } from './storage-errors.ts'
 
 /** As classic-level reports it when it opens a database: the reason is the cause of the cause. */

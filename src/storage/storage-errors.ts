@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import type { ErrorCode } from '../base/error-codes.ts'
+import type { ErrorCode } from '../base/error-codes/error-codes.ts'
 import { RingsetError } from '../base/errors.ts'
 
 interface Reason {

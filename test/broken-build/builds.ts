@@ -1,4 +1,4 @@
-import { answer } from '../../src/protocol/packet.ts'
+import { answer } from '../../src/protocol/packets/packet.ts'
 import type { Tampering } from '../../src/verify/sim/mutants/mutant.ts'
 import { mutantNamed } from '../../src/verify/sim/mutants/registry.ts'
 import { forgetful } from '../../src/verify/sim/mutants/router-messages.ts'

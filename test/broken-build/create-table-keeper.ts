@@ -1,8 +1,8 @@
 import {
   createTableKeeper as createWhole,
   type TableKeeperOptions
-} from '../../src/table/create-table-keeper.ts'
-import type { TableKeeper } from '../../src/table/table-keeper.ts'
+} from '../../src/protocol/table/create-table-keeper.ts'
+import type { TableKeeper } from '../../src/protocol/table/table-keeper.ts'
 import { siteOf, tampering } from './tampering.ts'
 
 /** Replaces the function of the same name in nodes. */

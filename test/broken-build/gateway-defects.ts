@@ -1,4 +1,4 @@
-import type { Packet } from '../../src/protocol/packet.ts'
+import type { Packet } from '../../src/protocol/packets/packet.ts'
 import { type Tampering, withMethods } from '../../src/verify/sim/mutants/mutant.ts'
 
 /** A gateway that passes packets of its clients on through `receive`. */

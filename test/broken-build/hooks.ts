@@ -3,11 +3,15 @@ import { edits } from './edits.ts'
 
 /** Modules that are replaced, with the importing module. */
 const replacements = [
-  { importer: '/src/host/roles.js', asked: '../raft/replica.js', given: './replica.js' },
-  { importer: '/src/host/roles.js', asked: '../transfer/transfer.js', given: './transfer.js' },
+  { importer: '/src/node/roles.js', asked: '../raft/replica/replica.js', given: './replica.js' },
   {
-    importer: '/src/host/node.js',
-    asked: '../table/create-table-keeper.js',
+    importer: '/src/node/roles.js',
+    asked: '../roles/transfer/transfer.js',
+    given: './transfer.js'
+  },
+  {
+    importer: '/src/node/node.js',
+    asked: '../protocol/table/create-table-keeper.js',
     given: './create-table-keeper.js'
   }
 ]

@@ -1,6 +1,6 @@
-import type { KindName, PayloadOf } from '../../src/protocol/kinds.ts'
-import type { Message } from '../../src/protocol/layouts.ts'
-import type { Packet } from '../../src/protocol/packet.ts'
+import type { KindName, PayloadOf } from '../../src/protocol/packets/kinds.ts'
+import type { Message } from '../../src/protocol/packets/layouts.ts'
+import type { Packet } from '../../src/protocol/packets/packet.ts'
 import { type Tampering, withMethods } from '../../src/verify/sim/mutants/mutant.ts'
 import type { DrillDefect } from './drill-defect.ts'
 

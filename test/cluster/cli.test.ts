@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { dataFolder } from '../../src/config/data-folder.ts'
-import { isRunning, type NodeProcess } from '../../src/launch/node-process.ts'
-import { wholeClusterConfig } from '../../src/launch/whole-cluster.ts'
+import { isRunning, type NodeProcess } from '../../src/operations/launch/node-process.ts'
+import { wholeClusterConfig } from '../../src/operations/launch/whole-cluster.ts'
 import { builtProgram } from '../support/test-cluster.ts'
 
 interface Result {

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { BasicClient } from '../../src/client/api.ts'
-import { wholeClusterConfig } from '../../src/launch/whole-cluster.ts'
+import { wholeClusterConfig } from '../../src/operations/launch/whole-cluster.ts'
+import type { BasicClient } from '../../src/sdk/client/api.ts'
 import { eventually } from '../support/eventually.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { connect } from '../../src/client/node/node.ts'
-import { MemoryStore } from '../../src/client/store.ts'
+import { connect } from '../../src/sdk/client/node/node.ts'
+import { MemoryStore } from '../../src/sdk/client/store/store.ts'
 import { post } from '../support/entry-harness.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { LogicClient } from '../../src/backend/logic-client.ts'
 import { p2pSession } from '../../src/protocol/session.ts'
+import type { LogicClient } from '../../src/sdk/backend/logic-client.ts'
 import { eventually } from '../support/eventually.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 

@@ -1,10 +1,17 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { RingsetError } from '../../src/base/errors.ts'
-import type { BasicClient } from '../../src/client/api.ts'
-import { GreyOperator, type GreyReport } from '../../src/control/grey-operator.ts'
-import { PinOperator, type PinReport, type PinView } from '../../src/control/pin-operator.ts'
-import { SlotOperator } from '../../src/control/slot-operator.ts'
-import { wholeClusterConfig } from '../../src/launch/whole-cluster.ts'
+import {
+  GreyOperator,
+  type GreyReport
+} from '../../src/operations/control/operators/grey-operator.ts'
+import {
+  PinOperator,
+  type PinReport,
+  type PinView
+} from '../../src/operations/control/operators/pin-operator.ts'
+import { SlotOperator } from '../../src/operations/control/operators/slot-operator.ts'
+import { wholeClusterConfig } from '../../src/operations/launch/whole-cluster.ts'
+import type { BasicClient } from '../../src/sdk/client/api.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { eventually } from '../support/eventually.ts'
 import { TestCluster } from '../support/test-cluster.ts'

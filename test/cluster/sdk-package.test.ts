@@ -59,7 +59,7 @@ let cluster: TestCluster
 let folder: string
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'ringset-consumer-'))
-  const script = join(root, 'src/packaging/pack-sdk.ts')
+  const script = join(root, 'cmd/packaging/pack-sdk.ts')
   const words = ['--import', 'tsx', script, folder]
   const packed = execFileSync(process.execPath, words, { cwd: root, encoding: 'utf8' }).trim()
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { FileStore } from '../../src/client/node/file-store.ts'
+import { FileStore } from '../../src/sdk/client/node/file-store.ts'
 
 interface Result {
   readonly first?: number

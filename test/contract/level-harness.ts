@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { RingsetError } from '../../src/base/errors.ts'
 import { noMetrics, silentLog } from '../../src/base/ports.ts'
-import type { GroupStore } from '../../src/raft/store.ts'
+import type { GroupStore } from '../../src/raft/replica/store.ts'
 import { type Database, type DatabaseOptions, openDatabase } from '../../src/storage/database.ts'
 import type { StoreHarness } from './store-contract.ts'
 

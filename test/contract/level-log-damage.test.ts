@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { GroupWrite } from '../../src/raft/store.ts'
+import type { GroupWrite } from '../../src/raft/replica/store.ts'
 import { GroupKeys } from '../../src/storage/keys.ts'
 import { createLevel } from '../../src/storage/level.ts'
 import { flipBit, judge, newestLog, work, zeroPage } from './level-damage.ts'

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest'
-import type { Frame } from '../../src/protocol/frame.ts'
-import { packet } from '../../src/protocol/packet.ts'
+import type { Frame } from '../../src/protocol/packets/frame.ts'
+import { packet } from '../../src/protocol/packets/packet.ts'
 import { type NetworkUnderTest, startNetwork } from '../support/peer-network-harness.ts'
 import { helloFrame, SilentNode } from '../support/raw-node.ts'
 import { RawPeer } from '../support/raw-peer.ts'

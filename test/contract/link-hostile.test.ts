@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it } from 'vitest'
-import { type ErrorCode, errorCodes } from '../../src/base/error-codes.ts'
-import { logicClientSecret } from '../../src/net/handshake.ts'
-import type { PayloadOf } from '../../src/protocol/kinds.ts'
-import { packet } from '../../src/protocol/packet.ts'
+import { type ErrorCode, errorCodes } from '../../src/base/error-codes/error-codes.ts'
+import { logicClientSecret } from '../../src/net/peers/handshake.ts'
+import type { PayloadOf } from '../../src/protocol/packets/kinds.ts'
+import { packet } from '../../src/protocol/packets/packet.ts'
 import { fakeTable } from '../support/fake-table-keeper.ts'
 import {
   type NetworkTestOptions,

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest'
-import { packet, priorities } from '../../src/protocol/packet.ts'
+import { packet, priorities } from '../../src/protocol/packets/packet.ts'
 import {
   type NetworkTestOptions,
   type NetworkUnderTest,

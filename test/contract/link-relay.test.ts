@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { LogicClient } from '../../src/backend/logic-client.ts'
-import { packet } from '../../src/protocol/packet.ts'
+import { packet } from '../../src/protocol/packets/packet.ts'
+import { LogicClient } from '../../src/sdk/backend/logic-client.ts'
 import { fakeTable } from '../support/fake-table-keeper.ts'
 import {
   type NetworkTestOptions,

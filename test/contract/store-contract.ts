@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import type { GroupStore, GroupWrite, SnapshotSource } from '../../src/raft/store.ts'
+import type { GroupStore, GroupWrite, SnapshotSource } from '../../src/raft/replica/store.ts'
 import type { Entry, HardState } from '../../src/raft/types.ts'
 import { members } from './store-workload.ts'
 

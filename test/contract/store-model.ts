@@ -1,5 +1,5 @@
 import { expect } from 'vitest'
-import type { GroupStore, GroupWrite } from '../../src/raft/store.ts'
+import type { GroupStore, GroupWrite } from '../../src/raft/replica/store.ts'
 import type { Entry, HardState } from '../../src/raft/types.ts'
 
 export type ModelOperation =

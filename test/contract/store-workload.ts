@@ -1,4 +1,4 @@
-import type { GroupStore } from '../../src/raft/store.ts'
+import type { GroupStore } from '../../src/raft/replica/store.ts'
 import type { Entry, HardState, Membership } from '../../src/raft/types.ts'
 import type { Database } from '../../src/storage/database.ts'
 import { runAsync } from './level-harness.ts'

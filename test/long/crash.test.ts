@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { FileStore } from '../../src/client/node/file-store.ts'
+import { FileStore } from '../../src/sdk/client/node/file-store.ts'
 import { judgementText, onlyMessages } from '../../src/verify/traffic/history-recorder.ts'
 import { ChatWorkload, conversations } from '../support/chat-workload.ts'
 import { eventually } from '../support/eventually.ts'

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { dataFolder } from '../../src/config/data-folder.ts'
-import { wholeClusterConfig } from '../../src/launch/whole-cluster.ts'
+import { wholeClusterConfig } from '../../src/operations/launch/whole-cluster.ts'
 import { flipBit, levelFiles } from '../contract/level-damage.ts'
 import { eventually } from '../support/eventually.ts'
 import { TestCluster } from '../support/test-cluster.ts'

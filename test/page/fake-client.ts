@@ -9,7 +9,7 @@ import type {
   Recipient,
   SendOptions,
   Sent
-} from '../../src/client/api.ts'
+} from '../../src/sdk/client/api.ts'
 
 export class RingsetError extends Error {
   readonly code: string

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Page } from 'playwright-core'
-import { buildPage } from '../../src/packaging/build-page.ts'
+import { buildPage } from '../../cmd/packaging/build-page.ts'
 import { launchBrowser } from '../support/browser.ts'
 import { servePage } from './serve-page.ts'
 

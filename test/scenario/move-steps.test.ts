@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { moveSteps, stepVictims } from '../../src/verify/sim/move-steps.ts'
+import { moveSteps, stepVictims } from '../../src/verify/sim/faults/move-steps.ts'
 import { simulate } from '../../src/verify/sim/simulate.ts'
 import type { Swarm } from '../../src/verify/sim/swarm.ts'
 

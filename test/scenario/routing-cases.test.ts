@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
-import { errorCodes } from '../../src/base/error-codes.ts'
+import { errorCodes } from '../../src/base/error-codes/error-codes.ts'
 import { Prng } from '../../src/base/prng.ts'
+import { atArbiter } from '../../src/verify/sim/faults/slot-operations.ts'
 import type { SimVerdict } from '../../src/verify/sim/simulate.ts'
-import { atArbiter } from '../../src/verify/sim/slot-operations.ts'
 import type { World } from '../../src/verify/sim/world.ts'
 import {
   leaderOf,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import type { RoutingTable } from '../../src/table/table.ts'
-import type { SimProcess } from '../../src/verify/sim/sim-process.ts'
+import type { RoutingTable } from '../../src/protocol/table/table.ts'
+import type { SimProcess } from '../../src/verify/sim/cluster/sim-process.ts'
 import { Trace } from '../../src/verify/sim/trace.ts'
 import { World } from '../../src/verify/sim/world.ts'
 

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { noMetrics, silentLog } from '../../src/base/ports.ts'
-import type { GroupStore } from '../../src/raft/store.ts'
+import type { GroupStore } from '../../src/raft/replica/store.ts'
 import type { Entry } from '../../src/raft/types.ts'
 import { openDatabase } from '../../src/storage/database.ts'
 

@@ -1,14 +1,14 @@
-import { type ErrorCode, errorCodes } from '../../src/base/error-codes.ts'
+import { type ErrorCode, errorCodes } from '../../src/base/error-codes/error-codes.ts'
 import type { RingsetError } from '../../src/base/errors.ts'
 import { Prng } from '../../src/base/prng.ts'
-import { AddressBook } from '../../src/client/address-book.ts'
-import { ClientCore } from '../../src/client/client-core.ts'
-import type { ClientState, DialEvents } from '../../src/client/core-env.ts'
-import { Inbox } from '../../src/client/inbox.ts'
-import { defaultOutboxOptions, Outbox } from '../../src/client/outbox.ts'
-import type { KindName } from '../../src/protocol/kinds.ts'
-import type { HistoryPage, Message, Page } from '../../src/protocol/layouts.ts'
-import { answer, type Packet, packet } from '../../src/protocol/packet.ts'
+import type { KindName } from '../../src/protocol/packets/kinds.ts'
+import type { HistoryPage, Message, Page } from '../../src/protocol/packets/layouts.ts'
+import { answer, type Packet, packet } from '../../src/protocol/packets/packet.ts'
+import { ClientCore } from '../../src/sdk/client/client-core.ts'
+import { AddressBook } from '../../src/sdk/client/connection/address-book.ts'
+import type { ClientState, DialEvents } from '../../src/sdk/client/core-env.ts'
+import { Inbox } from '../../src/sdk/client/receiving/inbox.ts'
+import { defaultOutboxOptions, Outbox } from '../../src/sdk/client/sending/outbox.ts'
 
 export interface Dialed {
   readonly address: string

@@ -5,7 +5,7 @@ import { build } from 'esbuild'
 import type { Browser, BrowserContext, Page } from 'playwright-core'
 import { launchBrowser } from './browser.ts'
 
-const entry = fileURLToPath(new URL('../../src/client/browser/browser.ts', import.meta.url))
+const entry = fileURLToPath(new URL('../../src/sdk/client/browser/browser.ts', import.meta.url))
 /** Makes the exports of `ringset/client` available to scripts that a test evaluates. */
 const html = `<!doctype html><title>Test</title><script type="module">
 import * as sdk from '/client.js'

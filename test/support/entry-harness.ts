@@ -1,10 +1,10 @@
 import type { z } from 'zod'
 import { type LogFacts, noMetrics, silentLog } from '../../src/base/ports.ts'
-import { entry } from '../../src/config/entry-schema.ts'
-import { ChoiceRules } from '../../src/entry/choice-rules.ts'
-import { type EntryServer, startEntryServer } from '../../src/entry/entry-server.ts'
+import { entry } from '../../src/config/schema/entry-schema.ts'
 import type { Certificate } from '../../src/net/certificate.ts'
-import type { TableView } from '../../src/table/table-view.ts'
+import type { TableView } from '../../src/protocol/table/table-view.ts'
+import { ChoiceRules } from '../../src/services/entry/choice-rules.ts'
+import { type EntryServer, startEntryServer } from '../../src/services/entry/entry-server.ts'
 import { imTable } from './fake-im-table.ts'
 
 export interface Answer {

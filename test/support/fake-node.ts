@@ -3,11 +3,14 @@ import { dirname, join } from 'node:path'
 import { silentLog } from '../../src/base/ports.ts'
 import { loadConfig } from '../../src/config/config.ts'
 import { dataFolder } from '../../src/config/data-folder.ts'
-import type { ClusterConfig, RoleConfigOf } from '../../src/config/schema.ts'
+import type { ClusterConfig, RoleConfigOf } from '../../src/config/schema/schema.ts'
 import { readSecrets } from '../../src/config/secrets.ts'
-import { startControlServer } from '../../src/control/control-server.ts'
-import { forEachCall } from '../../src/control/control-source.ts'
-import { StatusResponse, WatchResponse } from '../../src/gen/ringset/control/v1/control.ts'
+import { startControlServer } from '../../src/operations/control/control-server.ts'
+import { forEachCall } from '../../src/operations/control/control-source.ts'
+import {
+  StatusResponse,
+  WatchResponse
+} from '../../src/operations/control/gen/ringset/control/v1/control.ts'
 
 /**
  * A process that behaves like a node towards the commands that start and watch it. Replica 1 of

@@ -1,9 +1,9 @@
 import type { RaftStatus, Refusal } from '../../src/raft/raft-api.ts'
-import type { ProposeOutcome, ReplicaApi } from '../../src/raft/replica-api.ts'
-import type { Rows, StateMachine } from '../../src/raft/state-machine.ts'
-import type { RowPage, RowRange } from '../../src/raft/store.ts'
+import type { ProposeOutcome, ReplicaApi } from '../../src/raft/replica/replica-api.ts'
+import type { Rows, StateMachine } from '../../src/raft/replica/state-machine.ts'
+import type { RowPage, RowRange } from '../../src/raft/replica/store.ts'
 import type { RaftMessage } from '../../src/raft/types.ts'
-import { pageOf } from '../../src/storage/memory-store.ts'
+import { pageOf } from '../../src/storage/memory/memory-store.ts'
 
 interface LoggedEntry {
   readonly term: number

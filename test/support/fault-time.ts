@@ -1,4 +1,4 @@
-import type { FaultPorts } from '../../src/net/delay-line.ts'
+import type { FaultPorts } from '../../src/net/faults/delay-line.ts'
 
 /** A clock and random numbers that a test controls. */
 export class FaultTime implements FaultPorts {

@@ -1,7 +1,7 @@
 import { connect, type Socket } from 'node:net'
-import { FrameReader } from '../../src/protocol/frame.ts'
-import { kinds } from '../../src/protocol/kinds.ts'
-import { packet } from '../../src/protocol/packet.ts'
+import { FrameReader } from '../../src/protocol/packets/frame.ts'
+import { kinds } from '../../src/protocol/packets/kinds.ts'
+import { packet } from '../../src/protocol/packets/packet.ts'
 import { p2pSession } from '../../src/protocol/session.ts'
 import { frameOf } from './raw-peer.ts'
 

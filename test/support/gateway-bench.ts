@@ -1,6 +1,6 @@
 import { afterEach, beforeEach } from 'vitest'
-import type { BasicClient, ClientSettings, TokenSource } from '../../src/client/api.ts'
-import { createClient } from '../../src/client/node/node.ts'
+import type { BasicClient, ClientSettings, TokenSource } from '../../src/sdk/client/api.ts'
+import { createClient } from '../../src/sdk/client/node/node.ts'
 import { FakeGateway } from './fake-gateway.ts'
 
 export interface GatewayClientOptions extends ClientSettings {

@@ -1,5 +1,5 @@
 import { afterEach } from 'vitest'
-import { packet } from '../../src/protocol/packet.ts'
+import { packet } from '../../src/protocol/packets/packet.ts'
 import {
   type NetworkTestOptions,
   type NetworkUnderTest,

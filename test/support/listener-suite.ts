@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { afterEach, beforeAll, describe } from 'vitest'
 import { type ClientScheme, clientSchemes } from '../../src/base/host-port.ts'
-import { packet } from '../../src/protocol/packet.ts'
+import { packet } from '../../src/protocol/packets/packet.ts'
 import {
   type ListenerTestOptions,
   type ListenerUnderTest,

@@ -1,8 +1,8 @@
 import { breakMessage } from '../../src/protocol/eras.ts'
-import type { KindName, PayloadOf } from '../../src/protocol/kinds.ts'
-import type { Message, Page, Route } from '../../src/protocol/layouts.ts'
+import type { KindName, PayloadOf } from '../../src/protocol/packets/kinds.ts'
+import type { Message, Page, Route } from '../../src/protocol/packets/layouts.ts'
 import { wholeShare } from '../../src/protocol/share.ts'
-import { encodeMessage } from '../../src/router/state/timelines.ts'
+import { encodeMessage } from '../../src/roles/router/state/sessions/timelines.ts'
 
 const session = 'p2p/ann/bob'
 const uid = 'ann'

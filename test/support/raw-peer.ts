@@ -4,9 +4,14 @@ import { inflateSync } from 'node:zlib'
 import { type ClientOptions, WebSocket } from 'ws'
 import { ByteWriter } from '../../src/base/bytes.ts'
 import type { ClientScheme } from '../../src/base/host-port.ts'
-import { decodeFrame, encodeFrame, type Frame, FrameReader } from '../../src/protocol/frame.ts'
-import type { KindName } from '../../src/protocol/kinds.ts'
-import type { Packet } from '../../src/protocol/packet.ts'
+import {
+  decodeFrame,
+  encodeFrame,
+  type Frame,
+  FrameReader
+} from '../../src/protocol/packets/frame.ts'
+import type { KindName } from '../../src/protocol/packets/kinds.ts'
+import type { Packet } from '../../src/protocol/packets/packet.ts'
 import { testAuthorities } from './certificates.ts'
 import { until } from './until.ts'
 

@@ -3,12 +3,12 @@ import { noMetrics, silentLog } from '../../src/base/ports.ts'
 import { Prng } from '../../src/base/prng.ts'
 import { decodeRaftMessage, encodeRaftMessage } from '../../src/raft/codec.ts'
 import type { RaftConfig, Refusal } from '../../src/raft/raft-api.ts'
-import { createReplica } from '../../src/raft/replica.ts'
-import type { ProposeOutcome, ReplicaApi } from '../../src/raft/replica-api.ts'
-import type { Rows, StateMachine } from '../../src/raft/state-machine.ts'
-import type { TrimLimits } from '../../src/raft/trim.ts'
+import { createReplica } from '../../src/raft/replica/replica.ts'
+import type { ProposeOutcome, ReplicaApi } from '../../src/raft/replica/replica-api.ts'
+import type { Rows, StateMachine } from '../../src/raft/replica/state-machine.ts'
+import type { TrimLimits } from '../../src/raft/replica/trim.ts'
 import type { RaftMessage } from '../../src/raft/types.ts'
-import { MemoryDisk } from '../../src/storage/memory-store.ts'
+import { MemoryDisk } from '../../src/storage/memory/memory-store.ts'
 
 export const groupRaftConfig: Omit<RaftConfig, 'id'> = {
   electionTicks: 25,

@@ -1,17 +1,17 @@
 import { ByteWriter } from '../../src/base/bytes.ts'
-import type { Message, Route } from '../../src/protocol/layouts.ts'
+import type { Message, Route } from '../../src/protocol/packets/layouts.ts'
 import { p2pSession, parseSession } from '../../src/protocol/session.ts'
-import { defaultRouterLimits } from '../../src/router/limits.ts'
+import type { SlotRange } from '../../src/protocol/table/table.ts'
+import type { TableView } from '../../src/protocol/table/table-view.ts'
+import { defaultRouterLimits } from '../../src/roles/router/limits.ts'
 import {
   beginEntry,
   finishEntry,
   writeAppend,
   writeCommand,
   writeImport
-} from '../../src/router/state/commands.ts'
-import { encodeMessage } from '../../src/router/state/timelines.ts'
-import type { SlotRange } from '../../src/table/table.ts'
-import type { TableView } from '../../src/table/table-view.ts'
+} from '../../src/roles/router/state/commands.ts'
+import { encodeMessage } from '../../src/roles/router/state/sessions/timelines.ts'
 
 export type CommandWriter = (writer: ByteWriter) => void
 

@@ -4,16 +4,16 @@
  * [seconds] [batch]
  */
 import { ByteWriter } from '../../src/base/bytes.ts'
-import { packet } from '../../src/protocol/packet.ts'
+import { packet } from '../../src/protocol/packets/packet.ts'
 import { p2pSession, parseSession } from '../../src/protocol/session.ts'
-import { Router } from '../../src/router/router.ts'
+import { Router } from '../../src/roles/router/router.ts'
 import {
   beginEntry,
   finishEntry,
   writeAppend,
   writeCommand
-} from '../../src/router/state/commands.ts'
-import { RouterMachine } from '../../src/router/state/router-machine.ts'
+} from '../../src/roles/router/state/commands.ts'
+import { RouterMachine } from '../../src/roles/router/state/router-machine.ts'
 import { FakeGroup } from './fake-replica.ts'
 import { MapRows } from './map-rows.ts'
 import { oneSetTable } from './router-table.ts'

@@ -1,12 +1,17 @@
 import { ByteWriter } from '../../src/base/bytes.ts'
 import { type EndpointId, routerEndpoint } from '../../src/protocol/endpoint.ts'
-import type { KindName, PayloadOf } from '../../src/protocol/kinds.ts'
-import { answer, type Packet, type PacketHeader, packet } from '../../src/protocol/packet.ts'
+import type { KindName, PayloadOf } from '../../src/protocol/packets/kinds.ts'
+import {
+  answer,
+  type Packet,
+  type PacketHeader,
+  packet
+} from '../../src/protocol/packets/packet.ts'
 import { p2pSession, parseSession } from '../../src/protocol/session.ts'
-import type { RouterLimits } from '../../src/router/limits.ts'
-import { Router } from '../../src/router/router.ts'
-import { type SlotState, slotStates } from '../../src/router/state/ownership.ts'
-import type { TableView } from '../../src/table/table-view.ts'
+import type { TableView } from '../../src/protocol/table/table-view.ts'
+import type { RouterLimits } from '../../src/roles/router/limits.ts'
+import { Router } from '../../src/roles/router/router.ts'
+import { type SlotState, slotStates } from '../../src/roles/router/state/ownership.ts'
 import { FakeDisk, FakeGroup, type FakeReplica } from './fake-replica.ts'
 import { FakeRoleEnv, type SentPacket } from './fake-role-env.ts'
 

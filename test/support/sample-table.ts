@@ -1,6 +1,6 @@
-import { targetOwners } from '../../src/table/ring.ts'
-import { runsOf } from '../../src/table/runs.ts'
-import type { RoutingTable, SetEntry } from '../../src/table/table.ts'
+import { targetOwners } from '../../src/protocol/table/ring.ts'
+import { runsOf } from '../../src/protocol/table/runs.ts'
+import type { RoutingTable, SetEntry } from '../../src/protocol/table/table.ts'
 
 const slotCount = 1_024
 

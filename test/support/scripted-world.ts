@@ -1,8 +1,8 @@
-import type { Packet } from '../../src/protocol/packet.ts'
+import type { Packet } from '../../src/protocol/packets/packet.ts'
 import { parseSession } from '../../src/protocol/session.ts'
-import type { SimProcess } from '../../src/verify/sim/sim-process.ts'
+import type { SimProcess } from '../../src/verify/sim/cluster/sim-process.ts'
+import { atArbiter } from '../../src/verify/sim/faults/slot-operations.ts'
 import { type SimOptions, type SimVerdict, simulate } from '../../src/verify/sim/simulate.ts'
-import { atArbiter } from '../../src/verify/sim/slot-operations.ts'
 import type { Swarm } from '../../src/verify/sim/swarm.ts'
 import type { World } from '../../src/verify/sim/world.ts'
 

@@ -1,7 +1,7 @@
 // For each time read from stdin, opens a FileStore as a client does at that time, takes a block of
 // message ids, and prints the result. Keeps the store open until the process ends.
 import { createInterface } from 'node:readline'
-import { FileStore } from '../../src/client/node/file-store.ts'
+import { FileStore } from '../../src/sdk/client/node/file-store.ts'
 
 const [path = ''] = process.argv.slice(2)
 

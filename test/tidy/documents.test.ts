@@ -6,9 +6,9 @@ import { fileURLToPath } from 'node:url'
 import { Command } from 'commander'
 import { describe, expect, it } from 'vitest'
 import { commandTable } from '../../cmd/command-table.ts'
-import { errorPage } from '../../cmd/error-page.ts'
 import { withProgram } from '../../cmd/invocation.ts'
-import { errorCodes } from '../../src/base/error-codes.ts'
+import { errorPage } from '../../cmd/output/error-page.ts'
+import { errorCodes } from '../../src/base/error-codes/error-codes.ts'
 import { version } from '../../src/base/version.ts'
 import { loadConfig } from '../../src/config/config.ts'
 import { configurationPage } from '../../src/config/explain.ts'
@@ -51,14 +51,23 @@ describe('what is listed twice agrees', () => {
     expect(JSON.parse(read('package.json')).version).toBe(version)
   })
 
-  it('src/gen is what proto/ generates', () => {
+  it('src/operations/control/gen is what proto/ generates', () => {
     const out = mkdtempSync(join(tmpdir(), 'ringset-gen-'))
     const bin = join(root, 'node_modules', '.bin')
     const env = { ...process.env, PATH: `${bin}:${process.env.PATH}` }
     try {
       execFileSync(join(bin, 'buf'), ['lint'], { cwd: root, env })
       execFileSync(join(bin, 'buf'), ['generate', '--output', out], { cwd: root, env })
-      const file = join('src', 'gen', 'ringset', 'control', 'v1', 'control.ts')
+      const file = join(
+        'src',
+        'operations',
+        'control',
+        'gen',
+        'ringset',
+        'control',
+        'v1',
+        'control.ts'
+      )
       expect(readFileSync(join(out, file), 'utf8')).toBe(read(file))
     } finally {
       rmSync(out, { recursive: true, force: true })

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { type ErrorCode, errorCodes } from '../../src/base/error-codes.ts'
+import { type ErrorCode, errorCodes } from '../../src/base/error-codes/error-codes.ts'
 import { fieldDocs } from '../../src/config/explain.ts'
-import { kinds } from '../../src/protocol/kinds.ts'
+import { kinds } from '../../src/protocol/packets/kinds.ts'
 import { prose, readText, writtenFiles } from './files.ts'
 
 const files = writtenFiles()

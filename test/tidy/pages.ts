@@ -1,5 +1,5 @@
 import { createRequire } from 'node:module'
-import { type KindName, kinds } from '../../src/protocol/kinds.ts'
+import { type KindName, kinds } from '../../src/protocol/packets/kinds.ts'
 import {
   conversation,
   cursor,
@@ -12,7 +12,7 @@ import {
   route,
   sessionState,
   visibility
-} from '../../src/protocol/layouts.ts'
+} from '../../src/protocol/packets/layouts.ts'
 import { mutants } from '../../src/verify/sim/mutants/registry.ts'
 import { brokenBuilds } from '../broken-build/builds.ts'
 import { edits } from '../broken-build/edits.ts'
@@ -70,18 +70,17 @@ function partsCell(parts: readonly string[]): string {
 
 interface LayerRule {
   readonly name: string
-  readonly to: { readonly pathNot?: string }
+  /** The folders that the layer may import. */
+  readonly comment?: string
 }
 
 /** `src/` folder → folders it may import, as .dependency-cruiser.cjs has them. */
-export function layers(): Map<string, string[]> {
+export function layers(): Map<string, string> {
   const load = createRequire(import.meta.url)
   const { forbidden } = load('../../.dependency-cruiser.cjs') as { forbidden: LayerRule[] }
-  const found = new Map<string, string[]>()
-  for (const { name, to } of forbidden) {
-    if (!name.startsWith('layer-')) continue
-    const [self = '', ...allowed] = /\(([^)]*)\)/.exec(to.pathNot ?? '')?.[1]?.split('|') ?? []
-    found.set(self, allowed)
+  const found = new Map<string, string>()
+  for (const { name, comment = '' } of forbidden) {
+    if (name.startsWith('layer-')) found.set(name.slice('layer-'.length), comment)
   }
   return found
 }
@@ -95,7 +94,7 @@ export function withLayers(architecturePage: string): string {
     const allowed = rules.get(row?.[1] ?? '')
     if (row === null || allowed === undefined) return line
     seen.push(row[1]!)
-    return `| \`${row[1]}\` | ${row[2]} | ${allowed.join(', ') || '–'} |`
+    return `| \`${row[1]}\` | ${row[2]} | ${allowed || '–'} |`
   })
   const wanted = [...rules.keys()]
   if (seen.join() !== wanted.join()) {

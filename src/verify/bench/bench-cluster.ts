@@ -2,12 +2,12 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { RingsetError } from '../../base/errors.ts'
-import type { ClusterConfigInput } from '../../config/schema.ts'
+import type { ClusterConfigInput } from '../../config/schema/schema.ts'
 import { readSecrets } from '../../config/secrets.ts'
-import { freePorts } from '../../launch/free-ports.ts'
-import { startCluster } from '../../launch/launch.ts'
-import type { RunningCluster } from '../../launch/running-cluster.ts'
-import { wholeClusterConfig } from '../../launch/whole-cluster.ts'
+import { freePorts } from '../../operations/launch/free-ports.ts'
+import { startCluster } from '../../operations/launch/launch.ts'
+import type { RunningCluster } from '../../operations/launch/running-cluster.ts'
+import { wholeClusterConfig } from '../../operations/launch/whole-cluster.ts'
 
 type NodeInput = ClusterConfigInput['nodes'][number]
 type RoleInput = NodeInput['roles'][number]

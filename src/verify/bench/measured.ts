@@ -1,4 +1,4 @@
-import type { ClusterControl, ClusterSample } from '../../control/cluster-control.ts'
+import type { ClusterControl, ClusterSample } from '../../operations/control/cluster-control.ts'
 import type { BenchRow, BenchRun } from './bench.ts'
 import type { LoadPlan, LoadResult } from './load.ts'
 import { usageBetween } from './role-usage.ts'

@@ -1,4 +1,4 @@
-import type { ClusterSample } from '../../control/cluster-control.ts'
+import type { ClusterSample } from '../../operations/control/cluster-control.ts'
 
 /** Resources that the processes of one kind used in the measured period. */
 export interface RoleUsage {

@@ -1,5 +1,5 @@
-import { LogicClient } from '../../backend/logic-client.ts'
 import { p2pSession } from '../../protocol/session.ts'
+import { LogicClient } from '../../sdk/backend/logic-client.ts'
 import type { BenchOptions, BenchReport, BenchRun } from './bench.ts'
 import { routersOnly } from './bench-cluster.ts'
 import { describeEnvironment } from './environment.ts'

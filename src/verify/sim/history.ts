@@ -1,7 +1,7 @@
-import type { ErrorCode } from '../../base/error-codes.ts'
+import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
 import type { HistoryLine, LineType } from '../check/history.ts'
-import { SimFailure } from './invariants.ts'
+import { SimFailure } from './invariants/invariants.ts'
 
 /**
  * Errors that indicate a defect here: all ids are fresh, all requests valid, and all users members.

@@ -1,6 +1,6 @@
 import { hostPort, isWebSocket } from '../../base/host-port.ts'
 import { clientAddresses, isEncrypted } from '../../config/node-ports.ts'
-import type { ClusterConfig, ClusterConfigInput } from '../../config/schema.ts'
+import type { ClusterConfig, ClusterConfigInput } from '../../config/schema/schema.ts'
 
 /**
  * Addresses of the gateways for clients: address → gateway.

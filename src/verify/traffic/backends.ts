@@ -1,6 +1,6 @@
-import { LogicClient } from '../../backend/logic-client.ts'
 import type { Random } from '../../base/ports.ts'
 import { p2pSession } from '../../protocol/session.ts'
+import { LogicClient } from '../../sdk/backend/logic-client.ts'
 import { contentOf } from './api-values.ts'
 import type { Devices } from './devices.ts'
 import type { MessageBodies } from './message-bodies.ts'

@@ -1,5 +1,5 @@
 import type { Random } from '../../base/ports.ts'
-import type { ClusterConfig } from '../../config/schema.ts'
+import type { ClusterConfig } from '../../config/schema/schema.ts'
 
 /** Type and body of a message. */
 export interface MessageBody {

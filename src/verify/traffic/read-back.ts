@@ -1,5 +1,5 @@
-import type { LogicClient } from '../../backend/logic-client.ts'
 import type { Random } from '../../base/ports.ts'
+import type { LogicClient } from '../../sdk/backend/logic-client.ts'
 import type { Devices } from './devices.ts'
 import type { RecordedReads } from './recorded-reads.ts'
 

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import type { LogicClient } from '../../backend/logic-client.ts'
-import type { BasicClient, History } from '../../client/api.ts'
+import type { LogicClient } from '../../sdk/backend/logic-client.ts'
+import type { BasicClient, History } from '../../sdk/client/api.ts'
 import { pageValue } from './api-values.ts'
 import type { MessagePath } from './message-sample.ts'
 import type { RecordedOperations } from './recorded-operations.ts'

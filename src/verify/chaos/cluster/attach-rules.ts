@@ -1,4 +1,4 @@
-import type { ClusterConfig } from '../../../config/schema.ts'
+import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import {
   type FaultAction,
   isLinkAction,

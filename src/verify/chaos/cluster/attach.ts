@@ -1,15 +1,20 @@
 import { randomBytes } from 'node:crypto'
 import { resolve } from 'node:path'
-import { createToken } from '../../../backend/create-token.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { dataFolder } from '../../../config/data-folder.ts'
 import { readHexFile, readSecrets } from '../../../config/secrets.ts'
-import { ClusterControl } from '../../../control/cluster-control.ts'
-import type { Callable } from '../../../control/control-source.ts'
-import { openCluster } from '../../../launch/launch.ts'
-import { withRollLock } from '../../../launch/launch-lock.ts'
-import { changesText, drillLives, OpenChanges, readDrill } from '../../../launch/open-changes.ts'
-import type { RunningCluster } from '../../../launch/running-cluster.ts'
+import { ClusterControl } from '../../../operations/control/cluster-control.ts'
+import type { Callable } from '../../../operations/control/control-source.ts'
+import { openCluster } from '../../../operations/launch/launch.ts'
+import { withRollLock } from '../../../operations/launch/launch-lock.ts'
+import {
+  changesText,
+  drillLives,
+  OpenChanges,
+  readDrill
+} from '../../../operations/launch/open-changes.ts'
+import type { RunningCluster } from '../../../operations/launch/running-cluster.ts'
+import { createToken } from '../../../sdk/backend/create-token.ts'
 import { gatewayAddresses } from '../../traffic/addresses.ts'
 import type { Scenario } from '../scenario.ts'
 import type { Arena, DrillCluster } from './arena.ts'

@@ -2,11 +2,15 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { RingsetError } from '../../../base/errors.ts'
 import { isWebSocket } from '../../../base/host-port.ts'
 import { parseConfig } from '../../../config/config.ts'
-import type { ClusterConfig, ClusterConfigInput } from '../../../config/schema.ts'
-import type { ClusterControl, ClusterSample, NodeSample } from '../../../control/cluster-control.ts'
-import type { ControlClient } from '../../../control/control-client.ts'
-import { readiness } from '../../../launch/readiness.ts'
-import type { WaitOptions } from '../../../launch/running-cluster.ts'
+import type { ClusterConfig, ClusterConfigInput } from '../../../config/schema/schema.ts'
+import type {
+  ClusterControl,
+  ClusterSample,
+  NodeSample
+} from '../../../operations/control/cluster-control.ts'
+import type { ControlClient } from '../../../operations/control/control-client.ts'
+import { readiness } from '../../../operations/launch/readiness.ts'
+import type { WaitOptions } from '../../../operations/launch/running-cluster.ts'
 import type { DrillCluster } from './arena.ts'
 
 type NodeInput = ClusterConfigInput['nodes'][number]

@@ -6,8 +6,8 @@ import {
   drillLives,
   OpenChanges,
   readDrill
-} from '../../../launch/open-changes.ts'
-import type { RunningCluster } from '../../../launch/running-cluster.ts'
+} from '../../../operations/launch/open-changes.ts'
+import type { RunningCluster } from '../../../operations/launch/running-cluster.ts'
 import { copiesFolder } from '../faults/fault-injector.ts'
 import { putBack } from '../faults/put-back.ts'
 import { alone, reach } from './attach.ts'

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { RingsetError } from '../../../base/errors.ts'
 import type { Prng } from '../../../base/prng.ts'
-import type { ClusterConfig } from '../../../config/schema.ts'
+import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import type { ScenarioFault } from '../scenario.ts'
 
 const drawAgainMs = 50

@@ -1,5 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import type { ClusterStatus, GroupView, ReplicaView } from '../../../control/cluster-status.ts'
+import type {
+  ClusterStatus,
+  GroupView,
+  ReplicaView
+} from '../../../operations/control/cluster-status.ts'
 import { commitsOf, incompleteReplicas } from './incomplete-replicas.ts'
 
 const replica = (id: number, change: Partial<ReplicaView> = {}): ReplicaView => {

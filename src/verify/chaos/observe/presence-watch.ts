@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { LogicClient } from '../../../backend/logic-client.ts'
+import { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import type { PresenceLog } from './presence-log.ts'
 
 const everyMs = 250

@@ -1,6 +1,6 @@
 import { dataFolder } from '../../../config/data-folder.ts'
-import { logTail, type NodeProcess } from '../../../launch/node-process.ts'
-import type { RunningCluster } from '../../../launch/running-cluster.ts'
+import { logTail, type NodeProcess } from '../../../operations/launch/node-process.ts'
+import type { RunningCluster } from '../../../operations/launch/running-cluster.ts'
 
 const tailBytes = 64 * 1024
 const causeMaxLength = 400

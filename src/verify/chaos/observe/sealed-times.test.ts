@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { dataFolder } from '../../../config/data-folder.ts'
-import type { NodeConfig } from '../../../config/schema.ts'
+import type { NodeConfig } from '../../../config/schema/schema.ts'
 import { sealedIn, sealedTimes, takings } from './sealed-times.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'ringset-sealed-'))

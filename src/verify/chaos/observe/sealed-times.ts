@@ -1,7 +1,7 @@
 import { closeSync, openSync, readSync, statSync } from 'node:fs'
 import { dataFolder } from '../../../config/data-folder.ts'
-import type { NodeConfig } from '../../../config/schema.ts'
-import type { RunningCluster } from '../../../launch/running-cluster.ts'
+import type { NodeConfig } from '../../../config/schema/schema.ts'
+import type { RunningCluster } from '../../../operations/launch/running-cluster.ts'
 import type { Arena } from '../cluster/arena.ts'
 
 const blockBytes = 1024 * 1024

@@ -13,8 +13,8 @@ import type { ProcessDeath } from '../observe/process-deaths.ts'
 import type { ProcessorUse } from '../observe/processor-use.ts'
 import type { UsersBack } from '../observe/users-back.ts'
 import { isOperation, type Scenario } from '../scenario.ts'
+import { duration } from './page/report-html.ts'
 import { type FaultRecord, percentiles } from './recovery.ts'
-import { duration } from './report-html.ts'
 
 /** The observations of a drill, from which the report is made. Times by `performance.now`. */
 export interface RunFacts {

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { reportPage } from './page/report-page.ts'
 import type { ChaosReport } from './report.ts'
-import { reportPage } from './report-page.ts'
 
 const page = 'report.html'
 const facts = 'report.json'

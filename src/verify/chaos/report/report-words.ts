@@ -2,9 +2,9 @@ import { counted, grouped } from '../../../base/counted.ts'
 import { useText } from '../observe/processor-use.ts'
 import { consequences } from './consequences.ts'
 import type { LongestWait } from './longest-wait.ts'
+import { duration } from './page/report-html.ts'
 import type { ChaosReport } from './report.ts'
 import type { ReportCheck } from './report-checks.ts'
-import { duration } from './report-html.ts'
 
 /** The fault and its nodes: `kill s1-a`. */
 export function faultText({ action, nodes }: ChaosReport['faults'][number]): string {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { facts, kill, oneAcknowledged, traffic } from '../../../../test/support/drill-facts.ts'
 import { judgeRun } from '../observe/judge-run.ts'
+import { reportPage } from './page/report-page.ts'
 import { buildReport } from './report.ts'
 import type { RunFacts } from './report-checks.ts'
-import { reportPage } from './report-page.ts'
 
 /** Messages of the set that are due from then on are not acknowledged. */
 function mute(set: string, fromMs: number) {

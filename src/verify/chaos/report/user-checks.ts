@@ -1,8 +1,8 @@
 import { counted, grouped } from '../../../base/counted.ts'
 import type { MessageSample } from '../../traffic/message-sample.ts'
+import { duration } from './page/report-html.ts'
 import { type FaultRecord, percentiles } from './recovery.ts'
 import { examplesMax, type ReportCheck, type RunFacts } from './report-checks.ts'
-import { duration } from './report-html.ts'
 import { electionTimeouts } from './stalls.ts'
 
 /** How long users waited for acknowledgements without a fault. */

@@ -1,6 +1,6 @@
-import type { Presence } from '../../../router/state/presence.ts'
-import { RouterMachine } from '../../../router/state/router-machine.ts'
-import { Transfer } from '../../../transfer/transfer.ts'
+import { RouterMachine } from '../../../roles/router/state/router-machine.ts'
+import type { Presence } from '../../../roles/router/state/users/presence.ts'
+import { Transfer } from '../../../roles/transfer/transfer.ts'
 import type { Mutant, Tampering } from './mutant.ts'
 
 /** Devices reconnect often. */

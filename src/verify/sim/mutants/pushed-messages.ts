@@ -1,5 +1,5 @@
-import type { Message, Page } from '../../../protocol/layouts.ts'
-import type { Packet } from '../../../protocol/packet.ts'
+import type { Message, Page } from '../../../protocol/packets/layouts.ts'
+import type { Packet } from '../../../protocol/packets/packet.ts'
 import { parseSession } from '../../../protocol/session.ts'
 import { type Mutant, type Tampering, withMethods } from './mutant.ts'
 

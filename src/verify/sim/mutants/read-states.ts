@@ -1,6 +1,6 @@
-import { RouterMachine } from '../../../router/state/router-machine.ts'
-import { newState } from '../../../router/state/session-state.ts'
-import type { SessionRow } from '../../../router/state/sessions.ts'
+import { RouterMachine } from '../../../roles/router/state/router-machine.ts'
+import { newState } from '../../../roles/router/state/sessions/session-state.ts'
+import type { SessionRow } from '../../../roles/router/state/sessions/sessions.ts'
 import { type Mutant, type Tampering, withMethods } from './mutant.ts'
 
 /** Users write and read in two sets, without faults. */

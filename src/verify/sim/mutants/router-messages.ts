@@ -1,6 +1,6 @@
 import { Prng } from '../../../base/prng.ts'
-import type { Rows, StateMachine } from '../../../raft/state-machine.ts'
-import { RouterMachine } from '../../../router/state/router-machine.ts'
+import type { Rows, StateMachine } from '../../../raft/replica/state-machine.ts'
+import { RouterMachine } from '../../../roles/router/state/router-machine.ts'
 import { type Mutant, type Site, type Tampering, withMethods } from './mutant.ts'
 
 /** Leaders change and responses are lost, so that clients retry. */

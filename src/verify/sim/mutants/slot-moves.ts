@@ -1,6 +1,6 @@
-import type { PayloadOf } from '../../../protocol/kinds.ts'
-import type { Ownership } from '../../../router/state/ownership.ts'
-import { RouterMachine } from '../../../router/state/router-machine.ts'
+import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
+import type { Ownership } from '../../../roles/router/state/ownership.ts'
+import { RouterMachine } from '../../../roles/router/state/router-machine.ts'
 import type { Mutant, Tampering } from './mutant.ts'
 
 const moves = {

@@ -1,5 +1,5 @@
-import type { Packet } from '../../../protocol/packet.ts'
-import { RouterMachine } from '../../../router/state/router-machine.ts'
+import type { Packet } from '../../../protocol/packets/packet.ts'
+import { RouterMachine } from '../../../roles/router/state/router-machine.ts'
 import { type Mutant, type Tampering, withMethods } from './mutant.ts'
 import { calm, toClients } from './pushed-messages.ts'
 

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto'
-import { createToken } from '../../../backend/create-token.ts'
-import type { LogicClient } from '../../../backend/logic-client.ts'
-import type { BasicClient } from '../../../client/api.ts'
 import { p2pSession } from '../../../protocol/session.ts'
+import { createToken } from '../../../sdk/backend/create-token.ts'
+import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
+import type { BasicClient } from '../../../sdk/client/api.ts'
 import {
   endOf,
   isConnected,

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
-import type { LogicClient } from '../../../backend/logic-client.ts'
 import { silentLog } from '../../../base/ports.ts'
-import type { ClientSettings } from '../../../client/api.ts'
+import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
+import type { ClientSettings } from '../../../sdk/client/api.ts'
 import type { TrialUsers } from './trial-users.ts'
 
 /**

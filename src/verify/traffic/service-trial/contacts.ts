@@ -1,5 +1,5 @@
-import type { LogicClient } from '../../../backend/logic-client.ts'
-import type { BasicClient } from '../../../client/api.ts'
+import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
+import type { BasicClient } from '../../../sdk/client/api.ts'
 import { dayMs, promptMs, type TrialUsers } from './trial-users.ts'
 
 interface Contact {

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import type { LogicClient } from '../../../backend/logic-client.ts'
-import type { ClusterConfig } from '../../../config/schema.ts'
+import type { ClusterConfig } from '../../../config/schema/schema.ts'
+import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import { countDevices } from './device-steps.ts'
 import { isConnected, type TrialUsers } from './trial-users.ts'
 

@@ -1,6 +1,6 @@
-import type { LogicClient } from '../../../backend/logic-client.ts'
-import type { Conversation } from '../../../client/api.ts'
-import type { Route } from '../../../protocol/layouts.ts'
+import type { Route } from '../../../protocol/packets/layouts.ts'
+import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
+import type { Conversation } from '../../../sdk/client/api.ts'
 import { messages } from './sending.ts'
 import {
   endOf,

@@ -2,9 +2,9 @@ import { once } from 'node:events'
 import { type IncomingMessage, request } from 'node:http'
 import { request as secureRequest } from 'node:https'
 import { RingsetError } from '../../../base/errors.ts'
-import { EntryApi } from '../../../client/entry-api.ts'
-import { createClient } from '../../../client/node/node.ts'
-import { MemoryStore } from '../../../client/store.ts'
+import { EntryApi } from '../../../sdk/client/connection/entry-api.ts'
+import { createClient } from '../../../sdk/client/node/node.ts'
+import { MemoryStore } from '../../../sdk/client/store/store.ts'
 import { isConnected, promptMs, refused, type TrialUsers } from './trial-users.ts'
 
 /** Enough that the users of a set do not all choose the same gateway by chance. */

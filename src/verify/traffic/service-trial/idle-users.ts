@@ -1,4 +1,4 @@
-import type { BasicClient } from '../../../client/api.ts'
+import type { BasicClient } from '../../../sdk/client/api.ts'
 import { ConnectionLog, type Outage } from '../connection-log.ts'
 import { dayMs, isConnected, type TrialUsers } from './trial-users.ts'
 

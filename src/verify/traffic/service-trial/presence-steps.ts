@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import type { LogicClient } from '../../../backend/logic-client.ts'
 import { p2pSession } from '../../../protocol/session.ts'
+import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import {
   isConnected,
   type Pair,

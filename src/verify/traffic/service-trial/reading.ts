@@ -1,8 +1,8 @@
 import { setImmediate as turn } from 'node:timers/promises'
-import type { LogicClient } from '../../../backend/logic-client.ts'
-import type { Conversation, History } from '../../../client/api.ts'
-import type { MeteredClient } from '../../../client/node/metered-client.ts'
 import { p2pSession } from '../../../protocol/session.ts'
+import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
+import type { Conversation, History } from '../../../sdk/client/api.ts'
+import type { MeteredClient } from '../../../sdk/client/node/metered-client.ts'
 import { messages, otherNames } from './sending.ts'
 import { type Pair, sessionOf, type TrialUsers } from './trial-users.ts'
 

@@ -1,7 +1,7 @@
-import type { LogicClient } from '../../../backend/logic-client.ts'
-import type { BasicClient, Conversation } from '../../../client/api.ts'
-import { MemoryStore } from '../../../client/store.ts'
 import { p2pSession } from '../../../protocol/session.ts'
+import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
+import type { BasicClient, Conversation } from '../../../sdk/client/api.ts'
+import { MemoryStore } from '../../../sdk/client/store/store.ts'
 import type { TrialUsers } from './trial-users.ts'
 
 /** More than a page of the list, and than a page of the index of a user. */

@@ -1,6 +1,6 @@
-import type { LogicClient } from '../../../backend/logic-client.ts'
-import type { BasicClient } from '../../../client/api.ts'
-import type { ClusterConfig } from '../../../config/schema.ts'
+import type { ClusterConfig } from '../../../config/schema/schema.ts'
+import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
+import type { BasicClient } from '../../../sdk/client/api.ts'
 import {
   isConnected,
   type Pair,

@@ -1,10 +1,10 @@
 import { createHmac } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
-import { LogicClient } from '../../../backend/logic-client.ts'
 import { RingsetError } from '../../../base/errors.ts'
-import { inTime } from '../../../client/in-time.ts'
-import type { ClusterConfig } from '../../../config/schema.ts'
-import { hardLimits } from '../../../protocol/layouts.ts'
+import type { ClusterConfig } from '../../../config/schema/schema.ts'
+import { hardLimits } from '../../../protocol/packets/layouts.ts'
+import { LogicClient } from '../../../sdk/backend/logic-client.ts'
+import { inTime } from '../../../sdk/client/in-time.ts'
 import {
   demoEntryPoint,
   gatewayAddresses,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { RingsetError } from '../../../base/errors.ts'
-import { refusal } from '../../../route/message-refusal.ts'
+import { refusal } from '../../../roles/route/message-refusal.ts'
 import { refused, TrialUsers } from './trial-users.ts'
 
 async function problemsOf(error: RingsetError): Promise<number> {

@@ -2,16 +2,21 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { createToken } from '../../../backend/create-token.ts'
-import type { LogicClient } from '../../../backend/logic-client.ts'
 import type { RingsetError } from '../../../base/errors.ts'
 import { silentLog } from '../../../base/ports.ts'
-import type { BasicClient, ClientOptions, ClientSettings, Message } from '../../../client/api.ts'
-import { MeteredClient } from '../../../client/node/metered-client.ts'
-import { createClient } from '../../../client/node/node.ts'
-import { createWebClient } from '../../../client/node/web-client.ts'
-import { MemoryStore } from '../../../client/store.ts'
 import { p2pSession } from '../../../protocol/session.ts'
+import { createToken } from '../../../sdk/backend/create-token.ts'
+import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
+import type {
+  BasicClient,
+  ClientOptions,
+  ClientSettings,
+  Message
+} from '../../../sdk/client/api.ts'
+import { MeteredClient } from '../../../sdk/client/node/metered-client.ts'
+import { createClient } from '../../../sdk/client/node/node.ts'
+import { createWebClient } from '../../../sdk/client/node/web-client.ts'
+import { MemoryStore } from '../../../sdk/client/store/store.ts'
 import { SentMessages } from './sent-messages.ts'
 
 /** A device of a user in the trial. */

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import type { LogicClient } from '../../../backend/logic-client.ts'
+import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import type { TrialUsers } from './trial-users.ts'
 
 /** Some of them are connected to any gateway that fails. */

@@ -1,0 +1,56 @@
+import type { Command } from 'commander'
+import { counted } from '../../../src/base/counted.ts'
+import { diagnose } from '../../../src/operations/doctor/doctor.ts'
+import type { Finding, Level } from '../../../src/operations/doctor/finding.ts'
+import { exitCodes } from '../../failure.ts'
+import { withProgram } from '../../invocation.ts'
+import { type ClusterOptions, withCluster } from '../../options.ts'
+import { type Colour, paint, print, printJson, tableLines } from '../../output/terminal.ts'
+
+interface DoctorCommandOptions extends ClusterOptions {
+  readonly config?: string
+}
+
+const colours: Readonly<Record<Level, Colour>> = { ok: 'green', warn: 'yellow', fail: 'red' }
+
+export function configureDoctor(command: Command): void {
+  command.option('-c, --config <file>', 'configuration file (default: the one in the data folder)')
+  withCluster(
+    command,
+    'ringset doctor',
+    'ringset doctor -c /etc/ringset/cluster.yaml --data /var/lib/ringset'
+  )
+  command.action((options: DoctorCommandOptions) => doctor(options))
+}
+
+async function doctor({
+  json,
+  data,
+  config,
+  connect,
+  credential
+}: DoctorCommandOptions): Promise<void> {
+  const findings = await diagnose({
+    dataDirectory: data,
+    configFile: config,
+    connect,
+    credentialFile: credential
+  })
+  const failed = findings.some(({ level }) => level === 'fail')
+  if (failed) process.exitCode = exitCodes.refused
+  if (json) printJson({ ok: !failed, findings })
+  else for (const line of findingLines(findings)) print(line)
+}
+
+/** A table, the remedies below their findings, and a summary. */
+export function findingLines(findings: readonly Finding[]): string[] {
+  const rows = findings.map(({ level, check, text }) => [paint(level, colours[level]), check, text])
+  const [head = '', ...lines] = tableLines(['', 'check', 'finding'], rows)
+  const shown = lines.flatMap((line, i) => {
+    const { remedy } = findings[i]!
+    return remedy === '' ? [line] : [line, `      ${paint(`→ ${withProgram(remedy)}`, 'dim')}`]
+  })
+  const count = (level: Level): number => findings.filter(one => one.level === level).length
+  const total = `${count('ok')} ok, ${counted(count('warn'), 'warning')}, ${count('fail')} failed`
+  return [head, ...shown, '', total]
+}

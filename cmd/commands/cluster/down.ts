@@ -1,0 +1,37 @@
+import type { Command } from 'commander'
+import { openCluster } from '../../../src/operations/launch/launch.ts'
+import { exitCodes } from '../../failure.ts'
+import {
+  type DataOptions,
+  type JsonOptions,
+  withData,
+  withExample,
+  withJson
+} from '../../options.ts'
+import { stopText } from '../../output/stop-text.ts'
+import { print, printJson } from '../../output/terminal.ts'
+import { StopSignals } from '../../stop-signals.ts'
+
+export function configureDown(command: Command): void {
+  withExample(withJson(withData(command)), 'ringset down')
+  command.action((options: DataOptions & JsonOptions) => down(options))
+}
+
+async function down({ data, json }: DataOptions & JsonOptions): Promise<void> {
+  const cluster = openCluster(data)
+  // Ctrl-C or a closed output pipe must not leave half of the cluster running.
+  const signals = new StopSignals()
+  try {
+    const stopped = await cluster.stopAll({
+      hurry: signals.hurry,
+      onStopped: report => {
+        if (!json) print(stopText(report))
+      }
+    })
+    if (stopped.some(({ how }) => how === 'stuck')) process.exitCode = exitCodes.refused
+    if (json) printJson({ cluster: cluster.config.cluster.name, stopped })
+  } finally {
+    signals.release()
+    cluster.close()
+  }
+}

@@ -1,0 +1,75 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Command } from 'commander'
+import { RingsetError } from '../../../src/base/errors.ts'
+import type {
+  ClusterControl,
+  ClusterSample
+} from '../../../src/operations/control/cluster-control.ts'
+import { type ClusterOptions, seconds, wholeNumber, withCluster } from '../../options.ts'
+import { LiveView } from '../../output/live-view.ts'
+import { type Picture, pictureOf } from '../../output/rates.ts'
+import { statusLines } from '../../output/status-lines.ts'
+import { paint, print, printJsonLine } from '../../output/terminal.ts'
+import { topJson, topLine } from '../../output/top-lines.ts'
+import { StopSignals } from '../../stop-signals.ts'
+import { withControl } from '../../target.ts'
+
+interface TopOptions extends ClusterOptions {
+  readonly interval: number
+  readonly count?: number
+}
+
+export function configureTop(command: Command): void {
+  command
+    .option('--interval <seconds>', 'time between two samples', seconds, 1)
+    .option('--count <n>', 'number of samples (default: until Ctrl-C)', wholeNumber(1, 1_000_000))
+  withCluster(
+    command,
+    'ringset top',
+    'ringset top --interval 10 >> top.log',
+    'ringset top --json --count 1'
+  )
+  command.action((options: TopOptions) => withControl(options, control => top(control, options)))
+}
+
+async function top(control: ClusterControl, options: TopOptions): Promise<void> {
+  const { json, interval, count = Number.POSITIVE_INFINITY } = options
+  const signals = new StopSignals()
+  const live = process.stdout.isTTY && !json ? new LiveView(process.stdout) : undefined
+  try {
+    let picture = pictureOf(await firstLook(control))
+    for (let looks = 0; looks < count; looks++) {
+      const waitMs = picture.atMs + interval * 1_000 - performance.now()
+      await sleep(Math.max(0, waitMs), undefined, { signal: signals.stop }).catch(() => {})
+      if (signals.stop.aborted) return
+      picture = pictureOf(await look(control), picture)
+      if (json) printJsonLine(topJson(picture))
+      else if (live === undefined) print(topLine(picture))
+      else live.draw(view(picture))
+    }
+  } finally {
+    signals.release()
+  }
+}
+
+/** Throws UNREACHABLE if no node responds. Later samples show unreachable nodes instead. */
+async function firstLook(control: ClusterControl): Promise<ClusterSample> {
+  const sample = await look(control)
+  if (sample.nodes.some(({ status }) => status !== undefined)) return sample
+  throw new RingsetError(sample.nodes[0]?.error ?? 'UNREACHABLE', 'no node of the cluster responds')
+}
+
+/** Finds nodes that were added since the last sample. */
+async function look(control: ClusterControl): Promise<ClusterSample> {
+  const sample = await control.sample()
+  const known = new Map(sample.nodes.map(node => [node.id, node]))
+  const told = sample.nodes.flatMap(({ status }) => status?.nodes ?? [])
+  const added = told.filter(({ id }) => !known.has(id))
+  if (added.length > 0) control.setNodes([...sample.nodes, ...added])
+  return sample
+}
+
+function view(picture: Picture): string[] {
+  const hint = paint(`${new Date().toLocaleTimeString()}  Ctrl-C exits`, 'dim')
+  return [...statusLines(picture, true), '', hint]
+}

@@ -1,0 +1,177 @@
+import { existsSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Command } from 'commander'
+import { RingsetError } from '../../../src/base/errors.ts'
+import { hostPort } from '../../../src/base/host-port.ts'
+import { readYaml } from '../../../src/config/checked-yaml.ts'
+import { checkConfigText } from '../../../src/config/config.ts'
+import { dataFolder, defaultDataDirectory } from '../../../src/config/data-folder.ts'
+import { clientAddresses } from '../../../src/config/node-ports.ts'
+import { packagePath } from '../../../src/config/package-path.ts'
+import {
+  type ClusterStatus,
+  clusterStatus
+} from '../../../src/operations/control/cluster-status.ts'
+import { startCluster } from '../../../src/operations/launch/launch.ts'
+import { unlistedSets } from '../../../src/operations/launch/readiness.ts'
+import type { RunningCluster } from '../../../src/operations/launch/running-cluster.ts'
+import { exitCodes } from '../../failure.ts'
+import { program } from '../../invocation.ts'
+import {
+  type DataOptions,
+  type JsonOptions,
+  withData,
+  withExample,
+  withJson
+} from '../../options.ts'
+import { clusterEvents } from '../../output/cluster-events.ts'
+import { LiveView } from '../../output/live-view.ts'
+import { type Picture, pictureOf } from '../../output/rates.ts'
+import { StartProgress } from '../../output/start-progress.ts'
+import { statusLines } from '../../output/status-lines.ts'
+import { stopText } from '../../output/stop-text.ts'
+import { durationText, note, paint, print, printJson } from '../../output/terminal.ts'
+import { noteWarnings } from '../../output/warnings.ts'
+import { StopSignals } from '../../stop-signals.ts'
+
+interface UpOptions extends DataOptions, JsonOptions {
+  readonly config?: string
+  readonly detach?: true
+}
+
+const refreshMs = 1000
+
+export function configureUp(command: Command): void {
+  command
+    .option(
+      '-c, --config <file>',
+      'configuration file (default: the one of the last start from this data folder, or two sets of three nodes)'
+    )
+    .option('--detach', 'leave the cluster running in the background and return')
+  withExample(
+    withJson(withData(command)),
+    'ringset up',
+    'ringset up -c cluster-configs/single.yaml --data /tmp/one --detach'
+  )
+  command.action((options: UpOptions) => up(options))
+}
+
+async function up(options: UpOptions): Promise<void> {
+  const signals = new StopSignals()
+  const progress = new StartProgress()
+  const startMs = performance.now()
+  const config = options.config ?? usualConfig(options.data)
+  noteWarnings(config, checkConfigText(readYaml(config)).warnings)
+  const cluster = await startCluster({
+    config,
+    dataDirectory: options.data,
+    signal: signals.stop,
+    hurry: signals.hurry,
+    onProgress: readiness => progress.show(readiness)
+  }).finally(() => progress.end())
+  try {
+    const sample = await cluster.control.sample()
+    const status = clusterStatus(sample)
+    if (options.json) printJson(upReport(cluster, status))
+    else welcome(options.data, cluster, status, performance.now() - startMs).forEach(print)
+    for (const id of unlistedSets(cluster.config, sample)) {
+      note(
+        `set ${id} is not part of the cluster yet: run \`ringset set add ${id}\` or \`ringset set remove ${id}\``
+      )
+    }
+    if (options.detach) return
+    await watch(cluster, signals.stop, options.json === true)
+    const stopped = await cluster.stopAll({
+      hurry: signals.hurry,
+      onStopped: report => note(stopText(report))
+    })
+    if (stopped.some(({ how }) => how === 'stuck')) process.exitCode = exitCodes.refused
+    // `ringset down` in another terminal removes the nodes from the record before they stop.
+    if (!signals.stop.aborted && stopped.some(({ how }) => how === 'gone')) {
+      throw new RingsetError('NODE_FAILED', 'all nodes exited unexpectedly')
+    }
+  } finally {
+    signals.release()
+    cluster.close()
+  }
+}
+
+function usualConfig(data: string): string {
+  const { configFile } = dataFolder(data)
+  return existsSync(configFile) ? configFile : packagePath('cluster-configs', 'local.yaml')
+}
+
+/** Runs until a stop is requested or all nodes were stopped by another command. */
+async function watch(cluster: RunningCluster, stop: AbortSignal, json: boolean): Promise<void> {
+  const view = process.stdout.isTTY && !json ? new LiveView(process.stdout) : undefined
+  let picture: Picture | undefined
+  while (!stop.aborted && cluster.processes().some(({ id }) => cluster.isRunning(id))) {
+    cluster.refresh()
+    const former = picture
+    picture = pictureOf(await cluster.control.sample(), former)
+    if (view !== undefined) {
+      view.draw([
+        '',
+        ...statusLines(picture, true),
+        '',
+        paint('press Ctrl-C to stop the cluster', 'dim')
+      ])
+    } else if (former !== undefined && !json) {
+      for (const event of clusterEvents(former.status, picture.status)) {
+        print(`${new Date().toISOString()} ${event}`)
+      }
+    }
+    await sleep(refreshMs, undefined, { signal: stop }).catch(() => {})
+  }
+}
+
+function upReport(cluster: RunningCluster, status: ClusterStatus) {
+  return {
+    cluster: status.cluster,
+    data: cluster.dataDirectory,
+    epoch: status.epoch,
+    nodes: cluster.config.nodes.map(({ id, host, peerPort, controlPort, roles }) => ({
+      id,
+      pid: status.nodes.find(node => node.id === id)?.pid ?? 0,
+      roles: status.nodes.find(node => node.id === id)?.roles ?? [],
+      addresses: {
+        peer: hostPort(host, peerPort),
+        control: hostPort(host, controlPort),
+        clients: roles.flatMap(role => clientAddresses(cluster.config, host, role))
+      }
+    })),
+    sets: status.sets.map(({ id, router }) => ({ id, leader: router.leader })),
+    web: status.entries.map(({ url }) => url)
+  }
+}
+
+function welcome(
+  data: string,
+  cluster: RunningCluster,
+  status: ClusterStatus,
+  tookMs: number
+): string[] {
+  const where = data === defaultDataDirectory ? '' : ` --data ${data}`
+  const led = status.sets.filter(({ router }) => router.leader !== null)
+  const gateways = led.map(({ id, router, transfers }) => {
+    const addresses = transfers.flatMap(transfer => transfer.addresses).join(' ')
+    return `  set ${paint(id, 'bold')}  leader ${router.leader}, clients connect to ${addresses}`
+  })
+  const { length: processes } = status.nodes
+  const first = cluster.config.nodes[0]!.id
+  return [
+    `${paint('ready', 'green')} in ${durationText(tookMs)}: cluster ${paint(status.cluster, 'bold')}, ${processes === 1 ? 'one process' : `${processes} processes`}, epoch ${status.epoch}, data in ${data}`,
+    ...gateways,
+    ...status.entries
+      .slice(0, 1)
+      .map(({ url }) => `open ${paint(url, 'bold')} in two browser windows and chat`),
+    'try next:',
+    ...[
+      'listen --as bob',
+      'send --as ann --to bob "hello"',
+      'status',
+      `node kill ${first}`,
+      'down'
+    ].map(words => `  ${program()} ${words}${where}`)
+  ]
+}

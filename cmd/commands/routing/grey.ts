@@ -1,0 +1,138 @@
+import { type Command, InvalidArgumentError } from 'commander'
+import { RingsetError } from '../../../src/base/errors.ts'
+import {
+  type GreyLogic,
+  GreyOperator,
+  type GreyReport,
+  type RuleView
+} from '../../../src/operations/control/operators/grey-operator.ts'
+import { tenantNamed } from '../../../src/protocol/table/tenants.ts'
+import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
+import { note, print, printJson, tableLines } from '../../output/terminal.ts'
+import { withControl } from '../../target.ts'
+
+interface SetOptions extends ClusterOptions {
+  readonly percent?: number
+  readonly users?: string[]
+  readonly prefix?: string[]
+  readonly tenant?: string[]
+}
+
+export function configureGrey(command: Command): void {
+  withExample(command, 'ringset grey set 0.2.0 --percent 5', 'ringset grey undo')
+  const set = command
+    .command('set')
+    .argument('<version>', 'version of logic services, exactly as they announce it')
+    .description('route only the selected users to logic services of this version')
+    .option('--percent <share>', 'percentage of all users, 0 to 100, in steps of 0.01', share)
+    .option('--users <uids>', 'uids, separated by commas', names)
+    .option('--prefix <prefixes>', 'prefixes of uids, separated by commas', names)
+    .option('--tenant <tenants>', 'tenants, separated by commas; their prefixes are used', names)
+  withCluster(set, 'ringset grey set 0.2.0 --percent 5', 'ringset grey set 0.2.0 --users ann,bob')
+  set.action((version: string, options: SetOptions) => runSet(version, options))
+  const list = command
+    .command('list')
+    .description('show the rules and the logic services of each version')
+  withCluster(list, 'ringset grey list')
+  list.action((options: ClusterOptions) => runList(options))
+  const undo = command
+    .command('undo')
+    .argument('[version]', 'version of the rule (default: all rules)')
+    .description('remove a rule, with immediate effect for all users')
+  withCluster(undo, 'ringset grey undo', 'ringset grey undo 0.2.0')
+  undo.action((version: string | undefined, options: ClusterOptions) => runUndo(version, options))
+}
+
+async function runSet(version: string, options: SetOptions): Promise<void> {
+  const { percent, users = [], prefix = [], tenant = [] } = options
+  if (percent === undefined && users.length + prefix.length + tenant.length === 0) {
+    const text =
+      'select users with --percent, --users, --prefix or --tenant (--percent 0 selects none)'
+    throw new RingsetError('USAGE', text)
+  }
+  const report = await withControl(options, async control => {
+    const table = await control.any(node => node.table())
+    const prefixes = [...prefix, ...tenant.map(id => tenantNamed(table, id).prefix)]
+    return new GreyOperator(control).set({ version, percent: percent ?? 0, uids: users, prefixes })
+  })
+  if (options.json) return printJson(report)
+  const made = report.rules.find(one => one.version === version)
+  if (made !== undefined) print(`logic services of version ${version} serve ${whomText(made)}`)
+  for (const line of warnings(report)) note(line)
+}
+
+async function runList(options: ClusterOptions): Promise<void> {
+  const report = await withControl(options, control => new GreyOperator(control).list())
+  if (options.json) return printJson(report)
+  const { rules, others } = report
+  const rows = rules.map(rule => [rule.version, whomText(rule), logicsText(rule.logics)])
+  const versions = [...new Set(others.map(({ version }) => version))]
+  for (const version of versions) {
+    const whom = rules.length === 0 ? 'all users' : 'all other users'
+    rows.push([version, whom, logicsText(others.filter(logic => logic.version === version))])
+  }
+  for (const line of tableLines(['version', 'serves', 'logics'], rows)) print(line)
+  for (const line of warnings(report)) note(line)
+}
+
+async function runUndo(version: string | undefined, options: ClusterOptions): Promise<void> {
+  const report = await withControl(options, control =>
+    new GreyOperator(control).undo(version ?? '')
+  )
+  if (options.json) return printJson(report)
+  const what = version === undefined ? 'all rules' : `the rule for ${version}`
+  const none = version === undefined ? 'there was no rule' : `there was no rule for ${version}`
+  print(report.changed ? `removed ${what}, effective from epoch ${report.epoch}` : none)
+}
+
+/** Sets in which a rule has no effect because logic services are missing. */
+function warnings({ rules, others }: Pick<GreyReport, 'rules' | 'others'>): string[] {
+  if (rules.length === 0) return []
+  const all = [...others, ...rules.flatMap(({ logics }) => logics)]
+  const sets = [...new Set(all.map(({ set }) => set))].sort()
+  const without = (logics: readonly GreyLogic[]) =>
+    sets.filter(set => !logics.some(logic => logic.set === set && logic.state === 'up'))
+  const lines = rules.flatMap(({ version, logics }) => {
+    const lacking = without(logics)
+    if (lacking.length === 0) return []
+    return [
+      `no logic service of version ${version} is up in ${lacking.join(', ')}: other versions serve its users`
+    ]
+  })
+  const alone = without(others)
+  if (alone.length === 0) return lines
+  return [
+    ...lines,
+    `only logic services that are reserved by rules are up in ${alone.join(', ')}: they serve all users`
+  ]
+}
+
+function whomText({ percent, uids, prefixes }: RuleView): string {
+  const parts: string[] = []
+  if (percent > 0) parts.push(`${percent} % of the users`)
+  if (uids.length > 0) parts.push(briefly(uids))
+  if (prefixes.length > 0) parts.push(`with the prefix ${briefly(prefixes)}`)
+  return parts.length === 0 ? 'no users' : parts.join(', ')
+}
+
+function briefly(list: readonly string[]): string {
+  const others = list.length > 5 ? ` and ${list.length - 5} more` : ''
+  return `${list.slice(0, 5).join(' ')}${others}`
+}
+
+function logicsText(logics: readonly GreyLogic[]): string {
+  if (logics.length === 0) return 'none'
+  return logics.map(({ id, state }) => (state === 'up' ? id : `${id} (${state})`)).join(' ')
+}
+
+function share(text: string): number {
+  const value = /^\d{1,3}(\.\d{1,2})?$/.test(text) ? Number(text) : Number.NaN
+  if (value <= 100) return value
+  throw new InvalidArgumentError('It must be a number from 0 to 100 with at most two decimals.')
+}
+
+function names(text: string): string[] {
+  const list = text.split(',')
+  if (list.every(name => name !== '')) return list
+  throw new InvalidArgumentError('It must be a list of names separated by single commas.')
+}

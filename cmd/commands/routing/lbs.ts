@@ -1,0 +1,76 @@
+import { isIP } from 'node:net'
+import { type Command, InvalidArgumentError } from 'commander'
+import type {
+  ChosenGateway,
+  ExplainGatewaysResponse
+} from '../../../src/operations/control/gen/ringset/control/v1/control.ts'
+import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
+import { paint, print, printJson, tableLines } from '../../output/terminal.ts'
+import { withControl } from '../../target.ts'
+
+interface ExplainOptions extends ClusterOptions {
+  readonly uid: string
+  readonly ip: string
+  readonly sdk: string
+  readonly environment: string
+  readonly schemes: string
+}
+
+function ipAddress(text: string): string {
+  if (isIP(text) !== 0) return text
+  throw new InvalidArgumentError('It must be an IP address.')
+}
+
+function sdkVersion(text: string): string {
+  if (/^\d+(\.\d+)*([-+]\S*)?$/.test(text)) return text
+  throw new InvalidArgumentError('It must be a version, such as 1.4.0.')
+}
+
+export function configureLbs(command: Command): void {
+  withExample(command, 'ringset lbs explain --uid ann --ip 10.1.2.3')
+  const explain = command
+    .command('explain')
+    .description('show the gateways that a client gets from an entry point, and the reason')
+    .requiredOption('--uid <uid>', 'uid of the user')
+    .option('--ip <address>', 'IP address of the client', ipAddress, '')
+    .option('--sdk <version>', 'version of its SDK (default: older than any other)', sdkVersion, '')
+    .option('--environment <label>', 'its environment label', '')
+    .option('--schemes <list>', 'schemes of the addresses that it can use', 'ws,wss')
+  withCluster(explain, 'ringset lbs explain --uid ann --ip 10.1.2.3')
+  explain.action((options: ExplainOptions) => run(options))
+}
+
+async function run(options: ExplainOptions): Promise<void> {
+  const { uid, ip: address, sdk, environment } = options
+  const schemes = options.schemes.split(',')
+  const question = { uid, address, sdkVersion: sdk, environment, schemes }
+  const answer = await withControl(options, control =>
+    control.any(({ calls }) => calls.explainGateways(question))
+  )
+  if (options.json) printJson({ uid, ...answer })
+  else describe(uid, answer)
+}
+
+/** The free connections of a gateway. */
+function freeOf({ connections, capacity }: ChosenGateway): string {
+  return capacity === 0 ? 'unknown' : `${capacity - connections} of ${capacity}`
+}
+
+function describe(uid: string, answer: ExplainGatewaysResponse): void {
+  const { set, tenant, rule, pool, network, zone, gateways, fallbacks } = answer
+  const whose = tenant === '' ? '' : ` of tenant ${tenant}`
+  print(`${paint(uid, 'bold')}${whose} belongs to set ${paint(set, 'bold')}`)
+  print(`pool ${pool}: ${rule === '' ? 'no rule applies' : `rule ${rule} decides`}`)
+  print(network === '' ? 'no preferred zone' : `zone ${zone}: the client is in ${network}`)
+  const rows = [
+    ...gateways.map((gateway, i) => ({ place: String(i + 1), ...gateway })),
+    ...fallbacks.map(gateway => ({ place: 'redirects', ...gateway }))
+  ]
+  const head = ['order', 'gateway', 'state', 'pool', 'zone', 'weight', 'free', 'addresses']
+  const cells = rows.map(row => [
+    ...[row.place, row.id, row.state, row.pool, row.zone, row.weight, freeOf(row)],
+    row.addresses.join(' ')
+  ])
+  const lines = rows.length === 0 ? ['no gateway has an address of these schemes'] : []
+  for (const line of [...lines, ...(rows.length > 0 ? tableLines(head, cells) : [])]) print(line)
+}

@@ -1,0 +1,49 @@
+import type { Command } from 'commander'
+import type { RouteResponse } from '../../../src/operations/control/gen/ringset/control/v1/control.ts'
+import { type ClusterOptions, withCluster } from '../../options.ts'
+import { paint, print, printJson, tableLines } from '../../output/terminal.ts'
+import { withControl } from '../../target.ts'
+
+export function configureRoute(command: Command): void {
+  command.argument('<uid>', 'uid of the user')
+  withCluster(command, 'ringset route ann')
+  command.action((uid: string, options: ClusterOptions) => route(uid, options))
+}
+
+async function route(uid: string, options: ClusterOptions): Promise<void> {
+  const answer = await withControl(options, control =>
+    control.any(({ calls }) => calls.route({ uid }))
+  )
+  if (options.json) printJson(answer)
+  else describe(answer)
+}
+
+function describe(answer: RouteResponse): void {
+  const { uid, slot, slotCount, slotEpoch, set, why, leader, online, epoch } = answer
+  print(`${paint(uid, 'bold')} lives in set ${paint(set, 'bold')}: ${why}`)
+  print(
+    `slot ${slot} of ${slotCount} (slot epoch ${slotEpoch}, table epoch ${epoch}), leader ${leader || 'not known yet'}`
+  )
+  print(servedText(answer))
+  const rows = online.map(device => [
+    device.deviceId,
+    device.class,
+    device.transfer,
+    device.connId,
+    new Date(device.sinceMs).toISOString()
+  ])
+  const head = ['device', 'class', 'transfer', 'connection', 'since']
+  for (const line of rows.length === 0 ? ['offline'] : tableLines(head, rows)) print(line)
+}
+
+function servedText({ version, rule, logics, asRuled }: RouteResponse): string {
+  const names = logics.map(logic => `${logic.id} (${logic.version})`).join(', ')
+  const served = `logic services: ${names || 'none is up'}`
+  if (version !== '') {
+    const missing = asRuled ? '' : ', but no logic service of that version is up'
+    return `${served}; the rule for ${rule} selects version ${version}${missing}`
+  }
+  return asRuled
+    ? served
+    : `${served}; only logic services that rules reserve for other users are up`
+}

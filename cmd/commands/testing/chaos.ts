@@ -1,0 +1,310 @@
+import type { Command } from 'commander'
+import { InvalidArgumentError, Option } from 'commander'
+import { RingsetError } from '../../../src/base/errors.ts'
+import { changesText } from '../../../src/operations/launch/open-changes.ts'
+import { Roll } from '../../../src/operations/roll/roll.ts'
+import type { AttachOptions } from '../../../src/verify/chaos/cluster/attach.ts'
+import { undoDrill } from '../../../src/verify/chaos/cluster/undo.ts'
+import type { RollWork } from '../../../src/verify/chaos/faults/operations.ts'
+import { setsOn } from '../../../src/verify/chaos/faults/targets.ts'
+import { compareReports } from '../../../src/verify/chaos/report/compare.ts'
+import { readReports } from '../../../src/verify/chaos/report/read-reports.ts'
+import { runChaos } from '../../../src/verify/chaos/run.ts'
+import { findScenario, shippedScenarios } from '../../../src/verify/chaos/scenario-files.ts'
+import { withDuration } from '../../../src/verify/chaos/scenario-length.ts'
+import { runSuite, seedMax } from '../../../src/verify/chaos/suite.ts'
+import { exitCodes } from '../../failure.ts'
+import {
+  type DataOptions,
+  type JsonOptions,
+  minutes,
+  seconds,
+  type TargetOptions,
+  wholeNumber,
+  withCluster,
+  withData,
+  withExample,
+  withJson
+} from '../../options.ts'
+import {
+  contractOf,
+  eraseLine,
+  printComparison,
+  printReport,
+  printSuite,
+  showProgress
+} from '../../output/chaos-output.ts'
+import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'
+import { makeReportFolder } from '../../report-folder.ts'
+import { StopSignals } from '../../stop-signals.ts'
+
+interface SeedOptions extends JsonOptions {
+  readonly seed?: number
+  readonly report?: string
+}
+
+interface RunOptions extends SeedOptions, TargetOptions {
+  readonly duration?: number
+  readonly attach?: true
+  readonly acceptOutages?: true
+  readonly acceptDamagedData?: true
+}
+
+interface SuiteCommandOptions extends SeedOptions {
+  readonly minutes?: number
+  readonly runs: number
+  readonly only?: readonly string[]
+}
+
+const runsMax = 1_000
+
+const verdictCodes = {
+  pass: exitCodes.done,
+  fail: exitCodes.refused,
+  inconclusive: exitCodes.inconclusive,
+  interrupted: exitCodes.unreachable
+} as const
+
+export function configureChaos(command: Command): void {
+  command.description(
+    'Runs failure drills on real processes: a temporary cluster, load from users and backends, faults, and a verdict.'
+  )
+  const list = command.command('list').description('list the built-in scenarios')
+  withExample(withJson(list), 'ringset chaos list')
+  list.action(({ json }: JsonOptions) => listScenarios(json === true))
+  configureRun(command.command('run'))
+  configureSuite(command.command('suite'))
+  configureUndo(command.command('undo'))
+  const compare = command
+    .command('compare')
+    .description(
+      'Compares two reports. Exit code 1: a time is clearly worse, or a scenario no longer passes. Exit code 2: the runs are not comparable.'
+    )
+    .argument('<before>', 'report folder of a drill or a suite')
+    .argument('<after>', 'report folder to compare it with')
+  withExample(withJson(compare), 'ringset chaos compare ./yesterday ./today')
+  compare.action((before: string, after: string, { json }: JsonOptions) => {
+    const comparison = compareReports(readReports(before), readReports(after))
+    const worse = comparison.figures.some(({ change }) => change === 'worse')
+    if (worse || comparison.broken.length > 0) process.exitCode = exitCodes.refused
+    if (json) printJson(comparison)
+    else printComparison(comparison)
+  })
+}
+
+function configureUndo(command: Command): void {
+  command.description(
+    'Undoes the changes that a killed drill with --attach has left in the cluster: starts nodes, ends drains of gateways, and moves slots back.'
+  )
+  withExample(withJson(withData(command)), 'ringset chaos undo')
+  command.action(async ({ data, json }: DataOptions & JsonOptions) => {
+    const left = await undoDrill(data)
+    if (json) printJson({ scenario: left?.scenario ?? null, undone: left?.changes ?? [] })
+    else if (left === undefined) print('There is nothing to undo.')
+    else print(clean(`Undid changes of ${left.scenario}: ${changesText(left.changes)}`))
+  })
+}
+
+function configureRun(command: Command): void {
+  command
+    .description(
+      'Runs a scenario on a temporary cluster and checks the results. Processes and folder are removed at the end, also after an interruption. With --attach, it injects faults into a running cluster and then repairs it.'
+    )
+    .argument('<scenario>', 'name of a built-in scenario (see chaos list), or a YAML file')
+    .addOption(seedOption())
+    .addOption(
+      new Option('--duration <s>', 'seconds of load; a shorter load has shorter faults').argParser(
+        seconds
+      )
+    )
+    .option('--report <dir>', 'folder for report.html, report.json, history.jsonl and logs')
+    .option('--attach', 'use the running cluster of --data or --connect; this disturbs its users')
+    .option('--accept-outages', 'with --attach: consent to outages of the cluster')
+    .option(
+      '--accept-damaged-data',
+      'with --attach: consent to damaged data folders, if the scenario includes them'
+    )
+  withCluster(
+    command,
+    'ringset chaos run leader-kill',
+    'ringset chaos run leader-kill --seed 7 --report ./report',
+    'ringset chaos run leader-kill --attach --data .ringset --accept-outages'
+  )
+  command.action((scenario: string, options: RunOptions) => runScenario(scenario, options))
+}
+
+function configureSuite(command: Command): void {
+  command
+    .description(
+      'Runs several scenarios, one at a time, and prints a table. Exit code 0 only if all of them ran and passed.'
+    )
+    .addOption(
+      new Option(
+        '--minutes <m>',
+        'total time; scenarios are shortened to fit (default: the full length of each scenario)'
+      ).argParser(minutes)
+    )
+    .addOption(
+      new Option('--only <names>', 'scenarios to run, separated by commas').argParser(names)
+    )
+    .addOption(
+      new Option('--runs <n>', 'number of runs of each scenario, each with the next seed')
+        .argParser(wholeNumber(1, runsMax))
+        .default(1)
+    )
+    .addOption(seedOption())
+    .option(
+      '--report <dir>',
+      'folder for suite.json and a report folder per scenario; with --runs, passed runs keep only report.json'
+    )
+  withExample(
+    withJson(command),
+    'ringset chaos suite --minutes 15 --report ./today',
+    'ringset chaos suite --only leader-kill,zone-down',
+    'ringset chaos suite --runs 20 --seed 1 --report ./soak'
+  )
+  command.action(suite)
+}
+
+function seedOption(): Option {
+  const about = 'seed for the choice of faults and conversations (default: random)'
+  return new Option('--seed <n>', about).argParser(wholeNumber(0, seedMax))
+}
+
+function names(text: string): string[] {
+  const found = text.split(',').map(name => name.trim())
+  if (found.every(name => name !== '')) return [...new Set(found)]
+  throw new InvalidArgumentError('It must be a list of names separated by commas.')
+}
+
+function listScenarios(json: boolean): void {
+  const scenarios = shippedScenarios()
+  if (json) {
+    printJson(scenarios)
+    return
+  }
+  const rows = scenarios.map(({ name, seconds: length, untilDone, proves }) => {
+    return [name, `${untilDone ? 'up to ' : ''}${length} s`, proves]
+  })
+  for (const line of tableLines(['scenario', 'load', 'proves'], rows)) print(line)
+  print()
+  const apart = scenarios.filter(({ byNameOnly }) => byNameOnly).map(({ name }) => name)
+  print(
+    `Run one: ringset chaos run NAME. Run all except ${apart.join(' and ')}: ringset chaos suite`
+  )
+}
+
+async function runScenario(nameOrFile: string, options: RunOptions): Promise<void> {
+  const { seed = drawnSeed(), duration, report, json } = options
+  const named = findScenario(nameOrFile, options.attach ? 'running' : 'temporary')
+  const scenario = duration === undefined ? named : withDuration(named, duration)
+  const attach = attachOptions(options)
+  if (report !== undefined) makeReportFolder(report)
+  note(`${scenario.name}, seed ${seed}: ${scenario.proves}`)
+  const done = await stoppable(signal =>
+    runChaos({
+      scenario,
+      seed,
+      reportDirectory: report,
+      onProgress: showProgress,
+      roll: rollNodes,
+      attach,
+      signal
+    })
+  )
+  process.exitCode = verdictCodes[done.verdict]
+  if (json) printJson(contractOf(done))
+  else printReport(done)
+  if (report !== undefined) note(`report: ${report}/report.html`)
+}
+
+/** Undefined without --attach. Throws USAGE for options that would have no effect. */
+function attachOptions(options: RunOptions): AttachOptions | undefined {
+  const { attach, data, connect, credential } = options
+  const acceptOutages = options.acceptOutages === true
+  const acceptDamage = options.acceptDamagedData === true
+  if (attach) return { data, connect, credential, acceptOutages, acceptDamage }
+  if (acceptOutages || acceptDamage) {
+    throw new RingsetError('USAGE', 'consent options are only valid with --attach')
+  }
+  return undefined
+}
+
+async function suite(options: SuiteCommandOptions): Promise<void> {
+  const { minutes: budget, runs, only, report, json, seed = drawnSeed() } = options
+  const scenarios =
+    only?.map(name => findScenario(name)) ??
+    shippedScenarios().filter(({ byNameOnly }) => !byNameOnly)
+  const twice = scenarios.find(({ name }, i) => scenarios.findIndex(one => one.name === name) < i)
+  if (twice !== undefined) {
+    throw new RingsetError('USAGE', `two scenarios have the name ${twice.name}`)
+  }
+  if (report !== undefined) makeReportFolder(report)
+  const count = scenarios.length * runs
+  const done = await stoppable(signal =>
+    runSuite({
+      scenarios,
+      runs,
+      seed,
+      budgetSeconds: budget === undefined ? undefined : budget * 60,
+      reportDirectory: report,
+      onScenario: ({ name, proves }, own, i) =>
+        note(`[${i + 1}/${count}] ${name}, seed ${own}: ${proves}`),
+      onRun: ({ scenario, verdict, failures }) =>
+        note(`  ${scenario}: ${[verdict, ...failures].join(', ')}`),
+      onProgress: showProgress,
+      roll: rollNodes,
+      signal
+    })
+  )
+  const interrupted = done.stopped && done.verdict !== 'fail'
+  process.exitCode = interrupted ? exitCodes.unreachable : verdictCodes[done.verdict]
+  if (json) printJson(done)
+  else printSuite(done)
+  if (report !== undefined) note(`report: ${report}/suite.json`)
+}
+
+function drawnSeed(): number {
+  return Math.floor(Math.random() * seedMax)
+}
+
+const leftBehind =
+  'stopped without cleanup. With --attach, faults may be left in the cluster: run ringset chaos undo. Otherwise the next drill removes the remaining nodes and their folder.'
+
+/** The first Ctrl-C stops the work and waits for its cleanup. The second one ends the process. */
+async function stoppable<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const signals = new StopSignals()
+  signals.stop.addEventListener('abort', () => {
+    eraseLine()
+    note('stopping: removing faults and cleaning up; press Ctrl-C again to exit immediately')
+  })
+  signals.hurry.addEventListener('abort', () => {
+    eraseLine()
+    note(leftBehind)
+    process.exit(exitCodes.unreachable)
+  })
+  try {
+    return await work(signals.stop)
+  } finally {
+    eraseLine()
+    signals.release()
+  }
+}
+
+/**
+ * Restarts the nodes as `ringset roll --sets` does: all nodes of the sets that have a role on
+ * `nodes`.
+ */
+const rollNodes: RollWork = async (cluster, nodes, signal) => {
+  const { config } = cluster
+  const sets = setsOn(nodes, config)
+  const all = nodes.length === config.nodes.length
+  const work = new Roll(cluster, {
+    sets: all ? undefined : sets,
+    signal,
+    onProgress: () => {},
+    onNode: () => {}
+  })
+  await work.check()
+  await work.run()
+}

@@ -1,0 +1,249 @@
+import { writeFileSync } from 'node:fs'
+import { setImmediate as breath } from 'node:timers/promises'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { RingsetError } from '../../../src/base/errors.ts'
+import type { HistoryLine } from '../../../src/verify/check/history.ts'
+import { type Mark, Marks } from '../../../src/verify/sim/marks.ts'
+import { mutants } from '../../../src/verify/sim/mutants/registry.ts'
+import { shrink } from '../../../src/verify/sim/shrink.ts'
+import { type SimOptions, type SimVerdict, simulate } from '../../../src/verify/sim/simulate.ts'
+import { drawSwarm, type Swarm } from '../../../src/verify/sim/swarm.ts'
+import { exitCodes } from '../../failure.ts'
+import {
+  type JsonOptions,
+  minutes,
+  seconds,
+  wholeNumber,
+  withExample,
+  withJson
+} from '../../options.ts'
+import {
+  printFailure,
+  printSummary,
+  printVerdict,
+  showProgress,
+  storyOf
+} from '../../output/sim-output.ts'
+import { print, printJson } from '../../output/terminal.ts'
+
+export interface SimCommandOptions extends JsonOptions {
+  readonly seed?: number
+  readonly seeds?: readonly [number, number]
+  readonly minutes?: number
+  readonly seconds: number
+  readonly faults?: readonly number[]
+  readonly world?: Partial<Swarm>
+  readonly trace?: true
+  readonly history?: string
+  readonly break?: string
+  readonly shrink: boolean
+}
+
+/** A seed that broke a rule, and the command that reproduces it. */
+export interface SimFailureReport {
+  readonly seed: number
+  readonly check: string
+  readonly text: string
+  readonly replay: string
+}
+
+/** Results of all seeds of a call. */
+export interface SimSummary {
+  readonly seeds: number
+  readonly failures: readonly SimFailureReport[]
+  readonly virtualSeconds: number
+  readonly realSeconds: number
+  readonly events: number
+  /** Number of runs that reached each rare situation. */
+  readonly marks: Readonly<Partial<Record<Mark, number>>>
+  /** The situations that no run reached. */
+  readonly missing: readonly Mark[]
+}
+
+const seedMax = 1_000_000_000
+const freshSeeds = 20
+const shrinkRunsMax = 80
+
+export function configureSim(command: Command): void {
+  command
+    .description(
+      'Simulates whole clusters with users in virtual time. The seed determines all schedules, crashes, partitions and disk faults.\n' +
+        'Equal seeds give equal runs. Without --seed or --seeds, new seeds are used. A failing seed is reduced: it is run again\n' +
+        'with fewer faults and a simpler cluster as long as it still fails.'
+    )
+    .addOption(new Option('--seed <n>', 'one seed').argParser(wholeNumber(0, seedMax)))
+    .addOption(
+      new Option('--seeds <a..b>', 'all seeds from a to b').argParser(range).conflicts('seed')
+    )
+    .addOption(
+      new Option('--minutes <m>', 'run new seeds for this time; Ctrl-C stops earlier')
+        .argParser(minutes)
+        .conflicts(['seed', 'seeds'])
+    )
+    .addOption(
+      new Option('--seconds <s>', 'virtual time with faults, per seed')
+        .argParser(seconds)
+        .default(15)
+    )
+    .option('--trace', 'print the events of the run')
+    .option(
+      '--history <file>',
+      'write the history of the run to a file, for ringset check; needs --seed'
+    )
+    .addOption(
+      new Option(
+        '--faults <numbers>',
+        'use only these faults of the seed, such as 3,17 or none'
+      ).argParser(faultNumbers)
+    )
+    .addOption(
+      new Option(
+        '--world <json>',
+        'replace parameters that the seed determines, such as {"users":2}'
+      ).argParser(world)
+    )
+    .addOption(
+      new Option(
+        '--break <rule>',
+        'break a rule deliberately, to test that the simulation detects it'
+      ).choices(mutants.map(({ name }) => name))
+    )
+    .option('--no-shrink', 'do not reduce a failing run')
+  withExample(
+    withJson(command),
+    'ringset sim --seeds 1..100',
+    'ringset sim --minutes 60',
+    'ringset sim --seed 42 --trace'
+  )
+  command.action((options: SimCommandOptions) => sim(options))
+}
+
+async function sim(options: SimCommandOptions): Promise<void> {
+  if (options.history !== undefined && options.seed === undefined) {
+    throw new RingsetError('USAGE', '--history needs --seed: a history describes one run')
+  }
+  let stopped = false
+  process.once('SIGINT', () => {
+    stopped = true
+  })
+  const startedMs = performance.now()
+  const failures: SimFailureReport[] = []
+  const total = { seeds: 0, virtualSeconds: 0, events: 0 }
+  const marks = new Marks()
+  const summaryOf = (): SimSummary => ({
+    ...total,
+    failures,
+    realSeconds: (performance.now() - startedMs) / 1_000,
+    marks: marks.counts,
+    missing: marks.missing
+  })
+  for (const seed of seedsOf(options)) {
+    const verdict = run(seed, options)
+    total.seeds++
+    total.virtualSeconds += verdict.virtualMs / 1_000
+    total.events += verdict.events
+    marks.add(verdict.marks)
+    if (options.json !== true) printVerdict(verdict)
+    if (!verdict.ok) failures.push(report(verdict, options))
+    showProgress(summaryOf())
+    await breath()
+    if (stopped) break
+  }
+  const summary = summaryOf()
+  if (failures.length > 0) process.exitCode = exitCodes.refused
+  if (options.json) printJson(summary)
+  else printSummary(summary)
+}
+
+function run(seed: number, options: SimCommandOptions): SimVerdict {
+  const { history } = options
+  return simulate({
+    ...simOptions(seed, options),
+    story: options.trace && !options.json ? line => print(line) : undefined,
+    history: history === undefined ? undefined : lines => writeHistory(history, lines)
+  })
+}
+
+function simOptions(seed: number, options: SimCommandOptions): SimOptions {
+  const { faults, world: swarm, break: mutant } = options
+  return { seed, faultMs: options.seconds * 1_000, mutant, swarm, faults }
+}
+
+function report(verdict: SimVerdict, options: SimCommandOptions): SimFailureReport {
+  const whole = simOptions(verdict.seed, options)
+  const { options: smallest, verdict: last } = options.shrink
+    ? shrink(whole, verdict, simulate, shrinkRunsMax)
+    : { options: whole, verdict }
+  const failure = {
+    seed: verdict.seed,
+    check: last.check ?? '',
+    text: last.text ?? '',
+    replay: replayOf(smallest)
+  }
+  if (options.json !== true) printFailure(failure, last, storyOf(smallest))
+  return failure
+}
+
+function replayOf({ seed, faultMs, faults, swarm, mutant }: SimOptions): string {
+  const words = [`ringset sim --seed ${seed} --seconds ${faultMs / 1_000}`]
+  if (faults !== undefined) words.push(`--faults ${faults.join(',') || 'none'}`)
+  if (swarm !== undefined) words.push(`--world '${JSON.stringify(swarm)}'`)
+  if (mutant !== undefined) words.push(`--break ${mutant}`)
+  return `${words.join(' ')} --no-shrink --trace`
+}
+
+function* seedsOf({ seed, seeds, minutes }: SimCommandOptions): Generator<number> {
+  if (seed !== undefined) {
+    yield seed
+    return
+  }
+  const fresh = Math.floor(Math.random() * (seedMax / 2))
+  const [first, last] = seeds ?? [fresh, minutes === undefined ? fresh + freshSeeds - 1 : seedMax]
+  const untilMs =
+    minutes === undefined ? Number.POSITIVE_INFINITY : performance.now() + minutes * 60_000
+  for (let next = first; next <= last && performance.now() < untilMs; next++) yield next
+}
+
+function writeHistory(file: string, lines: readonly HistoryLine[]): void {
+  try {
+    writeFileSync(file, lines.map(line => `${JSON.stringify(line)}\n`).join(''))
+  } catch (cause) {
+    throw new RingsetError('USAGE', `${file} cannot be written`, { file }, cause)
+  }
+}
+
+function range(text: string): readonly [number, number] {
+  const [, first, last] = /^(\d{1,9})\.\.(\d{1,9})$/.exec(text) ?? []
+  if (first !== undefined && Number(first) <= Number(last)) return [Number(first), Number(last)]
+  throw new InvalidArgumentError('It must be a range such as 1..100.')
+}
+
+function faultNumbers(text: string): readonly number[] {
+  if (text === 'none') return []
+  const numbers = text.split(',').map(Number)
+  if (numbers.every(number => Number.isInteger(number) && number > 0)) return numbers
+  throw new InvalidArgumentError('It must be a list of numbers such as 3,17, or none.')
+}
+
+/** Checks the names and types of the values, not their combination. */
+function world(text: string): Partial<Swarm> {
+  const known: object = drawSwarm(0)
+  let given: unknown
+  try {
+    given = JSON.parse(text)
+  } catch {
+    given = undefined
+  }
+  if (typeof given !== 'object' || given === null || Array.isArray(given)) {
+    throw new InvalidArgumentError('It must be a JSON object such as {"users":2}.')
+  }
+  const kinds = new Map(Object.entries(known).map(([name, value]) => [name, typeof value]))
+  for (const [name, value] of Object.entries(given)) {
+    if (kinds.get(name) === typeof value) continue
+    const names = [...kinds.keys()].join(', ')
+    throw new InvalidArgumentError(
+      `"${name}" is unknown or has a value of the wrong type. The names are ${names}.`
+    )
+  }
+  return given
+}

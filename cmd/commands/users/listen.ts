@@ -1,0 +1,72 @@
+import type { Command } from 'commander'
+import { RingsetError } from '../../../src/base/errors.ts'
+import { asUser } from '../../im-session.ts'
+import { type ClusterOptions, seconds, wholeNumber, withCluster } from '../../options.ts'
+import { messageJson, messageLine } from '../../output/message-text.ts'
+import { note, print, printJsonLine } from '../../output/terminal.ts'
+import { StopSignals } from '../../stop-signals.ts'
+
+interface ListenOptions extends ClusterOptions {
+  readonly as: string
+  readonly count?: number
+  readonly timeout?: number
+}
+
+export function configureListen(command: Command): void {
+  command
+    .requiredOption('--as <uid>', 'uid of the receiver')
+    .option('--count <n>', 'stop after this number of messages', wholeNumber(1, 1_000_000_000))
+    .option('--timeout <seconds>', 'stop after this time; fail if --count was not reached', seconds)
+  withCluster(
+    command,
+    'ringset listen --as bob',
+    'ringset listen --as bob --count 1 --timeout 10 --json'
+  )
+  command.action((options: ListenOptions) => listen(options))
+}
+
+async function listen(options: ListenOptions): Promise<void> {
+  const { count = Number.POSITIVE_INFINITY, json } = options
+  const signals = new StopSignals()
+  const enough = new AbortController()
+  let received = 0
+  let timedOut = false
+  await asUser(options.as, 'listen', options, {
+    enough: enough.signal,
+    listener: message => {
+      received += 1
+      if (json) printJsonLine(messageJson(message))
+      else print(messageLine(message))
+      if (received >= count) enough.abort()
+    },
+    work: async (_client, lost) => {
+      if (!json) note(`listening as ${options.as}; press Ctrl-C to exit`)
+      timedOut = await waited([signals.stop, enough.signal, lost], options.timeout)
+    }
+  }).finally(() => signals.release())
+  if (timedOut && Number.isFinite(count)) {
+    const text = `${received} of ${count} messages arrived within ${options.timeout} s`
+    throw new RingsetError('TIMEOUT', text, { received })
+  }
+}
+
+/** Resolves with true after the timeout, or with false if a signal aborts first. */
+function waited(
+  signals: readonly AbortSignal[],
+  timeoutSeconds: number | undefined
+): Promise<boolean> {
+  return new Promise(resolve => {
+    const end = (timedOut: boolean) => {
+      clearTimeout(timer)
+      resolve(timedOut)
+    }
+    const timer =
+      timeoutSeconds === undefined
+        ? undefined
+        : setTimeout(() => end(true), Math.min(timeoutSeconds * 1000, 2 ** 31 - 1))
+    for (const signal of signals) {
+      if (signal.aborted) end(false)
+      else signal.addEventListener('abort', () => end(false), { once: true })
+    }
+  })
+}

@@ -1,0 +1,30 @@
+import type { Command } from 'commander'
+import { type ClusterOptions, wholeNumber, withCluster } from '../../options.ts'
+import { print, printJson } from '../../output/terminal.ts'
+import { withControl } from '../../target.ts'
+
+type TokenOptions = ClusterOptions & { readonly ttl: number }
+
+const daySeconds = 86_400
+
+export function configureToken(command: Command): void {
+  command
+    .argument('<uid>', 'uid of the user')
+    .option(
+      '--ttl <seconds>',
+      'lifetime of the token',
+      wholeNumber(1, 365 * daySeconds),
+      daySeconds
+    )
+  withCluster(command, 'ringset token ann', 'ringset token bot-7 --ttl 3600 --json')
+  command.action((uid: string, options: TokenOptions) => token(uid, options))
+}
+
+async function token(uid: string, options: TokenOptions): Promise<void> {
+  const issued = await withControl(options, control =>
+    control.any(({ calls }) => calls.issueToken({ uid, ttlSeconds: options.ttl }))
+  )
+  const expires = new Date(issued.expiresAtMs).toISOString()
+  if (options.json) printJson({ token: issued.token, expires })
+  else print(issued.token)
+}

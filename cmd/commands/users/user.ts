@@ -1,0 +1,85 @@
+import type { Command } from 'commander'
+import type { UserChange } from '../../../src/operations/control/control-source.ts'
+import type { RouteResponse } from '../../../src/operations/control/gen/ringset/control/v1/control.ts'
+import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
+import { print, printJson, tableLines } from '../../output/terminal.ts'
+import { withControl } from '../../target.ts'
+
+const changes: readonly { readonly change: UserChange; readonly about: string }[] = [
+  { change: 'kick', about: 'close all connections of a user; the user may reconnect' },
+  { change: 'block', about: 'close all connections of a user and reject new ones' },
+  { change: 'unblock', about: 'allow a blocked user to connect again' }
+]
+
+export function configureUser(command: Command): void {
+  withExample(command, 'ringset user block ann', 'ringset user show ann')
+  for (const { change, about } of changes) {
+    const sub = command.command(`${change} <uid>`).description(about)
+    withCluster(sub, `ringset user ${change} ann`)
+    sub.action((uid: string, options: ClusterOptions) => changeUser(uid, change, options))
+  }
+  const show = command
+    .command('show <uid>')
+    .description('show whether a user is blocked and the number of online devices')
+  withCluster(show, 'ringset user show ann')
+  show.action((uid: string, options: ClusterOptions) => showUser(uid, options))
+  const devices = command.command('devices <uid>').description('list the online devices of a user')
+  withCluster(devices, 'ringset user devices ann')
+  devices.action((uid: string, options: ClusterOptions) => listDevices(uid, options))
+}
+
+async function changeUser(uid: string, change: UserChange, options: ClusterOptions): Promise<void> {
+  const { changed, connections } = await withControl(options, control =>
+    control.any(({ calls }) => calls.changeUser({ uid, change }))
+  )
+  if (options.json) printJson({ uid, change, changed, connections })
+  else print(changeText(uid, change, changed, connections))
+}
+
+function changeText(
+  uid: string,
+  change: UserChange,
+  changed: boolean,
+  connections: number
+): string {
+  if (change === 'unblock') return changed ? `${uid} may connect again` : `${uid} was not blocked`
+  const ended = `${connections} ${connections === 1 ? 'connection' : 'connections'} closed`
+  if (change === 'kick') return `${uid}: ${ended}`
+  return `${uid} is blocked${changed ? '' : ' already'}: ${ended}`
+}
+
+async function showUser(uid: string, options: ClusterOptions): Promise<void> {
+  const route = await withControl(options, control =>
+    control.any(({ calls }) => calls.route({ uid }))
+  )
+  const { set, online, blockedSinceMs } = route
+  const blocked = blockedSinceMs > 0
+  const blockedSince = blocked ? new Date(blockedSinceMs).toISOString() : null
+  if (options.json) printJson({ uid, set, blocked, blockedSince, online })
+  else print(`${uid}: ${blocked ? `blocked since ${blockedSince}` : onlineText(route)}`)
+}
+
+function onlineText({ online }: RouteResponse): string {
+  const devices = `${online.length} ${online.length === 1 ? 'device' : 'devices'} online`
+  return `may connect, ${devices}`
+}
+
+async function listDevices(uid: string, options: ClusterOptions): Promise<void> {
+  const { set, online } = await withControl(options, control =>
+    control.any(({ calls }) => calls.route({ uid }))
+  )
+  if (options.json) {
+    printJson({ uid, set, devices: online })
+    return
+  }
+  if (online.length === 0) {
+    print(`${uid} has no device online`)
+    return
+  }
+  const rows = online.map(one => [
+    ...[one.deviceId, one.class, new Date(one.sinceMs).toISOString()],
+    ...[one.transfer, set]
+  ])
+  const head = ['device', 'class', 'connected since', 'gateway', 'set']
+  for (const line of tableLines(head, rows)) print(line)
+}

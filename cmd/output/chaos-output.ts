@@ -1,0 +1,214 @@
+import { counted, grouped } from '../../src/base/counted.ts'
+import type { ChaosProgress } from '../../src/verify/chaos/chaos-options.ts'
+import { useText } from '../../src/verify/chaos/observe/processor-use.ts'
+import type { ComparedFigure, Comparison } from '../../src/verify/chaos/report/compare.ts'
+import type { Percentiles, RecoveryTimes } from '../../src/verify/chaos/report/recovery.ts'
+import type { ChaosReport } from '../../src/verify/chaos/report/report.ts'
+import {
+  adviceText,
+  longestWaitText,
+  verdictText
+} from '../../src/verify/chaos/report/report-words.ts'
+import type { SuiteReport } from '../../src/verify/chaos/suite.ts'
+import { clean, note, paint, print, tableLines } from './terminal.ts'
+
+/** The documented fields of the JSON output: the report without its time series. */
+export function contractOf(report: ChaosReport): object {
+  const { scenario, seed, verdict, checks, messages, faults, operations } = report
+  const { recoveryMs, wrongOnlineMs, usersBackMs, sealedMs, processors, durationSeconds } = report
+  const { acked, lost, duplicated, ack, delivery, live } = messages
+  return {
+    scenario,
+    seed,
+    verdict,
+    checks: checks.map(({ name, ok, detail }) => ({ name, ok, detail })),
+    acked,
+    lost,
+    duplicated,
+    ack,
+    delivery,
+    live,
+    longestWait: report.longestWait,
+    recoveryMs,
+    wrongOnlineMs,
+    usersBackMs,
+    sealedMs,
+    operations,
+    faults: faults.length,
+    processors,
+    durationSeconds
+  }
+}
+
+let lastPhase = ''
+
+export function showProgress(progress: ChaosProgress): void {
+  const { phase, secondsLeft, acked, delivered, ackedPerSecond, disturbed, event } = progress
+  if (phase !== lastPhase) {
+    lastPhase = phase
+    eraseLine()
+    note(`  ${phase}`)
+  }
+  if (event !== undefined) {
+    eraseLine()
+    note(`  ${clean(event)}`)
+  }
+  if (!process.stderr.isTTY) return
+  const words = [
+    phase === 'load' ? `${Math.ceil(secondsLeft)} s left` : phase,
+    `${grouped(acked)} acked`,
+    `${grouped(delivered)} delivered`,
+    `${grouped(ackedPerSecond)}/s`,
+    ...(disturbed.length === 0 ? [] : [`hit: ${disturbed.join(', ')}`])
+  ]
+  process.stderr.write(`\r\u001b[K${words.join(' · ')}`)
+}
+
+export function eraseLine(): void {
+  if (process.stderr.isTTY) process.stderr.write('\r\u001b[K')
+}
+
+export function printReport(report: ChaosReport): void {
+  const { checks, messages, recoveryMs, verdict, seed } = report
+  const wide = Math.max(...checks.map(({ name }) => name.length))
+  for (const { name, ok, detail, examples } of checks) {
+    const mark =
+      ok === true
+        ? paint('ok     ', 'green')
+        : ok === 'unknown'
+          ? paint('unknown', 'yellow')
+          : verdict === 'inconclusive'
+            ? paint('slow   ', 'yellow')
+            : paint('FAILED ', 'red')
+    print(`${mark}  ${name.padEnd(wide)}  ${detail}`)
+    for (const example of examples) print(`         ${paint(clean(example), 'dim')}`)
+  }
+  print()
+  const rows = Object.entries(recoveryMs).map(([action, measured]) => {
+    const times = timesOf(measured)
+    return [action, Math.max(...times.map(({ count }) => count)), ...times.map(halfAndMost)]
+  })
+  if (rows.length > 0) {
+    print('p50 / p99 from a fault until …')
+    for (const line of tableLines(['after', 'seen', ...untilNames], rows)) print(line)
+    print()
+  }
+  const { wrongOnlineMs, usersBackMs, sealedMs, operations, processors } = report
+  if (usersBackMs.count > 0) {
+    print(
+      `${counted(usersBackMs.count, 'connection')} ended with their gateways; the devices reconnected after ${halfAndMost(usersBackMs)} (p50 / p99)`
+    )
+  }
+  if (wrongOnlineMs.count > 0) {
+    print(
+      `${counted(wrongOnlineMs.count, 'gateway')} ended; look-ups still returned them for ${halfAndMost(wrongOnlineMs)} (p50 / p99)`
+    )
+  }
+  if (sealedMs.count > 0) {
+    print(
+      `${counted(sealedMs.count, 'slot')} moved; sealed for ${halfAndMost(sealedMs)} (p50 / p99)`
+    )
+  }
+  for (const { action, text } of operations) print(clean(`${action}: ${text}`))
+  if (processors !== null) print(`processors: ${useText(processors)}`)
+  const { sent, acked, delivered, lost, duplicated, ack, delivery } = messages
+  print(
+    `${grouped(acked)} of ${grouped(sent)} messages acknowledged after ${halfAndMost(ack)}, ${grouped(delivered)} delivered after ${halfAndMost(delivery)} (p50 / p99), ${lost} lost, ${duplicated} duplicated`
+  )
+  const wait = longestWaitText(report)
+  if (wait !== undefined) print(clean(wait))
+  print(`${paint(verdict, verdictColours[verdict])}: ${clean(verdictText(report))} Seed ${seed}.`)
+  const advice = adviceText(report)
+  if (advice !== '') print(advice)
+}
+
+const verdictColours = {
+  pass: 'green',
+  fail: 'red',
+  inconclusive: 'yellow',
+  interrupted: 'yellow'
+} as const
+
+/** Events whose delay after a fault is measured. */
+const untilNames = ['noticed', 'new leader', 'followed', 'first ack', 'first delivery', '95 % rate']
+
+function timesOf(times: RecoveryTimes): Percentiles[] {
+  const { detected, elected, converged, firstAck, firstDelivery, fullRate } = times
+  return [detected, elected, converged, firstAck, firstDelivery, fullRate]
+}
+
+/** `p50 / p99` in milliseconds. */
+function halfAndMost({ count, p50Ms, p99Ms }: Percentiles): string {
+  return count === 0 ? '–' : `${Math.round(p50Ms)} / ${Math.round(p99Ms)} ms`
+}
+
+/** Prints the table of a suite. */
+export function printSuite(report: SuiteReport): void {
+  const { rows, runs: wanted, notRun, stopped, verdict, seconds } = report
+  const several = wanted > 1
+  const lines = rows.map(row => {
+    const { usersBack, wrongOnline } = row.measures
+    const times = [...timesOf(row.measures), usersBack, wrongOnline]
+    const passed = several ? [`${passedOf(row.runs)} of ${wanted}`] : []
+    return [row.scenario, row.verdict, ...passed, row.faults, ...times.map(halfAndMost)]
+  })
+  for (const name of notRun.filter(one => rows.every(({ scenario }) => scenario !== one))) {
+    lines.push([name, 'not run', ...(several ? ['–'] : []), 0, ...Array<string>(8).fill('–')])
+  }
+  print('p50 / p99 from a fault until …')
+  const head = ['scenario', 'verdict', ...(several ? ['passed'] : []), 'faults']
+  const times = [...untilNames, 'users back', 'wrongly online']
+  for (const line of tableLines([...head, ...times], lines)) print(line)
+  print()
+  for (const { scenario, runs } of rows) {
+    for (const { seed, failures } of runs) {
+      if (failures.length > 0) print(clean(`${scenario}, seed ${seed}: ${failures.join(', ')}`))
+    }
+  }
+  const passed = rows.filter(row => row.verdict === 'pass').length
+  const all = rows.flatMap(({ runs }) => runs)
+  const ofRuns = several ? `, ${passedOf(all)} of ${all.length} runs` : ''
+  const left =
+    notRun.length === 0
+      ? ''
+      : `, ${notRun.length} not run${several ? ' as often as requested' : ''}, ${stopped ? 'because it was stopped' : 'because the time was over'}`
+  print(
+    `${paint(verdict, verdictColours[verdict])}: ${passed} of ${rows.length} scenarios passed${ofRuns} in ${seconds} s${left}`
+  )
+}
+
+function passedOf(runs: readonly { readonly verdict: string }[]): number {
+  return runs.filter(({ verdict }) => verdict === 'pass').length
+}
+
+const changeWords: Readonly<Record<ComparedFigure['change'], string>> = {
+  better: 'better',
+  worse: 'worse',
+  same: '',
+  unjudged: 'not judged',
+  never: 'never seen in B; not judged'
+}
+
+export function printComparison(comparison: Comparison): void {
+  const { figures, verdicts, onlyBefore, onlyAfter, broken } = comparison
+  const rows = figures.map(({ scenario, measure, before, after, ratio, change }) => {
+    const times = ratio === null ? '–' : `${ratio.toFixed(2)} ×`
+    const now = after === null ? '–' : `${Math.round(after)} ms`
+    return [scenario, measure, `${Math.round(before)} ms`, now, times, changeWords[change]]
+  })
+  for (const line of tableLines(['scenario', 'measure', 'A', 'B', 'B to A', ''], rows)) print(line)
+  print()
+  for (const { scenario, before, after } of verdicts) {
+    if (before !== after) print(clean(`${scenario}: ${before} in A, ${after} in B`))
+  }
+  if (onlyBefore.length > 0) print(clean(`only in A: ${onlyBefore.join(', ')}`))
+  if (onlyAfter.length > 0) print(clean(`only in B: ${onlyAfter.join(', ')}`))
+  const count = (wanted: string) => figures.filter(({ change }) => change === wanted).length
+  const open = count('unjudged') + count('never')
+  const judged = counted(figures.length - open, 'figure')
+  print(`${judged} judged: ${count('worse')} worse, ${count('better')} better in B`)
+  if (open > 0) {
+    print(`${open} not judged: 99th percentiles, or fewer than five times (see chaos suite --runs)`)
+  }
+  if (broken.length > 0) print(paint(clean(`no longer passed: ${broken.join(', ')}`), 'red'))
+}

@@ -1,0 +1,6 @@
+import type { DrainProgress } from '../../src/operations/control/operators/transfer-operator.ts'
+
+export function drainProgressText({ left, total, held }: DrainProgress): string {
+  const why = held ? ', waiting: no other gateway of the set accepts clients' : ''
+  return `${left} of ${total} connections left${why}`
+}

@@ -1,0 +1,36 @@
+import type { Message } from '../../src/sdk/client/api.ts'
+import { clean, paint } from './terminal.ts'
+
+/** Shown with a page of history that is marked as stale. */
+export const staleNote =
+  'possibly stale: the home set of the conversation does not respond, so the newest messages may be missing'
+
+/** The JSON form: `body` is text, or `bodyBase64` contains bytes that are not text. */
+export function messageJson(message: Message) {
+  const { session, msgid, from, deviceId, clientMsgId, type, body, atMs } = message
+  const content =
+    type === 'bytes' || type === 'other'
+      ? { bodyBase64: Buffer.from(body).toString('base64') }
+      : { body: message.text }
+  return {
+    session,
+    msgid,
+    from,
+    deviceId,
+    clientMsgId,
+    type,
+    ...content,
+    at: new Date(atMs).toISOString()
+  }
+}
+
+/** The text form: `12:03:04 #7 ann: hello`. */
+export function messageLine(message: Message): string {
+  const { msgid, from, type, body, text, atMs } = message
+  const time = new Date(atMs).toTimeString().slice(0, 8)
+  if (type === 'break') {
+    return `${paint(time, 'dim')} #${msgid} ${paint(`messages after #${clean(text)} may have been lost with their set`, 'yellow')}`
+  }
+  const shown = type === 'text' || type === 'url' ? clean(text) : `(${body.length} bytes)`
+  return `${paint(time, 'dim')} #${msgid} ${paint(clean(from), 'cyan')}: ${shown}`
+}

@@ -1,0 +1,32 @@
+import type {
+  MoveProgress,
+  PlannedMove
+} from '../../src/operations/control/operators/slot-operator.ts'
+import { slotsText } from '../slot-list.ts'
+import { clean, tableLines } from './terminal.ts'
+
+export const nothingToMove = 'nothing to move: every slot is in its target set'
+
+/** The planned moves as text. */
+export function planLines(plan: readonly PlannedMove[]): string[] {
+  if (plan.length === 0) return [nothingToMove]
+  const ways = new Map<string, PlannedMove[]>()
+  for (const move of plan) {
+    const way = `${move.from} ${move.to}`
+    ways.set(way, [...(ways.get(way) ?? []), move])
+  }
+  const rows = [...ways.values()].map(moves => [
+    moves[0]!.from,
+    moves[0]!.to,
+    moves.length,
+    slotsText(moves.map(({ slot }) => slot))
+  ])
+  return tableLines(['from', 'to', 'slots', 'which'], rows)
+}
+
+/** The progress of moves, and the reasons why they wait. */
+export function progressText({ moved, aborted, total, waits }: MoveProgress): string {
+  const stay = aborted === 0 ? '' : `, ${aborted} aborted`
+  const why = waits.length === 0 ? '' : `; ${clean(waits.join(', '))}`
+  return `${moved} of ${total} slots moved${stay}${why}`
+}

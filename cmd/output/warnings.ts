@@ -1,0 +1,8 @@
+import { type ConfigProblem, describeProblem } from '../../src/config/checked-yaml.ts'
+import { coloured, note, paint } from './terminal.ts'
+
+/** Prints the warnings of a valid configuration on stderr. */
+export function noteWarnings(file: string, warnings: readonly ConfigProblem[]): void {
+  const word = paint('warning', 'yellow', coloured(process.stderr))
+  for (const warning of warnings) note(`${word} ${describeProblem(file, warning)}`)
+}

@@ -1,0 +1,101 @@
+/**
+ * Makes the package `ringset-sdk`, which has the exports of `ringset` without the cluster: `npm run
+ * pack:sdk [FOLDER]`. Needs the output of `npm run build`. Prints the path of the file.
+ */
+import { execFileSync } from 'node:child_process'
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join, resolve } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { build } from 'esbuild'
+
+const root = fileURLToPath(new URL('../..', import.meta.url))
+const dist = join(root, 'dist')
+const entries = {
+  backend: 'src/sdk/backend/backend',
+  client: 'src/sdk/client/node/node',
+  browser: 'src/sdk/client/browser/browser'
+}
+
+const importedTypes = /['"](\.{1,2}\/[^'"]+)\.ts['"]/g
+
+interface Manifest {
+  readonly version: string
+  readonly license: string
+  readonly engines: Readonly<Record<string, string>>
+}
+
+/** The declaration files that a declaration file needs, including itself. */
+function declarations(path: string, found = new Set<string>()): Set<string> {
+  if (found.has(path)) return found
+  found.add(path)
+  for (const [, name = ''] of readFileSync(path, 'utf8').matchAll(importedTypes)) {
+    declarations(join(dirname(path), `${name}.d.ts`), found)
+  }
+  return found
+}
+
+async function bundle(folder: string): Promise<void> {
+  const common = { absWorkingDir: dist, bundle: true, format: 'esm', outdir: folder } as const
+  const [backend, client, browser] = Object.values(entries).map(path => `./${path}.js`)
+  // Both parts share the class of their errors.
+  const node = { backend: backend!, client: client! }
+  await build({ ...common, entryPoints: node, platform: 'node', splitting: true })
+  await build({ ...common, entryPoints: { browser: browser! }, platform: 'browser' })
+}
+
+/** The documentation of the SDK, without links to pages that the package does not contain. */
+function readme(): string {
+  return readFileSync(join(root, 'docs/client.md'), 'utf8')
+    .replaceAll(/\[([^\]]+)\]\((?!#|http)[^)]+\)/g, '$1')
+    .replaceAll(/'ringset(\/client)?'/g, "'ringset-sdk$1'")
+}
+
+function write(folder: string): void {
+  const { version, license, engines } = JSON.parse(
+    readFileSync(join(root, 'package.json'), 'utf8')
+  ) as Manifest
+  const manifest = {
+    name: 'ringset-sdk',
+    version,
+    description: 'Clients for ringset, a self-hosted instant-messaging cluster.',
+    license,
+    type: 'module',
+    sideEffects: false,
+    engines,
+    exports: {
+      '.': { types: `./types/${entries.backend}.d.ts`, default: './backend.js' },
+      './client': {
+        types: `./types/${entries.client}.d.ts`,
+        browser: './browser.js',
+        default: './client.js'
+      }
+    }
+  }
+  writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest, undefined, 2))
+  cpSync(join(root, 'LICENSE'), join(folder, 'LICENSE'))
+  writeFileSync(join(folder, 'README.md'), readme())
+  const needed = [entries.backend, entries.client].flatMap(entry => [
+    ...declarations(join(dist, `${entry}.d.ts`))
+  ])
+  for (const path of needed) {
+    const target = join(folder, 'types', path.slice(dist.length))
+    mkdirSync(dirname(target), { recursive: true })
+    cpSync(path, target)
+  }
+}
+
+const target = resolve(process.argv[2] ?? '.')
+const folder = mkdtempSync(join(tmpdir(), 'ringset-sdk-'))
+try {
+  await bundle(folder)
+  write(folder)
+  mkdirSync(target, { recursive: true })
+  const packed = execFileSync('npm', ['pack', '--silent', `--pack-destination=${target}`], {
+    cwd: folder,
+    encoding: 'utf8'
+  })
+  console.log(join(target, packed.trim()))
+} finally {
+  rmSync(folder, { recursive: true, force: true })
+}

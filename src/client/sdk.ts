@@ -1,6 +1,0 @@
-/** The part of `ringset/client` that is the same in Node and browsers. */
-export { type ErrorCode, errorCodes } from '../base/error-codes.ts'
-export { RingsetError } from '../base/errors.ts'
-export { p2pSession } from '../protocol/session.ts'
-export type * from './api.ts'
-export { type ClientStore, MemoryStore, type StoredValues } from './store.ts'

@@ -1,0 +1,74 @@
+import { isLoopback } from '../../base/host-port.ts'
+import { type Rule, rolesOf } from './rule.ts'
+
+/** Rules for the section `entry`, by name. */
+export const entryRules: Readonly<Record<string, Rule>> = {
+  'demo-on-loopback': (config, report) => {
+    if (config.entry.signIn !== 'demo') return
+    for (const { node, path } of rolesOf(config, 'entry')) {
+      const { host } = config.nodes[node]!
+      if (isLoopback(host)) continue
+      const text = `listens on ${host}, where anyone could sign in as any user: \`entry.signIn\` must not be \`demo\``
+      report(path, text)
+    }
+  },
+  'demo-without-proxy': ({ entry }, report) => {
+    if (entry.signIn !== 'demo' || entry.trustedProxies.length === 0) return
+    const text = 'let others reach the entry points, where anyone could sign in as any user'
+    report(['entry', 'trustedProxies'], `${text}: \`entry.signIn\` must not be \`demo\``)
+  },
+  'jwt-has-one-key': ({ entry: { signIn, jwt } }, report) => {
+    if (signIn !== 'jwt') return
+    const keys = [jwt.jwksUrl, jwt.publicKeyFile, jwt.secretFile]
+    if (keys.filter(key => key !== undefined).length === 1) return
+    report(['entry', 'jwt'], 'must have exactly one of jwksUrl, publicKeyFile and secretFile')
+  },
+  'jwks-for-one-application': ({ entry: { jwt } }, report) => {
+    if (jwt.jwksUrl === undefined) return
+    if (jwt.issuer !== undefined && jwt.audience !== undefined) return
+    const text = 'needs issuer and audience, because a provider signs JWTs for many applications'
+    report(['entry', 'jwt', 'jwksUrl'], text)
+  },
+  'webhook-complete': ({ entry: { signIn, webhook } }, report) => {
+    if (signIn !== 'webhook') return
+    for (const field of ['url', 'secretFile'] as const) {
+      if (webhook[field] === undefined) report(['entry', 'webhook'], `must have ${field}`)
+    }
+  },
+  'rule-id-unique': ({ entry: { rules } }, report) => {
+    const ids = rules.map(({ id }) => id)
+    ids.forEach((id, i) => {
+      if (ids.indexOf(id) < i) report(['entry', 'rules', i, 'id'], `${id} is already used`)
+    })
+  },
+  'rule-names-exist': (config, report) => {
+    const pools = rolesOf(config, 'transfer').map(({ role }) => role.pool)
+    const tenants = config.cluster.tenants.map(({ id }) => id)
+    const check = (i: number, field: string, name: string, known: readonly string[]): void => {
+      if (known.includes(name)) return
+      const text = `is ${name}, but there is only: ${[...new Set(known)].join(', ') || 'none'}`
+      report(['entry', 'rules', i, field], text)
+    }
+    for (const [i, { pool, tenant }] of config.entry.rules.entries()) {
+      check(i, 'pool', pool, pools)
+      if (tenant !== undefined) check(i, 'tenant', tenant, tenants)
+    }
+  },
+  'network-zone-exists': ({ entry: { networks }, nodes }, report) => {
+    const zones = new Set(nodes.map(({ zone }) => zone))
+    for (const [i, { zone }] of networks.entries()) {
+      if (zones.has(zone)) continue
+      const text = `is ${zone}, but the nodes are in ${[...zones].join(', ')}`
+      report(['entry', 'networks', i, 'zone'], text)
+    }
+  },
+  'sign-in-over-https': ({ entry: { jwt, webhook } }, report) => {
+    const check = (section: string, field: string, url: string | undefined): void => {
+      if (url === undefined || url.startsWith('https:')) return
+      if (isLoopback(new URL(url).hostname.replace(/^\[|\]$/g, ''))) return
+      report(['entry', section, field], 'must be an https URL unless its host is loopback')
+    }
+    check('jwt', 'jwksUrl', jwt.jwksUrl)
+    check('webhook', 'url', webhook.url)
+  }
+}

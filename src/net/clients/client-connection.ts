@@ -1,0 +1,129 @@
+import { errorCodeOf } from '../../base/error-codes/error-codes.ts'
+import { RingsetError } from '../../base/errors.ts'
+import { type Frame, linkIndex } from '../../protocol/packets/frame.ts'
+import { hardLimits } from '../../protocol/packets/layouts.ts'
+import { answer, type Packet } from '../../protocol/packets/packet.ts'
+import { PacketStream, type StreamOwner, type WriteTurn } from '../packet-stream.ts'
+import type { Transport } from '../transports/transport.ts'
+
+export interface ClientConnectionLimits {
+  /** Largest frame, sent or received. */
+  readonly frameBytes: number
+  /** Limit of unsent bytes. Above it, `send` returns false. */
+  readonly queueBytes: number
+}
+
+/**
+ * The cluster of a client, learned from its first gateway. A gateway of another cluster rejects the
+ * client.
+ */
+export interface KnownCluster {
+  /** 0 until the first packet has arrived. */
+  tag: number
+}
+
+export interface ClientConnectionOptions {
+  /** Shared by all connections of one client. */
+  readonly cluster?: KnownCluster | undefined
+  readonly limits?: Partial<ClientConnectionLimits> | undefined
+  onPacket(packet: Packet): void
+  /** Called once when an established connection has ended; undefined after `close`. */
+  onClose(error: RingsetError | undefined): void
+}
+
+const defaultLimits: ClientConnectionLimits = {
+  frameBytes: hardLimits.frameBytes,
+  queueBytes: 4 * 1024 * 1024
+}
+
+/** Time for the gateway to read the last packets. */
+const closingMs = 1_000
+
+/** How clients reach gateways; different in Node and browsers. */
+export interface ClientTransports {
+  /**
+   * All connections of the process write in the same turn and share buffers, so that thousands of
+   * them are cheap.
+   */
+  readonly turn: WriteTurn
+  /** Rejects with UNREACHABLE, or CONFIG_INVALID for a bad address. */
+  open(address: string): Promise<Transport>
+}
+
+/**
+ * The connection of a client to a gateway. Transports packets with stamps and does not interpret
+ * them.
+ */
+export class ClientConnection implements StreamOwner {
+  readonly #options: ClientConnectionOptions
+  readonly #limits: ClientConnectionLimits
+  readonly #stream: PacketStream
+  readonly #cluster: KnownCluster
+  #closedByUs = false
+  /** The reason that the gateway gave before it closed the connection. */
+  #farewell: RingsetError | undefined
+  #closing: ReturnType<typeof setTimeout> | undefined
+
+  /** Rejects like `ClientTransports.open`. */
+  static async connect(
+    transports: ClientTransports,
+    address: string,
+    options: ClientConnectionOptions
+  ): Promise<ClientConnection> {
+    return new ClientConnection(await transports.open(address), transports.turn, options)
+  }
+
+  private constructor(transport: Transport, turn: WriteTurn, options: ClientConnectionOptions) {
+    this.#options = options
+    this.#limits = { ...defaultLimits, ...options.limits }
+    this.#cluster = options.cluster ?? { tag: 0 }
+    this.#stream = new PacketStream(transport, this, turn, this.#limits.frameBytes)
+  }
+
+  /**
+   * Returns false when the packet was dropped: the connection is closed, the frame is too large, or
+   * too many bytes are unsent.
+   */
+  send(sent: Packet): boolean {
+    const { frameBytes, queueBytes } = this.#limits
+    if (this.#closedByUs || this.#stream.backlogBytes > queueBytes) return false
+    const stamp = { clusterTag: this.#cluster.tag, epoch: 0 }
+    return this.#stream.send(sent, linkIndex, linkIndex, stamp, frameBytes)
+  }
+
+  /** Sends the queued packets, then closes. No more packets are delivered; `onClose` follows. */
+  close(): void {
+    if (this.#closedByUs) return
+    this.#closedByUs = true
+    this.#stream.finish()
+    this.#closing = setTimeout(() => this.#stream.destroy(), closingMs)
+  }
+
+  onFrame({ packet: received }: Frame): void {
+    this.#cluster.tag ||= received.clusterTag
+    if (received.kind === 'LINK_PING') {
+      this.send(answer(received, 'LINK_PONG', {}))
+      return
+    }
+    if (received.kind === 'LINK_PONG') return
+    if (received.kind === 'ERROR' && received.bootId === 0) {
+      const { code, text } = received.payload
+      this.#farewell = new RingsetError(errorCodeOf(code), text || undefined)
+    }
+    this.#options.onPacket(received)
+  }
+
+  /** Newer servers may send kinds that this client does not know. */
+  onRefused(): void {}
+
+  onGarbage(error: RingsetError): void {
+    this.#farewell = error
+    this.#stream.destroy()
+  }
+
+  onClosed(): void {
+    clearTimeout(this.#closing)
+    if (this.#closedByUs) this.#options.onClose(undefined)
+    else this.#options.onClose(this.#farewell ?? new RingsetError('UNREACHABLE', 'closed'))
+  }
+}

@@ -1,0 +1,67 @@
+import { hardLimits } from '../../protocol/packets/layouts.ts'
+
+/** Limits of a `ClientListener`. All have defaults. */
+export interface ClientLimits {
+  /** Largest frame of an authenticated client, sent or received. */
+  readonly frameBytes: number
+  /** Largest frame, and limit of all bytes, before the authentication. */
+  readonly greetingFrameBytes: number
+  readonly greetingBytes: number
+  /**
+   * Limits of connections and of unauthenticated ones. Above them, a connection is rejected with
+   * TOO_MANY_CONNECTIONS.
+   */
+  readonly connections: number
+  readonly greetings: number
+  /**
+   * Limits of the connections from one address, and of new ones. Above them, a connection is
+   * rejected with TOO_MANY_CONNECTIONS before any other work.
+   */
+  readonly connectionsPerAddress: number
+  readonly connectionsPerSecondPerAddress: number
+  /** Addresses and networks without these limits, such as proxies. */
+  readonly exemptNetworks: readonly string[]
+  /**
+   * A connection is also rejected when its file descriptor reaches this number. The remaining
+   * descriptors are not for clients.
+   */
+  readonly descriptors: number
+  /** Time from accept to `authenticated`. Then the connection ends with HANDSHAKE_TIMEOUT. */
+  readonly greetingTimeoutMs: number
+  /**
+   * Unsent bytes per connection above which PUSH is dropped. The client fetches the messages by its
+   * cursors.
+   */
+  readonly softBacklogBytes: number
+  /**
+   * Unsent bytes at which the connection is closed with SLOW_CONSUMER. The same happens after
+   * `slowMs` above the soft limit.
+   */
+  readonly hardBacklogBytes: number
+  readonly slowMs: number
+  /** Unsent bytes of all connections, above which those with the largest backlog are closed. */
+  readonly totalBacklogBytes: number
+  /** Time for a closing connection to read its queued data. */
+  readonly closingMs: number
+  /** Rate of the frames of one user; see `ClientPacer`. */
+  readonly userBytesPerSecond: number
+}
+
+export const defaultClientLimits: ClientLimits = {
+  frameBytes: hardLimits.bodyBytes + 64 * 1024,
+  greetingFrameBytes: 4 * 1024,
+  greetingBytes: 16 * 1024,
+  connections: 100_000,
+  greetings: 10_000,
+  connectionsPerAddress: 10_000,
+  connectionsPerSecondPerAddress: 100,
+  exemptNetworks: ['127.0.0.1', '::1'],
+  descriptors: Number.POSITIVE_INFINITY,
+  greetingTimeoutMs: 5_000,
+  softBacklogBytes: 256 * 1024,
+  hardBacklogBytes: 2 * 1024 * 1024,
+  slowMs: 10_000,
+  totalBacklogBytes: 512 * 1024 * 1024,
+  closingMs: 1_000,
+  userBytesPerSecond: 512 * 1024
+}

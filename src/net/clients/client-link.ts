@@ -1,0 +1,80 @@
+import type { RingsetError } from '../../base/errors.ts'
+import type { Frame } from '../../protocol/packets/frame.ts'
+import type { Packet } from '../../protocol/packets/packet.ts'
+import { PacketStream, type StreamOwner, type WriteTurn } from '../packet-stream.ts'
+import type { Transport } from '../transports/transport.ts'
+import type { ClientOrigin } from './client-origins.ts'
+import type { PacedLink } from './client-pacer.ts'
+
+/** Invalid packets after which a connection is closed. One is forgiven after each `forgiveMs`. */
+const violationsMax = 100
+const forgiveMs = 1_000
+
+/** Events of a client connection for its listener. */
+export interface ClientLinkHost {
+  readonly turn: WriteTurn
+  /** @param sizeBytes 0 for a control frame of the transport. */
+  onLinkPiece(link: ClientLink, sizeBytes: number): void
+  onLinkPacket(link: ClientLink, packet: Packet): void
+  onLinkRefused(link: ClientLink, error: RingsetError): void
+  onLinkGarbage(link: ClientLink, error: RingsetError): void
+  onLinkClosed(link: ClientLink): void
+}
+
+/**
+ * One client connection. There may be very many, so it has no timer, buffer or closure of its own.
+ */
+export class ClientLink implements StreamOwner, PacedLink {
+  readonly connId: number
+  readonly stream: PacketStream
+  state: 'greeting' | 'authenticated' | 'closing' = 'greeting'
+  uid: string | undefined
+  paused = false
+  /** Start of the present state. */
+  sinceMs: number
+  /** Undefined when the connection is closed, or was refused. */
+  origin: ClientOrigin | undefined
+  /** When all invalid packets are forgiven. */
+  #forgivenAtMs = 0
+  readonly #host: ClientLinkHost
+
+  constructor(
+    host: ClientLinkHost,
+    connId: number,
+    transport: Transport,
+    nowMs: number,
+    limitBytes: number
+  ) {
+    this.#host = host
+    this.connId = connId
+    this.sinceMs = nowMs
+    this.stream = new PacketStream(transport, this, host.turn, limitBytes)
+  }
+
+  /** Counts an invalid packet. True when there are too many. */
+  violates(nowMs: number): boolean {
+    this.#forgivenAtMs = Math.max(this.#forgivenAtMs, nowMs) + forgiveMs
+    return this.#forgivenAtMs - nowMs > violationsMax * forgiveMs
+  }
+
+  onPiece(sizeBytes: number): void {
+    this.#host.onLinkPiece(this, sizeBytes)
+  }
+
+  /** A routing table from a client is ignored: clients are not trusted to distribute tables. */
+  onFrame(frame: Frame): void {
+    this.#host.onLinkPacket(this, frame.packet)
+  }
+
+  onRefused(error: RingsetError): void {
+    this.#host.onLinkRefused(this, error)
+  }
+
+  onGarbage(error: RingsetError): void {
+    this.#host.onLinkGarbage(this, error)
+  }
+
+  onClosed(): void {
+    this.#host.onLinkClosed(this)
+  }
+}

@@ -1,0 +1,397 @@
+import { createServer, type Server, type Socket } from 'node:net'
+import { ByteWriter } from '../../base/bytes.ts'
+import { type ErrorCode, errorCodeOf, errorCodes } from '../../base/error-codes/error-codes.ts'
+import { assert, type RingsetError } from '../../base/errors.ts'
+import type { ClientScheme } from '../../base/host-port.ts'
+import type { Clock, Log, Metrics } from '../../base/ports.ts'
+import { encodeFrame, linkIndex } from '../../protocol/packets/frame.ts'
+import {
+  answer,
+  type Packet,
+  type PacketHeader,
+  packet,
+  priorities
+} from '../../protocol/packets/packet.ts'
+import type { ClientEvents, ClientLinks } from '../../roles/transfer/connections/client-links.ts'
+import { type HostPort, listenOn } from '../address.ts'
+import type { Certificate } from '../certificate.ts'
+import { clientPeer, type LinkFaults } from '../faults/link-faults.ts'
+import { WriteTurn } from '../packet-stream.ts'
+import { Periodic } from '../periodic.ts'
+import { SocketTransport } from '../transports/socket-transport.ts'
+import type { Transport } from '../transports/transport.ts'
+import { type AllowedPages, WebSocketAcceptor } from '../transports/web-socket-acceptor.ts'
+import { turnEnd } from '../turn-end.ts'
+import { ClientBacklogs } from './client-backlogs.ts'
+import { type ClientLimits, defaultClientLimits } from './client-limits.ts'
+import { ClientLink, type ClientLinkHost } from './client-link.ts'
+import { ClientOrigins } from './client-origins.ts'
+import { ClientPacer } from './client-pacer.ts'
+
+export interface ClientListenerOptions {
+  readonly limits?: Partial<ClientLimits> | undefined
+  /** Tag of the cluster id; 0 while it is not known. */
+  clusterTag(): number
+  readonly log: Log
+  readonly metrics: Metrics
+  readonly clock: Clock
+  readonly pages?: AllowedPages | undefined
+  /** Injects faults into connections. */
+  readonly faults?: LinkFaults | undefined
+}
+
+/** A port for clients. */
+export interface ClientPort extends HostPort {
+  /** Of the address that clients use. A proxy may have removed the encryption. */
+  readonly scheme: ClientScheme
+  /** Encrypts the connections. */
+  readonly certificate?: Certificate | undefined
+}
+
+const sweepMs = 250
+/**
+ * When all places for unauthenticated connections are taken, the oldest one is closed after this
+ * time.
+ */
+const graceMs = 1_000
+
+const scarceLogMs = 60_000
+/** Refusals of packets that no correct client sends often. */
+const violations = new Set<ErrorCode>(['BAD_PACKET', 'UNKNOWN_KIND', 'UNEXPECTED_PACKET'])
+
+/** The client connections of one gateway. */
+export class ClientListener implements ClientLinks, ClientLinkHost {
+  readonly turn = new WriteTurn(turnEnd)
+  readonly #options: ClientListenerOptions
+  readonly #limits: ClientLimits
+  readonly #servers: Server[] = []
+  readonly #webSockets: WebSocketAcceptor
+  readonly #pacer: ClientPacer
+  readonly #origins: ClientOrigins
+  readonly #backlogs: ClientBacklogs
+  #events: ClientEvents | undefined
+  readonly #links = new Map<number, ClientLink>()
+  /** Oldest first, like `#closing`. */
+  readonly #greeting = new Set<ClientLink>()
+  readonly #closing = new Set<ClientLink>()
+  #lastConnId = 0
+  /** Time of the last log line about missing descriptors. */
+  #scarceAtMs = Number.NEGATIVE_INFINITY
+  readonly #sweeper: Periodic
+  #stopped: Promise<void> | undefined
+  /** The last sent packet and, from its second receiver, its encoded bytes. */
+  #repeated: Packet | undefined
+  #repeatedFrame: Buffer | undefined
+
+  constructor(options: ClientListenerOptions) {
+    this.#options = options
+    this.#limits = { ...defaultClientLimits, ...options.limits }
+    this.#webSockets = new WebSocketAcceptor({
+      messageBytes: this.#limits.frameBytes,
+      unauthenticatedBytes: this.#limits.greetingBytes,
+      pages: options.pages ?? { origins: [], hosts: [] },
+      log: options.log,
+      metrics: options.metrics
+    })
+    this.#pacer = new ClientPacer(options.clock, this.#limits.userBytesPerSecond)
+    this.#origins = new ClientOrigins(this.#limits, options.clock)
+    this.#backlogs = new ClientBacklogs(this.#limits, {
+      onSlow: link => this.#close(link, 'SLOW_CONSUMER'),
+      onCut: link => {
+        options.metrics.count('client_backlogs_cut_total')
+        this.#cut(link)
+      }
+    })
+    this.#sweeper = new Periodic(sweepMs, () => this.#sweep())
+  }
+
+  /**
+   * Opens another port for the same gateway. Returns its address. Rejects with ALREADY_RUNNING when
+   * the port is in use.
+   */
+  listen(at: ClientPort, events: ClientEvents): Promise<HostPort> {
+    assert(this.#events === undefined || this.#events === events, 'a listener serves one transfer')
+    this.#events = events
+    const server = createServer({ noDelay: true }, socket => this.#accept(socket, at))
+    this.#servers.push(server)
+    return listenOn(server, at, this.#options.log)
+  }
+
+  /** Open connections, including closing ones. */
+  get connections(): number {
+    return this.#links.size
+  }
+
+  send(connId: number, sent: Packet): boolean {
+    const link = this.#links.get(connId)
+    if (link === undefined || link.state === 'closing') return false
+    const { softBacklogBytes } = this.#limits
+    const { backlogBytes } = link.stream
+    if (sent.priority === priorities.low && backlogBytes > softBacklogBytes / 4) return false
+    const { clock, metrics } = this.#options
+    const room = this.#backlogs.roomFor(link, clock.nowMs())
+    if (room === 'none') {
+      this.#close(link, 'SLOW_CONSUMER')
+      return false
+    }
+    if (room === 'little' && (sent.kind === 'PUSH' || sent.kind === 'NOTICE')) {
+      metrics.count('client_pushes_dropped_total')
+      return false
+    }
+    const queued = this.#send(link, sent)
+    this.#backlogs.sent(link)
+    if (sent.kind === 'ERROR') this.#refused(link, errorCodeOf(sent.payload.code))
+    return queued
+  }
+
+  /** A refusal costs more than a success, unless it is not the client's fault. */
+  #refused(link: ClientLink, code: ErrorCode): void {
+    if (!errorCodes[code].retry) this.#pacer.charge(link, 'ERROR', 0)
+    if (violations.has(code) && link.violates(this.#options.clock.nowMs())) {
+      this.#options.metrics.count('client_violators_closed_total')
+      this.#close(link, 'BAD_FRAME', 'too many invalid packets')
+    }
+  }
+
+  #send(link: ClientLink, sent: Packet): boolean {
+    const { frameBytes } = this.#limits
+    const clusterTag = this.#options.clusterTag()
+    if (sent !== this.#repeated) {
+      this.#repeated = sent
+      this.#repeatedFrame = undefined
+      return link.stream.send(sent, linkIndex, linkIndex, { clusterTag, epoch: 0 }, frameBytes)
+    }
+    this.#repeatedFrame ??= encoded(sent, clusterTag)
+    const fits = this.#repeatedFrame.length <= frameBytes
+    return fits && link.stream.sendEncoded(this.#repeatedFrame)
+  }
+
+  authenticated(connId: number, uid: string): void {
+    const link = this.#links.get(connId)
+    if (link?.state !== 'greeting') return
+    link.uid = uid
+    this.#pacer.charge(link, 'CONNECT', 0)
+    link.state = 'authenticated'
+    link.stream.authenticated(this.#limits.frameBytes)
+    this.#greeting.delete(link)
+  }
+
+  close(connId: number, code?: ErrorCode, text?: string): void {
+    const link = this.#links.get(connId)
+    if (link !== undefined) this.#close(link, code, text)
+  }
+
+  #close(link: ClientLink, code?: ErrorCode, text?: string): void {
+    if (link.state === 'closing') return
+    this.#greeting.delete(link)
+    this.#backlogs.closing(link)
+    if (code !== undefined) this.#send(link, errorPacket(code, text))
+    link.state = 'closing'
+    link.sinceMs = this.#options.clock.nowMs()
+    this.#closing.add(link)
+    link.stream.finish()
+  }
+
+  /** Writes the queued packets now. Otherwise they are written once per event-loop turn. */
+  flush(): void {
+    this.turn.flush()
+  }
+
+  /** Checks the timeouts of the connections. Without calls, a timer does it. */
+  tick(): void {
+    this.#sweeper.tick()
+  }
+
+  /** Accepts no new connections. Existing ones stay. */
+  stopAccepting(): void {
+    for (const server of this.#servers) server.close()
+  }
+
+  /** Stops accepting, sends the queued data within `closingMs`, and closes all connections. */
+  stop(): Promise<void> {
+    this.#stopped ??= this.#stop()
+    return this.#stopped
+  }
+
+  async #stop(): Promise<void> {
+    const closed = this.#servers.map(
+      server =>
+        new Promise<void>(resolve => {
+          server.once('close', () => resolve())
+          if (server.listening) server.close()
+          else server.close(() => resolve())
+        })
+    )
+    for (const link of this.#links.values()) this.#close(link)
+    await Promise.all(closed)
+    this.#sweeper.stop()
+    this.#pacer.stop()
+  }
+
+  #accept(socket: Socket, at: ClientPort): void {
+    const { connections, greetings, greetingFrameBytes } = this.#limits
+    const { clock, metrics } = this.#options
+    if (this.#stopped !== undefined || this.#closing.size > greetings) {
+      socket.destroy()
+      return
+    }
+    const scarce = descriptorOf(socket) >= this.#limits.descriptors
+    const origin = scarce ? undefined : this.#origins.enter(socket.remoteAddress ?? '')
+    if (origin === undefined) {
+      if (scarce) this.#warnOfScarcity()
+      this.#refuseAtOnce(socket, at.scheme)
+      return
+    }
+    if (this.#greeting.size >= greetings) this.#makeRoom(clock.nowMs())
+    const full = this.#links.size >= connections || this.#greeting.size >= greetings
+    const connId = full ? 0 : ++this.#lastConnId
+    const transport = this.#transport(socket, at)
+    const link = new ClientLink(this, connId, transport, clock.nowMs(), greetingFrameBytes)
+    link.origin = origin
+    if (full) {
+      metrics.count('client_connections_refused_total')
+      this.#close(link, 'TOO_MANY_CONNECTIONS')
+      return
+    }
+    this.#links.set(connId, link)
+    this.#options.faults?.watch(link.stream, '', clientPeer)
+    this.#greeting.add(link)
+    this.#events!.onClientOpen(connId, at.scheme)
+  }
+
+  #transport(socket: Socket, { scheme, certificate }: ClientPort): Transport {
+    const stream = certificate?.secure(socket) ?? socket
+    const isWebSocket = scheme === 'ws' || scheme === 'wss'
+    return isWebSocket ? this.#webSockets.accept(stream) : new SocketTransport(stream)
+  }
+
+  #warnOfScarcity(): void {
+    const { clock, log } = this.#options
+    if (clock.nowMs() - this.#scarceAtMs <= scarceLogMs) return
+    this.#scarceAtMs = clock.nowMs()
+    const remedy = errorCodes.NO_DESCRIPTORS.remedy
+    log.warn('clients_refused_for_descriptors', { connections: this.#links.size, remedy })
+  }
+
+  /**
+   * Does not wait until the client has read the reason: the descriptor is needed, and a handshake
+   * would cost more than the refusal.
+   */
+  #refuseAtOnce(socket: Socket, scheme: ClientScheme): void {
+    const { metrics, clusterTag } = this.#options
+    metrics.count('client_connections_refused_total')
+    socket.on('error', () => {})
+    const refusal = errorPacket('TOO_MANY_CONNECTIONS')
+    if (scheme === 'tcp') socket.write(encoded(refusal, clusterTag()))
+    socket.destroy()
+  }
+
+  /** Idle unauthenticated connections must not fill the limit. */
+  #makeRoom(nowMs: number): void {
+    const [oldest] = this.#greeting
+    if (oldest === undefined || nowMs - oldest.sinceMs < graceMs) return
+    this.#cut(oldest)
+  }
+
+  #cut(link: ClientLink): void {
+    link.stream.destroy()
+    this.onLinkClosed(link)
+  }
+
+  onLinkPiece(link: ClientLink, sizeBytes: number): void {
+    this.#pacer.charge(link, sizeBytes > 0 ? 'piece' : undefined, 0)
+  }
+
+  onLinkPacket(link: ClientLink, received: Packet): void {
+    const { metrics } = this.#options
+    const clusterTag = this.#options.clusterTag()
+    metrics.count('client_packets_total')
+    this.#pacer.charge(link, received.kind, link.stream.frameBytes)
+    if (link.state === 'greeting' && link.stream.transport.bytesRead > this.#limits.greetingBytes) {
+      this.#close(link, 'UNEXPECTED_PACKET', 'too many bytes before CONNECT')
+    } else if (
+      clusterTag !== 0 &&
+      received.clusterTag !== 0 &&
+      clusterTag !== received.clusterTag
+    ) {
+      this.#close(link, 'WRONG_CLUSTER')
+    } else if (received.kind === 'LINK_PING') {
+      this.send(link.connId, answer(received, 'LINK_PONG', {}))
+    } else {
+      this.#events!.onClientPacket(link.connId, received)
+    }
+  }
+
+  onLinkRefused(link: ClientLink, error: RingsetError): void {
+    const { bootId, sequence, kind } = error.facts
+    this.#options.metrics.count('client_packets_refused_total')
+    this.#pacer.charge(link, undefined, link.stream.frameBytes)
+    if (link.state === 'greeting') {
+      // Connections that do not start with CONNECT are closed to save resources.
+      this.#close(link, error.code, error.message.slice(0, 200))
+      return
+    }
+    if (kind === 'ERROR') return
+    const ids = { bootId, sequence } as { bootId: number; sequence: number }
+    this.send(link.connId, errorPacket(error.code, error.message.slice(0, 200), ids))
+  }
+
+  onLinkGarbage(link: ClientLink, error: RingsetError): void {
+    this.#options.metrics.count('client_garbage_total')
+    this.#close(link, error.code, error.message)
+  }
+
+  onLinkClosed(link: ClientLink): void {
+    this.#greeting.delete(link)
+    this.#closing.delete(link)
+    this.#backlogs.closed(link)
+    if (link.origin !== undefined) this.#origins.leave(link.origin)
+    link.origin = undefined
+    this.#options.faults?.forget(link.stream)
+    link.state = 'closing'
+    if (this.#links.delete(link.connId)) this.#events!.onClientClosed(link.connId)
+  }
+
+  #sweep(): void {
+    const nowMs = this.#options.clock.nowMs()
+    const { greetingTimeoutMs, closingMs } = this.#limits
+    this.#repeated = undefined
+    this.#repeatedFrame = undefined
+    for (const link of this.#greeting) {
+      if (nowMs - link.sinceMs <= greetingTimeoutMs) break
+      this.#close(link, 'HANDSHAKE_TIMEOUT')
+    }
+    for (const link of this.#closing) {
+      if (nowMs - link.sinceMs <= closingMs) break
+      link.stream.destroy()
+    }
+    this.#backlogs.sweep(this.#links, nowMs)
+    this.#pacer.sweep(nowMs)
+    this.#options.metrics.gauge('client_connections', this.#links.size)
+  }
+}
+
+/**
+ * The operating system assigns the lowest free number, so it also shows how many descriptors are in
+ * use.
+ */
+function descriptorOf(socket: Socket): number {
+  const { _handle } = socket as unknown as { readonly _handle: { readonly fd?: number } | null }
+  return _handle?.fd ?? 0
+}
+
+function encoded(sent: Packet, clusterTag: number): Buffer {
+  const writer = new ByteWriter(512)
+  encodeFrame(writer, sent, linkIndex, linkIndex, clusterTag, 0)
+  return writer.finish()
+}
+
+function errorPacket(
+  code: ErrorCode,
+  text: string = errorCodes[code].summary,
+  request: Partial<PacketHeader> = {}
+): Packet<'ERROR'> {
+  const { bootId = 0, sequence = 0 } = request
+  const payload = { code: errorCodes[code].number, text, retryAfterMs: 0, hint: undefined }
+  return packet('ERROR', payload, { bootId, sequence })
+}

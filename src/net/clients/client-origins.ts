@@ -1,0 +1,54 @@
+import type { Clock } from '../../base/ports.ts'
+import { networkOf, RateLimit } from '../../base/rate-limit.ts'
+import type { ClientLimits } from './client-limits.ts'
+import { NetworkBlock } from './network-block.ts'
+
+/** Seconds whose connections may arrive at once. */
+const burstSeconds = 2
+
+export type OriginLimits = Pick<
+  ClientLimits,
+  'connectionsPerAddress' | 'connectionsPerSecondPerAddress' | 'exemptNetworks'
+>
+
+/** The open connections of one client address. */
+export interface ClientOrigin {
+  readonly network: string
+  connections: number
+}
+
+/**
+ * Limits the connections of each client address, and how fast it opens them. An IPv6 network of 64
+ * bits counts as one address.
+ */
+export class ClientOrigins {
+  readonly #limit: number
+  readonly #exempt: readonly NetworkBlock[]
+  readonly #openings: RateLimit
+  readonly #origins = new Map<string, ClientOrigin>()
+
+  constructor(limits: OriginLimits, clock: Clock) {
+    const perSecond = limits.connectionsPerSecondPerAddress
+    this.#limit = limits.connectionsPerAddress
+    this.#exempt = limits.exemptNetworks.map(cidr => new NetworkBlock(cidr))
+    this.#openings = new RateLimit(perSecond * 60, () => clock.nowMs(), perSecond * burstSeconds)
+  }
+
+  /** Counts a new connection; `leave` must follow. Undefined: it exceeds a limit. */
+  enter(address: string): ClientOrigin | undefined {
+    const network = networkOf(address)
+    const origin = this.#origins.get(network) ?? { network, connections: 0 }
+    if (!this.#exempt.some(block => block.contains(address))) {
+      if (origin.connections >= this.#limit) return undefined
+      if (this.#openings.tryTake(network) > 0) return undefined
+    }
+    origin.connections++
+    this.#origins.set(network, origin)
+    return origin
+  }
+
+  leave(origin: ClientOrigin): void {
+    origin.connections--
+    if (origin.connections === 0) this.#origins.delete(origin.network)
+  }
+}

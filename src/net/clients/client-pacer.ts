@@ -1,0 +1,131 @@
+import type { Clock } from '../../base/ports.ts'
+import { Bucket, UserBuckets } from '../../base/user-buckets.ts'
+import type { KindName } from '../../protocol/packets/kinds.ts'
+import type { PacketStream } from '../packet-stream.ts'
+
+/** Cost of a frame in addition to its size. */
+const frameCostBytes = 128
+/**
+ * The same for other kinds. `piece`: of received data, whether it ends a frame or not.
+ */
+const costsBytes: Partial<Record<KindName | 'piece', number>> = {
+  CONNECT: 2 * 1024,
+  TOKEN: 1024,
+  PING: 1024,
+  HISTORY: 512,
+  CONVERSATIONS: 1024,
+  PUSH_ACK: 16,
+  ERROR: 1024,
+  piece: 16
+}
+/**
+ * Cost of the frames of one user in one event-loop turn. The last one may exceed it, and each
+ * connection may have one more.
+ */
+const turnCostBytes = 1024
+/** The capacity of a token bucket is the amount that is added in this time. */
+const burstMs = 250
+/** Interval at which users without credit are checked. */
+const retryMs = 5
+
+export interface PacedLink {
+  /** Undefined before CONNECT. */
+  uid: string | undefined
+  paused: boolean
+  readonly stream: PacketStream
+}
+
+class Pace extends Bucket {
+  turn = 0
+  turnBytes = 0
+  /** Connections that are not read. */
+  paused: PacedLink[] = []
+}
+
+/**
+ * Limits the work that the frames of one user cause, over all connections of the gateway. Each
+ * frame has a cost. After a bounded cost in one turn of the event loop, or when the user's token
+ * bucket is empty, the gateway does not read from the connection for some time. The connections of
+ * a user take turns.
+ */
+export class ClientPacer {
+  readonly #clock: Clock
+  readonly #paces: UserBuckets<Pace>
+  readonly #paused = new Set<Pace>()
+  #turn = 0
+  #scheduled = false
+  #timer: NodeJS.Timeout | undefined
+
+  /** @param bytesPerSecond of one user; 0 = only the limit per turn. */
+  constructor(clock: Clock, bytesPerSecond: number) {
+    this.#clock = clock
+    this.#paces = new UserBuckets(bytesPerSecond, burstMs, Pace)
+  }
+
+  /**
+   * @param kind of a received frame; undefined if it was refused, or belongs to the transport.
+   * ERROR: of a sent one.
+   */
+  charge(link: PacedLink, kind: KindName | 'piece' | undefined, sizeBytes: number): void {
+    if (link.uid === undefined) return
+    const pace = this.#paceOf(link.uid)
+    const costBytes = sizeBytes + ((kind && costsBytes[kind]) ?? frameCostBytes)
+    pace.bytes -= costBytes
+    pace.turnBytes += costBytes
+    if (!this.#scheduled) {
+      this.#scheduled = true
+      setImmediate(this.#nextTurn)
+    }
+    if (link.paused || this.#mayRead(pace)) return
+    link.paused = true
+    link.stream.setReading(false)
+    pace.paused.push(link)
+    this.#paused.add(pace)
+  }
+
+  sweep(nowMs: number): void {
+    this.#paces.sweep(nowMs, ({ paused }) => paused.length === 0)
+  }
+
+  stop(): void {
+    clearTimeout(this.#timer)
+    this.#paused.clear()
+  }
+
+  #paceOf(uid: string): Pace {
+    const pace = this.#paces.of(uid, this.#clock.nowMs())
+    if (pace.turn !== this.#turn) {
+      pace.turn = this.#turn
+      pace.turnBytes = 0
+    }
+    return pace
+  }
+
+  #mayRead(pace: Pace): boolean {
+    return pace.turnBytes < turnCostBytes && this.#paces.isOpen(pace)
+  }
+
+  readonly #nextTurn = (): void => {
+    this.#scheduled = false
+    this.#turn++
+    for (const pace of this.#paused) this.#resume(pace)
+    if (this.#paused.size === 0 || this.#scheduled || this.#timer !== undefined) return
+    this.#timer = setTimeout(() => {
+      this.#timer = undefined
+      this.#nextTurn()
+    }, retryMs)
+  }
+
+  #resume(pace: Pace): void {
+    const links = pace.paused
+    this.#paces.refill(pace, this.#clock.nowMs())
+    pace.turn = this.#turn
+    pace.turnBytes = 0
+    for (let left = links.length; left > 0 && this.#mayRead(pace); left--) {
+      const link = links.shift()!
+      link.paused = false
+      link.stream.setReading(true)
+    }
+    if (links.length === 0) this.#paused.delete(pace)
+  }
+}

@@ -1,0 +1,68 @@
+import { connect as connectTcp, isIP, type Socket } from 'node:net'
+import {
+  connect as connectTls,
+  createSecureContext,
+  rootCertificates,
+  type SecureContext
+} from 'node:tls'
+import { RingsetError } from '../../base/errors.ts'
+import { parseAddress } from '../address.ts'
+import { WriteTurn } from '../packet-stream.ts'
+import { SocketTransport } from '../transports/socket-transport.ts'
+import type { Transport } from '../transports/transport.ts'
+import { turnEnd } from '../turn-end.ts'
+import type { ClientTransports } from './client-connection.ts'
+
+const connectTimeoutMs = 5_000
+
+/** Codes of certificates from authorities that Node.js does not know. */
+const untrusted = new Set([
+  'DEPTH_ZERO_SELF_SIGNED_CERT',
+  'SELF_SIGNED_CERT_IN_CHAIN',
+  'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
+  'UNABLE_TO_VERIFY_LEAF_SIGNATURE'
+])
+const authorityHint = ' (for a private authority, set NODE_EXTRA_CA_CERTS or the option `ca`)'
+
+const sharedTurn = new WriteTurn(turnEnd)
+
+/**
+ * Connects clients in Node to `tcp://host:port` and `tls://host:port`.
+ * @param ca PEM certificates of further authorities to trust.
+ */
+export function gatewaySockets(ca?: string): ClientTransports {
+  const secureContext =
+    ca === undefined ? undefined : createSecureContext({ ca: [...rootCertificates, ca] })
+  return { turn: sharedTurn, open: address => open(address, secureContext) }
+}
+
+function open(address: string, secureContext: SecureContext | undefined): Promise<Transport> {
+  return new Promise((resolve, reject) => {
+    const isTls = address.startsWith('tls://')
+    const { host, port } = parseAddress(isTls ? address.slice('tls://'.length) : address)
+    const socket: Socket = isTls
+      ? connectTls({
+          host,
+          port,
+          secureContext,
+          servername: isIP(host) ? '' : host
+        }).setNoDelay()
+      : connectTcp({ host, port, noDelay: true })
+    const fail = (cause?: NodeJS.ErrnoException) => {
+      clearTimeout(timer)
+      socket.destroy()
+      // For a name with several addresses, the error of Node.js has a code but no message.
+      const reason = cause ? cause.message || cause.code : 'timeout'
+      const hint = untrusted.has(cause?.code ?? '') ? authorityHint : ''
+      const message = `cannot connect to ${address}: ${reason}${hint}`
+      reject(new RingsetError('UNREACHABLE', message, { address }, cause))
+    }
+    const timer = setTimeout(fail, connectTimeoutMs)
+    socket.once('error', fail)
+    socket.once(isTls ? 'secureConnect' : 'connect', () => {
+      clearTimeout(timer)
+      socket.removeListener('error', fail)
+      resolve(new SocketTransport(socket))
+    })
+  })
+}

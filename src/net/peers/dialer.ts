@@ -1,0 +1,207 @@
+import { connect, type Socket } from 'node:net'
+import { ByteWriter } from '../../base/bytes.ts'
+import type { Random } from '../../base/ports.ts'
+import type { EndpointId } from '../../protocol/endpoint.ts'
+import { encodeFrame } from '../../protocol/packets/frame.ts'
+import type { Packet } from '../../protocol/packets/packet.ts'
+import { type DialedAddress, parseAddress } from '../address.ts'
+import { HostNames } from './host-names.ts'
+import type { PeerLink } from './peer-link.ts'
+import type { PeerProcess } from './peer-process.ts'
+
+const firstDelayMs = 20
+/**
+ * First delay after a refused connection. The process has ended, and a new one takes at least this
+ * time to start and then connects itself.
+ */
+const refusedDelayMs = 250
+const lastDelayMs = 1_000
+/**
+ * A connection that ends earlier counts as a failed attempt, so that two incompatible processes do
+ * not reconnect in a fast loop.
+ */
+const provenMs = 1_000
+
+const hostNames = new HostNames()
+
+/**
+ * `unknown`: never connected · `up` · `lost`: the connection has closed, and the state of the
+ * process is not known yet · `down` · `gone`: the process has certainly ended.
+ */
+export type EndpointState = 'unknown' | 'up' | 'lost' | 'down' | 'gone'
+
+/** State of one endpoint, in this process or in another one. */
+export class Endpoint {
+  readonly id: EndpointId
+  /** −1 when the endpoint is in another process. */
+  localIndex = -1
+  /** Dialer of its known address. */
+  dialer: Dialer | undefined
+  /** Whether this process needs a connection to the endpoint. */
+  wanted = false
+  /** The connected process of the endpoint. */
+  process: PeerProcess | undefined
+  /** Index of the endpoint in that process. */
+  index = 0
+  state: EndpointState = 'unknown'
+  lostAtMs = 0
+
+  constructor(id: EndpointId) {
+    this.id = id
+  }
+}
+
+/** A packet that waits for the connection. */
+export interface Waiting {
+  readonly to: Endpoint
+  readonly fromIndex: number
+  readonly sent: Packet
+}
+
+/** Connects to one address, and reconnects while an endpoint at this address is needed. */
+export class Dialer {
+  readonly address: string
+  /** The expected node; empty when only the address is known. */
+  nodeId = ''
+  tunnel = false
+  /** Endpoints at this address. */
+  readonly endpoints = new Set<Endpoint>()
+  /** Set from the start of an attempt until the connection is closed. */
+  link: PeerLink | undefined
+  readonly #random: Random
+  readonly #open: (socket: Socket, dialer: Dialer) => PeerLink
+  #waiting: Waiting[] = []
+  #waitingBytes = 0
+  #failures = 0
+  #timer: NodeJS.Timeout | undefined
+  #stopped = false
+
+  constructor(address: string, random: Random, open: (socket: Socket, dialer: Dialer) => PeerLink) {
+    this.address = address
+    this.#random = random
+    this.#open = open
+  }
+
+  /** Whether an endpoint at this address is needed but not connected. */
+  get wanted(): boolean {
+    for (const endpoint of this.endpoints) {
+      if (endpoint.wanted && endpoint.process === undefined) return true
+    }
+    return false
+  }
+
+  /**
+   * Queues a packet until the connection is open. Returns false when no attempt is in progress or
+   * the queue is full.
+   */
+  wait(waiting: Waiting, limitPackets: number, limitBytes: number): boolean {
+    if (this.link === undefined || this.link.open || this.#waiting.length >= limitPackets) {
+      return false
+    }
+    const sizeBytes = encodeFrame(new ByteWriter(512), waiting.sent, 0, 0, 0, 0)
+    if (this.#waitingBytes + sizeBytes > limitBytes) return false
+    this.#waiting.push(waiting)
+    this.#waitingBytes += sizeBytes
+    return true
+  }
+
+  takeWaiting(): Waiting[] {
+    const waiting = this.#waiting
+    this.#waiting = []
+    this.#waitingBytes = 0
+    return waiting
+  }
+
+  /**
+   * Starts an attempt unless there is a connection, an attempt in progress, or a delay after a
+   * failed one.
+   */
+  dial(): void {
+    if (this.#timer === undefined) this.dialNow()
+  }
+
+  /** Like `dial`, but without the delay. For new information about the address. */
+  dialNow(): void {
+    if (this.link !== undefined || this.#stopped) return
+    clearTimeout(this.#timer)
+    this.#timer = undefined
+    const { host, port } = parseAddress(this.address)
+    const lookup = hostNames.lookup(() => {
+      link.oldAddress = true
+    })
+    const link = this.#open(connect({ host, port, noDelay: true, lookup }), this)
+    this.link = link
+  }
+
+  /** The connection or the attempt has ended. */
+  closed(nowMs: number): void {
+    const link = this.link
+    this.link = undefined
+    this.takeWaiting()
+    const proven = link !== undefined && link.openedAtMs > 0 && nowMs - link.openedAtMs >= provenMs
+    this.#failures = proven ? 0 : this.#failures + 1
+    if (this.#stopped || !this.wanted) return
+    if (this.#failures === 0) this.dialNow()
+    else this.#dialLater(link?.refused ? refusedDelayMs : firstDelayMs)
+  }
+
+  #dialLater(firstMs: number): void {
+    clearTimeout(this.#timer)
+    const fullMs = Math.min(lastDelayMs, firstMs * 2 ** Math.min(this.#failures - 1, 10))
+    const delayMs = fullMs * (0.5 + this.#random.float() / 2)
+    this.#timer = setTimeout(() => {
+      this.#timer = undefined
+      if (this.wanted) this.dialNow()
+    }, delayMs)
+  }
+
+  stop(): void {
+    this.#stopped = true
+    clearTimeout(this.#timer)
+    this.#timer = undefined
+    if (this.link?.open === false) this.link.finish()
+  }
+}
+
+/** The dialers of a network by address. All endpoints of an address share one. */
+export class DialerBook {
+  readonly #random: Random
+  readonly #open: (socket: Socket, dialer: Dialer) => PeerLink
+  readonly #byAddress = new Map<string, Dialer>()
+
+  constructor(random: Random, open: (socket: Socket, dialer: Dialer) => PeerLink) {
+    this.#random = random
+    this.#open = open
+  }
+
+  /** @param nodeId the newest non-empty one applies to all endpoints at the address. */
+  assign(endpoint: Endpoint, { address, nodeId, tunnel }: DialedAddress): void {
+    let dialer = this.#byAddress.get(address)
+    if (dialer === undefined) {
+      dialer = new Dialer(address, this.#random, this.#open)
+      this.#byAddress.set(address, dialer)
+    }
+    if (nodeId !== '') dialer.nodeId = nodeId
+    dialer.tunnel ||= tunnel
+    if (endpoint.dialer === dialer) return
+    this.release(endpoint)
+    endpoint.dialer = dialer
+    dialer.endpoints.add(endpoint)
+    if (dialer.wanted) dialer.dial()
+  }
+
+  /** An open connection stays when its dialer has no endpoints left; an attempt is stopped. */
+  release(endpoint: Endpoint): void {
+    const { dialer } = endpoint
+    if (dialer === undefined) return
+    endpoint.dialer = undefined
+    dialer.endpoints.delete(endpoint)
+    if (dialer.endpoints.size > 0) return
+    this.#byAddress.delete(dialer.address)
+    dialer.stop()
+  }
+
+  stop(): void {
+    for (const dialer of this.#byAddress.values()) dialer.stop()
+  }
+}

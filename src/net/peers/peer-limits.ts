@@ -1,0 +1,48 @@
+import { hardLimits } from '../../protocol/packets/layouts.ts'
+
+/** Limits of a `PeerNetwork`. All have defaults. */
+export interface PeerLimits {
+  /** Largest frame of an open link, sent or received. */
+  readonly frameBytes: number
+  /** Limit of unsent bytes per link. Above it, `send` returns false. */
+  readonly queueBytes: number
+  /** Additional limit for urgent packets. */
+  readonly urgentQueueBytes: number
+  /** Limits of packets and bytes that wait for a connection. */
+  readonly waitingPackets: number
+  readonly waitingBytes: number
+  /** Limit of queued packets between endpoints of this process. */
+  readonly localPackets: number
+  /** Limits of accepted connections and of unauthenticated ones. */
+  readonly acceptedLinks: number
+  readonly handshakes: number
+  /** Time from the connection to the end of the handshake. */
+  readonly handshakeTimeoutMs: number
+  /** Interval of LINK_PONG on an idle link. */
+  readonly pingMs: number
+  /** A link without incoming data for this time is dead. */
+  readonly linkTimeoutMs: number
+  /** Timeout of an old link after its process has opened a new one. */
+  readonly suspectMs: number
+  /**
+   * A process without a link is reported as down after this time, unless reconnecting gives a
+   * result earlier.
+   */
+  readonly lostMs: number
+}
+
+export const defaultPeerLimits: PeerLimits = {
+  frameBytes: hardLimits.frameBytes,
+  queueBytes: 32 * 1024 * 1024,
+  urgentQueueBytes: 4 * 1024 * 1024,
+  waitingPackets: 1_024,
+  waitingBytes: 4 * 1024 * 1024,
+  localPackets: 200_000,
+  acceptedLinks: 4_096,
+  handshakes: 256,
+  handshakeTimeoutMs: 2_000,
+  pingMs: 500,
+  linkTimeoutMs: 1_500,
+  suspectMs: 500,
+  lostMs: 200
+}

@@ -1,0 +1,400 @@
+import { createServer, type Server, type Socket } from 'node:net'
+import { assert, type RingsetError } from '../../base/errors.ts'
+import { hostPort } from '../../base/host-port.ts'
+import type { Log, Metrics } from '../../base/ports.ts'
+import type { CarryMode } from '../../protocol/carrier.ts'
+import type { EndpointId } from '../../protocol/endpoint.ts'
+import { type Frame, linkIndex } from '../../protocol/packets/frame.ts'
+import type { LeaderHint } from '../../protocol/packets/layouts.ts'
+import { answer, type Packet } from '../../protocol/packets/packet.ts'
+import type { TableKeeper } from '../../protocol/table/table-keeper.ts'
+import type { TableView } from '../../protocol/table/table-view.ts'
+import { type HostPort, listenOn, parseDialed } from '../address.ts'
+import { dialFailure } from '../dial-failure.ts'
+import { FailureLog } from '../failure-log.ts'
+import type { LinkFaults } from '../faults/link-faults.ts'
+import { WriteTurn } from '../packet-stream.ts'
+import { Periodic } from '../periodic.ts'
+import { turnEnd } from '../turn-end.ts'
+import { AcceptedConnections } from './accepted-connections.ts'
+import { type Dialer, DialerBook, type Endpoint } from './dialer.ts'
+import { EndpointTable } from './endpoint-table.ts'
+import { notListening } from './handshake.ts'
+import { LocalQueue } from './local-queue.ts'
+import { defaultPeerLimits, type PeerLimits } from './peer-limits.ts'
+import { type LinkHost, type LinkPurpose, PeerLink } from './peer-link.ts'
+import type { PeerNetworkOptions } from './peer-network-options.ts'
+import { type AnnouncedEndpoint, PeerProcess } from './peer-process.ts'
+import { PeerReceiver } from './peer-receiver.ts'
+
+const sweepMs = 100
+const maxLocalEndpoints = 255
+const maxHints = 1_000
+const guestKey = 'guest '
+
+/**
+ * The links of this process to all others. Opens and shares connections, transports packets between
+ * endpoints, and distributes the routing table. Endpoints of this process exchange packets through
+ * a queue, without encoding.
+ */
+export class PeerNetwork implements LinkHost {
+  readonly nodeId: string
+  readonly bootId: number
+  readonly secret: Buffer
+  readonly purpose: LinkPurpose
+  listening = notListening
+  readonly limits: PeerLimits
+  readonly keeper: TableKeeper
+  readonly metrics: Metrics
+  readonly carry: CarryMode
+  readonly faults: LinkFaults | undefined
+  readonly #options: PeerNetworkOptions
+  readonly #log: Log
+  readonly #failures: FailureLog
+  readonly #turn = new WriteTurn(turnEnd)
+  readonly #endpoints: EndpointTable
+  readonly #localIds: EndpointId[] = []
+  readonly #local: LocalQueue
+  readonly #dialers: DialerBook
+  readonly #processes = new Map<string, PeerProcess>()
+  /** All connections in any state. Outgoing ones have a dialer. */
+  readonly #links = new Map<PeerLink, Dialer | undefined>()
+  readonly #receiver: PeerReceiver
+  readonly #accepted: AcceptedConnections<PeerLink>
+  #guests = 0
+  #server: Server | undefined
+  #sweepAtMs: number
+  readonly #sweeper: Periodic
+  #closing: Promise<void> | undefined
+
+  constructor(options: PeerNetworkOptions) {
+    this.#options = options
+    this.nodeId = options.nodeId
+    this.bootId = options.bootId
+    this.secret = options.secret
+    this.purpose = options.purpose
+    this.keeper = options.keeper
+    this.metrics = options.metrics
+    this.carry = options.carry
+    this.faults = options.faults
+    this.limits = { ...defaultPeerLimits, ...options.limits }
+    const { acceptedLinks, handshakes } = this.limits
+    this.#accepted = new AcceptedConnections(acceptedLinks, handshakes)
+    this.#log = options.log
+    this.#failures = new FailureLog(options.log, 'link_failed')
+    this.#endpoints = new EndpointTable((id, up, refused) => options.onPeer(id, up, refused))
+    this.#local = new LocalQueue(this.limits.localPackets, options.onPacket.bind(options))
+    this.#dialers = new DialerBook(options.random, (socket, dialer) =>
+      this.#openLink(socket, dialer)
+    )
+    this.#receiver = new PeerReceiver({
+      keeper: options.keeper,
+      metrics: options.metrics,
+      log: options.log,
+      localIds: this.#localIds,
+      nowMs: () => options.clock.nowMs(),
+      bind: (link, endpoints) => this.#bind(link, endpoints),
+      onPacket: options.onPacket.bind(options)
+    })
+    this.#sweepAtMs = options.clock.nowMs()
+    this.#sweeper = new Periodic(sweepMs, () => this.#sweep())
+  }
+
+  /** Adds an endpoint of this process and announces it on open links. At most 255 endpoints. */
+  addLocal(id: EndpointId): void {
+    const endpoint = this.#endpoints.of(id)
+    if (endpoint.localIndex >= 0) return
+    assert(this.#localIds.length < maxLocalEndpoints, 'too many endpoints in one process')
+    endpoint.localIndex = this.#localIds.length
+    this.#localIds.push(id)
+    for (const process of this.#processes.values()) process.announce()
+  }
+
+  /**
+   * Sets the address of an endpoint. The newest address is used. Throws CONFIG_INVALID.
+   *
+   * @param at `host:port` or `node@host:port`.
+   * @param nodeId expected node id. If it is unknown, the node verifies that the address is its
+   * own.
+   */
+  learn(id: EndpointId, at: string, nodeId = ''): void {
+    const dialed = parseDialed(at)
+    const endpoint = this.#endpoints.of(id)
+    if (endpoint.localIndex >= 0) return
+    this.#dialers.assign(endpoint, nodeId === '' ? dialed : { ...dialed, nodeId })
+  }
+
+  /** Removes the address and the interest. An open link stays. */
+  forget(id: EndpointId): void {
+    const endpoint = this.#endpoints.get(id)
+    if (endpoint === undefined || endpoint.localIndex >= 0) return
+    endpoint.wanted = false
+    this.#dialers.release(endpoint)
+    this.#endpoints.release(endpoint)
+  }
+
+  /**
+   * Opens and keeps a link to the process of the endpoint as soon as its address is known. Sending
+   * has the same effect.
+   */
+  interest(id: EndpointId): void {
+    const endpoint = this.#endpoints.of(id)
+    if (endpoint.localIndex >= 0) return
+    endpoint.wanted = true
+    if (endpoint.process === undefined) endpoint.dialer?.dial()
+  }
+
+  /** Number of connections in any state. */
+  get links(): number {
+    return this.#links.size
+  }
+
+  /** See `RoleEnv.send`. `from` must be an endpoint of this process. */
+  send(from: EndpointId, to: EndpointId, sent: Packet): boolean {
+    const target = this.#endpoints.get(to)
+    if (target === undefined || this.#closing !== undefined) return false
+    const fromIndex = this.#endpoints.get(from)?.localIndex ?? -1
+    assert(fromIndex >= 0, 'the sender of a packet is an endpoint of this process', { from })
+    if (target.localIndex >= 0) {
+      const { clusterTag, epoch } = this.keeper.view()
+      sent.clusterTag = clusterTag
+      sent.epoch = epoch
+      if (sent.kind !== 'TABLE_PULL') return this.#local.add(to, from, sent)
+      return this.#local.add(from, to, answer(sent, 'TABLE', {}))
+    }
+    target.wanted = true
+    if (target.process !== undefined) return target.process.send(sent, target.index, fromIndex)
+    const { dialer } = target
+    if (dialer === undefined) return false
+    dialer.dial()
+    const { waitingPackets, waitingBytes } = this.limits
+    return dialer.wait({ to: target, fromIndex, sent }, waitingPackets, waitingBytes)
+  }
+
+  /**
+   * Delivers packets between endpoints of this process now instead of in the next turn. Returns
+   * false when there were none.
+   */
+  deliverLocal(): boolean {
+    return this.#local.drain()
+  }
+
+  /** Writes the queued packets now. Otherwise they are written once per event-loop turn. */
+  flush(): void {
+    this.#turn.flush()
+  }
+
+  /**
+   * Starts to accept connections. Returns the address. Rejects with ALREADY_RUNNING when the port
+   * is in use.
+   */
+  async listen(): Promise<HostPort> {
+    const { listen } = this.#options
+    assert(listen !== undefined && this.#server === undefined, 'listen once, with an address')
+    this.#server = createServer({ noDelay: true }, socket => this.#accept(socket))
+    const at = await listenOn(this.#server, listen, this.#log)
+    this.listening = { address: hostPort(at.host, at.port), sinceMs: this.nowMs() }
+    return at
+  }
+
+  /** Checks the timeouts of the links. Without calls, a timer does it. */
+  tick(): void {
+    this.#sweeper.tick()
+  }
+
+  /**
+   * Stops accepting and connecting, sends the queued data within a second, and closes all links. No
+   * callbacks follow.
+   */
+  close(): Promise<void> {
+    this.#closing ??= this.#close()
+    return this.#closing
+  }
+
+  async #close(): Promise<void> {
+    this.#local.stop()
+    this.#dialers.stop()
+    const closed = [...this.#links.keys()].map(
+      link => new Promise<void>(resolve => link.socket.once('close', () => resolve()))
+    )
+    for (const link of this.#links.keys()) link.finish()
+    const server = this.#server
+    if (server !== undefined) {
+      closed.push(new Promise<void>(resolve => server.close(() => resolve())))
+    }
+    await Promise.all(closed)
+    this.#sweeper.stop()
+  }
+
+  nowMs(): number {
+    return this.#options.clock.nowMs()
+  }
+
+  view(): TableView {
+    return this.keeper.view()
+  }
+
+  announced(): AnnouncedEndpoint[] {
+    return this.#localIds.map((id, index) => ({ index, id }))
+  }
+
+  hints(): LeaderHint[] {
+    return (this.#options.hints?.() ?? []).slice(0, maxHints)
+  }
+
+  onLinkOpen(
+    link: PeerLink,
+    endpoints: readonly AnnouncedEndpoint[],
+    hints: readonly LeaderHint[]
+  ): void {
+    if (this.#closing !== undefined) return
+    this.#log.info('link_open', { nodeId: link.nodeId, bootId: link.bootId, dialed: link.dialed })
+    if (link.dialed) this.#options.onDial?.(link.remote, undefined)
+    else this.#accepted.authenticated(link)
+    link.process = this.#join(link)
+    link.process.carrier.onEpoch(link.shownEpoch)
+    if (this.purpose === 'logic-client') this.#receiver.catchUp(link.process, link)
+    if (hints.length > 0) this.#options.onHints?.(hints)
+    link.process.announce()
+    this.#bind(link, endpoints)
+  }
+
+  #join(link: PeerLink): PeerProcess {
+    const key = link.trusted ? link.nodeId : `${guestKey}${++this.#guests}`
+    const known = this.#processes.get(key)
+    if (known !== undefined && known.bootId === link.bootId) {
+      // The peer connects again only when its old link is dead. This process may have connected to
+      // two addresses of one node.
+      for (const other of [...known.links]) {
+        if (link.dialed || other.dialed) other.suspect()
+        else other.destroy()
+      }
+      known.links.push(link)
+      return known
+    }
+    const process = new PeerProcess(key, link.bootId, link, this)
+    this.#processes.set(key, process)
+    // A new boot id proves that the old process has ended.
+    if (known !== undefined) this.#drop(known, true)
+    return process
+  }
+
+  #bind(link: PeerLink, endpoints: readonly AnnouncedEndpoint[]): void {
+    const process = link.process!
+    const bound: Endpoint[] = []
+    for (const { index, id } of endpoints) {
+      if (index === linkIndex || process.endpoints[index] !== undefined) continue
+      const endpoint = this.#endpoints.of(
+        link.trusted ? id : `client/${link.bootId}/${++this.#guests}`
+      )
+      if (endpoint.localIndex >= 0) {
+        this.#log.warn('link_claims_local_endpoint', { nodeId: link.nodeId, endpoint: id })
+        continue
+      }
+      process.endpoints[index] = endpoint.id
+      endpoint.process = process
+      endpoint.index = index
+      bound.push(endpoint)
+    }
+    for (const endpoint of bound) {
+      for (const { to, fromIndex, sent } of endpoint.dialer?.takeWaiting() ?? []) {
+        to.process?.send(sent, to.index, fromIndex)
+      }
+    }
+    for (const endpoint of bound) this.#endpoints.up(endpoint)
+  }
+
+  onLinkFrame(link: PeerLink, frame: Frame): void {
+    if (link.process !== undefined) this.#receiver.receive(link.process, link, frame)
+  }
+
+  onLinkRefused(link: PeerLink, error: RingsetError): void {
+    if (link.process !== undefined) this.#receiver.refused(link.process, link, error)
+  }
+
+  onLinkClosed(link: PeerLink): void {
+    const { process } = link
+    const dialer = this.#links.get(link)
+    this.#links.delete(link)
+    if (!link.dialed) this.#accepted.closed(link)
+    if (this.#closing !== undefined) return
+    if (link.failure !== undefined) {
+      const { nodeId, failure: code, remote: address } = link
+      this.metrics.count('link_failures_total')
+      this.#failures.warn(dialer?.address ?? nodeId, { nodeId, code, address })
+    }
+    if (process !== undefined) this.#leave(process, link)
+    if (dialer === undefined) return
+    if (link.openedAtMs === 0) this.#options.onDial?.(dialer.address, dialFailure(link))
+    for (const endpoint of link.refused ? [...dialer.endpoints] : []) {
+      if (endpoint.process === undefined) this.#endpoints.down(endpoint, true)
+    }
+    dialer.closed(this.nowMs())
+  }
+
+  #leave(process: PeerProcess, link: PeerLink): void {
+    this.#log.info('link_closed', { nodeId: link.nodeId, bootId: link.bootId })
+    link.process = undefined
+    process.links.splice(process.links.indexOf(link), 1)
+    const next = process.links[0]
+    if (next === undefined) {
+      this.#processes.delete(process.key)
+      this.#drop(process, false)
+    } else if (process.sending === link) {
+      process.sending = next
+      process.announce()
+      // Packets in transit are lost, although the process still runs.
+      for (const endpoint of this.#endpoints.at(process)) {
+        this.#endpoints.down(endpoint, false)
+        this.#endpoints.up(endpoint)
+      }
+    }
+  }
+
+  /** The process has no links left, or its links are closed because it was `replaced`. */
+  #drop(process: PeerProcess, replaced: boolean): void {
+    for (const link of process.links) {
+      link.process = undefined
+      link.destroy()
+    }
+    const endpoints = this.#endpoints.at(process)
+    for (const endpoint of endpoints) {
+      endpoint.process = undefined
+      if (process.key.startsWith(guestKey)) endpoint.wanted = false
+      if (replaced || endpoint.dialer === undefined) this.#endpoints.down(endpoint, replaced)
+      else this.#endpoints.lost(endpoint, this.nowMs())
+      this.#endpoints.release(endpoint)
+    }
+    if (replaced) return
+    for (const { dialer } of endpoints) {
+      if (dialer?.wanted) dialer.dialNow()
+    }
+  }
+
+  #accept(socket: Socket): void {
+    const nowMs = this.nowMs()
+    if (this.#closing !== undefined || !this.#accepted.hasRoom(nowMs)) {
+      this.metrics.count('link_accepts_refused_total')
+      socket.destroy()
+      return
+    }
+    this.#accepted.add(this.#openLink(socket, undefined), nowMs)
+  }
+
+  #openLink(socket: Socket, dialer: Dialer | undefined): PeerLink {
+    const link = new PeerLink(this, socket, this.#turn, dialer)
+    this.#links.set(link, dialer)
+    return link
+  }
+
+  #sweep(): void {
+    const nowMs = this.nowMs()
+    const lateMs = nowMs - this.#sweepAtMs - sweepMs
+    this.#sweepAtMs = nowMs
+    const graceMs = lateMs > sweepMs ? lateMs : 0
+    for (const link of this.#links.keys()) link.sweep(nowMs, graceMs)
+    if (this.#closing !== undefined) return
+    for (const process of this.#processes.values()) process.announce()
+    this.#endpoints.sweep(nowMs, this.limits.lostMs)
+  }
+}

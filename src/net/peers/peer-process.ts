@@ -1,0 +1,109 @@
+import type { Metrics } from '../../base/ports.ts'
+import { type CarryMode, TableCarrier } from '../../protocol/carrier.ts'
+import type { EndpointId } from '../../protocol/endpoint.ts'
+import { linkIndex } from '../../protocol/packets/frame.ts'
+import { isUrgent, type Packet, packet, priorities } from '../../protocol/packets/packet.ts'
+import type { TableKeeper } from '../../protocol/table/table-keeper.ts'
+import type { PacketStream } from '../packet-stream.ts'
+import type { PeerLimits } from './peer-limits.ts'
+
+export interface AnnouncedEndpoint {
+  readonly index: number
+  readonly id: string
+}
+
+/** Dependencies of `send`. */
+export interface SendContext {
+  readonly keeper: TableKeeper
+  readonly limits: PeerLimits
+  readonly metrics: Metrics
+  readonly carry: CarryMode
+  readonly nodeId: string
+  readonly bootId: number
+  announced(): AnnouncedEndpoint[]
+}
+
+/** A connection, as its process uses it. */
+export interface ProcessLink {
+  /** Whether this side opened the connection. */
+  readonly dialed: boolean
+  readonly open: boolean
+  readonly stream: PacketStream
+  /** Number of endpoints of this process that were announced on the connection. */
+  announced: number
+  process: PeerProcess | undefined
+  suspect(): void
+  destroy(): void
+}
+
+/**
+ * A connected process. There are two links if both sides connected at the same time. Each side then
+ * sends only on the link that it opened first, to keep packets in order, and receives on both.
+ */
+export class PeerProcess {
+  readonly key: string
+  readonly bootId: number
+  readonly links: ProcessLink[]
+  /** The endpoints of the other process by index. */
+  readonly endpoints: (EndpointId | undefined)[] = []
+  readonly carrier: TableCarrier
+  sending: ProcessLink
+  readonly #context: SendContext
+
+  constructor(key: string, bootId: number, link: ProcessLink, context: SendContext) {
+    this.key = key
+    this.bootId = bootId
+    this.sending = link
+    this.links = [link]
+    this.#context = context
+    this.carrier = new TableCarrier(context.carry, context.keeper)
+  }
+
+  /**
+   * Announces endpoints that were added during or after the handshake. If the queue is full,
+   * nothing changes and the call may be repeated.
+   */
+  announce(): void {
+    const { nodeId, bootId } = this.#context
+    const { sending } = this
+    const endpoints = this.#context.announced()
+    if (sending.announced === endpoints.length) return
+    const mac = Buffer.alloc(0)
+    const welcome = packet('WELCOME', { nodeId, bootId, endpoints, mac, hints: [] })
+    if (this.sendOwn(welcome)) sending.announced = endpoints.length
+  }
+
+  /** Sends a packet of the link itself. */
+  sendOwn(own: Packet, link = this.sending): boolean {
+    return this.send(own, linkIndex, linkIndex, link)
+  }
+
+  /**
+   * Returns false when the packet was dropped: the queue is full, the frame is too large, or the
+   * link is closing.
+   */
+  send(sent: Packet, to: number, from: number, link = this.sending): boolean {
+    const { limits, keeper, metrics } = this.#context
+    const { stream } = link
+    if (link.open && hasRoom(stream, sent, limits)) {
+      const { carrier } = this
+      const view = keeper.view()
+      const table = carrier.attachment(view)
+      if (table !== undefined && stream.send(sent, to, from, view, limits.frameBytes, table)) {
+        carrier.attached(view.epoch)
+        metrics.count('link_tables_sent_total')
+        return true
+      }
+      if (stream.send(sent, to, from, view, limits.frameBytes)) return true
+    }
+    metrics.count('link_dropped_total')
+    return false
+  }
+}
+
+/** Urgent packets have a separate limit, so that a full queue does not cause an election. */
+function hasRoom(stream: PacketStream, sent: Packet, limits: PeerLimits): boolean {
+  const share = sent.priority === priorities.low ? 1 / 4 : 1
+  if (stream.backlogBytes <= limits.queueBytes * share) return true
+  return isUrgent(sent) && stream.urgentBytes <= limits.urgentQueueBytes
+}

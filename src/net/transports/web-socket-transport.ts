@@ -1,0 +1,199 @@
+import type { Socket } from 'node:net'
+import type { RawData, WebSocket } from 'ws'
+import { RingsetError } from '../../base/errors.ts'
+import type { MessageCompressor } from './message-compressor.ts'
+import { resetSocket } from './socket-transport.ts'
+import type { Transport, TransportOwner } from './transport.ts'
+
+const noBytes = Buffer.alloc(0)
+/**
+ * When more bytes wait for a message that is being compressed, it is sent as it is. Otherwise the
+ * client would seem to read slowly.
+ */
+const queueBytes = 32 * 1024
+
+/** Exists while a message is being compressed. */
+interface CompressionQueue {
+  /** Sends the message uncompressed now. */
+  skip(): void
+  /** Later messages. */
+  readonly messages: Buffer[]
+  bytes: number
+}
+
+/**
+ * The accepting side of a WebSocket. It exists from the start of the connection, so that the limits
+ * of unauthenticated connections also apply to the HTTP request. A refusal waits for the WebSocket:
+ * browsers do not show the response to a failed request.
+ */
+export class WebSocketTransport implements Transport {
+  owner!: TransportOwner
+  readonly #socket: Socket
+  #webSocket: WebSocket | undefined
+  /** Data written before the WebSocket is open. */
+  #waiting: Buffer | undefined
+  /** Undefined if the client has not asked for compression. */
+  #compressor: MessageCompressor | undefined
+  #queue: CompressionQueue | undefined
+  #ending = false
+  #requestBytes = 0
+  readonly #unauthenticatedBytes: number
+
+  /**
+   * @param unauthenticatedBytes limit of all messages before `authenticated`. The library collects
+   * a message before it delivers it, up to the largest size that any client may send.
+   */
+  constructor(socket: Socket, unauthenticatedBytes: number) {
+    this.#socket = socket
+    this.#unauthenticatedBytes = unauthenticatedBytes
+    ;(socket as OwnedSocket)[transportOf] = this
+    socket.on('close', onClose)
+  }
+
+  /** The transport of a socket that was passed to the constructor. */
+  static of(socket: Socket): WebSocketTransport {
+    return (socket as OwnedSocket)[transportOf]
+  }
+
+  /**
+   * @param headBytes received after the HTTP request.
+   * @param compressor for large messages, if the client accepts compressed ones.
+   */
+  open(webSocket: WebSocket, headBytes: number, compressor: MessageCompressor | undefined): void {
+    this.#webSocket = webSocket
+    this.#compressor = compressor
+    this.#requestBytes = this.#socket.bytesRead - headBytes
+    ;(webSocket as OwnedWebSocket)[transportOf] = this
+    this.#socket.on('data', limitEarlyData)
+    this.#socket.on('drain', onDrain)
+    webSocket.on('message', onMessage)
+    webSocket.on('ping', onPing)
+    webSocket.on('pong', onControl)
+    webSocket.on('error', onError)
+    if (this.#waiting !== undefined) webSocket.send(this.#waiting)
+    this.#waiting = undefined
+    if (this.#ending) webSocket.close(1000)
+  }
+
+  get reading(): boolean {
+    return !this.#socket.isPaused()
+  }
+
+  set reading(reading: boolean) {
+    const paused = this.#webSocket ?? this.#socket
+    if (reading) paused.resume()
+    else paused.pause()
+  }
+
+  get writable(): boolean {
+    if (this.#ending || !this.#socket.writable) return false
+    const webSocket = this.#webSocket
+    return webSocket === undefined || webSocket.readyState === webSocket.OPEN
+  }
+
+  /** Without a message that is being compressed, which does not wait for the client. */
+  get pendingBytes(): number {
+    return this.#socket.writableLength + (this.#queue?.bytes ?? 0)
+  }
+
+  get full(): boolean {
+    return this.#socket.writableLength > 0 && this.#socket.writableNeedDrain
+  }
+
+  /** Without the HTTP request. */
+  get bytesRead(): number {
+    return this.#socket.bytesRead - this.#requestBytes
+  }
+
+  get error(): Error | null {
+    return this.#socket.errored
+  }
+
+  authenticated(): void {
+    this.#socket.off('data', limitEarlyData)
+  }
+
+  limitEarlyData(): void {
+    if (this.bytesRead <= this.#unauthenticatedBytes) return
+    // The rest of the message must not be collected.
+    this.#socket.removeAllListeners('data')
+    this.owner.failed(new RingsetError('UNEXPECTED_PACKET', 'too many bytes before CONNECT'))
+  }
+
+  write(bytes: Buffer): void {
+    if (this.#webSocket === undefined) {
+      this.#waiting = Buffer.concat([this.#waiting ?? noBytes, bytes])
+    } else if (this.#queue !== undefined) {
+      this.#queue.messages.push(bytes)
+      this.#queue.bytes += bytes.length
+      if (this.#queue.bytes > queueBytes) this.#queue.skip()
+    } else {
+      const skip = this.#compressor?.start(bytes, result => this.#compressed(result))
+      if (skip === undefined) this.#webSocket.send(bytes)
+      else this.#queue = { skip, messages: [], bytes: 0 }
+    }
+  }
+
+  #compressed(result: Buffer): void {
+    const { messages } = this.#queue!
+    this.#queue = undefined
+    this.#webSocket!.send(result)
+    for (const bytes of messages) this.write(bytes)
+  }
+
+  end(): void {
+    this.#queue?.skip()
+    this.#ending = true
+    this.#webSocket?.close(1000)
+  }
+
+  destroy(): void {
+    this.#socket.destroy()
+  }
+
+  reset(): void {
+    resetSocket(this.#socket)
+  }
+}
+
+const transportOf = Symbol('transport')
+type OwnedSocket = Socket & { [transportOf]: WebSocketTransport }
+type OwnedWebSocket = WebSocket & { [transportOf]: WebSocketTransport }
+
+// Shared by all connections: a closure per connection costs memory.
+function onMessage(this: WebSocket, message: RawData, isBinary: boolean): void {
+  const { owner } = (this as OwnedWebSocket)[transportOf]
+  if (isBinary) owner.received(message as Buffer)
+  else owner.failed(new RingsetError('BAD_FRAME', 'WebSocket messages must be binary'))
+}
+
+function onPing(this: WebSocket, data: Buffer): void {
+  const transport = (this as OwnedWebSocket)[transportOf]
+  // A client that does not read gets no more answers: only the latest ping needs one.
+  if (transport.writable && transport.pendingBytes === 0) this.pong(data)
+  transport.owner.received(noBytes)
+}
+
+function onControl(this: WebSocket): void {
+  ;(this as OwnedWebSocket)[transportOf].owner.received(noBytes)
+}
+
+/** The library has sent the reason as a close code. */
+function onError(this: WebSocket, error: Error): void {
+  const { code } = error as NodeJS.ErrnoException
+  const tooLarge = code === 'WS_ERR_UNSUPPORTED_MESSAGE_LENGTH'
+  const { owner } = (this as OwnedWebSocket)[transportOf]
+  owner.failed(new RingsetError(tooLarge ? 'FRAME_TOO_LARGE' : 'BAD_FRAME', error.message))
+}
+
+function limitEarlyData(this: Socket): void {
+  ;(this as OwnedSocket)[transportOf].limitEarlyData()
+}
+
+function onDrain(this: Socket): void {
+  ;(this as OwnedSocket)[transportOf].owner.drained()
+}
+
+function onClose(this: Socket): void {
+  ;(this as OwnedSocket)[transportOf].owner.closed()
+}

@@ -1,0 +1,138 @@
+import { RingsetError } from '../../base/errors.ts'
+import { createToken } from '../../net/clients/token.ts'
+import {
+  type ControlSource,
+  changeOf,
+  memberChanges,
+  userChanges
+} from '../../operations/control/control-source.ts'
+import { checkUid } from '../../protocol/session.ts'
+import { explainRoute } from '../../protocol/table/explain-route.ts'
+import { FaultHandler } from '../faults/fault-handler.ts'
+import type { NodeParts } from '../node-parts.ts'
+import type { ProcessMeter } from '../observe/process-meter.ts'
+import type { NodeRoles } from '../roles.ts'
+import { DrainHandler } from './drain-handler.ts'
+import { explainGateways } from './explain-gateways.ts'
+import { GroupOperator } from './group-operator.ts'
+import { KeptTables } from './kept-tables.ts'
+import { NodeReport } from './node-report.ts'
+import { RouteHandler } from './route-handler.ts'
+import { TableHandler } from './table-handler.ts'
+
+/** Poll interval of operations in progress. */
+const pauseMs = 2
+
+interface Steering {
+  state(): string
+  stop(graceful: boolean): void
+}
+
+/** The implementation of the control interface of this node. */
+export function nodeControlSource(
+  parts: NodeParts,
+  roles: NodeRoles,
+  meter: ProcessMeter,
+  steering: Steering
+): ControlSource {
+  const report = new NodeReport(parts, roles, meter, steering.state)
+  const tables = new KeptTables(parts.keeper)
+  const routes = new RouteHandler(parts)
+  const drains = new DrainHandler(parts, roles.transfers)
+  const faults = new FaultHandler(parts.faults, parts.log)
+  const changes = new TableHandler(parts, roles.arbiters[0]?.role)
+  return {
+    status: async () => report.status(),
+    sight: () => report.sight(),
+    table: request => tables.read(request),
+    route: ({ uid }) => routeOf(parts, routes, uid),
+    explainGateways: question => explainGateways(parts, roles.loads, question),
+    changeUser: async ({ uid, change }) => {
+      checkUid(uid)
+      return routes.changeUser(uid, changeOf(userChanges, change))
+    },
+    issueToken: async ({ uid, ttlSeconds }) => {
+      const expiresAtMs = parts.clock.wallMs() + ttlSeconds * 1_000
+      return { token: createToken(parts.secret, uid, expiresAtMs), expiresAtMs }
+    },
+    stop: async ({ graceful }) => {
+      steering.stop(graceful)
+      return {}
+    },
+    transferLeadership: async ({ set, to }) => operatorOf(parts, roles, set).transfer(to),
+    changeReplica: async ({ set, replica, change }) => {
+      if (set !== '') {
+        return operatorOf(parts, roles, set).change(changeOf(memberChanges, change), replica)
+      }
+      throw new RingsetError('UNSUPPORTED', 'the members of the arbiter group cannot be changed')
+    },
+    drainTransfer: async order => ({ changed: drains.drain(order) }),
+    undrainTransfer: async ({ transfer }) => drains.undrain(transfer),
+    placeReplica: async place => {
+      await changes.place(place)
+      return {}
+    },
+    moveSlots: async order => ({ epoch: await changes.move(order) }),
+    abortMoves: async ({ slots }) => ({ epoch: await changes.abort(slots) }),
+    changeSet: async order => ({ epoch: await changes.changeSet(order) }),
+    addPin: order => changes.pins.pin(order),
+    removePin: order => changes.pins.unpin(order),
+    setGrey: order => changes.pins.setGrey(order),
+    undoGrey: ({ version }) => changes.pins.undoGrey(version),
+    setFaults: async order => {
+      faults.set(order)
+      return {}
+    }
+  }
+}
+
+/** @param set empty for the arbiter group. */
+function operatorOf({ clock, runner }: NodeParts, roles: NodeRoles, set: string): GroupOperator {
+  const group = set === '' ? roles.arbiters[0] : roles.routers.find(({ setId }) => setId === set)
+  if (group === undefined) {
+    throw new RingsetError('UNSUPPORTED', 'this node has no replica of that group', { set })
+  }
+  return new GroupOperator(group.replica, {
+    nowMs: clock.nowMs,
+    pause: () => new Promise(resolve => setTimeout(resolve, pauseMs)),
+    wake: () => runner.wake(group.role)
+  })
+}
+
+async function routeOf(parts: NodeParts, handler: RouteHandler, uid: string) {
+  checkUid(uid)
+  const view = parts.keeper.view()
+  const route = explainRoute(view, uid)
+  const { setId } = route
+  const { routes, blockedSinceMs } = await handler.lookup(uid)
+  const leader = view
+    .set(setId)
+    ?.routers.find(({ replicaId }) => replicaId === handler.leaderOf(setId))
+  return {
+    uid,
+    slot: route.slot,
+    slotCount: route.slotCount,
+    slotEpoch: route.slotEpoch,
+    set: setId,
+    why: route.why,
+    pinnedTo: route.pinnedTo ?? '',
+    pinnedBy: [...route.pinnedBy],
+    movingTo: route.movingTo ?? '',
+    tenant: route.tenant?.id ?? '',
+    tenantPinned: route.tenantPinned,
+    version: route.grey?.version ?? '',
+    rule: route.grey?.by ?? '',
+    logics: route.logics.map(({ id, nodeId, version }) => ({ id, node: nodeId, version })),
+    asRuled: route.asRuled,
+    leader: leader?.nodeId ?? '',
+    epoch: view.epoch,
+    blockedSinceMs,
+    online: routes.map(({ deviceId, class: deviceClass, transferId, connId, sinceMs }) => ({
+      deviceId,
+      class: deviceClass,
+      transfer: transferId,
+      connId,
+      sinceMs
+    }))
+  }
+}

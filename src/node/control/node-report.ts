@@ -1,0 +1,190 @@
+import { hostPort } from '../../base/host-port.ts'
+import { version } from '../../base/version.ts'
+import { clientAddresses, isEncrypted } from '../../config/node-ports.ts'
+import type { NodeConfig } from '../../config/schema/schema.ts'
+import type { NodeSight, NodeStatus } from '../../operations/control/control-source.ts'
+import { peekTable } from '../../protocol/table/table-codec.ts'
+import type { RaftStatus } from '../../raft/raft-api.ts'
+import type { ReplicaApi } from '../../raft/replica/replica-api.ts'
+import type { NodeParts } from '../node-parts.ts'
+import type { ProcessMeter } from '../observe/process-meter.ts'
+import type { NodeRoles } from '../roles.ts'
+
+const noTable = { epoch: 0, contentHash: 0 }
+
+/** Describes this node for the control interface. */
+export class NodeReport {
+  readonly #parts: NodeParts
+  readonly #roles: NodeRoles
+  readonly #meter: ProcessMeter
+  readonly #state: () => string
+  readonly #startedMs: number
+
+  constructor(parts: NodeParts, roles: NodeRoles, meter: ProcessMeter, state: () => string) {
+    this.#parts = parts
+    this.#roles = roles
+    this.#meter = meter
+    this.#state = state
+    this.#startedMs = parts.clock.nowMs()
+  }
+
+  status(): NodeStatus {
+    const { config, node, bootId, clock, keeper } = this.#parts
+    const view = keeper.view()
+    return {
+      nodeId: node.id,
+      pid: process.pid,
+      bootId,
+      version,
+      uptimeMs: Math.round(clock.nowMs() - this.#startedMs),
+      state: this.#state(),
+      cluster: config.cluster.name,
+      clusterId: view.table?.clusterId ?? '',
+      epoch: view.epoch,
+      nodes: config.nodes.map(({ id, host, controlPort, zone }) => ({
+        id,
+        controlAddress: hostPort(host, controlPort),
+        zone
+      })),
+      routers: this.#routers(),
+      arbiters: this.#roles.arbiters.map(({ replica, role }) => {
+        const issued = role.issuedTable()
+        const { epoch, contentHash } = issued === undefined ? noTable : peekTable(issued)
+        return { raft: replicaStatus(replica, true), epoch, tableHash: contentHash }
+      }),
+      transfers: this.#transfers(),
+      logics: this.#logics(),
+      entries: entriesOf(node, isEncrypted(config) ? 'https' : 'http'),
+      process: this.#process(),
+      metrics: this.#parts.metrics.snapshot(),
+      peerAddress: hostPort(node.host, node.peerPort),
+      wallMs: clock.wallMs(),
+      tableHash: view.contentHash
+    }
+  }
+
+  #routers(): NodeStatus['routers'] {
+    return this.#roles.routers.map(({ setId, replica, role, counts }) => {
+      const { slots, leaving, users, sessions, messages, outboxes } = role.status()
+      return {
+        set: setId,
+        raft: replicaStatus(replica, role.listed()),
+        slots,
+        users,
+        sessions,
+        appends: messages,
+        reads: counts.value('router_reads_total'),
+        leaving,
+        channels: outboxes.map(({ targetSet, items }) => ({ targetSet, waiting: items }))
+      }
+    })
+  }
+
+  #transfers(): NodeStatus['transfers'] {
+    const { node } = this.#parts
+    return this.#roles.transfers.map(({ config, role, counts }) => {
+      return {
+        id: config.id,
+        set: config.set,
+        state: role.departure.state,
+        connections: role.connections,
+        authenticated: role.connections,
+        sends: counts.value('transfer_sends_total'),
+        acks: counts.value('transfer_acks_total'),
+        pushes: counts.value('transfer_pushed_messages_total'),
+        droppedPushes: counts.value('transfer_pushes_dropped_total'),
+        waiting: counts.value('transfer_logic_pending'),
+        clientAddresses: clientAddresses(this.#parts.config, node.host, config),
+        moved: role.departure.moved ?? 0
+      }
+    })
+  }
+
+  #logics(): NodeStatus['logics'] {
+    return this.#roles.logics.map(({ config, counts }) => ({
+      id: config.id,
+      set: config.set,
+      requests: counts.value('logic_requests_total'),
+      errors: counts.value('logic_refused_total'),
+      waiting: counts.value('logic_route_pending')
+    }))
+  }
+
+  #process(): NodeStatus['process'] {
+    const { metrics } = this.#parts
+    const { rssBytes, heapUsedBytes, cpuMicros, eventLoopDelayMs } = this.#meter.read()
+    const all = metrics.snapshot()
+    return {
+      rssBytes,
+      heapUsedBytes,
+      cpuMicros,
+      eventLoopDelayMs,
+      syncs: all.storage_synced_batches_total ?? 0,
+      syncMs: metrics.distribution('storage_batch_ms'),
+      batchSize: metrics.distribution('router_entry_commands')
+    }
+  }
+
+  sight(): NodeSight {
+    const { routers, arbiters } = this.#roles
+    return {
+      pid: process.pid,
+      epoch: this.#parts.keeper.view().epoch,
+      rssBytes: process.memoryUsage.rss(),
+      replicas: [
+        ...routers.map(({ setId, replica }) => sightOf(setId, replica)),
+        ...arbiters.map(({ replica }) => sightOf('', replica))
+      ]
+    }
+  }
+}
+
+function entriesOf({ host, roles }: NodeConfig, scheme: string): NodeStatus['entries'] {
+  return roles.flatMap(role =>
+    role.role === 'entry'
+      ? [{ id: role.id, url: `${scheme}://${hostPort(host, role.httpPort)}` }]
+      : []
+  )
+}
+
+function sightOf(set: string, api: ReplicaApi): NodeSight['replicas'][number] {
+  const { id: replica, term, leader, commit, lastIndex } = api.status()
+  return { set, replica, term, leader, commit, lastIndex }
+}
+
+/** @param listed whether the replica is in the routing table. */
+function replicaStatus(
+  replica: ReplicaApi,
+  listed: boolean
+): NodeStatus['arbiters'][number]['raft'] {
+  const status = replica.status()
+  return {
+    replica: status.id,
+    role: status.role,
+    term: status.term,
+    leader: status.leader,
+    commit: status.commit,
+    applied: status.applied,
+    lastIndex: status.lastIndex,
+    lastTerm: status.lastTerm,
+    quarantined: status.quarantined,
+    damaged: status.damaged ?? false,
+    voters: [...status.membership.voters],
+    learners: [...status.membership.learners],
+    peers: status.progress
+      .filter(({ id }) => id !== status.id)
+      .map(({ id, match, state, reachable, quarantined }) => {
+        return { replica: id, match, state, active: reachable, quarantined }
+      }),
+    outgoing: [...status.membership.outgoing],
+    membership: membershipOf(status, listed)
+  }
+}
+
+/** The membership of a replica, according to its log and the routing table. */
+function membershipOf({ id, membership, lastIndex }: RaftStatus, listed: boolean): string {
+  if (!listed) return lastIndex === 0 ? 'waiting' : 'removed'
+  const { voters, outgoing, learners } = membership
+  if (voters.includes(id) || outgoing.includes(id)) return 'voter'
+  return learners.includes(id) ? 'learner' : 'removed'
+}

@@ -1,0 +1,79 @@
+import { Prng } from '../../base/prng.ts'
+import type { EndpointId } from '../../protocol/endpoint.ts'
+import type { PayloadOf } from '../../protocol/packets/kinds.ts'
+import type { UserChange } from '../../protocol/packets/layouts.ts'
+import { RouteRole } from '../../roles/route/route-role.ts'
+import type { RequestOptions, RouteEnv, RouteResult } from '../../roles/route/route-types.ts'
+import { UserChanges } from '../../roles/route/user-changes.ts'
+import type { NodeParts } from '../node-parts.ts'
+
+const lookupMs = 2_000
+const changeMs = 4_000
+
+export type UserSight = PayloadOf<'LOOKUP_OK'>['users'][number]
+
+/**
+ * Lets the control interface send requests to routers, like a logic service: an endpoint with a
+ * route client.
+ */
+export class RouteHandler extends RouteRole {
+  readonly #parts: NodeParts
+  readonly #users: UserChanges
+
+  constructor(parts: NodeParts) {
+    const { node, bootId, clock, keeper, metrics, network, runner } = parts
+    const self: EndpointId = `control/${node.id}`
+    const env: RouteEnv = {
+      bootId,
+      metrics,
+      nowMs: clock.nowMs,
+      random: new Prng(bootId, self),
+      send: (to, packet) => network.send(self, to, packet),
+      table: () => keeper.view()
+    }
+    super(env)
+    this.#parts = parts
+    this.#users = new UserChanges(env, this.route)
+    network.addLocal(self)
+    runner.add(self, this)
+  }
+
+  /**
+   * The connections of a user, and whether the user is blocked. Rejects with the code of the error.
+   */
+  async lookup(uid: string): Promise<UserSight> {
+    const slot = this.#parts.keeper.view().slotOf(uid)
+    const answer = await this.#ask<'LOOKUP'>(lookupMs, options =>
+      this.route.request({ slot }, 'LOOKUP', { uids: [uid] }, options)
+    )
+    return answer.payload.users[0]!
+  }
+
+  /** Rejects with the code of the error. */
+  async changeUser(uid: string, change: UserChange): Promise<PayloadOf<'USER_CHANGE_OK'>> {
+    const answer = await this.#ask<'USER_CHANGE'>(changeMs, options =>
+      this.#users.change(uid, change, options)
+    )
+    return answer.payload
+  }
+
+  #ask<K extends 'LOOKUP' | 'USER_CHANGE'>(
+    deadlineMs: number,
+    request: (options: RequestOptions<K>) => void
+  ): Promise<Exclude<RouteResult<K>, Error>> {
+    return new Promise((resolve, reject) => {
+      request({
+        deadlineMs,
+        onDone: result => {
+          if (result instanceof Error) reject(result)
+          else resolve(result as Exclude<RouteResult<K>, Error>)
+        }
+      })
+    })
+  }
+
+  /** 0 while the leader of the set is unknown. */
+  leaderOf(setId: string): number {
+    return this.route.leaderOf(setId)
+  }
+}

@@ -1,0 +1,76 @@
+import { version } from '../base/version.ts'
+import { shareDescriptors } from '../config/descriptors.ts'
+import { packagePath } from '../config/package-path.ts'
+import type { ClusterConfig } from '../config/schema/schema.ts'
+import { arbiterEndpoint } from '../protocol/endpoint.ts'
+import { ChoiceRules } from '../services/entry/choice-rules.ts'
+import type { EntryServer } from '../services/entry/entry-server.ts'
+import type { GatewayLoads } from '../services/entry/gateway-loads.ts'
+import type { NodeParts } from './node-parts.ts'
+
+/** The HTTP entry points of one node. */
+export class EntryPoints {
+  readonly #servers: EntryServer[] = []
+
+  async start(parts: NodeParts, loads: GatewayLoads): Promise<void> {
+    const { certificate, config, node, secret, clock, keeper, log, metrics } = parts
+    const roles = node.roles.filter(role => role.role === 'entry')
+    if (roles.length === 0) return
+    followArbiters(parts)
+    const limits = connectionLimits(config, roles.length)
+    // The HTTP libraries take several megabytes, which other nodes do not need.
+    const { startEntryServer } = await import('../services/entry/entry-server.ts')
+    for (const { httpPort } of roles) {
+      const server = await startEntryServer({
+        at: { host: node.host, port: httpPort },
+        certificate,
+        version,
+        limits,
+        pageDirectory: packagePath('dist', 'page'),
+        cluster: config.cluster.name,
+        origins: config.cluster.origins,
+        settings: config.entry,
+        rules: new ChoiceRules(config),
+        loads,
+        secret,
+        clock,
+        log,
+        metrics,
+        table: () => keeper.view()
+      })
+      this.#servers.push(server)
+    }
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.#servers.map(server => server.close()))
+  }
+}
+
+/** Gateways on the same node always have the other descriptors for clients. */
+const descriptorShare = 0.5
+/** One address may have this share of the connections of an entry point. */
+const addressShare = 0.1
+
+function connectionLimits({ limits, cluster, entry, nodes }: ClusterConfig, servers: number) {
+  const { clients } = shareDescriptors(nodes.length)
+  const connections = Math.ceil((clients * descriptorShare) / servers)
+  return {
+    connections,
+    connectionsPerAddress: Math.ceil(connections * addressShare),
+    connectionsPerSecondPerAddress: limits.connectionsPerSecondPerAddress,
+    exemptNetworks: ['127.0.0.1', '::1', ...cluster.proxies, ...entry.trustedProxies]
+  }
+}
+
+/**
+ * Keeps links to the arbiters, which bring each new routing table. The other roles have links
+ * anyway, but a node may have only an entry point.
+ */
+function followArbiters({ config, network }: NodeParts): void {
+  for (const { roles } of config.nodes) {
+    for (const role of roles) {
+      if (role.role === 'arbiter') network.interest(arbiterEndpoint(role.replica))
+    }
+  }
+}

@@ -1,0 +1,123 @@
+import { afterEach, describe, expect, it } from 'vitest'
+import { FaultTime } from '../../../test/support/fault-time.ts'
+import { type LogFacts, silentLog } from '../../base/ports.ts'
+import type { SetFaultsRequest } from '../../operations/control/gen/ringset/control/v1/control.ts'
+import { FaultHandler } from './fault-handler.ts'
+import { NodeFaults } from './node-faults.ts'
+
+const time = new FaultTime()
+const faults = new NodeFaults({
+  nowMs: () => time.nowMs(),
+  float: () => time.random(),
+  after: (ms, run) => time.after(ms, run),
+  block: () => {}
+})
+afterEach(() => faults.stop())
+
+const cut = {
+  peer: 'n2',
+  address: '127.0.0.1:7002',
+  direction: 'both',
+  cut: true,
+  flapMs: 0,
+  delayMs: 0,
+  jitterMs: 0,
+  lossShare: 0,
+  bytesPerSecond: 0
+}
+const order = (change: Partial<SetFaultsRequest>): SetFaultsRequest => {
+  return {
+    links: [],
+    leaseMs: 5_000,
+    disk: undefined,
+    clockOffsetMs: 0,
+    pressure: undefined,
+    ...change
+  }
+}
+const healed = order({ leaseMs: 0 })
+const slow = { delayMs: 20, jitterMs: 0, failure: '' }
+
+describe('faults of the control interface', () => {
+  it('are rejected unless the configuration permits them', () => {
+    expect(() => new FaultHandler(undefined, silentLog).set(healed)).toThrow(
+      expect.objectContaining({ code: 'FAULT_CONTROL_OFF' })
+    )
+  })
+
+  it('are injected, removed and logged', () => {
+    const told: [string, LogFacts | undefined][] = []
+    const warn = (event: string, facts?: LogFacts) => void told.push([event, facts])
+    const handler = new FaultHandler(faults, { ...silentLog, warn })
+    handler.set(order({ links: [cut] }))
+    handler.set(order({ links: [cut] }))
+    expect(faults.links.size).toBe(1)
+    handler.set(order({ disk: slow, clockOffsetMs: -7 }))
+    expect([faults.links.size, faults.clockOffsetMs]).toEqual([0, -7])
+    handler.set(healed)
+    expect(faults.clockOffsetMs).toBe(0)
+    expect(told).toEqual([
+      ['fault_control_enabled', undefined],
+      ['node_disturbed', { links: 1, clockOffsetMs: 0 }],
+      [
+        'node_disturbed',
+        { links: 0, delayMs: 20, jitterMs: 0, failure: 'none', clockOffsetMs: -7 }
+      ],
+      ['node_disturbed', { links: 0, clockOffsetMs: 0 }]
+    ])
+  })
+
+  it('change only the wall clock of this node', () => {
+    const clock = faults.disturbed({ nowMs: () => 3, wallMs: () => 1_000 })
+    const handler = new FaultHandler(faults, silentLog)
+    const read = (): number[] => [clock.nowMs(), clock.wallMs()]
+    expect(read()).toEqual([3, 1_000])
+    handler.set(order({ clockOffsetMs: 250 }))
+    expect(read()).toEqual([3, 1_250])
+    handler.set(order({ clockOffsetMs: -400 }))
+    expect(read()).toEqual([3, 600])
+    handler.set(healed)
+    expect(read()).toEqual([3, 1_000])
+  })
+
+  it('end with their lease unless it is renewed', () => {
+    const handler = new FaultHandler(faults, silentLog)
+    const pressure = { stalledShare: 0.5, heldBytes: 2 ** 21 }
+    const all = order({ links: [cut], clockOffsetMs: 9, pressure, leaseMs: 1_000 })
+    handler.set(all)
+    time.advance(900)
+    handler.set(all)
+    time.advance(900)
+    expect([faults.links.size, faults.clockOffsetMs]).toEqual([1, 9])
+    expect(faults.pressure.heldBytes).toBe(2 ** 21)
+    time.advance(100)
+    expect([faults.links.size, faults.clockOffsetMs, time.timers]).toEqual([0, 0, 0])
+    expect(faults.pressure.heldBytes).toBe(0)
+  })
+
+  it.each<[Partial<SetFaultsRequest>, object]>([
+    [{ leaseMs: 0 }, {}],
+    [{ leaseMs: 60_001 }, {}],
+    [{}, { direction: 'up' }],
+    [{}, { peer: '' }],
+    [{}, { address: 'a'.repeat(301) }],
+    [{}, { delayMs: 60_001 }],
+    [{}, { jitterMs: 60_001 }],
+    [{}, { flapMs: 9 }],
+    [{}, { lossShare: 1.1 }],
+    [{}, { lossShare: Number.NaN }],
+    [{ links: Array.from({ length: 1_025 }, () => cut) }, {}],
+    [{ disk: { ...slow, delayMs: 60_001 } }, {}],
+    [{ disk: { ...slow, failure: 'half' } }, {}],
+    [{ clockOffsetMs: 1e12 + 1 }, {}],
+    [{ clockOffsetMs: Number.NaN }, {}],
+    [{ pressure: { stalledShare: 0.96, heldBytes: 0 } }, {}],
+    [{ pressure: { stalledShare: Number.NaN, heldBytes: 0 } }, {}],
+    [{ pressure: { stalledShare: 0, heldBytes: 2 ** 30 + 1 } }, {}]
+  ])('are rejected without any effect when one is invalid: %j %j', (change, ofLink) => {
+    const handler = new FaultHandler(faults, silentLog)
+    const given = order({ links: [{ ...cut, ...ofLink }], ...change })
+    expect(() => handler.set(given)).toThrow(expect.objectContaining({ code: 'USAGE' }))
+    expect([faults.links.size, faults.clockOffsetMs]).toEqual([0, 0])
+  })
+})

@@ -1,0 +1,29 @@
+import type { Clock, Log } from '../base/ports.ts'
+import type { ClusterConfig, NodeConfig } from '../config/schema/schema.ts'
+import type { Certificate } from '../net/certificate.ts'
+import type { PeerNetwork } from '../net/peers/peer-network.ts'
+import type { TableKeeper } from '../protocol/table/table-keeper.ts'
+import type { NodeFaults } from './faults/node-faults.ts'
+import type { DiskGuard } from './guards/disk-guard.ts'
+import type { MetricsRegistry } from './observe/metrics.ts'
+import type { RoleRunner } from './role-runner.ts'
+
+/** Shared dependencies of the parts of a node. */
+export interface NodeParts {
+  readonly config: ClusterConfig
+  readonly node: NodeConfig
+  /** Random for each start of the process. */
+  readonly bootId: number
+  readonly clock: Clock
+  readonly log: Log
+  readonly metrics: MetricsRegistry
+  readonly secret: Buffer
+  readonly keeper: TableKeeper
+  readonly network: PeerNetwork
+  readonly runner: RoleRunner
+  readonly disk: DiskGuard
+  /** Defined if the ports for clients are encrypted. */
+  readonly certificate: Certificate | undefined
+  /** Defined only if `cluster.faultControl` is on. */
+  readonly faults: NodeFaults | undefined
+}

@@ -1,0 +1,333 @@
+import { randomBytes } from 'node:crypto'
+import { mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { RingsetError } from '../base/errors.ts'
+import type { Clock, Log, Metrics } from '../base/ports.ts'
+import { Prng } from '../base/prng.ts'
+import { version } from '../base/version.ts'
+import { dataFolder } from '../config/data-folder.ts'
+import { shareDescriptors } from '../config/descriptors.ts'
+import type { ClusterConfig, NodeConfig } from '../config/schema/schema.ts'
+import { ensureSecrets } from '../config/secrets.ts'
+import { Certificate } from '../net/certificate.ts'
+import { defaultPeerLimits, type PeerLimits } from '../net/peers/peer-limits.ts'
+import { PeerNetwork } from '../net/peers/peer-network.ts'
+import { Periodic } from '../net/periodic.ts'
+import { type ControlServer, startControlServer } from '../operations/control/control-server.ts'
+import { createTableKeeper } from '../protocol/table/create-table-keeper.ts'
+import type { TableKeeper } from '../protocol/table/table-keeper.ts'
+import { type Database, openDatabase } from '../storage/database.ts'
+import { AddressBook } from './address-book.ts'
+import { nodeControlSource } from './control/node-control-source.ts'
+import { EntryPoints } from './entry-points.ts'
+import { createNodeFaults } from './faults/node-faults.ts'
+import { DiskGuard } from './guards/disk-guard.ts'
+import { LagGuard, lagGuardOptions } from './guards/lag-guard.ts'
+import { RepairGuard } from './guards/repair-guard.ts'
+import type { NodeParts } from './node-parts.ts'
+import { createLog } from './observe/log.ts'
+import { createMetrics } from './observe/metrics.ts'
+import { ProcessMeter } from './observe/process-meter.ts'
+import { RoleRunner, type TurnLinks } from './role-runner.ts'
+import { buildRoles, type NodeRoles } from './roles.ts'
+import { soleGroups } from './sole-groups.ts'
+import { TableCache } from './table-cache.ts'
+
+export interface NodeOptions {
+  readonly config: ClusterConfig
+  readonly nodeId: string
+  readonly dataDirectory: string
+}
+
+export interface RunningNode {
+  /**
+   * Resolves when the node has stopped gracefully. Rejects after a fatal error (DISK_FAILED,
+   * INTERNAL).
+   */
+  readonly stopped: Promise<void>
+  /**
+   * Hands over leadership and clients, then stops. `graceful` false skips the hand-over.
+   * Idempotent.
+   */
+  stop(graceful?: boolean): Promise<void>
+}
+
+/**
+ * The monotonic clock starts at a full hour, not with the process. Whole multiples of a tick are
+ * therefore the same moments in all processes of a machine; see `TickPlan`.
+ */
+const clockStartMs = performance.timeOrigin % 3_600_000
+const processClock: Clock = {
+  nowMs: () => clockStartMs + performance.now(),
+  wallMs: () => Date.now()
+}
+
+/** Interval of checking the disk and the database. */
+const guardMs = 1_000
+/** Time limit of the hand-over of all roles when the node stops. */
+const leaveMs = 8_000
+
+/** The parts of one node, started in order and stopped in reverse order. */
+export class Node implements RunningNode {
+  readonly stopped: Promise<void>
+  readonly #options: NodeOptions
+  readonly #folder: string
+  readonly #log: Log
+  readonly #metrics = createMetrics()
+  readonly #meter = new ProcessMeter()
+  readonly #keeper: TableKeeper
+  readonly #cache: TableCache
+  readonly #network: PeerNetwork
+  readonly #runner: RoleRunner
+  readonly #lagGuard: LagGuard
+  readonly #diskGuard: DiskGuard
+  readonly #parts: NodeParts
+  readonly #entryPoints = new EntryPoints()
+  #guards: Periodic | undefined
+  #database: Database | undefined
+  #roles: NodeRoles | undefined
+  #control: ControlServer | undefined
+  #settle!: { resolve(): void; reject(error: unknown): void }
+  #stopping: Promise<void> | undefined
+  #closing: Promise<void> | undefined
+
+  constructor(options: NodeOptions) {
+    const { config, nodeId, dataDirectory } = options
+    const node = nodeOf(config, nodeId)
+    this.#options = options
+    this.stopped = new Promise((resolve, reject) => {
+      this.#settle = { resolve, reject }
+    })
+    this.stopped.catch(() => {})
+    this.#folder = dataFolder(dataDirectory).nodeFolder(nodeId)
+    mkdirSync(this.#folder, { recursive: true, mode: 0o700 })
+    const { secret } = ensureSecrets(dataDirectory)
+    const log = createLog({ level: config.log.level, base: { node: nodeId } })
+    this.#log = log
+    const certificate = certificateOf(config, log, this.#metrics)
+    this.#keeper = createTableKeeper({
+      onConflict: (inForce, refused) => {
+        log.error('table_conflict', { epoch: inForce.epoch, refused })
+        this.#metrics.count('table_conflicts_total')
+      }
+    })
+    this.#cache = new TableCache(join(this.#folder, 'table.bin'), secret, this.#keeper, log)
+    const bootId = randomBytes(6).readUIntBE(0, 6) || 1
+    const faults = config.cluster.faultControl ? createNodeFaults(bootId) : undefined
+    const clock = faults?.disturbed(processClock) ?? processClock
+    this.#lagGuard = new LagGuard(lagGuardOptions(config.raft.electionMinMs))
+    this.#runner = new RoleRunner({
+      tickMs: config.raft.tickMs,
+      nowMs: clock.nowMs,
+      log,
+      metrics: this.#metrics,
+      links: this.#turnLinks(),
+      onLate: lateMs => this.#onLate(lateMs),
+      onFatal: error => this.#fatal(error)
+    })
+    this.#network = new PeerNetwork({
+      nodeId,
+      bootId,
+      secret,
+      purpose: 'node',
+      listen: { host: node.host, port: node.peerPort },
+      carry: config.cluster.carry,
+      limits: linkLimits(config),
+      keeper: this.#keeper,
+      log,
+      metrics: this.#metrics,
+      clock,
+      random: new Prng(bootId, 'network'),
+      faults: faults?.links,
+      hints: () => this.#roles?.hints() ?? [],
+      onPacket: (to, from, packet) => this.#runner.packet(to, from, packet),
+      onPeer: (endpoint, up, refused) => this.#runner.peer(endpoint, up, refused)
+    })
+    this.#diskGuard = new DiskGuard({
+      directory: this.#folder,
+      reserveBytes: config.storage.reserveBytes,
+      log,
+      metrics: this.#metrics,
+      nowMs: clock.nowMs,
+      handOver: () => this.#roles?.handOver(true) ?? []
+    })
+    this.#parts = {
+      config,
+      node,
+      bootId,
+      clock,
+      log,
+      metrics: this.#metrics,
+      secret,
+      keeper: this.#keeper,
+      network: this.#network,
+      runner: this.#runner,
+      disk: this.#diskGuard,
+      certificate,
+      faults
+    }
+  }
+
+  #turnLinks(): TurnLinks {
+    return {
+      deliverLocal: () => this.#network.deliverLocal(),
+      tick: () => {
+        this.#network.tick()
+        this.#roles?.tick()
+        this.#guards?.tick()
+      },
+      flush: () => {
+        this.#network.flush()
+        this.#roles?.flush()
+      }
+    }
+  }
+
+  #guardRepairs(): RepairGuard {
+    return new RepairGuard({
+      log: this.#log,
+      nowMs: this.#parts.clock.nowMs,
+      damaged: () => this.#database?.damage() !== undefined,
+      replicas: () => this.#roles?.replicas().map(replica => replica.status()) ?? [],
+      handOver: () => this.#roles?.handOver(true) ?? [],
+      repair: () => void this.#repair()
+    })
+  }
+
+  /** In dependency order: disk, roles, links, clients, time, control. */
+  async start(): Promise<void> {
+    const { config, node, log } = this.#parts
+    try {
+      this.#database = await openDatabase({
+        directory: join(this.#folder, 'db'),
+        clusterNodeIdentity: `${config.cluster.name}/${node.id}`,
+        soleGroups: soleGroups(config, node.id),
+        log,
+        metrics: this.#metrics,
+        writeBufferBytes: config.storage.writeBufferBytes,
+        cacheBytes: config.storage.cacheBytes,
+        scrubMs: config.storage.scrubMs,
+        faults: this.#parts.faults?.disk,
+        onFatal: error => this.#fatal(error)
+      })
+      this.#roles = await buildRoles(this.#parts, this.#database)
+      new AddressBook(config, this.#network, this.#keeper)
+      this.#keeper.onAdopted(() => this.#runner.tableAdopted())
+      await this.#diskGuard.check()
+      const repairGuard = this.#guardRepairs()
+      this.#guards = new Periodic(guardMs, () => {
+        void this.#diskGuard.check()
+        repairGuard.check()
+      })
+      await this.#network.listen()
+      this.#runner.start()
+      await this.#roles.listen()
+      await this.#entryPoints.start(this.#parts, this.#roles.loads)
+      this.#control = await this.#startControl()
+      log.info('node_started', { version, bootId: this.#parts.bootId })
+    } catch (error) {
+      await this.close()
+      throw error
+    }
+  }
+
+  #startControl(): Promise<ControlServer> {
+    const { config, node, log } = this.#parts
+    const { dataDirectory } = this.#options
+    return startControlServer({
+      host: node.host,
+      port: node.controlPort,
+      nodeId: node.id,
+      unauthenticatedConnections: shareDescriptors(config.nodes.length).unauthenticated,
+      credential: ensureSecrets(dataDirectory).credential,
+      log,
+      source: nodeControlSource(this.#parts, this.#roles!, this.#meter, {
+        state: () => (this.#stopping === undefined ? 'running' : 'stopping'),
+        stop: graceful => void this.stop(graceful)
+      })
+    })
+  }
+
+  /** A leader with a repeatedly delayed event loop hands its leadership over while it can. */
+  #onLate(lateMs: number): void {
+    this.#meter.late(lateMs)
+    const nowMs = performance.now()
+    if (!this.#lagGuard.turn(nowMs, lateMs)) return
+    const handed = this.#roles?.handOver() ?? []
+    if (handed.length === 0) return
+    this.#lagGuard.handedOver(nowMs)
+    this.#log.warn('leader_lags', { lateMs: Math.round(lateMs), groups: handed })
+    this.#metrics.count('leader_lags_total', handed.length)
+  }
+
+  stop(graceful = true): Promise<void> {
+    this.#stopping ??= this.#stop(graceful)
+    return this.#stopping
+  }
+
+  /** In the reverse order of `start`. */
+  async #stop(graceful: boolean): Promise<void> {
+    this.#log.info('node_stopping', { graceful })
+    if (graceful) await this.#runner.leave(leaveMs)
+    await this.close()
+    this.#log.info('node_stopped')
+    this.#settle.resolve()
+  }
+
+  /** Releases all resources, also after a failure. Idempotent. */
+  close(): Promise<void> {
+    this.#closing ??= this.#close()
+    return this.#closing
+  }
+
+  /** Stops gracefully, and marks the database for replacement at the next start. */
+  async #repair(): Promise<void> {
+    const damage = this.#database?.damage()
+    if (damage === undefined || this.#stopping !== undefined) return
+    this.#database?.giveUp()
+    await this.#runner.leave(leaveMs)
+    if (this.#stopping === undefined) this.#fatal(damage)
+  }
+
+  async #close(): Promise<void> {
+    this.#guards?.stop()
+    await this.#control?.close()
+    this.#parts.faults?.stop()
+    await this.#entryPoints.close()
+    await this.#roles?.close()
+    this.#parts.certificate?.close()
+    this.#runner.stop()
+    await this.#network.close()
+    await this.#database?.close()
+    await this.#cache.close()
+  }
+
+  /** After a broken invariant nothing is flushed or sent: a crash is better than wrong data. */
+  #fatal(error: unknown): void {
+    this.#log.error('node_failed', { error })
+    this.#runner.stop()
+    this.#settle.reject(error)
+  }
+}
+
+function nodeOf({ nodes }: ClusterConfig, nodeId: string): NodeConfig {
+  const node = nodes.find(({ id }) => id === nodeId)
+  if (node !== undefined) return node
+  throw new RingsetError('NODE_UNKNOWN', `the configuration has no node ${nodeId}`, { nodeId })
+}
+
+function certificateOf(
+  { tls }: ClusterConfig,
+  log: Log,
+  metrics: Metrics
+): Certificate | undefined {
+  const { certificate, key } = tls
+  if (certificate === undefined || key === undefined) return undefined
+  return new Certificate({ certificate, key }, log, metrics)
+}
+
+function linkLimits({ nodes }: ClusterConfig): Partial<PeerLimits> {
+  const { unauthenticated } = shareDescriptors(nodes.length)
+  const handshakes = Math.min(defaultPeerLimits.handshakes, unauthenticated)
+  return { handshakes }
+}

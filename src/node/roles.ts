@@ -1,0 +1,385 @@
+import { hostPort, schemeOf } from '../base/host-port.ts'
+import { logWith, type Metrics } from '../base/ports.ts'
+import { Prng } from '../base/prng.ts'
+import { version } from '../base/version.ts'
+import { shareDescriptors } from '../config/descriptors.ts'
+import { clientAddresses, clientPorts } from '../config/node-ports.ts'
+import { raftSettings } from '../config/raft-timing.ts'
+import type { NodeConfig, RoleConfigOf } from '../config/schema/schema.ts'
+import { ClientListener, type ClientPort } from '../net/clients/client-listener.ts'
+import { verifyToken } from '../net/clients/token.ts'
+import {
+  arbiterEndpoint,
+  balancerEndpoint,
+  type EndpointId,
+  logicEndpoint,
+  observerEndpoint,
+  routerEndpoint,
+  transferEndpoint
+} from '../protocol/endpoint.ts'
+import { Observer } from '../protocol/observer.ts'
+import type { LeaderHint } from '../protocol/packets/layouts.ts'
+import type { Role, RoleEnv } from '../protocol/role.ts'
+import { fittest } from '../raft/operator-rules.ts'
+import { createReplica } from '../raft/replica/replica.ts'
+import type { ReplicaApi } from '../raft/replica/replica-api.ts'
+import type { StateMachine } from '../raft/replica/state-machine.ts'
+import type { GroupStore } from '../raft/replica/store.ts'
+import type { Membership, RaftMessage } from '../raft/types.ts'
+import { Arbiter } from '../roles/arbiter/arbiter.ts'
+import { Logic } from '../roles/logic/logic.ts'
+import { defaultLogicLimits } from '../roles/logic/logic-options.ts'
+import { Router } from '../roles/router/router.ts'
+import type { ClientEvents } from '../roles/transfer/connections/client-links.ts'
+import { Transfer } from '../roles/transfer/transfer.ts'
+import { defaultTransferLimits, defaultTransferTimes } from '../roles/transfer/transfer-options.ts'
+import { GatewayLoads } from '../services/entry/gateway-loads.ts'
+import type { Database } from '../storage/database.ts'
+import { arbiterPeers, bootstrapPlan, initialMembers } from './founders.ts'
+import type { NodeParts } from './node-parts.ts'
+import { ProcessorWait } from './processor-wait.ts'
+import { RoleMetrics } from './role-metrics.ts'
+import { arbiterGroup, routerGroup } from './sole-groups.ts'
+
+/** Size of the log that is kept for slow followers, regardless of the number of entries. */
+const trailingBytes = 64 * 1024 * 1024
+const trailingEntries = 10_000
+/** Limit of unauthenticated client connections. */
+const greetingsMax = 1_000
+
+const hasEntryPoint = ({ roles }: NodeConfig): boolean => roles.some(({ role }) => role === 'entry')
+
+/** The roles of one node by kind, for status and metrics. */
+export interface NodeRoles {
+  readonly routers: readonly {
+    readonly setId: string
+    readonly replica: ReplicaApi
+    readonly role: Router
+    readonly counts: RoleMetrics
+  }[]
+  readonly arbiters: readonly { readonly replica: ReplicaApi; readonly role: Arbiter }[]
+  readonly transfers: readonly {
+    readonly config: RoleConfigOf<'transfer'>
+    readonly role: Transfer
+    readonly counts: RoleMetrics
+  }[]
+  readonly logics: readonly {
+    readonly config: RoleConfigOf<'logic'>
+    readonly role: Logic
+    readonly counts: RoleMetrics
+  }[]
+  /** The load of the gateways. */
+  readonly loads: GatewayLoads
+  /** The leaders that are known to the groups of this node. */
+  hints(): LeaderHint[]
+  /**
+   * Hands over the leadership of all groups that this node leads, if another voter is suitable.
+   * Returns their names.
+   *
+   * @param toWilling only to replicas that accept leadership
+   */
+  handOver(toWilling?: boolean): string[]
+  replicas(): ReplicaApi[]
+  /** Checks the timeouts of the client connections. */
+  tick(): void
+  /** Writes the queued packets to clients. */
+  flush(): void
+  /** Opens the client ports. */
+  listen(): Promise<void>
+  close(): Promise<void>
+}
+
+/** Creates the configured roles of a node, recovers their stores, and passes them to the runner. */
+export async function buildRoles(parts: NodeParts, database: Database): Promise<NodeRoles> {
+  const builder = new RoleBuilder(parts, database)
+  for (const role of parts.node.roles) {
+    if (role.role === 'router') await builder.router(role)
+    else if (role.role === 'arbiter') await builder.arbiter(role)
+    else if (role.role === 'transfer') builder.transfer(role)
+    else if (role.role === 'logic') builder.logic(role)
+  }
+  builder.observer()
+  return builder
+}
+
+class RoleBuilder implements NodeRoles {
+  readonly routers: { setId: string; replica: ReplicaApi; role: Router; counts: RoleMetrics }[] = []
+  readonly arbiters: { replica: ReplicaApi; role: Arbiter }[] = []
+  readonly transfers: { config: RoleConfigOf<'transfer'>; role: Transfer; counts: RoleMetrics }[] =
+    []
+  readonly logics: { config: RoleConfigOf<'logic'>; role: Logic; counts: RoleMetrics }[] = []
+  readonly loads: GatewayLoads
+  readonly #listeners: { listener: ClientListener; ports: ClientPort[]; events: ClientEvents }[] =
+    []
+  readonly #parts: NodeParts
+  readonly #database: Database
+  readonly #processorWait: ProcessorWait
+
+  constructor(parts: NodeParts, database: Database) {
+    this.#parts = parts
+    this.#database = database
+    this.#processorWait = new ProcessorWait({ nowMs: parts.clock.nowMs })
+    this.loads = new GatewayLoads(this.#env(balancerEndpoint(parts.node.id)))
+  }
+
+  hints(): LeaderHint[] {
+    return this.routers.flatMap(({ setId, replica }) =>
+      replica.leader() === 0 ? [] : [{ setId, replicaId: replica.leader(), term: replica.term() }]
+    )
+  }
+
+  handOver(toWilling = false): string[] {
+    const routers = this.routers.map(({ setId, ...group }) => ({
+      name: routerGroup(setId),
+      ...group
+    }))
+    const arbiters = this.arbiters.map(group => ({ name: arbiterGroup, ...group }))
+    return [...routers, ...arbiters].flatMap(({ name, replica, role }) => {
+      const best = replica.leading() ? fittest(replica.status()) : undefined
+      if (best === undefined || (toWilling && !best.willing)) return []
+      if (replica.transferLeadership(best.id) !== undefined) return []
+      this.#parts.runner.wake(role)
+      return [name]
+    })
+  }
+
+  replicas(): ReplicaApi[] {
+    return [...this.routers, ...this.arbiters].map(({ replica }) => replica)
+  }
+
+  tick(): void {
+    for (const { listener } of this.#listeners) listener.tick()
+  }
+
+  flush(): void {
+    for (const { listener } of this.#listeners) listener.flush()
+  }
+
+  async listen(): Promise<void> {
+    for (const { listener, ports, events } of this.#listeners) {
+      for (const port of ports) await listener.listen(port, events)
+    }
+  }
+
+  async close(): Promise<void> {
+    for (const { listener } of this.#listeners) await listener.stop()
+  }
+
+  async router({ set, replica: replicaId }: RoleConfigOf<'router'>): Promise<void> {
+    const { config, disk } = this.#parts
+    const endpoint = routerEndpoint(set, replicaId)
+    const store = await this.#database.group(routerGroup(set))
+    const counts = new RoleMetrics(this.#parts.metrics)
+    const members = initialMembers(config, set, replicaId)
+    const { nodeId, address, version, arbiters } = this.#identity()
+    let replica: ReplicaApi | undefined
+    const role: Router = new Router(this.#env(endpoint, counts), {
+      identity: { nodeId, address, version },
+      arbiters,
+      setId: set,
+      replicaId,
+      announceMs: config.arbiter.announceMs,
+      transferLeaseMs: config.presence.transferLeaseMs,
+      limits: { bodyBytes: config.limits.bodyBytes, devices: config.devices },
+      diskLow: () => disk.low,
+      replica: (machine, send, onLeadership) => {
+        replica = this.#replica(
+          store,
+          { endpoint, replicaId, members, role: () => role },
+          { machine, send, onLeadership }
+        )
+        return replica
+      }
+    })
+    this.routers.push({ setId: set, replica: replica!, role, counts })
+    this.#add(endpoint, role)
+  }
+
+  async arbiter({ replica: replicaId }: RoleConfigOf<'arbiter'>): Promise<void> {
+    const { config, keeper } = this.#parts
+    const endpoint = arbiterEndpoint(replicaId)
+    const store = await this.#database.group(arbiterGroup)
+    const peers = arbiterPeers(config)
+    const voters = peers.map(entry => entry.replicaId)
+    const members = { voters, outgoing: [], learners: [] }
+    let replica: ReplicaApi | undefined
+    const role: Arbiter = new Arbiter(this.#env(endpoint), {
+      replicaId,
+      peers,
+      keeper,
+      announceMs: config.arbiter.announceMs,
+      downAfterMs: config.arbiter.downAfterMs,
+      // A node that has a table belongs to an existing cluster and must not found another one
+      // (E-2).
+      bootstrap: keeper.view().epoch > 0 ? undefined : bootstrapPlan(config),
+      replica: (send, machine, onLeadership) => {
+        replica = this.#replica(
+          store,
+          { endpoint, replicaId, members, role: () => role },
+          { machine, send, onLeadership }
+        )
+        return replica
+      }
+    })
+    this.arbiters.push({ replica: replica!, role })
+    this.#add(endpoint, role)
+  }
+
+  transfer(config: RoleConfigOf<'transfer'>): void {
+    const { node, secret, clock, keeper, log, metrics, runner, faults } = this.#parts
+    const { cluster, limits, presence, arbiter, nodes } = this.#parts.config
+    const descriptors = shareDescriptors(nodes.length)
+    const endpoint = transferEndpoint(config.id)
+    const counts = new RoleMetrics(metrics)
+    const connections = Math.min(limits.connectionsPerTransfer, descriptors.clients)
+    if (connections < limits.connectionsPerTransfer) {
+      const facts = { transfer: config.id, connections, openFiles: descriptors.limit }
+      log.warn('client_connections_lowered', facts)
+    }
+    const listener = new ClientListener({
+      clusterTag: () => keeper.view().clusterTag,
+      log,
+      metrics,
+      clock,
+      pages: {
+        origins: cluster.origins,
+        hosts: nodes.filter(hasEntryPoint).map(({ host }) => host)
+      },
+      faults: faults?.links,
+      limits: {
+        frameBytes: limits.frameBytes,
+        connections,
+        greetings: Math.min(greetingsMax, Math.floor(descriptors.clients / 4)),
+        connectionsPerAddress: limits.connectionsPerAddress,
+        connectionsPerSecondPerAddress: limits.connectionsPerSecondPerAddress,
+        exemptNetworks: ['127.0.0.1', '::1', ...cluster.proxies],
+        descriptors: descriptors.clients,
+        greetingTimeoutMs: limits.handshakeMs,
+        softBacklogBytes: limits.pushBacklogSoftBytes,
+        hardBacklogBytes: limits.pushBacklogHardBytes,
+        userBytesPerSecond: limits.sendBytesPerSecondPerUser
+      }
+    })
+    const role = new Transfer(
+      this.#env(endpoint, counts),
+      listener,
+      token => verifyToken(secret, token, clock.wallMs()),
+      {
+        ...this.#identity(),
+        id: config.id,
+        setId: config.set,
+        clientAddresses: clientAddresses(this.#parts.config, node.host, config),
+        limits: {
+          ...defaultTransferLimits,
+          connections,
+          handshakeTimeoutMs: limits.handshakeMs,
+          readBytesPerSecond: limits.readBytesPerSecondPerUser,
+          bodyBytes: limits.bodyBytes
+        },
+        times: {
+          ...defaultTransferTimes,
+          heartbeatMinMs: presence.heartbeatMinMs,
+          heartbeatMaxMs: presence.heartbeatMaxMs,
+          announceMs: arbiter.announceMs
+        }
+      }
+    )
+    const events: ClientEvents = {
+      onClientOpen: (connId, scheme) => runner.run(role, () => role.onClientOpen(connId, scheme)),
+      onClientPacket: (connId, packet) =>
+        runner.run(role, () => role.onClientPacket(connId, packet)),
+      onClientClosed: connId => runner.run(role, () => role.onClientClosed(connId))
+    }
+    const { certificate, config: whole } = this.#parts
+    const ports = clientPorts(whole, node.host, config).map(({ port, address }) => {
+      return { host: node.host, port, scheme: schemeOf(address), certificate }
+    })
+    this.#listeners.push({ listener, ports, events })
+    this.transfers.push({ config, role, counts })
+    this.#add(endpoint, role)
+  }
+
+  logic(config: RoleConfigOf<'logic'>): void {
+    const { arbiter, limits } = this.#parts.config
+    const endpoint = logicEndpoint(config.id)
+    const counts = new RoleMetrics(this.#parts.metrics)
+    const role = new Logic(this.#env(endpoint, counts), {
+      ...defaultLogicLimits,
+      ...this.#identity(),
+      id: config.id,
+      setId: config.set,
+      bodyLimitBytes: limits.bodyBytes,
+      announceMs: arbiter.announceMs
+    })
+    this.logics.push({ config, role, counts })
+    this.#add(endpoint, role)
+  }
+
+  observer(): void {
+    const endpoint = observerEndpoint(this.#parts.node.id)
+    this.#add(endpoint, new Observer(this.#env(endpoint)))
+    this.#add(balancerEndpoint(this.#parts.node.id), this.loads)
+  }
+
+  #add(endpoint: EndpointId, role: Role): void {
+    this.#parts.network.addLocal(endpoint)
+    this.#parts.runner.add(endpoint, role)
+  }
+
+  #identity(): { nodeId: string; address: string; version: string; arbiters: EndpointId[] } {
+    const { id, host, peerPort, version: label } = this.#parts.node
+    const arbiters = arbiterPeers(this.#parts.config).map(({ replicaId }) =>
+      arbiterEndpoint(replicaId)
+    )
+    return { nodeId: id, address: hostPort(host, peerPort), version: label ?? version, arbiters }
+  }
+
+  #env(self: EndpointId, metrics: Metrics = this.#parts.metrics): RoleEnv {
+    const { bootId, clock, keeper, log, network, runner } = this.#parts
+    return {
+      self,
+      bootId,
+      log,
+      metrics,
+      random: new Prng(bootId, self),
+      nowMs: clock.nowMs,
+      wallMs: clock.wallMs,
+      send: (to, packet) => network.send(self, to, packet),
+      table: () => keeper.view(),
+      flushIn: delayMs => runner.wakeIn(self, delayMs),
+      processorWait: () => this.#processorWait.share()
+    }
+  }
+
+  #replica(
+    store: GroupStore,
+    self: { endpoint: EndpointId; replicaId: number; members: Membership; role: () => Role },
+    ports: {
+      machine: StateMachine
+      send: (message: RaftMessage) => void
+      onLeadership: (leading: boolean) => void
+    }
+  ): ReplicaApi {
+    const { config, bootId, clock, disk, log, metrics, network, runner } = this.#parts
+    const group = self.endpoint.slice(0, self.endpoint.lastIndexOf('/'))
+    for (const voter of self.members.voters) {
+      if (voter !== self.replicaId) network.interest(`${group}/${voter}`)
+    }
+    return createReplica({
+      ...ports,
+      config: { id: self.replicaId, ...raftSettings(config) },
+      tickMs: config.raft.tickMs,
+      store,
+      bootstrap: self.members,
+      clock,
+      random: new Prng(bootId, `raft ${self.endpoint}`),
+      log: logWith(log, { group }),
+      metrics,
+      trim: { trailingEntries, trailingBytes },
+      reluctant: () => disk.low,
+      damaged: () => this.#database.damage() !== undefined,
+      spareBytes: () => disk.spareBytes,
+      wake: () => runner.wake(self.role())
+    })
+  }
+}

@@ -1,0 +1,116 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
+import { RingsetError } from '../../base/errors.ts'
+import type { RoutingTable } from '../../protocol/table/table.ts'
+import type { ClusterSample } from './cluster-control.ts'
+import { type ClusterStatus, clusterStatus } from './cluster-status.ts'
+import { atLeader } from './leader-calls.ts'
+
+/**
+ * The part of `ClusterControl` that changes of the routing table need.
+ * @typeParam N the calls to a node.
+ */
+export interface TableCluster<N> {
+  sample(): Promise<ClusterSample>
+  /**
+   * The table of the node that had the newest one in the last sample; undefined if that node does
+   * not respond. Much cheaper than a sample.
+   * @param epoch wait up to `waitMs` for a newer table than this.
+   */
+  tableOfNewest(epoch: number, waitMs: number): Promise<RoutingTable | undefined>
+  /** Throws NODE_UNKNOWN. */
+  node(id: string): N
+}
+
+export const operatorTimeoutMs = 5_000
+export const pollMs = 200
+/**
+ * Errors after which a request is repeated. Repeating a change that already took effect is
+ * harmless.
+ */
+const passing: readonly ErrorCode[] = [
+  'NOT_LEADER',
+  'NO_LEADER',
+  'UNREACHABLE',
+  'TIMEOUT',
+  'CANCELLED',
+  'PROPOSAL_DROPPED',
+  'OVERLOADED'
+]
+
+/** Sends changes of the routing table to the leader of the arbiters, and reads the result. */
+export class ArbiterCalls<N> {
+  readonly #cluster: TableCluster<N>
+  readonly #timeoutMs: number
+  readonly #over: AbortSignal | undefined
+  /** The leader at the last request. */
+  #leader: string | undefined
+
+  /**
+   * @param timeoutMs for finding a leader and a responding node.
+   * @param over aborted: stop waiting.
+   */
+  constructor(cluster: TableCluster<N>, timeoutMs: number, over?: AbortSignal) {
+    this.#cluster = cluster
+    this.#timeoutMs = timeoutMs
+    this.#over = over
+  }
+
+  /** Throws the errors of the arbiters. */
+  ask<T>(ask: (node: N) => Promise<T>): Promise<T> {
+    const look = async () => {
+      const leader = this.#leader
+      this.#leader = undefined
+      return leader === undefined ? clusterStatus(await this.#cluster.sample()).arbiter : { leader }
+    }
+    const arbiters = {
+      look,
+      group: 'the arbiter group',
+      passing,
+      timeoutMs: this.#timeoutMs,
+      over: this.#over
+    }
+    return atLeader(arbiters, async leader => {
+      const answer = await ask(this.#cluster.node(leader))
+      this.#leader = leader
+      return answer
+    })
+  }
+
+  /**
+   * The newest table of any node. Waits for it.
+   * @param epoch minimum epoch. Throws UNREACHABLE, NO_TABLE.
+   */
+  async table(epoch = 1): Promise<RoutingTable> {
+    return (await this.look(epoch)).table
+  }
+
+  /**
+   * Like `table`, but reads from one node only.
+   * @param epoch minimum epoch.
+   * @param known wait up to `waitMs` for a table that is newer than this epoch.
+   */
+  async tableOfNewest(epoch: number, known = 0, waitMs = 0): Promise<RoutingTable | undefined> {
+    const table = await this.#cluster.tableOfNewest(known, waitMs)
+    return table !== undefined && table.epoch >= epoch ? table : undefined
+  }
+
+  /** Like `table`, with the status of all nodes at the same time. */
+  async look(epoch = 1): Promise<{ table: RoutingTable; status: ClusterStatus }> {
+    const endMs = performance.now() + this.#timeoutMs
+    for (;;) {
+      const sample = await this.#cluster.sample()
+      const { nodes, table } = sample
+      const silent = nodes.every(({ status }) => status === undefined)
+      if (!silent && table !== undefined && table.epoch >= epoch) {
+        return { table, status: clusterStatus(sample) }
+      }
+      if (this.#over?.aborted || performance.now() > endMs) {
+        if (!silent) throw new RingsetError('NO_TABLE', `no node has the table of epoch ${epoch}`)
+        const code = nodes[0]?.error ?? 'UNREACHABLE'
+        throw new RingsetError(code, 'no node of the cluster responds')
+      }
+      await sleep(pollMs, undefined, { signal: this.#over }).catch(() => {})
+    }
+  }
+}

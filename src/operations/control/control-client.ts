@@ -1,0 +1,174 @@
+import { connectivityState, type ServiceError } from '@grpc/grpc-js'
+import { RingsetError } from '../../base/errors.ts'
+import { parseDialed } from '../../net/address.ts'
+import type { RoutingTable } from '../../protocol/table/table.ts'
+import {
+  type CallName,
+  type ControlCalls,
+  forEachCall,
+  type NodeSight,
+  type NodeStatus
+} from './control-source.ts'
+import { NodeControlClient, NodeControlService } from './gen/ringset/control/v1/control.ts'
+import { fromGrpcError } from './grpc-errors.ts'
+import { HandshakeCredentials } from './handshake-credentials.ts'
+
+export interface ControlClientOptions {
+  /** `host:port` of a node's control interface, or `node@host:port`. */
+  readonly address: string
+  /** The expected node. Without it, the node verifies that the address is its own. */
+  readonly nodeId?: string
+  readonly credential: string
+  /** Timeout of each call, including the connection. */
+  readonly timeoutMs?: number
+}
+
+/** These calls respond when the change is complete or has failed. */
+const changes: ReadonlySet<CallName> = new Set([
+  'changeUser',
+  'transferLeadership',
+  'changeReplica',
+  'placeReplica',
+  'moveSlots',
+  'abortMoves',
+  'changeSet',
+  'addPin',
+  'removePin',
+  'setGrey',
+  'undoGrey'
+])
+const changeTimeoutMs = 8_000
+const maxAnswerBytes = 16 * 1024 * 1024
+
+/**
+ * Client of one node. Calls throw UNREACHABLE when the connection failed (the request had no
+ * effect), TIMEOUT or CANCELLED when no response arrived (it may have taken effect),
+ * UNAUTHENTICATED for a wrong credential, or the error of the node.
+ */
+export class ControlClient {
+  readonly address: string
+  readonly calls: ControlCalls
+  readonly #timeoutMs: number
+  readonly #credentials: HandshakeCredentials
+  readonly #client: NodeControlClient
+
+  constructor({ address, nodeId, credential, timeoutMs = 5000 }: ControlClientOptions) {
+    const dialed = parseDialed(address)
+    this.address = dialed.address
+    this.#timeoutMs = timeoutMs
+    this.#credentials = new HandshakeCredentials(credential, {
+      ...dialed,
+      ...(nodeId === undefined ? {} : { nodeId, tunnel: false })
+    })
+    this.#client = new NodeControlClient(dialed.address, this.#credentials, {
+      'grpc.max_receive_message_length': maxAnswerBytes,
+      'grpc.initial_reconnect_backoff_ms': 50,
+      'grpc.max_reconnect_backoff_ms': 500,
+      'grpc.use_local_subchannel_pool': 1,
+      'grpc.enable_http_proxy': 0
+    })
+    this.calls = forEachCall(name => {
+      return (request: unknown) => this.#call(name, request)
+    }) as unknown as ControlCalls
+  }
+
+  status(): Promise<NodeStatus> {
+    return this.calls.status({})
+  }
+
+  /**
+   * Reports the state of the node immediately and then at an interval, until the node ends the call
+   * or `signal` aborts. Rejects when the connection breaks (CANCELLED) or the node rejects the call
+   * (USAGE, OVERLOADED).
+   */
+  async watch(
+    everyMs: number,
+    signal: AbortSignal,
+    onSight: (sight: NodeSight) => void
+  ): Promise<void> {
+    await this.#connected(Date.now() + this.#timeoutMs)
+    if (signal.aborted) return
+    const call = this.#client.watch({ everyMs })
+    const cancel = (): void => call.cancel()
+    signal.addEventListener('abort', cancel)
+    try {
+      await new Promise<void>((resolve, reject) => {
+        call.on('data', onSight)
+        call.once('end', resolve)
+        call.on('error', (error: ServiceError) => {
+          if (signal.aborted) resolve()
+          else reject(fromGrpcError(error, this.address))
+        })
+      })
+    } finally {
+      signal.removeEventListener('abort', cancel)
+    }
+  }
+
+  /** The routing table of the node. Throws NO_TABLE if it has none. */
+  async table(epoch?: number): Promise<RoutingTable> {
+    return tableOf(await this.calls.table({ epoch, newerThan: undefined, waitMs: 0 }))
+  }
+
+  /** Waits up to `waitMs` for a table newer than `epoch`, then returns the newest one. */
+  async tableAfter(epoch: number, waitMs: number): Promise<RoutingTable> {
+    return tableOf(await this.calls.table({ epoch: undefined, newerThan: epoch, waitMs }))
+  }
+
+  async stop(graceful = true): Promise<void> {
+    await this.calls.stop({ graceful })
+  }
+
+  close(): void {
+    this.#client.close()
+    this.#credentials.close()
+  }
+
+  async #call(name: CallName, request: unknown): Promise<unknown> {
+    const timeoutMs = Math.max(this.#timeoutMs, changes.has(name) ? changeTimeoutMs : 0)
+    const deadline = Date.now() + timeoutMs
+    await this.#connected(deadline)
+    return new Promise((resolve, reject) => {
+      const done = (error: ServiceError | null, answer: unknown): void => {
+        if (error === null) resolve(answer)
+        else reject(fromGrpcError(error, this.address))
+      }
+      const { path, requestSerialize, responseDeserialize } = NodeControlService[name]
+      const write = requestSerialize as (request: unknown) => Buffer
+      const options = { deadline }
+      this.#client.makeUnaryRequest(path, write, responseDeserialize, request, options, done)
+    })
+  }
+
+  /**
+   * Waits for the connection before it sends a call, so that UNREACHABLE means that nothing was
+   * sent.
+   */
+  async #connected(deadline: number): Promise<void> {
+    const channel = this.#client.getChannel()
+    for (;;) {
+      const state = channel.getConnectivityState(true)
+      if (state === connectivityState.READY) return
+      const failed = state === connectivityState.TRANSIENT_FAILURE
+      if (failed || state === connectivityState.SHUTDOWN) throw this.#unreachable()
+      await new Promise<void>((resolve, reject) => {
+        channel.watchConnectivityState(state, deadline, error => {
+          if (error === undefined) resolve()
+          else reject(this.#unreachable())
+        })
+      })
+    }
+  }
+
+  #unreachable(): RingsetError {
+    const { refusal } = this.#credentials
+    const text = `no node responds at ${this.address}`
+    if (refusal === undefined) return new RingsetError('UNREACHABLE', text, { peer: this.address })
+    const { code, message } = refusal
+    return new RingsetError(code, `${this.address}: ${message}`, { peer: this.address }, refusal)
+  }
+}
+
+function tableOf({ json }: { readonly json: string }): RoutingTable {
+  return JSON.parse(json) as RoutingTable
+}

@@ -1,0 +1,143 @@
+import { type AddressInfo, createServer, type Server as Listener } from 'node:net'
+import { type handleUnaryCall, Server, ServerCredentials, type StatusObject } from '@grpc/grpc-js'
+import { RingsetError } from '../../base/errors.ts'
+import { hostPort } from '../../base/host-port.ts'
+import type { Log } from '../../base/ports.ts'
+import { listenFailure } from '../../net/address.ts'
+import { ControlConnections } from './control-connections.ts'
+import { type CallName, type ControlSource, forEachCall, type RequestOf } from './control-source.ts'
+import { type NodeControlServer, NodeControlService } from './gen/ringset/control/v1/control.ts'
+import { toGrpcError } from './grpc-errors.ts'
+import { WatchStreams } from './watch-streams.ts'
+
+export interface ControlServerOptions {
+  readonly host: string
+  /** 0 selects a free port; see `ControlServer.port`. */
+  readonly port: number
+  readonly nodeId: string
+  readonly credential: string
+  /** Limit of unfinished handshakes. At most 256, which is also the default. */
+  readonly unauthenticatedConnections?: number
+  readonly source: ControlSource
+  readonly log: Log
+}
+
+export interface ControlServer {
+  readonly port: number
+  /** Gives calls in progress a short time to finish, then closes their connections. */
+  close(): Promise<void>
+}
+
+const maxRequestBytes = 64 * 1024
+const maxConcurrentCalls = 100
+const maxTokenSeconds = 31_536_000
+const maxDrainMs = 86_400_000
+const maxWaitMs = 10_000
+/** Limit per call. */
+const maxSlots = 1_024
+const closeGraceMs = 1000
+
+/** Starts the control interface of one node. Throws ALREADY_RUNNING when the port is in use. */
+export async function startControlServer(options: ControlServerOptions): Promise<ControlServer> {
+  const server = new Server({
+    'grpc.max_receive_message_length': maxRequestBytes,
+    'grpc.max_concurrent_streams': maxConcurrentCalls,
+    'grpc.max_connection_idle_ms': 600_000
+  })
+  const streams = new WatchStreams(options.source)
+  server.addService(NodeControlService, handlers(options, streams))
+  const injector = server.createConnectionInjector(ServerCredentials.createInsecure())
+  const connections = new ControlConnections(options, socket => injector.injectConnection(socket))
+  const listener = createServer({ noDelay: true }, socket => connections.accept(socket))
+  const port = await bind(listener, options)
+  const address = hostPort(options.host, options.port)
+  connections.listening = { address, sinceMs: performance.now() }
+  return {
+    port,
+    close: () => {
+      streams.close()
+      listener.close()
+      connections.stop()
+      return close(server, connections)
+    }
+  }
+}
+
+/** Limits of requests. Each function throws USAGE. */
+const checks: { readonly [Name in CallName]?: (request: RequestOf<Name>) => void } = {
+  table: ({ waitMs }) => mustBe(waitMs <= maxWaitMs, `a wait is at most ${maxWaitMs} ms`),
+  issueToken: ({ ttlSeconds }) => {
+    const valid = ttlSeconds >= 1 && ttlSeconds <= maxTokenSeconds
+    mustBe(valid, `a token lasts 1 to ${maxTokenSeconds} seconds`)
+  },
+  changeReplica: mustBeReplica,
+  placeReplica: mustBeReplica,
+  drainTransfer: ({ overMs = 0 }) => {
+    mustBe(overMs <= maxDrainMs, `a drain takes at most ${maxDrainMs} ms`)
+  },
+  moveSlots: ({ slots }) => mustBeSlots(slots, 1),
+  abortMoves: ({ slots }) => mustBeSlots(slots, 0),
+  changeSet: ({ routers }) => routers.forEach(mustBeReplica)
+}
+
+function handlers(options: ControlServerOptions, streams: WatchStreams): NodeControlServer {
+  const { source, log } = options
+  const refusal = (name: string, error: unknown): StatusObject => {
+    const expected = error instanceof RingsetError && error.code !== 'INTERNAL'
+    if (expected) log.debug('control_refused', { call: name, code: error.code })
+    else log.error('control_failed', { call: name, error })
+    return toGrpcError(error)
+  }
+  const unary = forEachCall((name): handleUnaryCall<never, unknown> => {
+    return async ({ request }, callback) => {
+      try {
+        checks[name]?.(request)
+        callback(null, await source[name](request))
+      } catch (error) {
+        callback(refusal(name, error))
+      }
+    }
+  })
+  const watch: NodeControlServer['watch'] = call => {
+    try {
+      streams.open(call)
+    } catch (error) {
+      call.emit('error', refusal('watch', error))
+    }
+  }
+  return { ...unary, watch } as NodeControlServer
+}
+
+function mustBe(valid: boolean, text: string): void {
+  if (!valid) throw new RingsetError('USAGE', text)
+}
+
+function mustBeReplica({ replica }: { readonly replica: number }): void {
+  mustBe(replica >= 1 && replica <= 255, 'replica numbers are 1 to 255')
+}
+
+function mustBeSlots(slots: readonly number[], least: number): void {
+  const valid = slots.length >= least && slots.length <= maxSlots
+  mustBe(valid, `a call takes ${least} to ${maxSlots} slots`)
+}
+
+function bind(listener: Listener, { host, port, log }: ControlServerOptions): Promise<number> {
+  return new Promise((resolve, reject) => {
+    listener.on('error', error => {
+      const address = hostPort(host, port)
+      log.error('listener_failed', { address, cause: error.message })
+      reject(listenFailure(error, { host, port }))
+    })
+    listener.listen(port, host, () => resolve((listener.address() as AddressInfo).port))
+  })
+}
+
+function close(server: Server, connections: ControlConnections): Promise<void> {
+  return new Promise(resolve => {
+    const timer = setTimeout(() => connections.cut(), closeGraceMs)
+    server.tryShutdown(() => {
+      clearTimeout(timer)
+      resolve()
+    })
+  })
+}

@@ -1,0 +1,66 @@
+import { RingsetError } from '../../base/errors.ts'
+import {
+  NodeControlService,
+  type StatusResponse,
+  type WatchResponse
+} from './gen/ringset/control/v1/control.ts'
+
+type Service = typeof NodeControlService
+export type CallName = Exclude<keyof Service, 'watch'>
+/**
+ * The calls of the control interface that have one response. `control.proto` describes them. The
+ * node implements them, and the client has the same functions.
+ */
+export type ControlCalls = {
+  readonly [Name in CallName]: (
+    request: Parameters<Service[Name]['requestSerialize']>[0]
+  ) => Promise<ReturnType<Service[Name]['responseDeserialize']>>
+}
+export type RequestOf<Name extends CallName> = Parameters<ControlCalls[Name]>[0]
+export type ResponseOf<Name extends CallName> = Awaited<ReturnType<ControlCalls[Name]>>
+
+/** A node that has at least these calls. */
+export interface Callable<Name extends CallName> {
+  readonly calls: Pick<ControlCalls, Name>
+}
+
+/** One value for each call. */
+export function forEachCall<T>(of: (name: CallName) => T): Record<CallName, T> {
+  const names = Object.keys(NodeControlService).filter(name => name !== 'watch') as CallName[]
+  return Object.fromEntries(names.map(name => [name, of(name)])) as Record<CallName, T>
+}
+
+export type NodeStatus = StatusResponse
+/** The state of a node, as `ControlClient.watch` reports it. */
+export type NodeSight = WatchResponse
+
+export const setChanges = ['add', 'drain', 'lose', 'remove'] as const
+
+export const userChanges = ['kick', 'block', 'unblock'] as const
+export type UserChange = (typeof userChanges)[number]
+
+export const memberChanges = ['add', 'promote', 'remove'] as const
+export type MemberChange = (typeof memberChanges)[number]
+
+/** Throws USAGE for an unknown change. */
+export function changeOf<T extends string>(changes: readonly T[], given: string): T {
+  const known = changes.find(change => change === given)
+  if (known !== undefined) return known
+  throw new RingsetError('USAGE', `the changes are ${changes.join(', ')}`)
+}
+
+/** Numbers of the replicas of a group. */
+export interface Members {
+  readonly voters: number[]
+  readonly learners: number[]
+}
+
+/**
+ * The operations behind the control interface; the host implements it. A thrown RingsetError
+ * reaches the caller with its code, any other error as INTERNAL. Every promise settles within a
+ * fixed time.
+ */
+export interface ControlSource extends ControlCalls {
+  /** Cheap, because it is called often. */
+  sight(): NodeSight
+}

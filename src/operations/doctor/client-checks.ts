@@ -1,0 +1,176 @@
+import { connect, type TLSSocket } from 'node:tls'
+import { RingsetError } from '../../base/errors.ts'
+import { silentLog } from '../../base/ports.ts'
+import type { ClusterConfig, RoleConfig } from '../../config/schema/schema.ts'
+import { Certificate } from '../../net/certificate.ts'
+import { userVerifier } from '../../services/entry/user-verifier.ts'
+import type { ClusterSample } from '../control/cluster-control.ts'
+import { type Finding, fail, ok, orOk, warn } from './finding.ts'
+import { isHere } from './port-checks.ts'
+
+const connectMs = 2_000
+/** Addresses in one finding. */
+const shownMax = 3
+const dayMs = 24 * 60 * 60 * 1_000
+/** Authorities recommend to renew a certificate at least this long before its end. */
+const renewalMs = 14 * dayMs
+
+/** Checks of the gateways and entry points, from the data that nodes report. */
+export function clientPorts({ nodes }: ClusterSample): Finding[] {
+  const found = nodes.flatMap(({ id, status }): Finding[] => {
+    const metric = (name: string): number => status?.metrics[name] ?? 0
+    const findings: Finding[] = []
+    if (metric('entry_sign_in_failing') > 0) {
+      const text = `the entry point on node ${id} cannot verify users`
+      const remedy =
+        'check the service that verifies them; `entry_failed` in the log has the reason'
+      findings.push(fail('sign-in', text, remedy))
+    }
+    if (metric('entry_untrusted_proxies_total') > 0) {
+      const text = `the entry point on node ${id} gets requests through a proxy that it does not trust`
+      const remedy =
+        'if `proxy_not_trusted` in the log names your proxy, add it to entry.trustedProxies: its users count as one address'
+      findings.push(warn('proxies', text, remedy))
+    }
+    const refused = metric('client_origins_refused_total')
+    if (refused > 0) {
+      const text = `gateways on node ${id} have refused web pages ${refused} times`
+      const remedy =
+        'if `origin_refused` in the log names your own pages, add their origins to cluster.origins'
+      findings.push(warn('origins', text, remedy))
+    }
+    if (metric('certificate_refused') > 0) {
+      const text = `node ${id} cannot use the new certificate, and keeps the old one`
+      const remedy = '`certificate_refused` in the log has the reason; the node cannot restart now'
+      findings.push(fail('certificates', text, remedy))
+    }
+    return findings
+  })
+  return orOk(found, 'client-ports', 'no refused pages, certificates or sign-in services')
+}
+
+/** The encrypted addresses of the running gateways and entry points. */
+export function encryptedAddresses({ nodes }: ClusterSample): string[] {
+  const all = nodes.flatMap(({ status }) => [
+    ...(status?.transfers.flatMap(({ clientAddresses }) => clientAddresses) ?? []),
+    ...(status?.entries.map(({ url }) => url) ?? [])
+  ])
+  return [...new Set(all)].filter(address => /^(tls|wss|https):/.test(address))
+}
+
+export interface CertificateCheckOptions {
+  readonly nowMs?: number
+  /** PEM certificates of the trusted authorities. Default: those of Node.js. */
+  readonly ca?: readonly string[]
+}
+
+/**
+ * Connects to each address as a client does, and checks the certificate that it presents. It may be
+ * that of a proxy.
+ */
+export async function certificates(
+  addresses: readonly string[],
+  { nowMs = Date.now(), ca }: CertificateCheckOptions = {}
+): Promise<Finding[]> {
+  if (addresses.length === 0) return []
+  const problems = new Map<string, { readonly finding: Finding; readonly at: string[] }>()
+  await Promise.all(
+    addresses.map(async address => {
+      const finding = judge(await present(address, ca), nowMs)
+      const known = problems.get(finding.text)
+      if (known === undefined) problems.set(finding.text, { finding, at: [address] })
+      else known.at.push(address)
+    })
+  )
+  const found = [...problems.values()].filter(({ finding }) => finding.level !== 'ok')
+  return orOk(
+    found.map(({ finding, at }) => {
+      const more = at.length > shownMax ? ` and ${at.length - shownMax} more` : ''
+      return { ...finding, text: `${finding.text}: ${at.slice(0, shownMax).join(' ')}${more}` }
+    }),
+    'certificates',
+    `valid at ${addresses.length} addresses`
+  )
+}
+
+interface Presented {
+  /** Undefined without a TLS connection. */
+  readonly untilMs?: number
+  /** Code of the error with which a client would refuse it. */
+  readonly refusal?: string | undefined
+}
+
+function present(address: string, ca: readonly string[] | undefined): Promise<Presented> {
+  const { hostname, port } = new URL(address)
+  const host = hostname.replace(/^\[|\]$/g, '')
+  return new Promise(resolve => {
+    const socket: TLSSocket = connect({
+      host,
+      port: Number(port || 443),
+      ...(ca === undefined ? {} : { ca: [...ca] }),
+      ...(/^[\d.]+$|:/.test(host) ? {} : { servername: host }),
+      rejectUnauthorized: false
+    })
+    const end = (presented: Presented): void => {
+      socket.destroy()
+      resolve(presented)
+    }
+    socket.setTimeout(connectMs, () => end({}))
+    socket.once('error', () => end({}))
+    socket.once('secureConnect', () => {
+      const untilMs = Date.parse(socket.getPeerCertificate().valid_to)
+      const refusal = socket.authorizationError as unknown
+      end({ untilMs, refusal: refusal ? String(refusal) : undefined })
+    })
+  })
+}
+
+function judge({ untilMs, refusal }: Presented, nowMs: number): Finding {
+  const check = 'certificates'
+  if (untilMs === undefined) {
+    const remedy = 'check the address, and a proxy or firewall in between'
+    return warn(check, 'no TLS connection from this machine', remedy)
+  }
+  const day = new Date(untilMs).toISOString().slice(0, 10)
+  const renew = 'renew it, and replace the files that `tls` names, or those of the proxy'
+  if (untilMs <= nowMs) return fail(check, `the certificate expired on ${day}`, renew)
+  if (refusal === 'ERR_TLS_CERT_ALTNAME_INVALID') {
+    const remedy = 'set `tcpAddress` and `wsAddress` to names of the certificate, or add the names'
+    return fail(check, 'the certificate is not valid for the host', remedy)
+  }
+  if (refusal !== undefined) {
+    const remedy =
+      'add the intermediate certificates to the file; for a private authority, set NODE_EXTRA_CA_CERTS=FILE'
+    return warn(check, `this machine does not trust the certificate (${refusal})`, remedy)
+  }
+  if (untilMs - nowMs < renewalMs) {
+    return warn(check, `the certificate expires on ${day}`, renew)
+  }
+  return ok(check, '')
+}
+
+/** Files that the gateways and entry points on this machine read when they start. */
+export function clientFiles(config: ClusterConfig): Finding[] {
+  const own = config.nodes.filter(({ host }) => isHere(host)).flatMap(({ roles }) => roles)
+  const { certificate, key } = config.tls
+  const reads: (() => void)[] = []
+  if (certificate !== undefined && key !== undefined && own.some(isForClients)) {
+    reads.push(() => new Certificate({ certificate, key }, silentLog).close())
+  }
+  if (own.some(({ role }) => role === 'entry')) {
+    reads.push(() => userVerifier(config.entry, { nowMs: () => 0, wallMs: Date.now }))
+  }
+  const found = reads.flatMap((read): Finding[] => {
+    try {
+      read()
+      return []
+    } catch (error) {
+      if (!(error instanceof RingsetError)) throw error
+      const remedy = 'replace the file: gateways or entry points cannot start with it'
+      return [fail('client-files', error.message, remedy)]
+    }
+  })
+  return reads.length === 0 ? [] : orOk(found, 'client-files', 'certificates and keys are valid')
+}
+
+const isForClients = ({ role }: RoleConfig): boolean => role === 'transfer' || role === 'entry'

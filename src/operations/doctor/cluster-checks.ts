@@ -1,0 +1,276 @@
+import { errorCodes } from '../../base/error-codes/error-codes.ts'
+import type { ClusterConfig } from '../../config/schema/schema.ts'
+import type { ClusterSample } from '../control/cluster-control.ts'
+import { clusterStatus, type GroupView, scrubView } from '../control/cluster-status.ts'
+import { foreignTables, type IssuedTable } from '../control/issued-tables.ts'
+import { type Finding, fail, ok, orOk, warn } from './finding.ts'
+import { spaceFinding } from './machine-checks.ts'
+
+const behindEntriesMax = 1_000
+const loopLateMs = 50
+const skewWarnMs = 1_000
+const skewFailMs = 60_000
+
+/** Counters of broken invariants. */
+const mustBeZero = [
+  'table_conflicts_total',
+  'arbiter_state_lost_total',
+  'router_misrouted_total'
+] as const
+
+/** The clock of a node, compared with the clock of this machine. */
+export interface ClockReading {
+  readonly id: string
+  /** Positive: the node's clock is ahead. */
+  readonly aheadMs: number
+  /** Uncertainty of `aheadMs`. */
+  readonly uncertainMs: number
+}
+
+/** Facts about the cluster that do not come from its nodes. */
+export interface Surroundings {
+  readonly config: ClusterConfig | undefined
+  /** Nodes with a running process on this machine, whether they respond or not. */
+  readonly living: ReadonlySet<string>
+  readonly clocks: readonly ClockReading[]
+  /** Undefined when no leader of the arbiters responds. */
+  readonly issued: IssuedTable | undefined
+}
+
+/** All checks of the data that nodes report. At least one node has responded. */
+export function clusterChecks(
+  sample: ClusterSample,
+  { config, living, clocks, issued }: Surroundings
+): Finding[] {
+  return [
+    ...nodeChecks(sample, living),
+    ...leaders(sample),
+    ...lostSets(sample),
+    ...replicas(sample),
+    ...tables(sample, issued),
+    ...processes(sample),
+    ...draining(sample),
+    ...disks(sample, config),
+    ...damage(sample),
+    clockSkew(clocks),
+    eventLoops(sample),
+    ...invariants(sample),
+    ...versions(sample)
+  ]
+}
+
+/** @param living as in `Surroundings`. */
+export function nodeChecks({ nodes: all }: ClusterSample, living: ReadonlySet<string>): Finding[] {
+  const found = all.flatMap(({ id, controlAddress, status, error }) => {
+    if (error === 'UNAUTHENTICATED') {
+      const text = `node ${id} at ${controlAddress} rejects the credential`
+      const remedy =
+        'use the `credential` file of its cluster, and check that no other cluster uses the port'
+      return [fail('nodes', text, remedy)]
+    }
+    if (error === 'WRONG_NODE') {
+      const text = `a process other than node ${id} uses ${controlAddress}`
+      return [fail('nodes', text, `find it with \`ss -ltnp\`, stop it, and start node ${id}`)]
+    }
+    if (status === undefined) {
+      const lives = living.has(id) || error === 'TIMEOUT'
+      const text = `node ${id} ${lives ? 'runs but ' : ''}does not respond at ${controlAddress} (${error})`
+      const remedy = lives
+        ? `if it is paused: ringset node resume ${id}`
+        : `if it does not run: ringset node start ${id}`
+      return [fail('nodes', text, `check its log; ${remedy}`)]
+    }
+    if (status.state === 'running') return []
+    return [warn('nodes', `node ${id} is ${status.state}`, 'wait and repeat the check')]
+  })
+  return orOk(found, 'nodes', `${all.length} are running`)
+}
+
+/** All groups except those of lost sets, which have no leader. */
+function groupsOf(sample: ClusterSample): { name: string; view: GroupView }[] {
+  const { arbiter, sets } = clusterStatus(sample)
+  const alive = sets.filter(({ state }) => state !== 'lost')
+  return [
+    { name: 'the arbiters', view: arbiter },
+    ...alive.map(({ id, router }) => ({ name: `set ${id}`, view: router }))
+  ]
+}
+
+function leaders(sample: ClusterSample): Finding[] {
+  const groups = groupsOf(sample)
+  const found = groups.flatMap(({ name, view }) => {
+    if (view.leader !== null) return []
+    const down = view.replicas.filter(({ role }) => role === 'unreachable').map(({ node }) => node)
+    const remedy =
+      down.length === 0 ? 'wait a moment and repeat the check' : `start ${down.join(', ')}`
+    return [fail('leaders', `${name}: no leader`, remedy)]
+  })
+  return orOk(found, 'leaders', `all ${groups.length} groups have a leader`)
+}
+
+/** Empty unless a set is lost. */
+function lostSets(sample: ClusterSample): Finding[] {
+  return clusterStatus(sample).sets.flatMap(({ id, state, slots, router }) => {
+    if (state !== 'lost') return []
+    const again = `ringset set recover ${id} --accept-loss`
+    const silent = router.replicas.find(({ role }) => role === 'unreachable')
+    if (silent !== undefined && slots > 0) {
+      const text = `set ${id} is lost, and node ${silent.node}, which holds the data of its last ${slots} slots, does not respond`
+      return [fail('lost-sets', text, `start ${silent.node}, then run: ${again}`)]
+    }
+    const text = `set ${id} is lost and still owns ${slots} slots`
+    return [warn('lost-sets', text, `to continue the recovery, run: ${again}`)]
+  })
+}
+
+function replicas(sample: ClusterSample): Finding[] {
+  const groups = groupsOf(sample)
+  const found = groups.flatMap(({ name, view }) =>
+    view.replicas.flatMap(({ id, node, role, match }): Finding[] => {
+      const who = `${name}: replica ${id} on ${node}`
+      if (role === 'quarantined') {
+        const remedy =
+          'it recovers automatically; until then the group tolerates one failure less; check its disk'
+        return [fail('replicas', `${who} is in quarantine`, remedy)]
+      }
+      if (role === 'removed') {
+        return [warn('replicas', `${who} was removed`, 'remove its role from the configuration')]
+      }
+      if (role === 'waiting') {
+        return [
+          warn(
+            'replicas',
+            `${who} is waiting to be added`,
+            'run ringset router add, or ringset set add'
+          )
+        ]
+      }
+      const behind = view.commit - match
+      if (role === 'unreachable' || view.leader === null || behind <= behindEntriesMax) return []
+      return [warn('replicas', `${who} is ${behind} entries behind`, 'wait until it has caught up')]
+    })
+  )
+  return orOk(found, 'replicas', 'healthy and up to date')
+}
+
+function tables(sample: ClusterSample, issued: IssuedTable | undefined): Finding[] {
+  const { nodes: all, table } = sample
+  const found: Finding[] = []
+  const foreign = issued && foreignTables(sample, issued)
+  if (foreign !== undefined) found.push(fail('tables', foreign, errorCodes.EPOCH_CONFLICT.remedy))
+  const clusters = new Set(all.flatMap(({ status }) => status?.clusterId || []))
+  if (clusters.size > 1) {
+    const text = `nodes belong to several clusters: ${[...clusters].join(', ')}`
+    const remedy =
+      'use separate folders, ports and secrets for each cluster; if a node has the `table.bin` of another cluster, stop it, delete the file and start it'
+    found.push(fail('tables', text, remedy))
+  }
+  const epoch = table?.epoch ?? 0
+  for (const { id, status } of all) {
+    if (status === undefined || status.epoch >= epoch) continue
+    const text = `node ${id} has the routing table of epoch ${status.epoch}, but the newest is ${epoch}`
+    found.push(
+      warn(
+        'tables',
+        text,
+        'repeat the check; if the problem persists, search its log for `link_failed`'
+      )
+    )
+  }
+  return orOk(found, 'tables', `all nodes have epoch ${epoch}`)
+}
+
+/** Nodes that respond here but are down in the routing table. */
+function processes({ nodes: all, table }: ClusterSample): Finding[] {
+  const answering = new Set(all.filter(({ status }) => status !== undefined).map(({ id }) => id))
+  const down = (table?.sets ?? [])
+    .flatMap(({ transfers, logics, routers }) => [...transfers, ...logics, ...routers])
+    .filter(({ nodeId, state }) => state === 'down' && answering.has(nodeId))
+  const ids = [...new Set(down.map(({ nodeId }) => nodeId))]
+  const found = ids.map(id => {
+    const text = `node ${id} is running, but some of its processes are down in the routing table`
+    return warn('processes', text, 'check the network between the node and the arbiters')
+  })
+  return orOk(found, 'processes', 'all running processes are up in the routing table')
+}
+
+/** Empty unless a gateway drains, for example after a killed drill or rolling restart. */
+function draining({ nodes: all }: ClusterSample): Finding[] {
+  const gateways = all.flatMap(({ status }) => status?.transfers ?? [])
+  return gateways.flatMap(({ id, state }) => {
+    if (state !== 'draining') return []
+    const remedy = `if no operator or drill is working on it: ringset transfer undrain ${id}`
+    return [warn('gateways', `gateway ${id} is draining and accepts no clients`, remedy)]
+  })
+}
+
+function disks({ nodes: all }: ClusterSample, config: ClusterConfig | undefined): Finding[] {
+  const reserveBytes = config?.storage.reserveBytes ?? 0
+  const found = all.flatMap(({ id, status }) => {
+    const freeBytes = status?.metrics.disk_free_bytes
+    if (freeBytes === undefined) return []
+    return [spaceFinding('node-disks', `node ${id}`, freeBytes, reserveBytes)]
+  })
+  const bad = found.filter(({ level }) => level !== 'ok')
+  return orOk(bad, 'node-disks', `${found.length} have enough free space`)
+}
+
+function damage({ nodes: all }: ClusterSample): Finding[] {
+  const found = all.flatMap(({ id, status }) => {
+    const scrub = scrubView(status?.metrics)
+    if (scrub === null || scrub.damagedFiles === 0) return []
+    if (scrub.repairPending) {
+      const text = `node ${id} has a damaged database file, and its groups cannot spare it for the repair yet`
+      const remedy =
+        'start the other replicas of its groups: the repair starts half a minute after all of them are healthy; a group of one or two replicas first needs another one (docs/operations.md)'
+      return [fail('damage', text, remedy)]
+    }
+    const text = `node ${id} had ${scrub.damagedFiles} damaged files, all repaired`
+    return [warn('damage', text, 'check for a failing disk: smartctl, kernel log')]
+  })
+  return orOk(found, 'damage', 'no damaged files')
+}
+
+export function clockSkew(clocks: readonly ClockReading[]): Finding {
+  if (clocks.length === 0) return ok('clocks', 'no node responded')
+  const least = clocks.reduce((a, b) =>
+    b.aheadMs + b.uncertainMs < a.aheadMs + a.uncertainMs ? b : a
+  )
+  const most = clocks.reduce((a, b) =>
+    b.aheadMs - b.uncertainMs > a.aheadMs - a.uncertainMs ? b : a
+  )
+  const apartMs = most.aheadMs - most.uncertainMs - (least.aheadMs + least.uncertainMs)
+  if (apartMs < skewWarnMs) return ok('clocks', 'they differ by less than one second')
+  const text = `the clock of node ${most.id} is at least ${(apartMs / 1_000).toFixed(1)} s ahead of node ${least.id}`
+  const remedy = 'use NTP: messages and tokens contain the wall-clock time'
+  return apartMs < skewFailMs ? warn('clocks', text, remedy) : fail('clocks', text, remedy)
+}
+
+function eventLoops({ nodes: all }: ClusterSample): Finding {
+  const late = all.flatMap(({ id, status }) => {
+    const lateMs = status?.process?.eventLoopDelayMs?.p99 ?? 0
+    return lateMs > loopLateMs ? [`${id} ${lateMs.toFixed(0)} ms`] : []
+  })
+  if (late.length === 0) return ok('event-loops', `p99 delay at most ${loopLateMs} ms`)
+  const remedy = 'give the processes more processor time, or reduce their load'
+  return warn('event-loops', `high p99 delay: ${late.join(', ')}`, remedy)
+}
+
+function invariants({ nodes: all }: ClusterSample): Finding[] {
+  const found = all.flatMap(({ id, status }) =>
+    mustBeZero.flatMap(name => {
+      const count = status?.metrics[name] ?? 0
+      if (count === 0) return []
+      const remedy = 'keep the data and the logs, and see docs/operations.md'
+      return [fail('invariants', `node ${id}: ${name} is ${count}`, remedy)]
+    })
+  )
+  return orOk(found, 'invariants', 'none is broken')
+}
+
+function versions({ nodes: all }: ClusterSample): Finding[] {
+  const known = new Set(all.flatMap(({ status }) => status?.version || []))
+  if (known.size <= 1) return [ok('versions', [...known].join())]
+  const text = `nodes run ${[...known].sort().join(' and ')}`
+  return [warn('versions', text, 'complete the upgrade: ringset roll')]
+}

@@ -1,0 +1,39 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it } from 'vitest'
+import { silentLog } from '../../base/ports.ts'
+import { dataFolder } from '../../config/data-folder.ts'
+import { ensureSecrets } from '../../config/secrets.ts'
+import { startControlServer } from '../control/control-server.ts'
+import type { ControlSource } from '../control/control-source.ts'
+import { freePorts } from '../launch/free-ports.ts'
+import { diagnose } from './doctor.ts'
+
+it('distinguishes nodes that reject the credential from stopped ones', async () => {
+  const folder = dataFolder(mkdtempSync(join(tmpdir(), 'ringset-doctor-')))
+  ensureSecrets(folder.root)
+  const [peerPort, port, tcpPort] = (await freePorts(3)) as [number, number, number]
+  const roles = [
+    { role: 'arbiter', replica: 1 },
+    { role: 'router', set: 's1', replica: 1 },
+    { role: 'transfer', id: 't1', set: 's1', tcpPort },
+    { role: 'logic', id: 'l1', set: 's1' }
+  ]
+  const nodes = [{ id: 'n1', peerPort, controlPort: port, roles }]
+  const config = { cluster: { name: 'c' }, sets: [{ id: 's1' }], nodes }
+  writeFileSync(folder.configFile, JSON.stringify(config))
+  const options = { host: '127.0.0.1', port, credential: 'f'.repeat(64), log: silentLog }
+  const server = await startControlServer({ ...options, nodeId: 'n1', source: {} as ControlSource })
+  try {
+    const findings = await diagnose({ dataDirectory: folder.root })
+    const about = findings.filter(({ check }) => ['ports', 'nodes', 'cluster'].includes(check))
+    expect(about).toMatchObject([
+      { check: 'ports', level: 'ok' },
+      { check: 'nodes', level: 'fail', text: expect.stringContaining('rejects the credential') }
+    ])
+  } finally {
+    await server.close()
+    rmSync(folder.root, { recursive: true, force: true })
+  }
+})

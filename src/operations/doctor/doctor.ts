@@ -1,0 +1,193 @@
+import { existsSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { RingsetError } from '../../base/errors.ts'
+import { hostPort } from '../../base/host-port.ts'
+import { dataFolder } from '../../config/data-folder.ts'
+import type { ClusterConfig } from '../../config/schema/schema.ts'
+import { readHexFile } from '../../config/secrets.ts'
+import { ClusterControl, type ClusterSample } from '../control/cluster-control.ts'
+import { issuedTable } from '../control/issued-tables.ts'
+import { readRecord } from '../launch/cluster-record.ts'
+import { isRunning } from '../launch/node-process.ts'
+import { certificates, clientFiles, clientPorts, encryptedAddresses } from './client-checks.ts'
+import {
+  type ClockReading,
+  clusterChecks,
+  nodeChecks,
+  type Surroundings
+} from './cluster-checks.ts'
+import { type Finding, fail, orOk, warn } from './finding.ts'
+import {
+  configuration,
+  diskSpace,
+  drills,
+  ended,
+  fileLimit,
+  forgottenNodes,
+  locks,
+  nodeVersion,
+  secretFiles
+} from './machine-checks.ts'
+import { ports } from './port-checks.ts'
+
+export interface DoctorOptions {
+  readonly dataDirectory: string
+  /** Used instead of the configuration in the data folder. */
+  readonly configFile?: string | undefined
+  /**
+   * Control address of a node. Checks only the cluster, through this node, and not this machine.
+   */
+  readonly connect?: string | undefined
+  readonly credentialFile?: string | undefined
+}
+
+const answerMs = 2_000
+/** Time within which a changed table reaches all nodes. */
+const convergeMs = 1_000
+
+/**
+ * Checks this machine, the data folder and, if it is running, the cluster. Changes nothing. Throws
+ * only errors of `connect`.
+ */
+export async function diagnose(options: DoctorOptions): Promise<Finding[]> {
+  const { dataDirectory, configFile, connect, credentialFile } = options
+  const folder = dataFolder(dataDirectory)
+  const credential = credentialFile ?? folder.credentialFile
+  if (connect !== undefined) {
+    const control = await ClusterControl.discover(connect, readHexFile(credential), answerMs)
+    const config = configFile === undefined ? undefined : configuration(configFile).config
+    const around = { config, living: new Set<string>() }
+    return withCluster(control, async sample => [
+      ...(await clusterFindings(control, sample, around)),
+      ...drills(folder)
+    ])
+  }
+  const findings = [nodeVersion()]
+  const path = configFile ?? folder.configFile
+  if (!existsSync(path) && configFile === undefined) {
+    const text = `${folder.root} has no configuration`
+    return [
+      ...findings,
+      fileLimit(undefined),
+      warn('data-folder', text, 'run ringset up, or name a configuration with -c')
+    ]
+  }
+  const { config, findings: found } = configuration(path)
+  findings.push(...found, fileLimit(config), diskSpace(folder, config))
+  findings.push(...secretFiles(folder), ...locks(folder), ...drills(folder))
+  if (config === undefined) return findings
+  const { living, findings: started } = processes(dataDirectory)
+  findings.push(...forgottenNodes(folder, config), ...clientFiles(config), ...started)
+  const control = controlOf(config, credential)
+  if (control === undefined) {
+    return [...findings, ...(await ports(config.nodes, new Set(), living)), noNodes()]
+  }
+  return withCluster(control, async sample => [
+    ...findings,
+    ...(await ports(config.nodes, answering(sample), new Set([...living, ...heard(sample)]))),
+    ...(await clusterFindings(control, sample, { config, living }))
+  ])
+}
+
+async function withCluster(
+  control: ClusterControl,
+  look: (sample: ClusterSample) => Promise<Finding[]>
+): Promise<Finding[]> {
+  try {
+    return await look(await control.sample())
+  } finally {
+    control.close()
+  }
+}
+
+/** Undefined without a credential: no node accepts a request then. */
+function controlOf(config: ClusterConfig, credentialFile: string): ClusterControl | undefined {
+  try {
+    const nodes = config.nodes.map(({ id, host, controlPort }) => ({
+      id,
+      controlAddress: hostPort(host, controlPort)
+    }))
+    const credential = readHexFile(credentialFile)
+    return new ClusterControl({ nodes, credential, timeoutMs: answerMs })
+  } catch (error) {
+    if (error instanceof RingsetError && error.code === 'UNAUTHENTICATED') return undefined
+    throw error
+  }
+}
+
+/** The running nodes of `up`, and findings about nodes that stopped unexpectedly. */
+function processes(dataDirectory: string): {
+  readonly living: ReadonlySet<string>
+  readonly findings: readonly Finding[]
+} {
+  const folder = dataFolder(dataDirectory)
+  try {
+    const recorded = readRecord(folder)?.nodes ?? []
+    const living = new Set(recorded.filter(node => isRunning(node, folder)).map(({ id }) => id))
+    if (living.size === 0) return { living, findings: [] }
+    const findings = recorded.flatMap(({ id }) => (living.has(id) ? [] : [ended(id, folder)]))
+    const all = `${living.size} processes of \`up\` are running`
+    return { living, findings: orOk(findings, 'started', all) }
+  } catch (error) {
+    if (!(error instanceof RingsetError)) throw error
+    return { living: new Set(), findings: [fail('started', error.message, error.remedy)] }
+  }
+}
+
+const answering = ({ nodes }: ClusterSample): Set<string> =>
+  new Set(nodes.filter(({ status }) => status !== undefined).map(({ id }) => id))
+
+/** Nodes that accepted the connection, even if the request failed. */
+const heard = ({ nodes }: ClusterSample): string[] =>
+  nodes.filter(({ error }) => error !== 'UNREACHABLE' && error !== 'WRONG_NODE').map(({ id }) => id)
+
+const noNodes = (): Finding =>
+  warn('cluster', 'no node responds', 'to start the cluster: ringset up')
+
+async function clusterFindings(
+  control: ClusterControl,
+  first: ClusterSample,
+  around: Omit<Surroundings, 'clocks' | 'issued'>
+): Promise<Finding[]> {
+  if (answering(first).size === 0) {
+    const allStopped = around.living.size + heard(first).length === 0
+    return allStopped ? [noNodes()] : nodeChecks(first, around.living)
+  }
+  const clocks = await clocksOf(control, answering(first))
+  const look = async (sample: ClusterSample): Promise<Finding[]> => {
+    const issued = await issuedTable(control, sample)
+    return [
+      ...clusterChecks(sample, { ...around, clocks, issued }),
+      ...clientPorts(sample),
+      ...(await certificates(encryptedAddresses(sample)))
+    ]
+  }
+  const findings = await look(first)
+  const settles = ({ check, level }: Finding): boolean =>
+    level !== 'ok' && ['tables', 'leaders', 'replicas'].includes(check)
+  if (!findings.some(settles)) return findings
+  // Temporary problems are gone in the second sample.
+  await sleep(convergeMs)
+  return look(await control.sample())
+}
+
+/** One node at a time, so that a response does not wait for another one. */
+async function clocksOf(
+  control: ClusterControl,
+  ids: ReadonlySet<string>
+): Promise<ClockReading[]> {
+  const clocks: ClockReading[] = []
+  for (const id of ids) {
+    const sentMs = Date.now()
+    const wallMs = await control
+      .node(id)
+      .status()
+      .then(
+        status => status.wallMs,
+        () => 0
+      )
+    const uncertainMs = (Date.now() - sentMs) / 2
+    if (wallMs > 0) clocks.push({ id, aheadMs: wallMs - sentMs - uncertainMs, uncertainMs })
+  }
+  return clocks
+}

@@ -1,0 +1,184 @@
+import { existsSync, readdirSync, statfsSync, statSync } from 'node:fs'
+import { dirname } from 'node:path'
+import { RingsetError } from '../../base/errors.ts'
+import { describeProblem, readYaml } from '../../config/checked-yaml.ts'
+import { checkConfigText } from '../../config/config.ts'
+import type { DataFolder } from '../../config/data-folder.ts'
+import { descriptorLimit, shareDescriptors } from '../../config/descriptors.ts'
+import type { ClusterConfig } from '../../config/schema/schema.ts'
+import { readHexFile } from '../../config/secrets.ts'
+import { textOf } from '../../config/text-of.ts'
+import { holderLives } from '../launch/launch-lock.ts'
+import { logTail } from '../launch/node-process.ts'
+import { changesText, type DrillRecord, drillLives, readDrill } from '../launch/open-changes.ts'
+import { type Finding, fail, ok, orOk, warn } from './finding.ts'
+
+const leastNode = [20, 19] as const
+const problemsShown = 5
+/** Characters of a reason. */
+const reasonMax = 300
+
+export function nodeVersion(version = process.versions.node): Finding {
+  const [major = 0, minor = 0] = version.split('.').map(Number)
+  const enough = major > leastNode[0] || (major === leastNode[0] && minor >= leastNode[1])
+  if (enough) return ok('node-version', `Node.js ${version}`)
+  const least = leastNode.join('.')
+  return fail('node-version', `Node.js ${version} is too old`, `install ${least} or newer`)
+}
+
+/** @param limit of this process; the nodes that it starts inherit it. */
+export function fileLimit(config: ClusterConfig | undefined, limit = descriptorLimit()): Finding {
+  const nodes = config?.nodes ?? []
+  const transfers = nodes.map(({ roles }) => roles.filter(({ role }) => role === 'transfer').length)
+  const allowed = Math.max(0, ...transfers) * (config?.limits.connectionsPerTransfer ?? 0)
+  const { clients } = shareDescriptors(nodes.length, limit)
+  if (clients >= allowed) return ok('file-limit', `${limit} open files`)
+  const text = `a process may open ${limit} files, enough for ${clients} clients, but limits.connectionsPerTransfer allows ${allowed} on one node`
+  const remedy = 'raise the limit (ulimit -Hn, LimitNOFILE), or lower limits.connectionsPerTransfer'
+  return warn('file-limit', text, remedy)
+}
+
+/** @param freeBytes on the disk of the data folder. */
+export function diskSpace(
+  folder: DataFolder,
+  config: ClusterConfig | undefined,
+  freeBytes = freeBytesAt(folder.root)
+): Finding {
+  return spaceFinding('disk-space', folder.root, freeBytes, config?.storage.reserveBytes ?? 0)
+}
+
+/** @param where the folder or node, for the message. */
+export function spaceFinding(
+  check: string,
+  where: string,
+  freeBytes: number,
+  reserveBytes: number
+): Finding {
+  const mebibytes = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB`
+  const text = `${mebibytes(freeBytes)} free at ${where}`
+  if (freeBytes >= 2 * reserveBytes) return ok(check, text)
+  const reserve = `storage.reserveBytes is ${mebibytes(reserveBytes)}`
+  const remedy = 'free disk space: below the reserve, routers reject messages'
+  if (freeBytes >= reserveBytes) return warn(check, `${text}, but ${reserve}`, remedy)
+  return fail(check, `${text}, but ${reserve}`, remedy)
+}
+
+export function secretFiles(folder: DataFolder): Finding[] {
+  const used = existsSync(`${folder.root}/nodes`)
+  const found = [folder.secretFile, folder.credentialFile].flatMap((path): Finding[] => {
+    if (!existsSync(path)) {
+      if (!used) return []
+      const remedy =
+        'copy it from another machine of the cluster: otherwise the next start creates a new one'
+      return [warn('secrets', `${path} is missing`, remedy)]
+    }
+    const mode = statSync(path).mode & 0o777
+    if ((mode & 0o077) !== 0) {
+      const text = `${path} is readable by other users (mode ${mode.toString(8)})`
+      return [fail('secrets', text, `chmod 600 ${path}`)]
+    }
+    try {
+      readHexFile(path)
+      return []
+    } catch (error) {
+      if (!(error instanceof RingsetError)) throw error
+      return [fail('secrets', error.message, 'copy it from another machine of the cluster')]
+    }
+  })
+  return orOk(found, 'secrets', used ? 'readable only by their owner' : 'none yet')
+}
+
+/** A node of `up` whose process has ended. The last line of its log may be the reason. */
+export function ended(id: string, folder: DataFolder): Finding {
+  const remedy = `ringset node start ${id}`
+  const last = logTail(id, folder).at(-1) ?? ''
+  if (last.includes('"event":"node_stopped"')) {
+    return warn('started', `node ${id} was stopped`, remedy)
+  }
+  const reason = last.startsWith('error ') ? `: ${last.slice(0, reasonMax)}` : ''
+  const text = `node ${id} stopped unexpectedly; see ${folder.nodeLogFile(id)}${reason}`
+  return fail('started', text, remedy)
+}
+
+export function locks(folder: DataFolder): Finding[] {
+  const found = [folder.lockFile, folder.rollLockFile].flatMap((path): Finding[] => {
+    const text = textOf(path)
+    if (text === undefined || holderLives(text)) return []
+    const remedy = `the next command removes it; otherwise delete ${path}`
+    return [
+      warn('locks', `${path} is a stale lock of process ${text.trim().split(' ', 1)[0]}`, remedy)
+    ]
+  })
+  const set = textOf(folder.setAddFile)?.trim()
+  if (set !== undefined) {
+    const remedy = `finish it: ringset set add ${set}, or ringset set remove ${set}`
+    found.push(warn('locks', `\`set add\` of ${set} was not finished`, remedy))
+  }
+  return orOk(found, 'locks', 'no stale locks')
+}
+
+/** Empty unless a drill has changes to undo. */
+export function drills(folder: DataFolder): Finding[] {
+  let left: DrillRecord | undefined
+  try {
+    left = readDrill(folder)
+  } catch (error) {
+    if (!(error instanceof RingsetError)) throw error
+    return [fail('drills', error.message, error.remedy)]
+  }
+  if (left === undefined) return []
+  const what = changesText(left.changes)
+  if (drillLives(left)) {
+    const text = `${left.scenario} is running on this cluster (${what})`
+    return [warn('drills', text, 'the drill undoes its changes at the end')]
+  }
+  return [
+    fail(
+      'drills',
+      `${left.scenario} ended without undoing its changes: ${what}`,
+      'ringset chaos undo'
+    )
+  ]
+}
+
+/** @returns also the configuration, if the file exists and is valid. */
+export function configuration(path: string): {
+  readonly config: ClusterConfig | undefined
+  readonly findings: readonly Finding[]
+} {
+  let text: string
+  try {
+    text = readYaml(path)
+  } catch (error) {
+    if (!(error instanceof RingsetError)) throw error
+    return { config: undefined, findings: [fail('config', error.message, error.remedy)] }
+  }
+  const { config, problems, warnings } = checkConfigText(text)
+  const remedy = `ringset config check ${path} lists all problems`
+  const findings = [
+    ...problems.slice(0, problemsShown).map(one => {
+      return fail('config', describeProblem(path, one), remedy)
+    }),
+    ...warnings.map(one =>
+      warn('config', describeProblem(path, one), 'ringset config explain nodes')
+    )
+  ]
+  return { config, findings: orOk(findings, 'config', path) }
+}
+
+/** Folders of nodes that are not in the configuration. */
+export function forgottenNodes(folder: DataFolder, config: ClusterConfig): Finding[] {
+  const root = `${folder.root}/nodes`
+  const known = new Set(config.nodes.map(({ id }) => id))
+  const forgotten = existsSync(root) ? readdirSync(root).filter(id => !known.has(id)) : []
+  if (forgotten.length === 0) return []
+  const text = `${root} has folders of nodes that are not in the configuration: ${forgotten.join(', ')}`
+  return [warn('data-folder', text, 'delete them after their sets or replicas were removed')]
+}
+
+function freeBytesAt(path: string): number {
+  const there = existsSync(path) ? path : dirname(path)
+  if (!existsSync(there)) return freeBytesAt(there)
+  const { bavail, bsize } = statfsSync(there)
+  return bavail * bsize
+}

@@ -1,0 +1,90 @@
+import { createConnection, createServer } from 'node:net'
+import { networkInterfaces } from 'node:os'
+import { hostPort } from '../../base/host-port.ts'
+import { type NodePort, portsOf } from '../../config/node-ports.ts'
+import type { NodeConfig } from '../../config/schema/schema.ts'
+import { type Finding, fail, orOk } from './finding.ts'
+
+const connectMs = 1_500
+
+interface Port extends NodePort {
+  readonly node: NodeConfig
+}
+
+/**
+ * Checks that the ports of responding nodes accept connections, and that the ports of stopped nodes
+ * on this machine are free.
+ *
+ * @param answering ids of the nodes that respond.
+ * @param living ids of other nodes with a running process; their ports are in use.
+ */
+export async function ports(
+  nodes: readonly NodeConfig[],
+  answering: ReadonlySet<string>,
+  living: ReadonlySet<string>
+): Promise<Finding[]> {
+  const open = nodes.filter(({ id }) => answering.has(id)).flatMap(withNode)
+  const absent = nodes.filter(({ id }) => !answering.has(id) && !living.has(id))
+  const closed = absent.filter(({ host }) => isHere(host)).flatMap(withNode)
+  const found = await Promise.all([
+    ...open.map(async port => ((await connects(port)) ? undefined : unreachable(port))),
+    ...closed.map(async port => ((await isFree(port)) ? undefined : taken(port)))
+  ])
+  const text = `${open.length} accept connections, ${closed.length} of stopped nodes are free`
+  return orOk(
+    found.filter(one => one !== undefined),
+    'ports',
+    text
+  )
+}
+
+function withNode(node: NodeConfig): Port[] {
+  return portsOf(node).map(port => ({ node, ...port }))
+}
+
+function unreachable({ node, port, use }: Port): Finding {
+  const text = `node ${node.id} is running, but ${hostPort(node.host, port)} ${use} accepts no connection from here`
+  return fail(
+    'ports',
+    text,
+    'check for a firewall between the machines, and read the log of the node'
+  )
+}
+
+/** A paused node cannot be distinguished from another program. */
+function taken({ node, port, use }: Port): Finding {
+  const text = `node ${node.id} does not respond, but ${hostPort(node.host, port)} ${use} is in use`
+  const remedy = `find the process that uses it: lsof -i :${port}; the node itself may be paused or busy; stop any other program`
+  return fail('ports', text, remedy)
+}
+
+function connects({ node, port }: Port): Promise<boolean> {
+  return new Promise(resolve => {
+    const socket = createConnection({ host: node.host, port })
+    const end = (connected: boolean): void => {
+      socket.destroy()
+      resolve(connected)
+    }
+    socket.setTimeout(connectMs, () => end(false))
+    socket.once('connect', () => end(true))
+    socket.once('error', () => end(false))
+  })
+}
+
+function isFree({ node, port }: Port): Promise<boolean> {
+  return new Promise(resolve => {
+    const server = createServer()
+    server.once('error', () => resolve(false))
+    server.listen({ host: node.host, port, exclusive: true }, () =>
+      server.close(() => resolve(true))
+    )
+  })
+}
+
+/** Whether the host is an address of this machine. */
+export function isHere(host: string): boolean {
+  if (host === 'localhost' || host === '::1' || host.startsWith('127.')) return true
+  return Object.values(networkInterfaces()).some(list =>
+    list?.some(({ address }) => address === host)
+  )
+}

@@ -1,0 +1,118 @@
+import { randomBytes } from 'node:crypto'
+import { linkSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { RingsetError } from '../../base/errors.ts'
+import type { DataFolder } from '../../config/data-folder.ts'
+import { textOf } from '../../config/text-of.ts'
+
+const waitMs = 30_000
+const pollMs = 50
+
+/**
+ * Runs `work` while no other process starts or stops nodes of the folder. Takes over the lock of a
+ * dead process. Throws ALREADY_RUNNING when the lock is not free within 30 s.
+ */
+export async function withLaunchLock<T>(folder: DataFolder, work: () => Promise<T>): Promise<T> {
+  const endMs = performance.now() + waitMs
+  while (!tryLock(folder.lockFile)) {
+    if (performance.now() > endMs) {
+      const text = `another process is working on ${folder.root} (${folder.lockFile})`
+      throw new RingsetError('ALREADY_RUNNING', text, { folder: folder.root })
+    }
+    await sleep(pollMs)
+  }
+  try {
+    return await work()
+  } finally {
+    rmSync(folder.lockFile, { force: true })
+  }
+}
+
+/**
+ * Runs `work` while no other process restarts the nodes of the folder or changes its sets. Throws
+ * ALREADY_RUNNING at once.
+ */
+export async function withRollLock<T>(folder: DataFolder, work: () => Promise<T>): Promise<T> {
+  const { rollLockFile } = folder
+  // The first try only removes the lock of a dead process.
+  if (!tryLock(rollLockFile) && !tryLock(rollLockFile)) {
+    const text = `another \`ringset roll\`, \`ringset set\` or drill is working on ${folder.root}`
+    throw new RingsetError('ALREADY_RUNNING', text)
+  }
+  try {
+    return await work()
+  } finally {
+    rmSync(rollLockFile, { force: true })
+  }
+}
+
+/**
+ * Tries once to create the lock file `path`, atomically with its holder as content. The holder
+ * removes it. The lock of a dead process is removed, so that the next try succeeds.
+ */
+export function tryLock(path: string): boolean {
+  const draft = draftOf(path)
+  writeFileSync(draft, ownHolder(), { flag: 'wx', mode: 0o600 })
+  try {
+    linkSync(draft, path)
+    return true
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
+  } finally {
+    rmSync(draft, { force: true })
+  }
+  const holder = textOf(path)
+  if (holder !== undefined && !holderLives(holder)) clear(path, holder)
+  return false
+}
+
+/** The identity of this process in a lock file. */
+export function ownHolder(): string {
+  return `${process.pid} ${birthOf(process.pid)}`.trim()
+}
+
+/**
+ * Whether the process in a lock file is running. The process id alone is not sufficient: ids are
+ * reused, in particular after a restart of the machine or container.
+ */
+export function holderLives(text: string): boolean {
+  const [number, ...birth] = text.trim().split(' ')
+  const pid = Number(number)
+  if (!Number.isSafeInteger(pid) || pid <= 0) return false
+  try {
+    process.kill(pid, 0)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EPERM') return false
+  }
+  const born = birthOf(pid)
+  return birth.length === 0 || born === '' || born === birth.join(' ')
+}
+
+/**
+ * Distinguishes processes with the same id: boot id of the machine and start time of the process.
+ * Empty where the system does not provide them.
+ */
+function birthOf(pid: number): string {
+  const boot = textOf('/proc/sys/kernel/random/boot_id')?.trim()
+  // The start time is the twentieth field after the program name, which may contain any character.
+  const since = textOf(`/proc/${pid}/stat`)?.split(') ').at(-1)?.split(' ')[19]
+  return boot === undefined || since === undefined ? '' : `${boot} ${since}`
+}
+
+/** Removes a lock with the content `holder`, but not a newer lock at the same path. */
+function clear(path: string, holder: string): void {
+  const aside = draftOf(path)
+  try {
+    renameSync(path, aside)
+    if (textOf(aside) !== holder) linkSync(aside, path)
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    if (code !== 'ENOENT' && code !== 'EEXIST') throw error
+  } finally {
+    rmSync(aside, { force: true })
+  }
+}
+
+function draftOf(path: string): string {
+  return `${path}.${process.pid}.${randomBytes(4).toString('hex')}`
+}

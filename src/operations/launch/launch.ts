@@ -1,0 +1,139 @@
+import { existsSync, mkdirSync } from 'node:fs'
+import { isDeepStrictEqual } from 'node:util'
+import { RingsetError } from '../../base/errors.ts'
+import { readYaml } from '../../config/checked-yaml.ts'
+import { checkConfigText, loadConfig, parseConfig } from '../../config/config.ts'
+import { type DataFolder, dataFolder, defaultDataDirectory } from '../../config/data-folder.ts'
+import type { ClusterConfig, ClusterConfigInput } from '../../config/schema/schema.ts'
+import { ensureSecrets } from '../../config/secrets.ts'
+import { textOf } from '../../config/text-of.ts'
+import { replaceFile } from '../../config/whole-file.ts'
+import { readRecord, removeRecord } from './cluster-record.ts'
+import { withLaunchLock } from './launch-lock.ts'
+import { isRunning } from './node-process.ts'
+import { RunningCluster, type SpawnOptions, type WaitOptions } from './running-cluster.ts'
+import { nodesOf } from './set-change.ts'
+import { refuseUsedPorts } from './used-ports.ts'
+
+export interface StartOptions extends WaitOptions, SpawnOptions {
+  /** A file, or the configuration itself. It is copied into the data folder. */
+  readonly config: string | ClusterConfigInput
+  readonly dataDirectory?: string
+  /** Called when the processes are started, before the wait for readiness. */
+  readonly onStarted?: (cluster: RunningCluster) => void
+  /** Aborted during the cleanup after a failed start: kill the remaining processes immediately. */
+  readonly hurry?: AbortSignal
+}
+
+/**
+ * Starts each node of a configuration in a separate process and waits until the cluster is ready.
+ * If that fails, all started processes are stopped. Throws CONFIG_INVALID, ALREADY_RUNNING (nodes
+ * of this data folder are running, or ports are in use), NODE_FAILED, TIMEOUT.
+ */
+export async function startCluster(options: StartOptions): Promise<RunningCluster> {
+  const folder = dataFolder(options.dataDirectory ?? defaultDataDirectory)
+  const text = configText(options.config)
+  mkdirSync(folder.root, { recursive: true, mode: 0o700 })
+  const { cluster, failure } = await withLaunchLock(folder, async () => {
+    refuseIfRunning(folder)
+    refuseToForget(folder, text)
+    ensureSecrets(folder.root)
+    if (textOf(folder.configFile) !== text) replaceFile(folder.configFile, text)
+    removeRecord(folder)
+    await refuseUsedPorts(checkConfigText(text).config!, folder.configFile)
+    const cluster = new RunningCluster(folder.root, options)
+    try {
+      cluster.spawnAll()
+      return { cluster }
+    } catch (failure) {
+      // Thrown after the lock is released, because stopping the nodes needs it.
+      return { cluster, failure }
+    }
+  })
+  try {
+    if (failure !== undefined) throw failure
+    options.onStarted?.(cluster)
+    await cluster.waitReady(options)
+    return cluster
+  } catch (error) {
+    await cluster.stopAll(options.hurry === undefined ? {} : { hurry: options.hurry })
+    cluster.close()
+    throw error
+  }
+}
+
+/**
+ * The cluster that was started from a data folder. Throws NOT_RUNNING when there is none or all its
+ * processes have ended.
+ */
+export function openCluster(dataDirectory = defaultDataDirectory): RunningCluster {
+  const folder = dataFolder(dataDirectory)
+  if (livingNodes(folder).length > 0) return new RunningCluster(folder.root)
+  const facts = { folder: folder.root }
+  throw new RingsetError('NOT_RUNNING', `no cluster runs from ${folder.root}`, facts)
+}
+
+/** The record may be outdated, for example after a restart of the machine. */
+function livingNodes(folder: DataFolder): string[] {
+  const nodes = readRecord(folder)?.nodes ?? []
+  return nodes.filter(node => isRunning(node, folder)).map(({ id }) => id)
+}
+
+function refuseIfRunning(folder: DataFolder): void {
+  const living = livingNodes(folder)
+  if (living.length === 0) return
+  const text = `${living.length} nodes are running from ${folder.root}: ${living.join(', ')}`
+  throw new RingsetError('ALREADY_RUNNING', text, { folder: folder.root })
+}
+
+/**
+ * Rejects a configuration that lacks a set with data: a set that was added later is only in the
+ * copy in the data folder.
+ */
+function refuseToForget(folder: DataFolder, text: string): void {
+  if (!existsSync(folder.configFile)) return
+  const before = checkConfigText(readYaml(folder.configFile)).config
+  const after = checkConfigText(text).config
+  if (before === undefined || before.cluster.name !== after?.cluster.name) {
+    if (!existsSync(folder.nodesFolder)) return
+    if (before === undefined) {
+      const text = `${folder.configFile} is invalid, and it may contain sets that were added later: repair or remove it`
+      throw new RingsetError('CONFIG_INVALID', text)
+    }
+    const text = `${folder.root} contains the data of cluster ${before.cluster.name}: choose another folder with --data`
+    throw new RingsetError('WRONG_CLUSTER', text)
+  }
+  refuseToRedivide(folder, before, after)
+  const lost = before.sets.find(({ id }) => {
+    const kept = after.sets.some(set => set.id === id)
+    return !kept && nodesOf(before, id).some(node => existsSync(folder.nodeFolder(node.id)))
+  })
+  if (lost === undefined) return
+  const own = folder.configFile
+  const known = `which has data and is in ${own}: omit -c, or add the set to your file`
+  throw new RingsetError('CONFIG_INVALID', `the configuration lacks set ${lost.id}, ${known}`)
+}
+
+/** All data on disk is sorted by slot, so the division into slots cannot change. */
+function refuseToRedivide(folder: DataFolder, before: ClusterConfig, after: ClusterConfig): void {
+  if (before.nodes.every(({ id }) => !existsSync(folder.nodeFolder(id)))) return
+  for (const field of ['slotCount', 'tenants'] as const) {
+    if (isDeepStrictEqual(sorted(before.cluster[field]), sorted(after.cluster[field]))) continue
+    const text = `cluster.${field} is fixed at the first start; ${folder.configFile} contains the original value`
+    throw new RingsetError('CONFIG_INVALID', text)
+  }
+}
+
+function sorted(value: number | ClusterConfig['cluster']['tenants']): unknown {
+  return typeof value === 'number' ? value : [...value].sort((a, b) => (a.id < b.id ? -1 : 1))
+}
+
+/** All nodes, and the commands that stop them, read the same copy in the data folder. */
+function configText(config: string | ClusterConfigInput): string {
+  if (typeof config === 'string') {
+    loadConfig(config)
+    return readYaml(config)
+  }
+  parseConfig(config)
+  return `${JSON.stringify(config, null, 2)}\n`
+}

@@ -1,0 +1,45 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { type DataFolder, dataFolder } from '../../config/data-folder.ts'
+import { isRunning, signalNode, spawnNode, waitGone } from './node-process.ts'
+
+const idle = ['-e', 'setInterval(() => {}, 1000)']
+let folder: DataFolder
+
+beforeEach(() => {
+  folder = dataFolder(mkdtempSync(join(tmpdir(), 'ringset-node-process-')))
+})
+
+afterEach(() => rmSync(folder.root, { recursive: true, force: true }))
+
+describe('a process of a node', () => {
+  it('counts as running from its start, including exec, until it is killed', async () => {
+    const becomesManyTimes = Array.from({ length: 50 }, () => 'env')
+    const node = spawnNode('n1', folder, idle, () => {}, becomesManyTimes)
+    try {
+      let looks = 0
+      let missed = 0
+      const untilMs = performance.now() + 250
+      while (performance.now() < untilMs) {
+        looks++
+        if (!isRunning(node, folder)) missed++
+      }
+      expect(looks).toBeGreaterThan(0)
+      expect(missed).toBe(0)
+    } finally {
+      signalNode(node, folder, 'SIGKILL')
+      expect(await waitGone(node, folder, 10_000)).toBe(true)
+    }
+  })
+
+  it('counts as ended when it is a zombie', () => {
+    const node = spawnNode('n1', folder, idle, () => {})
+    expect(signalNode(node, folder, 'SIGKILL')).toBe(true)
+    // Without a turn of the event loop, the process stays a zombie.
+    const untilMs = performance.now() + 10_000
+    while (isRunning(node, folder) && performance.now() < untilMs);
+    expect(isRunning(node, folder)).toBe(false)
+  })
+})

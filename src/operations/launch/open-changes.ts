@@ -1,0 +1,119 @@
+import { mkdirSync, rmSync } from 'node:fs'
+import { dirname } from 'node:path'
+import { RingsetError } from '../../base/errors.ts'
+import type { DataFolder } from '../../config/data-folder.ts'
+import { textOf } from '../../config/text-of.ts'
+import { replaceFile } from '../../config/whole-file.ts'
+import { holderLives, ownHolder } from './launch-lock.ts'
+
+/** A change that a drill must undo at its end. `slot`: `home` is the original set. */
+export type OpenChange =
+  | { readonly kind: 'node' | 'gateway'; readonly id: string }
+  | { readonly kind: 'slot'; readonly id: string; readonly home: string }
+
+/** The drill, and its connection to the cluster. */
+export interface DrillIdentity {
+  readonly scenario: string
+  /** Control address, if the drill does not use the data folder. */
+  readonly connect?: string | undefined
+  readonly credential?: string | undefined
+}
+
+export interface DrillRecord extends DrillIdentity {
+  readonly version: 1
+  /** In the format of a lock file. */
+  readonly holder: string
+  readonly changes: readonly OpenChange[]
+}
+
+/**
+ * Changes that a drill has made to a cluster and not undone yet. Each change is written to
+ * `drill.json` first, so that `ringset doctor` and `ringset chaos undo` find it if the drill is
+ * killed.
+ */
+export class OpenChanges {
+  readonly #changes = new Map<string, OpenChange>()
+  readonly #file: string | undefined
+  readonly #drill: DrillIdentity
+
+  /** @param folder undefined if the cluster ends with the drill; then nothing is written. */
+  constructor(folder?: DataFolder, drill: DrillIdentity = { scenario: '' }) {
+    this.#file = folder?.drillFile
+    this.#drill = drill
+  }
+
+  /** Call it before the change. If a slot moves again, its first home is kept. */
+  begin(changes: readonly OpenChange[]): void {
+    const before = this.#changes.size
+    for (const change of changes) {
+      const key = keyOf(change)
+      if (!this.#changes.has(key)) this.#changes.set(key, change)
+    }
+    if (this.#changes.size > before) this.#save()
+  }
+
+  /** Call it after the change was undone. */
+  end(changes: readonly Pick<OpenChange, 'kind' | 'id'>[]): void {
+    const ended = changes.filter(change => this.#changes.delete(keyOf(change)))
+    if (ended.length > 0) this.#save()
+  }
+
+  of<K extends OpenChange['kind']>(kind: K): Extract<OpenChange, { kind: K }>[] {
+    const all = [...this.#changes.values()]
+    return all.filter((one): one is Extract<OpenChange, { kind: K }> => one.kind === kind)
+  }
+
+  #save(): void {
+    if (this.#file === undefined) return
+    if (this.#changes.size === 0) {
+      rmSync(this.#file, { force: true })
+      return
+    }
+    const changes = [...this.#changes.values()]
+    const record: DrillRecord = { version: 1, ...this.#drill, holder: ownHolder(), changes }
+    // With a control address, the folder may not exist yet.
+    mkdirSync(dirname(this.#file), { recursive: true, mode: 0o700 })
+    replaceFile(this.#file, `${JSON.stringify(record)}\n`)
+  }
+}
+
+/** Undefined when no drill has changes to undo. Throws RECORD_DAMAGED. */
+export function readDrill(folder: DataFolder): DrillRecord | undefined {
+  const text = textOf(folder.drillFile)
+  if (text === undefined) return undefined
+  try {
+    const record = JSON.parse(text) as DrillRecord
+    const { version, holder, changes } = record
+    if (version === 1 && typeof holder === 'string' && changes.every(isChange)) return record
+  } catch {
+    // Invalid JSON is reported like any invalid content below.
+  }
+  const file = folder.drillFile
+  throw new RingsetError('RECORD_DAMAGED', `${file} is malformed`, { file })
+}
+
+function isChange(change: OpenChange): boolean {
+  if (typeof change.id !== 'string') return false
+  if (change.kind === 'slot') return typeof change.home === 'string'
+  return change.kind === 'node' || change.kind === 'gateway'
+}
+
+export function drillLives({ holder }: DrillRecord): boolean {
+  return holderLives(holder)
+}
+
+/** For messages: `nodes ended or paused: s1-a; slots moved to other sets: 12`. */
+export function changesText(changes: readonly OpenChange[]): string {
+  const ids = (kind: OpenChange['kind']): string[] =>
+    changes.filter(change => change.kind === kind).map(({ id }) => id)
+  const [nodes, gateways, slots] = [ids('node'), ids('gateway'), ids('slot')]
+  return [
+    ...(nodes.length === 0 ? [] : [`nodes ended or paused: ${nodes.join(', ')}`]),
+    ...(gateways.length === 0 ? [] : [`gateways draining: ${gateways.join(', ')}`]),
+    ...(slots.length === 0 ? [] : [`slots moved to other sets: ${slots.length}`])
+  ].join('; ')
+}
+
+function keyOf({ kind, id }: Pick<OpenChange, 'kind' | 'id'>): string {
+  return `${kind} ${id}`
+}

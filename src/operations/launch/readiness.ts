@@ -1,0 +1,96 @@
+import { type ClusterConfig, type NodeConfig, setOfRole } from '../../config/schema/schema.ts'
+import type { ClusterSample } from '../control/cluster-control.ts'
+import { type ClusterStatus, clusterStatus } from '../control/cluster-status.ts'
+import type { NodeStatus } from '../control/control-source.ts'
+
+export interface Readiness {
+  readonly ready: boolean
+  /** Fulfilled conditions, of `total`. */
+  readonly done: number
+  readonly total: number
+  /** The conditions that are not fulfilled. */
+  readonly waitingFor: readonly string[]
+  readonly status: ClusterStatus
+}
+
+/**
+ * A cluster is ready when every node is running, every group except those of lost sets has a
+ * leader, and the table lists every process with its present boot id.
+ */
+export function readiness(config: ClusterConfig, sample: ClusterSample): Readiness {
+  const status = clusterStatus(sample)
+  const checks: [string, boolean][] = []
+  for (const node of config.nodes) {
+    const live = sample.nodes.find(({ id }) => id === node.id)?.status
+    const runs = live?.state === 'running' && live.nodeId === node.id
+    checks.push([`node ${node.id} runs`, runs])
+    for (const [process, bootId] of tableEntries(node, sample, live)) {
+      checks.push([`${process} is in the table`, runs && bootId === live.bootId])
+    }
+  }
+  checks.push(['the arbiter has a leader', status.arbiter.leader !== null])
+  for (const { id } of config.sets) {
+    const set = status.sets.find(one => one.id === id)
+    if (set?.state === 'lost') continue
+    const leader = set?.router.leader ?? null
+    checks.push([`set ${id} has a leader`, leader !== null])
+  }
+  const waitingFor = checks.filter(([, ok]) => !ok).map(([what]) => what)
+  const done = checks.length - waitingFor.length
+  return { ready: waitingFor.length === 0, done, total: checks.length, waitingFor, status }
+}
+
+/**
+ * Sets that are in the configuration but not in the table, because of an unfinished `set add` or
+ * `set remove`. Their processes stay idle until it is finished.
+ */
+export function unlistedSets({ sets }: ClusterConfig, { table }: ClusterSample): string[] {
+  const known = table?.sets.map(({ id }) => id)
+  return known === undefined ? [] : sets.map(({ id }) => id).filter(id => !known.includes(id))
+}
+
+/** A configuration without the roles of some sets. */
+export function withoutRolesOf(config: ClusterConfig, setIds: readonly string[]): ClusterConfig {
+  const nodes = config.nodes.map(node => {
+    const roles = node.roles.filter(role => !setIds.includes(setOfRole(role) ?? ''))
+    return { ...node, roles }
+  })
+  return { ...config, nodes, sets: config.sets.filter(({ id }) => !setIds.includes(id)) }
+}
+
+/**
+ * The processes of a node that the table should list, with their boot id in the table (0 when the
+ * table does not list them as up).
+ */
+function tableEntries(
+  node: NodeConfig,
+  { table }: ClusterSample,
+  live: NodeStatus | undefined
+): [string, number][] {
+  return node.roles.flatMap((role): [string, number][] => {
+    if (role.role === 'arbiter' || role.role === 'entry') return []
+    const set = table?.sets.find(({ id }) => id === role.set)
+    if (role.role === 'router') {
+      if (isOutside(live, role.set)) return []
+      const entry = set?.routers.find(({ replicaId }) => replicaId === role.replica)
+      return [[`router ${role.set}/${role.replica}`, upBootId(entry)]]
+    }
+    const list = role.role === 'transfer' ? set?.transfers : set?.logics
+    return [[`${role.role} ${role.id}`, upBootId(list?.find(({ id }) => id === role.id))]]
+  })
+}
+
+/** Whether the node's replica of a set waits to be added, or was removed. */
+function isOutside(live: NodeStatus | undefined, setId: string): boolean {
+  const membership = live?.routers.find(({ set }) => set === setId)?.raft?.membership
+  return membership === 'waiting' || membership === 'removed'
+}
+
+function upBootId(entry: { readonly state: string; readonly bootId: number } | undefined): number {
+  return entry === undefined || entry.state === 'down' ? 0 : entry.bootId
+}
+
+/** Whether a node is running with this process id. */
+export function nodeRuns(status: NodeStatus | undefined, pid: number): boolean {
+  return status?.state === 'running' && status.pid === pid
+}

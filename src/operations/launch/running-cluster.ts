@@ -1,0 +1,376 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { RingsetError } from '../../base/errors.ts'
+import { hostPort } from '../../base/host-port.ts'
+import { readYaml } from '../../config/checked-yaml.ts'
+import { checkConfigText, loadConfig } from '../../config/config.ts'
+import { type DataFolder, dataFolder } from '../../config/data-folder.ts'
+import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
+import { readSecrets } from '../../config/secrets.ts'
+import { ClusterControl, type ClusterSample, type NodePlace } from '../control/cluster-control.ts'
+import { type ClusterStatus, clusterStatus } from '../control/cluster-status.ts'
+import type { ControlClient } from '../control/control-client.ts'
+import { foreignTables, issuedTable } from '../control/issued-tables.ts'
+import { type ClusterRecord, readRecord, removeRecord, writeRecord } from './cluster-record.ts'
+import { programArguments } from './entry.ts'
+import { withLaunchLock } from './launch-lock.ts'
+import { lowerPriority } from './lower-priority.ts'
+import {
+  type Ending,
+  isRunning,
+  logTail,
+  type NodeProcess,
+  signalNode,
+  spawnNode,
+  waitGone
+} from './node-process.ts'
+import { nodeRuns, type Readiness, readiness, unlistedSets, withoutRolesOf } from './readiness.ts'
+
+/** How a node ended. */
+export interface StopReport {
+  readonly id: string
+  readonly pid: number
+  /**
+   * `stopped`: after SIGTERM · `killed`: SIGKILL was needed · `gone`: it was not running · `stuck`:
+   * still running after SIGKILL.
+   */
+  readonly how: 'stopped' | 'killed' | 'gone' | 'stuck'
+  readonly ms: number
+}
+
+export interface WaitOptions {
+  /** Timeout of the whole wait. */
+  readonly timeoutMs?: number
+  readonly onProgress?: (progress: Readiness) => void
+  readonly signal?: AbortSignal
+}
+
+export interface StopOptions {
+  /** Timeout of each phase, after which its processes are killed. */
+  readonly timeoutMs?: number
+  readonly onStopped?: (report: StopReport) => void
+  /** Aborted: kill the remaining processes immediately. */
+  readonly hurry?: AbortSignal
+}
+
+/** How the processes of nodes are started. */
+export interface SpawnOptions {
+  /**
+   * Arguments of `process.execPath` before `node run ID …`. Default: those of the present program.
+   */
+  readonly program?: readonly string[]
+  /**
+   * Command prefix of a node, such as `ip netns exec NAME`. It must replace itself by the node
+   * (exec).
+   */
+  readonly enter?: (id: string) => readonly string[]
+  /** Lowers the priority of the nodes, see `lowerPriority`. Default: unchanged. */
+  readonly niceness?: number
+}
+
+const readyTimeoutMs = 60_000
+const stopTimeoutMs = 15_000
+const killTimeoutMs = 5_000
+const endingMs = 1_000
+const pollMs = 100
+
+/**
+ * A cluster that was started from a data folder: its processes and their control connections. All
+ * state is on disk, so several instances may use one cluster.
+ */
+export class RunningCluster {
+  #config: ClusterConfig
+  #configText: string
+  readonly control: ClusterControl
+  readonly #folder: DataFolder
+  readonly #spawning: SpawnOptions
+  /** The endings of the processes that this one started, by process id. */
+  readonly #endings = new Map<number, Promise<Ending>>()
+  /** Process ids that this instance has stopped or tried to stop. */
+  readonly #endedHere = new Set<number>()
+
+  constructor(dataDirectory: string, spawning: SpawnOptions = {}) {
+    this.#spawning = spawning
+    this.#folder = dataFolder(dataDirectory)
+    this.#configText = readYaml(this.#folder.configFile)
+    this.#config = loadConfig(this.#folder.configFile)
+    const { credential } = readSecrets(dataDirectory)
+    const nodes = placesOf(this.#config)
+    this.control = new ClusterControl({ nodes, credential, timeoutMs: 2000 })
+  }
+
+  /** The configuration of the last `refresh`. */
+  get config(): ClusterConfig {
+    return this.#config
+  }
+
+  /**
+   * Reads the configuration again: sets may have been added or removed. An invalid file, for
+   * example during an edit, is ignored.
+   */
+  refresh(): void {
+    const text = readYaml(this.#folder.configFile)
+    if (text === this.#configText) return
+    const { config } = checkConfigText(text)
+    if (config === undefined) return
+    this.#config = config
+    this.#configText = text
+    this.control.setNodes(placesOf(this.#config))
+  }
+
+  get dataDirectory(): string {
+    return this.#folder.root
+  }
+
+  /** The control client of one node. Throws NODE_UNKNOWN. */
+  node(id: string): ControlClient {
+    return this.control.node(id)
+  }
+
+  /** All recorded processes, running or not. */
+  processes(): readonly NodeProcess[] {
+    return this.#record().nodes
+  }
+
+  /** Processes that have ended, but were not stopped by this instance. */
+  endedByThemselves(): NodeProcess[] {
+    return this.processes().filter(node => {
+      return !this.#endedHere.has(node.pid) && !isRunning(node, this.#folder)
+    })
+  }
+
+  /** How a process ended: `SIGKILL`, `exit code 1`. Undefined unless this instance started it. */
+  async endingOf({ pid }: NodeProcess): Promise<string | undefined> {
+    // The process can disappear shortly before its exit event arrives.
+    const ending = await Promise.race([this.#endings.get(pid), sleep(endingMs)])
+    return ending === undefined ? undefined : (ending.signal ?? `exit code ${ending.code}`)
+  }
+
+  isRunning(id: string): boolean {
+    const known = this.#process(id)
+    return known !== undefined && isRunning(known, this.#folder)
+  }
+
+  async status(): Promise<ClusterStatus> {
+    return clusterStatus(await this.control.sample())
+  }
+
+  /**
+   * Waits until every node is running, every group has a leader and every process is in the table,
+   * except for sets that the table does not list. Throws TIMEOUT, NODE_FAILED or EPOCH_CONFLICT.
+   */
+  async waitReady(options: WaitOptions = {}): Promise<Readiness> {
+    const { timeoutMs = readyTimeoutMs, onProgress, signal } = options
+    const endMs = performance.now() + timeoutMs
+    for (;;) {
+      const sample = await this.control.sample()
+      const unlisted = unlistedSets(this.config, sample)
+      const progress = readiness(withoutRolesOf(this.config, unlisted), sample)
+      onProgress?.(progress)
+      if (progress.ready) return progress
+      for (const { id } of this.config.nodes) await this.#mustLive(id)
+      if (signal?.aborted) throw new RingsetError('CANCELLED', 'stopped while starting')
+      await this.#mustAgree(sample)
+      if (performance.now() > endMs) {
+        const missing = progress.waitingFor.slice(0, 3).join('; ')
+        const text = `not ready after ${timeoutMs} ms, missing ${progress.waitingFor.length}: ${missing}`
+        throw new RingsetError('TIMEOUT', text)
+      }
+      await sleep(pollMs)
+    }
+  }
+
+  /**
+   * Throws EPOCH_CONFLICT when nodes have a newer table than the leader of the arbiters. The
+   * arbiters change nothing in that state.
+   */
+  async #mustAgree(sample: ClusterSample): Promise<void> {
+    const givenUp = sample.nodes.some(({ status }) => status?.metrics.arbiter_state_lost_total)
+    const issued = givenUp ? await issuedTable(this.control, sample) : undefined
+    const foreign = issued && foreignTables(sample, issued)
+    if (foreign !== undefined) throw new RingsetError('EPOCH_CONFLICT', foreign)
+  }
+
+  /** Starts all stopped nodes. The caller holds the launch lock and waits with `waitReady`. */
+  spawnAll(): void {
+    for (const { id } of this.config.nodes) if (!this.isRunning(id)) this.#spawn(id)
+  }
+
+  /**
+   * Starts one node and waits until it reports that it is running. Throws ALREADY_RUNNING, TIMEOUT,
+   * NODE_FAILED.
+   */
+  async startNode(id: string, { timeoutMs = readyTimeoutMs }: WaitOptions = {}): Promise<void> {
+    this.#nodeConfig(id)
+    const started = await withLaunchLock(this.#folder, async () => {
+      // Another process has stopped the cluster. A new node would be missing in its result.
+      if (readRecord(this.#folder) === undefined) {
+        throw new RingsetError('NOT_RUNNING', `the cluster of ${this.#folder.root} was stopped`)
+      }
+      if (this.isRunning(id))
+        throw new RingsetError('ALREADY_RUNNING', `node ${id} is already running`)
+      return this.#spawn(id)
+    })
+    const endMs = performance.now() + timeoutMs
+    for (;;) {
+      const status = await this.node(id)
+        .status()
+        .catch(() => undefined)
+      if (nodeRuns(status, started.pid)) return
+      await this.#mustLive(id)
+      if (performance.now() > endMs) {
+        throw new RingsetError('TIMEOUT', `node ${id} is not running after ${timeoutMs} ms`)
+      }
+      await sleep(pollMs)
+    }
+  }
+
+  /** Stops nodes permanently and removes them from the record. */
+  async retireNodes(ids: readonly string[]): Promise<StopReport[]> {
+    return withLaunchLock(this.#folder, async () => {
+      const due = this.#record().nodes.filter(({ id }) => ids.includes(id))
+      const reports = await Promise.all(due.map(node => this.#end(node, stopTimeoutMs)))
+      const record = this.#record()
+      writeRecord(this.#folder, {
+        ...record,
+        nodes: record.nodes.filter(({ id }) => {
+          return !ids.includes(id) || reports.some(one => one.id === id && one.how === 'stuck')
+        })
+      })
+      return reports
+    })
+  }
+
+  /** Sends SIGTERM, then SIGKILL after the timeout. */
+  async stopNode(id: string, timeoutMs = stopTimeoutMs): Promise<StopReport> {
+    return this.#end(this.#alive(id), timeoutMs)
+  }
+
+  /** Sends SIGKILL and waits until the process has ended. */
+  async killNode(id: string): Promise<StopReport> {
+    return this.#end(this.#alive(id), 0)
+  }
+
+  /** Sends SIGSTOP: the process exists but does nothing, as on a stalled machine. */
+  pauseNode(id: string): void {
+    signalNode(this.#alive(id), this.#folder, 'SIGSTOP')
+  }
+
+  resumeNode(id: string): void {
+    signalNode(this.#alive(id), this.#folder, 'SIGCONT')
+  }
+
+  /**
+   * Stops all nodes: gateways and logic services first, then routers, then arbiters, because
+   * earlier phases depend on later ones. Kills processes after the timeout.
+   */
+  async stopAll(options: StopOptions = {}): Promise<StopReport[]> {
+    const { timeoutMs = stopTimeoutMs, onStopped, hurry } = options
+    const reports: StopReport[] = []
+    await withLaunchLock(this.#folder, async () => {
+      this.refresh()
+      const running = this.#record().nodes
+      for (const phase of [0, 1, 2]) {
+        const due = running.filter(({ id }) => this.#phase(id) === phase)
+        const ended = due.map(async node => {
+          const report = await this.#end(node, timeoutMs, hurry)
+          onStopped?.(report)
+          return report
+        })
+        reports.push(...(await Promise.all(ended)))
+      }
+      if (!reports.some(({ how }) => how === 'stuck')) removeRecord(this.#folder)
+    })
+    return reports
+  }
+
+  /** Closes the control connections. The processes keep running. */
+  close(): void {
+    this.control.close()
+  }
+
+  #phase(id: string): number {
+    const roles =
+      this.config.nodes.find(node => node.id === id)?.roles.map(({ role }) => role) ?? []
+    if (roles.includes('arbiter')) return 2
+    return roles.includes('router') ? 1 : 0
+  }
+
+  async #end(node: NodeProcess, gracefulMs: number, hurry?: AbortSignal): Promise<StopReport> {
+    const startMs = performance.now()
+    const report = (how: StopReport['how']): StopReport => {
+      return { id: node.id, pid: node.pid, how, ms: Math.round(performance.now() - startMs) }
+    }
+    if (!isRunning(node, this.#folder)) return report('gone')
+    this.#endedHere.add(node.pid)
+    if (gracefulMs > 0) {
+      signalNode(node, this.#folder, 'SIGTERM')
+      // A paused process handles SIGTERM only after SIGCONT.
+      signalNode(node, this.#folder, 'SIGCONT')
+      if (await waitGone(node, this.#folder, gracefulMs, hurry)) return report('stopped')
+    }
+    signalNode(node, this.#folder, 'SIGKILL')
+    return report((await waitGone(node, this.#folder, killTimeoutMs)) ? 'killed' : 'stuck')
+  }
+
+  #spawn(id: string): NodeProcess {
+    let ended!: (ending: Ending) => void
+    const ending = new Promise<Ending>(resolve => {
+      ended = resolve
+    })
+    const { program = programArguments(), enter, niceness } = this.#spawning
+    const spawned = spawnNode(id, this.#folder, program, ended, enter?.(id))
+    if (niceness !== undefined) void lowerPriority(spawned.pid, niceness)
+    this.#endings.set(spawned.pid, ending)
+    const record = this.#record()
+    const others = record.nodes.filter(node => node.id !== id)
+    try {
+      writeRecord(this.#folder, { ...record, nodes: [...others, spawned] })
+    } catch (error) {
+      // Without a record, later commands could not find the process.
+      signalNode(spawned, this.#folder, 'SIGKILL')
+      throw error
+    }
+    return spawned
+  }
+
+  #record(): ClusterRecord {
+    const { name } = this.config.cluster
+    return readRecord(this.#folder) ?? { version: 1, cluster: name, nodes: [] }
+  }
+
+  #process(id: string): NodeProcess | undefined {
+    return this.#record().nodes.find(node => node.id === id)
+  }
+
+  #nodeConfig(id: string): NodeConfig {
+    const found = this.config.nodes.find(node => node.id === id)
+    if (found !== undefined) return found
+    const known = this.config.nodes.map(node => node.id).join(', ')
+    throw new RingsetError('NODE_UNKNOWN', `there is no node ${id}; the nodes are ${known}`, { id })
+  }
+
+  #alive(id: string): NodeProcess {
+    this.#nodeConfig(id)
+    const known = this.#process(id)
+    if (known !== undefined && isRunning(known, this.#folder)) return known
+    throw new RingsetError('NOT_RUNNING', `node ${id} is not running`, { id })
+  }
+
+  async #mustLive(id: string): Promise<void> {
+    const known = this.#process(id)
+    if (known !== undefined && isRunning(known, this.#folder)) return
+    const ending = known && (await this.endingOf(known))
+    const how = ending === undefined ? '' : ` (${ending})`
+    const last = logTail(id, this.#folder).at(-1)?.slice(0, 300) ?? 'its log is empty'
+    // SIGKILL comes from outside the process, so its log does not have the cause.
+    const cause = ending === 'SIGKILL' ? '' : `: ${last}`
+    throw new RingsetError('NODE_FAILED', `node ${id} has ended${how}${cause}`, { id })
+  }
+}
+
+function placesOf({ nodes }: ClusterConfig): NodePlace[] {
+  return nodes.map(({ id, host, controlPort }) => ({
+    id,
+    controlAddress: hostPort(host, controlPort)
+  }))
+}

@@ -1,0 +1,161 @@
+import { existsSync, readFileSync, rmSync } from 'node:fs'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { RingsetError } from '../../base/errors.ts'
+import { hostPort } from '../../base/host-port.ts'
+import { readYaml } from '../../config/checked-yaml.ts'
+import { type DataFolder, dataFolder } from '../../config/data-folder.ts'
+import { withoutSet, withSet } from '../../config/edit-config.ts'
+import { type ClusterConfig, type NodeConfig, setOfRole } from '../../config/schema/schema.ts'
+import { replaceFile } from '../../config/whole-file.ts'
+import type { ClusterControl } from '../control/cluster-control.ts'
+import type { NewSet, SetOperator } from '../control/operators/set-operator.ts'
+import { withLaunchLock } from './launch-lock.ts'
+import { readiness } from './readiness.ts'
+import type { RunningCluster, StopReport } from './running-cluster.ts'
+import type { SetLayout } from './set-layout.ts'
+
+export interface ServeOptions {
+  readonly timeoutMs?: number
+  readonly signal?: AbortSignal | undefined
+  /** Called with a description of the condition that is waited for. */
+  readonly onWait?: ((text: string) => void) | undefined
+}
+
+const serveTimeoutMs = 60_000
+const pollMs = 200
+
+/**
+ * A set of a configuration, in the form for the routing table. Replicas with `join` are added later
+ * by an operator. Throws SET_UNKNOWN.
+ */
+export function newSetOf(config: ClusterConfig, setId: string): NewSet {
+  const set = config.sets.find(({ id }) => id === setId)
+  if (set === undefined) {
+    throw new RingsetError('SET_UNKNOWN', `the configuration has no set ${setId}`, { set: setId })
+  }
+  const routers = config.nodes.flatMap(({ id: node, host, peerPort, roles }) =>
+    roles.flatMap(role =>
+      role.role === 'router' && role.set === setId && !role.join
+        ? [{ replica: role.replica, node, address: hostPort(host, peerPort) }]
+        : []
+    )
+  )
+  return { id: setId, zone: set.zone, weight: set.weight, routers }
+}
+
+/** The nodes that have a role of a set. */
+export function nodesOf({ nodes }: ClusterConfig, setId: string): NodeConfig[] {
+  return nodes.filter(({ roles }) => roles.some(role => setOfRole(role) === setId))
+}
+
+/**
+ * Adds a set whose nodes are starting to the table, and waits until it is in service. Throws the
+ * errors of `SetOperator.add`, TIMEOUT, CANCELLED.
+ */
+export async function enlistSet(
+  control: ClusterControl,
+  config: ClusterConfig,
+  setId: string,
+  { operator, ...serve }: ServeOptions & { readonly operator: Pick<SetOperator, 'table' | 'add'> }
+): Promise<void> {
+  await waitServing(control, config, setId, { ...serve, listed: false })
+  const listed = (await operator.table()).sets.find(({ id }) => id === setId)
+  if (listed?.state !== 'active') await operator.add(newSetOf(config, setId))
+  await waitServing(control, config, setId, { ...serve, listed: true })
+}
+
+/**
+ * Waits until the nodes of a set are running and, if the table lists the set, until it is in
+ * service. Throws TIMEOUT, CANCELLED.
+ */
+async function waitServing(
+  control: ClusterControl,
+  config: ClusterConfig,
+  setId: string,
+  options: ServeOptions & { readonly listed: boolean }
+): Promise<void> {
+  const { timeoutMs = serveTimeoutMs, signal, onWait, listed } = options
+  const part = {
+    ...config,
+    sets: config.sets.filter(({ id }) => id === setId),
+    nodes: nodesOf(config, setId)
+  }
+  const endMs = performance.now() + timeoutMs
+  for (;;) {
+    const missing = readiness(part, await control.sample()).waitingFor.filter(
+      text => listed || / runs$/.test(text)
+    )
+    if (missing.length === 0) return
+    if (signal?.aborted)
+      throw new RingsetError('CANCELLED', `stopped; set ${setId} is not ready yet`)
+    if (performance.now() > endMs) {
+      const text = `set ${setId} is not ready after ${timeoutMs / 1_000} s, missing: ${missing.slice(0, 3).join('; ')}`
+      throw new RingsetError('TIMEOUT', text)
+    }
+    onWait?.(`waiting until ${missing[0]}`)
+    await sleep(pollMs, undefined, { signal }).catch(() => {})
+  }
+}
+
+/**
+ * Adds a set to the configuration in the data folder, so that this and later commands can start its
+ * nodes.
+ */
+export async function placeSet(cluster: RunningCluster, layout: SetLayout): Promise<void> {
+  const folder = dataFolder(cluster.dataDirectory)
+  await withLaunchLock(folder, async () => {
+    replaceFile(folder.configFile, withSet(readYaml(folder.configFile), layout.set, layout.nodes))
+  })
+  cluster.refresh()
+}
+
+/**
+ * Starts the stopped nodes of a set, one at a time, because each start takes a processor for a
+ * second and the cluster has users. Throws NODE_FAILED, TIMEOUT.
+ */
+export async function startSet(cluster: RunningCluster, setId: string): Promise<void> {
+  for (const { id } of nodesOf(cluster.config, setId)) {
+    if (!cluster.isRunning(id)) await cluster.startNode(id)
+  }
+}
+
+export interface RetiredSet {
+  readonly stopped: readonly StopReport[]
+  /**
+   * Nodes that also have roles of other sets. They drop the roles of this set at their next
+   * restart.
+   */
+  readonly shared: readonly string[]
+}
+
+/**
+ * Stops the nodes that have only roles of this set, and removes the set from the configuration in
+ * the data folder. Their folders stay.
+ */
+export async function retireSet(cluster: RunningCluster, setId: string): Promise<RetiredSet> {
+  const folder = dataFolder(cluster.dataDirectory)
+  const alone = ({ roles }: NodeConfig): boolean => roles.every(role => setOfRole(role) === setId)
+  const nodes = nodesOf(cluster.config, setId)
+  const stopped = await cluster.retireNodes(nodes.filter(alone).map(({ id }) => id))
+  await withLaunchLock(folder, async () => {
+    replaceFile(folder.configFile, withoutSet(readYaml(folder.configFile), setId))
+  })
+  cluster.refresh()
+  forgetSetId(folder, setId)
+  return { stopped, shared: nodes.filter(node => !alone(node)).map(({ id }) => id) }
+}
+
+/** The name that an interrupted `set add` has chosen. */
+export function chosenSetId({ setAddFile }: DataFolder): string | undefined {
+  return existsSync(setAddFile) ? readFileSync(setAddFile, 'utf8').trim() : undefined
+}
+
+/** Stores the chosen name until `forgetSetId`. */
+export function chooseSetId(folder: DataFolder, setId: string): void {
+  replaceFile(folder.setAddFile, `${setId}\n`)
+}
+
+/** Call it when the set is complete. The stored name of another set stays. */
+export function forgetSetId(folder: DataFolder, setId: string): void {
+  if (chosenSetId(folder) === setId) rmSync(folder.setAddFile, { force: true })
+}

@@ -1,0 +1,123 @@
+import { existsSync } from 'node:fs'
+import { RingsetError } from '../../base/errors.ts'
+import type { DataFolder } from '../../config/data-folder.ts'
+import { portsOf } from '../../config/node-ports.ts'
+import { zonesIn } from '../../config/rules/zone-rules.ts'
+import type { ClusterConfig, ClusterConfigInput } from '../../config/schema/schema.ts'
+import { dynamicPortsFrom, freePorts, isFree } from './free-ports.ts'
+
+type NodeInput = ClusterConfigInput['nodes'][number]
+
+/** Nodes of a set with their roles, as in cluster-configs/local.yaml. */
+export interface SetLayout {
+  readonly set: ClusterConfigInput['sets'][number]
+  readonly nodes: readonly NodeInput[]
+}
+
+const firstPort = 7_101
+const loopback = '127.0.0.1'
+
+/**
+ * A name for a new set: `s` and the number after the highest one in the configuration, the table
+ * and old folders.
+ */
+export function freeSetId(
+  config: ClusterConfig,
+  used: readonly string[],
+  folder: DataFolder
+): string {
+  const known = new Set([...used, ...config.sets.map(({ id }) => id)])
+  const numbers = [...known].map(id => Number(/^s(\d{1,9})$/.exec(id)?.[1] ?? 0))
+  for (let number = Math.max(0, ...numbers) + 1; ; number++) {
+    const id = `s${number}`
+    if (!existsSync(folder.nodeFolder(`${id}-a`))) return id
+  }
+}
+
+/**
+ * A set with three routers, two gateways and two logic services in three processes on this machine.
+ * Its ports are free and its names unused. The processes are spread over the zones of the cluster.
+ * Throws USAGE if the cluster uses other machines or a proxy, whose addresses only the user knows.
+ */
+export async function newSetLayout(
+  id: string,
+  weight: number,
+  config: ClusterConfig,
+  folder: DataFolder
+): Promise<SetLayout> {
+  const refuse = (reason: string): never => {
+    const text = `${reason}: first add set ${id} and its nodes to ${folder.configFile}, then repeat the command`
+    throw new RingsetError('USAGE', text)
+  }
+  const far = config.nodes.find(({ host }) => host !== loopback && host !== 'localhost')
+  if (far !== undefined) refuse(`node ${far.id} is on ${far.host}`)
+  for (const role of config.nodes.flatMap(({ roles }) => roles)) {
+    if (role.role !== 'transfer') continue
+    const address = role.wsAddress ?? role.tcpAddress
+    if (address === undefined) continue
+    refuse(
+      `clients reach gateway ${role.id} at ${address}, and new gateways need such addresses too`
+    )
+  }
+  const ports = await portsFor(config, 10)
+  const nodeIds = config.nodes.map(node => node.id)
+  const roleIds = config.nodes.flatMap(({ roles }) =>
+    roles.flatMap(role => (role.role === 'transfer' || role.role === 'logic' ? [role.id] : []))
+  )
+  const zones = zonesByUse(config)
+  const nodes = [1, 2, 3].map((replica): NodeInput => {
+    const nodeId = freeName(`${id}-${'abc'[replica - 1]}`, name => {
+      return nodeIds.includes(name) || existsSync(folder.nodeFolder(name))
+    })
+    const roles: NodeInput['roles'] = [{ role: 'router', set: id, replica }]
+    const [peerPort, controlPort] = [ports.shift()!, ports.shift()!]
+    if (replica < 3) {
+      const transfer = freeName(`${id}-t${replica}`, name => roleIds.includes(name))
+      const logic = freeName(`${id}-l${replica}`, name => roleIds.includes(name))
+      const [tcpPort, wsPort] = [ports.shift()!, ports.shift()!]
+      roles.push({ role: 'transfer', id: transfer, set: id, tcpPort, wsPort })
+      roles.push({ role: 'logic', id: logic, set: id })
+    }
+    const zone = zones[(replica - 1) % zones.length]!
+    return { id: nodeId, peerPort, controlPort, ...(zone !== 'default' && { zone }), roles }
+  })
+  return { set: weight === 1 ? { id } : { id, weight }, nodes }
+}
+
+/**
+ * The zones of the cluster, those with the fewest routers first. With at least three zones, no zone
+ * has a majority then.
+ */
+function zonesByUse(config: ClusterConfig): string[] {
+  const routersIn = (zone: string): number =>
+    config.nodes.filter(
+      node => node.zone === zone && node.roles.some(({ role }) => role === 'router')
+    ).length
+  return zonesIn(config).sort((a, b) => routersIn(a) - routersIn(b))
+}
+
+function freeName(name: string, taken: (name: string) => boolean): string {
+  for (let number = 1; ; number++) {
+    const candidate = number === 1 ? name : `${name}-${number}`
+    if (!taken(candidate)) return candidate
+  }
+}
+
+/**
+ * The ports after the highest one of the cluster, so that its ports form a group. Random free ports
+ * if the cluster uses only ports of the dynamic range.
+ */
+async function portsFor({ nodes }: ClusterConfig, count: number): Promise<number[]> {
+  const used = nodes.flatMap(node => portsOf(node).map(({ port }) => port))
+  const lasting = used.filter(port => port < dynamicPortsFrom)
+  const found: number[] = []
+  let port = lasting.length === 0 ? dynamicPortsFrom : Math.max(firstPort, ...lasting) + 1
+  for (; found.length < count && port < dynamicPortsFrom; port++) {
+    if (!used.includes(port) && (await isFree(port))) found.push(port)
+  }
+  while (found.length < count) {
+    const more = await freePorts(count - found.length)
+    found.push(...more.filter(one => !used.includes(one)))
+  }
+  return found
+}

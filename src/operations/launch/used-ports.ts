@@ -1,0 +1,63 @@
+import { createServer } from 'node:net'
+import { RingsetError } from '../../base/errors.ts'
+import { portsOf } from '../../config/node-ports.ts'
+import type { ClusterConfig } from '../../config/schema/schema.ts'
+
+const shownMax = 3
+/** Tried in this order: as close to the configured ports as possible. */
+const offsets = [1, 2, 5, 10, 20, 50, 100, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000]
+
+interface Port {
+  readonly host: string
+  readonly port: number
+  /** Its field in the configuration. */
+  readonly field: string
+  readonly node: string
+}
+
+/**
+ * Throws ALREADY_RUNNING if another process uses ports of the configuration, and suggests others.
+ * @param file the configuration in the data folder.
+ */
+export async function refuseUsedPorts({ nodes }: ClusterConfig, file: string): Promise<void> {
+  const all = nodes.flatMap(node =>
+    portsOf(node).map(
+      ({ port, path }): Port => ({
+        ...{ host: node.host, port, node: node.id },
+        field: String(path.at(-1))
+      })
+    )
+  )
+  const checked = await Promise.all(all.map(async one => ((await isUsed(one)) ? [one] : [])))
+  const used = checked.flat()
+  if (used.length === 0) return
+  const shown = used.slice(0, shownMax).map(({ port, field, node }) => {
+    return `${port} (\`${field}\` of node ${node})`
+  })
+  const more = used.length > shownMax ? ` and ${used.length - shownMax} more` : ''
+  const offset = await freeOffset(used, new Set(all.map(({ port }) => port)))
+  const others = used.length === 1 ? `${used[0]!.port + offset} is` : `those ${offset} higher are`
+  const hint = offset === 0 ? '' : `; ${others} free`
+  const text = `ports in use: ${shown.join(', ')}${more}. To use others, change ${file}, or the file that you name with -c${hint}`
+  throw new RingsetError('ALREADY_RUNNING', text, { port: used[0]!.port })
+}
+
+/** By how much all these ports can be raised; 0 if no offset was found. */
+async function freeOffset(used: readonly Port[], taken: ReadonlySet<number>): Promise<number> {
+  for (const offset of offsets) {
+    const raised = used.map(one => ({ ...one, port: one.port + offset }))
+    if (raised.some(({ port }) => port > 65_535 || taken.has(port))) continue
+    const states = await Promise.all(raised.map(isUsed))
+    if (!states.includes(true)) return offset
+  }
+  return 0
+}
+
+/** Other errors, such as those of a foreign host, are reported by the node. */
+function isUsed({ host, port }: Port): Promise<boolean> {
+  return new Promise(resolve => {
+    const server = createServer()
+    server.once('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'EADDRINUSE'))
+    server.listen({ host, port, exclusive: true }, () => server.close(() => resolve(false)))
+  })
+}

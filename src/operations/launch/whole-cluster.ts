@@ -1,0 +1,31 @@
+import type { ClusterConfigInput } from '../../config/schema/schema.ts'
+import { freePorts } from './free-ports.ts'
+
+type NodeInput = ClusterConfigInput['nodes'][number]
+type RoleInput = NodeInput['roles'][number]
+
+/**
+ * Three arbiters and, per set, three routers, two gateways and two logic services on free ports, as
+ * in cluster-configs/local.yaml.
+ */
+export async function wholeClusterConfig(setIds: readonly string[]): Promise<ClusterConfigInput> {
+  const ports = await freePorts(setIds.length * 10 + 6)
+  const next = (): number => ports.pop()!
+  const node = (id: string, roles: RoleInput[]): NodeInput => {
+    return { id, peerPort: next(), controlPort: next(), roles }
+  }
+  const nodes: NodeInput[] = []
+  for (const set of setIds) {
+    for (const replica of [1, 2, 3]) {
+      const roles: RoleInput[] = [{ role: 'router', set, replica }]
+      if (replica < 3) {
+        const [tcpPort, wsPort] = [next(), next()]
+        roles.push({ role: 'transfer', id: `${set}-t${replica}`, set, tcpPort, wsPort })
+        roles.push({ role: 'logic', id: `${set}-l${replica}`, set })
+      }
+      nodes.push(node(`${set}-${'abc'[replica - 1]}`, roles))
+    }
+  }
+  for (const replica of [1, 2, 3]) nodes.push(node(`a${replica}`, [{ role: 'arbiter', replica }]))
+  return { cluster: { name: 'bench' }, sets: setIds.map(id => ({ id })), nodes }
+}

@@ -1,0 +1,163 @@
+import { randomBytes } from 'node:crypto'
+import { RingsetError } from '../../base/errors.ts'
+import { readSecrets } from '../../config/secrets.ts'
+import { compileTable } from '../../protocol/table/compile-table.ts'
+import type { TableView } from '../../protocol/table/table-view.ts'
+import { violationsOf } from '../../verify/check/check.ts'
+import {
+  HistoryRecorder,
+  judgementText,
+  onlyMessages
+} from '../../verify/traffic/history-recorder.ts'
+import { Workload } from '../../verify/traffic/workload.ts'
+import type { RunningCluster } from '../launch/running-cluster.ts'
+
+/** What the users of the probe experienced. */
+export interface Proof {
+  readonly acked: number
+  readonly lost: number
+  readonly duplicated: number
+  /** Operations that failed after all retries. */
+  readonly errors: number
+  /** The longest time from the due time of a message to its acknowledgement or delivery. */
+  readonly longestGapMs: number
+  /** No message was lost, duplicated, out of order or rejected. */
+  readonly ok: boolean
+  /** Descriptions of all problems. */
+  readonly findings: readonly string[]
+}
+
+const usersPerSet = 3
+const messagesPerUserAndSecond = 10
+const messagesPerSecondMax = 200
+const settleMs = 30_000
+/**
+ * Reserved for probes. Each name is used once, because a conversation is checked from its first
+ * message.
+ */
+const uidPrefix = 'ringset-probe-'
+
+/**
+ * A few users in every set, on the public client library. They write to each other and record the
+ * outcome.
+ */
+export class Probe {
+  readonly #workload: Workload
+  readonly #history: HistoryRecorder
+
+  private constructor(workload: Workload, history: HistoryRecorder) {
+    this.#workload = workload
+    this.#history = history
+  }
+
+  /** Connects the users and starts their traffic. Throws connection errors. */
+  static async start(cluster: RunningCluster): Promise<Probe> {
+    const table = compileTable(await cluster.control.any(node => node.table()))
+    const history = new HistoryRecorder()
+    const uids = probeUids(table)
+    const workload = new Workload({
+      config: cluster.config,
+      secret: readSecrets(cluster.dataDirectory).secret,
+      table,
+      history,
+      seed: randomBytes(4).readUInt32BE(),
+      uids,
+      plan: {
+        users: uids.length,
+        tenants: 0,
+        secondDevices: 0,
+        messagesPerSecond: Math.min(uids.length * messagesPerUserAndSecond, messagesPerSecondMax),
+        reconnectsPerSecond: 0,
+        newDevicesPerSecond: 0,
+        newUsersPerSecond: 0,
+        largeMessages: 0.01,
+        backends: 0,
+        backendOperationsPerSecond: 1
+      }
+    })
+    try {
+      await workload.connect()
+    } catch (error) {
+      await workload.close()
+      throw error
+    }
+    workload.start()
+    return new Probe(workload, history)
+  }
+
+  get acked(): number {
+    return this.#workload.acked
+  }
+
+  /** Messages that are due but not acknowledged yet. */
+  get waiting(): number {
+    return this.#workload.sent - this.#workload.acked
+  }
+
+  get errors(): number {
+    return sum(this.#workload.errors.values())
+  }
+
+  /** Ends the traffic, waits until all messages have arrived, and checks the history. */
+  async end(): Promise<Proof> {
+    try {
+      await this.#workload.end()
+      const missing = await this.#workload.settle(settleMs)
+      return this.#proof(missing)
+    } finally {
+      await this.close()
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#workload.close()
+  }
+
+  #proof(missing: readonly string[]): Proof {
+    const { acked, errors: codes } = this.#workload
+    const judgement = this.#history.judge(onlyMessages)
+    const took = this.#workload
+      .samples()
+      .flatMap(({ dueMs, ackedMs, deliveredMs }) =>
+        [ackedMs, deliveredMs].filter(atMs => atMs > 0).map(atMs => atMs - dueMs)
+      )
+    const errors = sum(codes.values())
+    const sound = judgement.verdict === 'pass' && missing.length === 0
+    return {
+      acked,
+      lost: violationsOf(judgement, 'loss'),
+      duplicated: violationsOf(judgement, 'duplicates'),
+      errors,
+      longestGapMs: Math.round(took.reduce((most, ms) => Math.max(most, ms), 0)),
+      ok: sound && errors === 0,
+      findings: [
+        ...[...codes].map(([code, times]) => `${code} ${times} times`),
+        ...missing.map(text => `not delivered: ${text}`),
+        ...(sound ? [] : [judgementText(judgement)])
+      ]
+    }
+  }
+}
+
+/** `usersPerSet` users in every set that owns users. */
+function probeUids(table: TableView): string[] {
+  const name = randomBytes(5).toString('hex')
+  const owners = new Set(table.table?.runs.map(({ setId }) => setId))
+  const bySet = new Map([...owners].map(setId => [setId, [] as string[]]))
+  let missing = owners.size * usersPerSet
+  if (missing === 0) throw new RingsetError('NO_TABLE')
+  for (let i = 1; missing > 0; i++) {
+    const uid = `${uidPrefix}${name}-${i}`
+    const uids = bySet.get(table.owner(table.slotOf(uid))?.setId ?? '')
+    if (uids === undefined || uids.length === usersPerSet) continue
+    uids.push(uid)
+    missing--
+  }
+  return [...bySet.values()].flat()
+}
+
+function sum(numbers: Iterable<number>): number {
+  let total = 0
+  for (const number of numbers) total += number
+  return total
+}

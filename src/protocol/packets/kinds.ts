@@ -1,0 +1,336 @@
+import {
+  blob,
+  bool,
+  id48,
+  list,
+  oneOf,
+  optional,
+  struct,
+  text,
+  u8,
+  uint,
+  uintTo,
+  type ValueOf
+} from '../../base/fields.ts'
+import { deviceClasses } from '../device-class.ts'
+import { shareMax } from '../share.ts'
+import { type Kind, kind, type RequestRules } from './kind.ts'
+import {
+  body,
+  cursor,
+  destination,
+  device,
+  deviceId,
+  evictionReasons,
+  hardLimits,
+  historyPage,
+  leaderHint,
+  message,
+  name,
+  notice,
+  page,
+  session,
+  sessionRange,
+  sessionState,
+  slotParts,
+  storedMessage,
+  uid,
+  visibility
+} from './layouts.ts'
+import { ackCodec, sendCodec } from './message-codecs.ts'
+import { requestKinds } from './request-kinds.ts'
+
+const token = text(1_024)
+const empty = struct({})
+const eviction = { reason: oneOf(evictionReasons), by: optional(device) }
+const endpoints = list(struct({ index: u8(), id: name }), 255)
+/** Client addresses of gateways. */
+const addresses = list(text(256), 64)
+const cursors = list(cursor, hardLimits.listItems)
+const watched = list(uid, hardLimits.watchedUsers)
+
+const send = struct(
+  { clientMsgId: uint(), session, type: u8(), body },
+  undefined,
+  sendCodec(hardLimits)
+)
+const ack = struct(
+  { clientMsgId: uint(), session, msgid: uint(), duplicate: bool(), atMs: uint() },
+  undefined,
+  ackCodec(hardLimits, bool())
+)
+/** The sessions that the cursors cover: see share.ts. */
+const share = uintTo(shareMax)
+
+/**
+ * All packet kinds: number on the wire (never re-used) and payload layout. The answer to a request
+ * is the kind with the suffix `_OK`, or ERROR; it repeats the request's (bootId, sequence).
+ */
+export const kinds = {
+  // Any link
+  CHALLENGE: kind(1, struct({ nonce: blob(32) })),
+  HELLO: kind(
+    2,
+    struct({
+      nodeId: name,
+      bootId: id48(),
+      purpose: oneOf(['node', 'logic-client', 'control']),
+      to: destination,
+      from: text(64),
+      ageMs: uint(),
+      endpoints,
+      nonce: blob(32),
+      mac: blob(32)
+    })
+  ),
+  WELCOME: kind(
+    3,
+    struct({
+      nodeId: name,
+      bootId: id48(),
+      endpoints,
+      mac: blob(32),
+      hints: list(leaderHint, 1_000)
+    })
+  ),
+  ERROR: kind(
+    4,
+    struct({
+      code: uint(),
+      text: text(1_000),
+      retryAfterMs: uint(),
+      hint: optional(leaderHint)
+    })
+  ),
+  /**
+   * Requests the receiver's routing table. The table is attached to the TABLE answer, as to any
+   * packet.
+   */
+  TABLE_PULL: kind(5, empty),
+  TABLE: kind(6, empty),
+  LINK_PING: kind(7, empty),
+  LINK_PONG: kind(8, empty),
+
+  // Client and transfer
+  CONNECT: kind(
+    16,
+    struct({
+      token,
+      deviceId,
+      class: oneOf(deviceClasses),
+      sdkVersion: text(32),
+      connSeq: uint()
+    })
+  ),
+  /** `reconnectMs`: longest delay between attempts to connect, after the connection is lost. */
+  CONNECTED: kind(
+    17,
+    struct({
+      heartbeatMinMs: uint(),
+      heartbeatMaxMs: uint(),
+      serverTimeMs: uint(),
+      bodyLimitBytes: uint(),
+      clusterId: id48(),
+      reconnectMs: uint()
+    })
+  ),
+  REDIRECT: kind(18, struct({ addresses })),
+  SEND: kind(19, send),
+  ACK: kind(20, ack),
+  PUSH: kind(21, struct({ pages: list(page, hardLimits.listItems) })),
+  PUSH_ACK: kind(22, struct({ cursors })),
+  /**
+   * `intervalMs`: maximum time until the next PING. `share`: the sessions of which these are all
+   * cursors. `fromNewest`: for sessions without a cursor, or with cursor 0, the device needs only
+   * future messages.
+   */
+  PING: kind(23, struct({ intervalMs: uint(), share, cursors, fromNewest: bool() })),
+  /**
+   * Ends the answer to PING; missing messages came before it as PUSH. `more`: ask again, there are
+   * more messages than fit in one answer.
+   */
+  PONG: kind(24, struct({ serverTimeMs: uint(), more: bool() })),
+  HISTORY: kind(25, struct({ session, from: uint(), limit: uint() })),
+  HISTORY_OK: kind(26, historyPage),
+  /**
+   * `by`: the device that has replaced this one. `connSeq`: that of the device's newer connection,
+   * if it caused the refusal of CONNECT; otherwise 0.
+   */
+  KICK: kind(27, struct({ ...eviction, connSeq: uint() })),
+  /** `addresses`: other gateways, if there are any. */
+  RECONNECT: kind(28, struct({ withinMs: uint(), addresses })),
+  /** The client closes the connection intentionally. */
+  BYE: kind(29, empty),
+  /**
+   * The gateways of the user's set: after CONNECTED, and with a PING after the list has changed.
+   */
+  GATEWAYS: kind(30, struct({ addresses })),
+  /** The connection is closed after this time unless a newer TOKEN has arrived. */
+  TOKEN_EXPIRES: kind(31, struct({ withinMs: uint() })),
+  /** Not answered. What a device misses arrives before the next PONG. */
+  NOTICE: kind(32, notice),
+  /**
+   * Subscribes the connection to the presence of these users, and ends its previous subscription.
+   * The answer has the visibility of the connection's own user.
+   */
+  WATCH: kind(33, struct({ uids: watched })),
+  WATCH_OK: kind(34, visibility),
+  /** All watched users that are online, after each WATCH and each change. */
+  PRESENCE: kind(35, struct({ online: watched })),
+  /** A newer token of the same user, for the same connection. */
+  TOKEN: kind(44, struct({ token })),
+  TOKEN_OK: kind(45, empty),
+
+  /**
+   * A notice for the devices of the other member that are online. Not answered, not stored and not
+   * repeated.
+   */
+  SIGNAL: kind(50, struct({ uid, session, name: text(hardLimits.signalNameBytes) })),
+
+  ...requestKinds,
+
+  // Router and transfer
+  DELIVER: kind(
+    88,
+    struct({
+      transferBootId: id48(),
+      items: list(
+        struct({ connIds: list(uint(), hardLimits.listItems), page }),
+        hardLimits.listItems
+      )
+    })
+  ),
+  NOTIFY: kind(
+    90,
+    struct({
+      transferBootId: id48(),
+      items: list(
+        struct({ connIds: list(uint(), hardLimits.listItems), notice }),
+        hardLimits.listItems
+      )
+    })
+  ),
+  /** Devices of these users have all messages of the sessions up to `msgid`. */
+  RECEIPTS: kind(
+    91,
+    struct({ items: list(struct({ uid, session, msgid: uint() }), hardLimits.listItems) })
+  ),
+  /** A newer connection replaced this one, or an operator ended it. */
+  EVICT: kind(89, struct({ transferBootId: id48(), connId: uint(), ...eviction })),
+
+  // Router and router, arbiter and arbiter
+  RAFT: kind(96, struct({ data: blob(hardLimits.frameBytes) })),
+  /** Requests data of a moving slot; sent by the new set. `part`: see docs/slot-moves.md. */
+  SLOT_READ: kind(
+    100,
+    struct({
+      slot: uint(),
+      epoch: uint(),
+      part: oneOf(slotParts),
+      after: text(hardLimits.rowKeyBytes),
+      ranges: list(sessionRange, 1_000)
+    })
+  ),
+  /** `next`: where to continue, empty at the end. */
+  SLOT_READ_OK: kind(
+    101,
+    struct({
+      sealed: bool(),
+      next: text(hardLimits.rowKeyBytes),
+      sessions: list(struct({ session, msgid: uint(), state: sessionState }), hardLimits.listItems),
+      messages: list(struct({ session, message }), hardLimits.listItems),
+      rows: list(
+        struct({ key: text(hardLimits.rowKeyBytes), value: blob(hardLimits.frameBytes) }),
+        hardLimits.listItems
+      )
+    })
+  ),
+  /**
+   * Items `firstPosition`, `firstPosition + 1`, … of the channel sourceSet → targetSet, routed by
+   * the table of `routeEpoch`.
+   */
+  CHANNEL: kind(
+    98,
+    struct({
+      sourceSet: name,
+      targetSet: name,
+      routeEpoch: uint(),
+      firstPosition: uint(),
+      items: list(struct({ session, message: storedMessage }), hardLimits.listItems)
+    })
+  ),
+  /** Everything up to `position` is applied at the target. */
+  CHANNEL_OK: kind(99, struct({ position: uint() })),
+
+  // Anybody and the arbiter
+  ANNOUNCE: kind(
+    112,
+    struct({
+      role: oneOf(['transfer', 'logic', 'router']),
+      id: name,
+      setId: name,
+      nodeId: name,
+      bootId: id48(),
+      address: text(256),
+      clientAddresses: list(text(256), 16),
+      version: text(32),
+      stopping: bool()
+    })
+  ),
+  ANNOUNCE_OK: kind(113, empty),
+  /**
+   * `imported`: the new set has all data. `stuck`: the old set has been sealed for too long.
+   * `clean`: not about a slot; the reporter's draining set is empty according to the table of
+   * `epoch`.
+   */
+  MOVE_REPORT: kind(
+    114,
+    struct({ slot: uint(), epoch: uint(), outcome: oneOf(['imported', 'stuck', 'clean']) })
+  ),
+  MOVE_REPORT_OK: kind(115, empty),
+
+  // Arbiter and observer, observer and observer
+  /** Whether the receiver can reach these starts of nodes now. */
+  OBSERVE: kind(
+    116,
+    struct({
+      suspects: list(struct({ nodeId: name, bootId: id48() }), hardLimits.suspects)
+    })
+  ),
+  /** `heard`: in the order of the question. */
+  OBSERVE_OK: kind(117, struct({ heard: list(bool(), hardLimits.suspects) })),
+  PROBE: kind(118, empty),
+  /** The boot id of the answering process. */
+  PROBE_OK: kind(119, struct({ bootId: id48() })),
+
+  // Entry point and gateway
+  LOAD: kind(120, empty),
+  /** Open client connections, and their limit. */
+  LOAD_OK: kind(121, struct({ connections: uint(), capacity: uint() }))
+} as const satisfies Record<string, Kind<never> | Kind<unknown>>
+
+export type KindName = keyof typeof kinds
+/** Requests to the router group that owns a slot. */
+export type RequestKind = {
+  [K in KindName]: (typeof kinds)[K] extends { readonly rules: RequestRules } ? K : never
+}[KindName]
+/** The requests to router groups with the given rule. */
+export type RequestWith<R extends keyof RequestRules> = {
+  [K in RequestKind]: (typeof kinds)[K]['rules'][R] extends true ? K : never
+}[RequestKind]
+export type AnswerKind<K extends RequestKind> = Extract<`${K}_OK`, KindName>
+export type PayloadOf<K extends KindName> = ValueOf<(typeof kinds)[K]['payload']>
+
+const requestNames = (Object.keys(kinds) as KindName[]).filter(
+  (name): name is RequestKind => 'rules' in kinds[name]
+)
+
+/** The kind that answers a request. */
+export const answerTo = Object.fromEntries(
+  requestNames.map(name => [name, `${name}_OK`])
+) as Readonly<Record<RequestKind, KindName>>
+
+/** Their names. */
+export function requestsWith(rule: keyof RequestRules): ReadonlySet<KindName> {
+  return new Set(requestNames.filter(name => kinds[name].rules[rule]))
+}

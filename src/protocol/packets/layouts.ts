@@ -1,0 +1,194 @@
+import {
+  blob,
+  bool,
+  type Field,
+  id48,
+  list,
+  oneOf,
+  struct,
+  text,
+  u8,
+  uint,
+  type ValueOf
+} from '../../base/fields.ts'
+import { deviceClasses } from '../device-class.ts'
+import { messageCodec, pageCodec, storedMessageCodec } from './message-codecs.ts'
+
+/** Hard limits of packet fields; configured limits may only be smaller. */
+export const hardLimits = {
+  frameBytes: 16 * 1024 * 1024,
+  bodyBytes: 1024 * 1024,
+  uidBytes: 64,
+  deviceIdBytes: 64,
+  /** `p2p/` + two escaped uids. */
+  sessionBytes: 400,
+  nameBytes: 128,
+  signalNameBytes: 32,
+  rowKeyBytes: 2_048,
+  listItems: 10_000,
+  /** Users whose presence one connection may watch. */
+  watchedUsers: 200,
+  /** Users of one ONLINE. */
+  onlineUsers: 500,
+  /** Maximum number of nodes in one OBSERVE. */
+  suspects: 256
+} as const
+
+export const uid = text(hardLimits.uidBytes)
+export const deviceId = text(hardLimits.deviceIdBytes)
+export const session = text(hardLimits.sessionBytes)
+export const name = text(hardLimits.nameBytes)
+export const body = blob(hardLimits.bodyBytes)
+
+/**
+ * One message of a timeline. `type`: 0 text (UTF-8), 1 custom bytes, 2 media URL, 3 break
+ * (eras.ts), which only routers make; 4–255 reserved.
+ */
+export const message = struct(
+  {
+    msgid: uint(),
+    from: uid,
+    deviceId,
+    clientMsgId: uint(),
+    type: u8(),
+    /** Wall clock of the home set's leader when it accepted the message; ms since 1970. */
+    atMs: uint(),
+    body
+  },
+  'message',
+  messageCodec(hardLimits)
+)
+export type Message = ValueOf<typeof message>
+/** A message that is forwarded in its encoded form. */
+export const storedMessage: Field<Buffer> = { ...message, ...storedMessageCodec }
+
+/**
+ * The connection of one device of a user. `transferId`, `transferBootId`, `connId` and `connSeq`
+ * identify it.
+ */
+export const route = struct(
+  {
+    deviceId,
+    class: oneOf(deviceClasses),
+    transferId: name,
+    transferBootId: id48(),
+    connId: uint(),
+    connSeq: uint(),
+    sinceMs: uint()
+  },
+  'route'
+)
+export type Route = ValueOf<typeof route>
+
+/** "I hold this session without a gap up to msgid." */
+export const cursor = struct({ session, msgid: uint() }, 'cursor')
+export type Cursor = ValueOf<typeof cursor>
+
+/**
+ * Consecutive messages of one session in ascending order; `first` is the oldest msgid that is still
+ * stored, `latest` the newest.
+ */
+const messages = list(message, hardLimits.listItems)
+const pageFields = { session, first: uint(), latest: uint(), messages }
+export const page = struct(pageFields, 'page', pageCodec(hardLimits, messages))
+export type Page = ValueOf<typeof page>
+
+/** The answer to a read. `stale`: it comes from a copy, which may lack the newest messages. */
+export const historyPage = struct({ ...pageFields, stale: bool() }, 'historyPage')
+export type HistoryPage = ValueOf<typeof historyPage>
+
+/** The leader of a set's router group, as far as the sender knows. The newest term wins. */
+export const leaderHint = struct({ setId: name, replicaId: u8(), term: uint() }, 'leaderHint')
+export type LeaderHint = ValueOf<typeof leaderHint>
+
+/**
+ * A session as one of its members sees it. `unread`: number of messages of others above `readTo`,
+ * up to `latest`.
+ */
+export const readState = struct(
+  {
+    session,
+    latest: uint(),
+    unread: uint(),
+    readTo: uint(),
+    peerReadTo: uint(),
+    peerDeliveredTo: uint()
+  },
+  'readState'
+)
+export type ReadState = ValueOf<typeof readState>
+
+/** A short-lived notice of a member of a session, such as `typing`. */
+const signal = struct({ session, from: uid, name: text(hardLimits.signalNameBytes) })
+export type Signal = ValueOf<typeof signal>
+
+/**
+ * What has changed for the devices of a user. `reads`: the whole state of each session, so that an
+ * earlier notice is not needed.
+ */
+export const notice = struct(
+  {
+    reads: list(readState, hardLimits.listItems),
+    signals: list(signal, hardLimits.listItems)
+  },
+  'notice'
+)
+export type Notice = ValueOf<typeof notice>
+
+/** An entry of the conversation list, with the newest message. */
+export const conversation = struct({ state: readState, message }, 'conversation')
+
+/**
+ * What a set stores about one member of a session: how many messages the member has sent, and the
+ * newest of them; `readTo`, the msgid up to which the member has read everything; how many messages
+ * of the other member that includes; and the newest msgid that a device of the member has.
+ */
+const memberState = struct({
+  sent: uint(),
+  newest: uint(),
+  readTo: uint(),
+  seen: uint(),
+  deliveredTo: uint()
+})
+
+/** `atMs`: time of the newest message. `members`: in the order of the session id. */
+export const sessionState = struct({ atMs: uint(), members: list(memberState, 2) }, 'sessionState')
+export type SessionState = ValueOf<typeof sessionState>
+
+/** Messages `from` to `to` of a session, both included. */
+export const sessionRange = struct({ session, from: uint(), to: uint() })
+export type SessionRange = ValueOf<typeof sessionRange>
+
+/** One device of a user. */
+export const device = struct({ deviceId, class: oneOf(deviceClasses) }, 'device')
+export type Device = ValueOf<typeof device>
+
+/**
+ * Why a router ends a connection. `same-device`: the device has a newer one · `device-limit`: newer
+ * devices of its class are connected, and their number is limited · `kicked`, `blocked`: by an
+ * operator.
+ */
+export const evictionReasons = ['same-device', 'device-limit', 'kicked', 'blocked'] as const
+export type EvictionReason = (typeof evictionReasons)[number]
+
+/**
+ * Whether the contacts of a user see when the user is online. `changes`: number of changes so far.
+ */
+export const visibility = struct({ visible: bool(), changes: uint() }, 'visibility')
+export type Visibility = ValueOf<typeof visibility>
+
+/** `kick`: ends all connections · `block`: ends them and refuses new ones · `unblock`. */
+export const userChanges = ['kick', 'block', 'unblock'] as const
+export type UserChange = (typeof userChanges)[number]
+
+/**
+ * `sessions`: the list of sessions with their latest msgids · `messages`: those of `ranges` ·
+ * `rows`: all other data, once the slot is sealed · `seal`.
+ */
+export const slotParts = ['sessions', 'messages', 'rows', 'seal'] as const
+
+/**
+ * The process that a connecting process intends to reach. Without a node id it is identified by its
+ * address: as configured, and as shown by the socket.
+ */
+export const destination = struct({ nodeId: name, address: text(256), socketAddress: text(64) })

@@ -1,0 +1,155 @@
+import type { Codec } from '../../base/fields.ts'
+
+/*
+ * Encoders and decoders of layouts that are used for every message, written out field by field.
+ * Those that `struct` derives look up each property by its name, which takes up to twice as long.
+ * docs/protocol-vectors.json fixes the bytes of both.
+ */
+
+interface Limits {
+  readonly bodyBytes: number
+  readonly uidBytes: number
+  readonly deviceIdBytes: number
+  readonly sessionBytes: number
+}
+
+interface MessageFields {
+  msgid: number
+  from: string
+  deviceId: string
+  clientMsgId: number
+  type: number
+  atMs: number
+  body: Buffer
+}
+
+export const messageCodec = (limits: Limits): Codec<MessageFields> => ({
+  write(w, message) {
+    w.varint(message.msgid)
+    w.string(message.from)
+    w.string(message.deviceId)
+    w.varint(message.clientMsgId)
+    w.u8(message.type)
+    w.varint(message.atMs)
+    w.bytes(message.body)
+  },
+  read(r) {
+    const msgid = r.varint()
+    const from = r.string(limits.uidBytes)
+    const deviceId = r.string(limits.deviceIdBytes)
+    const clientMsgId = r.varint()
+    const type = r.u8()
+    const atMs = r.varint()
+    const body = r.bytes(limits.bodyBytes)
+    return { msgid, from, deviceId, clientMsgId, type, atMs, body }
+  }
+})
+
+/** A message in its stored form, for roles that only forward it. */
+export const storedMessageCodec: Codec<Buffer> = {
+  write: (w, message) => w.raw(message),
+  read(r) {
+    const start = r.position
+    r.varint()
+    r.skip(r.varint())
+    r.skip(r.varint())
+    r.varint()
+    r.skip(1)
+    r.varint()
+    r.skip(r.varint())
+    return r.since(start)
+  }
+}
+
+interface PageFields<T> {
+  session: string
+  first: number
+  latest: number
+  messages: T[]
+}
+
+export const pageCodec = <T>(limits: Limits, messages: Codec<T[]>): Codec<PageFields<T>> => ({
+  write(w, page) {
+    w.string(page.session)
+    w.varint(page.first)
+    w.varint(page.latest)
+    messages.write(w, page.messages)
+  },
+  read(r) {
+    const session = r.string(limits.sessionBytes)
+    const first = r.varint()
+    const latest = r.varint()
+    return { session, first, latest, messages: messages.read(r) }
+  }
+})
+
+interface SendFields {
+  clientMsgId: number
+  session: string
+  type: number
+  body: Buffer
+}
+
+export const sendCodec = (limits: Limits): Codec<SendFields> => ({
+  write(w, send) {
+    w.varint(send.clientMsgId)
+    w.string(send.session)
+    w.u8(send.type)
+    w.bytes(send.body)
+  },
+  read(r) {
+    const clientMsgId = r.varint()
+    const session = r.string(limits.sessionBytes)
+    const type = r.u8()
+    return { clientMsgId, session, type, body: r.bytes(limits.bodyBytes) }
+  }
+})
+
+interface AckFields {
+  clientMsgId: number
+  session: string
+  msgid: number
+  duplicate: boolean
+  atMs: number
+}
+
+export const ackCodec = (limits: Limits, bool: Codec<boolean>): Codec<AckFields> => ({
+  write(w, ack) {
+    w.varint(ack.clientMsgId)
+    w.string(ack.session)
+    w.varint(ack.msgid)
+    bool.write(w, ack.duplicate)
+    w.varint(ack.atMs)
+  },
+  read(r) {
+    const clientMsgId = r.varint()
+    const session = r.string(limits.sessionBytes)
+    const msgid = r.varint()
+    const duplicate = bool.read(r)
+    return { clientMsgId, session, msgid, duplicate, atMs: r.varint() }
+  }
+})
+
+interface AppendFields extends SendFields {
+  uid: string
+  deviceId: string
+}
+
+export const appendCodec = (limits: Limits): Codec<AppendFields> => ({
+  write(w, append) {
+    w.string(append.session)
+    w.string(append.uid)
+    w.string(append.deviceId)
+    w.varint(append.clientMsgId)
+    w.u8(append.type)
+    w.bytes(append.body)
+  },
+  read(r) {
+    const session = r.string(limits.sessionBytes)
+    const uid = r.string(limits.uidBytes)
+    const deviceId = r.string(limits.deviceIdBytes)
+    const clientMsgId = r.varint()
+    const type = r.u8()
+    return { session, uid, deviceId, clientMsgId, type, body: r.bytes(limits.bodyBytes) }
+  }
+})

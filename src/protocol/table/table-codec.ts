@@ -1,0 +1,152 @@
+import { ByteReader, ByteWriter } from '../../base/bytes.ts'
+import { assert, RingsetError } from '../../base/errors.ts'
+import { type Field, hundredths, id48, list, oneOf, struct, u8, uint } from '../../base/fields.ts'
+import { contentHash } from './content-hash.ts'
+import { StringPool } from './string-pool.ts'
+import type { RoutingTable, SlotRun } from './table.ts'
+import { tableFault, tableLimits } from './table-rules.ts'
+
+/** First byte of an encoded table. Others are rejected. */
+const format = 1
+const hashBytes = 8
+
+/** The header of an encoded table; see `peekTable`. */
+export interface TableLabel {
+  readonly clusterId: string
+  readonly epoch: number
+  readonly contentHash: number
+}
+
+/** The lists of a table. */
+function layoutOf(pool: StringPool) {
+  const id = pool.text(tableLimits.idBytes)
+  const address = pool.text(tableLimits.addressBytes)
+  const version = pool.text(tableLimits.versionBytes)
+  const name = pool.text(tableLimits.pinBytes)
+  const names = list(name, tableLimits.greyNames)
+  const place = { nodeId: pool.text(tableLimits.nodeIdBytes), bootId: id48(), address }
+  const state = oneOf(['up', 'down', 'draining'])
+  const process = { id, ...place, state, version, weight: uint() }
+  const clientAddresses = list(address, tableLimits.clientAddresses)
+  const replica = { replicaId: u8(), nodeId: place.nodeId, address }
+  const router = {
+    ...replica,
+    role: oneOf(['voter', 'learner']),
+    bootId: id48(),
+    state: oneOf(['up', 'down'])
+  }
+  const set = struct({
+    id,
+    zone: pool.text(tableLimits.zoneBytes),
+    state: oneOf(['active', 'draining', 'lost']),
+    weight: hundredths(),
+    transfers: list(struct({ ...process, clientAddresses }), tableLimits.processes),
+    logics: list(struct(process), tableLimits.processes),
+    routers: list(struct(router), tableLimits.processes)
+  })
+  const pin = struct({ match: oneOf(['uid', 'prefix', 'tenant']), value: name, setId: id })
+  const rule = struct({ version, percent: hundredths(), uids: names, prefixes: names })
+  const prefix = pool.text(tableLimits.tenantPrefixBytes)
+  const tenant = struct({ id, prefix, first: uint(), count: uint() })
+  return struct({
+    sets: list(set, tableLimits.sets),
+    runs: runsField(list(struct({ count: uint(), setId: id, slotEpoch: uint() }))),
+    pins: list(pin, tableLimits.pins),
+    arbiters: list(struct(replica), tableLimits.arbiters),
+    moves: list(struct({ slot: uint(), to: id, epoch: uint() }), tableLimits.moves),
+    grey: list(rule, tableLimits.greyRules),
+    tenants: list(tenant, tableLimits.tenants)
+  })
+}
+
+/** The first slot of a run is not written: it follows the previous run. */
+function runsField(field: Field<Omit<SlotRun, 'first'>[]>): Field<SlotRun[]> {
+  return {
+    ...field,
+    read: reader => {
+      let next = 0
+      return field.read(reader).map(run => {
+        const first = next
+        next += run.count
+        return { first, ...run }
+      })
+    }
+  }
+}
+
+/**
+ * The canonical bytes of a table: equal content has equal bytes. The last 8 bytes are the hash of
+ * all previous bytes. The table must satisfy the rules of `tableFault`.
+ */
+export function encodeTable(table: RoutingTable): Buffer {
+  const fault = tableFault(table)
+  assert(fault === undefined, 'only a sound table is encoded', { fault })
+  return write(table)
+}
+
+/**
+ * Throws BAD_PACKET unless `encoded` is the canonical form of a valid table. Keeps no reference to
+ * `encoded`.
+ */
+export function decodeTable(encoded: Buffer): RoutingTable {
+  peekTable(encoded)
+  const reader = new ByteReader(encoded, 0, encoded.length - hashBytes)
+  const table = read(reader)
+  reader.end()
+  const fault = tableFault(table)
+  if (fault !== undefined) throw new RingsetError('BAD_PACKET', `a bad routing table: ${fault}`)
+  if (!write(table).equals(encoded)) {
+    throw new RingsetError('BAD_PACKET', 'a routing table is not in canonical form')
+  }
+  return table
+}
+
+/**
+ * Reads only the header, to drop tables that are not newer. The content is not verified; that needs
+ * `decodeTable`. Throws BAD_PACKET without a valid header.
+ */
+export function peekTable(encoded: Buffer): TableLabel {
+  if (encoded.length > tableLimits.encodedBytes) {
+    throw new RingsetError('BAD_PACKET', 'a routing table is over its limit', {
+      sizeBytes: encoded.length
+    })
+  }
+  const reader = new ByteReader(encoded)
+  const head = readHead(reader)
+  if (reader.remaining < hashBytes) throw new RingsetError('BAD_PACKET', 'a table is cut short')
+  const at = encoded.length - hashBytes
+  const hash = encoded.readUInt32BE(at) * 0x1_0000_0000 + encoded.readUInt32BE(at + 4)
+  return { ...head, contentHash: hash }
+}
+
+function readHead(reader: ByteReader): Pick<RoutingTable, 'clusterId' | 'epoch'> {
+  const found = reader.u8()
+  if (found !== format) throw new RingsetError('BAD_PACKET', 'an unknown table format', { found })
+  return { clusterId: reader.u48().toString(16).padStart(12, '0'), epoch: reader.varint() }
+}
+
+function write(table: RoutingTable): Buffer {
+  const writer = new ByteWriter(4_096)
+  writer.u8(format)
+  writer.u48(Number.parseInt(table.clusterId, 16))
+  writer.varint(table.epoch)
+  writer.u8(Math.log2(table.slotCount))
+  layoutOf(new StringPool()).write(writer, table as Mutable<RoutingTable>)
+  const hash = contentHash(writer.finish())
+  writer.u32(Math.floor(hash / 0x1_0000_0000))
+  writer.u32(hash % 0x1_0000_0000)
+  return writer.copy()
+}
+
+/** Fields have mutable values, but writing does not change them. */
+type Mutable<T> = T extends object ? { -readonly [K in keyof T]: Mutable<T[K]> } : T
+
+function read(reader: ByteReader): RoutingTable {
+  const head = readHead(reader)
+  const exponent = reader.u8()
+  if (exponent > Math.log2(tableLimits.slotCount)) {
+    throw new RingsetError('BAD_PACKET', 'too many slots')
+  }
+  const slotCount = 2 ** exponent
+  return { ...head, slotCount, ...layoutOf(new StringPool()).read(reader) }
+}

@@ -1,0 +1,58 @@
+import type { ReplicaId } from '../types.ts'
+
+/** A follower may stall for this many ticks (30 s) before the log is no longer kept for it. */
+const stallTicksMax = 1_500
+
+interface CatchUp {
+  /** The follower has the log up to this index. */
+  index: number
+  /** The end of the log when the follower had installed its snapshot. */
+  readonly untilIndex: number
+  ticks: number
+}
+
+/**
+ * Followers that have installed a snapshot and still lack the entries appended during its
+ * transmission. Without those entries the follower would need another snapshot, and then another.
+ */
+export class CatchUps {
+  readonly #match: (peer: ReplicaId) => number
+  readonly #peers = new Map<ReplicaId, CatchUp>()
+
+  /** @param match the index up to which a follower is known to hold the log. */
+  constructor(match: (peer: ReplicaId) => number) {
+    this.#match = match
+  }
+
+  begin(peer: ReplicaId, index: number, untilIndex: number): void {
+    this.#peers.set(peer, { index, untilIndex, ticks: 0 })
+  }
+
+  /** The follower has caught up, or gets another snapshot. */
+  end(peer: ReplicaId): void {
+    this.#peers.delete(peer)
+  }
+
+  clear(): void {
+    this.#peers.clear()
+  }
+
+  tick(): void {
+    for (const [peer, one] of this.#peers) {
+      const match = this.#match(peer)
+      one.ticks = match > one.index ? 0 : one.ticks + 1
+      one.index = Math.max(one.index, match)
+      if (one.index >= one.untilIndex || one.ticks > stallTicksMax) this.end(peer)
+    }
+  }
+
+  /**
+   * The lowest index of the log that one of these followers still needs; Infinity when there is
+   * none.
+   */
+  neededFrom(): number {
+    let lowest = Number.POSITIVE_INFINITY
+    for (const { index } of this.#peers.values()) lowest = Math.min(lowest, index)
+    return lowest
+  }
+}

@@ -1,0 +1,130 @@
+import type { Membership } from '../types.ts'
+import type { LiveRow, Rows } from './state-machine.ts'
+import type { GroupStore } from './store.ts'
+
+/** Interval of writing immutable rows to the store. It is short, so that each batch stays small. */
+const addedHeldMs = 50
+const addedHeldMax = 500
+/**
+ * Interval of writing the other rows. It is longer, so that a row that changes often is written
+ * once for many entries. After a crash the log restores the changes.
+ */
+const changedHeldMs = 500
+const changedHeldMax = 1_024
+/**
+ * Entries that changed no row: their index is recorded with the next change, or after this many.
+ */
+const emptyEntriesMax = 1_000
+
+/**
+ * Row changes of applied entries that the database does not have yet. At most one write is in
+ * progress, so a row that changes while the disk is busy is written once.
+ */
+export class HeldRows implements Rows {
+  readonly #store: GroupStore
+  readonly #wake: () => void
+  #added = new Map<string, Buffer>()
+  #changed = new Map<string, Buffer | LiveRow | undefined>()
+  /** The rows of the write in progress. */
+  #writing: ReadonlyMap<string, Buffer | undefined> | undefined
+  /** Readers that wait for the next write of all rows. */
+  #readers: (() => void)[] = []
+  #addedMs: number
+  #changedMs: number
+  #writtenApplied: number
+
+  /** @param wake `write` must be called soon. */
+  constructor(store: GroupStore, nowMs: number, applied: number, wake: () => void) {
+    this.#store = store
+    this.#wake = wake
+    this.#addedMs = nowMs
+    this.#changedMs = nowMs
+    this.#writtenApplied = applied
+  }
+
+  get(key: string): Buffer | undefined {
+    const added = this.#added.get(key)
+    if (added !== undefined) return added
+    if (this.#changed.has(key)) return encoded(this.#changed.get(key))
+    if (this.#writing?.has(key)) return this.#writing.get(key)
+    return this.#store.getState(key)
+  }
+
+  put(key: string, value: Buffer | LiveRow): void {
+    this.#changed.set(key, value)
+  }
+
+  add(key: string, value: Buffer): void {
+    // A pending deletion must not remove the new row.
+    this.#changed.delete(key)
+    this.#added.set(key, value)
+  }
+
+  delete(key: string): void {
+    this.#added.delete(key)
+    this.#changed.set(key, undefined)
+  }
+
+  /**
+   * Calls `read` as soon as the database has exactly the rows as of an applied index, which is not
+   * older than this call. Until `read` returns, that does not change.
+   */
+  whenStored(read: () => void): void {
+    this.#readers.push(read)
+  }
+
+  /**
+   * Writes the rows that are due, unless a write is in progress.
+   * @param applied last entry that was applied.
+   * @param membership changed since the last write of all rows: they are written now.
+   * @returns true if all rows were written, together with `applied`; false if none or only
+   * immutable ones.
+   */
+  write(nowMs: number, applied: number, membership: Membership | undefined): boolean {
+    if (this.#writing !== undefined) return false
+    const urgent = membership !== undefined || this.#readers.length > 0
+    if (applied === this.#writtenApplied && !urgent) return false
+    const added = this.#added
+    const changed = this.#changed.size
+    const old = nowMs - this.#changedMs >= changedHeldMs
+    const worth = changed > 0 || added.size > 0 || applied - this.#writtenApplied >= emptyEntriesMax
+    const all = urgent || changed >= changedHeldMax || (old && worth)
+    const addedDue = added.size > 0 && nowMs - this.#addedMs >= addedHeldMs
+    if (!all && !addedDue && added.size < addedHeldMax) return false
+    this.#addedMs = nowMs
+    this.#added = new Map()
+    if (!all) {
+      this.#writing = added
+      this.#store.write({ added, sync: false }, () => this.#wrote([]))
+      return false
+    }
+    this.#changedMs = nowMs
+    this.#writtenApplied = applied
+    const rows: Map<string, Buffer | undefined> = added
+    for (const [key, value] of this.#changed) rows.set(key, encoded(value))
+    this.#changed.clear()
+    this.#writing = rows
+    const readers = this.#readers
+    this.#readers = []
+    const write = { rows, applied, ...(membership && { membership }), sync: false }
+    this.#store.write(write, () => this.#wrote(readers))
+    return true
+  }
+
+  /** After a snapshot replaced all rows. */
+  reset(applied: number): void {
+    this.#added.clear()
+    this.#changed.clear()
+    this.#writtenApplied = applied
+  }
+
+  #wrote(readers: readonly (() => void)[]): void {
+    this.#writing = undefined
+    for (const read of readers) read()
+    if (this.#readers.length > 0) this.#wake()
+  }
+}
+
+function encoded(value: Buffer | LiveRow | undefined): Buffer | undefined {
+  return value === undefined || Buffer.isBuffer(value) ? value : value.encode()
+}

@@ -1,0 +1,63 @@
+import type { RaftMessage, ReplicaId } from '../types.ts'
+
+/** Limit of held messages. Further messages are dropped; Raft tolerates lost messages. */
+const heldMax = 256
+
+/**
+ * Sends the messages of a replica. It holds all messages while a write that they depend on is not
+ * durable yet, and appends without entries until the next tick.
+ */
+export class MessageGate {
+  readonly #send: (message: RaftMessage) => void
+  #closed = false
+  #held: RaftMessage[] = []
+  /**
+   * Appends without entries. They carry the commit index or verify the follower's log. The next
+   * append with entries does both, and saves the follower one pass of its event loop per log entry.
+   */
+  readonly #empty = new Map<ReplicaId, RaftMessage>()
+
+  constructor(send: (message: RaftMessage) => void) {
+    this.#send = send
+  }
+
+  send(message: RaftMessage): void {
+    if (message.type === 'append') {
+      if (message.entries.length === 0) {
+        this.#empty.set(message.to, message)
+        return
+      }
+      this.#empty.delete(message.to)
+    } else if (message.type === 'timeoutNow') {
+      // The followers vote by the membership that they have applied, so they need the commit index.
+      this.tick()
+    }
+    this.#pass(message)
+  }
+
+  /** Whether a message is held until the next tick. */
+  get waiting(): boolean {
+    return this.#empty.size > 0
+  }
+
+  tick(): void {
+    for (const message of this.#empty.values()) this.#pass(message)
+    this.#empty.clear()
+  }
+
+  close(): void {
+    this.#closed = true
+  }
+
+  open(): void {
+    this.#closed = false
+    const held = this.#held
+    this.#held = []
+    for (const message of held) this.#send(message)
+  }
+
+  #pass(message: RaftMessage): void {
+    if (!this.#closed) this.#send(message)
+    else if (this.#held.length < heldMax) this.#held.push(message)
+  }
+}

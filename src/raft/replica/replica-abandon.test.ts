@@ -1,0 +1,89 @@
+import { describe, expect, it } from 'vitest'
+import { ReplicaGroup } from '../../../test/support/replica-group.ts'
+
+/** Only one replica remains. It has an entry and does not know that it was committed. */
+function leftAlone() {
+  const group = new ReplicaGroup()
+  group.write(['known to all'])
+  const first = group.leader().id
+  const [second, third] = [1, 2, 3].filter(id => id !== first) as [number, number]
+  const next = group.replica(first).status().lastIndex + 1
+  group.lose = message => {
+    if (message.from === third || message.to === third) return true
+    return 'commit' in message && message.commit >= next
+  }
+  let acknowledged = false
+  group.propose(first, 'acknowledged', () => {
+    acknowledged = true
+  })
+  group.passUntil(() => acknowledged)
+  group.crash(first)
+  group.crash(third)
+  group.heal()
+  const { commit, lastIndex } = group.replica(second).status()
+  return { group, first, second, third, commit, lastIndex }
+}
+
+describe('a replica whose group is abandoned', () => {
+  it('applies everything in its log, whether it knows the entries to be committed or not', () => {
+    const { group, second, commit, lastIndex } = leftAlone()
+    expect(lastIndex).toBeGreaterThan(commit)
+    expect(group.replica(second).getRow(`entry/${lastIndex}`)).toBeUndefined()
+    expect(group.replica(second).abandon()).toBe(false)
+    group.settle()
+    expect(group.replica(second).abandon()).toBe(true)
+    expect(group.replica(second).getRow(`entry/${lastIndex}`)?.toString()).toBe('acknowledged')
+  })
+
+  it('takes no part in the group, and never changes again', () => {
+    const { group, first, second, third, lastIndex } = leftAlone()
+    group.replica(second).abandon()
+    group.settle()
+    const said: number[] = []
+    group.lose = ({ from }) => {
+      if (from === second) said.push(from)
+      return false
+    }
+    group.start(first)
+    group.start(third)
+    group.passUntil(() => [first, third].some(id => group.replica(id).leading()))
+    group.write(['without it'])
+    group.pass(3_000)
+    expect(said).toEqual([])
+    expect(group.replica(second).status().lastIndex).toBe(lastIndex)
+    expect(group.propose(second, 'no', () => {})).toBe('notLeader')
+    expect(group.replica(second).read(() => {})).toBe('notLeader')
+  })
+
+  it('stops leading', () => {
+    const group = new ReplicaGroup()
+    group.write(['a'])
+    const { id } = group.leader()
+    group.replica(id).abandon()
+    group.settle()
+    expect(group.replica(id).leading()).toBe(false)
+    expect(group.leader(id).id).not.toBe(id)
+  })
+
+  it('provides no data when its database is lost, and waits for it', () => {
+    const { group, second } = leftAlone()
+    group.crash(second)
+    group.replaceDisk(second, group.node(second).disk.wipe('gone'))
+    group.start(second)
+    group.replica(second).abandon()
+    group.settle()
+    expect(group.replica(second).abandon()).toBe(false)
+  })
+
+  it('does the same after a restart and another call', () => {
+    const { group, second, lastIndex } = leftAlone()
+    group.replica(second).abandon()
+    group.settle()
+    group.crash(second)
+    group.start(second)
+    group.replica(second).abandon()
+    group.settle()
+    expect(group.replica(second).abandon()).toBe(true)
+    expect(group.replica(second).getRow(`entry/${lastIndex}`)?.toString()).toBe('acknowledged')
+  })
+})

@@ -1,0 +1,75 @@
+import type { MembershipTarget } from '../membership.ts'
+import type { RaftStatus, Refusal } from '../raft-api.ts'
+import type { RaftMessage, ReplicaId } from '../types.ts'
+import type { RowPage, RowRange } from './store.ts'
+
+/**
+ * `results`: one per command of the entry, from the state machine. `lost`: outcome unknown
+ * (leadership changed meanwhile).
+ */
+export type ProposeOutcome = { readonly results: readonly unknown[] } | 'lost'
+
+/**
+ * One replica of a replicated state machine: Raft core, store and state machine, driven
+ * synchronously. A role owns it and calls `step`, `tick` and `flush`. `flush` writes to the store,
+ * sends messages, applies entries and runs callbacks.
+ */
+export interface ReplicaApi {
+  /**
+   * True while this replica leads and has applied an entry of its own term (so it can serve
+   * requests).
+   */
+  leading(): boolean
+  /** 0 = unknown. */
+  leader(): ReplicaId
+  term(): number
+  status(): RaftStatus
+  /** The rows with everything applied so far. */
+  getRow(key: string): Buffer | undefined
+  /**
+   * A page of rows with everything applied before the call; `done` runs in a later turn, after
+   * which the role is flushed.
+   */
+  readRows(range: RowRange, done: (page: RowPage) => void): void
+  /**
+   * Proposes one entry with `data`. After a refusal there was no effect and `done` is never called.
+   * Otherwise `done` is called exactly once, in a later `flush`.
+   */
+  propose(data: Buffer, done: (outcome: ProposeOutcome) => void): Refusal | undefined
+  /**
+   * Linearizable read (ReadIndex): when `done(true)` runs, rows are at least as new as anything
+   * acknowledged before this call.
+   */
+  read(done: (confirmed: boolean) => void): Refusal | undefined
+  /**
+   * An append of this replica is being written to the disk. A proposal made now would wait for it,
+   * so a role can collect more commands first. The role is flushed again when the write is done.
+   */
+  appending(): boolean
+  /**
+   * @param to undefined: the voter that lacks the fewest entries, preferably one that accepts
+   * leadership.
+   */
+  transferLeadership(to?: ReplicaId): Refusal | undefined
+  /**
+   * Starts a membership change; `status().changing` is true until it is complete. After a refusal
+   * there was no effect.
+   */
+  changeMembers(target: MembershipTarget): Refusal | undefined
+  /**
+   * The group has lost its majority permanently and is abandoned. This replica applies all entries
+   * of its log and no longer takes part. Once this returns true, its rows never change again. Call
+   * it repeatedly until then, and again after a restart.
+   */
+  abandon(): boolean
+  step(message: RaftMessage): void
+  tick(): void
+  /** The number of ticks until the next one that is needed, if there is no input until then. */
+  ticksToNext(): number
+  /**
+   * The process of a peer replica became reachable or unreachable; `refused` = it certainly
+   * stopped, so the election can start early.
+   */
+  peer(id: ReplicaId, up: boolean, refused: boolean): void
+  flush(): void
+}

@@ -1,0 +1,399 @@
+import { assert } from '../../base/errors.ts'
+import type { MembershipTarget } from '../membership.ts'
+import { decodeMembership } from '../membership-codec.ts'
+import { handOverTarget } from '../operator-rules.ts'
+import { Raft } from '../raft.ts'
+import type { RaftStatus, Ready, Refusal } from '../raft-api.ts'
+import {
+  type Entry,
+  entryKinds,
+  type HardState,
+  type Membership,
+  type RaftMessage,
+  type ReplicaId,
+  type Role
+} from '../types.ts'
+import { HeldRows } from './held-rows.ts'
+import { MessageGate } from './message-gate.ts'
+import { PendingProposals } from './pending-proposals.ts'
+import { ReadQueue } from './read-queue.ts'
+import type { ProposeOutcome, ReplicaApi } from './replica-api.ts'
+import type { ReplicaOptions } from './replica-options.ts'
+import { SnapshotReceiver } from './snapshot-receiver.ts'
+import { defaultChunkBytes, SnapshotSender } from './snapshot-sender.ts'
+import type { StateMachine } from './state-machine.ts'
+import type { GroupStore, RowPage, RowRange } from './store.ts'
+import { TickGrid } from './tick-grid.ts'
+import { LogTrimmer } from './trim.ts'
+import { Vouching } from './vouching.ts'
+
+/** Time slice for applying entries in one flush, so that packets and heartbeats are not delayed. */
+const applySliceMs = 4
+
+export function createReplica(options: ReplicaOptions): ReplicaApi {
+  return new Replica(options)
+}
+
+class Replica implements ReplicaApi {
+  readonly #options: ReplicaOptions
+  #raft: Raft
+  readonly #store: GroupStore
+  readonly #machine: StateMachine
+  readonly #sender: SnapshotSender
+  readonly #receiver: SnapshotReceiver
+  readonly #trimmer: LogTrimmer
+  readonly #vouching: Vouching
+  readonly #gate: MessageGate
+
+  #role: Role = 'follower'
+  #leader: ReplicaId = 0
+  #term: number
+  #serving = false
+  #appending = 0
+  #quarantined: boolean
+  #applied: number
+  readonly #grid: TickGrid
+
+  readonly #proposals = new PendingProposals()
+  readonly #reads = new ReadQueue()
+
+  #abandoned = false
+  #applyQueue: Entry[] = []
+  readonly #rows: HeldRows
+  #membership: Membership | undefined
+
+  constructor(options: ReplicaOptions) {
+    const { store, bootstrap, log, send, wake } = options
+    const { hardState, applied, membership, quarantine } = store.recovered
+    this.#options = options
+    this.#gate = new MessageGate(send)
+    this.#store = store
+    this.#machine = options.machine
+    this.#term = hardState.term
+    if (quarantine !== undefined) log.warn('replica_quarantined', { why: quarantine })
+    this.#applied = applied
+    const nowMs = options.clock.nowMs()
+    this.#grid = new TickGrid(options.tickMs, options.config.heartbeatTicks, nowMs)
+    this.#rows = new HeldRows(store, nowMs, applied, wake)
+    const joins = bootstrap.learners.includes(options.config.id)
+    // A new learner without data may have been started under another configuration before.
+    const recovered = joins && applied === 0 && store.lastIndex() === 0 ? undefined : membership
+    if (recovered === undefined) {
+      store.write({ rows: new Map(), applied, membership: bootstrap, sync: false }, () => {})
+    }
+    this.#vouching = this.#vouchingFor(recovered ?? bootstrap)
+    this.#quarantined = this.#vouching.standing !== 'member'
+    this.#raft = this.#core(hardState, recovered ?? bootstrap)
+    const ports = { id: options.config.id, store, log, send, wake }
+    this.#sender = new SnapshotSender({
+      ...ports,
+      chunkBytes: options.snapshotChunkBytes ?? defaultChunkBytes,
+      term: () => this.#term,
+      whenStored: read => this.#rows.whenStored(read),
+      match: peer => this.#raft.status().progress.find(({ id }) => id === peer)?.match ?? 0,
+      onEnd: (peer, ok, index) => this.#raft.reportSnapshot(peer, ok, index)
+    })
+    this.#receiver = new SnapshotReceiver({
+      ...ports,
+      spareBytes: options.spareBytes,
+      hardState: () => {
+        const { term, vote, commit } = this.#raft.status()
+        return { term, vote, commit }
+      },
+      needed: meta => this.#raft.needsSnapshot(meta),
+      onInstalled: meta => {
+        this.#applied = meta.index
+        this.#rows.reset(meta.index)
+        this.#applyQueue = []
+        this.#machine.reset()
+        this.#raft.restored(meta)
+        this.#vouching.reached(this.#term, meta.term, meta.index)
+        this.#trimmer.reset(meta.index)
+      }
+    })
+    this.#trimmer = new LogTrimmer(options.trim, options.spareBytes)
+  }
+
+  #core(hardState: HardState, membership: Membership): Raft {
+    const { config, random } = this.#options
+    const { amnesiac } = this.#vouching
+    const quarantined = this.#quarantined
+    const initial = { hardState, applied: this.#applied, membership, quarantined, amnesiac }
+    return new Raft(config, initial, this.#store, random)
+  }
+
+  #vouchingFor(membership: Membership): Vouching {
+    return new Vouching({
+      ...this.#options,
+      id: this.#options.config.id,
+      founders: this.#options.bootstrap.voters,
+      membership,
+      members: () => this.#raft.status().membership,
+      acknowledged: peer => this.#raft.acknowledged(peer),
+      trust: () => {
+        this.#quarantined = false
+        this.#raft.trust()
+      },
+      distrust: () => {
+        this.#quarantined = true
+        this.#raft.distrust()
+      }
+    })
+  }
+
+  leading(): boolean {
+    return this.#serving
+  }
+
+  leader(): ReplicaId {
+    return this.#leader
+  }
+
+  term(): number {
+    return this.#term
+  }
+
+  status(): RaftStatus {
+    const status = this.#raft.status()
+    const { remains } = this.#store.recovered
+    if (remains === undefined || status.lastIndex > 0) return status
+    return { ...status, ...remains, damaged: true }
+  }
+
+  getRow(key: string): Buffer | undefined {
+    return this.#rows.get(key)
+  }
+
+  readRows(range: RowRange, done: (page: RowPage) => void): void {
+    this.#rows.whenStored(() =>
+      this.#store.readRange(range, page => {
+        done(page)
+        this.#options.wake()
+      })
+    )
+    this.#writeRows()
+  }
+
+  propose(data: Buffer, done: (outcome: ProposeOutcome) => void): Refusal | undefined {
+    const at = this.#raft.propose([data])
+    if (typeof at === 'string') return at
+    this.#proposals.add(at.index, at.term, done)
+    return undefined
+  }
+
+  read(done: (confirmed: boolean) => void): Refusal | undefined {
+    if (this.#role !== 'leader') return 'notLeader'
+    this.#reads.add(done)
+    return undefined
+  }
+
+  appending(): boolean {
+    return this.#appending > 0
+  }
+
+  transferLeadership(to?: ReplicaId): Refusal | undefined {
+    const target = to ?? handOverTarget(this.#raft.status())
+    return target === undefined ? 'unsafe' : this.#raft.transferLeadership(target)
+  }
+
+  changeMembers(target: MembershipTarget): Refusal | undefined {
+    return this.#raft.proposeMembership(target)
+  }
+
+  abandon(): boolean {
+    if (!this.#abandoned) this.#salvage()
+    this.#abandoned = true
+    const { lastIndex } = this.#raft.status()
+    // Refuse while the store is empty after damage: the original database may still be restored.
+    if (lastIndex === 0 && this.#store.recovered.quarantine !== undefined) return false
+    return !this.#receiver.finishing && this.#applied === lastIndex
+  }
+
+  #salvage(): void {
+    // Data that a leader has already sent takes precedence over the damaged remains.
+    if (!this.#receiver.finishing) this.#drain()
+    const applied = this.#store.salvage()
+    this.#options.log.warn('group_abandoned', { applied: applied ?? this.#applied })
+    if (applied === undefined) return
+    const { term, vote, membership } = this.#raft.status()
+    this.#applied = applied
+    this.#rows.reset(applied)
+    this.#machine.reset()
+    this.#raft = this.#core({ term, vote, commit: applied }, membership)
+  }
+
+  step(message: RaftMessage): void {
+    if (this.#abandoned) return
+    if (message.type === 'claim' || message.type === 'claimAnswer') {
+      this.#vouching.step(message)
+      return
+    }
+    if (message.type === 'snapshotAnswer') {
+      this.#sender.onAnswer(message)
+      return
+    }
+    if (this.#receiver.finishing) return
+    this.#raft.lateTicks = this.#grid.behind(this.#options.clock.nowMs())
+    this.#raft.step(message)
+    if (message.type !== 'snapshot') return
+    // Earlier decisions of the core must reach the disk before the log is replaced.
+    this.#drain()
+    const { term, commit } = this.#raft.status()
+    if (message.term === term) this.#receiver.onChunk(message, commit)
+  }
+
+  tick(): void {
+    if (this.#abandoned || this.#receiver.finishing) return
+    this.#gate.tick()
+    const nowMs = this.#options.clock.nowMs()
+    const damaged = this.#options.damaged?.() === true
+    this.#raft.damaged = damaged
+    this.#raft.reluctant = damaged || this.#options.reluctant?.() === true
+    this.#raft.lateTicks = 0
+    const ticks = this.#grid.advance(nowMs, heartbeatDue => this.#raft.tick(heartbeatDue))
+    if (ticks === 0) return
+    this.#sender.tick()
+    this.#vouching.tick(ticks)
+  }
+
+  ticksToNext(): number {
+    const sends = this.#sender.logNeededFrom() !== Number.POSITIVE_INFINITY
+    if (sends || this.#gate.waiting) return 1
+    const ticks = this.#raft.ticksToNext()
+    return this.#role === 'leader' ? Math.min(ticks, this.#grid.ticksToHeartbeat()) : ticks
+  }
+
+  /** The replica has caught up from a leader. It sends messages again once that is durable. */
+  #heal(): void {
+    this.#quarantined = false
+    this.#gate.close()
+    this.#options.log.info('replica_healed', { applied: this.#applied })
+    this.#store.write({ healed: true, standing: this.#vouching.healed(), sync: true }, () => {
+      this.#gate.open()
+      this.#options.wake()
+    })
+  }
+
+  peer(id: ReplicaId, up: boolean, refused: boolean): void {
+    if (this.#abandoned) return
+    if (up) {
+      this.#vouching.peerUp(id)
+      return
+    }
+    this.#raft.reportUnreachable(id)
+    if (!refused || id !== this.#leader) return
+    this.#raft.lateTicks = this.#grid.behind(this.#options.clock.nowMs())
+    const others = this.#raft.status().membership.voters.filter(voter => voter !== id)
+    this.#raft.forgetLeader(this.#grid.staggerTicks(others.indexOf(this.#options.config.id)))
+  }
+
+  flush(): void {
+    // While the disk switches to a snapshot, log and rows must not change. Only packets are lost.
+    if (this.#receiver.finishing) return
+    if (this.#abandoned) this.#raft.abandon()
+    this.#reads.ask(token => this.#raft.readIndex(token) === undefined)
+    this.#drain()
+    this.#applySlice()
+    this.#writeRows()
+    if (this.#applyQueue.length > 0) this.#options.wake()
+  }
+
+  #drain(): void {
+    while (this.#raft.hasReady()) this.#handle(this.#raft.ready())
+  }
+
+  #handle(ready: Ready): void {
+    // `#raft` may be replaced before the write is durable. Its completion belongs to this core.
+    const raft = this.#raft
+    if (this.#quarantined && !raft.status().quarantined) this.#heal()
+    const { append, afterAppend } = ready
+    assert(append !== undefined || afterAppend.length === 0, 'only a write delays messages')
+    if (append !== undefined) {
+      this.#trimmer.grown(append.entries)
+      this.#appending++
+      this.#store.write(
+        {
+          ...(append.hardState && { hardState: append.hardState }),
+          ...(append.truncateFrom !== undefined && { truncateFrom: append.truncateFrom }),
+          entries: append.entries,
+          sync: append.mustSync
+        },
+        () => {
+          this.#appending--
+          const { term, lastTerm, lastIndex } = append.ack
+          this.#vouching.reached(term, lastTerm, lastIndex)
+          raft.appended(append.ack)
+          for (const message of afterAppend) this.#gate.send(message)
+          this.#options.wake()
+        }
+      )
+    }
+    for (const message of ready.now) this.#gate.send(message)
+    if (ready.change !== undefined) this.#changed(ready.change)
+    for (const entry of ready.committed) this.#applyQueue.push(entry)
+    for (const { token, index } of ready.reads) this.#reads.confirm(token, index, this.#applied)
+    for (const token of ready.droppedReads) this.#reads.drop(token)
+    for (const peer of ready.snapshotsWanted) this.#sender.start(peer)
+  }
+
+  #changed(change: { role: Role; leader: ReplicaId; term: number }): void {
+    const ledBefore = this.#role === 'leader' && this.#term === change.term
+    this.#role = change.role
+    this.#leader = change.leader
+    this.#term = change.term
+    if (change.role === 'leader' && ledBefore) return
+    this.#sender.stopAll()
+    this.#setServing(false)
+    this.#proposals.lose(change.role === 'leader' ? change.term : undefined)
+    if (change.role !== 'leader') this.#reads.dropAll()
+  }
+
+  #setServing(serving: boolean): void {
+    if (this.#serving === serving) return
+    this.#serving = serving
+    this.#options.onLeadership?.(serving)
+  }
+
+  #applySlice(): void {
+    const queue = this.#applyQueue
+    if (queue.length === 0) return
+    const { clock } = this.#options
+    const untilMs = clock.nowMs() + applySliceMs
+    let count = 0
+    while (count < queue.length && (count === 0 || clock.nowMs() < untilMs)) {
+      this.#apply(queue[count++]!)
+    }
+    this.#applyQueue = count === queue.length ? [] : queue.slice(count)
+    this.#raft.applied(this.#applied)
+    this.#reads.release(this.#applied)
+  }
+
+  #apply(entry: Entry): void {
+    assert(entry.index === this.#applied + 1, 'entries are applied in order', {
+      index: entry.index,
+      applied: this.#applied
+    })
+    let results: readonly unknown[] = []
+    if (entry.kind === entryKinds.normal) {
+      results = this.#machine.apply(entry.index, entry.data, this.#rows)
+    } else if (entry.kind === entryKinds.config) {
+      this.#membership = decodeMembership(entry.data)
+      this.#raft.applied(entry.index, this.#membership)
+    }
+    this.#applied = entry.index
+    this.#proposals.applied(entry, results)
+    if (this.#role === 'leader' && entry.term === this.#term) this.#setServing(true)
+  }
+
+  #writeRows(): void {
+    // Rows must not change while the disk switches to a snapshot.
+    if (this.#receiver.finishing) return
+    const nowMs = this.#options.clock.nowMs()
+    if (!this.#rows.write(nowMs, this.#applied, this.#membership)) return
+    this.#membership = undefined
+    const compactTo = this.#trimmer.compactTo(this.#applied, this.#sender.logNeededFrom())
+    if (compactTo === undefined) return
+    this.#store.write({ compactTo, sync: false }, () => {})
+    this.#raft.compacted(compactTo)
+  }
+}

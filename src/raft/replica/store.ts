@@ -1,0 +1,148 @@
+import type { Entry, HardState, Membership, SnapshotMeta, StandingRecord } from '../types.ts'
+
+/**
+ * What a replica needs of its disk. One store serves one group; the stores of one process share a
+ * database and its synced writes. Reads of the log are synchronous and include all earlier writes,
+ * durable or not. Reads of rows may lack the rows of a write until its `done` is called.
+ */
+export interface GroupStore {
+  /** What the disk held when the store was opened. */
+  readonly recovered: RecoveredGroup
+
+  // Log
+  /** Oldest index still in the log; `lastIndex + 1` when it is empty. */
+  firstIndex(): number
+  lastIndex(): number
+  /** Term of an entry; also of `firstIndex − 1` (kept at compaction). Undefined when unknown. */
+  term(index: number): number | undefined
+  /** Entries from ≤ index < to: at least one if there is one, then as many as fit in `maxBytes`. */
+  entries(from: number, to: number, maxBytes: number): Entry[]
+
+  // State machine rows. Keys compare by their UTF-8 bytes.
+  getState(key: string): Buffer | undefined
+  /**
+   * Rows in order, as stored at the time of the call. `done` runs in a later turn, unless the
+   * process ends first.
+   */
+  readRange(range: RowRange, done: (page: RowPage) => void): void
+
+  /**
+   * Queues one atomic write; writes take effect in the order of the calls. `done` runs in a later
+   * turn, once this write and all earlier ones are durable (`sync`) or at least in the database
+   * (not `sync`). After a failure `done` is not called: the process stops.
+   */
+  write(write: GroupWrite, done: () => void): void
+
+  /**
+   * The group is abandoned, and no replica has more data than this one. Restores the damaged
+   * remains if they are still set aside. From now on skips damaged rows instead of stopping the
+   * process.
+   * @returns the applied index of the restored data.
+   */
+  salvage(): number | undefined
+
+  /**
+   * Sending snapshots: a frozen view of all rows, with their applied index. No write that changes
+   * it may be in progress.
+   */
+  openSnapshot(): SnapshotSource
+
+  // Receiving snapshots. Rows are written to a new generation beside the live one. `finishInstall`
+  // switches to it, sets applied index and membership, and resets the log to the snapshot point, in
+  // one synced atomic write. After an earlier crash the old state is complete.
+  /**
+   * Starts to receive a snapshot and drops any other unfinished one. Returns the number of chunks
+   * of this snapshot that are already stored.
+   */
+  beginInstall(meta: SnapshotMeta, snapshotId: number): number
+  /**
+   * Stores chunk number `chunk`; chunks come in order. `data` comes from `SnapshotSource.next`;
+   * throws DATA_DAMAGED if malformed. `done` runs in a later turn, once there is room for the next
+   * chunk, unless the install ends first.
+   */
+  installChunk(chunk: number, data: Buffer, done?: () => void): void
+  /** Drops the data received of an unfinished snapshot. */
+  dropInstall(): void
+  /** No rows may be written until `done` is called. */
+  finishInstall(hardState: HardState, done: () => void): void
+}
+
+/** Rows with `after` < key < `before`. */
+export interface RowRange {
+  readonly after: string
+  readonly before: string
+  /** Approximate size of a page. It has at least one row if there is any. */
+  readonly maxBytes: number
+}
+
+/**
+ * Ascending by key. `more`: there may be further rows after the last one; the page is then not
+ * empty.
+ */
+export interface RowPage {
+  readonly rows: readonly (readonly [key: string, value: Buffer])[]
+  readonly more: boolean
+}
+
+export interface RecoveredGroup {
+  readonly hardState: HardState
+  /** Index of the last entry whose effects are in the rows. */
+  readonly applied: number
+  /** As of `applied`; undefined for a group that has never been started here. */
+  readonly membership: Membership | undefined
+  /**
+   * Set when the log or rows failed their checks: the replica must not vote or campaign, and its
+   * acknowledgements do not count, until it has caught up from a leader. The text tells the
+   * operator why.
+   */
+  readonly quarantine: string | undefined
+  /** As last written; undefined: never. */
+  readonly standing?: StandingRecord | undefined
+  /**
+   * After damage, the log and rows match no leader's. They are set aside, and the store appears
+   * empty. The first entry or a complete snapshot replaces them.
+   */
+  readonly remains?: RemainsEnd | undefined
+}
+
+/** The end of the remains of a damaged copy. */
+export interface RemainsEnd {
+  readonly applied: number
+  readonly lastIndex: number
+  readonly lastTerm: number
+}
+
+export interface GroupWrite {
+  readonly hardState?: HardState
+  /** Drop all entries from this index on before `entries` are added. */
+  readonly truncateFrom?: number
+  /** Contiguous, and following the last remaining entry. */
+  readonly entries?: readonly Entry[]
+  /**
+   * Rows that never change. They may be stored before the entry that created them is `applied`: it
+   * writes them again.
+   */
+  readonly added?: ReadonlyMap<string, Buffer>
+  /** Changed rows; `undefined` deletes. */
+  readonly rows?: ReadonlyMap<string, Buffer | undefined>
+  /** The rows now include the effects of all entries up to this index. Always given with `rows`. */
+  readonly applied?: number
+  readonly membership?: Membership
+  /** Entries below this index may be dropped (they are applied and durable). */
+  readonly compactTo?: number
+  /** The replica has caught up from a leader: this write ends its quarantine. */
+  readonly healed?: boolean
+  readonly standing?: StandingRecord
+  /** `done` waits for the disk. */
+  readonly sync: boolean
+}
+
+export interface SnapshotSource {
+  readonly meta: SnapshotMeta
+  /**
+   * The next chunk of approximately `maxBytes` at most, empty and `last` at the end. One call at a
+   * time. The work is sliced, so that no call blocks for long.
+   */
+  next(maxBytes: number, done: (chunk: { data: Buffer; last: boolean }) => void): void
+  close(): void
+}

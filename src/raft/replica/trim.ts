@@ -1,0 +1,82 @@
+import type { Entry } from '../types.ts'
+
+/** How much applied log is kept for followers that are slightly behind. Others get a snapshot. */
+export interface TrimLimits {
+  readonly trailingEntries: number
+  readonly trailingBytes: number
+}
+
+/**
+ * Share of the free disk space that may hold the log for followers that get a snapshot. A snapshot
+ * of any size can complete while there is space, and a stalled one does not fill the disk.
+ */
+const neededShare = 0.25
+/**
+ * Limit in entries: the position of each record is kept in memory, and a start reads all records.
+ */
+const neededEntries = 10_000_000
+
+/**
+ * Decides how far the log may be compacted. Does no I/O. It keeps one mark per `markBytes` of log,
+ * so that sizes need no scan.
+ */
+export class LogTrimmer {
+  readonly #limits: TrimLimits
+  readonly #spareBytes: () => number
+  #marks: { index: number; totalBytes: number }[] = []
+  #totalBytes = 0
+  #compacted = 0
+
+  /** @param spareBytes free disk space. */
+  constructor(limits: TrimLimits, spareBytes = () => Number.POSITIVE_INFINITY) {
+    this.#limits = limits
+    this.#spareBytes = spareBytes
+  }
+
+  grown(entries: readonly Entry[]): void {
+    for (const entry of entries) {
+      this.#totalBytes += entry.data.length + 24
+      const last = this.#marks.at(-1)
+      if (last !== undefined && entry.index <= last.index) {
+        while (this.#marks.length > 0 && this.#marks.at(-1)!.index >= entry.index) this.#marks.pop()
+      }
+      if (
+        last === undefined ||
+        this.#totalBytes - last.totalBytes >= this.#limits.trailingBytes / 16
+      ) {
+        this.#marks.push({ index: entry.index, totalBytes: this.#totalBytes })
+      }
+    }
+  }
+
+  reset(index: number): void {
+    this.#marks = []
+    this.#compacted = index
+  }
+
+  /**
+   * The index below which entries may be dropped now, or undefined when that is not worth a write
+   * yet.
+   * @param neededFrom lowest index that a follower needs; Infinity = none.
+   */
+  compactTo(applied: number, neededFrom = Number.POSITIVE_INFINITY): number | undefined {
+    const { trailingEntries, trailingBytes } = this.#limits
+    let to = applied - trailingEntries
+    const neededBytes = neededShare * this.#spareBytes()
+    let ceiling = applied - neededEntries
+    for (const mark of this.#marks) {
+      const keptBytes = this.#totalBytes - mark.totalBytes
+      if (keptBytes <= trailingBytes) break
+      const index = Math.min(mark.index, applied)
+      to = Math.max(to, index)
+      if (keptBytes > neededBytes) ceiling = Math.max(ceiling, index)
+    }
+    to = Math.max(Math.min(to, neededFrom), ceiling)
+    const step = Math.max(1, Math.floor(trailingEntries / 8))
+    const overBytes = this.#marks.length > 24
+    if (to <= this.#compacted || (to - this.#compacted < step && !overBytes)) return undefined
+    this.#compacted = to
+    this.#marks = this.#marks.filter(mark => mark.index >= to)
+    return to
+  }
+}

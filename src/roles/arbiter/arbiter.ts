@@ -1,0 +1,394 @@
+import { RingsetError } from '../../base/errors.ts'
+import { arbiterEndpoint, type EndpointId } from '../../protocol/endpoint.ts'
+import type { PayloadOf } from '../../protocol/packets/kinds.ts'
+import {
+  answer,
+  type Packet,
+  type PacketHeader,
+  packet,
+  priorities
+} from '../../protocol/packets/packet.ts'
+import type { Role, RoleEnv } from '../../protocol/role.ts'
+import type { ReplicaEntry, RoutingTable } from '../../protocol/table/table.ts'
+import { encodeTable } from '../../protocol/table/table-codec.ts'
+import type { TableKeeper } from '../../protocol/table/table-keeper.ts'
+import { decodeRaftMessage, encodeRaftMessage, mayOvertake } from '../../raft/codec.ts'
+import type { ProposeOutcome, ReplicaApi } from '../../raft/replica/replica-api.ts'
+import type { StateMachine } from '../../raft/replica/state-machine.ts'
+import type { RaftMessage } from '../../raft/types.ts'
+import { type AnnouncedProcess, encodeCommands } from './arbiter-commands.ts'
+import { ArbiterMachine, type ArbiterResult, judgeAnnounce, tableRow } from './arbiter-machine.ts'
+import {
+  type Caller,
+  Callers,
+  type Change,
+  codeOfRefusal,
+  type Refused,
+  refused
+} from './callers.ts'
+import { type BootstrapPlan, firstTable } from './first-table.ts'
+import { IndirectProbes } from './indirect-probes.ts'
+import { Liveness } from './liveness.ts'
+import { LostState } from './lost-state.ts'
+import { OperatorChanges } from './operator-changes.ts'
+import { endpointOf, knownProcesses } from './processes.ts'
+
+/**
+ * Creates this arbiter's replica with its state machine. `onLeadership` must be called when
+ * `leading()` changes.
+ */
+export type ReplicaFactory = (
+  send: (message: RaftMessage) => void,
+  machine: StateMachine,
+  onLeadership: (leading: boolean) => void
+) => ReplicaApi
+
+export interface ArbiterOptions {
+  readonly replica: ReplicaFactory
+  readonly replicaId: number
+  /** All arbiters of the cluster, including this one. */
+  readonly peers: readonly ReplicaEntry[]
+  /**
+   * Only for a cluster that has never run: after a loss of state, an old cluster id must not be
+   * used again (E-2).
+   */
+  readonly bootstrap?: BootstrapPlan | undefined
+  /** Interval of the announcements of each process. */
+  readonly announceMs: number
+  /**
+   * A process without messages for this time is marked down, unless other nodes can reach it. At
+   * least 2 × `announceMs`.
+   */
+  readonly downAfterMs: number
+  /**
+   * Minimum interval between changes of the table for one unstable process (up, down, restarts).
+   * Default `downAfterMs`.
+   */
+  readonly changeSpacingMs?: number | undefined
+  /** The process's table keeper; it gets each applied table. */
+  readonly keeper: TableKeeper
+}
+
+const changesPerEntry = 1_024
+const changesWaiting = 4_096
+const soonMs = 100
+/** How long `stopping` tries to hand over leadership. */
+const handOverMs = 2_000
+
+/**
+ * A replica of the cluster's arbiter group. The leader receives announcements and logs changes of
+ * the table. Each replica passes the applied tables to its process. An arbiter never accesses
+ * messages, and none of its timers moves a slot.
+ */
+export class Arbiter implements Role {
+  readonly #env: RoleEnv
+  readonly #options: ArbiterOptions
+  readonly #machine = new ArbiterMachine()
+  readonly #replica: ReplicaApi
+  readonly #callers: Callers
+  readonly #liveness: Liveness
+  readonly #probes: IndirectProbes
+  readonly #lostState: LostState
+  /** Changes that operators and routers request, apart from announcements. */
+  readonly changes: OperatorChanges
+  readonly #waiting = new Map<string, Change>()
+  #inFlight = false
+  /** The first table of a new cluster; undefined once the group has a table. */
+  #firstTable: RoutingTable | undefined
+  #publishedEpoch = 0
+  #lastTickMs: number
+  #checkedMs = Number.NEGATIVE_INFINITY
+  #stoppingSinceMs: number | undefined
+
+  constructor(env: RoleEnv, options: ArbiterOptions) {
+    this.#env = env
+    this.#options = options
+    const { bootstrap, peers, replicaId } = options
+    if (bootstrap !== undefined) {
+      const clusterId = env.random.id48().toString(16).padStart(12, '0')
+      this.#firstTable = firstTable({ clusterId, ...bootstrap }, peers)
+    }
+    this.#lastTickMs = env.nowMs()
+    const { downAfterMs, changeSpacingMs } = options
+    this.#liveness = new Liveness(downAfterMs, changeSpacingMs ?? downAfterMs)
+    const ownNode = peers.find(peer => peer.replicaId === replicaId)?.nodeId ?? ''
+    this.#probes = new IndirectProbes(env, ownNode, downAfterMs)
+    this.#callers = new Callers(env, replicaId, () => this.#replica)
+    this.#lostState = new LostState(env, downAfterMs)
+    this.changes = new OperatorChanges({
+      callers: this.#callers,
+      leading: () => this.#replica.leading(),
+      frozen: () => this.#lostState.lost,
+      table: () => this.#table(),
+      getRow: this.#getRow,
+      enqueue: change => {
+        this.#callers.refuse(this.#waiting.get(change.endpoint)?.caller, 'CANCELLED')
+        return this.#enqueue(change)
+      }
+    })
+    this.#replica = options.replica(
+      message => this.#sendRaft(message),
+      this.#machine,
+      leading => this.#onLeadership(leading)
+    )
+  }
+
+  start(): void {
+    this.#publish()
+  }
+
+  tick(): void {
+    this.#replica.tick()
+    const nowMs = this.#env.nowMs()
+    const { downAfterMs } = this.#options
+    if (nowMs - this.#lastTickMs > downAfterMs / 4) this.#liveness.grace(nowMs)
+    this.#lastTickMs = nowMs
+    if (!this.#replica.leading() || nowMs - this.#checkedMs < downAfterMs / 20) return
+    this.#checkedMs = nowMs
+    this.#lostState.check(this.#table()?.epoch ?? 0, this.#options.keeper.view().epoch)
+    this.#proposeFirstTable()
+    this.#findDown(nowMs)
+  }
+
+  ticksToNext(): number {
+    return this.#replica.ticksToNext()
+  }
+
+  onPacket(from: EndpointId, packet: Packet): void {
+    switch (packet.kind) {
+      case 'RAFT':
+        this.#onRaft(from, packet.payload.data)
+        break
+      case 'ANNOUNCE':
+        this.#onAnnounce(from, packet, packet.payload)
+        break
+      case 'MOVE_REPORT':
+        this.changes.onReport(from, packet)
+        break
+      case 'OBSERVE_OK':
+        this.#probes.onAnswer(from, packet)
+        this.#checkedMs = Number.NEGATIVE_INFINITY
+        break
+      case 'TABLE_PULL':
+        this.#env.send(from, answer(packet, 'TABLE', {}))
+        break
+      case 'ERROR':
+        break
+      default:
+        if (packet.sequence !== 0)
+          this.#callers.refuse({ from, request: packet, ok: 'ANNOUNCE_OK' }, 'UNEXPECTED_PACKET')
+    }
+  }
+
+  onPeer(peer: EndpointId, up: boolean, refused: boolean): void {
+    const replica = this.#options.peers.find(entry => arbiterEndpoint(entry.replicaId) === peer)
+    if (replica !== undefined) this.#replica.peer(replica.replicaId, up, refused)
+    const table = this.#table()
+    if (up || !refused || table === undefined || !this.#replica.leading()) return
+    if (knownProcesses(table).some(known => known.endpoint === peer)) {
+      this.#liveness.gone(peer)
+      this.#checkedMs = Number.NEGATIVE_INFINITY
+    }
+  }
+
+  onTable(): void {}
+
+  flush(): void {
+    this.#propose()
+    this.#replica.flush()
+    // Changes that waited for the last entry are proposed now, not with the next packet.
+    if (!this.#inFlight && this.#waiting.size > 0) {
+      this.#propose()
+      this.#replica.flush()
+    }
+    this.#publish()
+  }
+
+  stopping(): boolean {
+    if (!this.#replica.leading() || this.#options.peers.length === 1) return true
+    this.#stoppingSinceMs ??= this.#env.nowMs()
+    this.#replica.transferLeadership()
+    return this.#env.nowMs() - this.#stoppingSinceMs >= handOverMs
+  }
+
+  /** The newest table that the group has committed, encoded; undefined while there is none. */
+  issuedTable(): Buffer | undefined {
+    return this.#getRow(tableRow)
+  }
+
+  #table(): RoutingTable | undefined {
+    return this.#machine.table(this.#getRow)
+  }
+
+  readonly #getRow = (key: string): Buffer | undefined => this.#replica.getRow(key)
+
+  #sendRaft(message: RaftMessage): void {
+    const data = encodeRaftMessage(message)
+    const { to, term } = message
+    const priority = mayOvertake(message) ? priorities.urgent : priorities.normal
+    this.#env.send(arbiterEndpoint(to), packet('RAFT', { data }, { priority, term }))
+  }
+
+  #onRaft(from: EndpointId, data: Buffer): void {
+    let message: RaftMessage
+    try {
+      message = decodeRaftMessage(data)
+    } catch (error) {
+      if (!(error instanceof RingsetError)) throw error
+      this.#env.metrics.count('arbiter_bad_raft_messages_total')
+      this.#env.log.warn('arbiter.bad_raft_message', { from, code: error.code })
+      return
+    }
+    const { replicaId } = this.#options
+    if (message.to !== replicaId || from !== arbiterEndpoint(message.from)) {
+      this.#env.metrics.count('arbiter_bad_raft_messages_total')
+      this.#env.log.warn('arbiter.misaddressed_raft_message', { from, to: message.to })
+      return
+    }
+    this.#replica.step(message)
+  }
+
+  #onLeadership(leading: boolean): void {
+    this.#env.log.info('arbiter.leadership', { leading, term: this.#replica.term() })
+    const nowMs = this.#env.nowMs()
+    if (leading) this.#liveness.begin(nowMs)
+    this.#probes.reset()
+    this.#checkedMs = Number.NEGATIVE_INFINITY
+    this.#lostState.reset()
+    const waiting = [...this.#waiting.values()]
+    this.#waiting.clear()
+    for (const change of waiting) this.#callers.refuse(change.caller, 'NOT_LEADER')
+  }
+
+  #onAnnounce(from: EndpointId, request: PacketHeader, process: PayloadOf<'ANNOUNCE'>): void {
+    const caller: Caller = { from, request, ok: 'ANNOUNCE_OK' }
+    const refusal =
+      from === endpointOf(process) ? this.#announced(process, caller) : refused('FORBIDDEN')
+    if (refusal !== undefined) this.#callers.refuse(caller, refusal.code, refusal.retryAfterMs)
+  }
+
+  #announced(process: AnnouncedProcess, caller: Caller): Refused | undefined {
+    if (!this.#replica.leading()) return refused('NOT_LEADER')
+    const table = this.#table()
+    if (table === undefined) return refused('NO_TABLE', soonMs)
+    const next = judgeAnnounce(table, process, this.#getRow)
+    if (typeof next === 'string') return refused(codeOfRefusal[next], soonMs)
+    const nowMs = this.#env.nowMs()
+    const endpoint = endpointOf(process)
+    this.#liveness.heard(endpoint, nowMs)
+    if (next === table) {
+      if (this.#waiting.get(endpoint)?.command.type === 'down') this.#waiting.delete(endpoint)
+      this.#callers.accept(caller)
+      return undefined
+    }
+    if (this.#lostState.lost) return refused('EPOCH_CONFLICT')
+    const waitMs = this.#liveness.changeWaitMs(endpoint, nowMs)
+    if (waitMs > 0 && !process.stopping) {
+      this.#env.metrics.count('arbiter_flaps_damped_total')
+      return refused('RATE_LIMITED', waitMs)
+    }
+    return this.#enqueue({ endpoint, command: { type: 'announce', process }, caller })
+  }
+
+  #enqueue(change: Change): Refused | undefined {
+    const { endpoint } = change
+    if (this.#waiting.size >= changesWaiting && !this.#waiting.has(endpoint)) {
+      return refused('OVERLOADED', soonMs)
+    }
+    // Only the newest change of a process counts; its earlier request times out.
+    this.#waiting.set(endpoint, change)
+    return undefined
+  }
+
+  /** One entry at a time: changes that arrive meanwhile share the next one, and so one epoch. */
+  #propose(): void {
+    const table = this.#table()
+    if (this.#inFlight || this.#waiting.size === 0 || table === undefined) return
+    const batch: Change[] = []
+    for (const [endpoint, change] of this.#waiting) {
+      if (batch.length === changesPerEntry) break
+      this.#waiting.delete(endpoint)
+      const { command } = change
+      const settled =
+        command.type === 'announce' && judgeAnnounce(table, command.process, this.#getRow) === table
+      if (settled) this.#callers.accept(change.caller)
+      else batch.push(change)
+    }
+    if (batch.length > 0) this.#proposeBatch(batch)
+  }
+
+  #proposeBatch(batch: readonly Change[]): void {
+    const data = encodeCommands(batch.map(change => change.command))
+    const refusal = this.#replica.propose(data, outcome => this.#onOutcome(batch, outcome))
+    if (refusal === undefined) {
+      this.#inFlight = true
+      this.#env.metrics.observe('arbiter_changes_per_entry', batch.length)
+      return
+    }
+    const code = refusal === 'overloaded' ? 'OVERLOADED' : 'NOT_LEADER'
+    for (const change of batch) this.#callers.refuse(change.caller, code, soonMs)
+  }
+
+  #onOutcome(batch: readonly Change[], outcome: ProposeOutcome): void {
+    this.#inFlight = false
+    this.#publish()
+    const nowMs = this.#env.nowMs()
+    for (const [i, { endpoint, caller }] of batch.entries()) {
+      if (outcome === 'lost') {
+        this.#callers.refuse(caller, 'PROPOSAL_DROPPED', soonMs)
+        continue
+      }
+      const result = outcome.results[i] as ArbiterResult
+      if (result !== 'done') {
+        this.#callers.refuse(caller, codeOfRefusal[result], soonMs)
+        continue
+      }
+      this.#liveness.changed(endpoint, nowMs)
+      this.#callers.accept(caller)
+    }
+  }
+
+  /** Passes the applied table to the process, which sends it with its packets. */
+  #publish(): void {
+    const table = this.#table()
+    if (table === undefined || table.epoch === this.#publishedEpoch) return
+    this.#publishedEpoch = table.epoch
+    this.#env.metrics.gauge('arbiter_epoch', table.epoch)
+    const adoption = this.#options.keeper.adopt(this.#getRow(tableRow)!)
+    if (adoption === 'conflict' || adoption === 'foreign' || adoption === 'malformed') {
+      this.#env.metrics.count('arbiter_tables_refused_total')
+      this.#env.log.error('arbiter.table_refused', { adoption, epoch: table.epoch })
+    }
+  }
+
+  #proposeFirstTable(): void {
+    const first = this.#firstTable
+    if (first === undefined || this.#inFlight || this.#lostState.behind) return
+    if (this.#table() !== undefined) {
+      this.#firstTable = undefined
+      return
+    }
+    const data = encodeCommands([{ type: 'bootstrap', table: encodeTable(first) }])
+    const refusal = this.#replica.propose(data, () => {
+      this.#inFlight = false
+    })
+    this.#inFlight = refusal === undefined
+  }
+
+  #findDown(nowMs: number): void {
+    const table = this.#table()
+    if (table === undefined || this.#lostState.lost) return
+    const suspected = knownProcesses(table).filter(
+      ({ endpoint, state }) => state !== 'down' && this.#liveness.suspect(endpoint, nowMs)
+    )
+    this.#probes.attend(table, suspected, nowMs)
+    for (const process of suspected) {
+      const { endpoint, bootId } = process
+      if (!this.#liveness.overdue(endpoint, nowMs)) continue
+      if (this.#waiting.has(endpoint) || this.#liveness.changeWaitMs(endpoint, nowMs) > 0) continue
+      if (!this.#probes.agree(process, nowMs)) continue
+      this.#env.log.warn('arbiter.process_down', { endpoint, bootId })
+      this.#enqueue({ endpoint, command: { type: 'down', endpoint, bootId }, caller: undefined })
+    }
+  }
+}

@@ -1,0 +1,210 @@
+import { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.ts'
+import { RingsetError } from '../../base/errors.ts'
+import { Announcer, arbitersOf } from '../../protocol/announcer.ts'
+import { checkContent } from '../../protocol/content.ts'
+import type { EndpointId } from '../../protocol/endpoint.ts'
+import { type PayloadOf, type RequestWith, requestsWith } from '../../protocol/packets/kinds.ts'
+import { answer, type Packet, packet, priorities } from '../../protocol/packets/packet.ts'
+import type { Role, RoleEnv } from '../../protocol/role.ts'
+import { parseSession, peerOf, readSession } from '../../protocol/session.ts'
+import { HistoryReads } from '../route/history-reads.ts'
+import { postOnce } from '../route/post-once.ts'
+import { RouteClient } from '../route/route-client.ts'
+import type { RequestOptions } from '../route/route-types.ts'
+import type { LogicOptions } from './logic-options.ts'
+
+/** Requests that gateways send. */
+type ForwardedKind = RequestWith<'gateways'>
+const forwarded = requestsWith('gateways')
+
+/**
+ * The rules of messaging, without state. A logic checks the requests that a gateway forwards, runs
+ * the hooks, sends a request to the router group that owns the slot, and returns the answer. Each
+ * logic of the set can handle any request and any retry of it.
+ */
+export class Logic implements Role {
+  readonly #env: RoleEnv
+  readonly #options: LogicOptions
+  readonly #route: RouteClient
+  readonly #history: HistoryReads
+  readonly #announcer: Announcer
+  /** Undefined while the logic is not stopping. */
+  #stopByMs: number | undefined
+
+  constructor(env: RoleEnv, options: LogicOptions) {
+    this.#env = env
+    this.#options = options
+    this.#route = new RouteClient(env, { maxPending: options.maxPending })
+    this.#history = new HistoryReads(env, this.#route)
+    this.#announcer = new Announcer(
+      env,
+      () => arbitersOf(env.table(), options.arbiters),
+      () => this.#announcement(),
+      options.announceMs
+    )
+  }
+
+  start(): void {}
+
+  tick(): void {
+    this.#route.tick()
+    this.#announcer.tick()
+    this.#env.metrics.gauge('logic_route_pending', this.#route.counters.pending)
+  }
+
+  onPacket(from: EndpointId, received: Packet): void {
+    if (forwarded.has(received.kind)) this.#take(from, received as Packet<ForwardedKind>)
+    else if (received.kind === 'SIGNAL') this.#signal(received)
+    else if (!this.#announcer.onPacket(received) && !this.#route.onPacket(from, received)) {
+      this.#env.metrics.count('logic_stray_packets_total')
+    }
+  }
+
+  onPeer(peer: EndpointId, up: boolean): void {
+    this.#route.onPeer(peer, up)
+  }
+
+  onTable(): void {
+    this.#route.onTable()
+  }
+
+  flush(): void {}
+
+  stopping(): boolean {
+    const now = this.#env.nowMs()
+    if (this.#stopByMs === undefined) {
+      this.#stopByMs = now + this.#options.stopMs
+      this.#announcer.announceNow()
+    }
+    return this.#route.counters.pending === 0 || now >= this.#stopByMs
+  }
+
+  /** Any router of the other member's set can deliver a signal. */
+  #signal({ payload }: Packet<'SIGNAL'>): void {
+    const parts = readSession(payload.session)
+    const peer = parts && peerOf(parts, payload.uid)
+    const view = this.#env.table()
+    if (peer === undefined || view.epoch === 0) return
+    const setId = view.owner(view.slotOf(peer))?.setId
+    const signal = packet('SIGNAL', payload, { priority: priorities.low })
+    const sent = setId !== undefined && postOnce(this.#env, this.#route, setId, signal)
+    this.#env.metrics.count(sent ? 'logic_signals_total' : 'logic_signals_dropped_total')
+  }
+
+  #take(from: EndpointId, request: Packet<ForwardedKind>): void {
+    this.#env.metrics.count('logic_requests_total')
+    if (this.#stopByMs !== undefined) {
+      this.#refuse(from, request, 'UNREACHABLE')
+      return
+    }
+    const view = this.#env.table()
+    if (view.epoch === 0) {
+      this.#refuse(from, request, 'NO_TABLE', 100)
+      return
+    }
+    try {
+      if (request.kind === 'HISTORY_READ') this.#readHistory(from, request)
+      else {
+        const slot = view.slotOf(this.#checkedKey(request))
+        const options = this.#answering<ForwardedKind>(from, request)
+        this.#route.request({ slot }, request.kind, request.payload, options)
+      }
+    } catch (error) {
+      if (!(error instanceof RingsetError) || error.code === 'INTERNAL') throw error
+      this.#refuse(from, request, error.code)
+    }
+  }
+
+  /** The key whose slot the request is for. Throws the error for an invalid request. */
+  #checkedKey(request: Packet<Exclude<ForwardedKind, 'HISTORY_READ'>>): string {
+    switch (request.kind) {
+      case 'APPEND':
+        return this.#checkedMessage(request.payload)
+      case 'REGISTER': {
+        const { uid } = request.payload
+        const view = this.#env.table()
+        // A gateway serves only users of its own set; this one used another table.
+        if (view.owner(view.slotOf(uid))?.setId === this.#options.setId) return uid
+        throw new RingsetError('MOVED')
+      }
+      default:
+        // SYNC may have thousands of cursors. The router ignores those of other users' sessions.
+        return request.payload.uid
+    }
+  }
+
+  #checkedMessage(message: PayloadOf<'APPEND'>): string {
+    const { session, uid, type, body } = message
+    const parts = parseSession(session)
+    if (peerOf(parts, uid) === undefined) throw new RingsetError('FORBIDDEN')
+    const { bodyLimitBytes, beforeSend } = this.#options
+    if (body.length > bodyLimitBytes) throw new RingsetError('BODY_TOO_LARGE')
+    checkContent(type, body)
+    for (const hook of beforeSend) {
+      const code = hook(message)
+      if (code !== undefined)
+        throw new RingsetError(code, 'a before-send hook rejected the message')
+    }
+    return parts.routingKey
+  }
+
+  #readHistory(from: EndpointId, request: Packet<'HISTORY_READ'>): void {
+    const { uid, session, limit } = request.payload
+    if (peerOf(parseSession(session), uid) === undefined) throw new RingsetError('FORBIDDEN')
+    const range = { ...request.payload, limit: Math.min(limit, this.#options.historyMessages) }
+    this.#history.read(range, this.#answering(from, request))
+  }
+
+  /** Returns the router's answer to the gateway. */
+  #answering<K extends ForwardedKind>(from: EndpointId, request: Packet): RequestOptions<K> {
+    return {
+      deadlineMs: this.#budgetMs(request),
+      onDone: result => {
+        if (result instanceof RingsetError) this.#fail(from, request, result)
+        else {
+          const { kind, payload, term } = result as Packet
+          this.#env.send(from, answer(request, kind, payload, term))
+        }
+      }
+    }
+  }
+
+  /**
+   * Slightly less than the caller's timeout, so that it gets an answer before it tries another
+   * logic.
+   */
+  #budgetMs(request: Packet): number {
+    return request.deadlineMs === 0 ? this.#options.defaultDeadlineMs : request.deadlineMs * 0.9
+  }
+
+  #fail(from: EndpointId, request: Packet, error: RingsetError): void {
+    this.#refuse(from, request, error.code, Number(error.facts.retryAfterMs ?? 0), error.message)
+  }
+
+  #refuse(
+    from: EndpointId,
+    request: Packet,
+    code: ErrorCode,
+    retryAfterMs = 0,
+    text: string = errorCodes[code].summary
+  ): void {
+    const payload = { code: errorCodes[code].number, text, retryAfterMs, hint: undefined }
+    this.#env.metrics.count('logic_refused_total')
+    this.#env.send(from, answer(request, 'ERROR', payload))
+  }
+
+  #announcement(): PayloadOf<'ANNOUNCE'> {
+    const { id, setId, nodeId, address, version } = this.#options
+    return {
+      role: 'logic',
+      id,
+      setId,
+      nodeId,
+      bootId: this.#env.bootId,
+      address,
+      clientAddresses: [],
+      version,
+      stopping: this.#stopByMs !== undefined
+    }
+  }
+}

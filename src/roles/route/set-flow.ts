@@ -1,0 +1,154 @@
+import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
+import { FairQueue } from '../../base/fair-queue.ts'
+import { type EndpointId, routerEndpoint } from '../../protocol/endpoint.ts'
+import type { LeaderHint } from '../../protocol/packets/layouts.ts'
+import type { Pending } from './pending.ts'
+import type { RouteOptions } from './route-types.ts'
+
+/**
+ * The state of the leader of one set in a route client, and the requests that wait for a place in
+ * flight.
+ *
+ * While no leader is known, only probes are in flight: one request per voter. With a leader, a
+ * window that adapts as in TCP limits the number in flight. While requests wait it doubles per
+ * round trip up to the first overload, which halves it, and then grows by one per round trip.
+ */
+export class SetFlow {
+  readonly setId: string
+  /** 0 while unknown. */
+  leader = 0
+  /** Newest known term; kept when the leader is reset, so that an older hint cannot restore it. */
+  term = 0
+  /** When the leader last answered a request … */
+  lastAnswerMs = 0
+  /** … and when the newest request that it answered was sent. */
+  answeredSentMs = 0
+  /** Number of probes; each begins its round at another voter. */
+  probed = 0
+  /** Unanswered requests that were sent to this set. */
+  inFlight = 0
+  /** Why no leader is known. */
+  absence: ErrorCode = 'NO_LEADER'
+  readonly #options: RouteOptions
+  #window: number
+  #halvedAtMs = 0
+  readonly #probes = new Set<Pending>()
+  /** Waiting requests that were sent before. They come first. */
+  readonly #again = new Set<Pending>()
+  /** The others. Their users take turns. */
+  readonly #fresh = new FairQueue<Pending>(1)
+  /** Endpoint names by replicaId, built once. */
+  readonly #endpoints: EndpointId[] = []
+
+  constructor(setId: string, options: RouteOptions) {
+    this.setId = setId
+    this.#options = options
+    this.#window = options.firstWindow
+  }
+
+  endpoint(replicaId: number): EndpointId {
+    this.#endpoints[replicaId] ??= routerEndpoint(this.setId, replicaId)
+    return this.#endpoints[replicaId]
+  }
+
+  /**
+   * True when the hint is new: a newer term, or the leader of the newest term while none was known.
+   */
+  learn({ replicaId, term }: LeaderHint): boolean {
+    if (replicaId === 0 || term < this.term) return false
+    if (term === this.term && this.leader !== 0) return false
+    this.term = term
+    this.leader = replicaId
+    this.#probes.clear()
+    return true
+  }
+
+  /** `replicaId` does not lead, or does not answer. */
+  forget(replicaId: number): void {
+    if (this.leader === replicaId) this.leader = 0
+  }
+
+  /** The error of a request that had certainly no effect before its deadline. */
+  reason(pending: Pending): ErrorCode {
+    if (pending.phase !== 'queued') return certain(pending.code)
+    return this.leader === 0 ? certain(this.absence) : 'OVERLOADED'
+  }
+
+  /** Whether requests wait for a place in flight. */
+  get waiting(): boolean {
+    return this.#again.size > 0 || this.#fresh.size > 0
+  }
+
+  /**
+   * Whether the request may be sent now.
+   * @param probes how many may search for the leader; undefined when it is known.
+   */
+  admits(pending: Pending, probes: number | undefined): boolean {
+    if (probes === undefined) return !this.waiting && this.inFlight < this.#window
+    if (this.#probes.has(pending)) return true
+    if (this.#probes.size >= probes) return false
+    this.#probes.add(pending)
+    return true
+  }
+
+  queue(pending: Pending): void {
+    if (pending.sends > 0) this.#again.add(pending)
+    else this.#fresh.add(userOf(pending), pending, 1)
+  }
+
+  /** The request is complete, or now belongs to another set. */
+  drop(pending: Pending): void {
+    this.#probes.delete(pending)
+    this.unqueue(pending)
+  }
+
+  unqueue(pending: Pending): void {
+    this.#again.delete(pending)
+    this.#fresh.remove(userOf(pending), pending)
+  }
+
+  /** Removes the next request that may be sent from the queue. `probes` as in `admits`. */
+  next(probes: number | undefined): Pending | undefined {
+    const busy = probes === undefined ? this.inFlight >= this.#window : this.#probes.size >= probes
+    if (busy) return undefined
+    const [again] = this.#again
+    const first = again ?? this.#fresh.take()
+    if (first === undefined) return undefined
+    this.#again.delete(first)
+    if (probes !== undefined) this.#probes.add(first)
+    return first
+  }
+
+  /** The leader answered a request that was sent at `sentAtMs`. */
+  answered(nowMs: number, sentAtMs: number): void {
+    this.lastAnswerMs = nowMs
+    this.answeredSentMs = Math.max(this.answeredSentMs, sentAtMs)
+    if (!this.waiting || this.#window >= this.#options.maxWindow) return
+    this.#window += this.#halvedAtMs > 0 ? 1 / this.#window : 1
+  }
+
+  /** The leader refused a request of `sentAtMs`. One overload halves the window once. */
+  overloaded(nowMs: number, sentAtMs: number): void {
+    if (sentAtMs <= this.#halvedAtMs) return
+    this.#halvedAtMs = nowMs
+    this.#window = Math.max(this.#options.minWindow, Math.floor(this.inFlight / 2))
+  }
+
+  /** The link to the leader is full. False when there is no request in flight to wait for. */
+  full(): boolean {
+    if (this.inFlight === 0) return false
+    this.#window = this.inFlight
+    return true
+  }
+}
+
+/** Empty for a request that concerns no user or several ones. */
+function userOf({ payload }: Pending): string {
+  return 'uid' in payload ? payload.uid : ''
+}
+
+/** Replaces codes that are useless to a caller by one about the set. */
+function certain(code: ErrorCode): ErrorCode {
+  if (code === 'NOT_LEADER') return 'NO_LEADER'
+  return code === 'TIMEOUT' || code === 'PROPOSAL_DROPPED' ? 'SET_UNAVAILABLE' : code
+}

@@ -1,0 +1,179 @@
+import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
+import { RingsetError } from '../../../../base/errors.ts'
+import type { EndpointId } from '../../../../protocol/endpoint.ts'
+import { type Packet, type PacketHeader, packet } from '../../../../protocol/packets/packet.ts'
+import { type ImportItem, isCommandError, writeImport } from '../../state/commands.ts'
+import type { ImportResult } from '../../state/sessions/timeline-writer.ts'
+import { type Admission, isBehind, type RouterParts } from '../admission.ts'
+import type { Proposals } from '../proposals.ts'
+import { headerOf, type Replies } from '../replies.ts'
+import type { SessionRoutes } from '../session-routes.ts'
+
+type ChannelPacket = Packet<'CHANNEL'>
+
+interface IncomingChannel {
+  /** The leader has applied or proposed everything up to this position. */
+  proposed: number
+  /** Repeated batches that are already proposed. */
+  waiting: { from: EndpointId; header: PacketHeader }[]
+}
+
+/** Limits of a batch, independent of the frame limit. */
+const batchItemsMax = 2_048
+const batchBytesMax = 4 * 1024 * 1024
+const channelsMax = 4_096
+const waitingMax = 16
+
+/**
+ * Receives the channels from other sets: proposes the next items, and answers with the position
+ * that is applied.
+ */
+export class ChannelReceiver {
+  readonly #parts: RouterParts
+  readonly #admission: Admission
+  readonly #routes: SessionRoutes
+  readonly #proposals: Proposals
+  readonly #replies: Replies
+  readonly #channels = new Map<string, IncomingChannel>()
+
+  constructor(
+    parts: RouterParts,
+    admission: Admission,
+    routes: SessionRoutes,
+    proposals: Proposals,
+    replies: Replies
+  ) {
+    this.#parts = parts
+    this.#admission = admission
+    this.#routes = routes
+    this.#proposals = proposals
+    this.#replies = replies
+  }
+
+  onLeadership(): void {
+    for (const channel of this.#channels.values()) this.#refuseWaiting(channel, 'NO_LEADER')
+    this.#channels.clear()
+  }
+
+  /** Throws RingsetError for a malformed batch. */
+  onChannel(from: EndpointId, request: ChannelPacket): void {
+    const { env, setId } = this.#parts
+    const { sourceSet, targetSet, firstPosition, items } = request.payload
+    if (targetSet !== setId || sourceSet === setId) {
+      throw new RingsetError('BAD_PACKET', 'the channel belongs to another set')
+    }
+    if (!from.startsWith(`router/${sourceSet}/`)) throw new RingsetError('FORBIDDEN')
+    checkSize(request)
+    const code = this.#admission.leadership() ?? this.#admission.room()
+    if (code !== undefined) {
+      this.#replies.error(from, request, code, this.#admission.hint(code, request.slot))
+      return
+    }
+    // With an older table this replica could miss that a member lives in this set now, and omit the
+    // session from that user's index.
+    if (request.epoch > env.table().epoch || isBehind(this.#parts)) {
+      this.#replies.error(from, request, 'ROUTER_BEHIND')
+      env.send(from, packet('TABLE_PULL', {}))
+      return
+    }
+    if (request.payload.routeEpoch < env.table().epoch && this.#hasItemsWithoutMember(request)) {
+      // The sender must learn first that it has to send these items to another set.
+      this.#replies.error(from, request, 'STALE_SLOT')
+      return
+    }
+    const channel = this.#channel(sourceSet)
+    if (channel === undefined) {
+      this.#replies.error(from, request, 'OVERLOADED')
+      return
+    }
+    const applied = this.#applied(sourceSet)
+    channel.proposed = Math.max(channel.proposed, applied)
+    const last = firstPosition + items.length - 1
+    if (last <= applied || firstPosition > channel.proposed + 1) {
+      this.#replies.ok(from, request, 'CHANNEL_OK', { position: applied })
+      return
+    }
+    if (last <= channel.proposed) {
+      if (channel.waiting.length < waitingMax)
+        channel.waiting.push({ from, header: headerOf(request) })
+      return
+    }
+    this.#propose(channel, from, request)
+  }
+
+  /** Whether the batch has items without a member in this set. */
+  #hasItemsWithoutMember(request: ChannelPacket): boolean {
+    return request.payload.items.some(
+      ({ session }) => this.#routes.route(session).localMembers === 0
+    )
+  }
+
+  #propose(channel: IncomingChannel, from: EndpointId, request: ChannelPacket): void {
+    const { sourceSet, firstPosition, items } = request.payload
+    const fresh: ImportItem[] = []
+    const known = channel.proposed + 1 - firstPosition
+    for (let i = known; i < items.length; i++) {
+      const { session, message } = items[i]!
+      const { slot, localMembers } = this.#routes.route(session)
+      fresh.push({ slot, localMembers, session, message })
+    }
+    const writer = this.#proposals.open()
+    if (writer === undefined) {
+      this.#replies.error(from, request, 'OVERLOADED')
+      return
+    }
+    writeImport(writer, sourceSet, channel.proposed + 1, fresh)
+    const last = firstPosition + items.length - 1
+    channel.proposed = last
+    this.#proposals.own(result => {
+      if (isCommandError(result)) {
+        channel.proposed = this.#applied(sourceSet)
+        this.#replies.error(from, request, result.error)
+        this.#refuseWaiting(channel, result.error)
+        return
+      }
+      const { applied } = result as ImportResult
+      if (applied < last) channel.proposed = applied
+      this.#replies.ok(from, request, 'CHANNEL_OK', { position: applied })
+      this.#answerWaiting(channel, applied)
+    })
+  }
+
+  #channel(sourceSet: string): IncomingChannel | undefined {
+    const known = this.#channels.get(sourceSet)
+    if (known !== undefined) return known
+    if (this.#channels.size >= channelsMax) return undefined
+    const fresh: IncomingChannel = { proposed: 0, waiting: [] }
+    this.#channels.set(sourceSet, fresh)
+    return fresh
+  }
+
+  #answerWaiting(channel: IncomingChannel, position: number): void {
+    const { waiting } = channel
+    if (waiting.length === 0) return
+    channel.waiting = []
+    for (const { from, header } of waiting) {
+      this.#replies.ok(from, header, 'CHANNEL_OK', { position })
+    }
+  }
+
+  #refuseWaiting(channel: IncomingChannel, code: ErrorCode): void {
+    const { waiting } = channel
+    channel.waiting = []
+    for (const { from, header } of waiting) this.#replies.error(from, header, code)
+  }
+
+  #applied(sourceSet: string): number {
+    return this.#parts.machine.channels.applied(this.#parts.rows, sourceSet)
+  }
+}
+
+function checkSize(request: ChannelPacket): void {
+  const { firstPosition, items } = request.payload
+  if (firstPosition < 1 || items.length === 0 || items.length > batchItemsMax) {
+    throw new RingsetError('BAD_PACKET', 'a channel batch has an invalid size')
+  }
+  let bytes = 0
+  for (const { message } of items) bytes += message.length
+  if (bytes > batchBytesMax) throw new RingsetError('BAD_PACKET', 'a channel batch is too large')
+}

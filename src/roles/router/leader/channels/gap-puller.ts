@@ -1,0 +1,254 @@
+import { errorCodeOf } from '../../../../base/error-codes/error-codes.ts'
+import type { EndpointId } from '../../../../protocol/endpoint.ts'
+import { type Packet, packet } from '../../../../protocol/packets/packet.ts'
+import { writeCommand } from '../../state/commands.ts'
+import type { Gap } from '../../state/sessions/gaps.ts'
+import { encodeMessage } from '../../state/sessions/timelines.ts'
+import type { RouterParts } from '../admission.ts'
+import type { Proposals } from '../proposals.ts'
+import type { SessionRoutes } from '../session-routes.ts'
+
+type Copy = Pick<Gap, 'slot' | 'session'>
+
+/** Requests that copies are brought up to date with their home set. */
+export interface RenewalCaller {
+  /** One of the requested copies is up to date. Not called after leadership is lost. */
+  renewed(): void
+}
+
+interface Renewal extends Copy {
+  /** A caller that requested the copy several times is listed several times. */
+  readonly callers: readonly RenewalCaller[]
+}
+
+interface Pull {
+  readonly session: string
+  readonly homeSet: string
+  readonly to: EndpointId | undefined
+  readonly sequence: number
+  /** Timeout of the pull or, after a failure, time of the retry. */
+  untilMs: number
+  state: 'requested' | 'filling' | 'resting'
+}
+
+const pullsMax = 32
+/** Limit per home set, so that a set that does not answer leaves room for the others. */
+const pullsPerHomeMax = 16
+const answerMs = 1_000
+const restMs = 200
+const pullMessages = 500
+
+/**
+ * Pulls missing messages of session copies from their home sets. Pushed messages are fast but may
+ * be lost; pulls guarantee completeness.
+ */
+export class GapPuller {
+  readonly #parts: RouterParts
+  readonly #routes: SessionRoutes
+  readonly #proposals: Proposals
+  readonly #nextSequence: () => number
+  readonly #pulls = new Map<string, Pull>()
+  /** Copies to bring up to date, whether they have a gap or not. */
+  readonly #renewals = new Map<string, Renewal>()
+  /** Sessions to pull, in turn: after a request the session moves to the end. */
+  readonly #queue = new Set<string>()
+
+  constructor(
+    parts: RouterParts,
+    routes: SessionRoutes,
+    proposals: Proposals,
+    nextSequence: () => number
+  ) {
+    this.#parts = parts
+    this.#routes = routes
+    this.#proposals = proposals
+    this.#nextSequence = nextSequence
+  }
+
+  onLeadership(): void {
+    this.#pulls.clear()
+    this.#renewals.clear()
+    this.#queue.clear()
+  }
+
+  /** Brings a copy up to date with the state of its home set at the time of the call. */
+  renew(slot: number, session: string, caller: RenewalCaller): void {
+    const callers = [...(this.#renewals.get(session)?.callers ?? []), caller]
+    this.#renewals.set(session, { slot, session, callers })
+    this.#queue.add(session)
+    // The home set may answer an earlier request by an older table.
+    if (this.#pulls.get(session)?.state === 'requested') this.#pulls.delete(session)
+  }
+
+  /** Cancels all requests of `caller`. */
+  withdraw(caller: RenewalCaller): void {
+    for (const [session, renewal] of this.#renewals) {
+      const callers = renewal.callers.filter(other => other !== caller)
+      if (callers.length === 0) this.#renewals.delete(session)
+      else this.#renewals.set(session, { ...renewal, callers })
+    }
+  }
+
+  tick(): void {
+    const { env, replica } = this.#parts
+    if (!replica.leading()) return
+    const nowMs = env.nowMs()
+    this.#expire(nowMs)
+    const places = this.#places()
+    for (const session of this.#gaps().keys()) this.#queue.add(session)
+    for (const session of this.#queue) {
+      if (places.all >= pullsMax) return
+      const copy = this.#wanted(session)
+      if (copy === undefined) this.#queue.delete(session)
+      else if (this.#pulls.has(session)) continue
+      else if (this.#level(copy)) this.#renewed(session)
+      else this.#begin(copy, places, nowMs)
+    }
+  }
+
+  /** True when `answer` belongs to a pull. */
+  onAnswer(from: EndpointId, answer: Packet<'HISTORY_READ_OK'> | Packet<'ERROR'>): boolean {
+    const pull = this.#find(answer.sequence)
+    if (pull === undefined || !from.startsWith(`router/${pull.homeSet}/`)) return false
+    const { env, hints } = this.#parts
+    if (answer.kind === 'HISTORY_READ_OK') {
+      this.#fill(pull, answer)
+      return true
+    }
+    const { code, hint } = answer.payload
+    if (errorCodeOf(code) === 'NOT_LEADER' && hint !== undefined) hints.note(env.table(), hint)
+    else this.#failed(pull)
+    this.#rest(pull)
+    return true
+  }
+
+  #gaps(): ReadonlyMap<string, Gap> {
+    return this.#parts.machine.gaps.all(this.#parts.rows)
+  }
+
+  #wanted(session: string): Copy | undefined {
+    return this.#gaps().get(session) ?? this.#renewals.get(session)
+  }
+
+  /**
+   * Whether there is nothing to request: this set is the session's home, or no member in this set
+   * needs the copy. A gap is recorded in the log, and is closed there.
+   */
+  #level({ slot, session }: Copy): boolean {
+    const { env, setId } = this.#parts
+    const owner = env.table().owner(slot)
+    if (owner === undefined) return false
+    if (owner.setId === setId) return true
+    return !this.#gaps().has(session) && this.#routes.route(session).localMembers === 0
+  }
+
+  #expire(nowMs: number): void {
+    for (const pull of this.#pulls.values()) {
+      if (pull.untilMs > nowMs || pull.state === 'filling') continue
+      if (pull.state === 'requested') this.#failed(pull)
+      this.#pulls.delete(pull.session)
+    }
+  }
+
+  /** Pulls in progress. */
+  #places(): Places {
+    const places: Places = { all: 0, byHome: new Map() }
+    for (const { state, homeSet } of this.#pulls.values()) {
+      if (state !== 'resting') takePlace(places, homeSet)
+    }
+    return places
+  }
+
+  /**
+   * Sends a request to the session's home set, if the limits allow it. An immediate failure also
+   * counts against the limits of this tick.
+   */
+  #begin(copy: Copy, places: Places, nowMs: number): void {
+    const { env } = this.#parts
+    const { session, slot } = copy
+    const owner = env.table().owner(slot)
+    if (owner === undefined || (places.byHome.get(owner.setId) ?? 0) >= pullsPerHomeMax) return
+    takePlace(places, owner.setId)
+    this.#queue.delete(session)
+    this.#queue.add(session)
+    this.#ask(copy, owner.setId, owner.slotEpoch, nowMs)
+  }
+
+  #ask({ slot, session }: Copy, homeSet: string, slotEpoch: number, nowMs: number): void {
+    const { env, machine, rows, hints } = this.#parts
+    const sequence = this.#nextSequence()
+    const to = hints.endpoint(env.table(), homeSet)
+    const untilMs = nowMs + answerMs
+    const pull: Pull = { session, homeSet, to, sequence, untilMs, state: 'requested' }
+    this.#pulls.set(session, pull)
+    const uid = this.#routes.route(session).members[0] ?? ''
+    const from = machine.sessions.get(rows, slot, session).latest + 1
+    const header = { bootId: env.bootId, sequence, slot, slotEpoch }
+    const request = packet(
+      'HISTORY_READ',
+      { uid, session, from, limit: pullMessages, copy: false },
+      { ...header, deadlineMs: answerMs }
+    )
+    if (to === undefined || !env.send(to, request)) {
+      this.#failed(pull)
+      this.#rest(pull)
+    }
+  }
+
+  #fill(pull: Pull, answer: Packet<'HISTORY_READ_OK'>): void {
+    const { session, messages } = answer.payload
+    const wanted = this.#wanted(pull.session)
+    const level = messages.length === 0 || (wanted !== undefined && this.#level(wanted))
+    if (level) this.#renewed(pull.session)
+    if (session !== pull.session || wanted === undefined || level) {
+      this.#rest(pull)
+      return
+    }
+    const writer = this.#proposals.open()
+    if (writer === undefined) {
+      this.#rest(pull)
+      return
+    }
+    pull.state = 'filling'
+    const { localMembers } = this.#routes.route(session)
+    // Any message closes a gap that no member needs filled.
+    const taken = localMembers === 0 ? messages.slice(0, 1) : messages
+    const fill = { slot: wanted.slot, localMembers, session, messages: taken.map(encodeMessage) }
+    writeCommand(writer, 'fill', fill)
+    this.#proposals.own(() => {
+      if (this.#pulls.get(session) === pull) this.#pulls.delete(session)
+    })
+  }
+
+  #failed({ to }: Pull): void {
+    if (to !== undefined) this.#parts.hints.failed(this.#parts.env.table(), to)
+  }
+
+  #renewed(session: string): void {
+    const renewal = this.#renewals.get(session)
+    this.#renewals.delete(session)
+    for (const caller of renewal?.callers ?? []) caller.renewed()
+  }
+
+  #rest(pull: Pull): void {
+    pull.state = 'resting'
+    pull.untilMs = this.#parts.env.nowMs() + restMs
+  }
+
+  #find(sequence: number): Pull | undefined {
+    for (const pull of this.#pulls.values()) {
+      if (pull.sequence === sequence && pull.state === 'requested') return pull
+    }
+    return undefined
+  }
+}
+
+interface Places {
+  all: number
+  readonly byHome: Map<string, number>
+}
+
+function takePlace(places: Places, homeSet: string): void {
+  places.all++
+  places.byHome.set(homeSet, (places.byHome.get(homeSet) ?? 0) + 1)
+}

@@ -1,0 +1,173 @@
+import { assert } from '../../../../base/errors.ts'
+import type { EndpointId } from '../../../../protocol/endpoint.ts'
+import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
+import type { RouterLimits } from '../../limits.ts'
+import type { OutboxItem } from '../../state/channels.ts'
+import { stateMessage } from '../../state/sessions/session-state.ts'
+import { getMessage } from '../../state/sessions/timelines.ts'
+import type { RouterParts } from '../admission.ts'
+
+type ChannelItem = PayloadOf<'CHANNEL'>['items'][number]
+
+export interface Flight {
+  readonly sequence: number
+  readonly to: EndpointId
+  readonly last: number
+  readonly sentAtMs: number
+}
+
+/**
+ * New outbox items are kept in memory, so that an open channel does not read them back from the
+ * rows.
+ */
+const freshMax = 2_048
+const firstBackoffMs = 50
+const backoffMaxMs = 2_000
+
+/**
+ * The leader's sender of one channel. A window limits the items in flight. All other items stay in
+ * the outbox rows, so an unavailable set costs only outbox space (I-5).
+ */
+export class OutgoingChannel {
+  readonly targetSet: string
+  readonly #parts: RouterParts
+  readonly #limits: RouterLimits
+  /** Position applied at the target, according to its answers. The outbox is trimmed later. */
+  acked: number
+  /** Everything up to this position is in flight or acknowledged. */
+  sent: number
+  flights: Flight[] = []
+  /** Positions of items that were redirected because their members have left the target set. */
+  readonly redirected = new Set<number>()
+  /** Redirections are in progress. */
+  redirecting = false
+  #retryAtMs = 0
+  #backoffMs = firstBackoffMs
+  /** After a failure the channel sends one small batch at a time, until one is acknowledged. */
+  #probing = false
+  #fresh: ChannelItem[] = []
+  #freshFirst = 0
+  #block: { first: number; items: readonly OutboxItem[] } | undefined
+
+  constructor(parts: RouterParts, limits: RouterLimits, targetSet: string) {
+    this.#parts = parts
+    this.#limits = limits
+    this.targetSet = targetSet
+    this.acked = parts.machine.channels.outbox(parts.rows, targetSet).acked
+    this.sent = this.acked
+  }
+
+  /** An item was added to the outbox at `position`. */
+  queued(position: number, session: string, message: Buffer): void {
+    const fresh = this.#fresh
+    if (fresh.length === 0) {
+      if (position !== this.sent + 1) return
+      this.#freshFirst = position
+    } else if (position !== this.#freshFirst + fresh.length) {
+      return
+    }
+    if (fresh.length < freshMax) fresh.push({ session, message })
+  }
+
+  /** The next batch to send now, or undefined. It counts as in flight after `launched`. */
+  nextBatch(nowMs: number): { firstPosition: number; items: ChannelItem[] } | undefined {
+    const { channelWindow, channelItems } = this.#limits
+    const { last } = this.#parts.machine.channels.outbox(this.#parts.rows, this.targetSet)
+    if (this.sent >= last || nowMs < this.#retryAtMs) return undefined
+    if (this.flights.length >= (this.#probing ? 1 : channelWindow)) return undefined
+    const count = Math.min(last - this.sent, this.#probing ? 64 : channelItems)
+    const firstPosition = this.sent + 1
+    return { firstPosition, items: this.#collect(firstPosition, count) }
+  }
+
+  launched(sequence: number, to: EndpointId, items: number, nowMs: number): void {
+    this.sent += items
+    const used = this.sent + 1 - this.#freshFirst
+    if (this.#fresh.length > 0 && used > 0) {
+      this.#fresh.splice(0, used)
+      this.#freshFirst += used
+    }
+    this.flights.push({ sequence, to, last: this.sent, sentAtMs: nowMs })
+  }
+
+  /** The target has applied everything up to `position`; this answers the flight `sequence`. */
+  answered(sequence: number, position: number, nowMs: number): void {
+    const flight = this.flights.find(one => one.sequence === sequence)
+    const progress = position > this.acked
+    this.acked = Math.max(this.acked, position)
+    for (const known of this.redirected) if (known <= position) this.redirected.delete(known)
+    if (progress) this.#backoffMs = firstBackoffMs
+    if (flight !== undefined && position < flight.last) {
+      // An earlier batch was lost: continue from the target's position.
+      this.rewind(progress ? nowMs : nowMs + this.#nextBackoff())
+      return
+    }
+    if (flight !== undefined) this.#probing = false
+    this.flights = this.flights.filter(one => one.last > position && one.sequence !== sequence)
+    this.sent = Math.max(this.sent, this.acked)
+  }
+
+  /** The target is unreachable or does not answer. */
+  failed(nowMs: number): void {
+    this.#probing = true
+    this.rewind(nowMs + this.#nextBackoff())
+  }
+
+  /** Clears the flights and continues after the acknowledged position, not before `retryAtMs`. */
+  rewind(retryAtMs: number): void {
+    this.flights = []
+    this.sent = this.acked
+    this.#retryAtMs = retryAtMs
+    this.#fresh = []
+    this.#block = undefined
+  }
+
+  #nextBackoff(): number {
+    const waitMs = this.#backoffMs * (0.75 + 0.5 * this.#parts.env.random.float())
+    this.#backoffMs = Math.min(this.#backoffMs * 2, backoffMaxMs)
+    return waitMs
+  }
+
+  #collect(first: number, count: number): ChannelItem[] {
+    const items: ChannelItem[] = []
+    let bytes = 0
+    for (let position = first; position < first + count; position++) {
+      const item = this.#at(position)
+      bytes += item.session.length + item.message.length
+      if (items.length > 0 && bytes > this.#limits.channelBytes) break
+      items.push(item)
+    }
+    return items
+  }
+
+  #at(position: number): ChannelItem {
+    const fresh = this.#fresh[position - this.#freshFirst]
+    if (fresh !== undefined) return fresh
+    const { machine, rows } = this.#parts
+    const { slot, session, msgid } = this.#item(position)
+    const message =
+      msgid === 0
+        ? stateMessage(machine.sessions.get(rows, slot, session))
+        : getMessage(rows, slot, session, msgid)
+    assert(message !== undefined, 'an outbox item names a kept message', { session, msgid })
+    assert(machine.channels.outbox(rows, this.targetSet).last >= position, 'items exist')
+    return { session, message }
+  }
+
+  #item(position: number): OutboxItem {
+    const { machine, rows } = this.#parts
+    const { channels } = machine
+    let block = this.#block
+    const { firstBlock: first } = channels.outbox(rows, this.targetSet)
+    // Blocks after one that was trimmed in the meantime cannot be found from it.
+    if (block === undefined || position < block.first || block.first < first) {
+      block = { first, items: channels.block(rows, this.targetSet, first) }
+    }
+    while (position >= block.first + block.items.length) {
+      const first: number = block.first + block.items.length
+      block = { first, items: channels.block(rows, this.targetSet, first) }
+    }
+    this.#block = block
+    return block.items[position - block.first]!
+  }
+}

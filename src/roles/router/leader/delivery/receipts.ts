@@ -1,0 +1,221 @@
+import { RingsetError } from '../../../../base/errors.ts'
+import { type EndpointId, routerEndpoint } from '../../../../protocol/endpoint.ts'
+import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
+import { type Packet, packet, priorities } from '../../../../protocol/packets/packet.ts'
+import { writeCommand } from '../../state/commands.ts'
+import type { RouterParts } from '../admission.ts'
+import type { Proposals } from '../proposals.ts'
+import type { SessionRoute, SessionRoutes } from '../session-routes.ts'
+import type { Notices } from './notices.ts'
+
+type Item = PayloadOf<'RECEIPTS'>['items'][number]
+
+/** A position that is higher than the stored one. */
+interface Receipt {
+  readonly session: string
+  /** The user who sees it, and the position of the other member in the session id. */
+  readonly viewer: string
+  readonly member: number
+  msgid: number
+  dueAtMs: number
+  /** The set of the other member stores it, and sends it through the channel. */
+  waits: boolean
+}
+
+/** A receipt is stored after this time, unless the user has read the messages by then. */
+export const storeAfterMs = 30_000
+const storesPerTick = 256
+/** Further receipts are dropped. The heartbeats of the devices repeat them. */
+const receiptsMax = 65_536
+/** Limit of one packet to another set. */
+const itemsMax = 1_000
+
+/**
+ * The last message of each session that a device of a user has received. The leader sends this
+ * position to the other member at once, without a log entry. It stores only the newest position of
+ * a session after some time, so one entry covers many messages.
+ */
+export class Receipts {
+  readonly #parts: RouterParts
+  readonly #routes: SessionRoutes
+  readonly #proposals: Proposals
+  readonly #notices: Notices
+  /** Viewer → session → receipt. */
+  readonly #byViewer = new Map<string, Map<string, Receipt>>()
+  /** In the order in which they are due. */
+  readonly #queue = new Set<Receipt>()
+  /** For the sets of the viewers. */
+  #outgoing = new Map<string, Item[]>()
+
+  constructor(parts: RouterParts, routes: SessionRoutes, proposals: Proposals, notices: Notices) {
+    this.#parts = parts
+    this.#routes = routes
+    this.#proposals = proposals
+    this.#notices = notices
+  }
+
+  onLeadership(): void {
+    this.#byViewer.clear()
+    this.#queue.clear()
+    this.#outgoing.clear()
+  }
+
+  /** Receipts of devices, from their gateways or from the leader of their set. */
+  take(from: EndpointId, received: Packet<'RECEIPTS'>): void {
+    const isFromRouter = from.startsWith('router/')
+    if (!isFromRouter && !from.startsWith('transfer/')) throw new RingsetError('FORBIDDEN')
+    const { env, replica, setId } = this.#parts
+    if (replica.leading()) {
+      for (const item of received.payload.items) this.add(item, isFromRouter)
+    } else if (isFromRouter && received.hop === 0 && replica.leader() !== 0) {
+      // The other set may have sent this to a follower, because it does not know the leader.
+      env.send(routerEndpoint(setId, replica.leader()), { ...received, hop: 1 })
+    }
+  }
+
+  /**
+   * A device of a user has all messages of a session up to `msgid`.
+   * @param checked by the set of the user. The copy here may have fewer messages.
+   */
+  add(item: Item, checked = false): void {
+    const { uid, session, msgid } = item
+    const route = this.#routes.ofMember(session, uid)
+    if (route === undefined) return
+    const member = route.members.indexOf(uid)
+    const viewer = route.members[1 - member]!
+    const { machine, rows } = this.#parts
+    const row = machine.sessions.get(rows, route.slot, session)
+    const { members } = row.state
+    const known = Math.max(members[member]!.deliveredTo, this.deliveredTo(viewer, session))
+    if (msgid <= known || viewer === uid) return
+    // Own messages need no receipt, and a device cannot have more messages than its set.
+    if (!checked && (msgid > row.latest || members[1 - member]!.newest <= known)) return
+    if (!this.#keep(viewer, session, member, msgid, checked)) return
+    const bit = 1 << (1 - member)
+    if ((route.localMembers & bit) !== 0) this.#notices.changed(row, bit, true)
+    else if (!checked) this.#send(route, member, item)
+  }
+
+  /** The position of the other member that is not stored yet; 0 = none. */
+  deliveredTo(viewer: string, session: string): number {
+    return this.#byViewer.get(viewer)?.get(session)?.msgid ?? 0
+  }
+
+  /**
+   * Stores all receipts that the user may have seen, so that no later answer has less.
+   * @returns false if there are none; otherwise `done` is called afterwards.
+   */
+  settle(viewer: string, done: () => void): boolean {
+    const receipts = [...(this.#byViewer.get(viewer)?.values() ?? [])]
+    let left = receipts.length
+    for (const receipt of receipts) {
+      this.#store(receipt, () => {
+        if (--left === 0) done()
+      })
+    }
+    return receipts.length > 0
+  }
+
+  tick(): void {
+    const nowMs = this.#parts.env.nowMs()
+    let room = storesPerTick
+    for (const receipt of this.#queue) {
+      if (receipt.dueAtMs > nowMs || room-- === 0) return
+      if (receipt.waits) {
+        receipt.waits = false
+        this.#delay(receipt)
+      } else this.#store(receipt, () => {})
+    }
+  }
+
+  /** Sends receipts to other sets. A lost packet is replaced when the receipt is stored. */
+  flush(): void {
+    if (this.#outgoing.size === 0) return
+    const { env, hints } = this.#parts
+    for (const [setId, items] of this.#outgoing) {
+      const to = hints.endpoint(env.table(), setId)
+      if (to !== undefined)
+        env.send(to, packet('RECEIPTS', { items }, { priority: priorities.low }))
+    }
+    this.#outgoing = new Map()
+  }
+
+  #keep(viewer: string, session: string, member: number, msgid: number, waits: boolean): boolean {
+    let receipts = this.#byViewer.get(viewer)
+    const known = receipts?.get(session)
+    if (known !== undefined) {
+      known.msgid = msgid
+      return true
+    }
+    if (this.#queue.size >= receiptsMax) return false
+    if (receipts === undefined) {
+      receipts = new Map()
+      this.#byViewer.set(viewer, receipts)
+    }
+    const receipt = { session, viewer, member, msgid, dueAtMs: 0, waits }
+    receipts.set(session, receipt)
+    this.#delay(receipt)
+    return true
+  }
+
+  #delay(receipt: Receipt): void {
+    receipt.dueAtMs = this.#parts.env.nowMs() + storeAfterMs
+    this.#queue.delete(receipt)
+    this.#queue.add(receipt)
+  }
+
+  #send({ memberSlots }: SessionRoute, member: number, item: Item): void {
+    const setId = this.#parts.env.table().owner(memberSlots[1 - member]!)?.setId
+    if (setId === undefined) return
+    const items = this.#outgoing.get(setId)
+    if (items === undefined) this.#outgoing.set(setId, [item])
+    else if (items.push(item) >= itemsMax) this.flush()
+  }
+
+  /** @param done called exactly once, also if nothing can be stored now. */
+  #store(receipt: Receipt, done: () => void): void {
+    const { machine, rows } = this.#parts
+    const { session, member, msgid } = receipt
+    const route = this.#routes.route(session)
+    const isStored = (): boolean => {
+      const { state } = machine.sessions.get(rows, route.slot, session)
+      return state.members[member]!.deliveredTo >= receipt.msgid
+    }
+    if (isStored()) {
+      this.#forget(receipt)
+      done()
+      return
+    }
+    this.#delay(receipt)
+    const writer = this.#proposals.open()
+    if (writer === undefined) {
+      done()
+      return
+    }
+    const isOwn = (route.localMembers & (1 << member)) !== 0
+    const slot = route.memberSlots[isOwn ? member : 1 - member]!
+    writeCommand(writer, 'receipt', {
+      slot,
+      slotEpoch: machine.ownership.slotEpoch(rows, slot),
+      localMembers: route.localMembers,
+      // The set of the member sends what it stores to the other one.
+      targetSets: isOwn ? route.targetSets : [],
+      homeSlot: route.slot,
+      session,
+      position: member,
+      msgid
+    })
+    this.#proposals.own(() => {
+      if (isStored()) this.#forget(receipt)
+      done()
+    })
+  }
+
+  #forget(receipt: Receipt): void {
+    this.#queue.delete(receipt)
+    const receipts = this.#byViewer.get(receipt.viewer)
+    if (receipts?.get(receipt.session) !== receipt) return
+    receipts.delete(receipt.session)
+    if (receipts.size === 0) this.#byViewer.delete(receipt.viewer)
+  }
+}

@@ -1,0 +1,120 @@
+import { describe, expect, it } from 'vitest'
+import { FakeRoleEnv } from '../../../../test/support/fake-role-env.ts'
+import { oneSetTable } from '../../../../test/support/router-table.ts'
+import { ByteReader } from '../../../base/bytes.ts'
+import { compileTable, emptyTableView } from '../../../protocol/table/compile-table.ts'
+import type { SlotRange } from '../../../protocol/table/table.ts'
+import type { Refusal } from '../../../raft/raft-api.ts'
+import type { ReplicaApi } from '../../../raft/replica/replica-api.ts'
+import { defaultRouterLimits } from '../limits.ts'
+import { readEntryHeader, writeCommand } from '../state/commands.ts'
+import { Proposals } from './proposals.ts'
+
+/** The replica refuses the first entries with `refusals`. */
+function bench(
+  refusals: readonly (Refusal | undefined)[],
+  entryCommands: number,
+  tenants: readonly SlotRange[] = [],
+  voters = [1, 2, 3]
+) {
+  const env = new FakeRoleEnv('router/s1/1')
+  let view = oneSetTable()
+  env.view = () => view
+  const left = [...refusals]
+  const logged: Buffer[] = []
+  const replica = {
+    appending: () => false,
+    status: () => ({ membership: { voters } }),
+    propose: (data: Buffer) => {
+      const refusal = left.shift()
+      if (refusal === undefined) logged.push(data)
+      return refusal
+    }
+  } as unknown as ReplicaApi
+  const proposals = new Proposals({
+    env,
+    replica,
+    limits: { ...defaultRouterLimits, entryCommands },
+    tenantsToTell: () => tenants,
+    settle: () => {}
+  })
+  const results: unknown[] = []
+  const propose = (epoch: number): void => {
+    writeCommand(proposals.open()!, 'routeEpoch', { epoch })
+    proposals.own(result => results.push(result))
+  }
+  const headers = () => logged.map(data => readEntryHeader(new ByteReader(data)))
+  return {
+    ...{ env, proposals, logged, results, propose, headers },
+    knowNoTable: () => {
+      view = emptyTableView
+    },
+    knowTable: () => {
+      view = compileTable(oneSetTable().table!)
+    }
+  }
+}
+
+describe('the commands of a turn', () => {
+  it('are logged in the order in which they were written', () => {
+    const { proposals, logged, propose } = bench([], 1)
+    for (const epoch of [1, 2, 3]) propose(epoch)
+    proposals.flush()
+    expect(logged.map(data => data.at(-1))).toEqual([1, 2, 3])
+  })
+
+  it('are not logged without the earlier ones, on which they may depend', () => {
+    const { proposals, logged, results, propose } = bench([undefined, 'overloaded'], 1)
+    for (const epoch of [1, 2, 3]) propose(epoch)
+    proposals.flush()
+    expect(logged.map(data => data.at(-1))).toEqual([1])
+    expect(results).toEqual([{ error: 'OVERLOADED' }, { error: 'OVERLOADED' }])
+    expect(proposals.pending).toBe(1)
+    propose(4)
+    proposals.flush()
+    expect(logged.map(data => data.at(-1))).toEqual([1, 4])
+  })
+
+  it.each([
+    { processorWait: 0, entries: [1, 2, 3, 4, 5], flushesIn: [] },
+    { processorWait: 0.1, entries: [1, 2, 3, 4, 5], flushesIn: [] },
+    { processorWait: 0.35, entries: [1, 1, 2, 2, 3], flushesIn: [2, 2] },
+    { processorWait: 0.5, entries: [1, 1, 1, 1, 2], flushesIn: [6] },
+    { processorWait: 1, entries: [1, 1, 1, 1, 2], flushesIn: [6] },
+    { processorWait: 1, voters: [1], entries: [1, 2, 3, 4, 5], flushesIn: [] }
+  ])('wait for more as far as processors are scarce: $processorWait, $voters', expected => {
+    const { env, proposals, logged, propose } = bench([], 99, [], expected.voters)
+    env.waitShare = expected.processorWait
+    const entriesAt = (nowMs: number): number => {
+      env.now = nowMs
+      propose(1)
+      proposals.flush()
+      return logged.length
+    }
+    expect([1_000, 1_002, 1_004, 1_006, 1_008].map(entriesAt)).toEqual(expected.entries)
+    expect(env.flushesIn.map(Math.round)).toEqual(expected.flushesIn)
+  })
+
+  it('use the slots and tenants of the table at the time of writing', () => {
+    const tenants = [{ prefix: 'acme-', first: 60, count: 4 }]
+    const { proposals, headers, propose, knowNoTable, knowTable } = bench([], 9, tenants)
+    knowNoTable()
+    propose(1)
+    knowTable()
+    propose(2)
+    proposals.flush()
+    expect(headers().map(({ slotCount }) => slotCount)).toEqual([0, 64])
+    expect(headers()[1]!.tenants).toEqual(tenants)
+  })
+
+  it('are never logged in another term of leadership than that of their writing', () => {
+    const { proposals, logged, results, propose } = bench([], 2)
+    for (const epoch of [1, 2, 3]) propose(epoch)
+    proposals.onLeadership()
+    expect(results).toEqual(Array(3).fill({ error: 'NO_LEADER' }))
+    expect(proposals.pending).toBe(0)
+    propose(4)
+    proposals.flush()
+    expect(logged.map(data => data.at(-1))).toEqual([4])
+  })
+})

@@ -1,0 +1,224 @@
+import { ByteWriter } from '../../../base/bytes.ts'
+import type { ErrorCode } from '../../../base/error-codes/error-codes.ts'
+import type { EndpointId } from '../../../protocol/endpoint.ts'
+import type { Packet } from '../../../protocol/packets/packet.ts'
+import type { RoleEnv } from '../../../protocol/role.ts'
+import type { SlotRange } from '../../../protocol/table/table.ts'
+import type { Refusal } from '../../../raft/raft-api.ts'
+import type { ProposeOutcome, ReplicaApi } from '../../../raft/replica/replica-api.ts'
+import type { RouterLimits } from '../limits.ts'
+import { beginEntry, commandError, finishEntry } from '../state/commands.ts'
+
+/** A timer is not worth its cost for a shorter wait. */
+const shortestWaitMs = 0.5
+/** With this share of `processorWait` or more, entries wait for the full time. */
+const scarceShare = 0.5
+
+/** Receives the result of a command that this router proposed itself. */
+type Done = (result: unknown) => void
+
+/** The commands of one entry, and for each command the request to answer or the callback to run. */
+interface OpenEntry {
+  /** 0: the entry was begun before a table was known, and cannot hold commands for a slot. */
+  readonly slotCount: number
+  readonly callers: EndpointId[]
+  readonly requests: (Packet | undefined)[]
+  readonly dones: (Done | undefined)[]
+  bytes: number
+}
+
+interface ProposalsOptions {
+  readonly env: RoleEnv
+  readonly replica: ReplicaApi
+  readonly limits: RouterLimits
+  /** Tenants that are not in the log yet. */
+  tenantsToTell(): readonly SlotRange[]
+  /** A request's command was applied, or certainly or possibly was not (`CommandError`). */
+  settle(caller: EndpointId, request: Packet, result: unknown): void
+}
+
+/**
+ * Collects the commands of a turn in one log entry (more only when a limit is reached), and of
+ * several turns when processor time is scarce. `open` → write the command → `request` or `own`,
+ * which closes it.
+ */
+export class Proposals {
+  readonly #options: ProposalsOptions
+  readonly #writer = new ByteWriter(64 * 1024)
+  #open: OpenEntry | undefined
+  #full: { data: Buffer; entry: OpenEntry }[] = []
+  #pendingCommands = 0
+  #pendingBytes = 0
+  #lastBatch = 0
+  #proposedAtMs = Number.NEGATIVE_INFINITY
+  #wakesAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(options: ProposalsOptions) {
+    this.#options = options
+  }
+
+  /** Number of commands with an unknown outcome. */
+  get pending(): number {
+    return this.#pendingCommands
+  }
+
+  /** Number of commands in the last entry. */
+  get lastBatch(): number {
+    return this.#lastBatch
+  }
+
+  /** Whether the next write of the log can start soon and has room for more commands. */
+  hasRoom(): boolean {
+    if (this.#options.replica.appending()) return false
+    let bytes = this.#open === undefined ? 0 : this.#writer.length
+    for (const { data } of this.#full) bytes += data.length
+    return bytes < this.#options.limits.entryBytes
+  }
+
+  /**
+   * A writer at the position of the next command, or undefined when too many commands are pending.
+   */
+  open(): ByteWriter | undefined {
+    const { limits, env } = this.#options
+    const open = this.#open
+    const openBytes = open === undefined ? 0 : this.#writer.length
+    if (
+      this.#pendingCommands >= limits.pendingCommands ||
+      this.#pendingBytes + openBytes >= limits.pendingBytes
+    ) {
+      return undefined
+    }
+    const slotCount = env.table().table?.slotCount ?? 0
+    if (open === undefined) {
+      beginEntry(this.#writer, slotCount, this.#options.tenantsToTell())
+      this.#open = { slotCount, callers: [], requests: [], dones: [], bytes: 0 }
+    } else if (open.slotCount !== slotCount || this.#isFull(open)) {
+      this.#close(open)
+      return this.open()
+    }
+    return this.#writer
+  }
+
+  /** The last written command answers `request`. */
+  request(caller: EndpointId, request: Packet): void {
+    this.#add(caller, request, undefined)
+  }
+
+  /**
+   * The last written command is the router's own; `done` gets its result or a `CommandError`,
+   * exactly once.
+   */
+  own(done: Done): void {
+    this.#add('', undefined, done)
+  }
+
+  /**
+   * While the disk writes the last entry, the next one grows: under load the size of entries
+   * follows the speed of the disk.
+   */
+  flush(): void {
+    const { env, replica } = this.#options
+    if (this.#full.length === 0 && (replica.appending() || this.#gathers())) return
+    if (this.#open !== undefined) this.#close(this.#open)
+    if (this.#full.length === 0) return
+    const full = this.#full
+    this.#full = []
+    this.#proposedAtMs = env.nowMs()
+    let refusal: Refusal | undefined
+    for (const { data, entry } of full) {
+      // Later commands may depend on the refused ones: each command of a turn is logged only
+      // together with all earlier ones.
+      if (refusal !== undefined) {
+        this.#fail(entry, refusalCode(refusal))
+        continue
+      }
+      this.#lastBatch = entry.callers.length
+      env.metrics.observe('router_entry_commands', entry.callers.length)
+      refusal = replica.propose(data, outcome => this.#outcome(entry, outcome))
+      if (refusal !== undefined) this.#fail(entry, refusalCode(refusal))
+    }
+  }
+
+  /**
+   * Commands written during one term of leadership are never logged in another: they may depend on
+   * state of that term. They had no effect yet, so callers may safely retry.
+   */
+  onLeadership(): void {
+    if (this.#open !== undefined) this.#close(this.#open)
+    const unlogged = this.#full
+    this.#full = []
+    for (const { entry } of unlogged) this.#fail(entry, 'NO_LEADER')
+  }
+
+  #isFull(open: OpenEntry): boolean {
+    const { entryCommands, entryBytes } = this.#options.limits
+    return open.callers.length >= entryCommands || this.#writer.length >= entryBytes
+  }
+
+  /**
+   * Each entry costs processor time on all replicas. When that is scarce, fewer and larger entries
+   * are faster. The value is squared, because short waits for a processor are normal even when
+   * there is enough processor time. Without followers an entry costs too little to wait.
+   */
+  #gathers(): boolean {
+    if (this.#open === undefined || this.#isFull(this.#open)) return false
+    const { env, limits, replica } = this.#options
+    const nowMs = env.nowMs()
+    const scarcity = Math.min(1, env.processorWait() / scarceShare)
+    const waitMs = this.#proposedAtMs + limits.gatherMs * scarcity ** 2 - nowMs
+    if (waitMs < shortestWaitMs || replica.status().membership.voters.length === 1) return false
+    if (nowMs >= this.#wakesAtMs) {
+      this.#wakesAtMs = nowMs + waitMs
+      env.flushIn(waitMs)
+    }
+    return true
+  }
+
+  #add(caller: EndpointId, request: Packet | undefined, done: Done | undefined): void {
+    const open = this.#open!
+    open.callers.push(caller)
+    open.requests.push(request)
+    open.dones.push(done)
+    this.#pendingCommands++
+  }
+
+  #close(open: OpenEntry): void {
+    this.#open = undefined
+    const data = finishEntry(this.#writer, open.callers.length, this.#options.env.wallMs())
+    open.bytes = data.length
+    this.#pendingBytes += data.length
+    this.#full.push({ data, entry: open })
+  }
+
+  #outcome(entry: OpenEntry, outcome: ProposeOutcome): void {
+    if (outcome === 'lost') {
+      this.#fail(entry, 'PROPOSAL_DROPPED')
+      return
+    }
+    this.#release(entry)
+    const { results } = outcome
+    for (let i = 0; i < results.length; i++) this.#settle(entry, i, results[i])
+  }
+
+  #fail(entry: OpenEntry, code: ErrorCode): void {
+    this.#release(entry)
+    const result = commandError(code)
+    for (let i = 0; i < entry.callers.length; i++) this.#settle(entry, i, result)
+  }
+
+  #settle(entry: OpenEntry, i: number, result: unknown): void {
+    const request = entry.requests[i]
+    if (request !== undefined) this.#options.settle(entry.callers[i]!, request, result)
+    else entry.dones[i]!(result)
+  }
+
+  #release(entry: OpenEntry): void {
+    this.#pendingCommands -= entry.callers.length
+    this.#pendingBytes -= entry.bytes
+  }
+}
+
+export function refusalCode(refusal: Refusal): ErrorCode {
+  if (refusal === 'notLeader') return 'NOT_LEADER'
+  return refusal === 'overloaded' ? 'OVERLOADED' : 'NO_LEADER'
+}

@@ -1,0 +1,103 @@
+import { assert, RingsetError } from '../../../../base/errors.ts'
+import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
+import type { Message } from '../../../../protocol/packets/layouts.ts'
+import type { RouterLimits } from '../../limits.ts'
+import { readStateOf } from '../../state/sessions/read-cursors.ts'
+import type { SessionRow } from '../../state/sessions/sessions.ts'
+import { decodeMessage, getMessage } from '../../state/sessions/timelines.ts'
+import type { RouterParts } from '../admission.ts'
+import type { SessionRoutes } from '../session-routes.ts'
+
+type Answer = PayloadOf<'CONVERSATIONS_OK'>
+
+/** Limit of one page. */
+export const conversationsMax = 200
+/** Size of a conversation in an answer, without the body of its message. */
+const overheadBytes = 320
+
+/** Where a session stands in the list: the newest message first, then by session id. */
+interface Place {
+  readonly atMs: number
+  readonly session: string
+}
+
+interface Listed extends Place {
+  readonly row: SessionRow
+}
+
+/** Reads the sessions of a user in the order of their newest messages, in pages. */
+export class ConversationList {
+  readonly #parts: RouterParts
+  readonly #routes: SessionRoutes
+  readonly #limits: RouterLimits
+
+  constructor(parts: RouterParts, routes: SessionRoutes, limits: RouterLimits) {
+    this.#parts = parts
+    this.#routes = routes
+    this.#limits = limits
+  }
+
+  /** Examines all sessions of the user, one per step. */
+  *page({ uid, limit, after }: PayloadOf<'CONVERSATIONS'>): Generator<void, Answer> {
+    const { env, machine, rows } = this.#parts
+    const begin = placeOf(after)
+    const listed: Listed[] = []
+    const size = Math.min(Math.max(limit, 1), conversationsMax)
+    let total = 0
+    let following = 0
+    for (const session of machine.users.sessions(rows, env.table().slotOf(uid), uid)) {
+      yield
+      const { slot } = this.#routes.route(session)
+      const row = machine.sessions.get(rows, slot, session)
+      if (row.latest === 0) continue
+      total++
+      const one = { atMs: row.state.atMs || this.#newest(row).atMs, session, row }
+      if (begin !== undefined && !isBefore(begin, one)) continue
+      following++
+      insert(listed, one, size)
+    }
+    return this.#answer(uid, listed, following, total)
+  }
+
+  #answer(uid: string, listed: readonly Listed[], following: number, total: number): Answer {
+    const conversations: Answer['conversations'] = []
+    let bytes = 0
+    for (const { row, session } of listed) {
+      const message = this.#newest(row)
+      bytes += overheadBytes + message.body.length
+      if (conversations.length > 0 && bytes > this.#limits.pageBytes) break
+      const position = this.#routes.route(session).members.indexOf(uid)
+      conversations.push({ state: readStateOf(row, position), message })
+    }
+    const last = listed[conversations.length - 1]
+    const more = last !== undefined && following > conversations.length
+    return { conversations, next: more ? `${last.atMs}/${last.session}` : '', total }
+  }
+
+  #newest({ slot, session, latest }: SessionRow): Message {
+    const message = getMessage(this.#parts.rows, slot, session, latest)
+    assert(message !== undefined, 'a timeline has its newest message', { session, latest })
+    return decodeMessage(message)
+  }
+}
+
+/** The place that `after` names; undefined: the beginning. Throws BAD_PACKET. */
+export function placeOf(text: string): Place | undefined {
+  if (text === '') return undefined
+  const found = /^(\d{1,16})\/(.+)$/s.exec(text)
+  if (found === null) throw new RingsetError('BAD_PACKET', 'an invalid position in the list')
+  return { atMs: Number(found[1]), session: found[2]! }
+}
+
+function isBefore(a: Place, b: Place): boolean {
+  return a.atMs > b.atMs || (a.atMs === b.atMs && a.session < b.session)
+}
+
+/** Inserts `one` at its place. The list keeps the first `size` places. */
+function insert(listed: Listed[], one: Listed, size: number): void {
+  let at = listed.length
+  while (at > 0 && isBefore(one, listed[at - 1]!)) at--
+  if (at === size) return
+  listed.splice(at, 0, one)
+  if (listed.length > size) listed.pop()
+}

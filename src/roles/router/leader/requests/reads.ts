@@ -1,0 +1,378 @@
+import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
+import { RingsetError } from '../../../../base/errors.ts'
+import { FairQueue } from '../../../../base/fair-queue.ts'
+import type { EndpointId } from '../../../../protocol/endpoint.ts'
+import { answerTo, type KindName, type PayloadOf } from '../../../../protocol/packets/kinds.ts'
+import { type Packet, packet } from '../../../../protocol/packets/packet.ts'
+import { checkUid } from '../../../../protocol/session.ts'
+import type { RouterLimits } from '../../limits.ts'
+import { writeCommand } from '../../state/commands.ts'
+import type { Admission, RouterParts } from '../admission.ts'
+import type { Receipts } from '../delivery/receipts.ts'
+import { type Proposals, refusalCode } from '../proposals.ts'
+import type { Replies } from '../replies.ts'
+import type { SessionRoutes } from '../session-routes.ts'
+import { Contacts } from './contacts.ts'
+import { ConversationList, placeOf } from './conversation-list.ts'
+import { MessagePages } from './message-pages.ts'
+
+const readKinds = [
+  'LOOKUP',
+  'LATEST',
+  'HISTORY_READ',
+  'SYNC',
+  'CONVERSATIONS',
+  'CONTACTS',
+  'ONLINE'
+] as const
+/** Reads that examine all sessions of a user. */
+type LongRead = Packet<'SYNC'> | Packet<'CONVERSATIONS'>
+type ReadPacket = Packet<(typeof readKinds)[number]>
+
+interface ReadHandlers {
+  readonly parts: RouterParts
+  readonly admission: Admission
+  readonly routes: SessionRoutes
+  readonly replies: Replies
+  readonly proposals: Proposals
+  readonly receipts: Receipts
+}
+
+interface PendingRead {
+  readonly from: EndpointId
+  readonly request: ReadPacket
+}
+
+interface DueRead extends PendingRead {
+  /** The term in which leadership was confirmed; 0: it was not. */
+  readonly term: number
+  /** The caller's timeout. */
+  readonly lateMs: number
+  /** The rest of a long read in progress. */
+  rest: Generator<void, PayloadOf<KindName>> | undefined
+}
+
+/**
+ * Reads for which other work may have to wait. After that, other work has the same time before the
+ * next reads.
+ */
+const sliceMs = 2
+
+/**
+ * Linearizable reads. The reads of one turn share one ReadIndex round, and are answered from the
+ * rows after it is confirmed. Admission is checked on receipt and whenever work on the answer
+ * continues, because the slot may have left in the meantime.
+ */
+export class Reads {
+  readonly #parts: RouterParts
+  readonly #admission: Admission
+  readonly #routes: SessionRoutes
+  readonly #replies: Replies
+  readonly #limits: RouterLimits
+  readonly #proposals: Proposals
+  readonly #receipts: Receipts
+  readonly #pages: MessagePages
+  readonly #conversations: ConversationList
+  readonly #contacts: Contacts
+  #batch: PendingRead[] = []
+  /** Reads that are confirmed or refused but not answered yet, in fair order of users. */
+  readonly #due = new FairQueue<DueRead>(1)
+  /** The route epoch that is being written to the log. */
+  #raising = 0
+  #pending = 0
+  /** Until then, the reads have used more than half of the time. */
+  #busyUntilMs = 0
+  #wakesAtMs = 0
+
+  constructor(handlers: ReadHandlers, limits: RouterLimits) {
+    const { parts, admission, routes, replies, proposals, receipts } = handlers
+    this.#parts = parts
+    this.#admission = admission
+    this.#routes = routes
+    this.#replies = replies
+    this.#limits = limits
+    this.#proposals = proposals
+    this.#receipts = receipts
+    this.#pages = new MessagePages(parts, routes, limits, receipts)
+    this.#conversations = new ConversationList(parts, routes, limits)
+    this.#contacts = new Contacts(parts, routes)
+  }
+
+  /** False for a packet of another kind. Throws RingsetError for a malformed request. */
+  take(from: EndpointId, received: Packet): boolean {
+    if (!(readKinds as readonly KindName[]).includes(received.kind)) return false
+    const request = received as ReadPacket
+    if (request.kind !== 'CONVERSATIONS' || !this.#settles(from, request)) {
+      this.#onRequest(from, request)
+    }
+    return true
+  }
+
+  /**
+   * A user may have seen receipts that are not stored yet. The list has them too, so it waits until
+   * they are stored. False: there are none.
+   */
+  #settles(from: EndpointId, request: Packet<'CONVERSATIONS'>): boolean {
+    if (this.#check(request).code !== undefined) return false
+    return this.#receipts.settle(request.payload.uid, () => {
+      this.#onRequest(from, request)
+      this.#parts.env.flushIn(0)
+    })
+  }
+
+  #onRequest(from: EndpointId, request: ReadPacket): void {
+    const checked = this.#check(request)
+    const { slot } = checked
+    const code = checked.code ?? this.#routingRefusal(from, request)
+    if (code !== undefined) {
+      this.#refuse(from, request, code, slot)
+      return
+    }
+    if (this.#pending >= this.#limits.pendingReads) {
+      this.#refuse(from, request, 'OVERLOADED', slot)
+      return
+    }
+    this.#pending++
+    this.#batch.push({ from, request })
+  }
+
+  /**
+   * A router that renews a copy needs all messages that were not sent to it. So messages that were
+   * routed by an older table than its own must be in the log already, and no more may be routed so.
+   */
+  #routingRefusal(from: EndpointId, request: ReadPacket): ErrorCode | undefined {
+    if (request.kind !== 'HISTORY_READ' || !from.startsWith('router/')) return undefined
+    const { env, machine, rows } = this.#parts
+    const { epoch } = env.table()
+    if (request.epoch > epoch) env.send(from, packet('TABLE_PULL', {}))
+    else if (request.epoch <= machine.ownership.routeEpoch(rows)) return undefined
+    else if (this.#raising < epoch) {
+      const writer = this.#proposals.open()
+      if (writer !== undefined) {
+        this.#raising = epoch
+        writeCommand(writer, 'routeEpoch', { epoch })
+        this.#proposals.own(() => {
+          this.#raising = 0
+        })
+      }
+    }
+    return 'ROUTER_BEHIND'
+  }
+
+  flush(): void {
+    if (this.#batch.length === 0) return
+    const batch = this.#batch
+    this.#batch = []
+    const { env, replica } = this.#parts
+    env.metrics.count('router_reads_total', batch.length)
+    const term = replica.term()
+    const nowMs = env.nowMs()
+    const refusal = replica.read(confirmed => {
+      for (const read of batch) {
+        const lateMs = nowMs + (read.request.deadlineMs || Number.POSITIVE_INFINITY)
+        this.#addDue({ ...read, term: confirmed ? term : 0, lateMs, rest: undefined })
+      }
+    })
+    if (refusal === undefined) return
+    this.#pending -= batch.length
+    for (const { from, request } of batch) {
+      this.#refuse(from, request, refusalCode(refusal), request.slot)
+    }
+  }
+
+  /** Answers confirmed reads for one time slice; the rest follows later. */
+  answer(): void {
+    if (this.#due.size === 0) return
+    const { env } = this.#parts
+    const startMs = env.nowMs()
+    let nowMs = startMs
+    const untilMs = startMs + sliceMs - Math.max(this.#busyUntilMs - startMs, 0)
+    while (nowMs < untilMs) {
+      const read = this.#due.take()
+      if (read === undefined) break
+      if (nowMs >= read.lateMs || this.#goOn(read, untilMs)) this.#pending--
+      else this.#addDue(read)
+      nowMs = env.nowMs()
+    }
+    this.#busyUntilMs = Math.max(this.#busyUntilMs, startMs) + 2 * (nowMs - startMs)
+    if (this.#due.size > 0 && nowMs >= this.#wakesAtMs) {
+      this.#wakesAtMs = Math.max(this.#busyUntilMs, nowMs)
+      env.flushIn(this.#wakesAtMs - nowMs)
+    }
+  }
+
+  #addDue(read: DueRead): void {
+    const { payload } = read.request
+    this.#due.add('uid' in payload ? payload.uid : read.from, read, 1)
+  }
+
+  /**
+   * True once the read is answered. The rows only advance after the confirmation, so they may be
+   * used while this replica still leads in the same term.
+   */
+  #goOn(read: DueRead, untilMs: number): boolean {
+    const { from, request } = read
+    const { replica } = this.#parts
+    const { code, slot } = this.#check(request)
+    const leads = read.term === replica.term()
+    const refusal = code ?? (leads ? this.#accessRefusal(from, request) : 'NO_LEADER')
+    if (refusal !== undefined) {
+      this.#refuse(from, request, refusal, slot)
+      return true
+    }
+    if (isLong(request)) return this.#continue(read, request, untilMs)
+    this.#execute(from, request)
+    return true
+  }
+
+  #accessRefusal(from: EndpointId, { kind, payload }: ReadPacket): ErrorCode | undefined {
+    // The users of ONLINE are not the ones who ask.
+    if (!('uid' in payload) || kind === 'ONLINE') return undefined
+    return this.#admission.isBlocked(from, payload.uid) ? 'BLOCKED' : undefined
+  }
+
+  /** True once the read is answered. Each session of the user needs a look-up. */
+  #continue(read: DueRead, request: LongRead, untilMs: number): boolean {
+    read.rest ??=
+      request.kind === 'SYNC'
+        ? this.#pages.sync(request.payload)
+        : this.#conversations.page(request.payload)
+    do {
+      const { done, value } = read.rest.next()
+      if (!done) continue
+      this.#replies.ok(read.from, request, answerTo[request.kind], value)
+      return true
+    } while (this.#parts.env.nowMs() < untilMs)
+    return false
+  }
+
+  #refuse(from: EndpointId, request: ReadPacket, code: ErrorCode, slot: number): void {
+    this.#replies.error(from, request, code, this.#admission.hint(code, slot))
+  }
+
+  #check(request: ReadPacket): { code: ErrorCode | undefined; slot: number } {
+    switch (request.kind) {
+      case 'LOOKUP':
+        for (const uid of request.payload.uids) checkUid(uid)
+        return this.#checkAll(request, request.payload.uids, uid => this.#slotOf(uid))
+      case 'LATEST':
+        return this.#checkAll(
+          request,
+          request.payload.sessions,
+          one => this.#routes.route(one).slot
+        )
+      case 'HISTORY_READ':
+        return this.#checkHistory(request)
+      case 'ONLINE': {
+        const uids = [request.payload.uid, ...request.payload.others]
+        for (const uid of uids) checkUid(uid)
+        return this.#checkAll(request, uids, uid => this.#slotOf(uid))
+      }
+      case 'CONTACTS':
+      case 'SYNC':
+      case 'CONVERSATIONS': {
+        if (request.kind === 'CONVERSATIONS') placeOf(request.payload.after)
+        if (request.kind === 'CONTACTS') for (const uid of request.payload.uids) checkUid(uid)
+        checkUid(request.payload.uid)
+        const slot = this.#slotOf(request.payload.uid)
+        return { code: this.#admission.refusal(request, slot), slot }
+      }
+      default:
+        throw new RingsetError('UNKNOWN_KIND')
+    }
+  }
+
+  /** The packet is routed by its first key; the slots of the others must be here too. */
+  #checkAll(
+    request: ReadPacket,
+    keys: readonly string[],
+    slotOf: (key: string) => number
+  ): { code: ErrorCode | undefined; slot: number } {
+    if (keys.length === 0) throw new RingsetError('BAD_PACKET', 'an empty list of keys')
+    const { machine, rows } = this.#parts
+    let first = -1
+    for (const key of keys) {
+      const slot = slotOf(key)
+      if (first < 0) {
+        const code = this.#admission.refusal(request, slot)
+        if (code !== undefined) return { code, slot }
+        first = slot
+      } else if (slot !== first && machine.ownership.state(rows, slot) !== 'owned') {
+        const sealed = machine.ownership.state(rows, slot) === 'sealed'
+        return { code: sealed ? 'SLOT_SEALED' : 'MOVED', slot }
+      }
+    }
+    return { code: undefined, slot: first }
+  }
+
+  #checkHistory(request: Packet<'HISTORY_READ'>): { code: ErrorCode | undefined; slot: number } {
+    const { uid, session, copy } = request.payload
+    const route = this.#routes.route(session)
+    if (!route.members.includes(uid)) {
+      checkUid(uid)
+      throw new RingsetError('FORBIDDEN')
+    }
+    const slot = copy ? this.#slotOf(uid) : route.slot
+    return { code: this.#admission.refusal(request, slot), slot }
+  }
+
+  #execute(from: EndpointId, request: Exclude<ReadPacket, LongRead>): void {
+    switch (request.kind) {
+      case 'LOOKUP':
+        this.#replies.ok(from, request, 'LOOKUP_OK', this.#lookup(request.payload.uids))
+        return
+      case 'LATEST':
+        this.#replies.ok(from, request, 'LATEST_OK', this.#latest(request.payload.sessions))
+        return
+      case 'CONTACTS':
+        this.#replies.ok(from, request, 'CONTACTS_OK', this.#contacts.of(request.payload))
+        return
+      case 'ONLINE':
+        this.#replies.ok(from, request, 'ONLINE_OK', this.#contacts.online(request.payload))
+        return
+      case 'HISTORY_READ': {
+        const { session, from: first, limit } = request.payload
+        const route = this.#routes.route(session)
+        const start = Math.max(first, 1)
+        const { page } = this.#pages.page(route, session, start, limit, this.#limits.pageBytes)
+        const { machine, rows } = this.#parts
+        const stale = machine.ownership.state(rows, route.slot) !== 'owned'
+        this.#replies.ok(from, request, 'HISTORY_READ_OK', { ...page, stale })
+        return
+      }
+      default:
+        throw new RingsetError('UNKNOWN_KIND')
+    }
+  }
+
+  #lookup(uids: readonly string[]): PayloadOf<'LOOKUP_OK'> {
+    const { machine, rows } = this.#parts
+    const users = uids.map(uid => {
+      const slot = this.#slotOf(uid)
+      return {
+        uid,
+        routes: [...machine.presence.routes(rows, slot, uid)],
+        blockedSinceMs: machine.access.blockedSinceMs(rows, slot, uid),
+        changes: machine.access.changes(rows, slot, uid)
+      }
+    })
+    return { users }
+  }
+
+  #latest(sessions: readonly string[]): PayloadOf<'LATEST_OK'> {
+    const { machine, rows } = this.#parts
+    const cursors = sessions.map(session => {
+      const { slot } = this.#routes.route(session)
+      return { session, msgid: machine.sessions.get(rows, slot, session).latest }
+    })
+    return { cursors }
+  }
+
+  #slotOf(key: string): number {
+    return this.#parts.env.table().slotOf(key)
+  }
+}
+
+function isLong(request: ReadPacket): request is LongRead {
+  return request.kind === 'SYNC' || request.kind === 'CONVERSATIONS'
+}

@@ -1,0 +1,317 @@
+import type { ByteWriter } from '../../../../base/bytes.ts'
+import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
+import { RingsetError } from '../../../../base/errors.ts'
+import { FairQueue } from '../../../../base/fair-queue.ts'
+import { checkContent } from '../../../../protocol/content.ts'
+import type { EndpointId } from '../../../../protocol/endpoint.ts'
+import {
+  answerTo,
+  type KindName,
+  type PayloadOf,
+  type RequestKind
+} from '../../../../protocol/packets/kinds.ts'
+import { hardLimits } from '../../../../protocol/packets/layouts.ts'
+import { type Packet, packet } from '../../../../protocol/packets/packet.ts'
+import { checkUid } from '../../../../protocol/session.ts'
+import type { RouterLimits } from '../../limits.ts'
+import { isCommandError, writeAppend, writeCommand } from '../../state/commands.ts'
+import { positionOf } from '../../state/sessions/session-state.ts'
+import type { Registration } from '../../state/users/presence.ts'
+import type { Admission, RouterParts } from '../admission.ts'
+import type { Leases } from '../leases.ts'
+import type { Proposals } from '../proposals.ts'
+import type { Replies } from '../replies.ts'
+import type { SessionRoute, SessionRoutes } from '../session-routes.ts'
+import { type SequenceAllocator, sequenceCountMax } from './sequence-allocator.ts'
+
+interface RequestHandlers {
+  readonly parts: RouterParts
+  readonly limits: RouterLimits
+  readonly admission: Admission
+  readonly routes: SessionRoutes
+  readonly proposals: Proposals
+  readonly replies: Replies
+  readonly leases: Leases
+  readonly sequences: SequenceAllocator
+}
+
+/** Size of a waiting message, without its body. */
+const appendCostBytes = 2_048
+/** Each user's messages get this share of an entry in turn. */
+const quantumBytes = 8 * 1024
+/**
+ * A sender whose oldest message has waited this long must slow down. With a longer queue, messages
+ * would reach the log after their senders have timed out and repeated them.
+ */
+const waitMaxMs = 500
+
+interface Pending {
+  readonly from: EndpointId
+  readonly request: Packet<'APPEND'>
+  readonly atMs: number
+}
+
+/**
+ * Requests that change state: they are checked here, executed when applied, and answered by
+ * `settle`. Throws RingsetError for malformed input.
+ */
+export class Requests {
+  readonly #with: RequestHandlers
+  /** By sender. */
+  readonly #appends = new FairQueue<Pending>(quantumBytes)
+
+  constructor(handlers: RequestHandlers) {
+    this.#with = handlers
+  }
+
+  /** Number of messages that wait for a log entry. */
+  get waiting(): number {
+    return this.#appends.size
+  }
+
+  /** False for a packet of another kind. */
+  take(from: EndpointId, received: Packet): boolean {
+    switch (received.kind) {
+      case 'APPEND':
+        this.#onAppend(from, received)
+        break
+      case 'REGISTER':
+      case 'UNREGISTER':
+        this.#onConnection(from, received)
+        break
+      case 'USER_CHANGE':
+        this.#onUserChange(from, received)
+        break
+      case 'VISIBILITY':
+        this.#onVisibility(from, received)
+        break
+      case 'READ':
+        this.#onRead(from, received)
+        break
+      case 'SEQUENCE':
+        this.#onSequence(from, received)
+        break
+      default:
+        return false
+    }
+    return true
+  }
+
+  #onAppend(from: EndpointId, request: Packet<'APPEND'>): void {
+    const { limits, replies } = this.#with
+    const { payload } = request
+    const route = this.#routeOf(payload.session, payload.uid)
+    checkDeviceId(payload.deviceId)
+    if (payload.body.length > limits.bodyBytes) throw new RingsetError('BODY_TOO_LARGE')
+    // Logic clients send requests here directly.
+    checkContent(payload.type, payload.body)
+    if (!this.#admitted(from, request, route.slot)) return
+    const noRoom = this.#with.admission.room()
+    if (noRoom !== undefined) {
+      replies.error(from, request, noRoom)
+      return
+    }
+    const { uid, body } = payload
+    const costBytes = body.length + appendCostBytes
+    // A user may use as much space as remains for all others (Choudhury, Hahne 1998).
+    const leftBytes = limits.pendingBytes - this.#appends.cost
+    const atMs = this.#with.parts.env.nowMs()
+    const sinceMs = this.#appends.first(uid)?.atMs ?? atMs
+    if (this.#appends.costOf(uid) + costBytes > leftBytes || atMs - sinceMs > waitMaxMs) {
+      replies.error(from, request, 'OVERLOADED')
+      return
+    }
+    this.#appends.add(uid, { from, request, atMs }, costBytes)
+  }
+
+  /** Throws BAD_SESSION, and FORBIDDEN if the user is not a member. */
+  #routeOf(session: string, uid: string): SessionRoute {
+    const route = this.#with.routes.route(session)
+    if (route.members.includes(uid)) return route
+    checkUid(uid)
+    throw new RingsetError('FORBIDDEN')
+  }
+
+  /** Fills the next log entry with waiting messages, in fair shares of their senders. */
+  flush(): void {
+    const nowMs = this.#with.parts.env.nowMs()
+    while (this.#appends.size > 0 && this.#with.proposals.hasRoom()) {
+      const { from, request, atMs } = this.#appends.take()!
+      const { deadlineMs } = request
+      if (deadlineMs === 0 || nowMs - atMs < deadlineMs) this.#append(from, request)
+    }
+  }
+
+  /** The waiting messages are not in the log: their senders may safely retry elsewhere. */
+  onLeadership(): void {
+    for (
+      let pending = this.#appends.take();
+      pending !== undefined;
+      pending = this.#appends.take()
+    ) {
+      this.#refuse(pending.from, pending.request, pending.request.slot, 'NO_LEADER')
+    }
+  }
+
+  #append(from: EndpointId, request: Packet<'APPEND'>): void {
+    const { payload } = request
+    const route = this.#with.routes.route(payload.session)
+    // Leadership or the slot may have changed in the meantime.
+    if (!this.#admitted(from, request, route.slot)) return
+    if (this.#with.admission.isBlocked(from, payload.uid)) {
+      this.#with.replies.error(from, request, 'BLOCKED')
+      return
+    }
+    this.#propose(from, request, writer =>
+      writeAppend(writer, route.slot, request.slotEpoch, route, payload)
+    )
+  }
+
+  /** Adds one command for the request to the next log entry; `settle` answers it. */
+  #propose(from: EndpointId, request: Packet, write: (writer: ByteWriter) => void): void {
+    const writer = this.#with.proposals.open()
+    if (writer === undefined) {
+      this.#with.replies.error(from, request, 'OVERLOADED')
+      return
+    }
+    write(writer)
+    this.#with.proposals.request(from, request)
+  }
+
+  #slotOf(key: string): number {
+    return this.#with.parts.env.table().slotOf(key)
+  }
+
+  #onConnection(from: EndpointId, request: Packet<'REGISTER'> | Packet<'UNREGISTER'>): void {
+    const { uid, route } = request.payload
+    checkUid(uid)
+    checkDeviceId(route.deviceId)
+    if (!this.#admitted(from, request, this.#slotOf(uid))) return
+    if (request.kind === 'REGISTER' && this.#foreign(route.transferId)) {
+      // A late request from a gateway of the set that had the slot before.
+      this.#refuse(from, request, request.slot, 'MOVED')
+      return
+    }
+    const { slot, slotEpoch, payload } = request
+    this.#propose(from, request, writer => {
+      if (request.kind === 'REGISTER') {
+        const devicesMax = this.#with.limits.devices[route.class]
+        writeCommand(writer, 'register', { slot, slotEpoch, ...payload, devicesMax })
+      } else writeCommand(writer, 'unregister', { slot, slotEpoch, ...payload })
+    })
+  }
+
+  #onUserChange(from: EndpointId, request: Packet<'USER_CHANGE'>): void {
+    const { uid } = request.payload
+    checkUid(uid)
+    if (!this.#admitted(from, request, this.#slotOf(uid))) return
+    const { slot, slotEpoch, payload } = request
+    this.#propose(from, request, writer =>
+      writeCommand(writer, 'userChange', { slot, slotEpoch, ...payload })
+    )
+  }
+
+  #onVisibility(from: EndpointId, request: Packet<'VISIBILITY'>): void {
+    const { uid } = request.payload
+    checkUid(uid)
+    if (!this.#admitted(from, request, this.#slotOf(uid))) return
+    const { slot, slotEpoch, payload } = request
+    if (this.#with.admission.isBlocked(from, uid)) this.#refuse(from, request, slot, 'BLOCKED')
+    else {
+      this.#propose(from, request, writer =>
+        writeCommand(writer, 'visibility', { slot, slotEpoch, ...payload })
+      )
+    }
+  }
+
+  #onRead(from: EndpointId, request: Packet<'READ'>): void {
+    const { uid, session } = request.payload
+    const route = this.#routeOf(session, uid)
+    if (!this.#admitted(from, request, this.#slotOf(uid))) return
+    const { slot, slotEpoch, payload } = request
+    if (this.#with.admission.isBlocked(from, uid)) this.#refuse(from, request, slot, 'BLOCKED')
+    else {
+      this.#propose(from, request, writer => {
+        const { localMembers, targetSets, slot: homeSlot } = route
+        const position = positionOf(session, uid)
+        const routing = { localMembers, targetSets, homeSlot, position }
+        writeCommand(writer, 'read', { slot, slotEpoch, ...routing, session, msgid: payload.msgid })
+      })
+    }
+  }
+
+  #onSequence(from: EndpointId, request: Packet<'SEQUENCE'>): void {
+    const { name, count } = request.payload
+    if (name === '' || count < 1 || count > sequenceCountMax) {
+      throw new RingsetError('BAD_PACKET', 'a sequence needs a name and a count in range')
+    }
+    if (this.#admitted(from, request, this.#slotOf(name)))
+      this.#with.sequences.onRequest(from, request)
+  }
+
+  /** A request's command was applied, or was refused or lost (`CommandError`). */
+  settle(caller: EndpointId, request: Packet, result: unknown): void {
+    const { replies } = this.#with
+    if (isCommandError(result)) {
+      this.#refuse(caller, request, request.slot, result.error)
+      return
+    }
+    if (request.kind === 'REGISTER') this.#registered(caller, request, result as Registration)
+    else if (isUnfinished(request, result)) {
+      this.#onRead(caller, request as Packet<'READ'>)
+      this.#with.parts.env.flushIn(0)
+    } else {
+      const kind = answerTo[request.kind as RequestKind]
+      replies.ok(caller, request, kind, result as PayloadOf<KindName>)
+    }
+  }
+
+  #foreign(transferId: string): boolean {
+    const { env, setId } = this.#with.parts
+    const sets = env.table().table?.sets ?? []
+    return sets.some(
+      set => set.id !== setId && set.transfers.some(transfer => transfer.id === transferId)
+    )
+  }
+
+  #registered(caller: EndpointId, request: Packet<'REGISTER'>, result: Registration): void {
+    const { leases, parts, replies } = this.#with
+    const { route } = request.payload
+    const newerConnSeq = 'newerConnSeq' in result ? result.newerConnSeq : 0
+    if (newerConnSeq === 0) leases.registered(route.transferId, route.transferBootId)
+    replies.ok(caller, request, 'REGISTER_OK', { newerConnSeq, index: parts.machine.index })
+  }
+
+  /**
+   * Refuses a request that must not be executed here; see the status matrix in
+   * docs/routing-table.md.
+   */
+  #admitted(from: EndpointId, request: Packet, slot: number): boolean {
+    const code = this.#with.admission.refusal(request, slot)
+    if (code === undefined) return true
+    this.#refuse(from, request, slot, code)
+    return false
+  }
+
+  #refuse(to: EndpointId, request: Packet, slot: number, code: ErrorCode): void {
+    const { parts, admission, replies } = this.#with
+    replies.error(to, request, code, admission.hint(code, slot))
+    const { env } = parts
+    if (code === 'ROUTER_BEHIND' && request.epoch > env.table().epoch) {
+      env.send(to, packet('TABLE_PULL', {}))
+    }
+  }
+}
+
+/** One command may move a read cursor by a limited number of messages. */
+function isUnfinished({ kind, payload }: Packet, result: unknown): boolean {
+  if (kind !== 'READ') return false
+  const { readTo, latest } = result as PayloadOf<'READ_OK'>
+  return readTo < Math.min(payload.msgid, latest)
+}
+
+function checkDeviceId(deviceId: string): void {
+  if (deviceId === '' || Buffer.byteLength(deviceId, 'utf8') > hardLimits.deviceIdBytes) {
+    throw new RingsetError('BAD_PACKET', 'a deviceId is empty or over 64 bytes')
+  }
+}

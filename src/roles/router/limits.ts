@@ -1,0 +1,51 @@
+import type { DeviceClass } from '../../protocol/device-class.ts'
+
+/** Limits of a router; see docs/limits.md. */
+export interface RouterLimits {
+  /** Maximum length of a message body, in bytes. */
+  readonly bodyBytes: number
+  /** Maximum number of connected devices of one user, by class: 1 to 32. */
+  readonly devices: Readonly<Record<DeviceClass, number>>
+  /** Limits of one log entry. An entry that has reached `entryBytes` takes no more commands. */
+  readonly entryCommands: number
+  readonly entryBytes: number
+  /**
+   * Under load an entry is delayed until the previous one is this old, in milliseconds, if that
+   * collects more commands.
+   */
+  readonly gatherMs: number
+  /**
+   * Limits of the commands without an outcome, and of their bytes. Above them requests get
+   * OVERLOADED.
+   */
+  readonly pendingCommands: number
+  readonly pendingBytes: number
+  /** Maximum number of reads that wait for their confirmation. */
+  readonly pendingReads: number
+  /**
+   * Maximum size of the messages in an answer to SYNC or HISTORY_READ, in bytes. One message is
+   * always allowed.
+   */
+  readonly pageBytes: number
+  readonly pageMessages: number
+  /** Items and bytes of one channel batch, and batches in flight per target set. */
+  readonly channelItems: number
+  readonly channelBytes: number
+  readonly channelWindow: number
+}
+
+export const defaultRouterLimits: RouterLimits = {
+  bodyBytes: 64 * 1024,
+  devices: { mobile: 1, desktop: 1, web: 8, bot: 32 },
+  entryCommands: 1_024,
+  entryBytes: 512 * 1024,
+  gatherMs: 8,
+  pendingCommands: 16_384,
+  pendingBytes: 32 * 1024 * 1024,
+  pendingReads: 8_192,
+  pageBytes: 256 * 1024,
+  pageMessages: 1_000,
+  channelItems: 512,
+  channelBytes: 512 * 1024,
+  channelWindow: 4
+}

@@ -1,0 +1,381 @@
+import { ByteReader, ByteWriter } from '../../../base/bytes.ts'
+import type { EndpointId } from '../../../protocol/endpoint.ts'
+import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
+import type { SessionRange } from '../../../protocol/packets/layouts.ts'
+import type { Packet } from '../../../protocol/packets/packet.ts'
+import type { RouterParts } from '../leader/admission.ts'
+import type { Proposals } from '../leader/proposals.ts'
+import type { SessionRoutes } from '../leader/session-routes.ts'
+import { isCommandError, writeCommand } from '../state/commands.ts'
+import { slotPrefix } from '../state/rows/row-keys.ts'
+import {
+  type ArrivingSlot,
+  eraKey,
+  type MovedSession,
+  type SlotRowKind,
+  slotRowName
+} from '../state/rows/slot-rows.ts'
+import { encodeMessage } from '../state/sessions/timelines.ts'
+import type { BackgroundWork } from './background-work.ts'
+import { type PendingRead, SlotReader } from './slot-reader.ts'
+import { logSlotStep } from './step-proposal.ts'
+
+type Answer = PayloadOf<'SLOT_READ_OK'>
+type Part = PayloadOf<'SLOT_READ'>['part']
+
+/** One sequence of steps of an arrival. */
+interface Task {
+  read: PendingRead | undefined
+  /** The next step; repeated until it succeeds. */
+  step: () => void
+}
+
+/** Writes a change of rows. */
+type Change = (writer: ByteWriter, keys: readonly string[]) => void
+
+export interface ArrivalPorts {
+  readonly parts: RouterParts
+  readonly routes: SessionRoutes
+  readonly proposals: Proposals
+  readonly background: BackgroundWork
+  nextSequence(): number
+  /**
+   * Whether the slot may be sealed now. Limits the number of sealed slots, because their users
+   * wait.
+   */
+  maySeal(slot: number): boolean
+  /** A step is complete: the next one starts in this turn, not at the next tick. */
+  turn(): void
+}
+
+const rangesMax = 200
+/** If a pass copied at most this many messages, the next one is made after the seal. */
+const lagMessages = 32
+const passesMax = 8
+/** Maximum number of imports that are being logged; further data waits. */
+const importsMax = 4
+/** Size of the existing rows that one entry changes. */
+const changeBytes = 16 * 1024
+
+/**
+ * The receiving side of a slot move, on the leader. It copies the data while the old set still
+ * serves the slot, requests the seal, and copies the rest. All data is logged in the order in which
+ * it was read; after the seal without waiting for the disk in between. The progress is only in
+ * memory. This leader or a new one may start again at any time, because each step can be repeated.
+ */
+export class SlotArrival {
+  readonly head: ArrivingSlot
+  /** The old set is lost: one replica provides its remaining data, which no longer changes. */
+  readonly lost: boolean
+  readonly #reader: SlotReader
+  readonly #ports: ArrivalPorts
+  /**
+   * Session → newest message that is stored or being logged, for the sessions seen by this arrival.
+   */
+  readonly #held = new Map<string, number>()
+  /** The work in progress. After the seal two tasks run at once. */
+  #tasks: Task[] = []
+  #imports = 0
+  /** When the old set confirmed the seal; undefined before. */
+  sealedAtMs: number | undefined
+  #sealed = false
+  #passes = 0
+  #copied = 0
+  /** The seal was postponed since the last pass, because other slots were sealed. */
+  #waited = false
+  /** For a recovered slot: how often it was recovered, including this time. */
+  #era = 1
+  #reading = false
+
+  /** @param source the set that has the slot. */
+  constructor(head: ArrivingSlot, source: { setId: string; lost: boolean }, ports: ArrivalPorts) {
+    this.head = head
+    this.lost = source.lost
+    this.#reader = new SlotReader(head, source.setId, ports.parts, () => ports.nextSequence())
+    this.#ports = ports
+    this.#begin()
+  }
+
+  /**
+   * Repeats requests without an answer and steps that failed, and continues after waiting for
+   * imports.
+   */
+  tick(): void {
+    if (this.#reader.paused) return
+    for (const task of [...this.#tasks]) {
+      const { read } = task
+      if (read !== undefined) {
+        if (!this.#reader.hasTimedOut(read)) continue
+        task.read = undefined
+      }
+      if (!this.#reader.paused) task.step()
+    }
+  }
+
+  /** True when the packet answers a request of this arrival. */
+  onAnswer(from: EndpointId, answer: Packet<'SLOT_READ_OK'> | Packet<'ERROR'>): boolean {
+    for (const task of this.#tasks) {
+      const { read } = task
+      if (read?.sequence !== answer.sequence || read.to !== from) continue
+      task.read = undefined
+      this.#reader.onAnswer(read, answer, this.#sealed)
+      return true
+    }
+    return false
+  }
+
+  /** Starts again. Data that is already here is not requested again. */
+  #begin(): void {
+    this.#held.clear()
+    this.#passes = 0
+    this.#copied = 0
+    this.#waited = false
+    this.#sealed = this.lost
+    this.#era = 1
+    const first = (): void => (this.lost ? this.#disconnect(task) : this.#sessions(task, ''))
+    const task: Task = { read: undefined, step: first }
+    this.#tasks = [task]
+  }
+
+  #sessions(task: Task, after: string): void {
+    this.#ask(task, 'sessions', after, [], answer => {
+      const sessions = answer.sessions.map(({ session, msgid, state }) => {
+        const { slot } = this.#ports.routes.route(session)
+        return { slot, session, latest: msgid, state }
+      })
+      this.#then(task, () => this.#messages(task, sessions, answer.next))
+    })
+  }
+
+  /** Requests the missing messages of these sessions, page by page. */
+  #messages(task: Task, sessions: readonly MovedSession[], next: string): void {
+    const ranges: SessionRange[] = []
+    for (const moved of sessions) {
+      const from = this.#heldOf(moved) + 1
+      if (from > moved.latest) continue
+      ranges.push({ session: moved.session, from, to: moved.latest })
+      if (ranges.length === rangesMax) break
+    }
+    if (ranges.length === 0) {
+      this.#level(task, sessions, next)
+      return
+    }
+    if (!this.#mayCopy()) return
+    this.#ask(task, 'messages', '', ranges, ({ messages }) => {
+      const moved = messages.map(({ session, message }) => {
+        const { slot } = this.#ports.routes.route(session)
+        return { slot, session, msgid: message.msgid, message: encodeMessage(message) }
+      })
+      const write = (writer: ByteWriter): void =>
+        writeCommand(writer, 'importMessages', { ...this.head, messages: moved })
+      const goOn = (): void => {
+        for (const { session, msgid } of moved) this.#held.set(session, msgid)
+        this.#copied += moved.length
+        this.#then(task, () => this.#messages(task, sessions, next))
+      }
+      const { env } = this.#ports.parts
+      this.#import(task, write, goOn, () => this.#ports.background.end(this, env.nowMs()))
+    })
+  }
+
+  /** After the seal users wait, so there is no limit. Before it this is background work. */
+  #mayCopy(): boolean {
+    if (this.#sealed) return true
+    const { parts, background } = this.#ports
+    return this.#imports === 0 && background.begin(this, parts.env.nowMs())
+  }
+
+  #heldOf({ slot, session }: MovedSession): number {
+    const { machine, rows } = this.#ports.parts
+    const { latest } = machine.sessions.get(rows, slot, session)
+    return Math.max(latest, this.#held.get(session) ?? 0)
+  }
+
+  /**
+   * All messages of a page of sessions are being logged. Before the seal the sessions stay
+   * invisible.
+   */
+  #level(task: Task, sessions: readonly MovedSession[], next: string): void {
+    const goOn = (): void =>
+      this.#then(task, () => {
+        if (next !== '') this.#sessions(task, next)
+        else if (!this.#sealed) this.#passed(task)
+        else if (this.lost) this.#break(task)
+        else this.#through(task)
+      })
+    if (!this.#sealed || sessions.length === 0) goOn()
+    else {
+      const command = { ...this.head, sessions }
+      this.#import(task, writer => writeCommand(writer, 'importSessions', command), goOn)
+    }
+  }
+
+  /**
+   * The slot may have been here before. Its connections have ended since, but only the lost set has
+   * a record of it.
+   */
+  #disconnect(task: Task): void {
+    const write: Change = (writer, keys) => {
+      const rows = keys.map(key => ({ key, value: Buffer.alloc(0) }))
+      writeCommand(writer, 'importRows', { ...this.head, rows })
+    }
+    this.#change(task, 'presence', write, () => this.#rows(task, ''))
+  }
+
+  /**
+   * It is unknown which further messages the lost replicas had acknowledged. So all sessions of the
+   * slot continue with much higher msgids, including those of which only a copy was here.
+   */
+  #break(task: Task): void {
+    const write: Change = (writer, keys) => {
+      const sessions = keys.map(key => {
+        const session = slotRowName(key).id
+        return { session, targetSets: this.#ports.routes.route(session).targetSets }
+      })
+      writeCommand(writer, 'breakSessions', { ...this.head, era: this.#era, sessions })
+    }
+    this.#change(task, 'session', write, () => this.#through(task))
+  }
+
+  /** Changes the slot's existing rows of one kind, a page at a time. */
+  #change(task: Task, kind: SlotRowKind, write: Change, done: () => void, from = ''): void {
+    task.step = () => this.#change(task, kind, write, done, from)
+    if (this.#imports > 0 || this.#reading) return
+    const prefix = `${slotPrefix(this.head.slot)}/${kind}`
+    const range = { after: from || `${prefix}/`, before: `${prefix}0`, maxBytes: changeBytes }
+    this.#reading = true
+    this.#ports.parts.replica.readRows(range, ({ rows, more }) => {
+      this.#reading = false
+      const keys = rows.map(([key]) => key)
+      const last = more ? keys.at(-1) : undefined
+      const next = last === undefined ? done : () => this.#change(task, kind, write, done, last)
+      const goOn = (): void => this.#then(task, next)
+      if (keys.length === 0) goOn()
+      else this.#import(task, writer => write(writer, keys), goOn)
+    })
+  }
+
+  /** The slot is served while it is copied, and sealed only when all copied data is on disk. */
+  #passed(task: Task): void {
+    if (this.#imports > 0) return
+    const level = this.#copied <= lagMessages || this.#passes + 1 >= passesMax
+    if (level && !this.#ports.maySeal(this.head.slot)) {
+      this.#waited = true
+      return
+    }
+    const seals = level && !this.#waited
+    this.#passes++
+    this.#copied = 0
+    this.#waited = false
+    this.#then(task, () => (seals ? this.#seal(task) : this.#sessions(task, '')))
+  }
+
+  #seal(task: Task): void {
+    this.#ask(task, 'seal', '', [], ({ sealed }) => {
+      if (!sealed) return
+      this.#sealed = true
+      this.sealedAtMs ??= this.#ports.parts.env.nowMs()
+      const rows: Task = { read: undefined, step: () => this.#rows(rows, '') }
+      this.#tasks.push(rows)
+      this.#then(task, () => this.#sessions(task, ''))
+      rows.step()
+    })
+  }
+
+  #rows(task: Task, after: string): void {
+    this.#ask(task, 'rows', after, [], answer => {
+      const { next } = answer
+      const rows = this.lost ? this.#recovered(answer) : answer.rows
+      const goOn = (): void =>
+        this.#then(task, () => {
+          if (next !== '') this.#rows(task, next)
+          else if (this.lost) this.#sessions(task, '')
+          else this.#through(task)
+        })
+      if (rows.length === 0) goOn()
+      else {
+        const command = { ...this.head, rows }
+        this.#import(task, writer => writeCommand(writer, 'importRows', command), goOn)
+      }
+    })
+  }
+
+  /** The rows of a recovered slot begin a new era. The last row has its number. */
+  #recovered({ rows, next }: Answer): Answer['rows'] {
+    const key = eraKey(this.head.slot)
+    const former = rows.find(row => row.key === key)
+    if (former !== undefined) this.#era = new ByteReader(former.value).varint() + 1
+    const others = rows.filter(row => row !== former)
+    if (next !== '') return others
+    const value = new ByteWriter(8)
+    value.varint(this.#era)
+    return [...others, { key, value: value.copy() }]
+  }
+
+  /**
+   * When both tasks are complete, everything is being logged, and the step `imported` can follow.
+   */
+  #through(task: Task): void {
+    this.#tasks = this.#tasks.filter(other => other !== task)
+    if (this.#tasks.length > 0) return
+    const last: Task = { read: undefined, step: () => this.#imported(last) }
+    this.#tasks.push(last)
+    last.step()
+  }
+
+  #imported(task: Task): void {
+    const step = { step: 'imported', ...this.head, epoch: 0 } as const
+    const write = (writer: ByteWriter): void => writeCommand(writer, 'slotStep', step)
+    const goOn = (): void => {
+      this.#tasks = []
+    }
+    this.#import(task, write, goOn, result => logSlotStep(this.#ports.parts.env, step, result))
+  }
+
+  #then(task: Task, step: () => void): void {
+    task.step = step
+    step()
+  }
+
+  #ask(
+    task: Task,
+    part: Part,
+    after: string,
+    ranges: readonly SessionRange[],
+    onAnswer: (answer: Answer) => void
+  ): void {
+    task.read = this.#reader.request(part, after, ranges, onAnswer)
+  }
+
+  /**
+   * Logs the data after all earlier imports and continues. Waits while too many are being logged.
+   */
+  #import(
+    task: Task,
+    write: (writer: ByteWriter) => void,
+    goOn: () => void,
+    onResult: (result: unknown) => void = () => {}
+  ): void {
+    task.step = () => this.#import(task, write, goOn, onResult)
+    if (this.#imports >= importsMax) return
+    const writer = this.#ports.proposals.open()
+    if (writer === undefined) {
+      this.#reader.pause()
+      return
+    }
+    write(writer)
+    this.#imports++
+    this.#ports.proposals.own(result => {
+      this.#imports--
+      onResult(result)
+      const done = !isCommandError(result) && (result as { done: boolean }).done
+      if (!done) {
+        // The move or the leadership is over, and with it this arrival; or the log had no room.
+        this.#reader.pause()
+        this.#begin()
+      }
+      this.#ports.turn()
+    })
+    goOn()
+  }
+}

@@ -1,0 +1,268 @@
+import type { EndpointId } from '../../../protocol/endpoint.ts'
+import type { Packet } from '../../../protocol/packets/packet.ts'
+import type { TableView } from '../../../protocol/table/table-view.ts'
+import type { GapPuller } from '../leader/channels/gap-puller.ts'
+import type { SlotStep } from '../state/ownership.ts'
+import { ArbiterReports } from './arbiter-reports.ts'
+import { BackgroundWork } from './background-work.ts'
+import { EmptySetDetector } from './empty-set-detector.ts'
+import { OutboxScanner } from './outbox-scanner.ts'
+import { type ArrivalPorts, SlotArrival } from './slot-arrival.ts'
+import { SlotCleaner } from './slot-cleaner.ts'
+import { SlotSettler } from './slot-settler.ts'
+import { SlotSource, type SourcePorts } from './slot-source.ts'
+import { proposeStep } from './step-proposal.ts'
+
+/** Maximum number of slots that arrive at once; the others stay in service at the old set. */
+const arrivalsMax = 4
+/** Maximum number of these that are sealed at once: with more, each stays sealed for longer. */
+const sealsMax = 2
+/**
+ * After this time a sealed slot asks the arbiters to cancel the move: its new set seems to be
+ * unavailable.
+ */
+const sealedMaxMs = 5_000
+
+export interface MoverPorts
+  extends Omit<ArrivalPorts, 'turn' | 'maySeal' | 'background'>,
+    SourcePorts {
+  /** Whether an arbiter is reachable that could complete a move. */
+  arbiterReachable(): boolean
+}
+
+/**
+ * Moves slots between sets, on the leader. It compares the table with the log for each slot in a
+ * move, and takes the next step. Only the table tells whether a move is in progress, complete or
+ * cancelled; see docs/slot-moves.md.
+ */
+export class SlotMover {
+  /** Answers requests of other sets. */
+  readonly source: SlotSource
+  readonly #ports: ArrivalPorts & SourcePorts
+  readonly #puller: GapPuller
+  readonly #reports: ArbiterReports
+  readonly #arrivals = new Map<number, SlotArrival>()
+  readonly #settlers = new Map<number, SlotSettler>()
+  readonly #cleaners = new Map<number, SlotCleaner>()
+  readonly #outboxes: OutboxScanner
+  #emptySet: EmptySetDetector
+  readonly #stepping = new Set<number>()
+  readonly #sealedMs = new Map<number, number>()
+  /** Slot with complete data → when its old set confirmed the seal. */
+  readonly #waitingSinceMs = new Map<number, number>()
+  /** A state has changed: the next step starts in this turn, because users of a slot wait. */
+  #due = false
+  /** Slots that are sealed, or will be, for their move to this set. */
+  readonly #sealing = new Set<number>()
+
+  constructor(ports: MoverPorts, puller: GapPuller, arbiters: () => readonly EndpointId[]) {
+    this.#ports = {
+      ...ports,
+      background: new BackgroundWork(),
+      maySeal: slot => {
+        if (this.#sealing.size < sealsMax && ports.arbiterReachable()) this.#sealing.add(slot)
+        return this.#sealing.has(slot)
+      },
+      turn: () => {
+        this.#due = true
+      }
+    }
+    this.source = new SlotSource(ports)
+    this.#outboxes = new OutboxScanner(ports.parts)
+    this.#puller = puller
+    this.#reports = new ArbiterReports(ports.parts.env, arbiters, ports.nextSequence)
+    this.#emptySet = this.#newDetector()
+  }
+
+  onLeadership(): void {
+    this.#emptySet = this.#newDetector()
+    this.#arrivals.clear()
+    this.#settlers.clear()
+    this.#cleaners.clear()
+    this.#stepping.clear()
+    this.#sealedMs.clear()
+    this.#reports.clear()
+    this.#waitingSinceMs.clear()
+    this.#sealing.clear()
+  }
+
+  onTable(): void {
+    this.#due = true
+  }
+
+  /** Takes the steps that have become possible in this turn. True when there may be proposals. */
+  flush(): boolean {
+    if (!this.#due) return false
+    this.tick()
+    return true
+  }
+
+  tick(): void {
+    this.#due = false
+    const { env, machine, rows } = this.#ports.parts
+    const view = env.table()
+    if (view.table === undefined) return
+    if (view.epoch < machine.ownership.routeEpoch(rows)) {
+      this.#reports.pullTable()
+      return
+    }
+    const unsettled = machine.ownership.unsettled(rows)
+    for (const slot of unsettled) this.#work(view, slot)
+    this.#prune(new Set(unsettled))
+    this.#begin(view)
+    for (const arrival of this.#arrivals.values()) arrival.tick()
+    for (const settler of this.#settlers.values()) settler.tick()
+    if (this.#cleaners.size === 0) this.#outboxes.forget()
+    else if (this.#arriving() === 0) this.#clean()
+    this.#emptySet.tick(view)
+  }
+
+  /** True when the packet answers a request of this mover. */
+  onAnswer(
+    from: EndpointId,
+    answer: Packet<'SLOT_READ_OK'> | Packet<'MOVE_REPORT_OK'> | Packet<'ERROR'>
+  ): boolean {
+    if (answer.kind !== 'SLOT_READ_OK') {
+      const again = this.#reports.onAnswer(answer)
+      if (again === true) this.#due = true
+      if (again !== undefined || answer.kind === 'MOVE_REPORT_OK') return again !== undefined
+    }
+    for (const arrival of this.#arrivals.values()) {
+      if (arrival.onAnswer(from, answer)) return true
+    }
+    return false
+  }
+
+  #newDetector(): EmptySetDetector {
+    return new EmptySetDetector(this.#ports.parts, epoch => this.#reports.report(0, epoch, 'clean'))
+  }
+
+  #work(view: TableView, slot: number): void {
+    const { machine, rows, setId } = this.#ports.parts
+    const { ownership } = machine
+    const move = ownership.move(rows, slot)
+    const own = ownership.slotEpoch(rows, slot)
+    const listed = view.move(slot)?.epoch === move
+    // A table from before the move cannot tell how it ended.
+    const over = !listed && view.epoch > move
+    const owner = view.owner(slot)
+    const ours = owner?.setId === setId
+    switch (ownership.state(rows, slot)) {
+      case 'sealed':
+        if (listed) this.#watch(slot, move)
+        else if (over && ours && owner.slotEpoch === own) this.#step('unseal', slot, move, 0)
+        else if (over && owner !== undefined) this.#step('leave', slot, move, owner.slotEpoch)
+        break
+      case 'importing':
+        if (over) this.#step('drop', slot, move, 0)
+        else if (listed && owner !== undefined) this.#arrive(view, slot, move, owner.setId)
+        break
+      case 'imported':
+        if (listed) this.#reports.report(slot, move, 'imported')
+        else if (over && ours) this.#step('take', slot, move, owner.slotEpoch)
+        else if (over) this.#step('drop', slot, move, 0)
+        break
+      case 'owned':
+        if (!this.#settlers.has(slot)) {
+          this.#settlers.set(slot, new SlotSettler(slot, own, this.#ports, this.#puller))
+        }
+        break
+      case 'gone':
+        if (!this.#cleaners.has(slot)) {
+          this.#cleaners.set(slot, new SlotCleaner(slot, own, this.#ports, this.#outboxes))
+        }
+        break
+      default:
+    }
+  }
+
+  #begin(view: TableView): void {
+    const { machine, rows, setId } = this.#ports.parts
+    const { ownership } = machine
+    const clean = ownership.count(rows, 'gone') === 0
+    let arriving = this.#arriving()
+    for (const { slot, to, epoch } of view.table?.moves ?? []) {
+      if (arriving >= arrivalsMax) return
+      if (to !== setId) continue
+      const state = ownership.state(rows, slot)
+      const lost = view.set(view.owner(slot)?.setId ?? '')?.state === 'lost'
+      if (lost ? state !== 'none' && state !== 'gone' : state !== 'none' || !clean) continue
+      arriving++
+      this.#step(lost ? 'rescue' : 'import', slot, epoch, 0)
+    }
+  }
+
+  /** Number of arriving slots. While there are any, no rows are deleted. */
+  #arriving(): number {
+    const { machine, rows } = this.#ports.parts
+    return machine.ownership.count(rows, 'importing') + machine.ownership.count(rows, 'imported')
+  }
+
+  #clean(): void {
+    this.#outboxes.read()
+    for (const cleaner of this.#cleaners.values()) cleaner.tick()
+  }
+
+  #arrive(view: TableView, slot: number, move: number, setId: string): void {
+    const lost = view.set(setId)?.state === 'lost'
+    const known = this.#arrivals.get(slot)
+    if (known?.head.move === move && known.lost === lost) return
+    this.#arrivals.set(slot, new SlotArrival({ slot, move }, { setId, lost }, this.#ports))
+  }
+
+  /** Drops the work on slots that no longer need it. */
+  #prune(unsettled: ReadonlySet<number>): void {
+    const { machine, rows } = this.#ports.parts
+    const state = (slot: number): string =>
+      unsettled.has(slot) ? machine.ownership.state(rows, slot) : ''
+    for (const [slot, { sealedAtMs }] of this.#arrivals) {
+      if (state(slot) === 'importing') continue
+      this.#arrivals.delete(slot)
+      if (sealedAtMs !== undefined) this.#waitingSinceMs.set(slot, sealedAtMs)
+    }
+    for (const [slot, sinceMs] of this.#waitingSinceMs) {
+      if (state(slot) === 'imported') continue
+      this.#waitingSinceMs.delete(slot)
+      if (state(slot) === 'owned') this.#logTaken(slot, sinceMs)
+    }
+    for (const slot of this.#sealing) {
+      if (!['importing', 'imported'].includes(state(slot))) this.#sealing.delete(slot)
+    }
+    for (const [slot, settler] of this.#settlers) {
+      if (state(slot) === 'owned') continue
+      this.#settlers.delete(slot)
+      settler.stop()
+    }
+    for (const slot of this.#cleaners.keys()) {
+      if (state(slot) !== 'gone') this.#cleaners.delete(slot)
+    }
+    for (const slot of this.#sealedMs.keys()) {
+      if (state(slot) !== 'sealed') this.#sealedMs.delete(slot)
+    }
+    this.#reports.keep(unsettled)
+  }
+
+  /** How long the slot's users had to wait, without the delay of one packet. */
+  #logTaken(slot: number, sinceMs: number): void {
+    const { env } = this.#ports.parts
+    const sealedMs = Math.round((env.nowMs() - sinceMs) * 10) / 10
+    env.log.info('slot_taken', { slot, sealedMs })
+    env.metrics.observe('router_slot_sealed_ms', sealedMs)
+  }
+
+  #watch(slot: number, move: number): void {
+    const nowMs = this.#ports.parts.env.nowMs()
+    const sinceMs = this.#sealedMs.get(slot)
+    if (sinceMs === undefined) this.#sealedMs.set(slot, nowMs)
+    else if (nowMs - sinceMs > sealedMaxMs) this.#reports.report(slot, move, 'stuck')
+  }
+
+  #step(step: SlotStep, slot: number, move: number, epoch: number): void {
+    if (this.#stepping.has(slot)) return
+    const proposed = proposeStep(this.#ports, { step, slot, move, epoch }, () => {
+      this.#stepping.delete(slot)
+      this.#due = true
+    })
+    if (proposed) this.#stepping.add(slot)
+  }
+}

@@ -1,0 +1,110 @@
+import type { GapPuller, RenewalCaller } from '../leader/channels/gap-puller.ts'
+import { isCommandError, writeCommand } from '../state/commands.ts'
+import { slotPrefix } from '../state/rows/row-keys.ts'
+import { sessionsOfPage } from '../state/users/user-index.ts'
+import type { ArrivalPorts } from './slot-arrival.ts'
+import { proposeStep } from './step-proposal.ts'
+
+const pageBytes = 16 * 1024
+const restMs = 100
+
+/**
+ * Runs on the leader after a slot has arrived: it requests newer messages for each copy of its
+ * users from the copy's home set. Home sets answer only after they route by a table that names this
+ * set, so that no message that went only to the old set is missed. It also exchanges the read
+ * cursors of each session with the set of the other member, who may have moved at the same time.
+ */
+export class SlotSettler implements RenewalCaller {
+  readonly slot: number
+  readonly #epoch: number
+  readonly #ports: ArrivalPorts
+  readonly #puller: GapPuller
+  #after: string
+  #open = 0
+  /** Sessions whose state is still to be sent to the other member's set. */
+  #untold: string[] = []
+  #ended = false
+  #stopped = false
+  #busy = false
+  #restUntilMs = 0
+
+  /** @param epoch of the slot's ownership. */
+  constructor(slot: number, epoch: number, ports: ArrivalPorts, puller: GapPuller) {
+    this.slot = slot
+    this.#epoch = epoch
+    this.#ports = ports
+    this.#puller = puller
+    this.#after = `${slotPrefix(slot)}/user-page/`
+  }
+
+  tick(): void {
+    if (this.#busy || this.#open > 0 || this.#ports.parts.env.nowMs() < this.#restUntilMs) return
+    if (this.#untold.length > 0) this.#tell()
+    else if (this.#ended) this.#settle()
+    else this.#read()
+  }
+
+  renewed(): void {
+    this.#open--
+  }
+
+  /** The slot leaves before it was settled: cancels the requests. */
+  stop(): void {
+    this.#stopped = true
+    this.#puller.withdraw(this)
+  }
+
+  #read(): void {
+    this.#busy = true
+    const before = `${slotPrefix(this.slot)}/user-page0`
+    const range = { after: this.#after, before, maxBytes: pageBytes }
+    this.#ports.parts.replica.readRows(range, ({ rows, more }) => {
+      this.#busy = false
+      if (this.#stopped) return
+      for (const [, value] of rows) {
+        for (const session of sessionsOfPage(value)) this.#renew(session)
+      }
+      this.#tell()
+      this.#after = rows.at(-1)?.[0] ?? this.#after
+      this.#ended = !more
+    })
+  }
+
+  #renew(session: string): void {
+    const { slot } = this.#ports.routes.route(session)
+    this.#open++
+    this.#untold.push(session)
+    this.#puller.renew(slot, session, this)
+  }
+
+  /** The other set answers if it knows a newer state. */
+  #tell(): void {
+    const { proposals, routes } = this.#ports
+    const untold = this.#untold
+    this.#untold = []
+    for (const session of untold) {
+      const { slot, localMembers, targetSets } = routes.route(session)
+      if (targetSets.length === 0) continue
+      const writer = proposals.open()
+      if (writer === undefined) {
+        this.#untold.push(session)
+        continue
+      }
+      writeCommand(writer, 'redirect', { slot, session, msgid: 0, localMembers, targetSets })
+      this.#open++
+      proposals.own(result => {
+        this.#open--
+        const done = !isCommandError(result) && (result as { done: boolean }).done
+        if (!done) this.#untold.push(session)
+      })
+    }
+  }
+
+  #settle(): void {
+    const step = { step: 'settle', slot: this.slot, move: 0, epoch: this.#epoch } as const
+    this.#busy = proposeStep(this.#ports, step, () => {
+      this.#busy = false
+      this.#restUntilMs = this.#ports.parts.env.nowMs() + restMs
+    })
+  }
+}

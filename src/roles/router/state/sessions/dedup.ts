@@ -1,0 +1,128 @@
+import type { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
+import { firstKeyId } from '../../../../protocol/message-key.ts'
+import { type Row, type RowReader, RowTable } from '../rows/row-table.ts'
+import { putVarint, varintBytesMax } from '../rows/varint.ts'
+
+/** Number of message ids of one device in one session that are remembered. */
+export const dedupWindow = 64
+/** Number of idempotency keys of one user in one session that are remembered. */
+export const keyWindow = 255
+
+/**
+ * The newest message ids of one device in one session, or idempotency keys of one user in one
+ * session. Ascending, each with its msgid.
+ */
+export interface DedupRow extends Row {
+  clientMsgIds: number[]
+  msgids: number[]
+}
+
+/**
+ * Like the anti-replay window of IPsec, but it also stores the msgid of each id. A device counts
+ * its clientMsgIds, so it used or gave up an id below a full window long ago. Keys have no order: a
+ * full window drops the key that was used first, which would count as new if it came again.
+ */
+export class Dedup extends RowTable<DedupRow> {
+  constructor(capacity: number) {
+    super({
+      name: 'dedup',
+      capacity,
+      blank: key => ({ key, dirty: false, clientMsgIds: [], msgids: [] }),
+      read: readDedup,
+      write: writeDedup
+    })
+  }
+
+  /**
+   * @param sender the encoded (session, uid, deviceId) as latin1 text: unambiguous, and cheaper
+   * than three decoded strings. For keys the deviceId is empty, which no device can have.
+   */
+  get(rows: RowReader, slot: number, sender: string): DedupRow {
+    return this.ofSlot(rows, slot, sender)
+  }
+
+  /** The msgid of the id · 0 = new · −1 = below the window. */
+  find(row: DedupRow, clientMsgId: number): number {
+    const ids = row.clientMsgIds
+    const count = ids.length
+    if (count === 0 || clientMsgId > ids[count - 1]!) return 0
+    const at = position(ids, clientMsgId)
+    if (ids[at] === clientMsgId) return row.msgids[at]!
+    return at === 0 && count === dedupWindow && clientMsgId < firstKeyId ? -1 : 0
+  }
+
+  /** Stores a new id. */
+  add(row: DedupRow, clientMsgId: number, msgid: number): void {
+    const ids = row.clientMsgIds
+    const count = ids.length
+    if (count === 0 || clientMsgId > ids[count - 1]!) {
+      ids.push(clientMsgId)
+      row.msgids.push(msgid)
+    } else {
+      const at = position(ids, clientMsgId)
+      ids.splice(at, 0, clientMsgId)
+      row.msgids.splice(at, 0, msgid)
+    }
+    const keyed = clientMsgId >= firstKeyId
+    if (count === (keyed ? keyWindow : dedupWindow)) {
+      const leaves = keyed ? lowest(row.msgids) : 0
+      ids.splice(leaves, 1)
+      row.msgids.splice(leaves, 1)
+    }
+    this.touch(row)
+  }
+}
+
+/** Index of the first id that is not below `clientMsgId`. */
+function position(ids: readonly number[], clientMsgId: number): number {
+  let low = 0
+  let high = ids.length
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (ids[middle]! < clientMsgId) low = middle + 1
+    else high = middle
+  }
+  return low
+}
+
+function lowest(msgids: readonly number[]): number {
+  let at = 0
+  for (let i = 1; i < msgids.length; i++) if (msgids[i]! < msgids[at]!) at = i
+  return at
+}
+
+function readDedup(row: DedupRow, reader: ByteReader): void {
+  const count = reader.u8()
+  let clientMsgId = 0
+  let msgid = 0
+  for (let i = 0; i < count; i++) {
+    clientMsgId += reader.varint()
+    row.clientMsgIds.push(clientMsgId)
+    const step = reader.varint()
+    msgid += step % 2 === 0 ? step / 2 : -(step + 1) / 2
+    row.msgids.push(msgid)
+  }
+}
+
+/**
+ * Both columns as differences, msgids in zigzag encoding: an id that arrived late has the higher
+ * msgid.
+ */
+function writeDedup(row: DedupRow, writer: ByteWriter): void {
+  const { clientMsgIds, msgids } = row
+  const count = clientMsgIds.length
+  const start = writer.claim(1 + count * 2 * varintBytesMax)
+  const { target } = writer
+  let at = start
+  target[at++] = count
+  let clientMsgId = 0
+  let msgid = 0
+  for (let i = 0; i < count; i++) {
+    at = putVarint(target, at, clientMsgIds[i]! - clientMsgId)
+    const step = msgids[i]! - msgid
+    at = putVarint(target, at, step >= 0 ? step * 2 : -step * 2 - 1)
+    clientMsgId = clientMsgIds[i]!
+    msgid = msgids[i]!
+  }
+  writer.truncate(at)
+}

@@ -1,0 +1,93 @@
+import { list, struct, u16, uint } from '../../../../base/fields.ts'
+import { session } from '../../../../protocol/packets/layouts.ts'
+import { type Row, type RowReader, RowTable } from '../rows/row-table.ts'
+
+/** A copy that lacks messages of its home set. They are pulled from there. */
+export interface Gap {
+  readonly slot: number
+  readonly session: string
+  /** Newest msgid known to exist in the home set. */
+  wanted: number
+  localMembers: number
+}
+
+interface GapsRow extends Row {
+  readonly gaps: Map<string, Gap>
+}
+
+const stored = list(struct({ slot: u16(), session, wanted: uint(), localMembers: uint() }))
+/** With this many sessions to pull, the channels wait until some gaps are filled. */
+export const gapsMax = 4_096
+
+/**
+ * Copies with a gap, in one row. Gaps occur only after a slot move or a redirection of messages.
+ * The name of the row is part of the storage format.
+ */
+export class Gaps extends RowTable<GapsRow> {
+  constructor() {
+    super({
+      name: 'holes',
+      capacity: 2,
+      blank: key => ({ key, dirty: false, gaps: new Map() }),
+      read: ({ gaps }, reader) => {
+        for (const gap of stored.read(reader)) gaps.set(gap.session, gap)
+      },
+      write: ({ gaps }, writer) => {
+        if (gaps.size > 0) stored.write(writer, [...gaps.values()])
+      }
+    })
+  }
+
+  all(rows: RowReader): ReadonlyMap<string, Gap> {
+    return this.ofGroup(rows).gaps
+  }
+
+  /** False: the limit is reached. */
+  open(
+    rows: RowReader,
+    slot: number,
+    session: string,
+    wanted: number,
+    localMembers: number
+  ): boolean {
+    const row = this.ofGroup(rows)
+    const known = row.gaps.get(session)
+    if (known === undefined) {
+      if (row.gaps.size >= gapsMax) return false
+      row.gaps.set(session, { slot, session, wanted, localMembers })
+    } else {
+      known.wanted = Math.max(known.wanted, wanted)
+      known.localMembers |= localMembers
+    }
+    this.touch(row)
+    return true
+  }
+
+  /** The copy now has everything up to `latest`. */
+  filled(rows: RowReader, session: string, latest: number): void {
+    const row = this.ofGroup(rows)
+    const known = row.gaps.get(session)
+    if (known === undefined || known.wanted > latest) return
+    row.gaps.delete(session)
+    this.touch(row)
+  }
+
+  /** No member needs the copy any more. */
+  close(rows: RowReader, session: string): void {
+    const row = this.ofGroup(rows)
+    if (!row.gaps.delete(session)) return
+    this.touch(row)
+  }
+
+  /**
+   * This set is now the home of the sessions in `slot`: no other set has their missing messages.
+   */
+  closeHome(rows: RowReader, slot: number): void {
+    const row = this.ofGroup(rows)
+    for (const [session, gap] of row.gaps) {
+      if (gap.slot !== slot) continue
+      row.gaps.delete(session)
+      this.touch(row)
+    }
+  }
+}

@@ -1,0 +1,124 @@
+import fc from 'fast-check'
+import { describe, expect, it } from 'vitest'
+import { MapRows } from '../../../../../test/support/map-rows.ts'
+import {
+  append,
+  type CommandWriter,
+  entryOf,
+  homeSlot,
+  ownAll
+} from '../../../../../test/support/router-entries.ts'
+import { oneSetTable } from '../../../../../test/support/router-table.ts'
+import type { ReadState } from '../../../../protocol/packets/layouts.ts'
+import { p2pSession } from '../../../../protocol/session.ts'
+import { writeCommand } from '../commands.ts'
+import { RouterMachine } from '../router-machine.ts'
+import { examinedMax, readStateOf } from './read-cursors.ts'
+import { positionOf } from './session-state.ts'
+
+const table = oneSetTable()
+const session = p2pSession('ann', 'bob')
+const slot = homeSlot(table, 'ann', 'bob')
+
+/** A group with the conversation of ann and bob. */
+class Group {
+  readonly rows = new MapRows()
+  readonly machine = new RouterMachine({
+    appended() {},
+    queued() {},
+    registered() {},
+    unregistered() {},
+    changed() {},
+    ended() {}
+  })
+  #index = 0
+  #messages = 0
+
+  constructor() {
+    this.apply(ownAll)
+  }
+
+  apply(...commands: CommandWriter[]): unknown[] {
+    return this.machine.apply(++this.#index, entryOf(...commands), this.rows)
+  }
+
+  /** Adds one message of each of these senders. */
+  send(...senders: string[]): void {
+    const commands = senders.map(from => {
+      const to = from === 'ann' ? 'bob' : 'ann'
+      return append(table, { from, to, clientMsgId: ++this.#messages })
+    })
+    this.apply(...commands)
+  }
+
+  read(uid: string, msgid: number): ReadState {
+    const routing = { homeSlot: slot, localMembers: 3, targetSets: [] }
+    const position = positionOf(session, uid)
+    const command = { slot: table.slotOf(uid), slotEpoch: 1, ...routing, session, position, msgid }
+    const [result] = this.apply(writer => writeCommand(writer, 'read', command))
+    return result as ReadState
+  }
+
+  state(uid: string): ReadState {
+    const row = this.machine.sessions.get(this.rows, slot, session)
+    return readStateOf(row, positionOf(session, uid))
+  }
+}
+
+describe('a read cursor', () => {
+  it('only moves forward, and not beyond the newest message', () => {
+    const group = new Group()
+    group.send('ann', 'ann', 'ann')
+    expect(group.read('bob', 2)).toMatchObject({ readTo: 2, unread: 1, latest: 3 })
+    expect(group.read('bob', 1)).toMatchObject({ readTo: 2, unread: 1 })
+    expect(group.read('bob', 2 ** 50)).toMatchObject({ readTo: 3, unread: 0 })
+    group.send('ann')
+    expect(group.state('bob')).toMatchObject({ readTo: 3, unread: 1 })
+    expect(group.state('ann')).toMatchObject({ readTo: 0, unread: 0, peerReadTo: 0 })
+    group.send('bob')
+    expect(group.state('ann')).toMatchObject({ readTo: 0, unread: 1, peerReadTo: 3 })
+  })
+
+  it('leaves exactly the messages of the other member unread that are above it', () => {
+    const step = fc.oneof(
+      { weight: 3, arbitrary: fc.constantFrom('ann', 'bob') },
+      fc.record({ uid: fc.constantFrom('ann', 'bob'), share: fc.integer({ min: 0, max: 12 }) })
+    )
+    fc.assert(
+      fc.property(fc.array(step, { maxLength: 60 }), steps => {
+        const group = new Group()
+        const senders: string[] = []
+        const cursors = new Map([
+          ['ann', 0],
+          ['bob', 0]
+        ])
+        for (const one of steps) {
+          if (typeof one === 'string') {
+            group.send(one)
+            senders.push(one)
+          } else {
+            const msgid = Math.floor((senders.length * one.share) / 10)
+            group.read(one.uid, msgid)
+            const reached = Math.min(Math.max(cursors.get(one.uid)!, msgid), senders.length)
+            cursors.set(one.uid, reached)
+          }
+          for (const [uid, readTo] of cursors) {
+            const unread = senders.slice(readTo).filter(from => from !== uid).length
+            expect(group.state(uid)).toMatchObject({ readTo, unread })
+          }
+        }
+      }),
+      { numRuns: 60 }
+    )
+  })
+
+  it('passes a limited number of messages with one command, unless few remain above it', () => {
+    const group = new Group()
+    const count = 4 * examinedMax
+    group.send(...Array.from({ length: count }, (_, i) => (i % 2 === 0 ? 'ann' : 'bob')))
+    expect(group.read('bob', 2 * examinedMax)).toMatchObject({ readTo: examinedMax })
+    expect(group.read('bob', 2 * examinedMax)).toMatchObject({ readTo: 2 * examinedMax })
+    expect(group.state('bob').unread).toBe(examinedMax)
+    expect(group.read('bob', count - 10)).toMatchObject({ readTo: count - 10, unread: 5 })
+  })
+})

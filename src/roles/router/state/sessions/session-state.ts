@@ -1,0 +1,117 @@
+import { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
+import { type SessionState, sessionState } from '../../../../protocol/packets/layouts.ts'
+import { parseSession } from '../../../../protocol/session.ts'
+import type { SessionRow } from './sessions.ts'
+import { decodeMessage, encodeMessage } from './timelines.ts'
+
+type Writable<T> = { -readonly [K in keyof T]: T[K] }
+
+/** A member of a session, as stored: see `memberState` in layouts.ts. */
+export type Member = Writable<SessionState['members'][number]>
+
+/** The state of a session that its row owns and changes. */
+export interface OwnState {
+  atMs: number
+  readonly members: Member[]
+}
+
+const newMember = (): Member => ({ sent: 0, newest: 0, readTo: 0, seen: 0, deliveredTo: 0 })
+
+/** The state of a session without messages. */
+export const newState = (): OwnState => ({ atMs: 0, members: [newMember(), newMember()] })
+
+/** A copy for a packet: packets never change. */
+export function copyOf({ atMs, members }: OwnState): SessionState {
+  return { atMs, members: members.map(member => ({ ...member })) }
+}
+
+/** The position of a member in the session id; −1 for others. */
+export function positionOf(session: string, uid: string): number {
+  const parts = parseSession(session)
+  return parts.type === 'p2p' ? parts.members.indexOf(uid) : -1
+}
+
+/**
+ * Counts a message that was added to the timeline.
+ * @param message in its stored form.
+ * @returns bit i = member i can see the receipts of the other member from now on; see `isContact`.
+ */
+export function countMessage({ session, state }: SessionRow, message: Buffer): number {
+  const reader = new ByteReader(message)
+  const msgid = reader.varint()
+  const from = reader.string(message.length)
+  reader.skip(reader.varint())
+  reader.varint()
+  reader.skip(1)
+  state.atMs = reader.varint()
+  // Breaks have no sender.
+  const position = positionOf(session, from)
+  const member = state.members[position]
+  if (member === undefined) return 0
+  member.sent++
+  member.newest = msgid
+  const isAnswer = member.sent === 1 && state.members[1 - position]!.sent > 0
+  return isAnswer ? 1 << (1 - position) : 0
+}
+
+/** Takes the counts of another set's copy, which has more messages. */
+export function takeCounts({ state }: SessionRow, { atMs, members }: SessionState): void {
+  state.atMs = atMs
+  for (const [i, member] of state.members.entries()) {
+    const { sent, newest } = members[i]!
+    Object.assign(member, { sent, newest })
+  }
+}
+
+/**
+ * Adds what another set knows about the members of a session.
+ * @param arriving bit i = member i moves here from that set, whose data is authoritative.
+ * @param owned bit i = this group has the authoritative data of member i.
+ * @returns whether anything has changed.
+ */
+export function takeMembers(
+  { state }: SessionRow,
+  from: SessionState,
+  arriving: number,
+  owned: number
+): boolean {
+  let changed = false
+  for (const [i, member] of state.members.entries()) {
+    const { readTo, seen, deliveredTo } = from.members[i]!
+    const bit = 1 << i
+    const before = { ...member }
+    if ((arriving & bit) !== 0) Object.assign(member, { readTo, seen })
+    else if ((owned & bit) === 0) member.readTo = Math.max(member.readTo, readTo)
+    // Either set may have the newer position.
+    member.deliveredTo = Math.max(member.deliveredTo, deliveredTo)
+    changed ||= member.readTo !== before.readTo || member.deliveredTo !== before.deliveredTo
+  }
+  return changed
+}
+
+/** Whether a position of a member is higher than the other set has stored. */
+export function knowsMore({ state }: SessionRow, than: SessionState): boolean {
+  return state.members.some(({ readTo, deliveredTo }, i) => {
+    const known = than.members[i]!
+    return readTo > known.readTo || deliveredTo > known.deliveredTo
+  })
+}
+
+/**
+ * The state as an item of a channel: a message without a number, which only sets exchange. The
+ * other set needs `readTo` and `deliveredTo`.
+ */
+export function stateMessage({ state }: SessionRow): Buffer {
+  const body = new ByteWriter(64)
+  sessionState.write(body, state)
+  const from = { from: '', deviceId: '', clientMsgId: 0 }
+  return encodeMessage({ ...from, msgid: 0, type: 0, atMs: 0, body: body.finish() })
+}
+
+/** Whether an item of a channel is not a message: messages have numbers from 1 on. */
+export const isState = (item: Buffer): boolean => item[0] === 0
+
+/** The state in such an item. */
+export function stateIn(message: Buffer): SessionState {
+  return sessionState.read(new ByteReader(decodeMessage(message).body))
+}

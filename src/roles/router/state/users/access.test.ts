@@ -1,0 +1,103 @@
+import { describe, expect, it } from 'vitest'
+import { codeOf } from '../../../../../test/support/codes.ts'
+import { route } from '../../../../../test/support/router-entries.ts'
+import { oneSetTable } from '../../../../../test/support/router-table.ts'
+import { appendPayload, RouterWorld } from '../../../../../test/support/router-world.ts'
+import type { UserChange } from '../../../../protocol/packets/layouts.ts'
+import type { Packet } from '../../../../protocol/packets/packet.ts'
+
+const leader = 'router/s1/1'
+const control = 'control/n1'
+
+describe('the access of a user', () => {
+  const start = () => new RouterWorld(oneSetTable(), ['s1'])
+  const request = (world: RouterWorld, change: UserChange, after: number) =>
+    world.ask(leader, 'USER_CHANGE', { uid: 'ann', change, after }, world.routedBy('ann'), control)
+  const change = (world: RouterWorld, what: UserChange) =>
+    request(world, what, lookup(world).changes).payload
+  const lookup = (world: RouterWorld, to = leader) =>
+    (world.ask(to, 'LOOKUP', { uids: ['ann'] }, world.routedBy('ann')) as Packet<'LOOKUP_OK'>)
+      .payload.users[0]!
+
+  it('ends with a block: every connection is evicted, new ones are refused', () => {
+    const world = start()
+    world.register(leader, 'ann', route({ connId: 1 }))
+    world.register(leader, 'ann', route({ connId: 2, deviceId: 'web', class: 'web' }))
+    expect(lookup(world).blockedSinceMs).toBe(0)
+    expect(change(world, 'block')).toEqual({ changed: true, connections: 2 })
+    expect(world.take('EVICT').map(({ payload }) => payload)).toEqual([
+      { transferBootId: 11, connId: 1, reason: 'blocked', by: undefined },
+      { transferBootId: 11, connId: 2, reason: 'blocked', by: undefined }
+    ])
+    expect(lookup(world)).toMatchObject({ routes: [] })
+    expect(lookup(world).blockedSinceMs).toBeGreaterThan(0)
+    expect(codeOf(world.register(leader, 'ann', route({ connId: 3, connSeq: 9 })))).toBe('BLOCKED')
+    expect(codeOf(world.register(leader, 'bob', route({ connId: 4 })))).toBe('OK')
+    expect(change(world, 'block')).toEqual({ changed: false, connections: 0 })
+    expect(change(world, 'unblock')).toEqual({ changed: true, connections: 0 })
+    expect(change(world, 'unblock')).toEqual({ changed: false, connections: 0 })
+    expect(codeOf(world.register(leader, 'ann', route({ connId: 5, connSeq: 10 })))).toBe('OK')
+  })
+
+  it('is not changed by a late repetition of an earlier request', () => {
+    const world = start()
+    world.register(leader, 'ann', route({ connId: 1 }))
+    const blocked = request(world, 'block', 0).payload
+    expect(request(world, 'block', 0).payload).toEqual(blocked)
+    change(world, 'unblock')
+    expect(codeOf(request(world, 'block', 0))).toBe('USER_CHANGED')
+    expect(lookup(world)).toMatchObject({ blockedSinceMs: 0, changes: 2 })
+    expect(codeOf(world.register(leader, 'ann', route({ connId: 2, connSeq: 2 })))).toBe('OK')
+  })
+
+  it('continues after a kick', () => {
+    const world = start()
+    world.register(leader, 'ann', route({ connId: 1 }))
+    expect(change(world, 'kick')).toEqual({ changed: true, connections: 1 })
+    expect(world.take('EVICT')).toMatchObject([{ payload: { connId: 1, reason: 'kicked' } }])
+    expect(change(world, 'kick')).toEqual({ changed: false, connections: 0 })
+    expect(codeOf(world.register(leader, 'ann', route({ connId: 2, connSeq: 2 })))).toBe('OK')
+  })
+
+  it('is the same for the next leader, which repeats an eviction that was lost', () => {
+    const world = start()
+    world.register(leader, 'ann', route({ connId: 1 }))
+    change(world, 'block')
+    world.take('EVICT')
+    world.lead('s1', 2)
+    const next = 'router/s1/2'
+    expect(codeOf(world.register(next, 'ann', route({ connId: 2, connSeq: 2 })))).toBe('BLOCKED')
+    const lease = { transferId: 't1', transferBootId: 11, connections: 1 }
+    world.ask(next, 'RENEW', lease, {}, 'transfer/t1')
+    expect(world.take('EVICT')).toMatchObject([{ payload: { connId: 1, reason: 'blocked' } }])
+  })
+
+  it('prevents a blocked user from reading, also on a connection that is still open', () => {
+    const world = start()
+    const sync = {
+      uid: 'ann',
+      deviceId: 'phone',
+      share: 1,
+      cursors: [],
+      fromNewest: false,
+      since: 0,
+      skip: 0
+    }
+    const read = (from: string) =>
+      codeOf(world.ask(leader, 'SYNC', sync, world.routedBy('ann'), from))
+    expect(read('logic/l1')).toBe('OK')
+    change(world, 'block')
+    expect(read('logic/l1')).toBe('BLOCKED')
+    expect(read('client/back-end')).toBe('OK')
+  })
+
+  it('prevents the user from writing, but not others or a back end', () => {
+    const world = start()
+    change(world, 'block')
+    const append = (uid: string, to: string, from: string) =>
+      world.ask(leader, 'APPEND', appendPayload(uid, to, 1), world.sessionHeader(uid, to), from)
+    expect(codeOf(append('ann', 'bob', 'logic/l1'))).toBe('BLOCKED')
+    expect(append('bob', 'ann', 'logic/l1').payload).toMatchObject({ msgid: 1 })
+    expect(append('ann', 'bob', 'client/back-end').payload).toMatchObject({ msgid: 2 })
+  })
+})

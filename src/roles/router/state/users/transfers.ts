@@ -1,0 +1,93 @@
+import { bool, id48, list, struct } from '../../../../base/fields.ts'
+import { name } from '../../../../protocol/packets/layouts.ts'
+import { type Row, type RowReader, RowTable } from '../rows/row-table.ts'
+
+/** One run of a gateway process. */
+export interface TransferInstance {
+  readonly transferId: string
+  readonly transferBootId: number
+  alive: boolean
+}
+
+interface TransfersRow extends Row {
+  readonly instances: Map<string, TransferInstance>
+}
+
+const stored = list(struct({ transferId: name, transferBootId: id48(), alive: bool() }))
+/** Maximum number of stored instances; those that died first are dropped first. */
+export const instancesMax = 2_048
+
+export const instanceId = (transferId: string, transferBootId: number): string =>
+  `${transferBootId}/${transferId}`
+
+/**
+ * All gateway instances that ever registered a route here, in one row: an entry that marks an
+ * instance dead drops all its routes at once.
+ */
+export class Transfers extends RowTable<TransfersRow> {
+  constructor() {
+    super({
+      name: 'transfers',
+      capacity: 2,
+      blank: key => ({ key, dirty: false, instances: new Map() }),
+      read: ({ instances }, reader) => {
+        for (const one of stored.read(reader)) {
+          instances.set(instanceId(one.transferId, one.transferBootId), one)
+        }
+      },
+      write: ({ instances }, writer) => stored.write(writer, [...instances.values()])
+    })
+  }
+
+  alive(rows: RowReader, transferId: string, transferBootId: number): boolean {
+    return this.ofGroup(rows).instances.get(instanceId(transferId, transferBootId))?.alive === true
+  }
+
+  dead(rows: RowReader, transferId: string, transferBootId: number): boolean {
+    return this.ofGroup(rows).instances.get(instanceId(transferId, transferBootId))?.alive === false
+  }
+
+  all(rows: RowReader): Iterable<TransferInstance> {
+    return this.ofGroup(rows).instances.values()
+  }
+
+  /** Adds an instance. False: it is dead. Undefined: there is no room for another live instance. */
+  admit(rows: RowReader, transferId: string, transferBootId: number): boolean | undefined {
+    const row = this.ofGroup(rows)
+    const known = row.instances.get(instanceId(transferId, transferBootId))
+    if (known !== undefined) return known.alive
+    if (!makeRoom(row)) return undefined
+    row.instances.set(instanceId(transferId, transferBootId), {
+      transferId,
+      transferBootId,
+      alive: true
+    })
+    this.touch(row)
+    return true
+  }
+
+  /** Marks the instance dead permanently. False: it was not known to be alive. */
+  expire(rows: RowReader, transferId: string, transferBootId: number): boolean {
+    const row = this.ofGroup(rows)
+    const id = instanceId(transferId, transferBootId)
+    const known = row.instances.get(id)
+    if (known === undefined || !known.alive) return false
+    known.alive = false
+    // Dead instances are ordered by time of death, so that the oldest is dropped first.
+    row.instances.delete(id)
+    row.instances.set(id, known)
+    this.touch(row)
+    return true
+  }
+}
+
+/** A route of a dropped instance counts as dead: only known live instances are alive. */
+function makeRoom(row: TransfersRow): boolean {
+  if (row.instances.size < instancesMax) return true
+  for (const [id, instance] of row.instances) {
+    if (instance.alive) continue
+    row.instances.delete(id)
+    return true
+  }
+  return false
+}

@@ -1,0 +1,51 @@
+import type { PayloadOf } from '../../protocol/packets/kinds.ts'
+import { answer, type Packet } from '../../protocol/packets/packet.ts'
+import type { RoleEnv } from '../../protocol/role.ts'
+import { reconnectWindowMs } from './connections/drain.ts'
+import type { TransferOptions } from './transfer-options.ts'
+
+/** The announcement of a gateway to the arbiters. */
+export function announcementOf(
+  options: TransferOptions,
+  bootId: number,
+  stopping: boolean
+): PayloadOf<'ANNOUNCE'> {
+  const { id, setId, nodeId, address, clientAddresses, version } = options
+  return {
+    role: 'transfer',
+    id,
+    setId,
+    nodeId,
+    bootId,
+    address,
+    clientAddresses: [...clientAddresses],
+    version,
+    stopping
+  }
+}
+
+/** The answer to LOAD. */
+export function loadOf(
+  { limits }: TransferOptions,
+  request: Packet,
+  connections: number
+): Packet<'LOAD_OK'> {
+  return answer(request, 'LOAD_OK', { connections, capacity: limits.connections })
+}
+
+/** The first answer to an accepted client. */
+export function welcomeOf(
+  { times, limits }: TransferOptions,
+  env: RoleEnv,
+  connections: number
+): PayloadOf<'CONNECTED'> {
+  const { heartbeatMinMs, heartbeatMaxMs } = times
+  return {
+    heartbeatMinMs,
+    heartbeatMaxMs,
+    serverTimeMs: env.wallMs(),
+    bodyLimitBytes: limits.bodyBytes,
+    clusterId: Number.parseInt(env.table().table!.clusterId, 16),
+    reconnectMs: reconnectWindowMs(connections)
+  }
+}

@@ -1,0 +1,101 @@
+import type { ClientScheme } from '../../../base/host-port.ts'
+import type { WheelEntry } from '../../../base/timer-wheel.ts'
+import type { Page, Route } from '../../../protocol/packets/layouts.ts'
+import type { Packet } from '../../../protocol/packets/packet.ts'
+import type { Watch } from '../delivery/watches.ts'
+
+/**
+ * Messages of one session that were pushed and not acknowledged: `from` … `upTo`, without the
+ * bodies.
+ */
+export interface Unacked {
+  from: number
+  upTo: number
+  /** The user has sent all of them. */
+  isOwn: boolean
+  repeats: number
+  dueAtMs: number
+  /** The messages are being read for a repeat. */
+  reading: boolean
+}
+
+/** The state of one client connection in a gateway. */
+export class Connection implements WheelEntry {
+  wakeAtMs = 0
+  wakeTick = -1
+  readonly connId: number
+  /** The client receives only gateway addresses of this scheme. */
+  readonly scheme: ClientScheme
+  /**
+   * `new`: no valid CONNECT yet. `opening`: its route is being registered. `closed`: only pending
+   * answers still refer to it.
+   */
+  phase: 'new' | 'opening' | 'open' | 'closed' = 'new'
+  uid = ''
+  slot = -1
+  route: Route | undefined
+  heardAtMs: number
+  /** The connection is closed after this time without a packet. */
+  idleMs: number
+  /** Number of unanswered requests. */
+  inFlight = 0
+  pinging = false
+  /** The device has the read states up to this index of the router's log. */
+  readsIndex = 0
+  /** The same for the shares of the present pass: see share.ts. */
+  passIndex = 0
+  /**
+   * Time at which the connection is closed after the client was asked to leave; 0 = it may stay.
+   */
+  leaveByMs = 0
+  /** Wall clock. */
+  tokenExpiresAtMs = Number.POSITIVE_INFINITY
+  /** Time before the expiry at which the client is asked for a new token; 0 after that. */
+  tokenNoticeMs = 0
+  /** When the last new token arrived. */
+  tokenAtMs = Number.NEGATIVE_INFINITY
+  /** Pages to push at the end of the turn. */
+  readonly turnPages: Page[] = []
+  unacked: Map<string, Unacked> | undefined
+  /** Undefined unless the client has sent WATCH. */
+  watch: Watch | undefined
+  /** The last list that was sent. */
+  gateways: Packet<'GATEWAYS'> | undefined
+
+  constructor(connId: number, scheme: ClientScheme, nowMs: number, idleMs: number) {
+    this.connId = connId
+    this.scheme = scheme
+    this.heardAtMs = nowMs
+    this.idleMs = idleMs
+  }
+
+  /** Watches the session. For sessions above `limit` only the heartbeat repairs a loss. */
+  pushed({ session, messages }: Page, dueAtMs: number, limit: number): void {
+    const from = messages[0]?.msgid
+    const upTo = messages.at(-1)?.msgid
+    if (from === undefined || upTo === undefined) return
+    this.unacked ??= new Map()
+    const isOwn = messages.every(message => message.from === this.uid)
+    const known = this.unacked.get(session)
+    if (known) {
+      known.upTo = Math.max(known.upTo, upTo)
+      known.from = Math.min(known.from, from)
+      known.isOwn &&= isOwn
+    } else if (this.unacked.size < limit) {
+      this.unacked.set(session, { from, upTo, isOwn, repeats: 0, dueAtMs, reading: false })
+    }
+  }
+
+  /** @returns false if the user has sent all of these messages. */
+  acked(session: string, msgid: number, dueAtMs: number): boolean {
+    const known = this.unacked?.get(session)
+    if (!known || msgid < known.from) return true
+    if (msgid >= known.upTo) this.unacked!.delete(session)
+    else {
+      known.from = msgid + 1
+      known.repeats = 0
+      known.dueAtMs = dueAtMs
+    }
+    return !known.isOwn
+  }
+}

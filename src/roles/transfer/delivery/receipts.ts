@@ -1,0 +1,98 @@
+import { routerEndpoint } from '../../../protocol/endpoint.ts'
+import { packet, priorities } from '../../../protocol/packets/packet.ts'
+import type { RoleEnv } from '../../../protocol/role.ts'
+import type { RouteClient } from '../../route/route-client.ts'
+
+/** The newest message that a device of the user has. */
+interface Receipt {
+  readonly uid: string
+  readonly session: string
+  msgid: number
+}
+
+/**
+ * Time between two packets. Each one causes a notice for each sender. With a notice for each
+ * message, the throughput would be a fifth lower.
+ */
+const intervalMs = 300
+/**
+ * Limit of one packet, which makes 1,000 receipts a second. Under a higher load they wait, and each
+ * one then covers more messages.
+ */
+const itemsMax = 300
+/** Longer than a router needs to store a receipt. */
+const keptMs = 40_000
+/** Further receipts are dropped. The PINGs of the devices repeat them. */
+const receiptsMax = 10_000
+
+/**
+ * Reports up to which message devices have their sessions to the leader of the set. A new leader
+ * gets the latest reports again, because the previous one may not have stored them. What is lost
+ * nevertheless is repeated by the next PING of the device.
+ */
+export class Receipts {
+  readonly #env: RoleEnv
+  readonly #route: RouteClient
+  readonly #setId: string
+  /** By user and session: the receipts of the present period of `keptMs`, and of the one before. */
+  #recent = new Map<string, Receipt>()
+  #older = new Map<string, Receipt>()
+  #periodAtMs = 0
+  /** Not sent yet, oldest first. */
+  #waiting = new Set<Receipt>()
+  #leader = 0
+  #sentAtMs = 0
+
+  constructor(env: RoleEnv, route: RouteClient, setId: string) {
+    this.#env = env
+    this.#route = route
+    this.#setId = setId
+  }
+
+  /** A device of the user has all messages of the session up to `msgid`. */
+  add(uid: string, session: string, msgid: number): void {
+    const key = `${uid} ${session}`
+    let item = this.#recent.get(key)
+    if (item === undefined) {
+      item = { uid, session, msgid }
+      if (this.#recent.size >= receiptsMax) this.#beginPeriod()
+      this.#recent.set(key, item)
+    } else item.msgid = msgid
+    if (this.#waiting.size < receiptsMax) this.#waiting.add(item)
+  }
+
+  tick(): void {
+    const nowMs = this.#env.nowMs()
+    if (nowMs - this.#sentAtMs < intervalMs) return
+    this.#sentAtMs = nowMs
+    if (nowMs - this.#periodAtMs >= keptMs) this.#beginPeriod()
+    this.#send()
+  }
+
+  #beginPeriod(): void {
+    this.#periodAtMs = this.#env.nowMs()
+    this.#older = this.#recent
+    this.#recent = new Map()
+  }
+
+  #send(): void {
+    const leader = this.#route.leaderOf(this.#setId)
+    if (leader !== this.#leader) {
+      this.#leader = leader
+      this.#waiting = new Set([...this.#older.values(), ...this.#recent.values()])
+    }
+    if (leader === 0 || this.#waiting.size === 0) return
+    const items: Receipt[] = []
+    for (const item of this.#waiting) {
+      if (items.length === itemsMax) break
+      items.push({ ...item })
+    }
+    const sent = packet('RECEIPTS', { items }, { priority: priorities.low })
+    if (!this.#env.send(routerEndpoint(this.#setId, leader), sent)) return
+    let left = items.length
+    for (const item of this.#waiting) {
+      if (left-- === 0) break
+      this.#waiting.delete(item)
+    }
+  }
+}

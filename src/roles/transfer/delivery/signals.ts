@@ -1,0 +1,47 @@
+import type { ErrorCode } from '../../../base/error-codes/error-codes.ts'
+import { Bucket, UserBuckets } from '../../../base/user-buckets.ts'
+import { type Packet, packet, priorities } from '../../../protocol/packets/packet.ts'
+import type { RoleEnv } from '../../../protocol/role.ts'
+import { peerOf, readSession } from '../../../protocol/session.ts'
+import type { Connection } from '../connections/connection.ts'
+import type { LogicCaller } from '../requests/logic-caller.ts'
+
+/** Average rate of one user over all connections of the gateway, and the longest burst. */
+const signalsPerSecond = 2
+const burstMs = 5_000
+
+/**
+ * Forwards the signals of users once. Signals above the limit of their user are dropped without an
+ * error, because a client must not repeat them.
+ */
+export class Signals {
+  readonly #env: RoleEnv
+  readonly #caller: LogicCaller
+  /** One byte stands for one signal. */
+  readonly #rates = new UserBuckets(signalsPerSecond, burstMs, Bucket)
+
+  constructor(env: RoleEnv, caller: LogicCaller) {
+    this.#env = env
+    this.#caller = caller
+  }
+
+  tick(): void {
+    this.#rates.sweep(this.#env.nowMs(), () => true)
+  }
+
+  /** @returns why the signal is invalid. */
+  forward({ uid }: Connection, { payload }: Packet<'SIGNAL'>): ErrorCode | undefined {
+    const parts = readSession(payload.session)
+    if (parts === undefined) return 'BAD_SESSION'
+    const peer = peerOf(parts, uid)
+    if (payload.uid !== uid || peer === undefined) return 'FORBIDDEN'
+    if (payload.name === '') return 'BAD_PACKET'
+    const rate = this.#rates.of(uid, this.#env.nowMs())
+    const accepted = peer !== uid && rate.bytes >= 1
+    if (accepted) rate.bytes--
+    const sent =
+      accepted && this.#caller.post(packet('SIGNAL', payload, { priority: priorities.low }))
+    this.#env.metrics.count(sent ? 'transfer_signals_total' : 'transfer_signals_dropped_total')
+    return undefined
+  }
+}

@@ -1,0 +1,108 @@
+import { beforeEach, describe, expect, it } from 'vitest'
+import { page, TransferBench } from '../../../../test/support/transfer-bench.ts'
+import { packet } from '../../../protocol/packets/packet.ts'
+
+describe('a connection that watches contacts', () => {
+  let bench: TransferBench
+  let connId: number
+  /** Users whom their sets report as online. */
+  let online: string[]
+  let asked: string[][]
+
+  beforeEach(() => {
+    bench = new TransferBench()
+    connId = bench.online()
+    online = []
+    asked = []
+  })
+
+  const watch = (uids: string[], contacts: string[], by = connId): void => {
+    bench.client(by, packet('WATCH', { uids }, { bootId: 9, sequence: 1 }))
+    const [request] = bench.take('CONTACTS')
+    expect(request!.packet.payload).toEqual({ uid: bench.uid, uids })
+    bench.reply(request!, 'CONTACTS_OK', { contacts, visible: true, changes: 0 })
+    expect(bench.links.take(by, 'WATCH_OK')).toHaveLength(1)
+    answer()
+  }
+  const answer = (): void => {
+    for (const request of bench.take('ONLINE')) {
+      const { uid, others } = request.packet.payload
+      asked.push([uid, ...others])
+      bench.reply(request, 'ONLINE_OK', {
+        online: online.filter(one => one === uid || others.includes(one))
+      })
+    }
+  }
+  const pass = (ms: number): void => {
+    for (let passed = 0; passed < ms; passed += 50) {
+      bench.pass(50)
+      answer()
+    }
+  }
+  const lists = (by = connId): (readonly string[])[] =>
+    bench.links.take(by, 'PRESENCE').map(({ payload }) => payload.online)
+
+  it('gets those online at once, and each change within 3 s', () => {
+    online = ['bob']
+    watch(['bob', 'cid'], ['bob', 'cid'])
+    expect(lists()).toEqual([['bob']])
+    online = ['cid']
+    pass(3_000)
+    expect(lists().at(-1)).toEqual(['cid'])
+    pass(10_000)
+    expect(lists()).toEqual([])
+    watch(['bob'], ['bob'])
+    expect(lists()).toEqual([[]])
+  })
+
+  it('gets the presence of a user only after a message from that user', () => {
+    online = ['bob', 'eve']
+    watch(['bob', 'eve'], ['bob'])
+    pass(5_000)
+    expect(asked.flat()).not.toContain('eve')
+    expect(lists()).toEqual([['bob']])
+    const written = page('p2p/a/eve', 1, 1)
+    const messages = written.messages.map(message => ({ ...message, from: 'eve' }))
+    bench.deliver([connId], [{ ...written, messages }])
+    answer()
+    expect(lists()).toEqual([['bob', 'eve']])
+  })
+
+  it('gets the presence of a user whose first message overtakes the list of contacts', () => {
+    online = ['bob', 'eve']
+    bench.client(connId, packet('WATCH', { uids: online }, { bootId: 9, sequence: 1 }))
+    const [request] = bench.take('CONTACTS')
+    const written = page('p2p/a/eve', 1, 1)
+    const messages = written.messages.map(message => ({ ...message, from: 'eve' }))
+    bench.deliver([connId], [{ ...written, messages }])
+    bench.reply(request!, 'CONTACTS_OK', { contacts: [], visible: true, changes: 0 })
+    answer()
+    expect(lists()).toEqual([['eve']])
+  })
+
+  it('shares the requests with other connections, which end with the last of them', () => {
+    const other = bench.online(bench.uid, 'tablet')
+    watch(['bob'], ['bob'])
+    watch(['bob'], ['bob'], other)
+    asked = []
+    pass(2_600)
+    expect(asked).toEqual([['bob']])
+    bench.client(connId, packet('BYE', {}))
+    pass(2_600)
+    expect(asked).toHaveLength(2)
+    bench.client(other, packet('BYE', {}))
+    pass(5_000)
+    expect(asked).toHaveLength(2)
+  })
+
+  it('gets a contact as offline when its set has not responded for 10 s', () => {
+    online = ['bob']
+    watch(['bob'], ['bob'])
+    pass(3_000)
+    lists()
+    bench.pass(8_000)
+    expect(lists()).toEqual([])
+    bench.pass(8_000)
+    expect(lists()).toEqual([[]])
+  })
+})

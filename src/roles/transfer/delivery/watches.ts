@@ -1,0 +1,177 @@
+import { RingsetError } from '../../../base/errors.ts'
+import { hardLimits, type Page } from '../../../protocol/packets/layouts.ts'
+import { packet } from '../../../protocol/packets/packet.ts'
+import type { RoleEnv } from '../../../protocol/role.ts'
+import type { ClientLinks } from '../connections/client-links.ts'
+import type { Connection } from '../connections/connection.ts'
+import type { LogicCaller } from '../requests/logic-caller.ts'
+
+/** The set of each watched user is asked once in this time, or less often above the limit below. */
+const intervalMs = 2_500
+const turnMs = 250
+const askedPerTurn = 2_000
+/** Shorter than the interval, so that no older answer replaces a newer one. */
+const deadlineMs = 2_000
+/** A user counts as offline when the user's set has not answered for this time. */
+const staleMs = 10_000
+
+/** A user whom connections of this gateway watch. */
+interface Watched {
+  readonly uid: string
+  readonly watches: Set<Watch>
+  /** Undefined until the first answer. */
+  online: boolean | undefined
+  askedMs: number
+  heardMs: number
+}
+
+/** What one connection watches. */
+export interface Watch {
+  readonly connection: Connection
+  /** Subscribed users who have sent a message to the user of the connection. */
+  readonly contacts: Watched[]
+  /** The other subscribed users. Their presence is not sent. */
+  readonly others: Set<string>
+  end(): void
+}
+
+type Subscription = (contacts: readonly string[] | undefined) => void
+
+/**
+ * Sends each connection the list of its contacts that are online. The presence of a contact is
+ * requested from its set at regular intervals, once for all connections. A connection receives the
+ * complete list after each change, so a lost packet is replaced by the next one.
+ */
+export class Watches {
+  readonly #env: RoleEnv
+  readonly #links: ClientLinks
+  readonly #caller: LogicCaller
+  /** In the order of their last request. */
+  readonly #users = new Map<string, Watched>()
+  /** They do not have the current list. */
+  readonly #outdated = new Set<Watch>()
+  /** For each subscription in progress: its users from whom no message has arrived since. */
+  readonly #subscribing = new Map<Connection, Set<Set<string>>>()
+  #nextMs = 0
+
+  constructor(env: RoleEnv, links: ClientLinks, caller: LogicCaller) {
+    this.#env = env
+    this.#links = links
+    this.#caller = caller
+  }
+
+  /**
+   * Call before the set is asked which of `uids` have written to the user, because the push of a
+   * first message can overtake its answer.
+   * @returns a function that takes the answer and replaces what the connection watches. Call it
+   * with undefined if the request has failed or the connection has ended.
+   */
+  subscribe(connection: Connection, uids: readonly string[]): Subscription {
+    const others = new Set(uids)
+    const inProgress = this.#subscribing.get(connection) ?? new Set()
+    this.#subscribing.set(connection, inProgress.add(others))
+    return contacts => {
+      inProgress.delete(others)
+      if (inProgress.size === 0) this.#subscribing.delete(connection)
+      if (contacts === undefined) return
+      connection.watch?.end()
+      const watch: Watch = { connection, contacts: [], others, end: () => this.#end(watch) }
+      connection.watch = watch
+      this.#add(watch, [...new Set([...contacts, ...uids.filter(uid => !others.has(uid))])])
+    }
+  }
+
+  /** A message shows that its sender has written to the user. */
+  received(connection: Connection, { messages }: Page): void {
+    this.#subscribing.get(connection)?.forEach(others => {
+      for (const { from } of messages) others.delete(from)
+    })
+    const { watch } = connection
+    if (watch === undefined || watch.others.size === 0) return
+    for (const { from } of messages) if (watch.others.has(from)) this.#add(watch, [from])
+  }
+
+  tick(): void {
+    const nowMs = this.#env.nowMs()
+    if (nowMs < this.#nextMs) return
+    this.#nextMs = nowMs + turnMs
+    const due: Watched[] = []
+    for (const user of this.#users.values()) {
+      if (nowMs - user.askedMs < intervalMs || due.length >= askedPerTurn) break
+      due.push(user)
+    }
+    if (due.length > 0) this.#ask(due)
+    this.#sendLists()
+  }
+
+  #add(watch: Watch, contacts: readonly string[]): void {
+    const unknown: Watched[] = []
+    for (const uid of contacts) {
+      let user = this.#users.get(uid)
+      if (user === undefined) {
+        const heardMs = this.#env.nowMs()
+        user = { uid, watches: new Set(), online: undefined, askedMs: 0, heardMs }
+        unknown.push(user)
+      }
+      user.watches.add(watch)
+      watch.contacts.push(user)
+      watch.others.delete(uid)
+    }
+    this.#outdated.add(watch)
+    this.#ask(unknown)
+    this.#sendLists()
+  }
+
+  #end(watch: Watch): void {
+    this.#outdated.delete(watch)
+    for (const user of watch.contacts) {
+      user.watches.delete(watch)
+      if (user.watches.size === 0) this.#users.delete(user.uid)
+    }
+  }
+
+  #ask(users: readonly Watched[]): void {
+    const view = this.#env.table()
+    const bySet = new Map<string | undefined, Watched[]>()
+    for (const user of users) {
+      user.askedMs = this.#env.nowMs()
+      this.#users.delete(user.uid)
+      this.#users.set(user.uid, user)
+      const setId = view.owner(view.slotOf(user.uid))?.setId
+      const others = bySet.get(setId)
+      if (others === undefined || others.length >= hardLimits.onlineUsers) {
+        if (others !== undefined) this.#askSet(others)
+        bySet.set(setId, [user])
+      } else others.push(user)
+    }
+    for (const ofSet of bySet.values()) this.#askSet(ofSet)
+  }
+
+  #askSet(users: readonly Watched[]): void {
+    const [uid, ...others] = users.map(user => user.uid)
+    this.#caller.request('ONLINE', { uid: uid!, others }, deadlineMs, result => {
+      const failed = result instanceof RingsetError
+      const online = new Set(failed ? [] : result.payload.online)
+      const nowMs = this.#env.nowMs()
+      for (const user of users) {
+        if (!failed) user.heardMs = nowMs
+        else if (user.online !== undefined && nowMs - user.heardMs < staleMs) continue
+        const isOnline = online.has(user.uid)
+        if (user.online === isOnline) continue
+        user.online = isOnline
+        for (const watch of user.watches) this.#outdated.add(watch)
+      }
+      this.#sendLists()
+    })
+  }
+
+  /** Also repeats lists that a slow connection did not take. */
+  #sendLists(): void {
+    for (const watch of this.#outdated) {
+      if (watch.contacts.some(({ online }) => online === undefined)) continue
+      const online = watch.contacts.filter(user => user.online).map(({ uid }) => uid)
+      const sent = this.#links.send(watch.connection.connId, packet('PRESENCE', { online }))
+      if (sent) this.#outdated.delete(watch)
+    }
+  }
+}

@@ -1,0 +1,46 @@
+import type { ClientScheme } from '../../base/host-port.ts'
+import { type Packet, packet } from '../../protocol/packets/packet.ts'
+import type { RoleEnv } from '../../protocol/role.ts'
+import type { ClientLinks } from './connections/client-links.ts'
+import type { Connection } from './connections/connection.ts'
+import { addressesOf } from './gateway-addresses.ts'
+
+/**
+ * Sends clients the addresses of the gateways of their set, the only part of the routing table that
+ * they need: once after CONNECTED, then with the next heartbeat after a change.
+ */
+export class GatewayList {
+  readonly #env: RoleEnv
+  readonly #links: ClientLinks
+  readonly #setId: string
+  /**
+   * The list for each scheme, and the epoch of the table from which it was made. All clients get
+   * the same packet, so that it is encoded once.
+   */
+  readonly #newest = new Map<ClientScheme, { epoch: number; list: Packet<'GATEWAYS'> }>()
+
+  constructor(env: RoleEnv, links: ClientLinks, setId: string) {
+    this.#env = env
+    this.#links = links
+    this.#setId = setId
+  }
+
+  /** Sends the list, unless the client has it already. */
+  tell(connection: Connection): void {
+    const list = this.#listFor(connection.scheme)
+    if (connection.gateways === list) return
+    if (this.#links.send(connection.connId, list)) connection.gateways = list
+  }
+
+  #listFor(scheme: ClientScheme): Packet<'GATEWAYS'> {
+    const view = this.#env.table()
+    const newest = this.#newest.get(scheme)
+    if (newest?.epoch === view.epoch) return newest.list
+    const addresses = addressesOf(view, this.#setId, scheme)
+    const known = newest?.list.payload.addresses
+    const same = known?.length === addresses.length && addresses.every((one, i) => one === known[i])
+    const list = newest !== undefined && same ? newest.list : packet('GATEWAYS', { addresses })
+    this.#newest.set(scheme, { epoch: view.epoch, list })
+    return list
+  }
+}

@@ -1,0 +1,376 @@
+import { type ErrorCode, errorCodes } from '../../../base/error-codes/error-codes.ts'
+import { RingsetError } from '../../../base/errors.ts'
+import { clientError } from '../../../protocol/packets/client-errors.ts'
+import {
+  type AnswerKind,
+  answerTo,
+  type KindName,
+  type PayloadOf,
+  requestsWith
+} from '../../../protocol/packets/kinds.ts'
+import type { Page } from '../../../protocol/packets/layouts.ts'
+import { answer, type Packet } from '../../../protocol/packets/packet.ts'
+import type { RoleEnv } from '../../../protocol/role.ts'
+import type { RouteClient } from '../../route/route-client.ts'
+import type { ClientLinks } from '../connections/client-links.ts'
+import type { Connection } from '../connections/connection.ts'
+import { Notices } from '../delivery/notices.ts'
+import { PushRepeats, repeatAfterMs } from '../delivery/push-repeats.ts'
+import { Pushes } from '../delivery/pushes.ts'
+import { Receipts } from '../delivery/receipts.ts'
+import { Signals } from '../delivery/signals.ts'
+import { Watches } from '../delivery/watches.ts'
+import type { TransferOptions } from '../transfer-options.ts'
+import type { LogicCaller, LogicRequest, LogicResult } from './logic-caller.ts'
+import { answerCostBytes, examinedCostBytes, pageCostBytes } from './read-costs.ts'
+import { messageCostBytes, UserBudgets } from './user-budgets.ts'
+
+const historyMessages = 1_000
+/**
+ * A request of a few bytes returns a page of about 256 KiB: the limit prevents that one user keeps
+ * the set busy.
+ */
+const readsAtOnce = 4
+
+/** Requests that go to a logic as they are. */
+const forwarded = requestsWith('users')
+
+interface Read {
+  readonly connection: Connection
+  readonly request: Packet<'HISTORY' | 'PING' | 'WATCH' | LogicRequest>
+  readonly costBytes: number
+}
+
+/** The router compares many cursors in several parts, between which other work gets its turn. */
+interface SyncPart extends Read {
+  readonly request: Packet<'PING'>
+  /** Number of sessions that were examined before. */
+  readonly skip: number
+  /** Size of the messages that were found before. */
+  readonly pagesBytes: number
+}
+
+/**
+ * Requests of authenticated clients: each packet becomes one request to logic, each answer one
+ * packet to the client.
+ */
+export class ClientRequests {
+  readonly notices: Notices
+  readonly pushes: Pushes
+  readonly repeats: PushRepeats
+  readonly #env: RoleEnv
+  readonly #links: ClientLinks
+  readonly #caller: LogicCaller
+  readonly #options: TransferOptions
+  /** Size of the unanswered messages of each user, including the cost of each message. */
+  readonly #heldBytes = new Map<string, number>()
+  readonly #reads: UserBudgets<Read>
+  readonly #signals: Signals
+  readonly #watches: Watches
+  readonly #receipts: Receipts
+
+  constructor(
+    env: RoleEnv,
+    links: ClientLinks,
+    route: RouteClient,
+    caller: LogicCaller,
+    options: TransferOptions
+  ) {
+    this.#env = env
+    this.#links = links
+    this.#caller = caller
+    this.pushes = new Pushes(links, env.metrics, options.limits.pushBytes)
+    this.repeats = new PushRepeats(env, caller, this.pushes, options.times.requestDeadlineMs)
+    this.notices = new Notices(links, env.metrics)
+    this.#options = options
+    this.#signals = new Signals(env, caller)
+    this.#watches = new Watches(env, links, caller)
+    this.#receipts = new Receipts(env, route, options.setId)
+    this.#reads = new UserBudgets({
+      bytesPerSecond: options.limits.readBytesPerSecond,
+      atOnce: readsAtOnce,
+      start: asked => this.#read(asked)
+    })
+  }
+
+  /** Starts requests that waited for their user's budget. */
+  tick(): void {
+    this.#reads.tick(this.#env.nowMs())
+    this.#signals.tick()
+    this.#watches.tick()
+    this.#receipts.tick()
+  }
+
+  /** Handles a packet of an open connection. */
+  serve(connection: Connection, received: Packet): void {
+    switch (received.kind) {
+      case 'SEND':
+        this.#send(connection, received)
+        break
+      case 'PUSH_ACK': {
+        const dueAtMs = this.#env.nowMs() + repeatAfterMs[0]
+        for (const { session, msgid } of received.payload.cursors) {
+          const isReceipt = connection.acked(session, msgid, dueAtMs)
+          if (isReceipt) this.#receipts.add(connection.uid, session, msgid)
+        }
+        break
+      }
+      case 'PING':
+        this.#ping(connection, received)
+        break
+      case 'HISTORY':
+      case 'WATCH':
+        this.#query(connection, received)
+        break
+      case 'SIGNAL': {
+        const refusal = this.#signals.forward(connection, received)
+        if (refusal !== undefined) this.refuse(connection, received, refusal, 0)
+        break
+      }
+      default:
+        this.#forward(connection, received)
+    }
+  }
+
+  #send(connection: Connection, request: Packet<'SEND'>): void {
+    const { limits } = this.#options
+    const { uid } = connection
+    const { body } = request.payload
+    if (body.length > limits.bodyBytes) {
+      this.refuse(connection, request, 'BODY_TOO_LARGE', 0)
+      return
+    }
+    const { connId, inFlight } = connection
+    const { submitDeadlineMs } = this.#options.times
+    if (inFlight > 0 && this.#caller.renew(connId, request, submitDeadlineMs)) return
+    const costBytes = body.length + messageCostBytes
+    const heldBytes = (this.#heldBytes.get(uid) ?? 0) + costBytes
+    if (heldBytes > limits.heldBytesPerUser) {
+      this.refuse(connection, request, 'OVERLOADED', 200)
+      return
+    }
+    if (!this.#admit(connection, request)) return
+    this.#heldBytes.set(uid, heldBytes)
+    this.#submit(connection, request, costBytes)
+  }
+
+  #submit(connection: Connection, request: Packet<'SEND'>, costBytes: number): void {
+    const { connId, uid } = connection
+    const { deviceId } = connection.route!
+    const { clientMsgId, session, type, body } = request.payload
+    const submit = { session, uid, deviceId, clientMsgId, type, body }
+    const source = { connId, sequence: request.sequence }
+    const done = (result: LogicResult<'APPEND'>): void => {
+      connection.inFlight--
+      this.#release(uid, costBytes)
+      if (connection.phase !== 'open') return
+      if (result instanceof RingsetError) {
+        this.#fail(connection, request, result)
+        return
+      }
+      const { msgid, duplicate, atMs } = result.payload
+      const ack = { clientMsgId, session, msgid, duplicate, atMs }
+      this.#env.metrics.count('transfer_acks_total')
+      this.#links.send(connId, answer(request, 'ACK', ack))
+    }
+    this.#env.metrics.count('transfer_sends_total')
+    this.#caller.request('APPEND', submit, this.#options.times.submitDeadlineMs, done, source)
+  }
+
+  #release(uid: string, costBytes: number): void {
+    const heldBytes = this.#heldBytes.get(uid)! - costBytes
+    if (heldBytes > 0) this.#heldBytes.set(uid, heldBytes)
+    else this.#heldBytes.delete(uid)
+  }
+
+  #ping(connection: Connection, request: Packet<'PING'>): void {
+    const { heartbeatMinMs, heartbeatMaxMs } = this.#options.times
+    const { intervalMs } = request.payload
+    connection.idleMs = 2 * Math.min(Math.max(intervalMs, heartbeatMinMs), heartbeatMaxMs)
+    if (connection.pinging) {
+      this.refuse(connection, request, 'RATE_LIMITED', 1_000)
+      return
+    }
+    if (!this.#admit(connection, request)) return
+    connection.pinging = true
+    // It also pays for the contacts that are watched until the next heartbeat.
+    const costBytes =
+      messageCostBytes + examinedCostBytes * (connection.watch?.contacts.length ?? 0)
+    this.#sync({ connection, request, costBytes, skip: 0, pagesBytes: 0 })
+  }
+
+  /** A heartbeat is answered before the history requests of the user's other devices. */
+  #sync(part: SyncPart): void {
+    this.#reads.run(part.connection.uid, part, part.costBytes, this.#env.nowMs(), true)
+  }
+
+  #forward(connection: Connection, received: Packet): void {
+    if (!forwarded.has(received.kind)) {
+      this.refuse(connection, received, 'UNEXPECTED_PACKET', 0)
+      return
+    }
+    const request = received as Packet<LogicRequest>
+    if (request.payload.uid === connection.uid) this.#query(connection, request)
+    else this.refuse(connection, request, 'FORBIDDEN', 0)
+  }
+
+  #query(connection: Connection, request: Read['request']): void {
+    const { uid } = connection
+    const nowMs = this.#env.nowMs()
+    const costBytes = this.#reads.expectedBytes(uid)
+    const retryAfterMs = this.#reads.retryAfterMs(uid, costBytes, nowMs)
+    if (retryAfterMs > 0) this.#rateLimit(connection, request, retryAfterMs)
+    else if (this.#admit(connection, request)) {
+      this.#reads.run(uid, { connection, request, costBytes }, costBytes, nowMs)
+    }
+  }
+
+  #read(read: Read): boolean {
+    const { connection, request } = read
+    if (connection.phase !== 'open') return false
+    if (request.kind === 'PING') this.#catchUp(read as SyncPart)
+    else if (request.kind === 'HISTORY') {
+      const { session, from, limit } = request.payload
+      const { uid } = connection
+      const range = { uid, session, from, limit: Math.min(limit, historyMessages), copy: false }
+      this.#ask(read, 'HISTORY_READ', range, 'HISTORY_OK')
+    } else if (request.kind === 'WATCH') {
+      const { uids } = request.payload
+      const subscribed = this.#watches.subscribe(connection, uids)
+      this.#ask(read, 'CONTACTS', { uid: connection.uid, uids }, 'WATCH_OK', sent =>
+        subscribed(sent?.contacts)
+      )
+    } else this.#ask(read, request.kind, request.payload, answerTo[request.kind])
+    return true
+  }
+
+  #catchUp(part: SyncPart): void {
+    const { connection, request, costBytes, skip } = part
+    const { uid } = connection
+    const { deviceId } = connection.route!
+    const { share, cursors, fromNewest } = request.payload
+    const { readsIndex: since } = connection
+    const catchUp = { uid, deviceId, share, cursors, fromNewest, since, skip }
+    this.#caller.request('SYNC', catchUp, this.#options.times.requestDeadlineMs, result => {
+      const failed = result instanceof RingsetError
+      const pages = failed ? [] : result.payload.pages
+      const readBytes = pages.reduce((sum, page) => sum + pageCostBytes(page), 0)
+      const workBytes = failed ? 0 : result.payload.costBytes
+      this.#reads.finished(uid, costBytes, costBytes + readBytes + workBytes, this.#env.nowMs())
+      if (connection.phase === 'open' && !failed) {
+        const pagesBytes = part.pagesBytes + readBytes
+        if (this.#synced({ ...part, pagesBytes }, result.payload)) {
+          this.#sync({ ...part, skip: result.payload.next, pagesBytes })
+          return
+        }
+      }
+      connection.inFlight--
+      connection.pinging = false
+      if (connection.phase === 'open' && failed) this.#fail(connection, request, result)
+    })
+  }
+
+  /** Sends what one part has found. @returns whether another part follows. */
+  #synced(part: SyncPart, found: PayloadOf<'SYNC_OK'>): boolean {
+    const { connection, request, pagesBytes } = part
+    for (const page of found.pages) this.push(connection, page)
+    // PONG ends the pages, so they are sent before it. If some were dropped, the client has to ask
+    // again.
+    const whole = this.pushes.flushOne(connection)
+    const { pushBytes } = this.#options.limits
+    const goesOn = found.next > 0 && whole && pagesBytes < pushBytes
+    const index = goesOn || found.next === 0 ? found.index : 0
+    const { share } = request.payload
+    this.notices.synced(
+      connection,
+      { share, begins: part.skip === 0, ends: !goesOn },
+      found.reads,
+      index
+    )
+    if (goesOn) return true
+    const more = found.more || found.next > 0 || !whole
+    const pong = { serverTimeMs: this.#env.wallMs(), more }
+    this.#links.send(connection.connId, answer(request, 'PONG', pong))
+    return false
+  }
+
+  /**
+   * @param kind of the request to logic, whose answer goes to the client as `answerKind`.
+   * @param onDone gets that answer after it was sent; undefined: none was sent.
+   */
+  #ask<K extends LogicRequest>(
+    { connection, request, costBytes }: Read,
+    kind: K,
+    payload: PayloadOf<K>,
+    answerKind: KindName,
+    onDone?: (sent: PayloadOf<AnswerKind<K>> | undefined) => void
+  ): void {
+    const { uid } = connection
+    this.#caller.request(kind, payload, this.#options.times.requestDeadlineMs, result => {
+      const failed = result instanceof RingsetError
+      connection.inFlight--
+      // The set does not answer: each waiting request would wait for the whole timeout again.
+      if (failed && errorCodes[result.code].retry) this.#failWaiting(uid, result)
+      const readBytes = failed ? messageCostBytes : answerCostBytes(request, result.payload)
+      this.#reads.finished(uid, costBytes, readBytes, this.#env.nowMs())
+      const isOpen = connection.phase === 'open'
+      if (isOpen && !failed) {
+        this.#links.send(connection.connId, answer(request, answerKind, result.payload))
+        onDone?.(result.payload as PayloadOf<AnswerKind<K>>)
+        return
+      }
+      if (isOpen && failed) this.#fail(connection, request, result)
+      onDone?.(undefined)
+    })
+  }
+
+  #failWaiting(uid: string, error: RingsetError): void {
+    for (const { connection, request } of this.#reads.withdraw(uid)) {
+      connection.inFlight--
+      if (request.kind === 'PING') connection.pinging = false
+      if (connection.phase === 'open') this.#fail(connection, request, error)
+    }
+  }
+
+  #rateLimit(connection: Connection, request: Packet, retryAfterMs: number): void {
+    this.#env.metrics.count('transfer_rate_limited_total')
+    this.refuse(connection, request, 'RATE_LIMITED', retryAfterMs)
+  }
+
+  /** Pushes a page at the end of the turn, and waits for its acknowledgement. */
+  push(connection: Connection, page: Page): void {
+    this.pushes.add(connection, page)
+    this.#watches.received(connection, page)
+    const dueAtMs = this.#env.nowMs() + repeatAfterMs[0]
+    const { watchedSessions } = this.#options.limits
+    connection.pushed(page, dueAtMs, watchedSessions)
+  }
+
+  /** Sends ERROR with the request's sequence. */
+  refuse(
+    connection: Connection,
+    request: Packet,
+    code: ErrorCode,
+    retryAfterMs: number,
+    text: string = errorCodes[code].summary
+  ): void {
+    const payload = { code: errorCodes[code].number, text, retryAfterMs, hint: undefined }
+    this.#links.send(connection.connId, answer(request, 'ERROR', payload))
+  }
+
+  #fail(connection: Connection, request: Packet, error: RingsetError): void {
+    const { code, message, facts } = clientError(error)
+    this.refuse(connection, request, code, Number(facts.retryAfterMs ?? 0), message)
+    // The packet that closes the connection was lost, or has not arrived yet.
+    if (code === 'BLOCKED') this.#links.close(connection.connId, 'BLOCKED')
+  }
+
+  #admit(connection: Connection, request: Packet): boolean {
+    if (connection.inFlight >= this.#options.limits.unackedPerConnection) {
+      this.refuse(connection, request, 'OVERLOADED', 100)
+      return false
+    }
+    connection.inFlight++
+    return true
+  }
+}

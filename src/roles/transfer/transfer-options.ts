@@ -1,0 +1,90 @@
+import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
+import type { EndpointId } from '../../protocol/endpoint.ts'
+
+/** The user and the expiry of a valid connect token. */
+export interface TokenClaim {
+  readonly uid: string
+  /** Wall clock. */
+  readonly expiresAtMs: number
+}
+
+/** Checks a connect token. Returns an error code if it is refused. */
+export type VerifyToken = (token: string) => TokenClaim | ErrorCode
+
+export interface TransferLimits {
+  /** Client connections. The listener enforces it. */
+  readonly connections: number
+  readonly handshakeTimeoutMs: number
+  /** Unanswered requests of one connection. */
+  readonly unackedPerConnection: number
+  /**
+   * Rate at which a user may read through this gateway: message bodies and a cost per message;
+   * 0 = no limit.
+   */
+  readonly readBytesPerSecond: number
+  readonly bodyBytes: number
+  /** Requests to logic in flight or waiting, for all connections together. */
+  readonly pending: number
+  /** Size of unanswered messages, for all connections together. */
+  readonly heldBytes: number
+  /** The same for one user, including the cost of each message. */
+  readonly heldBytesPerUser: number
+  /** Payload size at which a PUSH is complete and the next one begins. */
+  readonly pushBytes: number
+  /** Sessions of one connection whose pushes are watched for an acknowledgement. */
+  readonly watchedSessions: number
+}
+
+export interface TransferTimes {
+  readonly heartbeatMinMs: number
+  readonly heartbeatMaxMs: number
+  /** How long APPEND is retried before the client gets TIMEOUT. */
+  readonly submitDeadlineMs: number
+  /** Deadline of REGISTER, SYNC, HISTORY_READ, and of one attempt at UNREGISTER. */
+  readonly requestDeadlineMs: number
+  /** Timeout of the first attempt at one logic; doubles up to four times that. */
+  readonly attemptMs: number
+  readonly renewMs: number
+  readonly announceMs: number
+  /** Clients leave within this window when the gateway stops. */
+  readonly drainMs: number
+}
+
+export interface TransferOptions {
+  readonly id: string
+  readonly setId: string
+  readonly nodeId: string
+  /** `host:port` of the node's peer listener. */
+  readonly address: string
+  /** `tcp://host:port` of each client listener. */
+  readonly clientAddresses: readonly string[]
+  readonly version: string
+  /** Arbiters to contact before a table names them. */
+  readonly arbiters: readonly EndpointId[]
+  readonly limits: TransferLimits
+  readonly times: TransferTimes
+}
+
+export const defaultTransferLimits: TransferLimits = {
+  connections: 50_000,
+  handshakeTimeoutMs: 5_000,
+  unackedPerConnection: 1_000,
+  readBytesPerSecond: 2 * 1024 * 1024,
+  bodyBytes: 64 * 1024,
+  pending: 100_000,
+  heldBytes: 256 * 1024 * 1024,
+  heldBytesPerUser: 8 * 1024 * 1024,
+  pushBytes: 256 * 1024,
+  watchedSessions: 32
+}
+
+export const defaultTransferTimes: TransferTimes = {
+  heartbeatMinMs: 10_000,
+  heartbeatMaxMs: 300_000,
+  submitDeadlineMs: 20_000,
+  requestDeadlineMs: 5_000,
+  attemptMs: 2_000,
+  renewMs: 1_000,
+  announceMs: 1_000,
+  drainMs: 2_000
+}

@@ -1,0 +1,397 @@
+import { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.ts'
+import { RingsetError } from '../../base/errors.ts'
+import type { ClientScheme } from '../../base/host-port.ts'
+import { TimerWheel } from '../../base/timer-wheel.ts'
+import { Announcer, arbitersOf } from '../../protocol/announcer.ts'
+import type { EndpointId } from '../../protocol/endpoint.ts'
+import { clientError } from '../../protocol/packets/client-errors.ts'
+import type { PayloadOf } from '../../protocol/packets/kinds.ts'
+import type { Device, EvictionReason } from '../../protocol/packets/layouts.ts'
+import { type Packet, packet } from '../../protocol/packets/packet.ts'
+import type { RoleEnv } from '../../protocol/role.ts'
+import { RouteClient } from '../route/route-client.ts'
+import { announcementOf, loadOf, welcomeOf } from './announcement.ts'
+import { admitted, routeOf } from './connections/admission.ts'
+import type { ClientLinks, TransferRole } from './connections/client-links.ts'
+import { Connection } from './connections/connection.ts'
+import { ConnectionTable } from './connections/connection-table.ts'
+import { CutOff } from './connections/cut-off.ts'
+import { Departure } from './connections/departure.ts'
+import { RouteCloser } from './connections/route-closer.ts'
+import { TokenLifetimes } from './connections/token-lifetimes.ts'
+import { repeatAfterMs } from './delivery/push-repeats.ts'
+import { addressesOf } from './gateway-addresses.ts'
+import { GatewayList } from './gateway-list.ts'
+import { Instance } from './instance.ts'
+import { ClientRequests } from './requests/client-requests.ts'
+import { LogicCaller } from './requests/logic-caller.ts'
+import type { TransferOptions, VerifyToken } from './transfer-options.ts'
+
+/**
+ * The gateway: authenticates clients, forwards their requests to a logic of its set, and pushes new
+ * messages. It has no durable state: reconnects and heartbeats repair the loss of its memory.
+ */
+export class Transfer implements TransferRole {
+  readonly #env: RoleEnv
+  readonly #links: ClientLinks
+  readonly #verifyToken: VerifyToken
+  readonly #tokens: TokenLifetimes
+  readonly #options: TransferOptions
+  readonly #route: RouteClient
+  readonly #caller: LogicCaller
+  readonly #gateways: GatewayList
+  readonly #requests: ClientRequests
+  readonly #closer: RouteCloser
+  readonly #instance: Instance
+  readonly #announcer: Announcer
+  readonly #wheel: TimerWheel<Connection>
+  readonly #connections = new ConnectionTable()
+  readonly departure: Departure
+  readonly #cutOff: CutOff
+
+  constructor(
+    env: RoleEnv,
+    links: ClientLinks,
+    verifyToken: VerifyToken,
+    options: TransferOptions
+  ) {
+    const { id, setId, nodeId, limits, times } = options
+    this.#env = env
+    this.#links = links
+    this.#verifyToken = verifyToken
+    this.#tokens = new TokenLifetimes(env, links, verifyToken)
+    this.#options = options
+    this.#route = new RouteClient(env)
+    this.#caller = new LogicCaller(env, {
+      setId,
+      nodeId,
+      maxPending: limits.pending,
+      maxHeldBytes: limits.heldBytes,
+      attemptMs: times.attemptMs
+    })
+    this.#closer = new RouteCloser(this.#caller, env, times.requestDeadlineMs)
+    this.#gateways = new GatewayList(env, links, setId)
+    this.#requests = new ClientRequests(env, links, this.#route, this.#caller, options)
+    const who = { transferId: id, setId, renewMs: times.renewMs }
+    this.#instance = new Instance(env, this.#route, who, () => this.#reconnectAll(times.drainMs))
+    this.#announcer = new Announcer(
+      env,
+      () => arbitersOf(env.table(), options.arbiters),
+      () => announcementOf(options, env.bootId, this.departure.leaving),
+      times.announceMs
+    )
+    this.#wheel = new TimerWheel<Connection>(env.nowMs())
+    this.departure = new Departure(env, links, this.#connections, {
+      id,
+      setId,
+      stopMs: times.drainMs,
+      watch: (connection, atMs) => this.#watch(connection, atMs),
+      announce: () => this.#announcer.announceNow()
+    })
+    this.#cutOff = new CutOff(env, this.departure, { setId, nodeId, renewMs: times.renewMs })
+  }
+
+  /** Identifies this run of the gateway in routes and leases. */
+  get transferBootId(): number {
+    return this.#instance.bootId
+  }
+
+  get connections(): number {
+    return this.#connections.size
+  }
+
+  start(): void {}
+
+  tick(): void {
+    this.#route.tick()
+    this.#caller.tick()
+    this.#requests.tick()
+    this.#closer.tick()
+    this.#announcer.tick()
+    this.#instance.tick(this.#connections.size)
+    this.#cutOff.tick(this.#instance.silentMs)
+    this.departure.tick()
+    this.#wheel.advance(this.#env.nowMs(), this.#due)
+    this.#env.metrics.gauge('transfer_connections', this.#connections.size)
+    this.#env.metrics.gauge('transfer_logic_pending', this.#caller.pending)
+  }
+
+  onPacket(from: EndpointId, received: Packet): void {
+    const { kind } = received
+    if (kind === 'LOAD') this.#env.send(from, loadOf(this.#options, received, this.connections))
+    else if (kind === 'DELIVER' || kind === 'EVICT' || kind === 'NOTIFY') this.#obey(from, received)
+    else if (from.startsWith('logic/')) this.#caller.onPacket(from, received)
+    else if (!this.#announcer.onPacket(received)) this.#route.onPacket(from, received)
+  }
+
+  onPeer(peer: EndpointId, up: boolean): void {
+    this.#cutOff.onPeer(peer, up)
+    this.#route.onPeer(peer, up)
+    this.#caller.onPeer(peer, up)
+  }
+
+  onTable(): void {
+    this.#route.onTable()
+    this.#caller.onTable()
+    const view = this.#env.table()
+    for (const connection of this.#connections.all()) {
+      if (connection.phase === 'new') continue
+      const owner = view.owner(connection.slot)
+      if (owner && owner.setId !== this.#options.setId) this.#redirect(connection, owner.setId)
+    }
+  }
+
+  flush(): void {
+    this.#requests.pushes.flush()
+  }
+
+  stopping(): boolean {
+    const phase = this.departure.stop()
+    if (phase !== 'asked') {
+      for (const connection of this.#connections.all()) this.#end(connection)
+    }
+    const idle = this.#connections.size === 0 && this.#caller.pending === 0
+    return idle || phase === 'late'
+  }
+
+  onClientOpen(connId: number, scheme: ClientScheme): void {
+    const { limits, times } = this.#options
+    const now = this.#env.nowMs()
+    if (this.departure.stopping) {
+      this.#links.close(connId, 'UNREACHABLE')
+      return
+    }
+    const connection = new Connection(connId, scheme, now, 2 * times.heartbeatMaxMs)
+    this.#connections.add(connection)
+    this.#wheel.schedule(connection, now + limits.handshakeTimeoutMs)
+  }
+
+  onClientPacket(connId: number, received: Packet): void {
+    const connection = this.#connections.get(connId)
+    if (!connection) return
+    connection.heardAtMs = this.#env.nowMs()
+    if (received.kind === 'BYE') this.#end(connection)
+    else if (connection.phase === 'new') this.#connect(connection, received)
+    else if (connection.phase === 'open' && received.kind === 'TOKEN') {
+      this.#renewToken(connection, received)
+    } else if (connection.phase === 'open') {
+      this.#requests.serve(connection, received)
+      if (received.kind === 'PING') {
+        this.#gateways.tell(connection)
+        this.#watch(connection, connection.heardAtMs + connection.idleMs)
+      }
+    } else this.#requests.refuse(connection, received, 'UNEXPECTED_PACKET', 0)
+  }
+
+  #renewToken(connection: Connection, request: Packet<'TOKEN'>): void {
+    const refusal = this.#tokens.renew(connection, request)
+    if (refusal === undefined) this.#watchToken(connection)
+    else this.#requests.refuse(connection, request, refusal, 1_000)
+  }
+
+  onClientClosed(connId: number): void {
+    const connection = this.#connections.get(connId)
+    if (connection) this.#forget(connection)
+  }
+
+  #connect(connection: Connection, received: Packet): void {
+    const admission = admitted(received, this.#verifyToken)
+    if (typeof admission === 'string') {
+      this.#end(connection, admission)
+      return
+    }
+    const { uid, expiresAtMs, deviceId, connSeq } = admission
+    const view = this.#env.table()
+    if (view.epoch === 0) {
+      this.#end(connection, 'NO_TABLE')
+      return
+    }
+    connection.uid = uid
+    this.#tokens.begin(connection, expiresAtMs)
+    connection.slot = view.slotOf(uid)
+    connection.route = routeOf(admission, {
+      transferId: this.#options.id,
+      transferBootId: this.#instance.bootId,
+      connId: connection.connId,
+      sinceMs: this.#env.wallMs()
+    })
+    this.#links.authenticated(connection.connId, uid)
+    const owner = view.owner(connection.slot)
+    if (owner && owner.setId !== this.#options.setId) {
+      this.#redirect(connection, owner.setId)
+      return
+    }
+    const elsewhere = this.departure.elsewhere(connection.scheme)
+    if (elsewhere !== undefined) {
+      this.#redirect(connection, this.#options.setId, elsewhere)
+      return
+    }
+    const current = this.#connections.ofDevice(uid, deviceId)
+    const newest = current?.route?.connSeq ?? 0
+    if (newest > connSeq) {
+      this.#refuseOlder(connection, newest)
+      return
+    }
+    this.#connections.opening(connection)
+    if (current) this.#kick(current, 'same-device', connection.route)
+    this.#open(connection)
+  }
+
+  #open(connection: Connection): void {
+    // From here on the deadline of REGISTER limits the wait, not the handshake timeout.
+    this.#watch(connection, this.#env.nowMs() + connection.idleMs)
+    this.#watchToken(connection)
+    this.#closer.open(connection, result => {
+      if (result instanceof RingsetError) {
+        if (connection.phase === 'opening') this.#openFailed(connection, result)
+        else if (result.outcome === 'unknown') this.#closer.close(connection)
+        return
+      }
+      if (connection.phase !== 'opening') {
+        this.#closer.close(connection)
+        return
+      }
+      const { newerConnSeq, index } = result.payload
+      if (newerConnSeq > 0) {
+        this.#refuseOlder(connection, newerConnSeq)
+        return
+      }
+      connection.phase = 'open'
+      // The set may have had no leader for a long time.
+      if (this.#tokens.isExpired(connection)) {
+        this.#end(connection, 'TOKEN_EXPIRED')
+        return
+      }
+      connection.readsIndex = index
+      this.departure.opened(connection)
+      const welcome = welcomeOf(this.#options, this.#env, this.#connections.size)
+      this.#links.send(connection.connId, packet('CONNECTED', welcome))
+      this.#gateways.tell(connection)
+      this.#watchToken(connection)
+    })
+  }
+
+  #openFailed(connection: Connection, error: RingsetError): void {
+    const { transferBootId } = connection.route!
+    const { code, message } = clientError(error)
+    this.#end(connection, code, message)
+    if (error.outcome === 'unknown') this.#closer.close(connection)
+    if (error.code === 'TRANSFER_EXPIRED') this.#instance.expired(transferBootId)
+  }
+
+  #redirect(connection: Connection, setId: string, others?: string[]): void {
+    const addresses = others ?? addressesOf(this.#env.table(), setId, connection.scheme)
+    this.#links.send(connection.connId, packet('REDIRECT', { addresses }))
+    this.#env.metrics.count('transfer_redirects_total')
+    this.#end(connection)
+  }
+
+  /** The client may reconnect with a higher connSeq than that of the current connection. */
+  #refuseOlder(connection: Connection, connSeq: number): void {
+    this.#kick(connection, 'same-device', connection.route, connSeq)
+  }
+
+  #kick(connection: Connection, reason: EvictionReason, by?: Device, connSeq = 0): void {
+    this.#links.send(connection.connId, packet('KICK', { reason, by, connSeq }))
+    this.#env.metrics.count('transfer_kicks_total')
+    this.#end(connection)
+  }
+
+  /** A router may still know the connections of an earlier run of this gateway. */
+  #obey(from: EndpointId, order: Packet<'DELIVER' | 'EVICT' | 'NOTIFY'>): void {
+    if (!from.startsWith('router/') || order.payload.transferBootId !== this.#instance.bootId) {
+      this.#env.metrics.count('transfer_fenced_total')
+    } else if (order.kind === 'DELIVER') this.#deliver(order.payload)
+    else if (order.kind === 'EVICT') this.#evict(order.payload)
+    else this.#requests.notices.forward(order.payload, this.#connections)
+  }
+
+  #deliver(delivery: PayloadOf<'DELIVER'>): void {
+    const dueAtMs = this.#env.nowMs() + repeatAfterMs[0]
+    for (const { connIds, page } of delivery.items) {
+      for (const connId of connIds) {
+        const connection = this.#connections.get(connId)
+        if (connection?.phase === 'open') {
+          this.#requests.push(connection, page)
+          this.#watch(connection, dueAtMs)
+        } else if (!connection) this.#closer.closeAgain(connId)
+      }
+    }
+  }
+
+  #evict({ connId, reason, by }: PayloadOf<'EVICT'>): void {
+    const connection = this.#connections.get(connId)
+    if (connection && reason === 'blocked') {
+      this.#end(connection, 'BLOCKED')
+      this.#caller.giveUpMessages(connection.uid)
+    } else if (connection) this.#kick(connection, reason, by)
+  }
+
+  /** The lease has expired: all routes are invalid, and all clients have to reconnect. */
+  #reconnectAll(withinMs: number): void {
+    const connections = this.#connections.all()
+    this.#closer.forget()
+    this.departure.reconnect(connections, withinMs)
+    for (const connection of connections) {
+      this.#links.close(connection.connId)
+      this.#connections.remove(connection)
+      this.departure.closed(connection)
+    }
+  }
+
+  /** Wakes the connection at `atMs` at the latest. */
+  #watch(connection: Connection, atMs: number): void {
+    if (connection.wakeTick >= 0 && connection.wakeAtMs <= atMs && connection.phase !== 'opening') {
+      return
+    }
+    this.#wheel.schedule(connection, atMs)
+  }
+
+  #watchToken(connection: Connection): void {
+    const dueMs = this.#env.nowMs() + this.#tokens.check(connection)
+    if (dueMs < connection.wakeAtMs) this.#wheel.schedule(connection, dueMs)
+  }
+
+  readonly #due = (connection: Connection): void => {
+    const now = this.#env.nowMs()
+    if (connection.phase === 'closed') return
+    if (connection.phase === 'new') {
+      this.#end(connection, 'HANDSHAKE_TIMEOUT')
+      return
+    }
+    if (connection.leaveByMs > 0 && now >= connection.leaveByMs) {
+      this.#end(connection)
+      return
+    }
+    const tokenMs = this.#tokens.check(connection)
+    if (tokenMs === 0) {
+      this.#end(connection, 'TOKEN_EXPIRED')
+      return
+    }
+    const idleAtMs = connection.heardAtMs + connection.idleMs
+    if (connection.phase === 'open' && now >= idleAtMs) {
+      this.#end(connection, 'IDLE_TIMEOUT')
+      return
+    }
+    const repeatAtMs = this.#requests.repeats.check(connection)
+    const leaveAtMs = connection.leaveByMs || Number.POSITIVE_INFINITY
+    const nextMs = Math.min(Math.max(idleAtMs, now + 1_000), repeatAtMs, leaveAtMs, now + tokenMs)
+    this.#wheel.schedule(connection, nextMs)
+  }
+
+  /** Closes the connection from this side. */
+  #end(connection: Connection, code?: ErrorCode, text?: string): void {
+    const shown = code === undefined ? undefined : (text ?? errorCodes[code].summary)
+    this.#links.close(connection.connId, code, shown)
+    this.#forget(connection)
+  }
+
+  #forget(connection: Connection): void {
+    const { phase } = connection
+    this.#connections.remove(connection)
+    this.#wheel.cancel(connection)
+    this.departure.closed(connection)
+    // While it is opening, the answer to REGISTER decides whether there is a route to unregister.
+    if (phase === 'open') this.#closer.close(connection)
+  }
+}

@@ -1,0 +1,16 @@
+import * as token from '../../net/clients/token.ts'
+import * as rules from '../client/arguments.ts'
+import { secret as secretRule } from './backend-arguments.ts'
+
+/** In the year 2001. Detects times in seconds instead of milliseconds. */
+const earliestMs = 1e12
+
+/**
+ * A connect token for `uid`, valid until `expiresAtMs` (milliseconds since 1970). `secret` is the
+ * cluster secret: 32 bytes, or their hex digits. Throws BAD_UID and INVALID_ARGUMENT.
+ */
+export function createToken(secret: Uint8Array | string, uid: string, expiresAtMs: number): string {
+  const key = secretRule(secret, 'createToken.secret')
+  const atMs = rules.integer(earliestMs)(expiresAtMs, 'createToken.expiresAtMs')
+  return token.createToken(key, uid, atMs)
+}

@@ -1,0 +1,214 @@
+import { type AddressInfo, createServer, type Socket } from 'node:net'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { startListener } from '../../../test/support/client-listener-harness.ts'
+import { realClock, testSecret } from '../../../test/support/peer-network-harness.ts'
+import { frameOf } from '../../../test/support/raw-peer.ts'
+import { oneSetTable } from '../../../test/support/router-table.ts'
+import { until } from '../../../test/support/until.ts'
+import type { RingsetError } from '../../base/errors.ts'
+import { noMetrics, silentLog } from '../../base/ports.ts'
+import { Prng } from '../../base/prng.ts'
+import { makeNonce } from '../../net/peers/handshake.ts'
+import { PeerNetwork } from '../../net/peers/peer-network.ts'
+import { acceptorHandshake } from '../../net/peers/socket-handshake.ts'
+import { packet } from '../../protocol/packets/packet.ts'
+import { createTableKeeper } from '../../protocol/table/create-table-keeper.ts'
+import type { TableKeeper } from '../../protocol/table/table-keeper.ts'
+import { LogicClient, type LogicClientOptions } from './logic-client.ts'
+
+describe('a logic client that is closed before its first table', () => {
+  let keeper: TableKeeper
+  let node: PeerNetwork
+  let client: LogicClient
+
+  beforeEach(async () => {
+    keeper = createTableKeeper()
+    node = new PeerNetwork({
+      nodeId: 'n1',
+      bootId: 1,
+      secret: testSecret,
+      purpose: 'node',
+      listen: { host: '127.0.0.1', port: 0 },
+      carry: 'stamp',
+      keeper,
+      log: silentLog,
+      metrics: noMetrics,
+      clock: realClock,
+      random: new Prng(1),
+      onPacket: () => {},
+      onPeer: () => {}
+    })
+    const { host, port } = await node.listen()
+    client = new LogicClient({ addresses: [`${host}:${port}`], secret: testSecret })
+  })
+  afterEach(async () => {
+    await client.close()
+    await node.close()
+  })
+
+  it('ends waiting and later calls', async () => {
+    const calls = [client.sequence('orders'), client.lookup(['ann']), client.ready()]
+    const ends = Promise.allSettled(calls)
+    await client.close()
+    for (const end of await ends) expect(end).toMatchObject({ reason: { code: 'CANCELLED' } })
+    await expect(client.sequence('orders')).rejects.toMatchObject({ code: 'CLIENT_CLOSED' })
+    await expect(client.ready()).rejects.toMatchObject({ code: 'CLIENT_CLOSED' })
+  })
+
+  it('ends them also when the table arrives at the same time', async () => {
+    const closed = client.ready().then(() => client.close())
+    const call = expect(client.sequence('orders')).rejects.toMatchObject({ code: 'CANCELLED' })
+    keeper.adopt(oneSetTable(3).encoded)
+    await closed
+    await call
+  })
+})
+
+describe('a logic client without a table', () => {
+  const closers: (() => Promise<unknown>)[] = []
+  afterEach(async () => {
+    for (const close of closers.splice(0).reverse()) await close()
+  })
+
+  /**
+   * The first error of a client. By default, the timeout of the client is longer than that of the
+   * test.
+   */
+  async function failure(address: string, options: Partial<LogicClientOptions> = {}) {
+    const given = { addresses: [address], secret: testSecret, deadlineMs: 600_000, ...options }
+    const client = new LogicClient(given)
+    closers.push(() => client.close())
+    const ends = await Promise.allSettled([client.sequence('orders'), client.ready()])
+    const [error, other] = ends.map(end => (end as PromiseRejectedResult).reason as RingsetError)
+    expect(other?.code).toBe(error?.code)
+    return error!
+  }
+
+  async function node(): Promise<string> {
+    const network = new PeerNetwork({
+      nodeId: 'n1',
+      bootId: 1,
+      secret: testSecret,
+      purpose: 'node',
+      listen: { host: '127.0.0.1', port: 0 },
+      carry: 'stamp',
+      keeper: createTableKeeper(),
+      log: silentLog,
+      metrics: noMetrics,
+      clock: realClock,
+      random: new Prng(1),
+      onPacket: () => {},
+      onPeer: () => {}
+    })
+    closers.push(() => network.close())
+    const { host, port } = await network.listen()
+    return `${host}:${port}`
+  }
+
+  async function server(onSocket: (socket: Socket) => void): Promise<string> {
+    const listening = createServer(onSocket)
+    closers.push(() => new Promise(resolve => listening.close(resolve)))
+    await new Promise<void>(resolve => listening.listen(0, '127.0.0.1', resolve))
+    return `127.0.0.1:${(listening.address() as AddressInfo).port}`
+  }
+
+  it('reports a wrong secret at once', async () => {
+    const error = await failure(await node(), { secret: Buffer.alloc(32, 9) })
+    expect(error).toMatchObject({ code: 'UNAUTHENTICATED', outcome: 'not-done' })
+    expect(error.message).toContain('rejects the secret')
+  })
+
+  it('reports a port that speaks another protocol at once', async () => {
+    const address = await server(socket => {
+      socket.on('error', () => {}).resume()
+      socket.end('HTTP/1.1 400 Bad Request\r\nContent-Length: 0\r\n\r\n')
+    })
+    expect(await failure(address)).toMatchObject({ code: 'WRONG_PORT', facts: { address } })
+  })
+
+  it('reports the control port of a node at once', async () => {
+    const address = await server(socket => {
+      socket.on('error', () => {})
+      const listening = { address: '', sinceMs: 0 }
+      acceptorHandshake(socket, testSecret, 'n1', listening).catch(() => socket.end())
+    })
+    expect(await failure(address)).toMatchObject({ code: 'WRONG_PORT', facts: { address } })
+  })
+
+  it.each(['tcp', 'ws'] as const)(
+    'reports the port of a gateway for %s before its deadline',
+    async scheme => {
+      const { listener, ports } = await startListener()
+      closers.push(() => listener.stop())
+      const address = `127.0.0.1:${ports[scheme]}`
+      expect(await failure(address)).toMatchObject({ code: 'WRONG_PORT', facts: { address } })
+    }
+  )
+
+  it('waits for a node that is slow to begin the handshake', async () => {
+    let connections = 0
+    const address = await server(socket => {
+      connections++
+      const challenge = packet('CHALLENGE', { nonce: makeNonce() })
+      socket.on('error', () => {}).once('data', () => socket.write(frameOf(challenge)))
+    })
+    const client = new LogicClient({ addresses: [address], secret: testSecret })
+    closers.push(() => client.close())
+    const ready = client.ready()
+    ready.catch(() => {})
+    await until('another attempt', () => connections === 2)
+    expect(await Promise.race([ready.catch(String), 'still waiting'])).toBe('still waiting')
+  })
+
+  it('reports an address where nothing listens at the deadline', async () => {
+    const address = await server(() => {})
+    await closers.pop()!()
+    const error = await failure(address, { deadlineMs: 300 })
+    expect(error).toMatchObject({ code: 'UNREACHABLE', facts: { address } })
+    expect(error.message).toContain('ECONNREFUSED')
+  })
+
+  it('reports NO_TABLE at the deadline when nodes answer and have none', async () => {
+    expect(await failure(await node(), { deadlineMs: 500 })).toMatchObject({ code: 'NO_TABLE' })
+  })
+
+  it('rejects invalid requests immediately', async () => {
+    const client = new LogicClient({ addresses: ['127.0.0.1:9'], secret: testSecret })
+    closers.push(() => client.close())
+    const body = Buffer.alloc(20_000_000)
+    await expect(client.append({ uid: 'a', to: 'b', body })).rejects.toMatchObject({
+      code: 'BODY_TOO_LARGE'
+    })
+    for (const call of [
+      () => client.latest(['x']),
+      () => client.lookup(undefined as never),
+      () => client.kick(undefined as never),
+      () => client.block(undefined as never),
+      () => client.unblock(undefined as never),
+      () => client.history('a', 'p2p/a/b', -1, 5),
+      () => client.sequence('orders', Number.NaN)
+    ]) {
+      await expect(call()).rejects.toMatchObject({ outcome: 'not-done' })
+    }
+  })
+
+  it.each([
+    undefined,
+    {},
+    { addresses: [], secret: testSecret },
+    { addresses: '127.0.0.1:9', secret: testSecret },
+    { addresses: ['127.0.0.1'], secret: testSecret },
+    { addresses: ['127.0.0.1:9'], secret: undefined },
+    { addresses: ['127.0.0.1:9'], secret: '' },
+    { addresses: ['127.0.0.1:9'], secret: testSecret, deadlineMs: Number.NaN },
+    { addresses: ['127.0.0.1:9'], secret: testSecret, deadlineMs: Number.POSITIVE_INFINITY },
+    { addresses: ['127.0.0.1:9'], secret: testSecret, deadlineMs: null },
+    { addresses: ['127.0.0.1:9'], secret: testSecret, name: '' },
+    { addresses: ['127.0.0.1:9'], secret: testSecret, log: console.log },
+    { addresses: ['127.0.0.1:9'], secret: testSecret, timeoutMs: 5 }
+  ])('is not created from %j', options => {
+    expect(() => new LogicClient(options as unknown as LogicClientOptions)).toThrow(
+      expect.objectContaining({ code: 'INVALID_ARGUMENT' })
+    )
+  })
+})

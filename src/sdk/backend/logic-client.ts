@@ -1,0 +1,381 @@
+import { randomUUID } from 'node:crypto'
+import { RingsetError } from '../../base/errors.ts'
+import { type Log, noMetrics, silentLog } from '../../base/ports.ts'
+import { Prng } from '../../base/prng.ts'
+import { parseDialed } from '../../net/address.ts'
+import { PeerNetwork } from '../../net/peers/peer-network.ts'
+import { type EndpointId, routerEndpoint } from '../../protocol/endpoint.ts'
+import type { AnswerKind, PayloadOf, RequestKind } from '../../protocol/packets/kinds.ts'
+import {
+  type Cursor,
+  hardLimits,
+  type Route,
+  type UserChange
+} from '../../protocol/packets/layouts.ts'
+import { parseSession } from '../../protocol/session.ts'
+import { createTableKeeper } from '../../protocol/table/create-table-keeper.ts'
+import { SharedTables } from '../../protocol/table/shared-tables.ts'
+import type { TableView } from '../../protocol/table/table-view.ts'
+import { HistoryReads } from '../../roles/route/history-reads.ts'
+import { RouteClient } from '../../roles/route/route-client.ts'
+import type { RequestOptions, RouteCounters, RouteEnv } from '../../roles/route/route-types.ts'
+import { UserChanges } from '../../roles/route/user-changes.ts'
+import type { History, Sent } from '../client/api.ts'
+import * as rules from '../client/arguments.ts'
+import { notSent } from '../client/client-ended.ts'
+import { historyOf } from '../client/receiving/received-message.ts'
+import { routeTicker } from '../client/ticker.ts'
+import { AppendIdentity, type AppendOptions, AppendSpans } from './append.ts'
+import { nodeAddresses, secret as secretRule } from './backend-arguments.ts'
+import { FirstTable } from './first-table.ts'
+
+export interface LogicClientOptions {
+  /**
+   * `host:port` of the peer port of one or more nodes. The client learns the other nodes from the
+   * routing table.
+   */
+  readonly addresses: readonly string[]
+  /**
+   * The logic-client credential of the cluster, or the cluster secret: 32 bytes or their hex
+   * digits.
+   */
+  readonly secret: Uint8Array | string
+  /** Name in the logs of the nodes. Default: random. */
+  readonly name?: string
+  readonly log?: Log
+  /** Timeout of a call, including all retries. Default 10 s. */
+  readonly deadlineMs?: number
+}
+
+/** Maximum length of a name: it becomes a part of an endpoint id. */
+const nameBytes = hardLimits.nameBytes - 'client/'.length
+
+/** The numbers `first` … `first + count − 1`. */
+export interface NumberRange {
+  readonly first: number
+  readonly count: number
+}
+
+export interface UserRoutes {
+  readonly uid: string
+  readonly routes: readonly Route[]
+  /** Milliseconds since 1970; 0 if the user is not blocked. */
+  readonly blockedSinceMs: number
+}
+
+/** Calls `send` when the request may start. */
+type Turn = <T>(send: () => Promise<T>) => Promise<T>
+
+interface Answer<K extends RequestKind> {
+  readonly payload: PayloadOf<AnswerKind<K>>
+}
+
+const optionFields = rules.fields({
+  addresses: nodeAddresses,
+  secret: secretRule,
+  name: rules.optional(rules.text(nameBytes)),
+  log: rules.optional(rules.log, silentLog),
+  deadlineMs: rules.optional(rules.durationMs, 10_000)
+})
+const historyFields = rules.fields({
+  uid: rules.uid,
+  session: rules.session,
+  from: rules.integer(0),
+  limit: rules.integer(1, hardLimits.listItems)
+})
+const sequenceFields = rules.fields({
+  name: rules.text(hardLimits.nameBytes),
+  count: rules.integer(1, 1_000_000)
+})
+/** Limit of unfinished calls. Above it, calls are rejected with OVERLOADED. */
+const maxCalls = 100_000
+/** Shared by all logic clients of this process. */
+const sharedTables = new SharedTables()
+
+/**
+ * A client for backends. It contains the routing table and sends requests directly to the routers,
+ * without a proxy or a look-up call. After a change of the table or of a leader, a request may need
+ * one more hop. Every method rejects with a RingsetError whose `outcome` tells whether the call may
+ * have taken effect. It is safe to repeat an `append` with the same ids.
+ */
+export class LogicClient {
+  readonly #deadlineMs: number
+  readonly #keeper = createTableKeeper({ work: sharedTables })
+  readonly #network: PeerNetwork
+  readonly #route: RouteClient
+  readonly #history: HistoryReads
+  readonly #users: UserChanges
+  readonly #self: EndpointId
+  #known = new Set<EndpointId>()
+  readonly #firstTable: FirstTable
+  readonly #identity = new AppendIdentity()
+  readonly #spans = new AppendSpans()
+  #calls = 0
+  #closed = false
+
+  /** Throws INVALID_ARGUMENT. */
+  constructor(options: LogicClientOptions) {
+    const checked = optionFields(options, 'LogicClient')
+    const { addresses, secret, log, deadlineMs } = checked
+    this.#deadlineMs = deadlineMs
+    this.#firstTable = new FirstTable(addresses.map(address => parseDialed(address).address))
+    const random = new Prng(Math.floor(Math.random() * Number.MAX_SAFE_INTEGER))
+    const bootId = random.id48()
+    const name = checked.name ?? `logic-client-${randomUUID()}`
+    this.#self = `client/${name}`
+    const nowMs = (): number => performance.now()
+    this.#network = new PeerNetwork({
+      nodeId: name,
+      bootId,
+      secret,
+      purpose: 'logic-client',
+      carry: 'stamp',
+      keeper: this.#keeper,
+      log,
+      metrics: noMetrics,
+      clock: { nowMs, wallMs: () => Date.now() },
+      random,
+      onDial: (address, failure) => this.#firstTable.onDial(address, failure),
+      onHints: hints => {
+        for (const hint of hints) this.#route.learn(hint)
+      },
+      onPacket: (_to, from, packet) => this.#route.onPacket(from, packet),
+      onPeer: (peer, up) => this.#route.onPeer(peer, up)
+    })
+    const env: RouteEnv = {
+      nowMs,
+      random,
+      bootId,
+      send: (to, packet) => this.#network.send(this.#self, to, packet),
+      table: () => this.#keeper.view()
+    }
+    this.#route = new RouteClient(env)
+    this.#history = new HistoryReads(env, this.#route)
+    this.#users = new UserChanges(env, this.#route)
+    this.#keeper.onAdopted(view => this.#adopted(view))
+    this.#network.addLocal(this.#self)
+    for (const [i, address] of addresses.entries()) {
+      this.#network.learn(`seed/${i}`, address)
+      this.#network.interest(`seed/${i}`)
+    }
+    routeTicker.add(this)
+  }
+
+  /** Cost of the calls. `extraHops` counts packets beyond one per request. */
+  get counters(): RouteCounters {
+    return this.#route.counters
+  }
+
+  /** Epoch of the routing table in use; 0: no table yet. */
+  get tableEpoch(): number {
+    return this.#keeper.view().epoch
+  }
+
+  /**
+   * Resolves when the first routing table has arrived. Calls wait for it automatically. Rejects
+   * immediately when no address can work (UNAUTHENTICATED, WRONG_PORT …), otherwise after
+   * `deadlineMs` (UNREACHABLE, NO_TABLE), and with CANCELLED when the client is closed.
+   */
+  async ready(): Promise<void> {
+    await this.#ready()
+  }
+
+  /**
+   * Adds a message to a session on behalf of a user. Each call sends a new message, unless it has
+   * an identity (`AppendOptions.key` or `clientMsgId`).
+   */
+  async append(options: AppendOptions): Promise<Sent> {
+    const message = this.#identity.message(options)
+    const { session } = message
+    const key = parseSession(session).routingKey
+    const { payload } = await this.#call(key, 'APPEND', message, send =>
+      this.#spans.run(message, send)
+    )
+    return { session, ...payload }
+  }
+
+  /** The newest msgid of each session; 0 for a session without messages. */
+  async latest(sessions: readonly string[]): Promise<Cursor[]> {
+    const checked = rules.list(rules.session, 0, hardLimits.listItems)(sessions, 'latest.sessions')
+    const keys = checked.map(session => parseSession(session).routingKey)
+    const answers = await this.#bySlot(checked, keys, (group, key) =>
+      this.#call(key, 'LATEST', { sessions: group })
+    )
+    return inOrder(
+      checked,
+      answers.flatMap(({ payload }) => payload.cursors),
+      cursor => cursor.session
+    )
+  }
+
+  /** The connections of the devices of each user. */
+  async lookup(uids: readonly string[]): Promise<UserRoutes[]> {
+    const checked = rules.list(rules.uid, 0, hardLimits.listItems)(uids, 'lookup.uids')
+    const answers = await this.#bySlot(checked, checked, (group, key) =>
+      this.#call(key, 'LOOKUP', { uids: group })
+    )
+    return inOrder(
+      checked,
+      answers.flatMap(({ payload }) =>
+        payload.users.map(({ uid, routes, blockedSinceMs }) => ({ uid, routes, blockedSinceMs }))
+      ),
+      user => user.uid
+    )
+  }
+
+  /** Closes all connections of a user, who may reconnect. Returns their number. */
+  async kick(uid: string): Promise<number> {
+    return (await this.#changeUser(uid, 'kick')).connections
+  }
+
+  /**
+   * Closes all connections of a user and rejects new ones with BLOCKED until `unblock`. Returns
+   * false when the user was already blocked. `append` and `history` on behalf of the user still
+   * work.
+   */
+  async block(uid: string): Promise<boolean> {
+    return (await this.#changeUser(uid, 'block')).changed
+  }
+
+  /** Returns false when the user was not blocked. */
+  async unblock(uid: string): Promise<boolean> {
+    return (await this.#changeUser(uid, 'unblock')).changed
+  }
+
+  /**
+   * Messages of a session from msgid `from`, as the member `uid` may read them. `stale`: the home
+   * set of the session did not respond, and the newest messages may be missing.
+   */
+  async history(uid: string, session: string, from: number, limit: number): Promise<History> {
+    const range = { ...historyFields({ uid, session, from, limit }, 'history'), copy: false }
+    const { payload } = await this.#start<'HISTORY_READ'>(options => {
+      this.#history.read(range, options)
+    })
+    return historyOf(session, payload)
+  }
+
+  /**
+   * Reserves `count` numbers of the named sequence: `first` … `first + count − 1`. Numbers are
+   * never reused but may have gaps.
+   */
+  async sequence(name: string, count = 1): Promise<NumberRange> {
+    const wanted = sequenceFields({ name, count }, 'sequence')
+    return (await this.#call(wanted.name, 'SEQUENCE', wanted)).payload
+  }
+
+  /** Ends all calls with CANCELLED and closes the links. */
+  async close(): Promise<void> {
+    this.#closed = true
+    this.#firstTable.end(closedError())
+    routeTicker.remove(this)
+    this.#route.cancelAll()
+    await this.#network.close()
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close()
+  }
+
+  tick(): void {
+    this.#route.tick()
+  }
+
+  async #changeUser(uid: string, change: UserChange): Promise<PayloadOf<'USER_CHANGE_OK'>> {
+    const user = rules.uid(uid, `${change}.uid`)
+    return (await this.#start<'USER_CHANGE'>(options => this.#users.change(user, change, options)))
+      .payload
+  }
+
+  async #ready(): Promise<void> {
+    if (this.#closed) throw notSent(closedError())
+    if (this.tableEpoch === 0) await this.#firstTable.wait(this.#deadlineMs)
+    if (this.#closed) throw closedError()
+  }
+
+  #call<K extends RequestKind>(
+    key: string,
+    kind: K,
+    payload: PayloadOf<K>,
+    turn?: Turn
+  ): Promise<Answer<K>> {
+    return this.#start(options => {
+      this.#route.request({ slot: this.#keeper.view().slotOf(key) }, kind, payload, options)
+    }, turn)
+  }
+
+  async #start<K extends RequestKind>(
+    request: (options: RequestOptions<K>) => void,
+    turn: Turn = send => send()
+  ): Promise<Answer<K>> {
+    if (this.#calls >= maxCalls)
+      throw new RingsetError('OVERLOADED', `${maxCalls} calls are in progress`)
+    const deadlineAtMs = performance.now() + this.#deadlineMs
+    this.#calls++
+    try {
+      await this.#ready()
+      return await turn(() => this.#send(request, deadlineAtMs))
+    } finally {
+      this.#calls--
+    }
+  }
+
+  #send<K extends RequestKind>(
+    request: (options: RequestOptions<K>) => void,
+    deadlineAtMs: number
+  ): Promise<Answer<K>> {
+    if (this.#closed) return Promise.reject(closedError())
+    return new Promise((resolve, reject) => {
+      request({
+        deadlineMs: deadlineAtMs - performance.now(),
+        onDone: result => {
+          if (result instanceof RingsetError) reject(result)
+          else resolve(result as unknown as Answer<K>)
+        }
+      })
+    })
+  }
+
+  /** One call per slot, because a request is routed and checked by one slot. */
+  async #bySlot<T>(
+    items: readonly string[],
+    keys: readonly string[],
+    call: (group: string[], key: string) => Promise<T>
+  ): Promise<T[]> {
+    await this.#ready()
+    const view = this.#keeper.view()
+    const groups = new Map<number, { readonly key: string; readonly items: string[] }>()
+    for (const [i, item] of items.entries()) {
+      const key = keys[i]!
+      const slot = view.slotOf(key)
+      const group = groups.get(slot)
+      if (group) group.items.push(item)
+      else groups.set(slot, { key, items: [item] })
+    }
+    return await Promise.all([...groups.values()].map(group => call(group.items, group.key)))
+  }
+
+  #adopted(view: TableView): void {
+    const present = new Set<EndpointId>()
+    for (const set of view.table?.sets ?? []) {
+      for (const { replicaId, address, nodeId } of set.routers) {
+        if (address === '') continue
+        const endpoint = routerEndpoint(set.id, replicaId)
+        present.add(endpoint)
+        this.#network.learn(endpoint, address, nodeId)
+      }
+    }
+    for (const endpoint of this.#known) if (!present.has(endpoint)) this.#network.forget(endpoint)
+    this.#known = present
+    this.#route.onTable()
+    this.#firstTable.end()
+  }
+}
+
+function closedError(): RingsetError {
+  return new RingsetError('CANCELLED', 'the client is closed')
+}
+
+function inOrder<T>(keys: readonly string[], found: readonly T[], keyOf: (item: T) => string): T[] {
+  const byKey = new Map(found.map(item => [keyOf(item), item]))
+  return keys.map(key => byKey.get(key)!)
+}

@@ -1,0 +1,397 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+import type { RingsetError } from '../../base/errors.ts'
+import type { Log } from '../../base/ports.ts'
+import type { DeviceClass } from '../../protocol/device-class.ts'
+import type { ClientStore } from './store/store.ts'
+
+/**
+ * `connecting`: also between two attempts · `connected` · `closed`: final, by `close()` or because
+ * the client cannot continue.
+ */
+export type ConnectionState = 'connecting' | 'connected' | 'closed'
+
+export interface ConnectionStatus {
+  readonly state: ConnectionState
+  /** Why the last attempt failed, the connection ended, or the client is closed. */
+  readonly error: RingsetError | undefined
+  /** After the error DEVICE_REPLACED: the device whose connection has replaced this one. */
+  readonly replacedBy?: { readonly deviceId: string; readonly class: DeviceClass } | undefined
+}
+
+/**
+ * `break`: messages before it may have been lost with their set. It has no sender (''), and its
+ * text is the last msgid before it. `other`: a type that this version of the SDK does not know.
+ */
+export type MessageType = 'text' | 'bytes' | 'url' | 'break' | 'other'
+
+/** A message of a session, including the user's own messages. */
+export interface Message {
+  readonly session: string
+  /** Position in the session: 1, 2, 3 …, with a large jump after a break. */
+  readonly msgid: number
+  /** The sender's uid and device. */
+  readonly from: string
+  readonly deviceId: string
+  /** The sender's id of the message, as in `OutgoingMessage`. */
+  readonly clientMsgId: number
+  readonly type: MessageType
+  readonly body: Uint8Array
+  /** The body, decoded as UTF-8. */
+  readonly text: string
+  /** Time at which the home set of the session accepted the message; ms since 1970. */
+  readonly atMs: number
+}
+
+/** A message that the application must process. */
+export interface Delivery extends Message {
+  /** 1, or higher after the listener has failed on the message. */
+  readonly attempt: number
+}
+
+/** A message of `messages()`. The next message of its session arrives after `ack`. */
+export interface AckableDelivery extends Delivery {
+  /** The message is processed. This device does not receive it again. */
+  ack(): void
+  /** Delivers the message again, first after 1 s, then with growing delays of up to a minute. */
+  nack(): void
+}
+
+/** A message of this client that the cluster has not acknowledged yet. */
+export interface OutgoingMessage {
+  /**
+   * Equals `clientMsgId` of the delivered message. 0 before the first transmission if the client
+   * does not keep unsent messages.
+   */
+  readonly clientMsgId: number
+  /** As given to `send`. */
+  readonly key: string | undefined
+  readonly session: string
+  readonly type: MessageType
+  readonly body: Uint8Array
+  /** The body, decoded as UTF-8. */
+  readonly text: string
+  /** Time of the call of `send`; ms since 1970. */
+  readonly atMs: number
+}
+
+/** `waiting`: for a connection or for the acknowledgement. */
+export interface OutgoingStatus {
+  readonly message: OutgoingMessage
+  readonly state: 'waiting' | 'sent' | 'failed'
+  readonly sent?: Sent | undefined
+  readonly error?: RingsetError | undefined
+}
+
+/** The permanent position of a sent message. A majority of its home set has stored it. */
+export interface Sent {
+  readonly session: string
+  readonly msgid: number
+  /** An earlier attempt had already succeeded. */
+  readonly duplicate: boolean
+  /** As in `Message`. */
+  readonly atMs: number
+}
+
+/** Up to which message a member has received or read a session. */
+export interface Position {
+  readonly session: string
+  readonly uid: string
+  readonly msgid: number
+}
+
+/** A short-lived notice of another member, such as `typing`. It is not stored and can be lost. */
+export interface Signal {
+  readonly session: string
+  readonly from: string
+  readonly name: string
+}
+
+/** `online`: false also for users who hide it, or who have never written to this user. */
+export interface Presence {
+  readonly uid: string
+  readonly online: boolean
+}
+
+/** One entry of the conversation list. */
+export interface Conversation {
+  readonly session: string
+  /** The other user. */
+  readonly peer: string
+  readonly latest: Message | undefined
+  /** Messages of others after `readTo`. */
+  readonly unread: number
+  /** Up to which message the user has read, on any device. */
+  readonly readTo: number
+  /** Up to which message the other user has read, and received. */
+  readonly peerReadTo: number
+  readonly peerDeliveredTo: number
+}
+
+/** The events of a client, and the value that a listener receives. */
+export interface ClientEvents {
+  /**
+   * A message of any session of the user, in the order of its session. It is processed when all
+   * listeners have returned and their promises have resolved. After an exception or a rejection the
+   * listener is called again with the same message, first after 1 s, then with growing delays of up
+   * to a minute. The session waits meanwhile.
+   */
+  message: Delivery
+  /**
+   * A new message of another user. Among several tabs of a browser, only one emits this event, so
+   * it is the place for sounds and notifications.
+   */
+  notify: Message
+  state: ConnectionStatus
+  /**
+   * The cluster was deleted and created again since the last run of this device. Its earlier
+   * messages are gone, and the msgids of all sessions begin again.
+   */
+  reset: undefined
+  /** A message of this client was queued, sent or refused. */
+  outgoing: OutgoingStatus
+  /** The user has read a session on any device, or another member has read it. */
+  read: Position
+  /** A device of another member has all messages up to this one. */
+  delivered: Position
+  signal: Signal
+  /** A user of `watchPresence`, at first and after each change. */
+  presence: Presence
+  /**
+   * Whether the contacts of this user see when the user is online. Known after `watchPresence`, and
+   * after each change by this client.
+   */
+  visibility: { readonly visible: boolean }
+  /** An entry of the conversation list has changed. */
+  conversation: Conversation
+}
+
+/** Options of every call that waits for the cluster. */
+export interface CallOptions {
+  /** Rejects the call with CANCELLED. */
+  readonly signal?: AbortSignal | undefined
+  /** Rejects the call with TIMEOUT. */
+  readonly timeoutMs?: number | undefined
+}
+
+export interface SendOptions extends CallOptions {
+  /**
+   * Idempotency key, at most 1,024 bytes: repeated calls with the same key, from any run or device
+   * of the user, send one message. The cluster remembers the last 255 keys of a user in a session.
+   */
+  readonly key?: string | undefined
+  /** Default: `text` for a string, `bytes` for a Uint8Array. */
+  readonly type?: 'text' | 'bytes' | 'url' | undefined
+}
+
+/** A user, or a session such as `p2pSession('ann', 'bob')`. */
+export type Recipient = { readonly to: string } | { readonly session: string }
+
+/** A message for `sendAll`. */
+export type Draft = Recipient & {
+  readonly body: string | Uint8Array
+  readonly key?: string | undefined
+  readonly type?: SendOptions['type']
+}
+
+/** The result of one message of `sendAll`. */
+export type DraftResult =
+  | { readonly draft: Draft; readonly sent: Sent; readonly error?: undefined }
+  | { readonly draft: Draft; readonly sent?: undefined; readonly error: RingsetError }
+
+/** Which messages of a session to read. `limit`: default 100, at most 1,000. */
+export type HistoryRange =
+  | { readonly newest: number }
+  /** The newest messages before this msgid. */
+  | { readonly before: number; readonly limit?: number | undefined }
+  /** The oldest messages from this msgid on. */
+  | { readonly from: number; readonly limit?: number | undefined }
+
+/** Messages of a session, oldest first and without a gap. */
+export interface History {
+  /** The oldest and the newest stored msgid; 0 for a session without messages. */
+  readonly first: number
+  readonly latest: number
+  /** Fewer than requested if they are too large for one response. */
+  readonly messages: readonly Message[]
+  /**
+   * The home set of the session does not respond, and the messages come from a copy. The newest
+   * messages may be missing.
+   */
+  readonly stale: boolean
+}
+
+export interface ConversationRange {
+  /** Default 50, at most 200. */
+  readonly limit?: number | undefined
+  /** `next` of the previous page. */
+  readonly after?: string | undefined
+}
+
+/** Conversations, the one with the newest message first. */
+export interface ConversationPage {
+  readonly items: readonly Conversation[]
+  /** For the next page; undefined at the end. */
+  readonly next: string | undefined
+}
+
+/** A connect token, or a function that fetches a new one. */
+export type TokenSource = string | (() => string | Promise<string>)
+
+/**
+ * Sign-in at the entry point, or a token of the application's own service. Without a password or a
+ * credential, the session of an earlier run continues.
+ */
+export type Credentials =
+  | {
+      /** Also selects the store in browsers. */
+      readonly user: string
+      readonly password?: string | undefined
+      /** What the entry point accepts instead of a password, such as a JWT. */
+      readonly credential?: TokenSource | undefined
+    }
+  | { readonly uid: string; readonly token: TokenSource }
+
+/** Options of a client except its credentials. */
+export interface ClientSettings {
+  /** URL of the HTTP entry point, which signs users in and selects gateways. */
+  readonly entry?: string | undefined
+  /**
+   * Gateways, such as `tcp://host:port` or `wss://host/path`. Without `entry`, at least one. With
+   * `entry`, they are used if it does not respond.
+   */
+  readonly addresses?: readonly string[] | undefined
+  /** Default: `web` in browsers, else `bot`. */
+  readonly class?: DeviceClass | undefined
+  /** Name of this installation. Default: the name in the store, or else a random one. */
+  readonly deviceId?: string | undefined
+  /**
+   * Keeps cursors and unsent messages across restarts: the name of an IndexedDB database in
+   * browsers (default: one per user), the path of a file in Node (default: none), an own store, or
+   * `false`.
+   */
+  readonly store?: string | false | ClientStore | undefined
+  /**
+   * Keeps unsent messages in the store, and sends them after a restart. `send` then has no timeout
+   * by default. Default: only in browsers.
+   */
+  readonly keepUnsent?: boolean | undefined
+  /**
+   * Where a new device begins: `oldest` delivers all stored messages, `newest` only those after the
+   * first connection. Default: `newest` in browsers, else `oldest`.
+   */
+  readonly startAt?: 'oldest' | 'newest' | undefined
+  /** Default: warnings and errors go to the console or become warnings of the Node process. */
+  readonly log?: Log | undefined
+}
+
+export type ClientOptions = Credentials & ClientSettings
+
+/**
+ * A client for one device of one user. It stays connected, sends each message once, and delivers
+ * each message once and in order.
+ */
+export interface BasicClient extends AsyncDisposable {
+  /** Empty until the first sign-in with `user` and `password` has succeeded. */
+  readonly uid: string
+  readonly deviceId: string
+  readonly status: ConnectionStatus
+  /** Address of the connected gateway. */
+  readonly gateway: string | undefined
+  /** Messages without an acknowledgement, oldest first, including those of an earlier run. */
+  readonly outgoing: readonly OutgoingMessage[]
+
+  /**
+   * Resolves after the first connection. The client then reconnects automatically. Rejects and
+   * closes the client when it is refused, or after `timeoutMs` (default 30 s).
+   */
+  connect(options?: CallOptions): Promise<void>
+
+  /**
+   * Tries to connect at once, without the delay after a failed attempt. If the client is connected,
+   * it checks the connection.
+   */
+  reconnect(): void
+
+  /**
+   * Adds a listener and returns a function that removes it. `signal` removes it too. Without any
+   * `message` listener or `messages()` loop, messages wait.
+   */
+  on<E extends keyof ClientEvents>(
+    event: E,
+    listener: (value: ClientEvents[E]) => unknown,
+    options?: { readonly signal?: AbortSignal | undefined }
+  ): () => void
+
+  /**
+   * The messages of the `message` event, to be acknowledged one by one. The loop ends when the
+   * client is closed, and throws the error if there was one, such as KICKED.
+   */
+  messages(options?: {
+    readonly signal?: AbortSignal | undefined
+  }): AsyncIterableIterator<AckableDelivery>
+
+  /**
+   * Resolves when a majority of the message's home set has stored it. Waits for a connection and
+   * retries across reconnects. `outcome` of the error tells whether the message may have been sent
+   * (TIMEOUT, CANCELLED) or certainly was not (FORBIDDEN, BODY_TOO_LARGE …).
+   */
+  send(to: Recipient, body: string | Uint8Array, options?: SendOptions): Promise<Sent>
+
+  /**
+   * Sends many messages and yields their results in the same order. Takes further drafts only while
+   * fewer than 1,000 wait. A refused message does not end the loop.
+   */
+  sendAll(
+    drafts: Iterable<Draft> | AsyncIterable<Draft>,
+    options?: CallOptions
+  ): AsyncIterableIterator<DraftResult>
+
+  /** Gives up an unsent message, also one of an earlier run. False if there is none. */
+  discard(clientMsgId: number): boolean
+
+  /** Default: the newest 100 messages. */
+  history(session: string, range?: HistoryRange, options?: CallOptions): Promise<History>
+
+  conversations(range?: ConversationRange, options?: CallOptions): Promise<ConversationPage>
+
+  /**
+   * The user has read the session up to this message. Lower values than before have no effect. The
+   * client repeats it until the cluster has stored it, also after a restart.
+   */
+  markRead(session: string, msgid: number): void
+
+  /**
+   * Sends a short-lived notice, such as `typing`, to the devices of the other member that are
+   * online. `name` has 1 to 32 bytes; the meaning is up to the applications. Nothing is stored or
+   * repeated: the signal is lost while the client is not connected, when the cluster is busy, and
+   * above two signals a second on average. Throws INVALID_ARGUMENT, BAD_SESSION.
+   */
+  sendSignal(session: string, name: string): void
+
+  /**
+   * Replaces the users whose presence is reported as `presence` events: at most 200, together with
+   * other tabs of the browser. A change is reported after about 3 s. Throws INVALID_ARGUMENT,
+   * BAD_UID.
+   */
+  watchPresence(uids: readonly string[]): void
+
+  /**
+   * Shows or hides the presence of this user, on all devices. Contacts, who are all users to whom
+   * this user has ever written, see it by default.
+   */
+  showPresence(visible: boolean, options?: CallOptions): Promise<void>
+
+  /**
+   * Waits up to 2 s for running listeners, disconnects, rejects unacknowledged messages with
+   * CANCELLED and saves the cursors.
+   */
+  close(): Promise<void>
+
+  /**
+   * Signs the user out: closes the client, also in other tabs, and deletes its store with the
+   * session and unsent messages.
+   */
+  forget(): Promise<void>
+}
+
+export type { DeviceClass, Log }

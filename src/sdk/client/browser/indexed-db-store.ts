@@ -1,0 +1,80 @@
+import type { ClientStore, StoredValues } from '../store/store.ts'
+
+const table = 'values'
+
+/**
+ * Keeps the state of a device in a database of the browser, which may be shared by several tabs.
+ */
+export class IndexedDbStore implements ClientStore {
+  readonly #name: string
+  #database: Promise<IDBDatabase> | undefined
+
+  constructor(name: string) {
+    this.#name = name
+  }
+
+  async load(): Promise<StoredValues> {
+    const [keys, values] = await this.#run('readonly', store => [
+      store.getAllKeys(),
+      store.getAll()
+    ])
+    return new Map(keys!.result.map((key, i) => [key as string, values!.result[i] as string]))
+  }
+
+  async save(changes: ReadonlyMap<string, string | undefined>): Promise<void> {
+    await this.#run('readwrite', store => {
+      for (const [key, value] of changes) {
+        if (value === undefined) store.delete(key)
+        else store.put(value, key)
+      }
+      return []
+    })
+  }
+
+  async clear(): Promise<void> {
+    await this.#run('readwrite', store => [store.clear()])
+  }
+
+  async close(): Promise<void> {
+    const database = this.#database
+    this.#database = undefined
+    ;(await database)?.close()
+  }
+
+  /** Resolves when the transaction is complete. */
+  async #run<T extends IDBRequest[]>(
+    mode: IDBTransactionMode,
+    work: (store: IDBObjectStore) => T
+  ): Promise<T> {
+    this.#database ??= this.#open()
+    const database = await this.#database
+    return await new Promise<T>((resolve, reject) => {
+      const transaction = database.transaction(table, mode)
+      const requests = work(transaction.objectStore(table))
+      transaction.oncomplete = () => resolve(requests)
+      transaction.onabort = () => reject(transaction.error)
+    })
+  }
+
+  #open(): Promise<IDBDatabase> {
+    return new Promise((resolve, reject) => {
+      const request = indexedDB.open(this.#name, 1)
+      request.onupgradeneeded = () => request.result.createObjectStore(table)
+      request.onerror = () => {
+        this.#database = undefined
+        reject(request.error)
+      }
+      request.onsuccess = () => {
+        const database = request.result
+        const forget = (): void => {
+          database.close()
+          this.#database = undefined
+        }
+        // The user has deleted the data of the site.
+        database.onclose = forget
+        database.onversionchange = forget
+        resolve(database)
+      }
+    })
+  }
+}

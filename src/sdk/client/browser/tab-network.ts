@@ -1,0 +1,316 @@
+import type { ErrorCode } from '../../../base/error-codes/error-codes.ts'
+import { RingsetError } from '../../../base/errors.ts'
+import type { KnownCluster } from '../../../net/clients/client-connection.ts'
+import type { KindName } from '../../../protocol/packets/kinds.ts'
+import { hardLimits } from '../../../protocol/packets/layouts.ts'
+import type { Packet } from '../../../protocol/packets/packet.ts'
+import type { ClientLink, DialEvents } from '../core-env.ts'
+import type { Network, NetworkEvents } from '../platform.ts'
+import type { StoredValues } from '../store/store.ts'
+import { TabLock } from './tab-lock.ts'
+import type { Tabs } from './tab-store.ts'
+import { watchFreeze, watchPage } from './watch-page.ts'
+
+/** Connects to the first gateway that responds. */
+type Dial = Network['dial']
+
+/**
+ * From a tab to the one with the connection. Without a packet, the tab asks whether it is there.
+ */
+interface Request {
+  readonly from: string
+  readonly packet?: Packet
+  readonly left?: boolean
+}
+
+/** From the tab with the connection to one or all others. */
+interface Notice {
+  readonly to: string | undefined
+  readonly packet?: Packet
+  /** The connection has ended. */
+  readonly closed?: { readonly code: ErrorCode; readonly text: string }
+  /** Also for the tab with the connection. */
+  readonly all?: boolean
+}
+
+/** Packets that only concern the connection to the gateway. */
+const ofConnection = new Set<KindName>([
+  'GATEWAYS',
+  'REDIRECT',
+  'RECONNECT',
+  'TOKEN_EXPIRES',
+  'ERROR'
+])
+
+/** A tab that does not respond in this time hangs. */
+const silentMs = 1_000
+/** Lets the other tabs receive the reason of the end before one of them connects. */
+const releaseMs = 100
+const checkTabsMs = 5_000
+
+/**
+ * The connections of one device that runs in several tabs. The tab that holds a lock is connected
+ * to a gateway. To the others it is the gateway: it forwards their packets, the answers to them,
+ * and all pushes. Each tab therefore works as if it were alone, including its recovery from lost
+ * packets.
+ */
+export class TabNetwork implements Network, Tabs {
+  readonly id = crypto.getRandomValues(new Uint32Array(2)).join('-')
+  readonly areOneDevice = true
+  /** Reads the unsent messages of closed tabs. */
+  orphans: () => Promise<StoredValues> = async () => new Map()
+  readonly #name: string
+  readonly #dialGateway: Dial
+  readonly #channel: BroadcastChannel
+  readonly #lock: TabLock
+  readonly #sign: TabLock
+  #stop = (): void => {}
+  #closed = false
+  /** The present connection of this tab: to a gateway, or through another tab. */
+  #own: DialEvents | undefined
+  /** Identifies the requests of this tab. */
+  #bootId = 0
+  // In the tab with the lock:
+  #gateway: ClientLink | undefined
+  #welcome: Packet<'CONNECTED'> | undefined
+  readonly #tabs = new Set<string>()
+  /** Tabs whose unsent messages this one must adopt when they are closed. */
+  readonly #known = new Set<string>()
+  #intervalMs = 0
+  /** Users whose presence each tab watches. */
+  readonly #watched = new Map<string, readonly string[]>()
+  // In the others:
+  #silence: ReturnType<typeof setTimeout> | undefined
+
+  constructor(name: string, dialGateway: Dial) {
+    this.#name = name
+    this.#dialGateway = dialGateway
+    this.#lock = new TabLock(name, held => this.#lockChanged(held))
+    this.#sign = new TabLock(`${name} ${this.id}`, () => {})
+    this.#channel = new BroadcastChannel(name)
+    this.#channel.onmessage = ({ data }: MessageEvent<Request | Notice>) => {
+      if ('from' in data) this.#requested(data)
+      else if (data.to === undefined || data.to === this.id) this.#noticed(data)
+    }
+  }
+
+  get primary(): boolean {
+    return this.#lock.held
+  }
+
+  /** Resolves when it is known which tab is connected. */
+  async ready(): Promise<void> {
+    // Shows the other tabs that this one is open.
+    await this.#sign.start()
+    await this.#lock.start()
+  }
+
+  async open(): Promise<ReadonlySet<string>> {
+    const { held = [] } = await navigator.locks.query()
+    const prefix = `${this.#name} `
+    const names = held.map(({ name = '' }) => name).filter(name => name.startsWith(prefix))
+    return new Set(names.map(name => name.slice(prefix.length)))
+  }
+
+  start(events: NetworkEvents): void {
+    // Before `wake` of the same event: this tab must know who is connected.
+    const stopFreezing = watchFreeze(
+      () => this.#freeze(),
+      () => void this.#lock.start()
+    )
+    const stopWatching = watchPage(events)
+    const timer = setInterval(() => void this.#adoptOrphans(events), checkTabsMs)
+    this.#stop = () => {
+      stopFreezing()
+      stopWatching()
+      clearInterval(timer)
+    }
+  }
+
+  dial(addresses: readonly string[], cluster: KnownCluster, events: DialEvents): void {
+    this.#own = events
+    if (!this.#lock.held) {
+      this.#join()
+      return
+    }
+    const current = (): boolean => this.#own === events
+    this.#dialGateway(addresses, cluster, {
+      onOpen: link => {
+        if (!current()) {
+          link.close()
+          return
+        }
+        this.#gateway = link
+        events.onOpen({ ...link, send: packet => this.#send(packet), close: () => this.#leave() })
+      },
+      onPacket: packet => {
+        if (current()) this.#received(packet, events)
+      },
+      onClose: error => {
+        if (current()) this.#lost(error)
+      }
+    })
+  }
+
+  endAll({ code, message: text }: RingsetError): void {
+    const notice: Notice = { to: undefined, closed: { code, text }, all: true }
+    // Not the channel of this tab, which may be closed already.
+    const channel = new BroadcastChannel(this.#name)
+    channel.postMessage(notice)
+    channel.close()
+  }
+
+  close(): void {
+    if (this.#closed) return
+    this.#closed = true
+    this.#stop()
+    this.#leave()
+    setTimeout(() => {
+      this.#lock.release()
+      this.#sign.release()
+      this.#channel.close()
+    }, releaseMs)
+  }
+
+  /** Sends what a closed tab could not send. */
+  async #adoptOrphans(events: NetworkEvents): Promise<void> {
+    if (!this.primary || this.#known.size === 0) return
+    const open = await this.open()
+    const closed = [...this.#known].filter(id => !open.has(id))
+    for (const id of closed) this.#known.delete(id)
+    if (closed.length > 0) events.adopt(await this.orphans())
+  }
+
+  /** Sends a packet of this tab. */
+  #send(packet: Packet): boolean {
+    this.#bootId ||= packet.bootId
+    if (this.#lock.held) {
+      if (packet.kind === 'PING') this.#intervalMs = packet.payload.intervalMs
+      return this.#gateway?.send(this.#withAllWatched(this.id, packet)) ?? false
+    }
+    this.#post({ from: this.id, packet })
+    return true
+  }
+
+  /** This tab closes its connection. */
+  #leave(): void {
+    this.#own = undefined
+    clearTimeout(this.#silence)
+    if (this.#lock.held) this.#disconnect()
+    else this.#post({ from: this.id, left: true })
+  }
+
+  /**
+   * The browser is going to freeze this tab, so another one has to connect. A frozen tab still
+   * answers the others, but receives nothing from the gateway.
+   */
+  #freeze(): void {
+    this.#lost(new RingsetError('UNREACHABLE', 'the page is frozen'))
+    this.#lock.release()
+  }
+
+  /** This tab has lost its connection. */
+  #lost(error: RingsetError = new RingsetError('UNREACHABLE')): void {
+    const events = this.#own
+    this.#own = undefined
+    this.#disconnect(error)
+    events?.onClose(error)
+  }
+
+  /** Ends the connection to the gateway, and thereby those of the other tabs. */
+  #disconnect({ code, message: text }: RingsetError = new RingsetError('UNREACHABLE')): void {
+    this.#gateway?.close()
+    this.#gateway = undefined
+    this.#welcome = undefined
+    if (this.#lock.held && this.#tabs.size > 0)
+      this.#post({ to: undefined, closed: { code, text } })
+    this.#tabs.clear()
+    this.#watched.clear()
+  }
+
+  #lockChanged(held: boolean): void {
+    // Other tabs may still wait for the previous one.
+    if (held) {
+      this.#post({ to: undefined, closed: { code: 'UNREACHABLE', text: 'closed' } })
+      this.#known.add('previous')
+    }
+    this.#lost(new RingsetError('UNREACHABLE', 'another tab was connected'))
+  }
+
+  /** A packet from the gateway. */
+  #received(packet: Packet, events: DialEvents): void {
+    const { kind, bootId } = packet
+    if (kind === 'CONNECTED') this.#welcome = packet
+    const isOwn = bootId === 0 || bootId === this.#bootId
+    const isForOthers = !isOwn || (bootId === 0 && !ofConnection.has(kind))
+    if (isForOthers && this.#tabs.size > 0) this.#post({ to: undefined, packet })
+    if (kind === 'KICK') this.#kicked(packet, events)
+    else if (isOwn) events.onPacket(packet)
+  }
+
+  /**
+   * The gateway ends this connection, because another one has replaced it. That may be the one of a
+   * tab that took the lock while this one did not respond.
+   */
+  #kicked(packet: Packet, events: DialEvents): void {
+    this.#own = undefined
+    setTimeout(() => {
+      if (this.#lock.held) events.onPacket(packet)
+      else events.onClose(new RingsetError('UNREACHABLE', 'another tab is connected'))
+    }, releaseMs)
+  }
+
+  /** Another tab has sent a packet or wants to connect. */
+  #requested({ from, packet, left }: Request): void {
+    if (!this.#lock.held) return
+    if (left) {
+      this.#tabs.delete(from)
+      this.#watched.delete(from)
+    } else if (packet === undefined) {
+      this.#tabs.add(from)
+      this.#known.add(from)
+      this.#post({ to: from })
+    } else if (packet.kind === 'CONNECT') {
+      if (this.#welcome !== undefined) this.#post({ to: from, packet: this.#welcome })
+    } else if (packet.kind === 'PING') {
+      // The gateway expects heartbeats at the interval of this tab. Pages without messages, which
+      // move a device to the newest ones, would reach all tabs.
+      const payload = { ...packet.payload, intervalMs: this.#intervalMs, fromNewest: false }
+      this.#gateway?.send({ ...packet, payload })
+    } else if (packet.kind !== 'BYE') this.#gateway?.send(this.#withAllWatched(from, packet))
+  }
+
+  /** The connection has one list of watched users, so WATCH of a tab gets those of all tabs. */
+  #withAllWatched(tab: string, packet: Packet): Packet {
+    if (packet.kind !== 'WATCH') return packet
+    const { uids } = packet.payload
+    this.#watched.set(tab, uids)
+    const all = new Set([...uids, ...[...this.#watched.values()].flat()])
+    return { ...packet, payload: { uids: [...all].slice(0, hardLimits.watchedUsers) } }
+  }
+
+  /** Connects through the tab that holds the lock. */
+  #join(): void {
+    this.#post({ from: this.id })
+    clearTimeout(this.#silence)
+    this.#silence = setTimeout(() => {
+      if (document.visibilityState === 'visible') this.#lock.steal()
+      else this.#join()
+    }, silentMs)
+  }
+
+  /** The tab with the connection has sent something. */
+  #noticed({ packet, closed, all = false }: Notice): void {
+    const events = this.#own
+    if ((this.#lock.held && !all) || events === undefined) return
+    clearTimeout(this.#silence)
+    if (closed !== undefined) this.#lost(new RingsetError(closed.code, closed.text))
+    else if (packet === undefined) {
+      events.onOpen({ send: sent => this.#send(sent), close: () => this.#leave() })
+    } else if (packet.bootId === 0 || packet.bootId === this.#bootId) events.onPacket(packet)
+  }
+
+  #post(message: Request | Notice): void {
+    this.#channel.postMessage(message)
+  }
+}

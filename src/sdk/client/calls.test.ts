@@ -1,0 +1,24 @@
+import { expect, it } from 'vitest'
+import { RingsetError } from '../../base/errors.ts'
+import { type Packet, packet } from '../../protocol/packets/packet.ts'
+import { Calls } from './calls.ts'
+
+it('retries when the rate limit permits it, unless the deadline is earlier', () => {
+  const asked: Packet[] = []
+  const results: unknown[] = []
+  const calls = new Calls(request => asked.push(request))
+  const range = { session: 's', from: 1, limit: 5 }
+  const request = packet('HISTORY', range, { bootId: 1, sequence: 3 })
+  const limited = new RingsetError('RATE_LIMITED')
+  calls.add(request, 5_000, result => results.push(result))
+  calls.refused(0, 3, limited, 1_000)
+  calls.tick(900, true)
+  calls.tick(1_000, false)
+  expect(asked).toEqual([])
+  calls.tick(1_100, true)
+  calls.tick(1_200, true)
+  expect(asked).toEqual([request])
+  calls.refused(1_200, 3, limited, 10_000)
+  expect(results).toEqual([limited])
+  expect(calls.size).toBe(0)
+})

@@ -1,0 +1,80 @@
+import { RingsetError } from '../../base/errors.ts'
+import type { KindName, PayloadOf } from '../../protocol/packets/kinds.ts'
+import type { Packet } from '../../protocol/packets/packet.ts'
+
+/** Requests whose answer has the suffix `_OK`. */
+export type CallKind = {
+  [K in KindName]: `${K}_OK` extends KindName ? K : never
+}[KindName]
+export type CallResult<K extends CallKind> = PayloadOf<Extract<`${K}_OK`, KindName>> | RingsetError
+
+interface Call {
+  readonly request: Packet
+  readonly deadlineAtMs: number
+  /** Earliest time of the next attempt after RATE_LIMITED. */
+  againAtMs: number
+  readonly onDone: (result: never) => void
+}
+
+/** Requests without a response. Each one ends exactly once, at its deadline at the latest. */
+export class Calls {
+  readonly #ask: (request: Packet) => void
+  readonly #calls = new Map<number, Call>()
+
+  /**
+   * @param ask sends a request. It is called again for each new connection and after RATE_LIMITED.
+   */
+  constructor(ask: (request: Packet) => void) {
+    this.#ask = ask
+  }
+
+  get size(): number {
+    return this.#calls.size
+  }
+
+  add<K extends CallKind>(
+    request: Packet<K>,
+    deadlineAtMs: number,
+    onDone: (result: CallResult<K>) => void
+  ): void {
+    const againAtMs = Number.POSITIVE_INFINITY
+    this.#calls.set(request.sequence, { request, deadlineAtMs, againAtMs, onDone })
+  }
+
+  /** An answer, or the error that ends the call. Unknown sequences have no effect. */
+  done(sequence: number, result: unknown): void {
+    const call = this.#calls.get(sequence)
+    if (call === undefined) return
+    this.#calls.delete(sequence)
+    call.onDone(result as never)
+  }
+
+  refused(nowMs: number, sequence: number, error: RingsetError, retryAfterMs: number): void {
+    const call = this.#calls.get(sequence)
+    const againAtMs = nowMs + retryAfterMs
+    const waits = error.code === 'RATE_LIMITED' && againAtMs < (call?.deadlineAtMs ?? 0)
+    if (waits) call!.againAtMs = againAtMs
+    else this.done(sequence, error)
+  }
+
+  connected(): void {
+    for (const call of this.#calls.values()) this.#repeat(call)
+  }
+
+  /** @param connected whether requests can be sent */
+  tick(nowMs: number, connected: boolean): void {
+    for (const [sequence, call] of this.#calls) {
+      if (nowMs >= call.deadlineAtMs) this.done(sequence, new RingsetError('TIMEOUT'))
+      else if (connected && nowMs >= call.againAtMs) this.#repeat(call)
+    }
+  }
+
+  cancelAll(error: RingsetError): void {
+    for (const sequence of [...this.#calls.keys()]) this.done(sequence, error)
+  }
+
+  #repeat(call: Call): void {
+    call.againAtMs = Number.POSITIVE_INFINITY
+    this.#ask(call.request)
+  }
+}

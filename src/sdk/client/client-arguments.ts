@@ -1,0 +1,151 @@
+import { RingsetError } from '../../base/errors.ts'
+import { checkContent } from '../../protocol/content.ts'
+import { deviceClasses } from '../../protocol/device-class.ts'
+import type { PayloadOf } from '../../protocol/packets/kinds.ts'
+import { hardLimits } from '../../protocol/packets/layouts.ts'
+import { p2pSession } from '../../protocol/session.ts'
+import type { ClientOptions, TokenSource } from './api.ts'
+import * as rules from './arguments.ts'
+import { sentTypes, typeOf } from './message-types.ts'
+import type { Platform } from './platform.ts'
+import type { ClientStore } from './store/store.ts'
+
+const { fields, integer, invalid, oneOf, optional, text } = rules
+const tokenBytes = 1_024
+const credentialBytes = 8_192
+const nameBytes = 1_024
+// biome-ignore lint/suspicious/noControlCharactersInRegex: the pattern rejects control characters.
+const controlCharacters = /[\u0000-\u001f\u007f-\u009f]/
+
+const tokenOf = (limitBytes: number): rules.Rule<TokenSource> => {
+  return (value, name) =>
+    typeof value === 'function' ? (value as TokenSource) : text(limitBytes)(value, name)
+}
+
+const deviceId: rules.Rule<string> = (value, name) => {
+  const given = text(hardLimits.deviceIdBytes)(value, name)
+  if (controlCharacters.test(given)) throw invalid(name, 'without control characters', value)
+  return given
+}
+
+const ownStore = rules.instance<ClientStore>('load', 'save', 'clear') as rules.Rule<ClientStore>
+const store: rules.Rule<string | false | ClientStore> = (value, name) => {
+  if (value === false) return value
+  return typeof value === 'string' ? text(nameBytes)(value, name) : ownStore(value, name)
+}
+
+const entryUrl = rules.parsed('the URL of an entry point, such as https://host:port', url => {
+  if (!/^https?:$/.test(new URL(url).protocol)) throw new Error('not HTTP')
+})
+
+const optionFields = (platform: Platform) =>
+  fields({
+    user: optional(text(nameBytes)),
+    password: optional(text(nameBytes)),
+    credential: optional(tokenOf(credentialBytes)),
+    uid: optional(rules.uid),
+    token: optional(tokenOf(tokenBytes)),
+    entry: optional(entryUrl),
+    addresses: optional(rules.addresses(platform.addressForm, platform.checkAddress), []),
+    class: optional(oneOf(deviceClasses), platform.class),
+    deviceId: optional(deviceId),
+    store: optional(store),
+    keepUnsent: optional(rules.flag, platform.keepUnsent),
+    startAt: optional(oneOf(['oldest', 'newest'] as const), platform.startAt),
+    log: optional(rules.log, platform.log)
+  })
+
+export type CheckedOptions = ReturnType<ReturnType<typeof optionFields>>
+
+/** Throws INVALID_ARGUMENT, BAD_UID. */
+export function clientOptions(given: ClientOptions, platform: Platform): CheckedOptions {
+  const checked = optionFields(platform)(given, 'options')
+  const { user, uid, token: ownToken, addresses } = checked
+  const entry = checked.entry ?? (addresses.length === 0 ? platform.entry : undefined)
+  if ((user === undefined) === (uid === undefined)) {
+    const given = user === undefined ? 'neither' : 'both'
+    const message = `options must have either \`user\`, or \`uid\` and \`token\`, not ${given}`
+    throw new RingsetError('INVALID_ARGUMENT', message, { argument: 'options.user' })
+  }
+  if ((uid === undefined) !== (ownToken === undefined)) {
+    throw invalid('options.token', 'given together with `uid`', undefined)
+  }
+  if (entry === undefined && (user !== undefined || addresses.length === 0)) {
+    throw invalid('options.entry', 'the URL of an entry point', undefined)
+  }
+  return { ...checked, entry }
+}
+
+const callFields = { signal: optional(rules.signal), timeoutMs: optional(rules.durationMs) }
+export const callOptions = fields(callFields)
+
+const sendFields = fields({
+  ...callFields,
+  key: optional(rules.key),
+  type: optional(oneOf(sentTypes))
+})
+
+const noOptions = sendFields({}, 'send.options')
+
+/**
+ * The checked arguments of `send`. Also throws BAD_PACKET when the body of a text message is not
+ * valid UTF-8.
+ * @param uid of the sender.
+ */
+export function sendArguments(uid: string, recipient: unknown, body: unknown, options: unknown) {
+  const { to, session } = (recipient ?? {}) as { readonly to?: unknown; readonly session?: unknown }
+  if ((to === undefined) === (session === undefined)) {
+    throw invalid('send.to', '{ to: uid } or { session }', recipient)
+  }
+  const checked = options === undefined ? noOptions : sendFields(options, 'send.options')
+  const { key, signal, timeoutMs } = checked
+  const type = typeOf(checked.type, body)
+  const bytes = rules.body(body, 'send.body')
+  checkContent(type, bytes)
+  const place =
+    session === undefined
+      ? p2pSession(signedIn(uid), rules.uid(to, 'send.to.to'))
+      : rules.session(session, 'send.to.session')
+  return { key, signal, timeoutMs, session: place, type, body: bytes }
+}
+
+/** Throws NOT_CONNECTED while the uid is unknown, before the first sign-in with `user`. */
+function signedIn(uid: string): string {
+  if (uid === '') throw new RingsetError('NOT_CONNECTED')
+  return uid
+}
+
+const limit = optional(integer(1, 1_000), 100)
+const msgid = integer(0)
+const rangeFields = fields({
+  newest: optional(integer(1, 1_000)),
+  before: optional(msgid),
+  from: optional(msgid),
+  limit
+})
+
+export const conversationRange = fields({
+  limit: optional(integer(1, 200), 50),
+  after: optional(text(hardLimits.sessionBytes + 20), '')
+})
+
+/** The checked range of `history`. `before` is infinite for the newest messages. */
+export function historyRange(range: unknown) {
+  const { newest, before, from, limit: count } = rangeFields(range, 'history.range')
+  if ([newest, before, from].filter(given => given !== undefined).length > 1) {
+    throw invalid('history.range', 'one of `newest`, `before` and `from`', range)
+  }
+  if (from !== undefined) return { from, limit: count }
+  return { before: before ?? Number.MAX_SAFE_INTEGER, limit: newest ?? count }
+}
+
+export const watchedUsers = rules.list(rules.uid, 0, hardLimits.watchedUsers)
+
+/** The arguments of `sendSignal`. Throws INVALID_ARGUMENT, BAD_SESSION. */
+export function signalArguments(uid: string, session: unknown, name: unknown): PayloadOf<'SIGNAL'> {
+  return {
+    uid,
+    session: rules.session(session, 'sendSignal.session'),
+    name: text(hardLimits.signalNameBytes)(name, 'sendSignal.name')
+  }
+}

@@ -1,0 +1,387 @@
+import { errorCodeOf } from '../../base/error-codes/error-codes.ts'
+import { RingsetError } from '../../base/errors.ts'
+import type { PayloadOf } from '../../protocol/packets/kinds.ts'
+import { type Packet, packet, priorities } from '../../protocol/packets/packet.ts'
+import { type CallKind, type CallResult, Calls } from './calls.ts'
+import type { AddressBook } from './connection/address-book.ts'
+import { connectError, isFinal, kickError, refusedTokens } from './connection/final-errors.ts'
+import { ReconnectDelay } from './connection/reconnect-delay.ts'
+import { TokenRenewal } from './connection/token-renewal.ts'
+import type { ClientLink, ClientState, CoreEnv, CoreOptions } from './core-env.ts'
+import { CatchUp } from './receiving/catch-up.ts'
+import type { Inbox } from './receiving/inbox.ts'
+import type { Outbox, Outgoing } from './sending/outbox.ts'
+
+const sdkVersion = '1'
+const connectTimeoutMs = 8_000
+/** An older attempt may wait for a network that is gone. */
+const freshMs = 1_000
+const redirectsAtOnce = 3
+const acksPerPacket = 1_000
+/**
+ * Received messages are acknowledged together after this time, or with the next message that is
+ * sent. The gateway repeats them after a second.
+ */
+const ackDelayMs = 200
+const maxCalls = 1_000
+
+/**
+ * The state machine of one client: connects, reconnects, and moves messages between outbox,
+ * connection and inbox. Synchronous: driven by its connection, its owner, and `tick` every ~100 ms.
+ */
+export class ClientCore {
+  readonly #env: CoreEnv
+  readonly #options: CoreOptions
+  readonly #book: AddressBook
+  readonly #inbox: Inbox
+  readonly #outbox: Outbox
+  readonly #catchUp: CatchUp
+  readonly #renewal: TokenRenewal
+  readonly #bootId: number
+  readonly #calls = new Calls(request => this.#ask(request))
+  #state: ClientState = 'waiting'
+  #link: ClientLink | undefined
+  /** The last address that was tried. */
+  #address: string | undefined
+  /** Distinguishes the events of the present attempt from those of earlier ones. */
+  #attempt = 0
+  #startedAtMs = 0
+  readonly #delay: ReconnectDelay
+  #redirects = 0
+  #tokenRefused = false
+  #wasConnected = false
+  #connSeq: number
+  #sequence = 0
+  #ticksRarely = false
+  /** When received messages are acknowledged. */
+  #ackAtMs = Number.POSITIVE_INFINITY
+  /** Deadline of the present state: end of an attempt, of a pause or of the farewell. */
+  #dueAtMs = Number.POSITIVE_INFINITY
+
+  constructor(env: CoreEnv, options: CoreOptions, book: AddressBook, inbox: Inbox, outbox: Outbox) {
+    this.#env = env
+    this.#options = options
+    this.#book = book
+    this.#inbox = inbox
+    this.#outbox = outbox
+    this.#bootId = env.random.id48()
+    this.#delay = new ReconnectDelay(env.random)
+    this.#connSeq = options.connSeq
+    this.#renewal = new TokenRenewal(env, request => this.#post(request))
+    this.#catchUp = new CatchUp(env, inbox, ping => this.#post(packet('PING', ping)))
+  }
+
+  get state(): ClientState {
+    return this.#state
+  }
+
+  /** Address of the gateway, while connected. */
+  get address(): string | undefined {
+    return this.#state === 'connected' ? this.#address : undefined
+  }
+
+  get connSeq(): number {
+    return this.#connSeq
+  }
+
+  start(): void {
+    if (this.#state === 'waiting') this.#connect()
+  }
+
+  /** A message was added to the outbox. */
+  pump(): void {
+    if (this.#state !== 'connected') return
+    this.#outbox.pump(this.#env.nowMs(), this.#nextSequence, this.#sendOne)
+  }
+
+  /**
+   * Sends a request, and repeats it on further connections until it is answered. Returns a function
+   * that ends it with the given error.
+   */
+  request<K extends CallKind>(
+    kind: K,
+    payload: PayloadOf<K>,
+    deadlineMs: number,
+    onDone: (result: CallResult<K>) => void
+  ): (error: RingsetError) => void {
+    if (this.#isOver() || this.#calls.size >= maxCalls) {
+      onDone(new RingsetError(this.#isOver() ? 'CANCELLED' : 'OVERLOADED'))
+      return () => {}
+    }
+    const sequence = ++this.#sequence
+    const request = packet(kind, payload, { bootId: this.#bootId, sequence })
+    this.#calls.add(request, this.#env.nowMs() + deadlineMs, onDone)
+    if (this.#state === 'connected') this.#ask(request)
+    return error => this.#calls.done(sequence, error)
+  }
+
+  /** Sends a signal if the client is connected. */
+  signal(signal: PayloadOf<'SIGNAL'>): void {
+    if (this.#state !== 'connected') return
+    this.#post(packet('SIGNAL', signal, { priority: priorities.low }))
+  }
+
+  tick(): void {
+    const now = this.#env.nowMs()
+    const due = now >= this.#dueAtMs
+    if (due && this.#state === 'waiting') this.#connect()
+    else if (due && this.#state === 'connecting') {
+      this.#lost(new RingsetError('TIMEOUT', 'the gateway did not respond in time'))
+    } else if (due && this.#state === 'connected') {
+      this.#drop()
+      this.#connect()
+    }
+    if (this.#outbox.tick(now)) this.pump()
+    if (this.#state === 'connected') {
+      this.#delay.tick(now)
+      this.#renewal.tick(now)
+      if (this.#inbox.hasAcks) this.#ackAtMs = Math.min(this.#ackAtMs, now + ackDelayMs)
+      if (now >= this.#ackAtMs) this.#acknowledge()
+      if (!this.#catchUp.tick(now)) this.#lost(new RingsetError('IDLE_TIMEOUT'))
+    }
+    this.#calls.tick(now, this.#state === 'connected')
+  }
+
+  /**
+   * The application was suspended or the network has changed: the connection may have been lost
+   * without a notice.
+   */
+  wake(): void {
+    const nowMs = this.#env.nowMs()
+    if (this.#state === 'connected') this.#catchUp.probe(nowMs)
+    else if (this.#state === 'connecting' && nowMs < this.#startedAtMs + freshMs) return
+    else if (!this.#isOver()) {
+      this.#drop()
+      this.#connect()
+    }
+  }
+
+  /** @param rarely `tick` is called only once a minute. */
+  ticksRarely(rarely: boolean): void {
+    this.#ticksRarely = rarely
+    this.#catchUp.ticksRarely(this.#env.nowMs(), rarely)
+  }
+
+  close(): void {
+    if (this.#state === 'connected') this.#link?.send(packet('BYE', {}))
+    this.#end('closed', new RingsetError('CANCELLED', 'the client was closed'))
+  }
+
+  #connect(): void {
+    this.#delay.started()
+    const attempt = ++this.#attempt
+    this.#startedAtMs = this.#env.nowMs()
+    this.#dueAtMs = this.#startedAtMs + connectTimeoutMs
+    this.#enter('connecting', undefined)
+    this.#env.token(token => {
+      if (attempt !== this.#attempt || this.#state !== 'connecting') return
+      if (token instanceof RingsetError) this.#lost(token)
+      else this.#dial(attempt, token)
+    }, this.#tokenRefused)
+  }
+
+  #dial(attempt: number, token: string): void {
+    const current = (): boolean => attempt === this.#attempt
+    this.#address = this.#book.next()
+    this.#env.dial(this.#address, {
+      onOpen: link => {
+        if (!current()) {
+          link.close()
+          return
+        }
+        this.#link = link
+        this.#address = link.address ?? this.#address
+        this.#connSeq = Math.max(this.#connSeq + 1, Math.floor(this.#env.wallMs()))
+        const { deviceId, class: deviceClass } = this.#options
+        const connSeq = this.#connSeq
+        link.send(packet('CONNECT', { token, deviceId, class: deviceClass, sdkVersion, connSeq }))
+      },
+      onPacket: received => {
+        if (current()) this.#onPacket(received)
+      },
+      onClose: error => {
+        if (current()) this.#lost(error ?? new RingsetError('UNREACHABLE'))
+      }
+    })
+  }
+
+  #onPacket(received: Packet): void {
+    const now = this.#env.nowMs()
+    this.#catchUp.heard(now)
+    switch (received.kind) {
+      case 'ACK':
+        this.#outbox.acked(received.sequence, received.payload)
+        this.pump()
+        break
+      case 'PUSH':
+        this.#catchUp.pushed(now, this.#inbox.acceptAll(received.payload.pages))
+        // The next tick may be a minute away, and the sender waits for the receipt.
+        if (this.#ticksRarely) this.#acknowledge()
+        break
+      case 'PONG':
+        this.#catchUp.pong(now, received.sequence, received.payload.more)
+        break
+      case 'ERROR':
+        this.#onError(now, received)
+        break
+      case 'CONNECTED':
+        if (this.#state === 'connecting') this.#connected(received.payload)
+        break
+      case 'GATEWAYS':
+        this.#book.learn(received.payload.addresses)
+        break
+      case 'TOKEN_EXPIRES':
+        if (this.#options.freshTokens) this.#renewal.asked()
+        break
+      case 'REDIRECT':
+        this.#redirected(received.payload.addresses)
+        break
+      case 'KICK':
+        this.#kicked(received.payload)
+        break
+      case 'RECONNECT':
+        this.#leave(received.payload)
+        break
+      default:
+        if (received.bootId === this.#bootId) {
+          this.#calls.done(received.sequence, received.payload)
+        } else this.#env.onNotice?.(received)
+    }
+  }
+
+  #onError(now: number, received: Packet<'ERROR'>): void {
+    const { code: number, text, retryAfterMs } = received.payload
+    const { sequence, bootId } = received
+    const code = errorCodeOf(number)
+    if (bootId !== this.#bootId) {
+      // A connection error, not a response. A connected client then waits for the close.
+      if (this.#state === 'connecting') this.#lost(new RingsetError(code, text))
+      return
+    }
+    if (this.#outbox.refused(now, sequence, code, text, retryAfterMs)) this.pump()
+    else if (this.#renewal.refused(sequence, retryAfterMs)) return
+    else if (!this.#catchUp.refused(now, sequence, retryAfterMs)) {
+      const error = new RingsetError(code, text, { retryAfterMs })
+      this.#calls.refused(now, sequence, error, retryAfterMs)
+    }
+  }
+
+  /**
+   * A client that was never connected replaces the connection of an earlier run: its connSeq is
+   * lower only because the clock was set back.
+   */
+  #kicked(kick: PayloadOf<'KICK'>): void {
+    const { connSeq } = kick
+    const error = kickError(kick)
+    if (connSeq === 0 || this.#wasConnected) {
+      this.#end('kicked', error)
+      return
+    }
+    this.#connSeq = Math.max(this.#connSeq, connSeq)
+    this.#drop()
+    this.#wait(error)
+  }
+
+  #connected(welcome: PayloadOf<'CONNECTED'>): void {
+    this.#wasConnected = true
+    this.#delay.connected(this.#env.nowMs(), welcome.reconnectMs)
+    const start = this.#env.onCluster?.(welcome.clusterId)
+    if (start !== undefined) this.#catchUp.restart(start.onStarted)
+    this.#redirects = 0
+    this.#tokenRefused = false
+    this.#dueAtMs = Number.POSITIVE_INFINITY
+    this.#book.connected()
+    this.#enter('connected', undefined)
+    const { heartbeatMinMs, heartbeatMaxMs, bodyLimitBytes } = welcome
+    this.#catchUp.connected(this.#env.nowMs(), heartbeatMinMs, heartbeatMaxMs, bodyLimitBytes)
+    this.#outbox.reconnected(bodyLimitBytes)
+    this.pump()
+    this.#calls.connected()
+  }
+
+  #redirected(addresses: readonly string[]): void {
+    this.#book.redirected(addresses)
+    this.#drop()
+    if (addresses.length === 0) {
+      this.#wait(new RingsetError('SET_UNAVAILABLE', "no gateway of the user's set is running"))
+    } else if (++this.#redirects <= redirectsAtOnce) this.#connect()
+    else this.#wait(new RingsetError('MOVED', 'too many redirects'))
+  }
+
+  #leave({ withinMs, addresses }: PayloadOf<'RECONNECT'>): void {
+    this.#book.redirected(addresses)
+    const delayMs = this.#delay.leave(withinMs)
+    if (this.#state === 'connected') this.#dueAtMs = this.#env.nowMs() + delayMs
+  }
+
+  /** The attempt has failed or the connection has ended. */
+  #lost(error: RingsetError): void {
+    this.#drop()
+    if (this.#isOver()) return
+    this.#tokenRefused = refusedTokens.has(error.code)
+    const refused = this.#tokenRefused && !this.#options.freshTokens
+    const cause = this.#state === 'connecting' ? connectError(error, this.#address) : error
+    if (refused || isFinal(error)) this.#end('failed', cause)
+    else this.#wait(cause)
+  }
+
+  #wait(error: RingsetError): void {
+    this.#dueAtMs = this.#env.nowMs() + this.#delay.nextMs(error)
+    this.#enter('waiting', error)
+  }
+
+  #drop(): void {
+    this.#attempt++
+    this.#link?.close()
+    this.#link = undefined
+    this.#catchUp.disconnected()
+    this.#renewal.disconnected()
+  }
+
+  #end(state: 'kicked' | 'failed' | 'closed', error: RingsetError): void {
+    if (this.#isOver()) return
+    this.#drop()
+    this.#dueAtMs = Number.POSITIVE_INFINITY
+    this.#enter(state, state === 'closed' ? undefined : error)
+    this.#outbox.cancelAll(error)
+    this.#calls.cancelAll(error)
+  }
+
+  #isOver(): boolean {
+    return this.#state === 'kicked' || this.#state === 'failed' || this.#state === 'closed'
+  }
+
+  #enter(state: ClientState, error: RingsetError | undefined): void {
+    if (state === this.#state && error === undefined) return
+    this.#state = state
+    this.#env.onState(state, error)
+  }
+
+  #acknowledge(): void {
+    this.#ackAtMs = Number.POSITIVE_INFINITY
+    const cursors = this.#inbox.takeAcks(acksPerPacket)
+    if (cursors.length > 0) this.#link?.send(packet('PUSH_ACK', { cursors }))
+  }
+
+  /** Sends a request of this client. Returns its sequence, 0 when it was dropped. */
+  #post(request: Packet): number {
+    const sequence = ++this.#sequence
+    request.bootId = this.#bootId
+    request.sequence = sequence
+    return this.#link?.send(request) ? sequence : 0
+  }
+
+  /** Sends a request and monitors that a response arrives. Returns false when it was dropped. */
+  #ask(request: Packet): boolean {
+    this.#catchUp.asked(this.#env.nowMs())
+    return this.#link?.send(request) ?? false
+  }
+
+  readonly #nextSequence = (): number => ++this.#sequence
+
+  readonly #sendOne = ({ clientMsgId, session, type, body, sequence }: Outgoing): boolean => {
+    const send = { clientMsgId, session, type, body }
+    this.#acknowledge()
+    return this.#ask(packet('SEND', send, { bootId: this.#bootId, sequence }))
+  }
+}

@@ -1,0 +1,28 @@
+import { RingsetError } from '../../base/errors.ts'
+
+/**
+ * The result of a request that was not sent, or certainly had no effect, when its client ended with
+ * `error`.
+ */
+export function notSent(error: RingsetError): RingsetError {
+  if (error.outcome === 'not-done') return error
+  return new RingsetError('CLIENT_CLOSED', error.message, { reason: error.code }, error)
+}
+
+/** The error of `connect` after its timeout. */
+export function connectTimeout(last: RingsetError | undefined): RingsetError {
+  if (last?.code === 'NO_ENTRY_POINT') return last
+  const reason = last?.message ?? 'no response'
+  return new RingsetError('NO_GATEWAY', `could not connect: ${reason}`, {}, last)
+}
+
+/** The error of a call whose `signal` was aborted. */
+export function aborted(signal: AbortSignal): RingsetError {
+  return new RingsetError('CANCELLED', 'the call was aborted', {}, signal.reason)
+}
+
+export function asRingsetError(error: unknown): RingsetError {
+  return error instanceof RingsetError
+    ? error
+    : new RingsetError('UNREACHABLE', undefined, {}, error)
+}

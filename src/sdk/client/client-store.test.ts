@@ -1,0 +1,350 @@
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { GatewayBench, type GatewayClientOptions } from '../../../test/support/gateway-bench.ts'
+import { until } from '../../../test/support/until.ts'
+import { silentLog } from '../../base/ports.ts'
+import { packet } from '../../protocol/packets/packet.ts'
+import { p2pSession } from '../../protocol/session.ts'
+import type { BasicClient } from './api.ts'
+import { type ClientStore, MemoryStore } from './store/store.ts'
+
+const session = p2pSession('ann', 'bob')
+
+describe('a client with a store', () => {
+  const bench = new GatewayBench()
+  const make = (options?: GatewayClientOptions): BasicClient => bench.make(options)
+
+  it('starts at the newest messages once, also after interrupted starts', async () => {
+    const got: string[] = []
+    const run = (store: ClientStore): BasicClient => {
+      const client = make({ store, startAt: 'newest' })
+      client.on('message', ({ text }) => got.push(text))
+      return client
+    }
+    const other = make()
+    await other.connect()
+    await other.send({ to: 'bob' }, 'old')
+    const store = new MemoryStore()
+    bench.gateway.silentPings = 1
+    await expect(run(store).connect({ timeoutMs: 500 })).rejects.toMatchObject({
+      code: 'NO_GATEWAY'
+    })
+    await other.send({ to: 'bob' }, 'also old')
+    const killed = run(store)
+    await killed.connect()
+    // A later run has only the state that was saved until now.
+    const restored = new MemoryStore()
+    await restored.save(await store.load())
+    await killed.close()
+    await other.send({ to: 'bob' }, 'new')
+    await run(restored).connect()
+    await until('the new message', () => got.length > 0)
+    expect(got).toEqual(['new'])
+  })
+
+  it('starts a user without sessions only once', async () => {
+    const store = new MemoryStore()
+    const first = make({ store, startAt: 'newest' })
+    await first.connect()
+    await first.close()
+    const sender = make()
+    await sender.connect()
+    await sender.send({ to: 'bob' }, 'new')
+    const second = make({ store, startAt: 'newest' })
+    const got: string[] = []
+    second.on('message', ({ text }) => got.push(text))
+    await second.connect()
+    await until('the message', () => got.length > 0)
+    expect(got).toEqual(['new'])
+  })
+
+  it('continues from its store, with new ids and the same device', async () => {
+    const store = new MemoryStore()
+    const first = make({ store })
+    const got: number[] = []
+    const listen = ({ msgid }: { readonly msgid: number }): void => {
+      got.push(msgid)
+    }
+    first.on('message', listen)
+    await first.connect()
+    await first.send({ to: 'bob' }, 'a')
+    await until('a', () => got.length === 1)
+    await first.close()
+    for (const call of [first.send({ to: 'bob' }, 'x'), first.history(session), first.connect()]) {
+      await expect(call).rejects.toMatchObject({ code: 'CLIENT_CLOSED', outcome: 'not-done' })
+    }
+    const second = make({ store })
+    second.on('message', listen)
+    await second.connect()
+    await second.send({ to: 'bob' }, 'b')
+    await until('b', () => got.length === 2)
+    expect(got).toEqual([1, 2])
+    expect(second.deviceId).toBe(first.deviceId)
+    const [a, b] = bench.gateway.timeline
+    expect(b!.clientMsgId).toBeGreaterThan(a!.clientMsgId)
+  })
+
+  it('starts anew when the cluster was deleted and created again', async () => {
+    for (const startAt of ['oldest', 'newest'] as const) {
+      const store = new MemoryStore()
+      const warnings: string[] = []
+      const got: string[] = []
+      const run = async (): Promise<BasicClient> => {
+        const log = { ...silentLog, warn: (event: string) => warnings.push(event) }
+        const client = make({ store, startAt, log })
+        client.on('message', ({ text }) => got.push(text))
+        client.on('reset', () => got.push('reset'))
+        await client.connect()
+        return client
+      }
+      const first = await run()
+      for (const text of ['a', 'b', 'c']) bench.gateway.say('bob', text)
+      await until('all messages', () => got.length === 3)
+      await first.close()
+
+      bench.gateway.timeline.length = 0
+      bench.gateway.clusterId++
+      bench.gateway.say('bob', 'before')
+      const second = await run()
+      bench.gateway.say('bob', 'after')
+      await until('the new message', () => got.includes('after'))
+      await second.close()
+      const third = await run()
+      bench.gateway.say('bob', 'last')
+      await until('the last message', () => got.includes('last'))
+      await third.close()
+      const anew = startAt === 'oldest' ? ['before', 'after'] : ['after']
+      expect(got).toEqual(['a', 'b', 'c', 'reset', ...anew, 'last'])
+      expect(warnings).toEqual(['client_cluster_replaced'])
+      bench.gateway.timeline.length = 0
+    }
+  })
+
+  it('rejects the store of another user without changing it', async () => {
+    const store = new MemoryStore()
+    const first = make({ store })
+    await first.connect()
+    await first.send({ to: 'bob' }, 'a')
+    await first.close()
+    const before = await store.load()
+    const other = make({ uid: 'bob', store })
+    const refused = expect(other.connect()).rejects
+    await refused.toMatchObject({
+      code: 'INVALID_ARGUMENT',
+      message: expect.stringContaining('this store belongs to user ann')
+    })
+    expect(await store.load()).toEqual(before)
+    await make({ store }).connect()
+  })
+
+  it('waits for a running listener, and saves only completed messages', async () => {
+    const store = new MemoryStore()
+    const client = make({ store })
+    let finish = (): void => {}
+    let began = 0
+    client.on('message', () => {
+      began++
+      return new Promise<void>(resolve => {
+        finish = resolve
+      })
+    })
+    await client.connect()
+    await client.send({ to: 'bob' }, 'a')
+    await client.send({ to: 'bob' }, 'b')
+    await until('the first delivery', () => began === 1)
+    const closed = client.close()
+    finish()
+    await closed
+    expect(began).toBe(1)
+    expect((await store.load()).get(`cursor/${session}`)).toBe('1')
+  })
+
+  it('saves messages that were completed after it was kicked', async () => {
+    const store = new MemoryStore()
+    const client = make({ store })
+    const finish: (() => void)[] = []
+    client.on('message', () => new Promise<void>(resolve => finish.push(resolve)))
+    await client.connect()
+    await client.send({ to: 'bob' }, 'a')
+    await client.send({ to: 'bob' }, 'b')
+    await until('the first delivery', () => finish.length === 1)
+    const kick = packet('KICK', { reason: 'kicked', by: undefined, connSeq: 0 })
+    for (const connId of bench.gateway.online) bench.gateway.listener.send(connId, kick)
+    await until('the end', () => client.status.error?.code === 'KICKED')
+    finish[0]!()
+    await until('the second delivery', () => finish.length === 2)
+    finish[1]!()
+    await client.close()
+    expect((await store.load()).get(`cursor/${session}`)).toBe('2')
+  })
+
+  it('yields messages to a loop, which acknowledges them', async () => {
+    const store = new MemoryStore()
+    const client = make({ store })
+    await client.connect()
+    for (const text of ['a', 'b', 'c']) await client.send({ to: 'bob' }, text)
+    const got: string[] = []
+    for await (const message of client.messages()) {
+      got.push(message.text)
+      if (got.length === 3) break
+      message.ack()
+    }
+    await client.close()
+    expect(got).toEqual(['a', 'b', 'c'])
+    expect((await store.load()).get(`cursor/${session}`)).toBe('2')
+  })
+
+  it('ends a loop with the reason when the client cannot continue', async () => {
+    const warnings: string[] = []
+    const log = { ...silentLog, warn: (event: string) => warnings.push(event) }
+    const client = make({ log })
+    await client.connect()
+    const ended = expect(client.messages().next()).rejects.toMatchObject({ code: 'KICKED' })
+    const kick = packet('KICK', { reason: 'kicked', by: undefined, connSeq: 0 })
+    for (const connId of bench.gateway.online) bench.gateway.listener.send(connId, kick)
+    await ended
+    await expect(client.messages().next()).rejects.toMatchObject({ code: 'KICKED' })
+    expect(warnings).toEqual(['client_closed'])
+  })
+
+  it('ends loops without an error after `close`, also new ones', async () => {
+    const client = make()
+    await client.connect()
+    const ended = client.messages().next()
+    await client.close()
+    expect(await ended).toEqual({ value: undefined, done: true })
+    expect(await client.messages().next()).toEqual({ value: undefined, done: true })
+  })
+
+  it('keeps unsent messages in its store, and sends them once in the next run', async () => {
+    const store = new MemoryStore()
+    const first = make({ store, keepUnsent: true })
+    const states: string[] = []
+    first.on('outgoing', ({ message, state }) => states.push(`${message.text} ${state}`))
+    await first.connect()
+    bench.gateway.mute = true
+    const unsure = first.send({ to: 'bob' }, 'a')
+    await until('the message', () => bench.gateway.timeline.length === 1)
+    const waiting = first.send({ session }, Uint8Array.of(0, 255))
+    const ends = [unsure, waiting].map(sent =>
+      expect(sent).rejects.toMatchObject({ code: 'CANCELLED' })
+    )
+    await first.close()
+    await Promise.all(ends)
+    expect(states[0]).toBe('a waiting')
+    bench.gateway.mute = false
+    const second = make({ store, keepUnsent: true })
+    const connected = second.connect()
+    await until('both are restored', () => second.outgoing.length === 2)
+    expect(second.outgoing.map(({ type }) => type)).toEqual(['text', 'bytes'])
+    await connected
+    await until('both are sent', () => second.outgoing.length === 0)
+    expect(bench.gateway.timeline.map(({ body }) => [...body])).toEqual([[97], [0, 255]])
+    await second.close()
+    expect([...(await store.load()).keys()].filter(key => key.startsWith('unsent'))).toEqual([])
+  })
+
+  it.each(['memory', 'file'])(
+    'keeps its state when a message is sent before `connect`: %s',
+    async kind => {
+      const folder = await mkdtemp(join(tmpdir(), 'ringset-store-'))
+      onTestFinished(() => rm(folder, { recursive: true }))
+      const memory = new MemoryStore()
+      const store = () => (kind === 'file' ? join(folder, 'device.json') : memory)
+      const first = make({ store: store(), keepUnsent: true })
+      await first.connect()
+      await first.send({ to: 'bob' }, 'a')
+      const { deviceId } = first
+      await first.close()
+      const offline = make({ store: store(), keepUnsent: true })
+      const ended = expect(offline.send({ to: 'bob' }, 'b')).rejects.toThrow('closed')
+      await offline.close()
+      await ended
+      const third = make({ store: store(), keepUnsent: true })
+      const sent = third.send({ to: 'bob' }, 'c')
+      const connected = third.connect()
+      await until('the restored message', () => third.outgoing.length === 2)
+      await Promise.all([connected, sent])
+      await until('both are sent', () => third.outgoing.length === 0)
+      expect(third.deviceId).toBe(deviceId)
+      const texts = bench.gateway.timeline.map(({ body }) => body.toString())
+      expect(texts.sort()).toEqual(['a', 'b', 'c'])
+      await third.close()
+    }
+  )
+
+  it('works with a store whose methods are synchronous', async () => {
+    const saved = new Map<string, string | undefined>()
+    const store = {
+      load: () => undefined,
+      save: (changes: typeof saved) => {
+        for (const [key, value] of changes) saved.set(key, value)
+      },
+      clear: () => saved.clear()
+    } as unknown as ClientStore
+    const client = make({ store })
+    client.on('message', () => {})
+    await client.connect()
+    await client.send({ to: 'bob' }, 'a')
+    await until('the cursor', () => saved.get(`cursor/${session}`) === '1')
+    expect(saved.get('uid')).toBe('ann')
+  })
+
+  it('forgets the user and the unsent messages', async () => {
+    const store = new MemoryStore()
+    const client = make({ store, keepUnsent: true })
+    await client.connect()
+    bench.gateway.mute = true
+    const sent = expect(client.send({ to: 'bob' }, 'a')).rejects.toMatchObject({
+      code: 'CANCELLED'
+    })
+    await client.forget()
+    await sent
+    expect(client.status).toMatchObject({ state: 'closed' })
+    expect(await store.load()).toEqual(new Map())
+  })
+
+  it('survives a failure of its store after the start', async () => {
+    const no = (): never => {
+      throw new Error('no')
+    }
+    const rejects = (): Promise<never> => Promise.reject(new Error('no'))
+    for (const fails of [no, rejects]) {
+      const store = new MemoryStore()
+      const events: string[] = []
+      const log = { ...silentLog, warn: (event: string) => events.push(event) }
+      const client = make({ store, log })
+      await client.connect()
+      const { save } = store
+      Object.assign(store, { save: fails })
+      client.on('message', () => {})
+      await client.send({ to: 'bob' }, 'a')
+      await until('the failure', () => events.includes('client_store_failed'))
+      expect(client.status.state).toBe('connected')
+      Object.assign(store, { save })
+    }
+  })
+
+  it('fails to connect when its store does not respond or returns invalid data', async () => {
+    const never = new Promise<never>(() => {})
+    const stores: [() => unknown, string][] = [
+      [() => never, 'NO_GATEWAY'],
+      [() => ({ cursors: 'none' }), 'CONFIG_INVALID'],
+      [() => new Map([['connSeq', 'x']]), 'STORE_DAMAGED'],
+      [
+        () => {
+          throw new Error('no')
+        },
+        'STORE_FAILED'
+      ]
+    ]
+    for (const [load, code] of stores) {
+      const store = Object.assign(new MemoryStore(), { load }) as ClientStore
+      const client = make({ store })
+      await expect(client.connect({ timeoutMs: 50 })).rejects.toMatchObject({ code })
+      expect(client.status.state).toBe('closed')
+    }
+  })
+})

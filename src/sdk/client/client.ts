@@ -1,0 +1,398 @@
+import { RingsetError } from '../../base/errors.ts'
+import type { Clock } from '../../base/ports.ts'
+import { Prng } from '../../base/prng.ts'
+import type { KnownCluster } from '../../net/clients/client-connection.ts'
+import type { PayloadOf } from '../../protocol/packets/kinds.ts'
+import type * as api from './api.ts'
+import { flag, integer, session as sessionRule } from './arguments.ts'
+import { type CallAnswer, callOn } from './call.ts'
+import type { CallKind } from './calls.ts'
+import {
+  type CheckedOptions,
+  callOptions,
+  clientOptions,
+  historyRange,
+  sendArguments,
+  signalArguments,
+  watchedUsers
+} from './client-arguments.ts'
+import { ClientCore } from './client-core.ts'
+import { aborted, asRingsetError, connectTimeout, notSent } from './client-ended.ts'
+import { AddressBook } from './connection/address-book.ts'
+import { EntryApi } from './connection/entry-api.ts'
+import { replacedBy } from './connection/final-errors.ts'
+import { Outage } from './connection/outage.ts'
+import { SignIn } from './connection/sign-in.ts'
+import { Conversations } from './conversations/conversations.ts'
+import { pageBefore, type ReadPage } from './conversations/page-before.ts'
+import { Presence } from './conversations/presence.ts'
+import type { ClientState, CoreEnv, DialEvents } from './core-env.ts'
+import { Emitter } from './emitter.ts'
+import { firstConnection } from './first-connection.ts'
+import { inTime } from './in-time.ts'
+import { listen } from './listeners.ts'
+import type { Network, Platform } from './platform.ts'
+import type { MessageLoop } from './receiving/message-loop.ts'
+import { historyOf } from './receiving/received-message.ts'
+import { Receiver } from './receiving/receiver.ts'
+import { sendAll } from './sending/send-all.ts'
+import { Sender } from './sending/sender.ts'
+import { shownStates } from './shown-states.ts'
+import { Device } from './store/device.ts'
+import { DeviceStart } from './store/device-start.ts'
+import { SavedState } from './store/saved-state.ts'
+import { clientTicker } from './ticker.ts'
+
+const connectTimeoutMs = 30_000
+/** Time that a failed `connect` waits for its store to close, so that another client can use it. */
+const storeTimeoutMs = 200
+
+/** See `Client`. */
+export class MessengerClient implements api.BasicClient {
+  readonly #options: CheckedOptions
+  readonly #clock: Clock = { nowMs: () => performance.now(), wallMs: () => Date.now() }
+  readonly #random = new Prng(Math.floor(Math.random() * Number.MAX_SAFE_INTEGER))
+  readonly #cluster: KnownCluster = { tag: 0 }
+  readonly #network: Network
+  readonly #saved: SavedState | undefined
+  readonly #book: AddressBook
+  readonly #signIn: SignIn
+  readonly #outage: Outage
+  readonly #device: Device
+  readonly #sender: Sender
+  readonly #receiver: Receiver
+  readonly #events: Emitter<api.ClientEvents>
+  readonly #conversations: Conversations
+  readonly #start: DeviceStart
+  readonly #presence: Presence
+  #core: ClientCore | undefined
+  #connecting: Promise<void> | undefined
+  #status: api.ConnectionStatus = { state: 'connecting', error: undefined }
+  #closed: RingsetError | undefined
+
+  /** Throws INVALID_ARGUMENT, BAD_UID. */
+  constructor(given: api.ClientOptions, platform: Platform) {
+    const options = clientOptions(given, platform)
+    const { user, uid, entry, store, log } = options
+    const owner = `${entry ?? ''} ${user ?? uid}`
+    const clock = this.#clock
+    this.#options = options
+    const place = platform.open(store, owner, log)
+    this.#network = place.network
+    const saved = place.store && new SavedState(place.store, log, clock)
+    this.#saved = saved
+    this.#book = new AddressBook(options.addresses, this.#random)
+    const entryApi = entry === undefined ? undefined : new EntryApi(entry, platform.schemes)
+    const claim = (id: string): void => this.#device.claim(id)
+    this.#signIn = new SignIn({ ...options, entry: entryApi, book: this.#book, clock, claim })
+    this.#outage = new Outage(entryApi, clock)
+    this.#events = new Emitter((event, error) => {
+      log.warn('client_listener_failed', { event, error: `${error}` })
+    })
+    this.#sender = new Sender({
+      clock,
+      log,
+      saved: options.keepUnsent ? saved : undefined,
+      onAdded: () => this.#pump(),
+      onStatus: status => {
+        if (this.#events.hears('outgoing')) this.#events.emit('outgoing', status())
+      }
+    })
+    this.#device = new Device(options, this.#sender.outbox, saved)
+    this.#receiver = new Receiver(log, clock, saved)
+    this.#conversations = new Conversations({
+      uid: () => this.uid,
+      saved,
+      events: this.#events,
+      list: (request, call) => this.#call('CONVERSATIONS', request, call),
+      read: request => this.#call('READ', request, {})
+    })
+    this.#start = new DeviceStart({
+      device: this.#device,
+      receiver: this.#receiver,
+      conversations: this.#conversations,
+      events: this.#events,
+      connSeq: () => this.#core!.connSeq
+    })
+    this.#presence = new Presence({
+      uid: () => this.uid,
+      events: this.#events,
+      show: (request, call) => this.#call('VISIBILITY', request, call)
+    })
+  }
+
+  get uid(): string {
+    return this.#signIn.uid
+  }
+
+  get deviceId(): string {
+    return this.#device.id
+  }
+
+  get status(): api.ConnectionStatus {
+    return this.#status
+  }
+
+  get gateway(): string | undefined {
+    return this.#core?.address
+  }
+
+  get outgoing(): readonly api.OutgoingMessage[] {
+    return this.#sender.outgoing
+  }
+
+  connect(options: api.CallOptions = {}): Promise<void> {
+    const { signal, timeoutMs = connectTimeoutMs } = callOptions(options, 'connect.options')
+    if (this.#closed) return Promise.reject(notSent(this.#closed))
+    if (this.#connecting !== undefined) return this.#connecting
+    const abort = (): void => this.#end(aborted(signal!), aborted(signal!))
+    signal?.addEventListener('abort', abort)
+    const late = (): RingsetError => connectTimeout(this.#status.error)
+    this.#connecting = inTime(this.#connect(), timeoutMs, late)
+      .catch(async error => {
+        const reason = asRingsetError(error)
+        this.#end(reason, reason)
+        await inTime(Promise.resolve(this.#saved?.close()), storeTimeoutMs).catch(() => {})
+        throw error
+      })
+      .finally(() => signal?.removeEventListener('abort', abort))
+    return this.#connecting
+  }
+
+  reconnect(): void {
+    this.#core?.wake()
+  }
+
+  on<E extends keyof api.ClientEvents>(
+    event: E,
+    given: (value: api.ClientEvents[E]) => unknown,
+    options: { readonly signal?: AbortSignal | undefined } = {}
+  ): () => void {
+    const sources = {
+      events: this.#events,
+      receiver: this.#receiver,
+      conversations: this.#conversations,
+      uid: () => this.uid,
+      notifies: () => this.#network.primary
+    }
+    const remove = listen(sources, event, given)
+    options.signal?.addEventListener('abort', remove, { once: true })
+    return remove
+  }
+
+  messages(options: { readonly signal?: AbortSignal | undefined } = {}): MessageLoop {
+    const loop = this.#receiver.loop()
+    options.signal?.addEventListener('abort', () => void loop.return(), { once: true })
+    return loop
+  }
+
+  async send(
+    to: api.Recipient,
+    body: string | Uint8Array,
+    options?: api.SendOptions
+  ): Promise<api.Sent> {
+    return await this.#sender.send(sendArguments(this.uid, to, body, options))
+  }
+
+  sendAll(
+    drafts: Iterable<api.Draft> | AsyncIterable<api.Draft>,
+    options: api.CallOptions = {}
+  ): AsyncIterableIterator<api.DraftResult> {
+    return sendAll(this, drafts, options)
+  }
+
+  discard(clientMsgId: number): boolean {
+    return this.#sender.discard(clientMsgId)
+  }
+
+  async history(
+    given: string,
+    range: api.HistoryRange = { newest: 100 },
+    options: api.CallOptions = {}
+  ): Promise<api.History> {
+    const session = sessionRule(given, 'history.session')
+    const { from, before, limit } = historyRange(range)
+    const read: ReadPage = (first, count) =>
+      this.#call('HISTORY', { session, from: first, limit: count }, options)
+    const page = await (from === undefined ? pageBefore(read, before, limit) : read(from, limit))
+    return historyOf(session, page)
+  }
+
+  conversations(
+    range: api.ConversationRange = {},
+    options: api.CallOptions = {}
+  ): Promise<api.ConversationPage> {
+    return this.#conversations.list(range, options)
+  }
+
+  markRead(session: string, msgid: number): void {
+    const to = integer(0)(msgid, 'markRead.msgid')
+    this.#conversations.markRead(sessionRule(session, 'markRead.session'), to)
+  }
+
+  sendSignal(session: string, name: string): void {
+    this.#core?.signal(signalArguments(this.uid, session, name))
+  }
+
+  watchPresence(uids: readonly string[]): void {
+    this.#presence.watch(watchedUsers(uids, 'watchPresence.uids'))
+  }
+
+  async showPresence(visible: boolean, options: api.CallOptions = {}): Promise<void> {
+    await this.#presence.show(flag(visible, 'showPresence.visible'), options)
+  }
+
+  async close(): Promise<void> {
+    await this.#receiver.close()
+    this.#end(new RingsetError('CANCELLED', 'the client was closed'))
+    // The listener may have completed messages after the client was kicked.
+    this.#receiver.saveCursors()
+    await this.#saved?.close()
+  }
+
+  async forget(): Promise<void> {
+    await this.#receiver.close()
+    const error = new RingsetError('SIGN_IN_REFUSED', 'the user has signed out')
+    this.#network.endAll(error)
+    this.#end(error)
+    await this.#saved?.clear()
+    await this.#saved?.close()
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close()
+  }
+
+  /** Called by the shared timer of the process; not for applications. */
+  tick(): void {
+    if (!this.#core) {
+      // Messages that were sent before `connect` also have deadlines.
+      const { outbox } = this.#sender
+      outbox.tick(this.#clock.nowMs())
+      if (outbox.unacked + outbox.queued === 0) clientTicker.remove(this)
+      return
+    }
+    this.#core.tick()
+    this.#presence.tick(this.#clock.nowMs(), this.#core)
+    this.#receiver.tick()
+    this.#device.tick(this.#core.connSeq, this.#pump)
+    this.#saved?.tick()
+  }
+
+  async #connect(): Promise<void> {
+    const values = (await this.#saved?.load()) ?? new Map<string, string>()
+    if (this.#saved !== undefined) this.#signIn.restore(values, this.#saved)
+    const cursors = await this.#device.start(values, this.uid)
+    if (this.#closed) throw this.#closed
+    this.#receiver.start(cursors)
+    this.#sender.restore(values)
+    this.#conversations.restore(values)
+    const core = this.#newCore()
+    this.#core = core
+    clientTicker.add(this)
+    this.#network.start({
+      wake: () => core.wake(),
+      ticksRarely: rarely => {
+        core.ticksRarely(rarely)
+        // A page is hidden before it ends, and may end without another event.
+        if (rarely) this.#receiver.flush().catch(() => {})
+      },
+      adopt: unsent => this.#sender.restore(unsent)
+    })
+    await firstConnection(core, this.#events, this.#start)
+  }
+
+  #newCore(): ClientCore {
+    const env: CoreEnv = {
+      ...this.#clock,
+      random: this.#random,
+      dial: (address, events) => this.#dial(address, events),
+      token: (done, newer) => {
+        this.#token(newer).then(done, error => done(asRingsetError(error)))
+      },
+      onState: (state, error) => this.#onState(state, error),
+      onNotice: received => {
+        if (received.kind === 'PRESENCE') this.#presence.received(received.payload.online)
+        if (received.kind !== 'NOTICE') return
+        for (const state of received.payload.reads) this.#conversations.update(state)
+        for (const signal of received.payload.signals) this.#events.emit('signal', signal)
+      },
+      onCluster: clusterId => this.#start.onCluster(clusterId),
+      ...this.#start.begin()
+    }
+    const options = {
+      deviceId: this.#device.id,
+      class: this.#options.class,
+      connSeq: this.#device.connSeq,
+      freshTokens: this.#signIn.renews
+    }
+    return new ClientCore(env, options, this.#book, this.#receiver.inbox, this.#sender.outbox)
+  }
+
+  #dial(address: string, events: DialEvents): void {
+    const others = this.#outage.isBlind ? [] : [this.#book.later(1), this.#book.later(2)]
+    this.#network.dial([...new Set([address, ...others])], this.#cluster, events)
+  }
+
+  async #token(newer: boolean): Promise<string> {
+    if (!newer) await this.#outage.check()
+    return await this.#signIn.token(newer)
+  }
+
+  async #call<K extends CallKind>(
+    kind: K,
+    payload: PayloadOf<K>,
+    options: api.CallOptions
+  ): Promise<CallAnswer<K>> {
+    const checked = callOptions(options, 'options')
+    if (this.#closed) throw notSent(this.#closed)
+    if (!this.#core) throw new RingsetError('NOT_CONNECTED')
+    return await callOn(this.#core, kind, payload, checked)
+  }
+
+  #onState(state: ClientState, error: RingsetError | undefined): void {
+    this.#options.log.info('client_state', { uid: this.uid, state, code: error?.code })
+    if (state === 'connected') {
+      this.#outage.connected()
+      this.#device.connected(this.#core!.connSeq, this.#pump)
+      this.#conversations.connected()
+      this.#presence.connected()
+    }
+    if (state === 'kicked' || state === 'failed' || state === 'closed') {
+      this.#closed ??= error ?? new RingsetError('CANCELLED')
+      this.#sender.end(this.#closed)
+      this.#receiver.saveCursors()
+      // Another client of this page may connect now.
+      this.#network.close()
+      clientTicker.remove(this)
+    }
+    this.#show(shownStates[state], error)
+  }
+
+  #show(state: api.ConnectionState, error: RingsetError | undefined): void {
+    // Between two attempts, the error of the last one remains.
+    if (state === this.#status.state && error === undefined) return
+    this.#status = { state, error, replacedBy: replacedBy(error) }
+    if (state === 'closed') this.#receiver.endLoops(error)
+    // Without a listener, the application would not notice that it receives nothing more.
+    const isUnseen = state === 'closed' && error && this.#core && !this.#events.hears('state')
+    if (isUnseen) this.#options.log.warn('client_closed', { uid: this.uid, error: `${error}` })
+    this.#events.emit('state', this.#status)
+  }
+
+  /** @param reason for the application; undefined after `close`. */
+  #end(error: RingsetError, reason?: RingsetError): void {
+    this.#closed ??= error
+    this.#sender.end(error)
+    if (this.#status.state !== 'closed') this.#show('closed', reason)
+    this.#core?.close()
+    this.#network.close()
+    clientTicker.remove(this)
+    this.#sender.outbox.cancelAll(error)
+  }
+
+  readonly #pump = (): void => {
+    if (this.#core) this.#core.pump()
+    else clientTicker.add(this)
+  }
+}

@@ -1,0 +1,79 @@
+import type { Random } from '../../../base/ports.ts'
+
+const maxPreferred = 64
+
+/**
+ * Selects the addresses of the next connection attempt: first the gateways of the user's set that a
+ * gateway or the entry point has reported, then the configured addresses.
+ */
+export class AddressBook {
+  #configured: readonly string[]
+  #preferred: readonly string[] = []
+  /** Where each list starts. Random, so that the clients spread over the gateways. */
+  #at: number
+  /** Failed attempts since the last success. */
+  #failures = 0
+
+  constructor(configured: readonly string[], random: Random) {
+    this.#configured = configured
+    // Larger than both lists: with the length of one list as the limit, all clients would start at
+    // the same address of the other.
+    this.#at = random.below(2 ** 32)
+  }
+
+  get isEmpty(): boolean {
+    return this.#preferred.length + this.#configured.length === 0
+  }
+
+  /** All known addresses have failed since the last connection, or there are none. */
+  get isExhausted(): boolean {
+    const count = this.#preferred.length + this.#configured.length
+    return count === 0 || (this.#failures > 0 && this.#failures % count === 0)
+  }
+
+  /** Gateways that serve the user now. */
+  learn(addresses: readonly string[]): void {
+    if (addresses.length > 0) this.#preferred = addresses.slice(0, maxPreferred)
+  }
+
+  /**
+   * Gateways in the order in which this user must try them.
+   * @param fallbacks replace the configured addresses unless there are none.
+   */
+  assigned(gateways: readonly string[], fallbacks: readonly string[]): void {
+    this.learn(gateways)
+    if (fallbacks.length > 0) this.#configured = fallbacks
+    this.#at = -1
+  }
+
+  /** The gateway redirects the client, to one of these addresses if there are any. */
+  redirected(addresses: readonly string[]): void {
+    if (addresses.length === 0) return
+    this.learn(addresses)
+    this.#failures = 0
+  }
+
+  connected(): void {
+    this.#failures = 0
+  }
+
+  /**
+   * The next address to try. The configured addresses follow when all preferred ones have failed.
+   */
+  next(): string {
+    this.#at++
+    return this.#address(this.#at, this.#failures++)
+  }
+
+  /** The address that follows in `count` attempts. */
+  later(count: number): string {
+    return this.#address(this.#at + count, this.#failures - 1 + count)
+  }
+
+  #address(at: number, failures: number): string {
+    const preferred = this.#preferred.length
+    const wanted = failures % (preferred + this.#configured.length)
+    const list = wanted < preferred ? this.#preferred : this.#configured
+    return list[at % list.length]!
+  }
+}

@@ -1,0 +1,50 @@
+import type { ErrorCode } from '../../../base/error-codes/error-codes.ts'
+import { RingsetError } from '../../../base/errors.ts'
+import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
+import type { ConnectionStatus, DeviceClass } from '../api.ts'
+
+const finalErrors = new Set<ErrorCode>([
+  'FORBIDDEN',
+  'BLOCKED',
+  'KICKED',
+  'DEVICE_REPLACED',
+  'SIGN_IN_REFUSED',
+  'INVALID_ARGUMENT',
+  'BAD_UID',
+  'BAD_PACKET',
+  'BAD_FRAME',
+  'UNSUPPORTED',
+  'UNEXPECTED_PACKET',
+  'WRONG_CLUSTER'
+])
+
+/** Final unless another token can be fetched. */
+export const refusedTokens = new Set<ErrorCode>(['BAD_TOKEN', 'TOKEN_EXPIRED'])
+
+/** Whether another attempt with the same credentials cannot avoid the error. */
+export function isFinal({ code }: RingsetError): boolean {
+  return finalErrors.has(code)
+}
+
+/** What ports of other kinds respond to a client: another protocol, or the refusal of a node. */
+const fromOtherPorts = new Set<ErrorCode>(['FRAME_TOO_LARGE', 'UNEXPECTED_PACKET'])
+
+/** The error to report when an attempt to connect has failed. */
+export function connectError(error: RingsetError, address: string | undefined): RingsetError {
+  if (!fromOtherPorts.has(error.code)) return error
+  const text = `${address} is not the client port of a gateway`
+  return new RingsetError('WRONG_PORT', text, { address }, error)
+}
+
+/** Why a gateway has ended the connection of this device. */
+export function kickError({ reason, by }: PayloadOf<'KICK'>): RingsetError {
+  if (reason !== 'device-limit') return new RingsetError('KICKED')
+  return new RingsetError('DEVICE_REPLACED', undefined, { ...by })
+}
+
+/** The device of DEVICE_REPLACED, if the gateway has named it. */
+export function replacedBy(error: RingsetError | undefined): ConnectionStatus['replacedBy'] {
+  if (error?.code !== 'DEVICE_REPLACED' || error.facts.deviceId === undefined) return undefined
+  const { deviceId, class: deviceClass } = error.facts
+  return { deviceId: `${deviceId}`, class: deviceClass as DeviceClass }
+}

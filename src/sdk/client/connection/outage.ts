@@ -1,0 +1,48 @@
+import type { Clock } from '../../../base/ports.ts'
+import type { EntryApi } from './entry-api.ts'
+
+/** After this number of failed attempts, the entry point is asked first. */
+const failuresFirst = 3
+const firstBlindMs = 5_000
+const maxBlindMs = 30_000
+
+/**
+ * Finds the end of an outage by HTTP requests to the entry point. Browsers delay a WebSocket by up
+ * to 5 s if many have failed before, but not an HTTP request. The client still tries the gateways
+ * sometimes, because the entry point may be down alone.
+ */
+export class Outage {
+  readonly #entry: Pick<EntryApi, 'ping'> | undefined
+  readonly #clock: Pick<Clock, 'nowMs'>
+  #attempts = 0
+  #blindAtMs = 0
+  #blindMs = firstBlindMs
+  /** The entry point did not respond before the present attempt, which therefore probably fails. */
+  isBlind = false
+
+  constructor(entry: Pick<EntryApi, 'ping'> | undefined, clock: Pick<Clock, 'nowMs'>) {
+    this.#entry = entry
+    this.#clock = clock
+  }
+
+  connected(): void {
+    this.#attempts = 0
+    this.#blindMs = firstBlindMs
+  }
+
+  /** Call it before each attempt to connect. Rejects with NO_ENTRY_POINT if it is not useful. */
+  async check(): Promise<void> {
+    this.isBlind = false
+    this.#attempts++
+    const nowMs = this.#clock.nowMs()
+    if (this.#attempts <= failuresFirst) this.#blindAtMs = nowMs + firstBlindMs
+    else {
+      await this.#entry?.ping().catch(error => {
+        if (nowMs < this.#blindAtMs) throw error
+        this.isBlind = true
+        this.#blindMs = Math.min(this.#blindMs * 2, maxBlindMs)
+        this.#blindAtMs = nowMs + this.#blindMs
+      })
+    }
+  }
+}

@@ -1,0 +1,73 @@
+import type { ErrorCode } from '../../../base/error-codes/error-codes.ts'
+import type { RingsetError } from '../../../base/errors.ts'
+import type { Random } from '../../../base/ports.ts'
+
+const spreadMs = 200
+const firstMs = 100
+/** Until a gateway has named another limit. */
+const usualMaxMs = 2_000
+/** Limit while the servers respond, but have no capacity. */
+const overloadedMaxMs = 60_000
+const maxLeaveMs = 60_000
+/** A connection that ends earlier counts as a failed attempt: a packet may have caused the end. */
+const stableMs = 1_000
+
+const overloaded: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+  'OVERLOADED',
+  'RATE_LIMITED',
+  'TOO_MANY_CONNECTIONS'
+])
+
+/**
+ * Delays between connection attempts. They grow exponentially until a connection is stable, up to a
+ * limit that the gateway derives from its number of clients.
+ */
+export class ReconnectDelay {
+  readonly #random: Random
+  /** Attempts since the last stable connection. */
+  #attempts = 0
+  /** Time from which the present connection counts as stable. */
+  #stableAtMs = 0
+  #spreadMs = spreadMs
+  #maxMs = usualMaxMs
+
+  constructor(random: Random) {
+    this.#random = random
+  }
+
+  /** An attempt has started. */
+  started(): void {
+    this.#attempts++
+  }
+
+  /** @param maxMs limit of the later delays. */
+  connected(nowMs: number, maxMs: number): void {
+    this.#maxMs = Math.min(Math.max(maxMs, firstMs), overloadedMaxMs)
+    this.#stableAtMs = nowMs + stableMs
+    this.#spreadMs = spreadMs
+  }
+
+  /** Must be called only while connected. */
+  tick(nowMs: number): void {
+    if (nowMs >= this.#stableAtMs) this.#attempts = 0
+  }
+
+  /** The gateway asks the client to leave within this time. Returns the delay. */
+  leave(withinMs: number): number {
+    const delayMs = Math.min(withinMs, maxLeaveMs) * this.#random.float()
+    this.#spreadMs = Math.max(delayMs, 1)
+    return delayMs
+  }
+
+  /** The delay before the next attempt. @param error of the last one. */
+  nextMs({ code, facts }: RingsetError): number {
+    const maxMs = overloaded.has(code) ? overloadedMaxMs : this.#maxMs
+    const leastMs = Number(facts.retryAfterMs ?? 0)
+    const jitter = this.#random.float()
+    // After a stable connection the first delay is short but random: many clients reconnect at
+    // once.
+    if (this.#attempts === 0) return leastMs + this.#spreadMs * jitter
+    const backoffMs = Math.min(firstMs * 2 ** Math.min(this.#attempts - 1, 10), maxMs)
+    return Math.max(backoffMs * (0.5 + jitter / 2), leastMs * (1 + jitter))
+  }
+}

@@ -1,0 +1,97 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { SignJWT } from 'jose'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { EntryHarness } from '../../../../test/support/entry-harness.ts'
+import { silentLog } from '../../../base/ports.ts'
+import { Prng } from '../../../base/prng.ts'
+import type { TokenSource } from '../api.ts'
+import { AddressBook } from './address-book.ts'
+import { EntryApi } from './entry-api.ts'
+import { SignIn } from './sign-in.ts'
+
+const test = new EntryHarness()
+const folder = mkdtempSync(join(tmpdir(), 'ringset-credential-'))
+const secret = 'a shared secret of more than 32 bytes'
+let url = ''
+beforeAll(async () => {
+  const secretFile = join(folder, 'secret')
+  writeFileSync(secretFile, secret)
+  url = await test.start({ signIn: 'jwt', jwt: { secretFile } })
+})
+afterAll(async () => {
+  await test.close()
+  rmSync(folder, { recursive: true })
+})
+
+const jwt = (lifetimeMs: number): Promise<string> =>
+  new SignJWT({ sub: 'ann', exp: (test.wallMs + lifetimeMs) / 1_000 })
+    .setProtectedHeader({ alg: 'HS256' })
+    .sign(Buffer.from(secret))
+
+const signInWith = (credential: TokenSource): SignIn =>
+  new SignIn({
+    user: 'ann',
+    credential,
+    entry: new EntryApi(url, ['ws']),
+    book: new AddressBook(['ws://a'], new Prng(1)),
+    log: silentLog,
+    clock: { nowMs: () => 0, wallMs: () => test.wallMs },
+    claim: () => {}
+  })
+
+it('presents a credential, and a new one of its function after the first has expired', async () => {
+  let calls = 0
+  const signIn = signInWith(() => {
+    calls++
+    return jwt(600_000)
+  })
+  await signIn.token(false)
+  expect(signIn.uid).toBe('ann')
+  await signIn.token(true)
+  expect(calls).toBe(1)
+  test.wallMs += 700_000
+  await signIn.token(true)
+  expect(calls).toBe(2)
+})
+
+it('does not repeat a sign-in with an expired credential', async () => {
+  const signIn = signInWith(await jwt(-60_000))
+  await expect(signIn.token(false)).rejects.toMatchObject({ code: 'SIGN_IN_REFUSED' })
+})
+
+/** @param answers the gateways in the answers of the entry point, one after the other. */
+function signInFor(answers: string[][]) {
+  const answer = async () => {
+    const gateways = answers.shift()!
+    return { uid: 'ann', token: 't', expiresInMs: 600_000, renewal: 'r', gateways, fallbacks: [] }
+  }
+  const book = new AddressBook([], new Prng(1))
+  const entry = { login: answer, renew: answer } as unknown as EntryApi
+  const clock = { nowMs: () => 0, wallMs: () => 0 }
+  const signIn = new SignIn({ user: 'ann', entry, book, log: silentLog, clock, claim: () => {} })
+  return { book, signIn }
+}
+
+it('asks again for gateways while there are none', async () => {
+  const { signIn } = signInFor([[], [], ['ws://a']])
+  for (let i = 0; i < 2; i++) {
+    await expect(signIn.token(false)).rejects.toMatchObject({ code: 'NO_GATEWAY' })
+  }
+  expect(await signIn.token(false)).toBe('t')
+})
+
+it('asks again for gateways when all have failed, and tries the old ones meanwhile', async () => {
+  const answers = [['ws://a', 'ws://b'], ['ws://c'], []]
+  const { book, signIn } = signInFor(answers)
+  await signIn.token(false)
+  expect(book.next()).toBe('ws://a')
+  await signIn.token(false)
+  expect(book.next()).toBe('ws://b')
+  expect(answers).toHaveLength(2)
+  await signIn.token(false)
+  await Promise.resolve()
+  expect(answers).toHaveLength(1)
+  expect(book.next()).toBe('ws://c')
+})

@@ -1,0 +1,188 @@
+import { RingsetError } from '../../../base/errors.ts'
+import type { Clock, Log } from '../../../base/ports.ts'
+import type { TokenSource } from '../api.ts'
+import type { SavedState } from '../store/saved-state.ts'
+import type { StoredValues } from '../store/store.ts'
+import type { AddressBook } from './address-book.ts'
+import type { EntryApi, SignedIn } from './entry-api.ts'
+import { freshToken } from './fresh-token.ts'
+import { ownToken } from './own-token.ts'
+
+export interface SignInOptions {
+  readonly user?: string | undefined
+  readonly password?: string | undefined
+  readonly credential?: TokenSource | undefined
+  readonly uid?: string | undefined
+  readonly token?: TokenSource | undefined
+  readonly entry: EntryApi | undefined
+  readonly book: AddressBook
+  readonly log: Log
+  readonly clock: Clock
+  /** Called with the uid of a new session. Throws if the store belongs to another user. */
+  readonly claim: (uid: string) => void
+}
+
+interface Session extends SignedIn {
+  /** The name with which the user signed in. It can differ from the uid. */
+  readonly user: string | undefined
+  /** Wall clock. */
+  readonly expiresAtMs: number
+}
+
+export const signInKey = 'signIn'
+/** A token that expires earlier is replaced before it is used. */
+const usableMs = 10_000
+const signInAgain = new Set(['BAD_TOKEN', 'TOKEN_EXPIRED'])
+
+/**
+ * Provides connect tokens and the addresses of gateways: from the entry point, from the last run,
+ * or as the application has configured them.
+ */
+export class SignIn {
+  readonly #options: SignInOptions
+  #session: Session | undefined
+  #refreshed = false
+  #saved: SavedState | undefined
+
+  constructor(options: SignInOptions) {
+    this.#options = options
+  }
+
+  /** Empty until the first sign-in. */
+  get uid(): string {
+    return this.#options.uid ?? this.#session?.uid ?? ''
+  }
+
+  /** Whether another token can be fetched after a refused one. */
+  get renews(): boolean {
+    return typeof this.#options.token !== 'string'
+  }
+
+  /**
+   * Continues the session of an earlier run of the same user. A given password or credential must
+   * be verified, so it begins a new session. A function provides credentials only when they are
+   * needed.
+   */
+  restore(values: StoredValues, saved: SavedState): void {
+    this.#saved = saved
+    const session = storedSession(values)
+    if (session === undefined) return
+    const { user, password, credential, book } = this.#options
+    book.assigned(session.gateways, session.fallbacks)
+    const isGiven = password !== undefined || typeof credential === 'string'
+    if (user !== undefined && user === session.user && !isGiven) this.#session = session
+  }
+
+  /**
+   * @param newer the last token was refused or expires soon.
+   * Rejects with SIGN_IN_REFUSED, NO_ENTRY_POINT, NO_GATEWAY, INVALID_ARGUMENT, UNREACHABLE …
+   */
+  async token(newer: boolean): Promise<string> {
+    const token = await this.#connectToken(newer)
+    if (!this.#options.book.isEmpty) return token
+    throw new RingsetError('NO_GATEWAY', 'the entry point has no gateway for the user')
+  }
+
+  async #connectToken(newer: boolean): Promise<string> {
+    const { token, uid, entry } = this.#options
+    if (token === undefined) return await this.#sessionToken(newer)
+    const own = checked(ownToken(await this.#fetched(token), uid!))
+    if (entry !== undefined) await this.#findGateways(entry, own)
+    return own
+  }
+
+  async #fetched(token: TokenSource): Promise<string> {
+    if (typeof token === 'string') return token
+    try {
+      return await freshToken(token)
+    } catch (cause) {
+      this.#options.log.warn('client_token_failed', { uid: this.uid, error: `${cause}` })
+      throw new RingsetError('UNREACHABLE', `the token could not be fetched: ${cause}`, {}, cause)
+    }
+  }
+
+  /** Waits only while no gateway is known: otherwise the client connects during the request. */
+  async #findGateways(entry: EntryApi, token: string): Promise<void> {
+    const { book, log } = this.#options
+    if (this.#refreshed && !book.isExhausted) return
+    this.#refreshed = true
+    const request = entry.gateways(token).then(
+      ({ gateways, fallbacks }) => {
+        book.assigned(gateways, fallbacks)
+        this.#saved?.set(signInKey, JSON.stringify({ gateways, fallbacks }))
+      },
+      error => {
+        this.#refreshed = false
+        log.warn('client_entry_failed', { error: `${error}` })
+        if (book.isEmpty) throw error
+      }
+    )
+    if (book.isEmpty) await request
+  }
+
+  async #sessionToken(newer: boolean): Promise<string> {
+    const { book, clock } = this.#options
+    const usable = (this.#session?.expiresAtMs ?? 0) > clock.wallMs() + usableMs
+    if (newer || !usable || book.isEmpty) return await this.#renew()
+    if (!this.#refreshed || book.isExhausted) {
+      this.#renew().catch(error => {
+        this.#options.log.warn('client_entry_failed', { error: `${error}` })
+      })
+    }
+    return this.#session!.token
+  }
+
+  async #renew(): Promise<string> {
+    const { user, entry, book, clock, claim } = this.#options
+    this.#refreshed = true
+    const signedIn = await this.#signIn(entry!)
+    claim(signedIn.uid)
+    const expiresAtMs = clock.wallMs() + signedIn.expiresInMs
+    const session: Session = { ...signedIn, user, expiresAtMs }
+    this.#session = session
+    book.assigned(session.gateways, session.fallbacks)
+    this.#saved?.set(signInKey, JSON.stringify(session))
+    return session.token
+  }
+
+  async #signIn(entry: EntryApi): Promise<SignedIn> {
+    const renewal = this.#session?.renewal
+    if (renewal === undefined) return await this.#login(entry)
+    try {
+      return await entry.renew(renewal)
+    } catch (error) {
+      if (!mustSignInAgain(error)) throw error
+      return await this.#login(entry)
+    }
+  }
+
+  async #login(entry: EntryApi): Promise<SignedIn> {
+    const { user = '', password, credential: source } = this.#options
+    const credential = source && (await this.#fetched(source))
+    try {
+      return await entry.login({ user, password, credential })
+    } catch (error) {
+      // Another attempt would present the same credential.
+      if (typeof source !== 'string' || !mustSignInAgain(error)) throw error
+      throw new RingsetError('SIGN_IN_REFUSED', 'the credential has expired', {}, error)
+    }
+  }
+}
+
+function mustSignInAgain(error: unknown): boolean {
+  return error instanceof RingsetError && signInAgain.has(error.code)
+}
+
+/** Undefined if there is none, or if it is damaged: the user then signs in again. */
+function storedSession(values: StoredValues): Session | undefined {
+  try {
+    return JSON.parse(values.get(signInKey) ?? '') as Session
+  } catch {
+    return undefined
+  }
+}
+
+function checked(token: string | RingsetError): string {
+  if (typeof token === 'string') return token
+  throw token
+}

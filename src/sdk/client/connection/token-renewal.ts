@@ -1,0 +1,58 @@
+import { RingsetError } from '../../../base/errors.ts'
+import { type Packet, packet } from '../../../protocol/packets/packet.ts'
+import type { CoreEnv } from '../core-env.ts'
+
+/** Delay after a failed fetch or a rejected token. */
+const retryMs = 5_000
+
+/**
+ * Replaces the token of an open connection before it expires, so that the connection survives. If
+ * that fails until the expiry, the gateway closes the connection, and the next one uses a new
+ * token.
+ */
+export class TokenRenewal {
+  readonly #env: CoreEnv
+  readonly #post: (request: Packet<'TOKEN'>) => number
+  /** Changes with each fetch and each connection, to detect outdated tokens. */
+  #fetch = 0
+  #dueAtMs = Number.POSITIVE_INFINITY
+  #sequence = 0
+
+  /** @param post sends a request and returns its sequence, 0 when it was dropped. */
+  constructor(env: CoreEnv, post: (request: Packet<'TOKEN'>) => number) {
+    this.#env = env
+    this.#post = post
+  }
+
+  /** The gateway requests a new token. */
+  asked(): void {
+    const fetch = ++this.#fetch
+    this.#retryIn(Number.POSITIVE_INFINITY)
+    this.#env.token(token => {
+      if (fetch !== this.#fetch) return
+      this.#sequence = token instanceof RingsetError ? 0 : this.#post(packet('TOKEN', { token }))
+      if (this.#sequence === 0) this.#retryIn(retryMs)
+    }, true)
+  }
+
+  tick(nowMs: number): void {
+    if (nowMs >= this.#dueAtMs) this.asked()
+  }
+
+  /** An ERROR of this connection. Returns false when it does not belong to the token. */
+  refused(sequence: number, retryAfterMs: number): boolean {
+    if (sequence !== this.#sequence) return false
+    this.#retryIn(Math.max(retryMs, retryAfterMs))
+    return true
+  }
+
+  disconnected(): void {
+    this.#fetch++
+    this.#sequence = 0
+    this.#retryIn(Number.POSITIVE_INFINITY)
+  }
+
+  #retryIn(ms: number): void {
+    this.#dueAtMs = this.#env.nowMs() + ms
+  }
+}

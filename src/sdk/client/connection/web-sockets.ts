@@ -1,0 +1,153 @@
+import { RingsetError } from '../../../base/errors.ts'
+import { platformBytes } from '../../../base/platform-bytes.ts'
+import type { Transport, TransportOwner } from '../../../net/transports/transport.ts'
+import { headerBytes } from '../../../protocol/packets/frame.ts'
+
+/** The used part of the standard `WebSocket`, which browsers and some libraries for Node have. */
+export interface StandardWebSocket {
+  binaryType: string
+  readonly readyState: number
+  readonly bufferedAmount: number
+  onopen: ((event: never) => void) | null
+  onmessage: ((event: never) => void) | null
+  onclose: ((event: never) => void) | null
+  send(bytes: Uint8Array<ArrayBuffer>): void
+  close(): void
+}
+
+type Message = Uint8Array<ArrayBuffer>
+
+export type CreateWebSocket = (address: string) => StandardWebSocket
+
+const openState = 1
+/** First byte of a compressed message. Frames start with their length, which is much smaller. */
+const zlibStart = 0x78
+const connectTimeoutMs = 5_000
+
+/**
+ * Connects to `ws://host:port/path` or `wss://…`. Rejects with UNREACHABLE, or CONFIG_INVALID for a
+ * bad address.
+ */
+export function openWebSocket(create: CreateWebSocket, address: string): Promise<Transport> {
+  return new Promise((resolve, reject) => {
+    let socket: StandardWebSocket
+    try {
+      socket = create(withCompression(address))
+    } catch (cause) {
+      throw new RingsetError('CONFIG_INVALID', `${cause}`, { address }, cause)
+    }
+    const fail = (): void => {
+      clearTimeout(timer)
+      socket.onopen = null
+      socket.close()
+      // Browsers do not tell the reason to a page.
+      reject(new RingsetError('UNREACHABLE', `cannot connect to ${address}`, { address }))
+    }
+    const timer = setTimeout(fail, connectTimeoutMs)
+    socket.binaryType = 'arraybuffer'
+    socket.onclose = fail
+    socket.onopen = () => {
+      clearTimeout(timer)
+      resolve(new WebSocketClientTransport(socket))
+    }
+  })
+}
+
+/** Asks the gateway to compress large messages. */
+function withCompression(address: string): string {
+  const url = new URL(address)
+  if ('DecompressionStream' in globalThis) url.searchParams.set('compress', 'zlib')
+  return url.href
+}
+
+/** Each message has whole frames, or a part of one. */
+class WebSocketClientTransport implements Transport {
+  owner!: TransportOwner
+  /** The standard has no way to stop reading. */
+  reading = true
+  readonly full = false
+  readonly error = null
+  bytesRead = 0
+  readonly #socket: StandardWebSocket
+  /** Messages behind one that is being decompressed; undefined while there is none. */
+  #behind: (Message | undefined)[] | undefined
+  #closed = false
+
+  constructor(socket: StandardWebSocket) {
+    this.#socket = socket
+    socket.onclose = () => this.#receive(undefined)
+    socket.onmessage = ({ data }: { readonly data: unknown }) => {
+      // A text is no frame. Zeros are refused as such.
+      const bytes = data instanceof ArrayBuffer ? data : new ArrayBuffer(headerBytes)
+      this.bytesRead += bytes.byteLength
+      this.#receive(new Uint8Array(bytes))
+    }
+  }
+
+  /** @param message undefined when the connection has closed. */
+  #receive(message: Message | undefined): void {
+    if (this.#closed) return
+    if (this.#behind !== undefined) this.#behind.push(message)
+    else if (message === undefined) this.destroy()
+    else if (message[0] === zlibStart) void this.#decompress(message)
+    else this.owner.received(platformBytes.view(message))
+  }
+
+  async #decompress(message: Message): Promise<void> {
+    const behind: (Message | undefined)[] = []
+    this.#behind = behind
+    const format = new DecompressionStream('deflate')
+    const parts = new Blob([message]).stream().pipeThrough(format).getReader()
+    let part = await next(parts)
+    // The owner gets each part at once, because it limits the size of a frame.
+    while (part instanceof Uint8Array && !this.#closed) {
+      this.owner.received(platformBytes.view(part))
+      part = await next(parts)
+    }
+    if (part instanceof RingsetError && !this.#closed) this.owner.failed(part)
+    this.#behind = undefined
+    for (const later of behind) this.#receive(later)
+  }
+
+  get writable(): boolean {
+    return !this.#closed && this.#socket.readyState === openState
+  }
+
+  get pendingBytes(): number {
+    return this.#socket.bufferedAmount
+  }
+
+  /** Gateways authenticate with every packet of the cluster, from the first one on. */
+  authenticated(): void {}
+
+  write(bytes: Buffer): void {
+    this.#socket.send(bytes as Uint8Array as Uint8Array<ArrayBuffer>)
+  }
+
+  end(): void {
+    this.#socket.close()
+  }
+
+  /** The closing handshake with a silent peer takes long, so the owner does not wait for it. */
+  destroy(): void {
+    if (this.#closed) return
+    this.#closed = true
+    this.#socket.close()
+    this.owner.closed()
+  }
+
+  reset(): void {
+    this.destroy()
+  }
+}
+
+/** The next part of a message, undefined after the last, or BAD_FRAME. */
+async function next(
+  parts: ReadableStreamDefaultReader<Uint8Array>
+): Promise<Uint8Array | RingsetError | undefined> {
+  try {
+    return (await parts.read()).value
+  } catch (cause) {
+    return new RingsetError('BAD_FRAME', 'invalid compression', {}, cause)
+  }
+}

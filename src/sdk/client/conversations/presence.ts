@@ -1,0 +1,105 @@
+import { RingsetError } from '../../../base/errors.ts'
+import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
+import type { Visibility } from '../../../protocol/packets/layouts.ts'
+import type { CallOptions, ClientEvents } from '../api.ts'
+import type { ClientCore } from '../client-core.ts'
+import type { Emitter } from '../emitter.ts'
+
+interface PresenceOptions {
+  readonly uid: () => string
+  readonly events: Emitter<ClientEvents>
+  readonly show: (
+    request: PayloadOf<'VISIBILITY'>,
+    options: CallOptions
+  ) => Promise<PayloadOf<'VISIBILITY_OK'>>
+}
+
+const requestMs = 10_000
+/** Requests until the cluster has the wanted state. The first one may have an outdated number. */
+const showAttempts = 5
+/** Pause after a request that has failed, for example because the user's set is unavailable. */
+const pauseMs = 3_000
+
+/** Which of the watched users are online, and whether the contacts of this user see it. */
+export class Presence {
+  readonly #options: PresenceOptions
+  #watched: string[] = []
+  /** What the application was told. */
+  #online = new Map<string, boolean>()
+  #visibility: Visibility | undefined
+  /** The present list must be sent at this time. */
+  #dueAtMs = Number.POSITIVE_INFINITY
+  #asking = false
+  /** The gateway has the present list. */
+  #current = false
+
+  constructor(options: PresenceOptions) {
+    this.#options = options
+  }
+
+  /** See `watchPresence`. */
+  watch(uids: readonly string[]): void {
+    this.#watched = [...new Set(uids)]
+    this.#online = new Map([...this.#online].filter(([uid]) => this.#watched.includes(uid)))
+    this.#current = false
+    this.#dueAtMs = 0
+  }
+
+  /** See `showPresence`. */
+  async show(visible: boolean, options: CallOptions): Promise<void> {
+    const uid = this.#options.uid()
+    let known = this.#visibility ?? { visible: !visible, changes: 0 }
+    // Another device may have changed it in the meantime.
+    for (let attempts = 0; attempts < showAttempts; attempts++) {
+      const { changes } = known
+      known = await this.#options.show({ uid, visible, changes }, options)
+      if (known.visible === visible) {
+        this.#learn(known)
+        return
+      }
+    }
+    throw new RingsetError('TIMEOUT', 'other devices of the user have changed it each time')
+  }
+
+  /** The gateway of a new connection does not know the list. */
+  connected(): void {
+    this.#current = false
+    if (this.#watched.length > 0) this.#dueAtMs = 0
+  }
+
+  tick(nowMs: number, core: ClientCore): void {
+    if (nowMs < this.#dueAtMs || this.#asking || core.state !== 'connected') return
+    this.#dueAtMs = Number.POSITIVE_INFINITY
+    this.#asking = true
+    const uids = this.#watched
+    core.request('WATCH', { uids }, requestMs, result => {
+      this.#asking = false
+      if (result instanceof RingsetError) this.#dueAtMs = Math.min(this.#dueAtMs, nowMs + pauseMs)
+      else {
+        this.#current = uids === this.#watched
+        this.#learn(result)
+      }
+    })
+  }
+
+  /** PRESENCE: all watched users that are online, also those of other tabs. */
+  received(online: readonly string[]): void {
+    if (!this.#current) return
+    const present = new Set(online)
+    for (const uid of this.#watched) {
+      const isOnline = present.has(uid)
+      if (this.#online.get(uid) === isOnline) continue
+      this.#online.set(uid, isOnline)
+      this.#options.events.emit('presence', { uid, online: isOnline })
+    }
+  }
+
+  #learn(known: Visibility): void {
+    const { visible, changes } = this.#visibility ?? {}
+    if (changes !== undefined && known.changes < changes) return
+    this.#visibility = known
+    if (known.visible !== visible) {
+      this.#options.events.emit('visibility', { visible: known.visible })
+    }
+  }
+}

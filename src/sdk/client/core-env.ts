@@ -1,0 +1,61 @@
+import type { RingsetError } from '../../base/errors.ts'
+import type { Clock, Random } from '../../base/ports.ts'
+import type { DeviceClass } from '../../protocol/device-class.ts'
+import type { Packet } from '../../protocol/packets/packet.ts'
+
+/**
+ * `waiting`: for the next attempt · `kicked`, `failed`, `closed`: final. `failed`: another attempt
+ * with the same options cannot succeed.
+ */
+export type ClientState = 'connecting' | 'connected' | 'waiting' | 'kicked' | 'failed' | 'closed'
+
+export interface ClientLink {
+  /** If it differs from the dialed one. */
+  readonly address?: string
+  /** False when the packet was dropped. */
+  send(packet: Packet): boolean
+  close(): void
+}
+
+export interface DialEvents {
+  onOpen(link: ClientLink): void
+  onPacket(packet: Packet): void
+  /** The attempt failed or the connection ended. No calls follow. */
+  onClose(error: RingsetError | undefined): void
+}
+
+/**
+ * The environment of a client core: real sockets and timers in `MessengerClient`, fakes in tests.
+ */
+export interface CoreEnv extends Clock {
+  readonly random: Random
+  dial(address: string, events: DialEvents): void
+  /**
+   * Fetches a connect token. May call `done` synchronously.
+   * @param newer the last token was refused or expires soon.
+   */
+  token(done: (token: string | RingsetError) => void, newer: boolean): void
+  onState(state: ClientState, error: RingsetError | undefined): void
+  /** A packet that is not part of connecting, sending or receiving messages. */
+  onNotice?(packet: Packet): void
+  readonly onStarted?: Start['onStarted']
+  /** Called for each connection. Returns a value if the device must start anew in this cluster. */
+  onCluster?(clusterId: number): Start | undefined
+}
+
+/** How a device without positions begins. */
+export interface Start {
+  /**
+   * If defined, the device starts at the newest messages. Called when all sessions have a cursor.
+   */
+  readonly onStarted?: (() => void) | undefined
+}
+
+export interface CoreOptions {
+  readonly deviceId: string
+  readonly class: DeviceClass
+  /** Sequence of the connection before this run; 0: none. */
+  readonly connSeq: number
+  /** Whether a new token may be fetched after a rejected one. */
+  readonly freshTokens: boolean
+}

@@ -1,0 +1,26 @@
+import { RingsetError } from '../../base/errors.ts'
+import type { ClientEvents } from './api.ts'
+import type { ClientCore } from './client-core.ts'
+import type { Emitter } from './emitter.ts'
+
+/**
+ * Starts a core. Resolves when it is connected and its device has started. The connection may begin
+ * another start, because the positions of the device belong to another cluster.
+ */
+export function firstConnection(
+  core: ClientCore,
+  events: Emitter<ClientEvents>,
+  start: { readonly done: Promise<void> }
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const stop = events.on('state', ({ state, error }) => {
+      if (state === 'connecting') return
+      if (state === 'connected') start.done.then(resolve, reject).finally(stop)
+      else {
+        stop()
+        reject(error ?? new RingsetError('CANCELLED'))
+      }
+    })
+    core.start()
+  })
+}

@@ -1,0 +1,127 @@
+import { randomUUID } from 'node:crypto'
+import { type FileHandle, link, open, readdir, unlink } from 'node:fs/promises'
+import { connect, createServer, type Server } from 'node:net'
+import { hostname } from 'node:os'
+import { basename, dirname, join, resolve } from 'node:path'
+import { RingsetError } from '../../../base/errors.ts'
+
+/** Timeout for the response of the holder. */
+const answerMs = 1_000
+
+/**
+ * Locks a file until the process ends or `release` is called.
+ *
+ * The lock is a Unix socket beside the file, `FILE.lock-N`, on which the holder listens. The system
+ * closes it when the process ends, also after SIGKILL. A connection attempt shows, from every
+ * container on the machine, whether the holder is alive; neither process ids nor timeouts are
+ * needed. The highest N is valid. A closed socket is not removed but followed by N + 1, so that
+ * only one process can take over: `link` fails when the name exists.
+ */
+export class FileLock {
+  readonly #server: Server
+
+  private constructor(server: Server) {
+    this.#server = server
+  }
+
+  /**
+   * Rejects with DATA_LOCKED and the name of the holder, or with a system error if the file system
+   * does not support sockets. The folder must exist.
+   */
+  static async acquire(file: string): Promise<FileLock> {
+    const path = resolve(file)
+    const folder = await open(dirname(path), 'r')
+    const holder = JSON.stringify({ pid: process.pid, host: hostname() })
+    const server = createServer(socket => socket.on('error', () => {}).end(holder))
+    const own = shortPath(path, folder, `.lock.${randomUUID()}`)
+    try {
+      await new Promise<void>((listening, fail) => {
+        server.once('error', fail).listen(own, listening)
+      })
+      server.unref()
+      await take(path, folder, own)
+      return new FileLock(server)
+    } catch (error) {
+      server.close()
+      throw error
+    } finally {
+      await unlink(own).catch(() => {})
+      await folder.close()
+    }
+  }
+
+  release(): Promise<void> {
+    return new Promise(done => this.#server.close(() => done()))
+  }
+}
+
+/** Gives the socket `own` the next free number. */
+async function take(path: string, folder: FileHandle, own: string): Promise<void> {
+  for (;;) {
+    const last = Math.max(0, ...(await numbers(path)))
+    const holder = last > 0 ? await holderOf(shortPath(path, folder, `.lock-${last}`)) : undefined
+    if (holder !== undefined) throw locked(path, holder)
+    const next = shortPath(path, folder, `.lock-${last + 1}`)
+    try {
+      await link(own, next)
+    } catch (error) {
+      if (codeOf(error) === 'EEXIST') continue
+      throw error
+    }
+    const found = await numbers(path)
+    if (Math.max(...found) === last + 1) {
+      const old = found.filter(number => number <= last)
+      await Promise.all(old.map(number => unlink(`${path}.lock-${number}`).catch(() => {})))
+      return
+    }
+    // The name was free only because other processes have taken over since `last` was read, and
+    // have removed it.
+    await unlink(next)
+  }
+}
+
+async function numbers(path: string): Promise<number[]> {
+  const start = `${basename(path)}.lock-`
+  const names = (await readdir(dirname(path))).filter(name => name.startsWith(start))
+  return names.map(name => Number(name.slice(start.length))).filter(Number.isSafeInteger)
+}
+
+/**
+ * The identity of the holder, empty when it does not respond. Undefined when there is no holder.
+ */
+function holderOf(socketPath: string): Promise<string | undefined> {
+  return new Promise(tell => {
+    let text = ''
+    const socket = connect(socketPath)
+    socket.setEncoding('utf8').setTimeout(answerMs, () => socket.destroy())
+    socket.on('data', chunk => {
+      text += chunk
+    })
+    socket.on('error', error => {
+      const code = codeOf(error)
+      if (code === 'ECONNREFUSED' || code === 'ENOENT') tell(undefined)
+    })
+    socket.on('close', () => tell(text))
+  })
+}
+
+function locked(path: string, holder: string): RingsetError {
+  const [, pid, host] = /^\{"pid":(\d+),"host":"([^"]*)"\}$/.exec(holder) ?? []
+  const own = Number(pid) === process.pid && host === hostname()
+  const other = pid === undefined ? 'a process that does not respond' : `process ${pid} on ${host}`
+  const text = `${path} is in use by ${own ? 'another client of this process' : other}`
+  return new RingsetError('DATA_LOCKED', text, { path, pid: pid && Number(pid), host })
+}
+
+/**
+ * Socket paths are limited to about 100 characters. On Linux, a folder handle gives a short path to
+ * any folder.
+ */
+function shortPath(path: string, folder: FileHandle, end: string): string {
+  const start = process.platform === 'linux' ? `/proc/self/fd/${folder.fd}` : dirname(path)
+  return join(start, basename(path) + end)
+}
+
+function codeOf(error: unknown): string | undefined {
+  return (error as NodeJS.ErrnoException).code
+}

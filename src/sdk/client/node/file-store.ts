@@ -1,0 +1,160 @@
+import { mkdir, open, readFile, readlink, realpath, rename, rm } from 'node:fs/promises'
+import { dirname, resolve } from 'node:path'
+import { RingsetError } from '../../../base/errors.ts'
+import { text } from '../arguments.ts'
+import { applyChanges, type ClientStore, type StoredValues } from '../store/store.ts'
+import { FileLock } from './file-lock.ts'
+import { processWarnings } from './process-warnings.ts'
+
+const format = 2
+const maxPathBytes = 4_096
+/** Errors of file systems without sockets or hard links, such as folders shared with a host. */
+const noSockets = new Set(['ENOTSUP', 'EOPNOTSUPP', 'ENOSYS', 'EPERM', 'EINVAL', 'ENAMETOOLONG'])
+
+interface StoredFile {
+  readonly format: number
+  readonly values: Readonly<Record<string, string>>
+}
+
+/**
+ * One JSON file per device. It is replaced by write, fsync and rename, so a crash leaves the old or
+ * the new state. The file is locked from `load` to `close`: a second client would reuse message
+ * ids.
+ */
+export class FileStore implements ClientStore {
+  #path: string
+  #values = new Map<string, string>()
+  #loaded = false
+  #lock: FileLock | undefined
+
+  /** Throws INVALID_ARGUMENT. */
+  constructor(path: string) {
+    this.#path = text(maxPathBytes)(path, 'FileStore.path')
+  }
+
+  /**
+   * Rejects with DATA_LOCKED while another client uses the file, and with STORE_DAMAGED when its
+   * content is invalid.
+   */
+  async load(): Promise<StoredValues> {
+    if (this.#loaded) {
+      const message = `${this.#path} is in use by another client of this process`
+      throw new RingsetError('DATA_LOCKED', message, { path: this.#path })
+    }
+    this.#loaded = true
+    try {
+      this.#path = await linkedFile(this.#path)
+      this.#lock = await lockFile(this.#path)
+      const content = await readIfThere(this.#path)
+      this.#values = content === undefined ? new Map() : parse(content, this.#path)
+      return new Map(this.#values)
+    } catch (error) {
+      await this.#release()
+      throw error
+    }
+  }
+
+  /** Rejects with STORE_FAILED when the write fails. Calls must not overlap. */
+  async save(changes: ReadonlyMap<string, string | undefined>): Promise<void> {
+    const changed = new Map(this.#values)
+    applyChanges(changed, changes)
+    const stored: StoredFile = { format, values: Object.fromEntries(changed) }
+    try {
+      await replaceFile(this.#path, `${JSON.stringify(stored)}\n`)
+    } catch (error) {
+      const facts = { path: this.#path }
+      throw new RingsetError('STORE_FAILED', 'cannot write the device state', facts, error)
+    }
+    this.#values = changed
+  }
+
+  async clear(): Promise<void> {
+    this.#values = new Map()
+    await rm(this.#path, { force: true })
+  }
+
+  async close(): Promise<void> {
+    await this.#release()
+  }
+
+  async #release(): Promise<void> {
+    await this.#lock?.release()
+    this.#lock = undefined
+    this.#loaded = false
+  }
+}
+
+/**
+ * The file that a symbolic link names. It may not exist yet. Clients that use a link and its target
+ * would otherwise have different locks, and a write would replace the link.
+ */
+async function linkedFile(path: string): Promise<string> {
+  try {
+    return await realpath(path)
+  } catch {
+    const target = await readlink(path).catch(() => '')
+    return target === '' ? path : resolve(dirname(path), target)
+  }
+}
+
+/** Undefined if the file system does not support locks. */
+async function lockFile(path: string): Promise<FileLock | undefined> {
+  try {
+    await mkdir(dirname(path), { recursive: true })
+    return await FileLock.acquire(path)
+  } catch (error) {
+    if (error instanceof RingsetError) throw error
+    if (!noSockets.has((error as NodeJS.ErrnoException).code ?? '')) {
+      throw new RingsetError('STORE_FAILED', `cannot lock ${path}: ${error}`, { path }, error)
+    }
+    processWarnings.warn('file_store_without_lock', { path, error: `${error}` })
+    return undefined
+  }
+}
+
+async function replaceFile(path: string, content: string): Promise<void> {
+  const folder = dirname(path)
+  await mkdir(folder, { recursive: true })
+  const fresh = `${path}.new`
+  const file = await open(fresh, 'w', 0o600)
+  try {
+    await file.writeFile(content)
+    await file.sync()
+  } finally {
+    await file.close()
+  }
+  await rename(fresh, path)
+  // Without a sync of the folder, a power failure may restore the old file, and ids would be
+  // reused.
+  const names = await open(folder, 'r')
+  try {
+    await names.sync()
+  } finally {
+    await names.close()
+  }
+}
+
+async function readIfThere(path: string): Promise<string | undefined> {
+  try {
+    return await readFile(path, 'utf8')
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
+    throw error
+  }
+}
+
+function parse(content: string, path: string): Map<string, string> {
+  try {
+    const stored: unknown = JSON.parse(content)
+    if (isStored(stored)) return new Map(Object.entries(stored.values))
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error
+  }
+  throw new RingsetError('STORE_DAMAGED', `${path} is not the store of a client`, { path })
+}
+
+function isStored(value: unknown): value is StoredFile {
+  const { format: found, values } = (value ?? {}) as Record<string, unknown>
+  if (found !== format || typeof values !== 'object' || values === null) return false
+  return Object.values(values).every(one => typeof one === 'string')
+}

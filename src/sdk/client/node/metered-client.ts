@@ -1,0 +1,62 @@
+import { RingsetError } from '../../../base/errors.ts'
+import type { ClientTransports } from '../../../net/clients/client-connection.ts'
+import { gatewaySockets } from '../../../net/clients/gateway-sockets.ts'
+import type { Transport } from '../../../net/transports/transport.ts'
+import type { BasicClient, ClientOptions } from '../api.ts'
+import { MessengerClient } from '../client.ts'
+import { nodePlatform } from './node-platform.ts'
+
+/** A client, and the network between it and the gateways. For drills. Not part of the SDK. */
+export class MeteredClient {
+  readonly client: BasicClient
+  readonly #opened: { readonly address: string; readonly transport: Transport }[] = []
+  readonly #unreachable = new Set<string>()
+  /** Each ends a silent connection. */
+  readonly #silent: (() => void)[] = []
+  #isFrozen = false
+
+  constructor(options: ClientOptions) {
+    const sockets = gatewaySockets()
+    const metered: ClientTransports = {
+      turn: sockets.turn,
+      open: async address => {
+        if (this.#unreachable.has(address) || this.#isFrozen) throw new RingsetError('UNREACHABLE')
+        const transport = await sockets.open(address)
+        this.#opened.push({ address, transport })
+        return transport
+      }
+    }
+    this.client = new MessengerClient(options, nodePlatform(metered))
+  }
+
+  /** Bytes that the client has received over all its connections. */
+  get receivedBytes(): number {
+    return this.#opened.reduce((sum, { transport }) => sum + transport.bytesRead, 0)
+  }
+
+  /** The device loses its power: its connections stay open, and nothing is sent any more. */
+  freeze(): void {
+    this.#isFrozen = true
+    this.silence()
+  }
+
+  /** The network drops all further packets of the present connections. New ones are possible. */
+  silence(): void {
+    for (const { transport } of this.#opened) {
+      this.#silent.push(transport.destroy.bind(transport))
+      transport.reading = false
+      for (const name of ['write', 'end', 'destroy', 'reset'] as const) transport[name] = () => {}
+    }
+  }
+
+  /** Ends the silent connections. */
+  release(): void {
+    for (const destroy of this.#silent) destroy()
+  }
+
+  /** Ends the connections to this address, and refuses further ones. */
+  cut(address: string): void {
+    this.#unreachable.add(address)
+    for (const one of this.#opened) if (one.address === address) one.transport.destroy()
+  }
+}

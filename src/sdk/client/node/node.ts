@@ -1,0 +1,36 @@
+/** `ringset/client` in Node. */
+import { gatewaySockets } from '../../../net/clients/gateway-sockets.ts'
+import type { BasicClient, CallOptions, ClientOptions } from '../api.ts'
+import { MessengerClient } from '../client.ts'
+import { connectOn } from '../connect.ts'
+import { nodePlatform } from './node-platform.ts'
+
+export * from '../sdk.ts'
+
+export interface NodeSettings {
+  /**
+   * PEM certificates of private authorities, in addition to the public ones, for gateways with
+   * `tls://`. An entry point with such a certificate needs the environment variable
+   * NODE_EXTRA_CA_CERTS.
+   */
+  readonly ca?: string | undefined
+}
+
+/**
+ * Signs a user in and connects. Rejects with SIGN_IN_REFUSED, BAD_TOKEN or BLOCKED if the user is
+ * refused, with NO_ENTRY_POINT or NO_GATEWAY after `timeoutMs` (default 30 s), and with
+ * INVALID_ARGUMENT.
+ */
+export function connect(options: ClientOptions & CallOptions & NodeSettings): Promise<BasicClient> {
+  const { ca, ...given } = options ?? {}
+  return connectOn(nodePlatform(gatewaySockets(ca)), given as ClientOptions & CallOptions)
+}
+
+/**
+ * Creates a client that is not connected yet, so that an application can show unsent messages and
+ * accept new ones before `connect` resolves. Throws INVALID_ARGUMENT.
+ */
+export function createClient(options: ClientOptions & NodeSettings): BasicClient {
+  const { ca, ...given } = options ?? {}
+  return new MessengerClient(given as ClientOptions, nodePlatform(gatewaySockets(ca)))
+}

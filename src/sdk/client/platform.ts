@@ -1,0 +1,57 @@
+import type { RingsetError } from '../../base/errors.ts'
+import type { Log } from '../../base/ports.ts'
+import type { KnownCluster } from '../../net/clients/client-connection.ts'
+import type { DeviceClass } from '../../protocol/device-class.ts'
+import type { DialEvents } from './core-env.ts'
+import type { ClientStore, StoredValues } from './store/store.ts'
+
+/** What differs between Node and browsers. */
+export interface Platform {
+  /** Defaults of the options with the same names. */
+  readonly class: DeviceClass
+  readonly startAt: 'oldest' | 'newest'
+  readonly keepUnsent: boolean
+  readonly log: Log
+  /** The entry point for a client without any address. */
+  readonly entry: string | undefined
+  /** Schemes of the gateway addresses that it can connect to. */
+  readonly schemes: readonly string[]
+  /** The form of an address, for error messages. */
+  readonly addressForm: string
+  /** Throws for an address of another form. */
+  checkAddress(address: string): void
+  /**
+   * The connections and the store of one client.
+   * @param store option of the application.
+   * @param user identifies the user and the cluster.
+   */
+  open(store: string | false | ClientStore | undefined, user: string, log: Log): Place
+}
+
+export interface Place {
+  readonly network: Network
+  readonly store: ClientStore | undefined
+}
+
+/** Events that a platform reports to a client. */
+export interface NetworkEvents {
+  /** The connection may have been lost without a notice. */
+  wake(): void
+  /** @param rarely timers run only once a minute. */
+  ticksRarely(rarely: boolean): void
+  /** The unsent messages of another client of the same user, which has ended. */
+  adopt(values: StoredValues): void
+}
+
+/** The connections of one client. */
+export interface Network {
+  /** Whether this client is the one among several tabs that notifies the user. */
+  readonly primary: boolean
+  /** Connects to the first of several addresses that responds. */
+  dial(addresses: readonly string[], cluster: KnownCluster, events: DialEvents): void
+  start(events: NetworkEvents): void
+  /** Ends the connections of all tabs with this error. */
+  endAll(error: RingsetError): void
+  /** May be called again. */
+  close(): void
+}

@@ -1,0 +1,237 @@
+import type { Log, LogFacts } from '../../../base/ports.ts'
+import type { Message } from '../../../protocol/packets/layouts.ts'
+import type { Delivery } from '../api.ts'
+import { isThenable } from '../thenable.ts'
+import { ReceivedMessage } from './received-message.ts'
+
+const firstRetryMs = 1_000
+const maxRetryMs = 60_000
+/** A call that takes longer is logged, and again each time the duration has doubled. */
+const slowMs = 30_000
+/**
+ * Limit of processed messages without saved cursors. A crash delivers them again, so this must be
+ * less than the number of idempotency keys that routers remember.
+ */
+export const unsavedMax = 100
+
+/**
+ * Processes a message: it is done when the call returns, or when its promise resolves. After an
+ * exception or a rejection, the consumer is called again.
+ */
+export type Consumer = (message: Delivery) => unknown
+
+export interface DeliveriesOptions {
+  readonly log: Log
+  readonly nowMs: () => number
+  /** Persists the cursors; undefined without a store. */
+  readonly save: (() => Promise<void>) | undefined
+  /** A message that was `pending` is processed. */
+  readonly onSettled: (session: string) => void
+}
+
+/** The calls of one consumer for one message. */
+interface Run {
+  readonly consumer: Consumer
+  attempt: number
+  /** Otherwise it waits for the next attempt. */
+  running: boolean
+  startedAtMs: number
+  /** Start of the next attempt, or when to log that the present one is slow. */
+  dueAtMs: number
+}
+
+/** A message that is not processed yet. */
+interface Pending {
+  readonly session: string
+  readonly message: Message
+  /**
+   * Unfinished runs; undefined: not started, because there was no consumer or messages were held.
+   */
+  runs: Run[] | undefined
+  /** A consumer has processed it. */
+  processed: boolean
+}
+
+/**
+ * Gives each message to all consumers. It is processed when all of them have succeeded. After a
+ * failure, that consumer gets it again with exponential backoff. Only the session of the message
+ * waits.
+ */
+export class Deliveries {
+  readonly #options: DeliveriesOptions
+  readonly #consumers = new Set<Consumer>()
+  /** By session. A session has at most one delivery at a time. */
+  readonly #pending = new Map<string, Pending>()
+  /** Processed messages since the cursors were saved. */
+  #unsaved = 0
+  #saving = false
+  #closing = false
+  #onIdle: (() => void) | undefined
+
+  constructor(options: DeliveriesOptions) {
+    this.#options = options
+  }
+
+  /** The consumer gets all further messages, and those that have waited for one. */
+  add(consumer: Consumer): void {
+    this.#consumers.add(consumer)
+    // Consumers that are added in the same turn get the same messages.
+    queueMicrotask(() => this.tick())
+  }
+
+  /** A message that no other consumer has processed waits for the next consumer. */
+  remove(consumer: Consumer): void {
+    this.#consumers.delete(consumer)
+    for (const pending of this.#pending.values()) {
+      const run = pending.runs?.find(one => one.consumer === consumer && !one.running)
+      if (run !== undefined) this.#drop(pending, run)
+    }
+  }
+
+  /**
+   * Delivers the next message of a session. `done`: it is processed. `pending`: `onSettled`
+   * follows.
+   */
+  offer(session: string, message: Message): 'done' | 'pending' {
+    const pending: Pending = { session, message, runs: undefined, processed: false }
+    if (this.#unsaved >= unsavedMax) this.#save()
+    if (this.#start(pending)) {
+      this.#unsaved++
+      return 'done'
+    }
+    this.#pending.set(session, pending)
+    return 'pending'
+  }
+
+  tick(): void {
+    if (this.#pending.size === 0) return
+    const now = this.#options.nowMs()
+    for (const pending of this.#pending.values()) {
+      if (pending.runs === undefined) {
+        if (this.#start(pending)) this.#settle(pending)
+        continue
+      }
+      for (const run of [...pending.runs]) {
+        if (now < run.dueAtMs) continue
+        if (run.running) this.#reportSlow(pending, run, now)
+        else if (!this.#consumers.has(run.consumer)) this.#drop(pending, run)
+        else if (!this.#held && this.#attempt(pending, run)) this.#finished(pending, run)
+      }
+    }
+  }
+
+  /** Starts no more deliveries. Resolves when the running consumers have finished. */
+  close(): Promise<void> {
+    this.#closing = true
+    return new Promise(resolve => {
+      this.#onIdle = resolve
+      this.#checkIdle()
+    })
+  }
+
+  get #held(): boolean {
+    return this.#closing || this.#saving
+  }
+
+  /** Returns true when the message is already processed. */
+  #start(pending: Pending): boolean {
+    if (this.#held || this.#consumers.size === 0) return false
+    const unfinished: Run[] = []
+    pending.runs = unfinished
+    for (const consumer of this.#consumers) {
+      const run: Run = { consumer, attempt: 0, running: false, startedAtMs: 0, dueAtMs: 0 }
+      if (this.#attempt(pending, run)) pending.processed = true
+      else unfinished.push(run)
+    }
+    return unfinished.length === 0
+  }
+
+  /** Returns true when the consumer has already succeeded. */
+  #attempt(pending: Pending, run: Run): boolean {
+    const now = this.#options.nowMs()
+    run.attempt++
+    run.running = true
+    run.startedAtMs = now
+    run.dueAtMs = now + slowMs
+    let result: unknown
+    try {
+      result = run.consumer(new ReceivedMessage(pending.session, pending.message, run.attempt))
+    } catch (error) {
+      this.#failed(pending, run, error)
+      return false
+    }
+    if (!isThenable(result)) return true
+    Promise.resolve(result).then(
+      () => this.#finished(pending, run),
+      error => {
+        this.#failed(pending, run, error)
+        if (!this.#consumers.has(run.consumer)) this.#drop(pending, run)
+      }
+    )
+    return false
+  }
+
+  #failed(pending: Pending, run: Run, error: unknown): void {
+    const { attempt } = run
+    const retryInMs = Math.min(firstRetryMs * 2 ** Math.min(attempt - 1, 10), maxRetryMs)
+    run.running = false
+    run.dueAtMs = this.#options.nowMs() + retryInMs
+    if (this.#consumers.has(run.consumer)) {
+      const facts = { attempts: attempt, retryInMs, error: `${error}` }
+      this.#warn('client_delivery_failed', pending, facts)
+    }
+    this.#checkIdle()
+  }
+
+  #finished(pending: Pending, run: Run): void {
+    pending.processed = true
+    this.#drop(pending, run)
+  }
+
+  #drop(pending: Pending, run: Run): void {
+    const { runs = [] } = pending
+    runs.splice(runs.indexOf(run), 1)
+    if (runs.length > 0) return
+    if (pending.processed) this.#settle(pending)
+    else pending.runs = undefined
+    this.#checkIdle()
+  }
+
+  #settle({ session }: Pending): void {
+    this.#unsaved++
+    this.#pending.delete(session)
+    this.#options.onSettled(session)
+  }
+
+  /**
+   * Stops further deliveries until the cursors are saved. They continue after an error, which the
+   * store has logged.
+   */
+  #save(): void {
+    const { save } = this.#options
+    this.#unsaved = 0
+    if (save === undefined || this.#saving) return
+    const saved = (): void => {
+      this.#saving = false
+      this.tick()
+    }
+    this.#saving = true
+    save().then(saved, saved)
+  }
+
+  #reportSlow(pending: Pending, run: Run, now: number): void {
+    const forMs = now - run.startedAtMs
+    run.dueAtMs = now + forMs
+    this.#warn('client_listener_slow', pending, { forMs: Math.round(forMs) })
+  }
+
+  #warn(event: string, { session, message }: Pending, facts: LogFacts): void {
+    this.#options.log.warn(event, { session, msgid: message.msgid, ...facts })
+  }
+
+  #checkIdle(): void {
+    if (this.#onIdle === undefined) return
+    for (const { runs = [] } of this.#pending.values()) if (runs.some(run => run.running)) return
+    this.#onIdle()
+  }
+}

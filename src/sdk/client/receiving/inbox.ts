@@ -1,0 +1,285 @@
+import { platformBytes } from '../../../base/platform-bytes.ts'
+import { isNext, nextEra } from '../../../protocol/eras.ts'
+import type { Cursor, Message, Page } from '../../../protocol/packets/layouts.ts'
+import { isInShare } from '../../../protocol/share.ts'
+
+/**
+ * Delivers a message to the application. `done`: it is complete. `pending`: `settled` will be
+ * called when it is complete.
+ */
+export type Deliver = (session: string, message: Message) => 'done' | 'pending'
+
+export interface InboxOptions {
+  /**
+   * Limits of buffered messages that arrived before their predecessors, per session and in total.
+   * Dropped messages are fetched again.
+   */
+  readonly aheadPerSession: number
+  readonly ahead: number
+}
+
+export const defaultInboxOptions: InboxOptions = { aheadPerSession: 512, ahead: 10_000 }
+
+class SessionState {
+  readonly session: string
+  /** All messages up to this msgid are complete. */
+  cursor: number
+  /** The highest msgid received. */
+  seen: number
+  /** The highest msgid that the gateway has reported. */
+  latest: number
+  readonly ahead = new Map<number, Message>()
+  /** The message that the listener is processing; undefined: none. */
+  offered: number | undefined
+
+  constructor(session: string, cursor: number) {
+    this.session = session
+    this.cursor = cursor
+    this.seen = cursor
+    this.latest = cursor
+  }
+
+  get waitsForListener(): boolean {
+    return this.offered !== undefined
+  }
+}
+
+/** Maximum size of a cursor without its session id, in bytes on the wire. */
+const cursorExtraBytes = 10
+
+class CursorList {
+  readonly cursors: Cursor[] = []
+  #roomBytes: number
+
+  constructor(limitBytes: number) {
+    this.#roomBytes = limitBytes
+  }
+
+  /** False when it does not fit. */
+  add(state: SessionState): boolean {
+    const { session, cursor } = state
+    this.#roomBytes -= platformBytes.encodedLength(session) + cursorExtraBytes
+    if (this.#roomBytes < 0) return false
+    // A session that waits for the listener requests nothing: the same page would arrive repeatedly
+    // and take the room of other sessions.
+    const msgid = state.waitsForListener ? Number.MAX_SAFE_INTEGER : cursor
+    this.cursors.push({ session, msgid })
+    return true
+  }
+}
+
+/**
+ * Orders the received pushes and catch-up pages, which may be duplicated, out of order or
+ * incomplete: delivers every message once, by msgid, without a gap. A cursor moves only when its
+ * message is complete.
+ */
+export class Inbox {
+  readonly #deliver: Deliver
+  readonly #options: InboxOptions
+  readonly #sessions = new Map<string, SessionState>()
+  readonly #gaps = new Set<SessionState>()
+  #unreported = new Set<SessionState>()
+  #changed = new Set<SessionState>()
+  #aheadCount = 0
+  #refills = 0
+
+  constructor(
+    deliver: Deliver,
+    cursors: Iterable<Cursor> = [],
+    options: InboxOptions = defaultInboxOptions
+  ) {
+    this.#deliver = deliver
+    this.#options = options
+    for (const { session, msgid } of cursors) {
+      this.#sessions.set(session, new SessionState(session, msgid))
+    }
+  }
+
+  /** Whether a session lacks a message before one that has arrived. */
+  get hasGaps(): boolean {
+    return this.#gaps.size > 0
+  }
+
+  /**
+   * Number of times that the listener has processed all buffered messages of a session that has
+   * more. Dropped messages fit into the buffer then.
+   */
+  get refills(): number {
+    return this.#refills
+  }
+
+  /** Whether `takeAcks` has something to return. */
+  get hasAcks(): boolean {
+    return this.#unreported.size > 0
+  }
+
+  /** Forgets all sessions, and returns their ids. */
+  clear(): string[] {
+    const sessions = [...this.#sessions.keys()]
+    for (const known of [this.#sessions, this.#gaps, this.#unreported, this.#changed]) known.clear()
+    this.#aheadCount = 0
+    return sessions
+  }
+
+  cursor(session: string): number {
+    return this.#sessions.get(session)?.cursor ?? 0
+  }
+
+  /** False when none of the pages had anything new. */
+  acceptAll(pages: readonly Page[]): boolean {
+    let anythingNew = false
+    for (const page of pages) anythingNew = this.accept(page) || anythingNew
+    return anythingNew
+  }
+
+  /** False when all messages were duplicates or exceeded the buffer. */
+  accept(page: Page): boolean {
+    let state = this.#sessions.get(page.session)
+    if (!state) {
+      state = new SessionState(page.session, 0)
+      this.#sessions.set(page.session, state)
+    }
+    const before = state.cursor
+    state.latest = Math.max(state.latest, page.latest)
+    // Messages before `first` are no longer stored anywhere.
+    if (page.first > state.cursor + 1 && state.offered === undefined)
+      this.#moveTo(state, page.first - 1)
+    let kept = false
+    for (const message of page.messages) kept = this.#take(state, message) || kept
+    this.#drain(state)
+    this.#unreported.add(state)
+    return kept || state.cursor > before
+  }
+
+  /** The message of a `pending` delivery is complete. */
+  settled(session: string): void {
+    const state = this.#sessions.get(session)
+    const { offered } = state ?? {}
+    if (state === undefined || offered === undefined) return
+    state.offered = undefined
+    this.#aheadCount -= state.ahead.delete(offered) ? 1 : 0
+    this.#moveTo(state, offered)
+    this.#resume(state)
+  }
+
+  /**
+   * Cursors to acknowledge: those of all sessions that received a message or moved since the last
+   * call.
+   */
+  takeAcks(limit: number): Cursor[] {
+    const cursors: Cursor[] = []
+    for (const state of this.#unreported) {
+      if (cursors.length === limit) break
+      this.#unreported.delete(state)
+      if (state.cursor > 0) cursors.push({ session: state.session, msgid: state.cursor })
+    }
+    return cursors
+  }
+
+  /** Cursors that moved since the last call, for the store. */
+  takeChanged(): Cursor[] {
+    if (this.#changed.size === 0) return []
+    const cursors = [...this.#changed].map(state => ({
+      session: state.session,
+      msgid: state.cursor
+    }))
+    this.#changed = new Set()
+    return cursors
+  }
+
+  /** Cursors of the sessions with gaps, as many as fit. */
+  gapCursors(limitBytes: number): Cursor[] {
+    const list = new CursorList(limitBytes)
+    for (const state of this.#gaps) if (!list.add(state)) break
+    return list.cursors
+  }
+
+  /**
+   * Cursors of all sessions in a share, and of other sessions with gaps as far as they fit.
+   * Undefined when the share does not fit.
+   */
+  shareCursors(share: number, limitBytes: number): Cursor[] | undefined {
+    const list = new CursorList(limitBytes)
+    for (const state of this.#sessions.values()) {
+      if (isInShare(share, state.session) && !list.add(state)) return undefined
+    }
+    for (const state of this.#gaps) {
+      if (!isInShare(share, state.session) && !list.add(state)) break
+    }
+    return list.cursors
+  }
+
+  /** The listener is ready again. Includes messages that were not requested while it was busy. */
+  #resume(state: SessionState): void {
+    state.seen = Math.max(state.seen, state.latest)
+    this.#drain(state)
+    if (this.#gaps.has(state)) this.#refills++
+  }
+
+  /** False when the message is a duplicate or exceeds the buffer. */
+  #take(state: SessionState, message: Message): boolean {
+    const { msgid } = message
+    if (msgid <= state.cursor) return false
+    if (msgid > state.seen) state.seen = msgid
+    if (state.ahead.has(msgid)) return false
+    const next = isNext(message, state.cursor)
+    if (next && !state.waitsForListener) {
+      this.#offer(state, message)
+      if (state.ahead.size > 0) this.#drain(state)
+      return true
+    }
+    const { aheadPerSession, ahead } = this.#options
+    // The next message is always accepted, because all others wait for it.
+    const full = state.ahead.size >= aheadPerSession || this.#aheadCount >= ahead
+    if (full && !next) return false
+    state.ahead.set(msgid, message)
+    this.#aheadCount++
+    return true
+  }
+
+  #drain(state: SessionState): void {
+    while (!state.waitsForListener) {
+      const next = nextAhead(state)
+      if (!next) break
+      state.ahead.delete(next.msgid)
+      this.#aheadCount--
+      this.#offer(state, next)
+    }
+    if (state.seen > state.cursor && !state.waitsForListener) this.#gaps.add(state)
+    else this.#gaps.delete(state)
+  }
+
+  /**
+   * @param message the one after the cursor. It stays in `ahead` while it is pending, to detect
+   * duplicates.
+   */
+  #offer(state: SessionState, message: Message): void {
+    state.offered = message.msgid
+    if (this.#deliver(state.session, message) === 'pending') {
+      state.ahead.set(message.msgid, message)
+      this.#aheadCount++
+      return
+    }
+    state.offered = undefined
+    this.#moveTo(state, message.msgid)
+  }
+
+  #moveTo(state: SessionState, cursor: number): void {
+    if (state.ahead.size > 0 && cursor > state.cursor + 1) {
+      for (const msgid of [...state.ahead.keys()]) {
+        if (msgid <= cursor && state.ahead.delete(msgid)) this.#aheadCount--
+      }
+    }
+    state.cursor = cursor
+    if (state.seen < cursor) state.seen = cursor
+    this.#unreported.add(state)
+    this.#changed.add(state)
+  }
+}
+
+function nextAhead({ ahead, cursor, seen }: SessionState): Message | undefined {
+  const next = ahead.get(cursor + 1)
+  if (next !== undefined || seen < nextEra(cursor)) return next
+  for (const message of ahead.values()) if (isNext(message, cursor)) return message
+  return undefined
+}

@@ -1,0 +1,91 @@
+import type { RingsetError } from '../../../base/errors.ts'
+import type { AckableDelivery, Delivery } from '../api.ts'
+import type { Deliveries } from './deliveries.ts'
+
+interface Held {
+  readonly message: AckableDelivery
+  readonly release: () => void
+}
+
+type Result = IteratorResult<AckableDelivery>
+
+/** A call of `next`. */
+interface Waiting {
+  readonly resolve: (result: Result) => void
+  readonly reject: (error: RingsetError) => void
+}
+
+const done: Result = { value: undefined, done: true }
+
+/**
+ * Turns deliveries into an async iterator. At most one message of each session is unacknowledged,
+ * so the memory is bounded by the number of sessions.
+ */
+export class MessageLoop implements AsyncIterableIterator<AckableDelivery> {
+  readonly #deliveries: Deliveries
+  /** Messages that the loop has not taken yet. */
+  readonly #arrived: AckableDelivery[] = []
+  readonly #unacked = new Set<Held>()
+  readonly #waiting: Waiting[] = []
+  readonly #onReturn: () => void
+  #ended = false
+  #error: RingsetError | undefined
+
+  /** @param onReturn called when the loop has ended and is not needed any more. */
+  constructor(deliveries: Deliveries, onReturn: () => void) {
+    this.#deliveries = deliveries
+    this.#onReturn = onReturn
+    deliveries.add(this.#consume)
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this
+  }
+
+  next(): Promise<Result> {
+    const value = this.#arrived.shift()
+    if (value !== undefined) return Promise.resolve({ value, done: false })
+    if (this.#error !== undefined) return Promise.reject(this.#error)
+    if (this.#ended) return Promise.resolve(done)
+    return new Promise((resolve, reject) => this.#waiting.push({ resolve, reject }))
+  }
+
+  /** Called at the end of a `for await` loop. Unacknowledged messages are delivered again. */
+  return(): Promise<Result> {
+    this.end()
+    for (const { release } of this.#unacked) release()
+    this.#onReturn()
+    return Promise.resolve(done)
+  }
+
+  /**
+   * Delivers nothing more. Messages that the loop has taken can still be acknowledged.
+   * @param error that the loop throws.
+   */
+  end(error?: RingsetError): void {
+    if (this.#ended) return
+    this.#ended = true
+    this.#error = error
+    this.#deliveries.remove(this.#consume)
+    for (const message of this.#arrived.splice(0)) message.nack()
+    for (const { resolve, reject } of this.#waiting.splice(0)) {
+      if (error === undefined) resolve(done)
+      else reject(error)
+    }
+  }
+
+  readonly #consume = (delivery: Delivery): Promise<void> =>
+    new Promise((resolve, reject) => {
+      const settle = (end: () => void) => () => {
+        this.#unacked.delete(held)
+        end()
+      }
+      const nack = settle(() => reject(new Error('not acknowledged')))
+      const message = Object.assign(delivery, { ack: settle(resolve), nack })
+      const held: Held = { message, release: nack }
+      this.#unacked.add(held)
+      const next = this.#waiting.shift()
+      if (next !== undefined) next.resolve({ value: message, done: false })
+      else this.#arrived.push(message)
+    })
+}

@@ -1,0 +1,92 @@
+import type { RingsetError } from '../../../base/errors.ts'
+import type { Clock, Log } from '../../../base/ports.ts'
+import type { Cursor } from '../../../protocol/packets/layouts.ts'
+import type { Delivery } from '../api.ts'
+import { inTime } from '../in-time.ts'
+import { cursorKey } from '../store/device-state.ts'
+import type { SavedState } from '../store/saved-state.ts'
+import { type Consumer, Deliveries } from './deliveries.ts'
+import { Inbox } from './inbox.ts'
+import { MessageLoop } from './message-loop.ts'
+
+const listenerPatienceMs = 2_000
+
+/** Brings received messages to the application, and saves the position of each session. */
+export class Receiver {
+  readonly #deliveries: Deliveries
+  readonly #saved: SavedState | undefined
+  readonly #loops = new Set<MessageLoop>()
+  #inbox = this.#newInbox([])
+  #end: { readonly error: RingsetError | undefined } | undefined
+
+  constructor(log: Log, clock: Clock, saved: SavedState | undefined) {
+    this.#saved = saved
+    this.#deliveries = new Deliveries({
+      log,
+      nowMs: () => clock.nowMs(),
+      save: saved && (() => this.flush()),
+      onSettled: session => this.#inbox.settled(session)
+    })
+  }
+
+  get inbox(): Inbox {
+    return this.#inbox
+  }
+
+  /** Continues after these positions. */
+  start(cursors: readonly Cursor[]): void {
+    this.#inbox = this.#newInbox(cursors)
+  }
+
+  /** The positions belong to another cluster. */
+  forget(): void {
+    for (const session of this.#inbox.clear()) this.#saved?.set(cursorKey(session), undefined)
+  }
+
+  /** Returns a function that removes the consumer. */
+  add(consumer: Consumer): () => void {
+    // The same function may be added more than once.
+    const own = (message: Delivery): unknown => consumer(message)
+    this.#deliveries.add(own)
+    return () => this.#deliveries.remove(own)
+  }
+
+  loop(): MessageLoop {
+    const loop = new MessageLoop(this.#deliveries, () => this.#loops.delete(loop))
+    if (this.#end === undefined) this.#loops.add(loop)
+    else loop.end(this.#end.error)
+    return loop
+  }
+
+  tick(): void {
+    this.#deliveries.tick()
+    this.saveCursors()
+  }
+
+  saveCursors(): void {
+    for (const { session, msgid } of this.#inbox.takeChanged()) {
+      this.#saved?.set(cursorKey(session), `${msgid}`)
+    }
+  }
+
+  async flush(): Promise<void> {
+    this.saveCursors()
+    await this.#saved?.save()
+  }
+
+  /** Ends all loops, also later ones. @param error that they throw; undefined after `close`. */
+  endLoops(error: RingsetError | undefined): void {
+    this.#end ??= { error }
+    for (const loop of this.#loops) loop.end(this.#end.error)
+  }
+
+  /** Delivers nothing more, and waits up to 2 s for running listeners. */
+  async close(): Promise<void> {
+    this.endLoops(undefined)
+    await inTime(this.#deliveries.close(), listenerPatienceMs).catch(() => {})
+  }
+
+  #newInbox(cursors: readonly Cursor[]): Inbox {
+    return new Inbox((session, message) => this.#deliveries.offer(session, message), cursors)
+  }
+}

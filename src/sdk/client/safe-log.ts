@@ -1,0 +1,59 @@
+import type { Log, LogFacts } from '../../base/ports.ts'
+import { visibleJson } from '../../base/visible-json.ts'
+import { isThenable } from './thenable.ts'
+
+const everyMs = 1_000
+
+interface Shown {
+  atMs: number
+  /** Number of suppressed lines of this name. */
+  unshown: number
+}
+
+/**
+ * The default log of clients: warnings and errors as lines of text, at most one per second and
+ * name. Other lines are dropped.
+ */
+export function warningLog(write: (event: string, line: string) => void): Log {
+  const shown = new Map<string, Shown>()
+  const show = (event: string, facts: LogFacts = {}): void => {
+    const nowMs = performance.now()
+    const last = shown.get(event)
+    if (last !== undefined && nowMs < last.atMs + everyMs) {
+      last.unshown++
+      return
+    }
+    shown.set(event, { atMs: nowMs, unshown: 0 })
+    const told = last === undefined || last.unshown === 0 ? facts : { ...facts, more: last.unshown }
+    const words = Object.entries(told).map(([name, value]) => `${name}=${visibleJson(value)}`)
+    const name = event.replace('client_', '').replaceAll('_', ' ')
+    write(event, `${name}: ${words.join(' ')}`)
+  }
+  return { debug() {}, info() {}, warn: show, error: show }
+}
+
+/**
+ * The log of an application. Its exceptions and rejections are caught: from a callback of a socket
+ * or a timer, they would end the process.
+ */
+export function safeLog(log: Log): Log {
+  const guarded =
+    (write: (event: string, facts?: LogFacts) => unknown) =>
+    (event: string, facts?: LogFacts): void => {
+      const failed = (error: unknown): void => {
+        console.error(`the log of a ringset client failed at ${event}:`, error)
+      }
+      try {
+        const result = write.call(log, event, facts)
+        if (isThenable(result)) Promise.resolve(result).catch(failed)
+      } catch (error) {
+        failed(error)
+      }
+    }
+  return {
+    debug: guarded(log.debug),
+    info: guarded(log.info),
+    warn: guarded(log.warn),
+    error: guarded(log.error)
+  }
+}

@@ -1,0 +1,19 @@
+import { platformBytes } from '../../../base/platform-bytes.ts'
+import { firstKeyId } from '../../../protocol/message-key.ts'
+import { sha256 } from './sha256.ts'
+
+/** The clientMsgId of an idempotency key. It is the same in every process. */
+export function idOfKey(key: string): number {
+  return idOf(sha256(platformBytes.encode(key)))
+}
+
+/** A random clientMsgId, for devices that do not know their used ids. */
+export function freshKeyId(): number {
+  return idOf(crypto.getRandomValues(new Uint8Array(8)))
+}
+
+/** The first 52 bits. */
+function idOf(bytes: Uint8Array): number {
+  const view = new DataView(bytes.buffer, bytes.byteOffset)
+  return firstKeyId + view.getUint32(0) * 2 ** 20 + (view.getUint32(4) >>> 12)
+}

@@ -1,0 +1,47 @@
+import { RingsetError } from '../../../base/errors.ts'
+import type { Cursor } from '../../../protocol/packets/layouts.ts'
+import type { StoredValues } from './store.ts'
+
+/** The stored identity and position of one device. */
+export interface DeviceState {
+  /** The owner of the state: cursors and ids are only valid for one user. */
+  readonly uid: string | undefined
+  readonly deviceId: string | undefined
+  /** Id of the cluster that the cursors belong to. */
+  readonly cluster: string | undefined
+  /** Lower bound of the unused message ids. */
+  readonly nextClientMsgId: number
+  /** Sequence of the last connection; 0: the device has not started yet. */
+  readonly connSeq: number
+  readonly cursors: readonly Cursor[]
+}
+
+const cursorPrefix = 'cursor/'
+
+export function cursorKey(session: string): string {
+  return cursorPrefix + session
+}
+
+/** Throws STORE_DAMAGED. */
+export function deviceState(values: StoredValues): DeviceState {
+  const cursors: Cursor[] = []
+  for (const key of values.keys()) {
+    if (!key.startsWith(cursorPrefix)) continue
+    cursors.push({ session: key.slice(cursorPrefix.length), msgid: count(values, key, 0) })
+  }
+  return {
+    uid: values.get('uid'),
+    deviceId: values.get('deviceId'),
+    cluster: values.get('cluster'),
+    nextClientMsgId: count(values, 'nextClientMsgId', 1),
+    connSeq: count(values, 'connSeq', 0),
+    cursors
+  }
+}
+
+function count(values: StoredValues, key: string, fallback: number): number {
+  const value = values.get(key)
+  const number = value === undefined ? fallback : Number(value)
+  if (Number.isSafeInteger(number) && number >= 0 && value !== '') return number
+  throw new RingsetError('STORE_DAMAGED', `the store has no number at ${key.slice(0, 100)}`)
+}

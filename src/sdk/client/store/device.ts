@@ -1,0 +1,132 @@
+import { RingsetError } from '../../../base/errors.ts'
+import type { Log } from '../../../base/ports.ts'
+import type { Cursor } from '../../../protocol/packets/layouts.ts'
+import { freshKeyId } from '../sending/message-key.ts'
+import type { Outbox } from '../sending/outbox.ts'
+import { deviceState } from './device-state.ts'
+import { Identity, idBlock } from './identity.ts'
+import type { SavedState } from './saved-state.ts'
+import type { StoredValues } from './store.ts'
+
+interface DeviceOptions {
+  readonly deviceId: string | undefined
+  readonly startAt: 'oldest' | 'newest'
+  readonly log: Log
+}
+
+const idBytes = 16
+
+/** The identity of a client, which it keeps across restarts if it has a store. */
+export class Device {
+  readonly #options: DeviceOptions
+  readonly #outbox: Outbox
+  readonly #saved: SavedState | undefined
+  readonly #identity: Identity | undefined
+  #id = ''
+  #uid = ''
+  #cluster: string | undefined
+  /** Sequence of the last connection of earlier runs. */
+  connSeq = 0
+  /** Set while a device that starts at the newest messages does not know them all yet. */
+  starting = false
+
+  constructor(options: DeviceOptions, outbox: Outbox, saved: SavedState | undefined) {
+    this.#options = options
+    this.#outbox = outbox
+    this.#saved = saved
+    this.#identity = saved && new Identity(saved, outbox, options.log)
+  }
+
+  get id(): string {
+    return this.#id
+  }
+
+  /**
+   * Reserves message ids and returns the positions of the sessions.
+   * @param uid of the user; empty if it is unknown before the sign-in.
+   */
+  async start(values: StoredValues, uid: string): Promise<readonly Cursor[]> {
+    const { deviceId, startAt } = this.#options
+    const state = deviceState(values)
+    this.#uid = state.uid ?? ''
+    this.#cluster = state.cluster
+    if (uid !== '') this.claim(uid)
+    this.#id = deviceId ?? state.deviceId ?? randomId()
+    // Without a store, the ids of earlier runs of this device are unknown. It then uses random ids
+    // instead of a counter.
+    const unknown = this.#saved === undefined && deviceId !== undefined
+    const firstId = unknown ? freshKeyId() : state.nextClientMsgId
+    const idCeiling = this.#saved ? firstId + idBlock : Number.MAX_SAFE_INTEGER
+    this.connSeq = state.connSeq
+    this.starting = startAt === 'newest' && state.connSeq === 0
+    const connSeq = this.starting ? 0 : Math.max(state.connSeq + 1, Date.now())
+    await this.#saved?.save({
+      deviceId: this.#id,
+      nextClientMsgId: `${idCeiling}`,
+      connSeq: `${connSeq}`
+    })
+    this.#outbox.startIds(firstId, idCeiling)
+    return this.starting ? [] : state.cursors
+  }
+
+  /**
+   * Throws INVALID_ARGUMENT if the store belongs to another user: with that user's positions, the
+   * client would miss messages.
+   */
+  claim(uid: string): void {
+    if (this.#uid === uid) return
+    if (this.#uid !== '') {
+      const message = `this store belongs to user ${this.#uid}; use a separate store for ${uid}`
+      throw new RingsetError('INVALID_ARGUMENT', message, { argument: 'store', owner: this.#uid })
+    }
+    this.#uid = uid
+    this.#saved?.set('uid', uid)
+  }
+
+  /**
+   * The device is connected to this cluster. Returns false if its positions belong to another one,
+   * where the same sessions had other messages. The device then starts anew.
+   */
+  joined(clusterId: number): boolean {
+    const before = this.#cluster
+    const cluster = clusterId.toString(16).padStart(12, '0')
+    if (cluster === before) return true
+    this.#cluster = cluster
+    this.#saved?.set('cluster', cluster)
+    if (before === undefined) return true
+    this.starting = this.#options.startAt === 'newest'
+    this.#options.log.warn('client_cluster_replaced', { before, cluster })
+    return false
+  }
+
+  /** The positions of all sessions are in the store. */
+  async started(connSeq: number): Promise<void> {
+    this.starting = false
+    // Above the ceiling of any save in progress.
+    const idCeiling = this.#outbox.idCeiling + idBlock
+    await this.#saved?.save({ nextClientMsgId: `${idCeiling}`, connSeq: `${connSeq}` })
+  }
+
+  /** @param onMore called when more message ids are available. */
+  connected(connSeq: number, onMore: () => void): void {
+    this.#identity?.save(this.#known(connSeq), onMore)
+  }
+
+  tick(connSeq: number, onMore: () => void): void {
+    this.#identity?.tick(this.#known(connSeq), onMore)
+  }
+
+  /**
+   * The value for the store. It is 0 until the device has started, so that an interrupted start is
+   * repeated.
+   */
+  #known(connSeq: number): number {
+    return this.starting ? 0 : connSeq
+  }
+}
+
+/** Unlike `crypto.randomUUID`, this also works on pages that were not loaded by HTTPS. */
+function randomId(): string {
+  const bytes = crypto.getRandomValues(new Uint8Array(idBytes))
+  return Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join('')
+}

@@ -1,0 +1,104 @@
+import { createHmac } from 'node:crypto'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { RingsetError } from '../../base/errors.ts'
+import { networkOf, RateLimit } from '../../base/rate-limit.ts'
+import { createToken, verifyToken } from '../../net/clients/token.ts'
+import type { TableView } from '../../protocol/table/table-view.ts'
+import {
+  type ClientFacts,
+  type LoginBody,
+  type RenewalBody,
+  routeSchemas,
+  type SignedIn,
+  type SignInMethod,
+  schemesOf
+} from './api-schemas.ts'
+import type { ChoiceRules } from './choice-rules.ts'
+import { chooseGateways, type RankedGateway } from './gateway-choice.ts'
+import type { GatewayLoads } from './gateway-loads.ts'
+import { SignIn, type SignInOptions } from './sign-in.ts'
+
+export interface ApiOptions extends SignInOptions {
+  /** Name of the cluster. */
+  readonly cluster: string
+  /** Secret of the cluster, which signs connect tokens. */
+  readonly secret: Buffer
+  readonly rules: ChoiceRules
+  readonly loads: Pick<GatewayLoads, 'of' | 'refresh'>
+  table(): TableView
+}
+
+type Addresses = Pick<SignedIn, 'gateways' | 'fallbacks'>
+
+/** The names of `entry.signIn` for clients, which need to know what to ask the user for. */
+const methods = { none: 'none', demo: 'demo', jwt: 'token', webhook: 'password' } as const
+
+/** The calls of clients, described in docs/entry-point.md. */
+export function addApiRoutes(app: FastifyInstance, options: ApiOptions): void {
+  const { cluster, settings, secret, clock } = options
+  const renewalSecret = createHmac('sha256', secret).update('ringset renewal').digest()
+  const signIn = new SignIn(options)
+  const requests = new RateLimit(settings.requestsPerMinutePerAddress, clock.nowMs)
+
+  const choose = async (uid: string, facts: ClientFacts, address: string): Promise<Addresses> => {
+    const client = { ...facts, uid, address, schemes: schemesOf(facts) }
+    await options.loads.refresh(uid)
+    const { gateways, fallbacks } = chooseGateways(options.table(), options, client)
+    return { gateways: addressesOf(gateways), fallbacks: addressesOf(fallbacks) }
+  }
+
+  const signedIn = async (
+    uid: string,
+    renewal: string,
+    { body, ip }: { readonly body: ClientFacts; readonly ip: string }
+  ): Promise<SignedIn> => {
+    const nowMs = clock.wallMs()
+    const untilMs = claimOf(renewalSecret, renewal, nowMs).expiresAtMs
+    const expiresInMs = Math.min(settings.tokenMs, untilMs - nowMs)
+    const token = createToken(secret, uid, nowMs + expiresInMs)
+    const choice = await choose(uid, body, ip)
+    return { uid, token, expiresInMs, renewal, renewableForMs: untilMs - nowMs, ...choice }
+  }
+
+  app.addHook('onRequest', async ({ ip }) => requests.take(networkOf(ip)))
+  app.addHook('onSend', async (_, reply) => {
+    reply.header('cache-control', 'no-store')
+  })
+  app.get('/openapi.json', { schema: { hide: true } }, async () => app.swagger())
+  app.get('/sign-in', { schema: routeSchemas.signInMethod }, async (): Promise<SignInMethod> => {
+    const uidClaim = settings.signIn === 'jwt' ? settings.jwt.uidClaim : undefined
+    return { cluster, method: methods[settings.signIn], uidClaim }
+  })
+  app.post<{ Body: LoginBody }>('/login', { schema: routeSchemas.login }, async request => {
+    const { uid, untilMs = Number.POSITIVE_INFINITY } = await signIn.login(request.body, request.ip)
+    const endMs = Math.min(clock.wallMs() + settings.renewalMs, untilMs)
+    const renewal = createToken(renewalSecret, uid, endMs)
+    return signedIn(uid, renewal, request)
+  })
+  app.post<{ Body: RenewalBody }>('/token', { schema: routeSchemas.token }, async request => {
+    const { renewal } = request.body
+    return signedIn(claimOf(renewalSecret, renewal, clock.wallMs()).uid, renewal, request)
+  })
+  app.get<{ Querystring: ClientFacts }>(
+    '/gateways',
+    { schema: routeSchemas.gateways },
+    async request => {
+      const { uid } = claimOf(secret, bearer(request), clock.wallMs())
+      return choose(uid, request.query, request.ip)
+    }
+  )
+}
+
+function addressesOf(gateways: readonly RankedGateway[]): string[] {
+  return gateways.flatMap(({ addresses }) => addresses)
+}
+
+function claimOf(secret: Buffer, token: string, nowMs: number) {
+  const claim = verifyToken(secret, token, nowMs)
+  if (typeof claim === 'string') throw new RingsetError(claim)
+  return claim
+}
+
+function bearer({ headers }: FastifyRequest): string {
+  return /^Bearer (\S+)$/i.exec(headers.authorization ?? '')?.[1] ?? ''
+}

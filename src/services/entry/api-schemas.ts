@@ -1,0 +1,127 @@
+import type { FastifySchema } from 'fastify'
+import { z } from 'zod'
+import { type ClientScheme, clientSchemes } from '../../base/host-port.ts'
+import { httpCodes } from './http-errors.ts'
+
+const schemeWord = clientSchemes.join('|')
+
+/** What a client tells about itself in each request. */
+const client = {
+  schemes: z
+    .string()
+    .regex(new RegExp(`^(${schemeWord})(,(${schemeWord})){0,3}$`))
+    .default('ws,wss')
+    .describe('Schemes of the gateway addresses that the client can use, separated by commas.'),
+  sdkVersion: z.string().max(32).default('').describe('Version of the SDK.'),
+  environment: z
+    .string()
+    .max(32)
+    .default('')
+    .describe('Label that a rule of the operator can refer to, such as `beta`.')
+}
+
+const login = z.object({
+  user: z.string().max(256).optional().describe('Name of the user.'),
+  password: z.string().max(1_024).optional(),
+  credential: z
+    .string()
+    .max(8_192)
+    .optional()
+    .describe('A JWT, or what else the service of the operator accepts.')
+})
+
+const renewal = z.object({
+  renewal: z.string().max(1_024).describe('`renewal` of the sign-in.')
+})
+
+const choice = {
+  gateways: z
+    .array(z.string())
+    .describe("Addresses of the gateways of the user's set. Try them in this order."),
+  fallbacks: z
+    .array(z.string())
+    .describe('Addresses of gateways of other sets, which redirect the client.')
+}
+
+const signedIn = z.object({
+  uid: z.string().describe('The uid of the user.'),
+  token: z.string().describe('Connect token for the gateways.'),
+  expiresInMs: z.int().describe('Remaining lifetime of `token`.'),
+  renewal: z.string().describe('Secret that gets further tokens from `POST /v1/token`.'),
+  renewableForMs: z.int().describe('Remaining lifetime of `renewal`.'),
+  ...choice
+})
+
+const failure = z.object({
+  code: z.enum(httpCodes).describe('Stable name of the error; see docs/errors.md.'),
+  message: z.string(),
+  remedy: z.string(),
+  retryAfterMs: z.int().optional().describe('The same request may succeed after this time.')
+})
+
+const signInMethod = z.object({
+  cluster: z.string().describe('Name of the cluster.'),
+  method: z
+    .enum(['none', 'demo', 'password', 'token'])
+    .describe(
+      'Fields that `POST /v1/login` requires. `demo`: `user`. `password`: `user` and `password`. `token`: `credential`. `none`: sign-in is disabled.'
+    ),
+  uidClaim: z
+    .string()
+    .optional()
+    .describe('Only for `token`: the claim of the JWT that contains the uid.')
+})
+
+export type LoginBody = z.output<typeof login> & ClientFacts
+export type RenewalBody = z.output<typeof renewal> & ClientFacts
+export type SignedIn = z.output<typeof signedIn>
+export type SignInMethod = z.output<typeof signInMethod>
+
+export interface ClientFacts {
+  readonly schemes: string
+  readonly sdkVersion: string
+  readonly environment: string
+}
+
+/** The schemes of a checked request. */
+export function schemesOf({ schemes: text }: ClientFacts): ClientScheme[] {
+  return text.split(',') as ClientScheme[]
+}
+
+/** Fastify checks requests with these schemas and generates the OpenAPI description from them. */
+export const routeSchemas = {
+  signInMethod: {
+    summary: 'How users sign in',
+    response: answers(signInMethod)
+  },
+  login: {
+    summary: 'Sign a user in',
+    body: jsonSchema(login.extend(client)),
+    response: answers(signedIn)
+  },
+  token: {
+    summary: 'Get a new connect token without credentials',
+    body: jsonSchema(renewal.extend(client)),
+    response: answers(signedIn)
+  },
+  gateways: {
+    summary: 'The gateways for the user of a connect token',
+    querystring: jsonSchema(z.object(client)),
+    security: [{ token: [] }],
+    response: answers(z.object(choice))
+  }
+} satisfies Record<string, FastifySchema & { readonly security?: unknown }>
+
+function answers(success: z.ZodType): Record<string, unknown> {
+  const refused = { description: 'The request had no effect.', ...jsonSchema(failure) }
+  return {
+    200: { description: 'Success.', ...jsonSchema(success) },
+    '4xx': refused,
+    '5xx': refused
+  }
+}
+
+function jsonSchema(schema: z.ZodType): Record<string, unknown> {
+  const { $schema: _, ...plain } = z.toJSONSchema(schema, { target: 'draft-7', io: 'input' })
+  return plain
+}

@@ -1,0 +1,74 @@
+import type { ClusterConfig, RoleConfigOf } from '../../config/schema/schema.ts'
+import { NetworkBlock } from '../../net/clients/network-block.ts'
+
+/** What the choice of a gateway depends on, apart from the uid. */
+export interface ClientTraits {
+  /** IP address. */
+  readonly address: string
+  /** Empty if unknown. */
+  readonly sdkVersion: string
+  /** Empty if the client has none. */
+  readonly environment: string
+}
+
+export type PoolRule = ClusterConfig['entry']['rules'][number]
+type Network = ClusterConfig['entry']['networks'][number]
+
+/** The configured properties of a gateway. */
+export interface GatewayFacts extends Pick<RoleConfigOf<'transfer'>, 'pool' | 'weight'> {
+  readonly zone: string
+}
+
+/** The parts of the configuration that the choice of a gateway depends on. */
+export class ChoiceRules {
+  /** By id. Gateways that were added after the start of this process are missing. */
+  readonly gateways: ReadonlyMap<string, GatewayFacts>
+  readonly #rules: readonly PoolRule[]
+  /** Smallest first. */
+  readonly #networks: readonly { readonly network: Network; readonly block: NetworkBlock }[]
+
+  constructor({ nodes, entry }: Pick<ClusterConfig, 'nodes' | 'entry'>) {
+    this.#rules = entry.rules
+    this.#networks = entry.networks
+      .map(network => ({ network, block: new NetworkBlock(network.cidr) }))
+      .sort((a, b) => b.block.bits - a.block.bits)
+    this.gateways = new Map(
+      nodes.flatMap(({ zone, roles }) =>
+        roles.flatMap(role =>
+          role.role === 'transfer'
+            ? [[role.id, { zone, pool: role.pool, weight: role.weight }] as const]
+            : []
+        )
+      )
+    )
+  }
+
+  /** The first rule whose conditions are all true. */
+  ruleFor(tenant: string | undefined, client: ClientTraits): PoolRule | undefined {
+    const { sdkVersion, environment } = client
+    return this.#rules.find(
+      rule =>
+        (rule.tenant === undefined || rule.tenant === tenant) &&
+        (rule.environment === undefined || rule.environment === environment) &&
+        (rule.sdkFrom === undefined || compareVersions(sdkVersion, rule.sdkFrom) >= 0) &&
+        (rule.sdkBelow === undefined || compareVersions(sdkVersion, rule.sdkBelow) < 0)
+    )
+  }
+
+  /** The smallest network that contains the address. */
+  networkOf(address: string): Network | undefined {
+    return this.#networks.find(({ block }) => block.contains(address))?.network
+  }
+}
+
+/** Negative if `a` is older. Compares numbers; a suffix such as `-beta` does not count. */
+export function compareVersions(a: string, b: string): number {
+  const numbers = (version: string): number[] =>
+    (/^\d+(\.\d+)*/.exec(version)?.[0] ?? '-1').split('.').map(Number)
+  const [left, right] = [numbers(a), numbers(b)]
+  for (let i = 0; i < Math.max(left.length, right.length); i++) {
+    const difference = (left[i] ?? 0) - (right[i] ?? 0)
+    if (difference !== 0) return difference
+  }
+  return 0
+}

@@ -1,0 +1,24 @@
+import { expect, it } from 'vitest'
+import { imTable } from '../../../test/support/fake-im-table.ts'
+import { compileTable, emptyTableView } from '../../protocol/table/compile-table.ts'
+import { contentPolicy } from './content-policy.ts'
+
+function connectSources(...addresses: string[]): string | undefined {
+  const { table } = imTable(1)
+  const sets = table!.sets.map(set => ({
+    ...set,
+    transfers: set.transfers.map(gateway => ({ ...gateway, clientAddresses: addresses }))
+  }))
+  return /connect-src ([^;]+)/.exec(contentPolicy(compileTable({ ...table!, sets })))?.[1]
+}
+
+it('the page may connect to the hosts of the gateways, on any port', () => {
+  expect(connectSources('tcp://a:1', 'ws://b:2/path', 'wss://a', 'ws://b:3')).toBe(
+    "'self' ws://b:* wss://a:*"
+  )
+})
+
+it('the page may connect to any gateway when the policy cannot name them', () => {
+  expect(connectSources('ws://[::1]:2')).toBe("'self' ws: wss:")
+  expect(contentPolicy(emptyTableView)).toContain("connect-src 'self' ws: wss:")
+})

@@ -1,0 +1,34 @@
+import type { TableView } from '../../protocol/table/table-view.ts'
+
+/** Beyond this number of hosts, the header would be too large. */
+const hostsMax = 100
+
+/**
+ * The Content-Security-Policy of the chat page: its own files, and connections to the gateways on
+ * any port, because sets can be added while the page is open.
+ */
+export function contentPolicy({ table }: TableView): string {
+  const gateways = (table?.sets ?? []).flatMap(({ transfers }) => transfers)
+  const hosts = new Set(
+    gateways
+      .flatMap(({ clientAddresses }) => clientAddresses)
+      .flatMap(address => /^(wss?:\/\/[^/]+?)(:\d+)?(\/|$)/.exec(address)?.[1] ?? [])
+  )
+  // A policy cannot name an IPv6 address.
+  const nameable = hosts.size <= hostsMax && ![...hosts].some(host => host.includes('['))
+  const known = hosts.size > 0 && nameable
+  const sources = known ? [...hosts].sort().map(host => `${host}:*`) : ['ws:', 'wss:']
+  return [
+    "default-src 'none'",
+    "script-src 'self'",
+    "style-src 'self'",
+    "img-src 'self'",
+    "font-src 'self'",
+    `connect-src 'self' ${sources.join(' ')}`,
+    "base-uri 'none'",
+    "form-action 'none'",
+    "frame-ancestors 'none'",
+    "require-trusted-types-for 'script'",
+    "trusted-types 'none'"
+  ].join('; ')
+}

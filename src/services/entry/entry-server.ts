@@ -1,0 +1,190 @@
+import { createServer } from 'node:http'
+import { createServer as createSecureServer } from 'node:https'
+import type { AddressInfo, Server, Socket } from 'node:net'
+import type { Server as TlsServer } from 'node:tls'
+import cors from '@fastify/cors'
+import swagger from '@fastify/swagger'
+import Fastify, { type FastifyInstance, type FastifyReply } from 'fastify'
+import { RingsetError, reasonOf } from '../../base/errors.ts'
+import type { Log, Metrics } from '../../base/ports.ts'
+import { type HostPort, listenFailure } from '../../net/address.ts'
+import type { Certificate } from '../../net/certificate.ts'
+import { ClientOrigins, type OriginLimits } from '../../net/clients/client-origins.ts'
+import { FailureLog } from '../../net/failure-log.ts'
+import { type ApiOptions, addApiRoutes } from './api-routes.ts'
+import { readForwardedFor } from './forwarded-for.ts'
+import { codedError, failureOf } from './http-errors.ts'
+import { refuseForeignHosts } from './known-hosts.ts'
+import { addPage } from './page-files.ts'
+
+export interface EntryServerOptions extends ApiOptions {
+  /** Without it, the server speaks plain HTTP. */
+  readonly certificate?: Certificate | undefined
+  readonly at: HostPort
+  /** Web sites whose pages may send requests. */
+  readonly origins: readonly string[]
+  /** Version of the program. */
+  readonly version: string
+  /** `connections`: limit of all open connections. */
+  readonly limits: OriginLimits & { readonly connections: number }
+  /** The built chat page. */
+  readonly pageDirectory: string
+}
+
+export interface EntryServer {
+  readonly port: number
+  /** Gives requests in progress a short time to finish, then closes all connections. */
+  close(): Promise<void>
+}
+
+const maxBodyBytes = 16 * 1024
+/** Time limit for receiving a request. */
+const requestMs = 10_000
+/** Time limit of the requests in progress when the server is closed. */
+const closeGraceMs = 1_000
+/** An unused connection is closed after this time. */
+const idleMs = 30_000
+const timeouts = {
+  requestTimeout: requestMs,
+  headersTimeout: requestMs,
+  handshakeTimeout: requestMs,
+  keepAliveTimeout: idleMs,
+  connectionsCheckingInterval: 1_000
+}
+
+/** Starts the HTTP server of an entry point. Rejects with a `listenFailure`. */
+export async function startEntryServer(options: EntryServerOptions): Promise<EntryServer> {
+  const { at, certificate, log, metrics, origins, settings } = options
+  const app = Fastify({
+    serverFactory: handler =>
+      certificate === undefined
+        ? createServer(timeouts, handler)
+        : createSecureServer({ ...certificate.settings, ...timeouts }, handler),
+    trustProxy: settings.trustedProxies.length > 0 && settings.trustedProxies,
+    bodyLimit: maxBodyBytes,
+    // A request with a field of the wrong type is an error; by default, Fastify converts it.
+    ajv: { customOptions: { coerceTypes: false } },
+    // To a path that cannot be decoded.
+    frameworkErrors: (thrown, _, reply) => {
+      const { error, status } = codedError(thrown)
+      const answer: FastifyReply = reply
+      answer.code(status).send(failureOf(error))
+    },
+    clientErrorHandler: (_, socket) => {
+      if (socket.writable) socket.end(malformedAnswer)
+      else socket.destroy()
+    }
+  })
+  certificate?.follow(changed => (app.server as Server as TlsServer).setSecureContext(changed))
+  // Browsers send other types without asking whether the site of the page may send requests here.
+  app.removeContentTypeParser('text/plain')
+  const sockets = limitConnections(app.server, options)
+  handleErrors(app, log, metrics)
+  readForwardedFor(app, log, metrics)
+  if (settings.signIn === 'demo') refuseForeignHosts(app)
+  await app.register(swagger, {
+    openapi: {
+      openapi: '3.1.0',
+      info: { title: 'ringset entry point', version: options.version },
+      components: { securitySchemes: { token: { type: 'http', scheme: 'bearer' } } }
+    }
+  })
+  await app.register(
+    async api => {
+      if (origins.length > 0) await api.register(cors, corsOptions(origins))
+      addApiRoutes(api, options)
+    },
+    { prefix: '/v1' }
+  )
+  await addPage(app, options)
+  try {
+    await app.listen({ host: at.host, port: at.port })
+  } catch (cause) {
+    await app.close()
+    throw listenFailure(cause, at)
+  }
+  return {
+    port: (app.server.address() as AddressInfo).port,
+    close: async () => {
+      // Node waits for connections without a request, which browsers open in advance.
+      const timer = setTimeout(() => {
+        for (const socket of sockets) socket.destroy()
+      }, closeGraceMs)
+      await app.close()
+      clearTimeout(timer)
+    }
+  }
+}
+
+/**
+ * A client must not take the places of all others, or the descriptors of the gateways. Returns the
+ * open connections.
+ */
+function limitConnections(
+  server: Server,
+  { limits, clock, metrics }: EntryServerOptions
+): ReadonlySet<Socket> {
+  const origins = new ClientOrigins(limits, clock)
+  const sockets = new Set<Socket>()
+  server.maxConnections = limits.connections
+  server.on('connection', (socket: Socket) => {
+    const origin = origins.enter(socket.remoteAddress ?? '')
+    if (origin === undefined) {
+      metrics.count('entry_connections_refused_total')
+      socket.destroy()
+      return
+    }
+    sockets.add(socket)
+    socket.once('close', () => {
+      sockets.delete(socket)
+      origins.leave(origin)
+    })
+  })
+  return sockets
+}
+
+const malformedText = JSON.stringify(failureOf(new RingsetError('BAD_REQUEST')))
+/** To bytes that are not an HTTP request, or not in time. */
+const malformedAnswer = [
+  'HTTP/1.1 400 Bad Request',
+  'content-type: application/json',
+  `content-length: ${Buffer.byteLength(malformedText)}`,
+  'connection: close',
+  '',
+  malformedText
+].join('\r\n')
+
+const corsOptions = (origins: readonly string[]) => ({
+  origin: [...origins],
+  methods: ['GET', 'POST'],
+  allowedHeaders: ['authorization', 'content-type'],
+  maxAge: 600
+})
+
+function handleErrors(app: FastifyInstance, log: Log, metrics: Metrics): void {
+  app.addHook('onSend', async (_, reply) => {
+    reply.header('x-content-type-options', 'nosniff').header('referrer-policy', 'no-referrer')
+  })
+  app.addHook('onResponse', async (_, reply) => {
+    metrics.count('entry_requests_total')
+    metrics.observe('entry_request_ms', reply.elapsedTime)
+  })
+  const failures = new FailureLog(log, 'entry_failed')
+  app.setErrorHandler((thrown, request, reply) => {
+    const { error, status } = codedError(thrown)
+    const { code } = error
+    metrics.count(status < 500 ? 'entry_refused_total' : 'entry_failed_total')
+    const path = request.routeOptions.url ?? ''
+    if (code === 'INTERNAL') log.error('entry_failed', { path, error })
+    else if (status >= 500) failures.warn(code, { path, code, reason: reasonOf(error) })
+    else log.debug('entry_refused', { path, code })
+    const { retryAfterMs } = error.facts
+    if (retryAfterMs !== undefined) reply.header('retry-after', Math.ceil(+retryAfterMs / 1_000))
+    return reply.code(status).send(failureOf(error))
+  })
+  app.setNotFoundHandler((_, reply) =>
+    reply
+      .code(404)
+      .send(failureOf(new RingsetError('BAD_REQUEST', 'there is nothing at this path')))
+  )
+}

@@ -1,0 +1,160 @@
+import { type ClientScheme, hasScheme } from '../../base/host-port.ts'
+import { emptyHash, extendHash, hashValue } from '../../base/text-hash.ts'
+import { tenantOf } from '../../protocol/table/slot-of.ts'
+import type { SetEntry, TransferEntry } from '../../protocol/table/table.ts'
+import type { TableView } from '../../protocol/table/table-view.ts'
+import type { ChoiceRules, ClientTraits } from './choice-rules.ts'
+import type { GatewayLoad } from './gateway-loads.ts'
+
+export interface GatewayQuery extends ClientTraits {
+  readonly uid: string
+  /** The client gets only addresses of these schemes. */
+  readonly schemes: readonly ClientScheme[]
+}
+
+export interface RankedGateway {
+  readonly id: string
+  readonly node: string
+  readonly state: TransferEntry['state']
+  readonly pool: string
+  readonly zone: string
+  readonly weight: number
+  /** Undefined if it is unknown. */
+  readonly load: GatewayLoad | undefined
+  readonly addresses: readonly string[]
+}
+
+/** The gateways for a client, and what decided their order. */
+export interface GatewayChoice {
+  readonly set: string
+  readonly tenant: string | undefined
+  /** Id of the rule that selected the pool. */
+  readonly rule: string | undefined
+  readonly pool: string
+  /** The network of the client, and its zone. Undefined: no zone is preferred. */
+  readonly network: string | undefined
+  readonly zone: string | undefined
+  /** The gateways of the user's set, best first. */
+  readonly gateways: readonly RankedGateway[]
+  /** Gateways of other sets, which redirect the client. */
+  readonly fallbacks: readonly RankedGateway[]
+}
+
+/** Limit of the gateways in an answer: a client does not try more. */
+const gatewaysMax = 16
+/** Number of other sets in an answer. */
+const fallbackSets = 3
+const defaultPool = 'default'
+
+/** A stopped gateway is listed last: the table may be old, and the gateway may run again. */
+const ranks = { up: 0, full: 1, draining: 2, down: 3 } as const
+/** A gateway is full when less than this share of its connections is free. */
+const reserve = 0.05
+/** Steps per doubling of the free connections. Smaller changes do not change the order. */
+const stepsPerDoubling = 4
+
+export interface ChoiceInputs {
+  readonly rules: ChoiceRules
+  readonly loads: { of(gatewayId: string): GatewayLoad | undefined }
+}
+
+/**
+ * The gateways for a client: first those that run and are not full, then those of the client's
+ * pool, then those of its zone. Among equals, each user has an own order, which spreads the users
+ * by weight × free connections (weighted rendezvous hashing), and is the same on all entry points
+ * while the loads are similar. Throws NO_TABLE.
+ */
+export function chooseGateways(
+  view: TableView,
+  { rules, loads }: ChoiceInputs,
+  query: GatewayQuery
+): GatewayChoice {
+  const { uid } = query
+  const owner = view.owner(view.slotOf(uid))
+  const tenant = tenantOf(uid, view.table?.tenants ?? [])?.id
+  const rule = rules.ruleFor(tenant, query)
+  const network = rules.networkOf(query.address)
+  const wanted = { pool: rule?.pool ?? defaultPool, zone: network?.zone }
+  const inOrder = (set: SetEntry): RankedGateway[] => {
+    return ranked(gatewaysOf(set, { rules, loads }, query), uid, wanted)
+  }
+  const own = view.set(owner?.setId ?? '')
+  const others = (view.table?.sets ?? []).filter(set => set !== own && set.state === 'active')
+  return {
+    set: owner?.setId ?? '',
+    tenant,
+    rule: rule?.id,
+    network: network?.cidr,
+    ...wanted,
+    gateways: own === undefined ? [] : inOrder(own).slice(0, gatewaysMax),
+    fallbacks: byCost(others, set => costOf(uid, set.id, set.weight))
+      .slice(0, fallbackSets)
+      .flatMap(set => inOrder(set).slice(0, 1))
+  }
+}
+
+function gatewaysOf(
+  set: SetEntry,
+  { rules, loads }: ChoiceInputs,
+  { schemes }: GatewayQuery
+): RankedGateway[] {
+  return set.transfers.flatMap(({ id, nodeId: node, state, weight, clientAddresses }) => {
+    const addresses = clientAddresses.filter(address =>
+      schemes.some(scheme => hasScheme(address, scheme))
+    )
+    if (addresses.length === 0) return []
+    const unknown = { zone: set.zone, pool: defaultPool, weight: 1 }
+    const facts = rules.gateways.get(id) ?? unknown
+    const load = loads.of(id)
+    return [{ id, node, state, ...facts, weight: weight * facts.weight, load, addresses }]
+  })
+}
+
+function ranked(
+  gateways: readonly RankedGateway[],
+  uid: string,
+  { pool, zone }: { readonly pool: string; readonly zone: string | undefined }
+): RankedGateway[] {
+  const other = (wanted: string | undefined, name: string): number =>
+    wanted === undefined || wanted === name ? 0 : 1
+  const free = freeConnections(gateways)
+  return byCost(gateways, ({ id, weight }) => costOf(uid, id, weight * free(id))).sort(
+    (a, b) =>
+      rankOf(a) - rankOf(b) ||
+      other(pool, a.pool) - other(pool, b.pool) ||
+      other(zone, a.zone) - other(zone, b.zone)
+  )
+}
+
+function rankOf({ state, load }: RankedGateway): number {
+  const isFull = load !== undefined && load.connections > load.capacity * (1 - reserve)
+  return ranks[state === 'up' && isFull ? 'full' : state]
+}
+
+/** By gateway, rounded. An unknown number counts as the average of the known ones. */
+function freeConnections(gateways: readonly RankedGateway[]): (id: string) => number {
+  const known = new Map<string, number>()
+  let sum = 0
+  for (const { id, load } of gateways) {
+    if (load === undefined) continue
+    const free = Math.max(1, load.capacity - load.connections)
+    sum += free
+    known.set(id, 2 ** (Math.round(Math.log2(free) * stepsPerDoubling) / stepsPerDoubling))
+  }
+  const average = known.size === 0 ? 1 : sum / known.size
+  return id => known.get(id) ?? average
+}
+
+/** The costs are infinite for a weight of 0. */
+function byCost<T>(items: readonly T[], cost: (item: T) => number): T[] {
+  return items
+    .map(item => ({ item, cost: cost(item) }))
+    .sort((a, b) => (a.cost === b.cost ? 0 : a.cost < b.cost ? -1 : 1))
+    .map(({ item }) => item)
+}
+
+/** Exponentially distributed with the rate `weight`: the lowest cost wins in proportion to it. */
+function costOf(uid: string, name: string, weight: number): number {
+  const state = extendHash(extendHash(emptyHash, `gateway/${name}/`), uid)
+  return -Math.log((hashValue(state) + 0.5) / 2 ** 32) / weight
+}

@@ -1,0 +1,41 @@
+import type { FastifyError } from 'fastify'
+import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
+import { RingsetError } from '../../base/errors.ts'
+
+/** The codes of the answers, and their HTTP status. */
+const statuses = {
+  BAD_REQUEST: 400,
+  BAD_UID: 400,
+  BAD_TOKEN: 401,
+  TOKEN_EXPIRED: 401,
+  SIGN_IN_REFUSED: 401,
+  RATE_LIMITED: 429,
+  UNSUPPORTED: 404,
+  INTERNAL: 500,
+  NO_TABLE: 503,
+  OVERLOADED: 503,
+  UNREACHABLE: 503
+} as const satisfies Partial<Record<ErrorCode, number>>
+
+type HttpCode = keyof typeof statuses
+
+export const httpCodes = Object.keys(statuses) as HttpCode[]
+
+/** The coded error of anything that a handler or Fastify has thrown, and its HTTP status. */
+export function codedError(thrown: unknown): { error: RingsetError; status: number } {
+  if (thrown instanceof RingsetError && thrown.code in statuses) {
+    return { error: thrown, status: statuses[thrown.code as HttpCode] }
+  }
+  // Fastify refuses malformed requests with a status, such as 413 for a large body.
+  const { statusCode = 500, message } = thrown as Partial<FastifyError>
+  if (statusCode >= 400 && statusCode < 500) {
+    return { error: new RingsetError('BAD_REQUEST', message), status: statusCode }
+  }
+  return { error: new RingsetError('INTERNAL', undefined, {}, thrown), status: 500 }
+}
+
+/** The body of an answer that refuses a request. */
+export function failureOf({ code, message, remedy, facts }: RingsetError): object {
+  const { retryAfterMs } = facts
+  return { code, message, remedy, ...(retryAfterMs === undefined ? {} : { retryAfterMs }) }
+}

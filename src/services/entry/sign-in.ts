@@ -1,0 +1,121 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { RingsetError, reasonOf } from '../../base/errors.ts'
+import type { Clock, Log, Metrics } from '../../base/ports.ts'
+import { networkOf, RateLimit } from '../../base/rate-limit.ts'
+import type { ClusterConfig } from '../../config/schema/schema.ts'
+import { type Credentials, userVerifier, type VerifiedUser } from './user-verifier.ts'
+import { isVisibleUid } from './visible-uid.ts'
+
+/**
+ * A refusal is sent after a multiple of this time: how long the check took could reveal whether the
+ * user exists.
+ */
+const refusalStepMs = 500
+
+/** Remembered pairs of a user and a network; the one that was used longest ago is forgotten. */
+const familiarMax = 100_000
+
+/** Gauge: 1 when the last user could not be verified, because a service did not respond. */
+const failingMetric = 'entry_sign_in_failing'
+
+export interface SignInOptions {
+  readonly settings: ClusterConfig['entry']
+  readonly clock: Clock
+  readonly log: Log
+  readonly metrics: Metrics
+}
+
+/** Verifies credentials, and limits the refused attempts per client address and per user. */
+export class SignIn {
+  readonly #options: SignInOptions
+  readonly #verify: (credentials: Credentials) => Promise<VerifiedUser>
+  readonly #ofAddress: RateLimit
+  readonly #ofUser: RateLimit
+  /**
+   * Users have a separate budget in the networks from which they have signed in: otherwise the
+   * guesses of others would lock them out.
+   */
+  readonly #ofFamiliar: RateLimit
+  readonly #familiar = new Set<string>()
+
+  /** Throws CONFIG_INVALID. */
+  constructor(options: SignInOptions) {
+    const { settings, clock } = options
+    this.#options = options
+    this.#verify = userVerifier(settings, clock)
+    this.#ofAddress = new RateLimit(settings.failuresPerMinutePerAddress, clock.nowMs)
+    this.#ofUser = new RateLimit(settings.failuresPerMinutePerUser, clock.nowMs)
+    this.#ofFamiliar = new RateLimit(settings.failuresPerMinutePerUser, clock.nowMs)
+  }
+
+  /** Rejects as `VerifyUser`, and with RATE_LIMITED and BAD_UID. */
+  async login(credentials: Credentials, address: string): Promise<VerifiedUser> {
+    const { clock, metrics } = this.#options
+    const startMs = clock.nowMs()
+    const network = networkOf(address)
+    const name = nameOf(credentials.user ?? '')
+    const attempts = this.#count(network, name)
+    try {
+      const user = await this.#verify(credentials)
+      if (!isVisibleUid(user.uid)) throw new RingsetError('BAD_UID')
+      attempts.forget()
+      this.#remember(`${network} ${name}`)
+      metrics.gauge(failingMetric, 0)
+      metrics.count('entry_sign_ins_total')
+      return user
+    } catch (error) {
+      const code = error instanceof RingsetError ? error.code : 'INTERNAL'
+      if (code === 'UNREACHABLE') metrics.gauge(failingMetric, 1)
+      if (code === 'SIGN_IN_REFUSED') {
+        metrics.gauge(failingMetric, 0)
+        await this.#refused(address, clock.nowMs() - startMs, (error as Error).cause)
+      } else attempts.forget()
+      throw error
+    }
+  }
+
+  /**
+   * Each attempt counts until its result is known: otherwise many parallel ones would all pass.
+   */
+  #count(network: string, name: string): { forget(): void } {
+    const pair = `${network} ${name}`
+    const isFamiliar = this.#familiar.has(pair)
+    const [ofUser, key] = isFamiliar ? [this.#ofFamiliar, pair] : [this.#ofUser, name]
+    this.#ofAddress.take(network)
+    if (name !== '') {
+      try {
+        ofUser.take(key)
+      } catch (error) {
+        this.#ofAddress.giveBack(network)
+        throw error
+      }
+    }
+    return {
+      forget: () => {
+        this.#ofAddress.giveBack(network)
+        ofUser.giveBack(key)
+      }
+    }
+  }
+
+  #remember(pair: string): void {
+    this.#familiar.delete(pair)
+    this.#familiar.add(pair)
+    if (this.#familiar.size <= familiarMax) return
+    const [oldest] = this.#familiar
+    this.#familiar.delete(oldest!)
+  }
+
+  /** @param cause why a JWT is invalid; undefined for wrong passwords. */
+  async #refused(address: string, tookMs: number, cause: unknown): Promise<void> {
+    const reason = reasonOf(cause)
+    // Without the name: some users type their password there.
+    this.#options.log.info('sign_in_refused', { address, ...(reason === '' ? {} : { reason }) })
+    await sleep(refusalStepMs - (tookMs % refusalStepMs))
+  }
+}
+
+/** A service may accept a name in several forms, which must not have a budget each. */
+function nameOf(user: string): string {
+  return user.normalize('NFKC').trim().toLowerCase()
+}

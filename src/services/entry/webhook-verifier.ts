@@ -1,0 +1,69 @@
+import { RingsetError } from '../../base/errors.ts'
+import type { ClusterConfig } from '../../config/schema/schema.ts'
+import { readSecretFile } from './secret-file.ts'
+import type { VerifyUser } from './user-verifier.ts'
+import { isVisibleUid } from './visible-uid.ts'
+
+const answerBytesMax = 16 * 1024
+/** Limit of the requests in progress. */
+const requestsMax = 256
+
+/**
+ * Sends credentials to a service of the operator. It answers 200 and `{"uid": "…"}`, or 401 or 403.
+ */
+export function webhookVerifier(settings: ClusterConfig['entry']['webhook']): VerifyUser {
+  const { url, secretFile, timeoutMs } = settings
+  const authorization = `Bearer ${readSecretFile(secretFile!)}`
+  let requests = 0
+
+  const ask = async (body: string): Promise<{ status: number; text: string }> => {
+    const answer = await fetch(url!, {
+      method: 'POST',
+      headers: { authorization, 'content-type': 'application/json' },
+      body,
+      redirect: 'error',
+      signal: AbortSignal.timeout(timeoutMs)
+    })
+    return { status: answer.status, text: await boundedText(answer) }
+  }
+
+  return async ({ user, password, credential }) => {
+    if (requests >= requestsMax) {
+      throw new RingsetError('OVERLOADED', 'too many users are signing in', { retryAfterMs: 1_000 })
+    }
+    requests++
+    const { status, text } = await ask(JSON.stringify({ user, password, credential }))
+      .catch(cause => unavailable(cause))
+      .finally(() => requests--)
+    if (status === 401 || status === 403) throw new RingsetError('SIGN_IN_REFUSED')
+    const uid = status === 200 ? uidIn(text) : undefined
+    if (uid !== undefined) return { uid }
+    const wanted = status === 200 ? ' without a valid uid' : ''
+    return unavailable(new Error(`it answered with status ${status}${wanted}`))
+  }
+}
+
+function unavailable(cause: unknown): never {
+  const text = 'the service that verifies users does not respond as expected'
+  throw new RingsetError('UNREACHABLE', text, {}, cause)
+}
+
+function uidIn(text: string): string | undefined {
+  try {
+    const { uid } = JSON.parse(text) as { readonly uid?: unknown }
+    return isVisibleUid(uid) ? uid : undefined
+  } catch {
+    return undefined
+  }
+}
+
+async function boundedText({ body }: Response): Promise<string> {
+  const chunks: Uint8Array[] = []
+  let bytes = 0
+  for await (const chunk of body ?? []) {
+    bytes += chunk.length
+    if (bytes > answerBytesMax) throw new Error(`the answer has more than ${answerBytesMax} bytes`)
+    chunks.push(chunk)
+  }
+  return Buffer.concat(chunks).toString('utf8')
+}

@@ -1,0 +1,135 @@
+import { counted, grouped } from '../../../../base/counted.ts'
+import { useText } from '../../observe/processor-use.ts'
+import type { Percentiles } from '../recovery.ts'
+import type { ChaosReport } from '../report.ts'
+import { adviceText, faultText, longestWaitText, verdictText } from '../report-words.ts'
+import { timeline } from './report-chart.ts'
+import { type Content, duration, html, type Markup, table } from './report-html.ts'
+import { pageStyle } from './report-style.ts'
+
+const known = (ms: number | null): string => (ms === null ? 'never' : duration(ms))
+
+/** A single HTML file that loads nothing: the verdict first, then the details. */
+export function reportPage(report: ChaosReport): string {
+  const { scenario, proves, verdict, program } = report
+  return html`<!doctype html>
+<html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width,initial-scale=1">
+<title>${scenario}: ${verdict}</title><style>${pageStyle}</style></head><body>
+<h1>${scenario}</h1><p>Tested claim: ${proves}</p>
+<section class="${verdict}"><h2>${verdict}</h2><p>${verdictText(report)}</p><p>${longestWaitText(report) ?? ''}</p><p>${adviceText(report)}</p></section>
+${factList(report)}
+<p>These figures and the timeline describe the users of the load. The check <code>service</code> tries the functions of the messenger afterwards, with other users and messages.</p>
+<h2>Timeline</h2>
+<p>Shaded periods are planned faults.${report.deaths.length > 0 ? ' A red line marks when a process was found dead.' : ''} The bars show the leader of each group; amber means that it was electing one, and red that it had no majority, so it could not store anything.</p>
+<div class="wide">${timeline(report)}</div>
+<h2>Checks</h2>
+${checksTable(report)}
+<h2>Slowest messages</h2>
+<p>The path of each message from sender to receiver, with the leaders of the sets on it. One message represents all that waited for the same sets at the same time. Both times count from the moment of sending; the longest wait above counts a delivery from the acknowledgement.</p>
+${worstTable(report)}
+<h2>Recovery</h2>
+<p>Users are divided into sets of servers. Time from a planned fault until a set that it affected works again, for all faults of a kind. Single users may wait longer, for example while their gateway does not respond.</p>
+${recoveryTable(report)}
+<h2>Faults</h2>
+<p>A fault lasts until its nodes run and its links work again.</p>
+${faultTable(report)}
+${operationTable(report)}
+<footer>Created by ringset ${program.ringset} with Node ${program.node}. The load began at ${program.startedAt}. report.json contains all data of this page. <code>ringset check history.jsonl</code> checks the history again.</footer>
+</body></html>
+`.text
+}
+
+function factList(report: ChaosReport): Markup {
+  const { seed, durationSeconds, messages, historyLines, processors } = report
+  const { acked, sent, delivered, lost, duplicated, misdirected, ack, delivery, errors } = messages
+  const failed = Object.entries(errors).map(([code, times]) => `${code} ${counted(times, 'time')}`)
+  const isComplete = report.checks.some(({ name, ok }) => name === 'settled' && ok === true)
+  const facts: readonly (readonly [string, string])[] = [
+    ['seed', `${seed}`],
+    ['duration', `${durationSeconds.toFixed(0)} s`],
+    ['acknowledged', `${grouped(acked)} of ${grouped(sent)}`],
+    ['delivered', grouped(delivered)],
+    ['lost', `${grouped(lost)}${isComplete ? '' : ' found; not all data could be checked'}`],
+    ['duplicated', grouped(duplicated)],
+    ['shown to wrong users', grouped(misdirected)],
+    ['time to acknowledgement', halfAndMost(ack)],
+    ['time to delivery at the first device', halfAndMost(delivery)],
+    ['acknowledgement to delivery, except near planned faults', halfAndMost(messages.live)],
+    ['slots sealed for', halfAndMost(report.sealedMs)],
+    ['reconnected to a gateway after', halfAndMost(report.usersBackMs)],
+    ['lookups returned a dead gateway for', halfAndMost(report.wrongOnlineMs)],
+    ['failed operations', failed.join(', ') || 'none'],
+    ['processors', processors === null ? 'unknown' : useText(processors)],
+    ['history checked', `${grouped(historyLines)} lines`]
+  ]
+  return html`<dl>${facts.map(([name, value]) => html`<div><dt>${name}</dt><dd>${value}</dd></div>`)}</dl>`
+}
+
+function halfAndMost({ count, p50Ms, p99Ms }: Percentiles): string {
+  return count === 0 ? 'not measured' : `p50 ${duration(p50Ms)}, p99 ${duration(p99Ms)}`
+}
+
+/** Failed checks come first, then undecided ones. */
+function checksTable({ checks, verdict }: ChaosReport): Markup {
+  // If the verdict is inconclusive, failed checks only missed time limits.
+  const failed = verdict === 'inconclusive' ? 'too slow' : 'fail'
+  const rank = { false: 0, unknown: 1, true: 2 }
+  const sorted = checks.toSorted((a, b) => rank[`${a.ok}`] - rank[`${b.ok}`])
+  const rows = sorted.map(({ name, ok, detail, examples }): Content[] => {
+    const mark = ok === true ? 'pass' : ok === false ? failed : 'unknown'
+    return [
+      html`<b class="${mark}">${mark}</b>`,
+      name,
+      [detail, examples.map(text => html`<p>${text}</p>`)]
+    ]
+  })
+  return table(['result', 'check', 'observed'], rows)
+}
+
+function worstTable({ worst, faults }: ChaosReport): Markup {
+  const rows = worst.map(({ number, session, due, ackMs, deliveryMs, path, faults: during }) => [
+    `${due.toFixed(1)} s`,
+    known(ackMs),
+    known(deliveryMs),
+    html`${path.join(' → ')}<p>message ${number} of ${session}</p>`,
+    during.map(i => html`<p>${i + 1}: ${faultText(faults[i]!)}</p>`)
+  ])
+  return table(
+    ['due at', 'acknowledged after', 'delivered after', 'path', 'concurrent faults'],
+    rows
+  )
+}
+
+function recoveryTable({ recoveryMs }: ChaosReport): Markup {
+  const rows = Object.entries(recoveryMs).map(([action, times]) => [
+    action,
+    ...[times.detected, times.elected, times.converged].map(halfAndMost),
+    ...[times.firstAck, times.firstDelivery, times.fullRate].map(halfAndMost)
+  ])
+  const until = ['failure detected', 'new leader', 'other replicas follow']
+  return table(['fault', ...until, 'first acknowledgement', 'first delivery', '95 % rate'], rows)
+}
+
+function faultTable({ faults, recoveries }: ChaosReport): Markup {
+  const rows = faults.map((fault, i) => {
+    const own = recoveries.filter(recovery => recovery.fault === i)
+    const { target, from, to } = fault
+    return [
+      i + 1,
+      `${from.toFixed(1)} to ${to.toFixed(1)} s`,
+      html`${faultText(fault)}<p>${target}</p>`,
+      own.map(({ set, electedMs, firstAckMs }) => {
+        if (!fault.inForce) return html`<p>${set}: the fault was never in force</p>`
+        const elected = electedMs === null ? '' : `new leader ${duration(electedMs)}, `
+        return html`<p>${set}: ${elected}first acknowledgement ${known(firstAckMs)}</p>`
+      })
+    ]
+  })
+  return table(['no.', 'time', 'fault', 'time to recover, by set'], rows)
+}
+
+function operationTable({ operations }: ChaosReport): Markup | string {
+  if (operations.length === 0) return ''
+  const rows = operations.map(({ action, text, ok }) => [ok ? 'done' : 'refused', action, text])
+  return html`<h2>Operations</h2>${table(['result', 'operation', 'details'], rows)}`
+}

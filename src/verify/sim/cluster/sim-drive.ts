@@ -1,0 +1,106 @@
+import type { Prng } from '../../../base/prng.ts'
+import { MemoryDisk } from '../../../storage/memory/memory-store.ts'
+import type { SimProcess } from './sim-process.ts'
+
+/**
+ * Writes the data of a process to its simulated disk, one batch at a time, with the speed and
+ * faults of the world.
+ */
+export class SimDrive {
+  disk = new MemoryDisk()
+  /** Factor by which writes take longer than usual. */
+  factor = 1
+  /** It has an earlier copy that was not repaired yet, as far as is known. */
+  old = false
+  /** If set, called instead of completing a batch. The process dies. */
+  fails: (() => void) | undefined
+  readonly #process: SimProcess
+  readonly #random: Prng
+  #stuck = false
+  #busy = false
+
+  constructor(process: SimProcess, random: Prng) {
+    this.#process = process
+    this.#random = random
+  }
+
+  /** Starts the next batch if none is in progress. Later writes go into the batch after it. */
+  go(): void {
+    const batch = this.disk.pending
+    if (this.#busy || this.#stuck || batch === 0) return
+    this.#busy = true
+    const process = this.#process
+    const { world } = process
+    const { diskMinMs, diskMeanMs, diskSpikes, diskSpikeMs } = world.swarm
+    const spike = this.#random.float() < diskSpikes ? diskSpikeMs : 0
+    const meanMs = diskMinMs - diskMeanMs * Math.log(1 - this.#random.float())
+    process.after((meanMs + spike) * this.factor, () => {
+      this.#busy = false
+      if (this.#stuck) return
+      if (this.fails !== undefined) {
+        this.fails()
+        return
+      }
+      world.trace.event(world.kernel.nowMs(), 'disk', process.index, batch)
+      for (let i = 0; i < batch; i++) this.disk.complete()
+      this.go()
+    })
+  }
+
+  /** Writes do not complete until `free`. */
+  stick(): void {
+    this.#stuck = true
+  }
+
+  free(): void {
+    if (!this.#stuck) return
+    this.#stuck = false
+    this.go()
+  }
+
+  crash(keepUnsynced: number): void {
+    this.#busy = false
+    this.disk = this.disk.crash(keepUnsynced)
+  }
+
+  /** Whether other replicas can rely on its data. An earlier copy must first be repaired. */
+  get sound(): boolean {
+    const { alive, replicas } = this.#process
+    const trusted = alive && replicas.every(({ api }) => !api.status().quarantined)
+    return (!this.old || trusted) && this.disk.sound
+  }
+
+  // What is left of the data, while the process is down
+
+  /** Deletes the database. A file next to it shows the loss. */
+  wipe(): void {
+    const process = this.#process
+    process.world.note('wipe', process, 0)
+    this.disk = this.disk.wipe('wiped by the simulation')
+  }
+
+  /**
+   * Makes the newest records of the logs unreadable.
+   * @param lose returns how many of a number of entries are lost.
+   */
+  damageLog(lose: (entries: number) => number): void {
+    const process = this.#process
+    process.world.note('logDamage', process, 0)
+    this.disk.damage(lose, 'damaged by the simulation')
+  }
+
+  /** Replaces the data with an earlier copy. */
+  restore(copy: MemoryDisk): void {
+    const process = this.#process
+    process.world.note('oldDisk', process, 0)
+    this.disk = copy
+    this.old = true
+  }
+
+  /** Deletes everything. */
+  replace(): void {
+    const process = this.#process
+    process.world.note('newDisk', process, 0)
+    this.disk = new MemoryDisk()
+  }
+}

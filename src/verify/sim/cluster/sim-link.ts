@@ -1,0 +1,92 @@
+import { type CarryMode, TableCarrier } from '../../../protocol/carrier.ts'
+import type { EndpointId } from '../../../protocol/endpoint.ts'
+import type { Packet } from '../../../protocol/packets/packet.ts'
+import type { SimProcess } from './sim-process.ts'
+
+/** A packet on a link. Without endpoints it is for the link itself. */
+export interface Envelope {
+  readonly from: EndpointId | undefined
+  readonly to: EndpointId | undefined
+  readonly packet: Packet
+  /** Epoch of the sender's table when the packet was sent. */
+  readonly epoch: number
+  table: Buffer | undefined
+}
+
+/** One end of a link. */
+export class Side {
+  readonly link: Link
+  readonly process: SimProcess
+  other!: Side
+  /** This process considers the connection open. */
+  open = false
+  /** Whether packets from here are held back. */
+  cut = false
+  /** Factor by which packets from here take longer than usual. */
+  slowFactor = 1
+  /** When the newest packet from here arrives. */
+  arrivesAtMs = 0
+  /** The same for urgent packets, if they have their own lane. */
+  urgentAtMs = 0
+  /** Packets that were sent during a cut. */
+  held: Envelope[] = []
+  /** Packets that were sent while the connection was being opened. */
+  waiting: Envelope[] = []
+  carrier = new TableCarrier('stamp')
+  /** The last state of the other process that was reported to this one. */
+  state: 'unknown' | 'up' | 'lost' | 'down' | 'gone' = 'unknown'
+  lostNumber = 0
+  peerBootId = 0
+  /** Identifies the current silence; 0: none. */
+  silentSince = 0
+
+  constructor(link: Link, process: SimProcess) {
+    this.link = link
+    this.process = process
+  }
+
+  /** Resets the state after a start of the process. */
+  forget(): void {
+    this.open = false
+    this.held = []
+    this.waiting = []
+    this.state = 'unknown'
+    this.peerBootId = 0
+    this.silentSince = 0
+  }
+
+  begin(carry: CarryMode): void {
+    this.open = true
+    this.held = []
+    this.carrier = new TableCarrier(carry, this.process.keeper)
+    this.silentSince = 0
+  }
+}
+
+/**
+ * The link between two processes. It has at most one connection, and each side has its own view of
+ * whether the connection is open.
+ */
+export class Link {
+  readonly number: number
+  readonly a: Side
+  readonly b: Side
+  /** Number of the current connection. Packets of earlier ones are dropped. */
+  connection = 0
+  attempt = 0
+  dialing = false
+  failures = 0
+  silences = 0
+
+  constructor(a: SimProcess, b: SimProcess) {
+    this.number = a.index * 64 + b.index
+    this.a = new Side(this, a)
+    this.b = new Side(this, b)
+    this.a.other = this.b
+    this.b.other = this.a
+  }
+
+  get whole(): boolean {
+    return this.a.open && this.b.open
+  }
+}

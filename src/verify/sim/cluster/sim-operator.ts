@@ -1,0 +1,29 @@
+import { RingsetError } from '../../../base/errors.ts'
+import type { EndpointId } from '../../../protocol/endpoint.ts'
+import type { UserChange } from '../../../protocol/packets/layouts.ts'
+import type { RoleEnv } from '../../../protocol/role.ts'
+import { RouteRole } from '../../../roles/route/route-role.ts'
+import { UserChanges } from '../../../roles/route/user-changes.ts'
+
+export const operatorEndpoint = (nodeId: string): EndpointId => `control/${nodeId}`
+
+/**
+ * The part of a node's control interface that changes users. Simulates the host's `RouteHandler`.
+ */
+export class SimOperator extends RouteRole {
+  readonly #users: UserChanges
+
+  constructor(env: RoleEnv) {
+    super(env)
+    this.#users = new UserChanges(env, this.route)
+  }
+
+  /**
+   * @param done gets whether the change has certainly taken effect. Not called if the node dies
+   * before.
+   */
+  change(uid: string, change: UserChange, deadlineMs: number, done: (ok: boolean) => void): void {
+    const onDone = (result: object): void => done(!(result instanceof RingsetError))
+    this.#users.change(uid, change, { deadlineMs, onDone })
+  }
+}

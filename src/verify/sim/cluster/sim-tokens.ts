@@ -1,0 +1,19 @@
+import type { VerifyToken } from '../../../roles/transfer/transfer-options.ts'
+import type { World } from '../world.ts'
+import type { SimProcess } from './sim-process.ts'
+
+/** A token contains its user and its expiry in virtual time. */
+export function issueToken({ kernel, swarm }: World, uid: string): string {
+  return `${uid} ${swarm.tokenMs === 0 ? Number.POSITIVE_INFINITY : kernel.nowMs() + swarm.tokenMs}`
+}
+
+export const tokenExpiryMs = (token: string): number => Number(token.split(' ')[1])
+
+/** Uses virtual time, because clocks of nodes may differ by more than the lifetime of a token. */
+export function verifierOf(process: SimProcess): VerifyToken {
+  return token => {
+    const leftMs = tokenExpiryMs(token) - process.world.kernel.nowMs()
+    if (leftMs <= 0) return 'TOKEN_EXPIRED'
+    return { uid: token.split(' ')[0]!, expiresAtMs: process.wallMs() + leftMs }
+  }
+}

@@ -1,0 +1,124 @@
+import type { UserChange } from '../../../protocol/packets/layouts.ts'
+import type { FaultKind } from '../swarm.ts'
+import type { World } from '../world.ts'
+import { SimFailure } from './invariants.ts'
+
+/**
+ * A gateway that missed a block receives it with the response to its next heartbeat, which may take
+ * this long.
+ */
+const answerMs = 5_000
+/** Faults that never separate a gateway from the leader of its set for long. */
+const harmless: readonly FaultKind[] = ['changeUsers', 'moveSlots', 'clientReset']
+
+interface Access {
+  /**
+   * When the block was acknowledged; undefined while an unblock is requested or done. No device of
+   * the user may connect since then.
+   */
+  blockedMs: number | undefined
+  /** Since when every device of the user may connect. */
+  allowedMs: number | undefined
+  changing: boolean
+  kicked: boolean
+}
+
+/** Checks that blocks and kicks affect the devices of their user, and no others. */
+export class AccessWatch {
+  readonly #world: World
+  readonly #users = new Map<string, Access>()
+  /** Since when every gateway reaches the leader of its set. */
+  #reachableMs: number
+
+  constructor(world: World) {
+    this.#world = world
+    const calm = world.swarm.faults.every(({ kind }) => harmless.includes(kind))
+    this.#reachableMs = calm ? 0 : Number.POSITIVE_INFINITY
+  }
+
+  /**
+   * The latest time at which connections of a blocked user may exist, counted from the block or the
+   * end of all faults.
+   */
+  get boundMs(): number {
+    return this.#world.swarm.heartbeatMaxMs + answerMs
+  }
+
+  /** Users who are blocked or may be. */
+  get restricted(): string[] {
+    return [...this.#users].flatMap(([uid, { allowedMs }]) =>
+      allowedMs === undefined ? [uid] : []
+    )
+  }
+
+  faultsEnded(): void {
+    this.#reachableMs = Math.min(this.#reachableMs, this.#world.kernel.nowMs())
+  }
+
+  /**
+   * A change of a user is requested.
+   * @returns a function to call at its end; undefined while another change of the user is in
+   * progress.
+   */
+  begin(uid: string, change: UserChange): ((ok: boolean) => void) | undefined {
+    const access = this.#of(uid)
+    if (access.changing) return undefined
+    access.changing = true
+    if (change === 'kick') access.kicked = true
+    else if (change === 'block') access.allowedMs = undefined
+    else access.blockedMs = undefined
+    let ended = false
+    return ok => {
+      if (ended) return
+      ended = true
+      access.changing = false
+      this.#world.counted(`user_${change}_${ok ? 'done' : 'unknown'}`)
+      const nowMs = this.#world.kernel.nowMs()
+      this.#world.trace.tell(nowMs, uid, () => `${change} ${ok ? 'done' : 'got no response'}`)
+      if (ok && change === 'block') access.blockedMs = nowMs
+      if (ok && change === 'unblock') access.allowedMs = nowMs
+    }
+  }
+
+  /** A device is connected. @param sinceMs when the attempt began. */
+  connected(uid: string, device: string, sinceMs: number): void {
+    const { blockedMs } = this.#of(uid)
+    if (blockedMs === undefined || sinceMs <= blockedMs) return
+    const text = `${device} connects at ${sinceMs} although it was blocked at ${blockedMs}`
+    throw new SimFailure('blocks', text)
+  }
+
+  /** A device is refused with BLOCKED. @param sinceMs when the attempt began. */
+  refused(uid: string, device: string, sinceMs: number): void {
+    this.#world.marks.hit('blocked user refused')
+    const { allowedMs } = this.#of(uid)
+    if (allowedMs === undefined || sinceMs <= allowedMs) return
+    const text = `${device} is refused at ${sinceMs} although it may connect since ${allowedMs}`
+    throw new SimFailure('blocks', text)
+  }
+
+  /** A device has received a message, or the acknowledgement of one. */
+  served(uid: string, device: string): void {
+    const { blockedMs } = this.#of(uid)
+    if (blockedMs === undefined) return
+    const byMs = Math.max(blockedMs, this.#reachableMs) + this.boundMs
+    if (this.#world.kernel.nowMs() <= byMs) return
+    throw new SimFailure('blocks', `${device} is served although it was blocked at ${blockedMs}`)
+  }
+
+  /** An operator's kick has ended a connection. */
+  kicked(uid: string, device: string): void {
+    if (!this.#of(uid).kicked)
+      throw new SimFailure('kicks', `${device} is kicked without a request`)
+    this.#world.marks.hit('user kicked')
+  }
+
+  #of(uid: string): Access {
+    let access = this.#users.get(uid)
+    if (access === undefined) {
+      access = { blockedMs: undefined, allowedMs: 0, changing: false, kicked: false }
+      this.#users.set(uid, access)
+    }
+    return access
+  }
+}

@@ -1,0 +1,92 @@
+import type { SimDevice } from '../users/sim-device.ts'
+import type { World } from '../world.ts'
+import { SimFailure } from './invariants.ts'
+
+/**
+ * Shorter than most heartbeat intervals. A heartbeat would hide messages that a gateway did not
+ * push.
+ */
+const promptMs = 3_500
+/** A device may try the address of a stopped machine more than once. */
+const withDeadMs = 30_000
+const pollMs = 50
+const messagesEach = 2
+
+/**
+ * Without faults, users write, read and reconnect, and nothing may take long. Call it when the
+ * cluster is idle. Throws `service` or `presence`.
+ */
+export function checkService(world: World): void {
+  const { devices, gates, nodes } = world
+  const connectMs = nodes.some(({ powered }) => !powered) ? withDeadMs : promptMs
+  const connections = devices.map(device => gates.connectionOf(device)?.connId)
+  for (const device of devices) device.sendSome(messagesEach)
+  within(world, 'service', waiting(world), promptMs)
+  for (const [i, device] of devices.entries()) {
+    if (gates.connectionOf(device)?.connId === connections[i]) continue
+    throw new SimFailure('service', `${device.name} lost its connection without a fault`)
+  }
+  for (const device of devices) device.stop()
+  within(world, 'presence', wrongPresence(world, 0), promptMs)
+  for (const device of devices) device.start()
+  within(world, 'service', waiting(world), connectMs)
+  within(world, 'presence', wrongPresence(world, 1), promptMs)
+}
+
+/** Runs the cluster until `problem` returns undefined. */
+function within(
+  { kernel }: World,
+  check: string,
+  problem: () => string | undefined,
+  mostMs: number
+): void {
+  const byMs = kernel.nowMs() + mostMs
+  for (let found = problem(); found !== undefined; found = problem()) {
+    if (kernel.nowMs() >= byMs) throw new SimFailure(check, `after ${mostMs} ms ${found}`)
+    kernel.runUntil(kernel.nowMs() + pollMs)
+  }
+}
+
+const waiting = (world: World) => (): string | undefined => {
+  for (const device of world.devices) {
+    const found = unserved(world, device)
+    if (found !== undefined) return found
+  }
+  return undefined
+}
+
+/** Describes what a device is still waiting for. */
+export function unserved(world: World, device: SimDevice): string | undefined {
+  const { name, state, unfinished, uid, held } = device
+  if (unfinished > 0) return `${unfinished} sends of ${name} have not ended`
+  if (state !== 'connected') return `${name} is ${state}`
+  for (const session of world.sessions) {
+    if (!world.members(session).includes(uid)) continue
+    const latest = world.latestOf(session)
+    const own = held.get(session) ?? 0
+    if (own < latest) return `${name} has ${own} of ${latest} messages of ${session}`
+  }
+  return undefined
+}
+
+/**
+ * Finds users whose presence a backend gets wrong.
+ * @param each number of connections of each device.
+ */
+function wrongPresence(world: World, each: 0 | 1): () => string | undefined {
+  const { backends, devices } = world
+  const [backend] = backends
+  const shown = new Map<string, number>()
+  const uids = new Set(devices.map(({ uid }) => uid))
+  return () => {
+    if (backend === undefined) return undefined
+    for (const uid of uids) {
+      const wanted = each * devices.filter(device => device.uid === uid).length
+      const count = shown.get(uid)
+      if (count === wanted) continue
+      backend.lookup(uid, connections => shown.set(uid, connections))
+      return `${uid} is shown with ${count ?? 'unknown'} connections instead of ${wanted}`
+    }
+    return undefined
+  }
+}

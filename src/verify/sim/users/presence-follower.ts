@@ -1,0 +1,148 @@
+import { RingsetError } from '../../../base/errors.ts'
+import { Prng } from '../../../base/prng.ts'
+import type { Visibility } from '../../../protocol/packets/layouts.ts'
+import type { Packet } from '../../../protocol/packets/packet.ts'
+import { p2pSession } from '../../../protocol/session.ts'
+import type { ClientEvents } from '../../../sdk/client/api.ts'
+import type { ClientCore } from '../../../sdk/client/client-core.ts'
+import { Presence } from '../../../sdk/client/conversations/presence.ts'
+import { Emitter } from '../../../sdk/client/emitter.ts'
+import { SimFailure } from '../invariants/invariants.ts'
+import type { World } from '../world.ts'
+
+const requestMs = 5_000
+/** A user changes the visibility with this probability at each tick. */
+const changeShare = 0.005
+
+/** Who has written to whom, and who hides their presence. */
+export class ContactWatch {
+  /** `FROM SESSION`: a message may have been stored, or certainly was. */
+  readonly #tried = new Set<string>()
+  readonly #stored = new Set<string>()
+  /** Users who are hidden. */
+  readonly hidden = new Set<string>()
+
+  sends(from: string, session: string): void {
+    this.#tried.add(`${from} ${session}`)
+  }
+
+  stored(from: string, session: string): void {
+    this.#stored.add(`${from} ${session}`)
+  }
+
+  /** Whether `from` has written to `to`; undefined: perhaps. */
+  hasWritten(from: string, to: string): boolean | undefined {
+    const key = `${from} ${p2pSession(from, to)}`
+    return this.#stored.has(key) || (this.#tried.has(key) ? undefined : false)
+  }
+}
+
+/** The part of a device that watches all users, and sometimes hides its own. */
+export class PresenceFollower {
+  readonly #world: World
+  readonly #name: string
+  readonly #uid: string
+  readonly #random: Prng
+  /** Only one device of a user changes the visibility, so that its last change is known. */
+  readonly #changes: boolean
+  #presence: Presence
+  readonly #online = new Set<string>()
+  #visibility: Visibility = { visible: true, changes: 0 }
+  /** The visibility that the last request should have brought. */
+  #wanted = true
+  #asking = false
+  /** The last request had no answer, but may have had an effect. */
+  #inDoubt = false
+
+  constructor(world: World, name: string, uid: string, first: boolean) {
+    this.#world = world
+    this.#name = name
+    this.#uid = uid
+    this.#changes = first
+    this.#random = new Prng(world.seed, `presence ${name}`)
+    this.#presence = this.#create()
+  }
+
+  /** The application starts. */
+  start(): void {
+    this.#inDoubt ||= this.#asking
+    this.#asking = false
+    this.#online.clear()
+    this.#presence = this.#create()
+    this.#presence.watch([...new Set(this.#world.devices.map(({ uid }) => uid)), 'unknown'])
+  }
+
+  connected(): void {
+    this.#presence.connected()
+  }
+
+  received(received: Packet): void {
+    if (received.kind === 'PRESENCE') this.#presence.received(received.payload.online)
+  }
+
+  tick(core: ClientCore, changes: boolean): void {
+    this.#presence.tick(this.#world.kernel.nowMs(), core)
+    if (!this.#changes || this.#asking) return
+    if (changes && this.#random.float() < changeShare) this.#wanted = !this.#wanted
+    if (this.#isPending()) this.#show(core)
+  }
+
+  /** Describes a user whose presence the device has wrong, although all users are online. */
+  problem(): string | undefined {
+    const { contactWatch, devices } = this.#world
+    if (this.#isPending()) {
+      return `${this.#name} waits for a change of its visibility`
+    }
+    for (const { uid } of devices) {
+      const hasWritten = contactWatch.hasWritten(uid, this.#uid)
+      const isShown = this.#online.has(uid)
+      if (hasWritten === undefined && !contactWatch.hidden.has(uid)) continue
+      const wanted = hasWritten === true && !contactWatch.hidden.has(uid)
+      if (isShown === wanted || uid === this.#uid) continue
+      return `${this.#name} sees ${uid} ${isShown ? 'online' : 'offline'}, which is wrong`
+    }
+    return undefined
+  }
+
+  #isPending(): boolean {
+    return this.#inDoubt || this.#wanted !== this.#visibility.visible
+  }
+
+  #show(core: ClientCore): void {
+    const request = { uid: this.#uid, visible: this.#wanted, changes: this.#visibility.changes }
+    this.#asking = true
+    core.request('VISIBILITY', request, requestMs, result => {
+      this.#asking = false
+      this.#inDoubt = result instanceof RingsetError
+      if (result instanceof RingsetError) return
+      this.#visibility = result
+      const { hidden } = this.#world.contactWatch
+      if (result.visible) hidden.delete(this.#uid)
+      else hidden.add(this.#uid)
+      this.#world.marks.hit('user hidden')
+    })
+  }
+
+  #create(): Presence {
+    const events = new Emitter<ClientEvents>((_, error) => {
+      throw error
+    })
+    events.on('presence', ({ uid, online }) => this.#learn(uid, online))
+    const show = (): never => {
+      throw new RingsetError('UNSUPPORTED')
+    }
+    return new Presence({ uid: () => this.#uid, events, show })
+  }
+
+  #learn(uid: string, online: boolean): void {
+    if (!online) {
+      this.#online.delete(uid)
+      return
+    }
+    this.#online.add(uid)
+    if (uid !== this.#uid && this.#world.contactWatch.hasWritten(uid, this.#uid) === false) {
+      throw new SimFailure('presence', `${this.#name} sees ${uid}, who has never written to it`)
+    }
+    this.#world.marks.hit('contact seen online')
+  }
+}

@@ -1,0 +1,41 @@
+import { Prng } from '../../../base/prng.ts'
+import type { Signal } from '../../../protocol/packets/layouts.ts'
+import type { ClientCore } from '../../../sdk/client/client-core.ts'
+import { SimFailure } from '../invariants/invariants.ts'
+import { pick } from '../swarm.ts'
+import type { World } from '../world.ts'
+
+/** The part of a device that sends signals, and checks those that it receives. */
+export class SignalFollower {
+  readonly #world: World
+  readonly #name: string
+  readonly #uid: string
+  readonly #random: Prng
+
+  constructor(world: World, name: string, uid: string) {
+    this.#world = world
+    this.#name = name
+    this.#uid = uid
+    this.#random = new Prng(world.seed, `signals ${name}`)
+  }
+
+  /** Sometimes answers a message with a signal, and sometimes tries it in any session. */
+  delivered(core: ClientCore, session: string): void {
+    const choice = this.#random.below(8)
+    if (choice > 1) return
+    const place = choice === 0 ? session : pick(this.#random, this.#world.sessions)
+    core.signal({ uid: this.#uid, session: place, name: this.#uid })
+  }
+
+  /** A signal reaches only the other member, and has the sender that sent it. */
+  received(signals: readonly Signal[]): void {
+    for (const { session, from, name } of signals) {
+      const members = this.#world.members(session)
+      const isForOther = from !== this.#uid && members.includes(this.#uid)
+      if (!isForOther || !members.includes(from) || name !== from) {
+        throw new SimFailure('foreign', `${this.#name} got signal ${name} of ${from} in ${session}`)
+      }
+      this.#world.marks.hit('signal received')
+    }
+  }
+}

@@ -1,0 +1,161 @@
+import type { RingsetError } from '../../../base/errors.ts'
+import { firstKeyId } from '../../../protocol/message-key.ts'
+import type { AnswerKind, PayloadOf, RequestKind } from '../../../protocol/packets/kinds.ts'
+import type { RoleEnv } from '../../../protocol/role.ts'
+import { parseSession } from '../../../protocol/session.ts'
+import { HistoryReads } from '../../../roles/route/history-reads.ts'
+import { RouteRole } from '../../../roles/route/route-role.ts'
+import type { RequestOptions } from '../../../roles/route/route-types.ts'
+import { contentOf } from '../../check/message-content.ts'
+import { pageValue } from '../../check/page-value.ts'
+import { isFailure } from '../history.ts'
+import { bodyOf } from '../message-body.ts'
+import { exponential } from '../swarm.ts'
+import type { World } from '../world.ts'
+
+const deadlineMs = 8_000
+const thinkMs = 30
+
+/**
+ * A backend that sends requests directly to routers, one at a time: appends, latest msgids, history
+ * pages and sequences.
+ */
+export class SimBackend extends RouteRole {
+  readonly #world: World
+  readonly #env: RoleEnv
+  readonly #reads: HistoryReads
+  readonly #name: string
+  readonly #sessions: readonly string[]
+  #busy = false
+  #nextAtMs = 0
+  #clientMsgId = 0
+  working = true
+
+  /** @param sessions sessions of the user `bot`, whom this backend represents. */
+  constructor(world: World, env: RoleEnv, sessions: readonly string[]) {
+    super(env)
+    this.#world = world
+    this.#env = env
+    this.#name = env.self
+    this.#sessions = sessions
+    this.#reads = new HistoryReads(env, this.route)
+  }
+
+  get busy(): boolean {
+    return this.#busy
+  }
+
+  override tick(): void {
+    super.tick()
+    const nowMs = this.#env.nowMs()
+    if (this.#busy || !this.working || nowMs < this.#nextAtMs) return
+    this.#nextAtMs = nowMs + exponential(this.#env.random, thinkMs)
+    if (this.#env.table().epoch === 0) return
+    this.#busy = true
+    const choice = this.#env.random.below(10)
+    if (choice < 4) this.#append(this.#pick(this.#sessions))
+    else if (choice < 6) this.#latest(this.#pick(this.#sessions))
+    else if (choice < 7) this.#history(this.#pick(this.#world.sessions))
+    else if (choice < 8) this.#latest(this.#pick(this.#world.sessions))
+    else this.#sequence(`sequence-${this.#env.random.below(3)}`)
+  }
+
+  #pick(sessions: readonly string[]): string {
+    return sessions[this.#env.random.below(sessions.length)]!
+  }
+
+  #append(session: string): void {
+    const clientMsgId = this.#world.nextMessage(session)
+    const counted = ++this.#clientMsgId
+    // Every second message has an idempotency key.
+    const id = counted % 2 === 0 ? counted : firstKeyId + this.#env.random.below(2 ** 48)
+    const identity = { uid: 'bot', deviceId: this.#name, clientMsgId: id }
+    const { type, body } = bodyOf(clientMsgId)
+    const sent = { ...identity, clientMsgId, ...contentOf(type, body) }
+    this.#operate(
+      'send',
+      session,
+      sent,
+      'APPEND',
+      { session, ...identity, type, body },
+      ({ msgid, duplicate }) => {
+        this.#world.acked(session, msgid, clientMsgId)
+        return { msgid, duplicate }
+      }
+    )
+  }
+
+  #latest(session: string): void {
+    this.#operate('latest', session, null, 'LATEST', { sessions: [session] }, ({ cursors }) => ({
+      msgid: cursors[0]!.msgid
+    }))
+  }
+
+  /** Reads on behalf of one of the two members. */
+  #history(session: string): void {
+    const from = Math.max(this.#world.latestOf(session) - this.#env.random.below(3), 1)
+    const range = { uid: this.#pick(this.#world.members(session)), session, from, limit: 5 }
+    this.#run<'HISTORY_READ'>('history', session, { from, uid: range.uid }, pageValue, options =>
+      this.#reads.read({ ...range, copy: false }, options)
+    )
+  }
+
+  #sequence(name: string): void {
+    const count = 1 + this.#env.random.below(3)
+    this.#operate('sequence.next', name, null, 'SEQUENCE', { name, count }, range => range)
+  }
+
+  /** @param onDone gets the number of connections of the user. Not called if the read fails. */
+  lookup(uid: string, onDone: (connections: number) => void): void {
+    const slot = this.#env.table().slotOf(uid)
+    this.route.request(
+      { slot },
+      'LOOKUP',
+      { uids: [uid] },
+      {
+        deadlineMs,
+        onDone: result => {
+          if (!isFailure(result)) onDone(result.payload.users[0]!.routes.length)
+        }
+      }
+    )
+  }
+
+  #operate<K extends RequestKind>(
+    f: string,
+    key: string,
+    request: unknown,
+    kind: K,
+    payload: PayloadOf<K>,
+    answerOf: (payload: PayloadOf<AnswerKind<K>>) => unknown
+  ): void {
+    const routedBy = f === 'sequence.next' ? key : parseSession(key).routingKey
+    const slot = this.#env.table().slotOf(routedBy)
+    this.#run<K>(f, key, request, answerOf, options =>
+      this.route.request({ slot }, kind, payload, options)
+    )
+  }
+
+  #run<K extends RequestKind>(
+    f: string,
+    key: string,
+    request: unknown,
+    answerOf: (payload: PayloadOf<AnswerKind<K>>) => unknown,
+    start: (options: RequestOptions<K>) => void
+  ): void {
+    const { history } = this.#world
+    history.add(this.#name, 'invoke', f, key, request)
+    start({
+      deadlineMs,
+      onDone: result => {
+        this.#busy = false
+        const answered: unknown = result
+        if (isFailure(answered)) history.failed(this.#name, f, key, answered as RingsetError)
+        else {
+          const ok = answered as { readonly payload: PayloadOf<AnswerKind<K>> }
+          history.add(this.#name, 'ok', f, key, answerOf(ok.payload))
+        }
+      }
+    })
+  }
+}

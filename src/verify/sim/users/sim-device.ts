@@ -1,0 +1,325 @@
+import type { RingsetError } from '../../../base/errors.ts'
+import type { Random } from '../../../base/ports.ts'
+import { Prng } from '../../../base/prng.ts'
+import type { DeviceClass } from '../../../protocol/device-class.ts'
+import { isBreak } from '../../../protocol/eras.ts'
+import type { Cursor, Message } from '../../../protocol/packets/layouts.ts'
+import type { Packet } from '../../../protocol/packets/packet.ts'
+import { ClientCore } from '../../../sdk/client/client-core.ts'
+import { AddressBook } from '../../../sdk/client/connection/address-book.ts'
+import type { ClientLink } from '../../../sdk/client/core-env.ts'
+import { Inbox } from '../../../sdk/client/receiving/inbox.ts'
+import { defaultOutboxOptions, Outbox, Outgoing } from '../../../sdk/client/sending/outbox.ts'
+import { contentOf, numberIn } from '../../check/message-content.ts'
+import type { ClientEnd } from '../cluster/sim-gates.ts'
+import { issueToken } from '../cluster/sim-tokens.ts'
+import { isFailure } from '../history.ts'
+import { SimFailure } from '../invariants/invariants.ts'
+import { bodyOf } from '../message-body.ts'
+import { exponential, pick } from '../swarm.ts'
+import type { World } from '../world.ts'
+import { DeviceReads } from './device-reads.ts'
+import { LateRepeats } from './late-repeats.ts'
+import { PresenceFollower } from './presence-follower.ts'
+import { ReadFollower } from './read-follower.ts'
+import { SendingOrder } from './sending-order.ts'
+import { SignalFollower } from './signal-follower.ts'
+
+const tickMs = 100
+const idBlock = 1_000
+const sendDeadlineMs = 3_600_000
+/** Maximum clock error of nodes, with some margin. */
+const clockErrorMs = 250
+/** Limit for unfinished sends of a device. */
+const unfinishedMax = 200
+
+const wallOf = (virtualMs: number): number => 1_700_000_000_000 + virtualMs
+
+/**
+ * One device of a user: the real client without its sockets and timers. Cursors and ids survive a
+ * restart.
+ */
+export class SimDevice implements ClientEnd {
+  readonly name: string
+  readonly uid: string
+  readonly deviceId: string
+  readonly #class: DeviceClass
+  readonly #world: World
+  readonly #random: Prng
+  readonly #addresses: readonly string[]
+  muted = false
+  readsEveryMs = 0
+  #core: ClientCore | undefined
+  #link: ClientLink | undefined
+  readonly #repeats: LateRepeats
+  readonly #reads: DeviceReads
+  readonly reader: ReadFollower
+  readonly presence: PresenceFollower
+  readonly #signals: SignalFollower
+  #inbox = new Inbox(() => 'done')
+  #outbox: Outbox | undefined
+  #order: SendingOrder
+  #life = 0
+  // Cursors on its disk.
+  #cursors = new Map<string, number>()
+  #idCeiling = 1
+  #connSeq = 0
+  readonly #sessions: readonly string[]
+  /** Session → newest msgid received. */
+  readonly held = new Map<string, number>()
+  /** When it last received a message. */
+  receivedMs = 0
+  /** When the current connection attempt began. */
+  #attemptMs = 0
+  /** Unfinished sends since the last start. */
+  #unfinished = 0
+  sending = true
+
+  constructor(
+    world: World,
+    who: { readonly uid: string; readonly deviceId: string; readonly class: DeviceClass },
+    addresses: readonly string[],
+    sessions: readonly string[]
+  ) {
+    this.#world = world
+    this.uid = who.uid
+    this.deviceId = who.deviceId
+    this.#class = who.class
+    this.name = `${who.uid}/${who.deviceId}`
+    this.#addresses = addresses
+    this.#sessions = sessions
+    this.#random = new Prng(world.seed, `device ${this.name}`)
+    this.#order = new SendingOrder(this.name)
+    this.#repeats = new LateRepeats(world)
+    this.#reads = new DeviceReads(world, this.uid, this.name, sessions)
+    this.reader = new ReadFollower(world, this.name, this.uid)
+    this.presence = new PresenceFollower(world, this.name, this.uid, who.class !== 'desktop')
+    this.#signals = new SignalFollower(world, this.name, this.uid)
+  }
+
+  /** A muted connection may continue without the packets that it has lost, unlike TCP. */
+  get #losesPackets(): boolean {
+    return this.#world.swarm.faults.some(({ kind }) => kind === 'clientMute')
+  }
+
+  get unfinished(): number {
+    return this.#unfinished
+  }
+
+  get state(): string {
+    return this.#core?.state ?? 'off'
+  }
+
+  start(): void {
+    const { kernel, gates } = this.#world
+    const life = ++this.#life
+    const current = (): boolean => this.#life === life
+    const random = new Prng(this.#random.id48())
+    const firstId = this.#idCeiling
+    this.#idCeiling += idBlock
+    const cursors: Cursor[] = [...this.#cursors].map(([session, msgid]) => ({ session, msgid }))
+    this.#unfinished = 0
+    this.#order = new SendingOrder(this.name)
+    this.#inbox = new Inbox((session, message) => this.#deliver(session, message), cursors)
+    this.#outbox = new Outbox(kernel.nowMs(), firstId, this.#idCeiling, {
+      ...defaultOutboxOptions,
+      repeatMs: 4_000
+    })
+    const book = new AddressBook(this.#addresses, random)
+    const env = {
+      nowMs: () => kernel.nowMs(),
+      wallMs: () => wallOf(kernel.nowMs()),
+      random,
+      dial: (address: string, events: Parameters<typeof gates.dial>[2]) =>
+        gates.dial(address, this, {
+          onOpen: link => {
+            if (!current()) link.close()
+            else {
+              this.#link = link
+              events.onOpen(link)
+            }
+          },
+          onPacket: received => {
+            if (!current() || this.#repeats.takes(received)) return
+            if (received.kind === 'NOTICE') this.#signals.received(received.payload.signals)
+            if (this.reader.takes(received)) return
+            this.#judge(received)
+            events.onPacket(received)
+          },
+          onClose: error => current() && events.onClose(error)
+        }),
+      token: (done: (token: string) => void) => {
+        if (this.state !== 'connected') this.#attemptMs = kernel.nowMs()
+        done(issueToken(this.#world, this.uid))
+      },
+      onState: (state: string, error: RingsetError | undefined) => this.#onState(state, error),
+      onNotice: (received: Packet) => this.presence.received(received)
+    }
+    const options = {
+      deviceId: this.deviceId,
+      class: this.#class,
+      connSeq: this.#connSeq,
+      freshTokens: true
+    }
+    this.#core = new ClientCore(env, options, book, this.#inbox, this.#outbox)
+    this.presence.start()
+    this.#core.start()
+    this.#tick(life)
+    this.#sendLater(life)
+  }
+
+  /** The application ends. */
+  stop(): void {
+    this.#life++
+    this.#unfinished = 0
+    this.#world.gates.reset(this)
+    this.#core = undefined
+    this.reader.disconnected()
+  }
+
+  /** The application ends, and later starts with the data on its disk. */
+  restart(offMs: number): void {
+    this.stop()
+    const life = this.#life
+    this.#world.trace.event(this.#world.kernel.nowMs(), 'device restart', life)
+    this.#world.kernel.schedule(offMs, () => {
+      if (this.#life === life) this.start()
+    })
+  }
+
+  #judge(received: Packet): void {
+    const { accessWatch } = this.#world
+    if (received.kind === 'PUSH') this.#judgePush(received)
+    if (received.kind === 'PUSH' || received.kind === 'ACK') accessWatch.served(this.uid, this.name)
+    else if (received.kind === 'KICK' && received.payload.reason === 'kicked') {
+      accessWatch.kicked(this.uid, this.name)
+    }
+  }
+
+  /** A device must not receive messages of other users' sessions. */
+  #judgePush(received: Packet<'PUSH'>): void {
+    const foreign = received.payload.pages.find(({ session }) => !this.#sessions.includes(session))
+    if (foreign === undefined) return
+    throw new SimFailure('foreign', `${this.name} received messages of ${foreign.session}`)
+  }
+
+  /** A message has the time at which it was accepted, by the clock of a node. */
+  #judgeTime(session: string, { msgid, atMs, body }: Message): void {
+    const { kernel, swarm, sentMs } = this.#world
+    if (swarm.faults.some(({ kind }) => kind === 'wallJump')) return
+    const earliestMs = wallOf(sentMs[numberIn(body)] ?? 0) - clockErrorMs
+    if (atMs >= earliestMs && atMs <= wallOf(kernel.nowMs()) + clockErrorMs) return
+    throw new SimFailure(
+      'times',
+      `message ${msgid} of ${session} has time ${atMs}, but was sent at ${earliestMs}`
+    )
+  }
+
+  #onState(state: string, error: RingsetError | undefined): void {
+    const world = this.#world
+    const { accessWatch } = world
+    this.#connSeq = Math.max(this.#connSeq, this.#core?.connSeq ?? 0)
+    world.counted(`device_${state}`)
+    world.trace.tell(world.kernel.nowMs(), this.name, () => state)
+    if (state === 'connected') {
+      accessWatch.connected(this.uid, this.name, this.#attemptMs)
+      this.reader.connected(this.#link!)
+      this.presence.connected()
+    } else this.reader.disconnected()
+    if (error?.code === 'BLOCKED') accessWatch.refused(this.uid, this.name, this.#attemptMs)
+    // There is no other connection of this device, so a kick is due to an earlier connection or an
+    // operator.
+    if (state === 'kicked' || state === 'failed') this.restart(500)
+  }
+
+  #tick(life: number): void {
+    this.#world.kernel.schedule(tickMs, () => {
+      if (this.#life !== life) return
+      this.#core?.tick()
+      if (this.#core !== undefined) this.presence.tick(this.#core, this.sending)
+      for (const { session, msgid } of this.#inbox.takeChanged()) this.#cursors.set(session, msgid)
+      const outbox = this.#outbox!
+      if (outbox.idsLeft < idBlock / 2) {
+        this.#idCeiling += idBlock
+        outbox.raiseCeiling(this.#idCeiling)
+      }
+      if (this.#life === life) this.#tick(life)
+    })
+  }
+
+  #sendLater(life: number): void {
+    const delayMs = exponential(this.#random, this.#world.swarm.sendEveryMs)
+    this.#world.kernel.schedule(delayMs, () => {
+      if (this.#life !== life || !this.sending) return
+      if (this.#unfinished < unfinishedMax) this.#send(life)
+      this.#sendLater(life)
+    })
+  }
+
+  /** Sends `count` messages to one session at the same time. */
+  burst(count: number, random: Random): void {
+    if (this.#core === undefined) return
+    const session = pick(random, this.#sessions)
+    for (let i = 0; i < count && this.#unfinished < unfinishedMax; i++) {
+      this.#send(this.#life, session)
+    }
+  }
+
+  /** Sends one message to each of `count` random sessions. */
+  sendSome(count: number): void {
+    for (let i = 0; i < count; i++) this.#send(this.#life)
+  }
+
+  /** Repeats messages that were acknowledged long ago. */
+  repeatLate(random: Random): void {
+    if (this.state === 'connected') this.#repeats.send(this.#link!, random)
+  }
+
+  #send(life: number, session = pick(this.#random, this.#sessions)): void {
+    const { history, kernel } = this.#world
+    const { uid, deviceId } = this
+    const clientMsgId = this.#world.nextMessage(session)
+    const process = `${this.name}#${clientMsgId}`
+    const { type, body } = bodyOf(clientMsgId)
+    const sent = { uid, deviceId, clientMsgId, ...contentOf(type, body) }
+    history.add(process, 'invoke', 'send', session, sent)
+    this.#unfinished++
+    const place = this.#order.sent(session)
+    this.#world.contactWatch.sends(uid, session)
+    const deadlineAtMs = kernel.nowMs() + sendDeadlineMs
+    const item = new Outgoing(session, type, body, deadlineAtMs, result => {
+      if (this.#life !== life) return
+      this.#unfinished--
+      if (isFailure(result)) history.failed(process, 'send', session, result)
+      else {
+        const { msgid, duplicate } = result
+        history.add(process, 'ok', 'send', session, { msgid, duplicate })
+        if (!this.#losesPackets) this.#order.stored(session, place, msgid)
+        this.#world.acked(session, msgid, clientMsgId)
+        this.#world.contactWatch.stored(uid, session)
+        this.#repeats.acknowledged(item, msgid)
+        this.#reads.acknowledged(this.#core!, session)
+      }
+    })
+    this.#outbox!.add(item)
+    this.#core!.pump()
+  }
+
+  #deliver(session: string, message: Message): 'done' {
+    const { uid, deviceId, name } = this
+    const { msgid, from: sender, deviceId: senderDevice, type, body } = message
+    this.held.set(session, msgid)
+    this.receivedMs = this.#world.kernel.nowMs()
+    this.#cursors.set(session, msgid)
+    this.#world.received(session, msgid)
+    this.reader.delivered(session, msgid)
+    this.#signals.delivered(this.#core!, session)
+    // Breaks are not sent by users.
+    if (isBreak(message)) return 'done'
+    this.#judgeTime(session, message)
+    const identity = { msgid, clientMsgId: numberIn(body), sender, senderDevice }
+    const value = { uid, device: deviceId, session, ...identity, ...contentOf(type, body) }
+    this.#world.history.add(name, 'ok', 'receive', session, value)
+    return 'done'
+  }
+}

@@ -1,0 +1,24 @@
+import { afterEach, beforeEach, expect, it, vi } from 'vitest'
+import { FakeClient } from '../../../../test/page/fake-client.ts'
+import { Connection } from './connection.ts'
+import { Outbox } from './outbox.ts'
+
+beforeEach(() => {
+  vi.useFakeTimers()
+})
+afterEach(() => {
+  vi.useRealTimers()
+})
+
+it('an interruption is shown after a second in which the page was not frozen', () => {
+  const fake = new FakeClient({ user: 'ann' })
+  const connection = new Connection(fake.asClient(), new Outbox(fake.asClient()))
+  // After a pause of any length, the browser runs each timer once.
+  vi.advanceTimersToNextTimer()
+  expect(connection.interruption.value).toBeUndefined()
+  vi.advanceTimersByTime(1_000)
+  expect(connection.interruption.value).toBe('disconnected')
+  fake.setState('connected')
+  expect(connection.interruption.value).toBeUndefined()
+  connection.stop()
+})
