@@ -1,5 +1,3 @@
-import { cutLine } from './cut-line.ts'
-
 /** Redraws a few lines in place on a terminal. Earlier output stays visible. */
 export class LiveView {
   readonly #stream: NodeJS.WriteStream
@@ -24,4 +22,19 @@ export class LiveView {
     if (this.#height > 0) this.#stream.write(`\u001b[${this.#height}A\r\u001b[J`)
     this.#height = 0
   }
+}
+
+/** Shortens a line to `columns` visible characters. Colour codes do not count and are closed. */
+export function cutLine(line: string, columns: number): string {
+  let shown = 0
+  let cut = ''
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: the escape of a colour.
+  for (const part of line.split(/(\u001b\[\d+m)/)) {
+    if (part.startsWith('\u001b[')) cut += part
+    else {
+      cut += part.slice(0, columns - shown)
+      shown = Math.min(columns, shown + part.length)
+    }
+  }
+  return cut
 }

@@ -13,8 +13,12 @@ import {
 } from './election.ts'
 import { handleAppend, handleHeartbeat, sendRejection } from './following.ts'
 import { leaveHungDisk, startHandOver, stepDown, tickHandOver } from './hand-over.ts'
-import type { MembershipTarget } from './membership.ts'
-import { leaveJoint, membershipApplied, proposeMembership } from './membership.ts'
+import {
+  leaveJoint,
+  type MembershipTarget,
+  membershipApplied,
+  proposeMembership
+} from './membership.ts'
 import { askForCommit, handleReadIndexAnswer, leaveQuarantine } from './quarantine.ts'
 import type {
   AppendAck,
@@ -39,7 +43,6 @@ import {
   reportUnreachable
 } from './replication.ts'
 import { type RaftInitial, RaftState } from './state.ts'
-import { ticksToNext } from './ticks-to-next.ts'
 import {
   entryKinds,
   type Membership,
@@ -47,6 +50,28 @@ import {
   type ReplicaId,
   type SnapshotMeta
 } from './types.ts'
+
+/** A replica that misses this many heartbeats in a row needs every tick. */
+const heartbeatsMissed = 2
+
+/**
+ * The number of ticks until the next action that may be due, if no message arrives until then. The
+ * host may skip the ticks before, and process them afterwards.
+ */
+function ticksToNext(state: RaftState): number {
+  const { config, membership, progress } = state
+  const changing = membership.outgoing.length > 0 || state.transferTo !== 0
+  if (state.quarantine !== undefined || changing) return 1
+  const silentTicks = heartbeatsMissed * config.heartbeatTicks
+  if (state.role === 'follower') {
+    return state.leader === 0 ? 1 : Math.min(silentTicks, state.timeoutTicks) - state.elapsed
+  }
+  if (state.role !== 'leader') return 1
+  for (const member of progress.values()) {
+    if (member.id !== state.id && member.silentTicks > silentTicks) return 1
+  }
+  return config.heartbeatTicks
+}
 
 /**
  * The Raft core of one replica (Ongaro's dissertation; the interface follows etcd's). Synchronous

@@ -1,6 +1,8 @@
-import { createReplica as createWhole } from '../../src/raft/replica/replica.ts'
+import {
+  createReplica as createWhole,
+  type ReplicaOptions
+} from '../../src/raft/replica/replica.ts'
 import type { ReplicaApi } from '../../src/raft/replica/replica-api.ts'
-import type { ReplicaOptions } from '../../src/raft/replica/replica-options.ts'
 import { ArbiterMachine } from '../../src/roles/arbiter/arbiter-machine.ts'
 import { withCore } from '../../src/verify/sim/mutants/core-of.ts'
 import { arbiterGroup } from '../../src/verify/sim/topology.ts'

@@ -17,7 +17,10 @@ export function writtenFiles(): string[] {
       .filter(entry => entry.isFile())
       .map(entry => relative(root, join(entry.parentPath, entry.name)))
   )
-  return [...rootFiles, ...found.filter(path => !path.startsWith(join('src', 'gen')))].sort()
+  return [
+    ...rootFiles,
+    ...found.filter(path => !path.startsWith(join('src', 'operations', 'control', 'gen')))
+  ].sort()
 }
 
 export function readText(path: string): string {

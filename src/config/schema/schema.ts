@@ -1,7 +1,6 @@
 import { z } from 'zod'
 import { entry } from './entry-schema.ts'
-import { tls } from './tls-schema.ts'
-import { cluster, node, set } from './topology-schema.ts'
+import { cluster, node, set, tls } from './topology-schema.ts'
 import { arbiter, devices, limits, log, presence, raft, storage } from './tuning-schema.ts'
 
 /** The schema of a configuration file: types, defaults, bounds and documentation. */

@@ -1,10 +1,53 @@
 import { ByteReader, ByteWriter } from '../../base/bytes.ts'
 import { assert, RingsetError } from '../../base/errors.ts'
-import { type Field, hundredths, id48, list, oneOf, struct, u8, uint } from '../../base/fields.ts'
-import { contentHash } from './content-hash.ts'
-import { StringPool } from './string-pool.ts'
+import {
+  type Field,
+  hundredths,
+  id48,
+  list,
+  oneOf,
+  struct,
+  text,
+  u8,
+  uint
+} from '../../base/fields.ts'
 import type { RoutingTable, SlotRun } from './table.ts'
 import { tableFault, tableLimits } from './table-rules.ts'
+
+/**
+ * The texts of one table. Each distinct text is written once: 0 and the text the first time, then
+ * its number (1 = the first text). Node ids, addresses and versions repeat for the processes of a
+ * node.
+ */
+class StringPool {
+  readonly #numbers = new Map<string, number>()
+  readonly #texts: string[] = []
+
+  /**
+   * @param limitBytes a longer new text causes BAD_PACKET. A repeated text was checked when it was
+   * first read.
+   */
+  text(limitBytes: number): Field<string> {
+    const plain = text(limitBytes)
+    return {
+      ...plain,
+      write: (writer, value) => {
+        const number = this.#numbers.get(value)
+        writer.varint(number ?? 0)
+        if (number !== undefined) return
+        this.#numbers.set(value, this.#numbers.size + 1)
+        plain.write(writer, value)
+      },
+      read: reader => {
+        const number = reader.varint()
+        if (number === 0) this.#texts.push(plain.read(reader))
+        const value = number === 0 ? this.#texts.at(-1) : this.#texts[number - 1]
+        if (value === undefined) throw new RingsetError('BAD_PACKET', 'an unknown string number')
+        return value
+      }
+    }
+  }
+}
 
 /** First byte of an encoded table. Others are rejected. */
 const format = 1
@@ -149,4 +192,31 @@ function read(reader: ByteReader): RoutingTable {
   }
   const slotCount = 2 ** exponent
   return { ...head, slotCount, ...layoutOf(new StringPool()).read(reader) }
+}
+
+/**
+ * A 53-bit hash of a table's canonical bytes: two multiplicative hashes (the scheme of FNV-1a by
+ * Fowler, Noll and Vo, with two multipliers), finished with MurmurHash3's mixer (Appleby) and
+ * combined. Detects accidental differences; it does not protect against forgery. Two CRC-32 with
+ * different seeds are not sufficient: if one of them collides, both do.
+ */
+function contentHash(bytes: Uint8Array): number {
+  let a = 0x811c9dc5
+  let b = 0x9e3779b9
+  for (let i = 0; i < bytes.length; i++) {
+    const byte = bytes[i]!
+    a = Math.imul(a ^ byte, 0x01000193)
+    b = Math.imul(b ^ byte, 0x5bd1e995)
+    b ^= b >>> 15
+  }
+  const high = mix(a ^ bytes.length) ^ Math.imul(mix(b), 3)
+  const low = mix(b ^ high)
+  return (high & 0x1fffff) * 0x1_0000_0000 + (low >>> 0)
+}
+
+function mix(value: number): number {
+  let x = value
+  x = Math.imul(x ^ (x >>> 16), 0x85ebca6b)
+  x = Math.imul(x ^ (x >>> 13), 0xc2b2ae35)
+  return (x ^ (x >>> 16)) >>> 0
 }

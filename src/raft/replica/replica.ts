@@ -1,9 +1,10 @@
 import { assert } from '../../base/errors.ts'
+import type { Clock, Log, Metrics, Random } from '../../base/ports.ts'
 import type { MembershipTarget } from '../membership.ts'
 import { decodeMembership } from '../membership-codec.ts'
 import { handOverTarget } from '../operator-rules.ts'
 import { Raft } from '../raft.ts'
-import type { RaftStatus, Ready, Refusal } from '../raft-api.ts'
+import type { RaftConfig, RaftStatus, Ready, Refusal } from '../raft-api.ts'
 import {
   type Entry,
   entryKinds,
@@ -15,17 +16,77 @@ import {
 } from '../types.ts'
 import { HeldRows } from './held-rows.ts'
 import { MessageGate } from './message-gate.ts'
-import { PendingProposals } from './pending-proposals.ts'
 import { ReadQueue } from './read-queue.ts'
 import type { ProposeOutcome, ReplicaApi } from './replica-api.ts'
-import type { ReplicaOptions } from './replica-options.ts'
 import { SnapshotReceiver } from './snapshot-receiver.ts'
 import { defaultChunkBytes, SnapshotSender } from './snapshot-sender.ts'
 import type { StateMachine } from './state-machine.ts'
 import type { GroupStore, RowPage, RowRange } from './store.ts'
 import { TickGrid } from './tick-grid.ts'
-import { LogTrimmer } from './trim.ts'
+import { LogTrimmer, type TrimLimits } from './trim.ts'
 import { Vouching } from './vouching.ts'
+
+export interface ReplicaOptions {
+  readonly config: RaftConfig
+  readonly tickMs: number
+  readonly store: GroupStore
+  readonly machine: StateMachine
+  /** Members of a group that has never run here. */
+  readonly bootstrap: Membership
+  readonly clock: Clock
+  readonly random: Random
+  readonly log: Log
+  readonly metrics: Metrics
+  readonly trim: TrimLimits
+  /** Approximate size of a snapshot's chunks; default 128 KiB. */
+  readonly snapshotChunkBytes?: number
+  /** Whether this replica should avoid leadership at present; called in every tick. */
+  reluctant?(): boolean
+  /** Whether files of its database are damaged; called in every tick. */
+  damaged?(): boolean
+  /** Disk space that may be used, in bytes, without the reserve; unlimited by default. */
+  spareBytes?(): number
+  send(message: RaftMessage): void
+  /**
+   * There is work that did not start with a call of the role (a disk write finished): flush soon.
+   */
+  wake(): void
+  /** The replica began or ceased to lead and serve requests (see `leading`). */
+  onLeadership?(leading: boolean): void
+}
+
+interface PendingProposal {
+  readonly term: number
+  readonly done: (outcome: ProposeOutcome) => void
+}
+
+/** Proposals of this replica that are not applied yet, by index. */
+class PendingProposals {
+  readonly #proposals = new Map<number, PendingProposal>()
+
+  add(index: number, term: number, done: (outcome: ProposeOutcome) => void): void {
+    this.#proposals.set(index, { term, done })
+  }
+
+  applied({ index, term }: Entry, results: readonly unknown[]): void {
+    const proposal = this.#proposals.get(index)
+    if (proposal === undefined) return
+    this.#proposals.delete(index)
+    proposal.done(proposal.term === term ? { results } : 'lost')
+  }
+
+  /**
+   * Ends the pending proposals with an unknown outcome.
+   * @param but keep those of this term, in which the replica leads.
+   */
+  lose(but: number | undefined): void {
+    for (const [index, proposal] of [...this.#proposals]) {
+      if (proposal.term === but) continue
+      this.#proposals.delete(index)
+      proposal.done('lost')
+    }
+  }
+}
 
 /** Time slice for applying entries in one flush, so that packets and heartbeats are not delayed. */
 const applySliceMs = 4

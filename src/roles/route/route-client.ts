@@ -7,7 +7,6 @@ import type { LeaderHint } from '../../protocol/packets/layouts.ts'
 import { noSlot, type Packet } from '../../protocol/packets/packet.ts'
 import { refusal } from './message-refusal.ts'
 import { Pending } from './pending.ts'
-import { waitsForLeader, waitsForTable } from './route-rules.ts'
 import {
   defaultRouteOptions,
   type RequestOptions,
@@ -17,9 +16,26 @@ import {
   type RouteResult,
   type RouteTarget
 } from './route-types.ts'
-import type { SetFlow } from './set-flow.ts'
-import { SetFlows } from './set-flows.ts'
+import { type SetFlow, SetFlows } from './set-flow.ts'
 import { SetQuotas } from './set-quotas.ts'
+
+/** Failures that a new leader resolves, so it wakes the requests that wait after them. */
+const waitsForLeader = new Set<ErrorCode>([
+  'NOT_LEADER',
+  'NO_LEADER',
+  'PROPOSAL_DROPPED',
+  'TIMEOUT',
+  'UNREACHABLE'
+])
+
+/** Failures that a newer table may resolve. */
+const waitsForTable = new Set<ErrorCode>([
+  'NO_TABLE',
+  'SET_UNAVAILABLE',
+  'UNREACHABLE',
+  'STALE_SLOT',
+  'MOVED'
+])
 
 /**
  * Routes requests directly to the router that can answer them, by the embedded table and cached

@@ -1,12 +1,12 @@
 import { RingsetError } from '../../base/errors.ts'
 import { Announcer, arbitersOf } from '../../protocol/announcer.ts'
 import { type EndpointId, routerEndpoint } from '../../protocol/endpoint.ts'
+import type { PayloadOf } from '../../protocol/packets/kinds.ts'
 import { type Packet, packet, priorities } from '../../protocol/packets/packet.ts'
 import type { Role, RoleEnv } from '../../protocol/role.ts'
 import { decodeRaftMessage, encodeRaftMessage, mayOvertake } from '../../raft/codec.ts'
 import type { ReplicaApi } from '../../raft/replica/replica-api.ts'
 import type { RaftMessage } from '../../raft/types.ts'
-import { announcementOf } from './announcement.ts'
 import { Admission, type RouterParts } from './leader/admission.ts'
 import { ChannelReceiver } from './leader/channels/channel-receiver.ts'
 import { ChannelSender } from './leader/channels/channel-sender.ts'
@@ -389,5 +389,24 @@ export class Router implements Role {
   /** True also before it serves, while entries of earlier terms are being applied. */
   #isLeader(): boolean {
     return this.#replica.leader() === this.#options.replicaId
+  }
+}
+
+/** The announcement of a router to the arbiters. */
+function announcementOf(
+  { setId, replicaId, identity }: RouterOptions,
+  bootId: number,
+  stopping: boolean
+): PayloadOf<'ANNOUNCE'> {
+  return {
+    role: 'router',
+    id: `${setId}/${replicaId}`,
+    setId,
+    nodeId: identity.nodeId,
+    bootId,
+    address: identity.address,
+    clientAddresses: [],
+    version: identity.version,
+    stopping
   }
 }

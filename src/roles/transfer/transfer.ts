@@ -6,12 +6,11 @@ import { Announcer, arbitersOf } from '../../protocol/announcer.ts'
 import type { EndpointId } from '../../protocol/endpoint.ts'
 import { clientError } from '../../protocol/packets/client-errors.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
-import type { Device, EvictionReason } from '../../protocol/packets/layouts.ts'
+import type { Device, EvictionReason, Route } from '../../protocol/packets/layouts.ts'
 import { type Packet, packet } from '../../protocol/packets/packet.ts'
 import type { RoleEnv } from '../../protocol/role.ts'
 import { RouteClient } from '../route/route-client.ts'
 import { announcementOf, loadOf, welcomeOf } from './announcement.ts'
-import { admitted, routeOf } from './connections/admission.ts'
 import type { ClientLinks, TransferRole } from './connections/client-links.ts'
 import { Connection } from './connections/connection.ts'
 import { ConnectionTable } from './connections/connection-table.ts'
@@ -25,7 +24,30 @@ import { GatewayList } from './gateway-list.ts'
 import { Instance } from './instance.ts'
 import { ClientRequests } from './requests/client-requests.ts'
 import { LogicCaller } from './requests/logic-caller.ts'
-import type { TransferOptions, VerifyToken } from './transfer-options.ts'
+import type { TokenClaim, TransferOptions, VerifyToken } from './transfer-options.ts'
+
+// biome-ignore lint/suspicious/noControlCharactersInRegex: refusing control characters is meant.
+const badDeviceId = /^$|[\u0000-\u001f\u007f-\u009f]/
+
+export type Admission = TokenClaim & PayloadOf<'CONNECT'>
+
+/** The user and device of a connection, from its first packet; or why it is refused. */
+function admitted(received: Packet, verifyToken: VerifyToken): Admission | ErrorCode {
+  if (received.kind !== 'CONNECT') return 'UNEXPECTED_PACKET'
+  const connect = received.payload
+  const claim = verifyToken(connect.token)
+  if (typeof claim === 'string') return claim
+  if (badDeviceId.test(connect.deviceId)) return 'BAD_PACKET'
+  return { ...connect, ...claim }
+}
+
+/** The route of a new connection. `place` identifies the connection at its gateway. */
+function routeOf(
+  { deviceId, class: deviceClass, connSeq }: Admission,
+  place: Pick<Route, 'transferId' | 'transferBootId' | 'connId' | 'sinceMs'>
+): Route {
+  return { ...place, deviceId, class: deviceClass, connSeq }
+}
 
 /**
  * The gateway: authenticates clients, forwards their requests to a logic of its set, and pushes new

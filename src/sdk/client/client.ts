@@ -4,9 +4,9 @@ import { Prng } from '../../base/prng.ts'
 import type { KnownCluster } from '../../net/clients/client-connection.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
 import type * as api from './api.ts'
-import { flag, integer, session as sessionRule } from './arguments.ts'
-import { type CallAnswer, callOn } from './call.ts'
-import type { CallKind } from './calls.ts'
+import type { CallOptions, ClientEvents, ConnectionState } from './api.ts'
+import { callable, flag, integer, oneOf, session as sessionRule } from './arguments.ts'
+import type { CallKind, CallResult } from './calls.ts'
 import {
   type CheckedOptions,
   callOptions,
@@ -28,20 +28,105 @@ import { pageBefore, type ReadPage } from './conversations/page-before.ts'
 import { Presence } from './conversations/presence.ts'
 import type { ClientState, CoreEnv, DialEvents } from './core-env.ts'
 import { Emitter } from './emitter.ts'
-import { firstConnection } from './first-connection.ts'
 import { inTime } from './in-time.ts'
-import { listen } from './listeners.ts'
 import type { Network, Platform } from './platform.ts'
+import type { Consumer } from './receiving/deliveries.ts'
 import type { MessageLoop } from './receiving/message-loop.ts'
 import { historyOf } from './receiving/received-message.ts'
 import { Receiver } from './receiving/receiver.ts'
-import { sendAll } from './sending/send-all.ts'
-import { Sender } from './sending/sender.ts'
-import { shownStates } from './shown-states.ts'
-import { Device } from './store/device.ts'
-import { DeviceStart } from './store/device-start.ts'
+import { Sender, sendAll } from './sending/sender.ts'
+import { Device, DeviceStart } from './store/device.ts'
 import { SavedState } from './store/saved-state.ts'
 import { clientTicker } from './ticker.ts'
+
+interface EventSources {
+  readonly events: Emitter<ClientEvents>
+  readonly receiver: Receiver
+  readonly conversations: Conversations
+  uid(): string
+  /** Whether this tab of a browser emits `notify`. */
+  notifies(): boolean
+}
+
+const names: Readonly<Record<keyof ClientEvents, true>> = {
+  message: true,
+  notify: true,
+  state: true,
+  reset: true,
+  outgoing: true,
+  read: true,
+  delivered: true,
+  signal: true,
+  presence: true,
+  visibility: true,
+  conversation: true
+}
+const eventName = oneOf(Object.keys(names))
+const listenerRule = callable<(value: never) => unknown>()
+
+/**
+ * Adds a listener of the application and returns a function that removes it. Throws
+ * INVALID_ARGUMENT, also for an unknown event: its listener would never be called.
+ */
+function listen(
+  sources: EventSources,
+  event: keyof ClientEvents,
+  listener: (value: never) => unknown
+): () => void {
+  eventName(event, 'on.event')
+  listenerRule(listener, 'on.listener')
+  const { events, receiver, conversations } = sources
+  if (event === 'message') return receiver.add(listener as Consumer)
+  const remove = events.on(event, listener as (value: unknown) => unknown)
+  if (event !== 'notify' && event !== 'conversation') return remove
+  // They get messages even if there is no other listener.
+  const stop = receiver.add(message => {
+    if (event === 'conversation') {
+      conversations.received(message)
+      return
+    }
+    const isNew = message.attempt === 1 && message.from !== sources.uid()
+    if (isNew && sources.notifies()) events.emit('notify', message)
+  })
+  return () => {
+    remove()
+    stop()
+  }
+}
+
+/** The state of the core as the application sees it. */
+const shownStates: Readonly<Record<ClientState, ConnectionState>> = {
+  connecting: 'connecting',
+  waiting: 'connecting',
+  connected: 'connected',
+  kicked: 'closed',
+  failed: 'closed',
+  closed: 'closed'
+}
+
+export type CallAnswer<K extends CallKind> = Exclude<CallResult<K>, RingsetError>
+
+const callTimeoutMs = 10_000
+
+/** Sends a request and resolves with its answer. Rejects with CANCELLED, TIMEOUT … */
+function callOn<K extends CallKind>(
+  core: ClientCore,
+  kind: K,
+  payload: PayloadOf<K>,
+  { signal, timeoutMs = callTimeoutMs }: CallOptions
+): Promise<CallAnswer<K>> {
+  return new Promise((resolve, reject) => {
+    if (signal?.aborted) throw aborted(signal)
+    let end: ((error: RingsetError) => void) | undefined
+    const abort = (): void => end?.(aborted(signal!))
+    signal?.addEventListener('abort', abort)
+    end = core.request(kind, payload, timeoutMs, result => {
+      signal?.removeEventListener('abort', abort)
+      if (result instanceof RingsetError) reject(result)
+      else resolve(result as CallAnswer<K>)
+    })
+  })
+}
 
 const connectTimeoutMs = 30_000
 /** Time that a failed `connect` waits for its store to close, so that another client can use it. */
@@ -395,4 +480,26 @@ export class MessengerClient implements api.BasicClient {
     if (this.#core) this.#core.pump()
     else clientTicker.add(this)
   }
+}
+
+/**
+ * Starts a core. Resolves when it is connected and its device has started. The connection may begin
+ * another start, because the positions of the device belong to another cluster.
+ */
+function firstConnection(
+  core: ClientCore,
+  events: Emitter<ClientEvents>,
+  start: { readonly done: Promise<void> }
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const stop = events.on('state', ({ state, error }) => {
+      if (state === 'connecting') return
+      if (state === 'connected') start.done.then(resolve, reject).finally(stop)
+      else {
+        stop()
+        reject(error ?? new RingsetError('CANCELLED'))
+      }
+    })
+    core.start()
+  })
 }

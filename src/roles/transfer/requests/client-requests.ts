@@ -22,8 +22,13 @@ import { Signals } from '../delivery/signals.ts'
 import { Watches } from '../delivery/watches.ts'
 import type { TransferOptions } from '../transfer-options.ts'
 import type { LogicCaller, LogicRequest, LogicResult } from './logic-caller.ts'
-import { answerCostBytes, examinedCostBytes, pageCostBytes } from './read-costs.ts'
-import { messageCostBytes, UserBudgets } from './user-budgets.ts'
+import {
+  answerCostBytes,
+  examinedCostBytes,
+  messageCostBytes,
+  pageCostBytes,
+  UserBudgets
+} from './user-budgets.ts'
 
 const historyMessages = 1_000
 /**

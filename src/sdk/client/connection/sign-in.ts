@@ -1,12 +1,11 @@
 import { RingsetError } from '../../../base/errors.ts'
 import type { Clock, Log } from '../../../base/ports.ts'
+import { claimedUid } from '../../../protocol/token-claim.ts'
 import type { TokenSource } from '../api.ts'
 import type { SavedState } from '../store/saved-state.ts'
 import type { StoredValues } from '../store/store.ts'
 import type { AddressBook } from './address-book.ts'
 import type { EntryApi, SignedIn } from './entry-api.ts'
-import { freshToken } from './fresh-token.ts'
-import { ownToken } from './own-token.ts'
 
 export interface SignInOptions {
   readonly user?: string | undefined
@@ -185,4 +184,22 @@ function storedSession(values: StoredValues): Session | undefined {
 function checked(token: string | RingsetError): string {
   if (typeof token === 'string') return token
   throw token
+}
+
+/** Rejects when the function of the application rejects or does not return a token. */
+async function freshToken(fetch: () => string | Promise<string>): Promise<string> {
+  const token: unknown = await fetch()
+  if (typeof token === 'string' && token !== '' && token.isWellFormed()) return token
+  throw new TypeError('the token function did not return a token')
+}
+
+/**
+ * The token, or INVALID_ARGUMENT when it belongs to another user: the gateway would deliver the
+ * messages of that user. Tokens in an unknown format are accepted.
+ */
+function ownToken(token: string, uid: string): string | RingsetError {
+  const claimed = claimedUid(token)
+  if (claimed === undefined || claimed === uid) return token
+  const message = `the token is for user ${claimed}, but the client is for ${uid}`
+  return new RingsetError('INVALID_ARGUMENT', message, { argument: 'token' })
 }

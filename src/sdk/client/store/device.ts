@@ -1,12 +1,107 @@
 import { RingsetError } from '../../../base/errors.ts'
 import type { Log } from '../../../base/ports.ts'
 import type { Cursor } from '../../../protocol/packets/layouts.ts'
+import type { ClientEvents } from '../api.ts'
+import type { Conversations } from '../conversations/conversations.ts'
+import type { Start } from '../core-env.ts'
+import type { Emitter } from '../emitter.ts'
+import type { Receiver } from '../receiving/receiver.ts'
 import { freshKeyId } from '../sending/message-key.ts'
 import type { Outbox } from '../sending/outbox.ts'
 import { deviceState } from './device-state.ts'
-import { Identity, idBlock } from './identity.ts'
 import type { SavedState } from './saved-state.ts'
 import type { StoredValues } from './store.ts'
+
+interface DeviceStartOptions {
+  readonly device: Device
+  readonly receiver: Receiver
+  readonly conversations: Conversations
+  readonly events: Emitter<ClientEvents>
+  /** Sequence of the present connection. */
+  readonly connSeq: () => number
+}
+
+/** Finds where a device begins that has no positions, or only those of another cluster. */
+export class DeviceStart {
+  readonly #options: DeviceStartOptions
+  #done = Promise.resolve()
+
+  constructor(options: DeviceStartOptions) {
+    this.#options = options
+  }
+
+  /** Resolves when the start of all sessions is persistent. */
+  get done(): Promise<void> {
+    return this.#done
+  }
+
+  begin(): Start {
+    const { device, receiver, connSeq } = this.#options
+    if (!device.starting) return {}
+    let onStarted = (): void => {}
+    this.#done = new Promise<void>(resolve => {
+      onStarted = resolve
+    }).then(async () => {
+      await receiver.flush()
+      await device.started(connSeq())
+    })
+    return { onStarted }
+  }
+
+  /** See `CoreEnv.onCluster`. */
+  onCluster(clusterId: number): Start | undefined {
+    const { device, receiver, conversations, events } = this.#options
+    if (device.joined(clusterId)) return undefined
+    receiver.forget()
+    conversations.forget()
+    events.emit('reset', undefined)
+    return this.begin()
+  }
+}
+
+/** Number of message ids that one write to the store reserves. */
+const idBlock = 10_000
+
+/** Reserves ids in the store before the device uses them, so that no id is used twice. */
+class Identity {
+  readonly #saved: SavedState
+  readonly #outbox: Outbox
+  readonly #log: Log
+  #saving = false
+
+  constructor(saved: SavedState, outbox: Outbox, log: Log) {
+    this.#saved = saved
+    this.#outbox = outbox
+    this.#log = log
+  }
+
+  /**
+   * Reserves the next block of ids before the present one is used up.
+   * @param onMore called when more ids are available.
+   */
+  tick(connSeq: number, onMore: () => void): void {
+    if (this.#outbox.idsLeft < idBlock / 2) this.save(connSeq, onMore)
+  }
+
+  save(connSeq: number, onMore: () => void): void {
+    if (this.#saving) return
+    const { idsLeft, idCeiling: before } = this.#outbox
+    const idCeiling = idsLeft < idBlock / 2 ? before + idBlock : before
+    this.#saving = true
+    this.#saved
+      .save({ nextClientMsgId: `${idCeiling}`, connSeq: `${connSeq}` })
+      .then(
+        () => {
+          this.#outbox.raiseCeiling(idCeiling)
+          onMore()
+        },
+        error => this.#log.warn('client_store_failed', { error: `${error}` })
+      )
+      .finally(() => {
+        this.#saving = false
+      })
+  }
+}
 
 interface DeviceOptions {
   readonly deviceId: string | undefined

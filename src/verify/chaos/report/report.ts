@@ -5,7 +5,6 @@ import type { WrongOnline } from '../observe/presence-log.ts'
 import { isSaturated, machineText, type ProcessorUse } from '../observe/processor-use.ts'
 import type { UsersBack } from '../observe/users-back.ts'
 import { crc32OfScenario } from '../scenario.ts'
-import { untilInterrupted } from './interrupted.ts'
 import { liveDeliveries } from './live-deliveries.ts'
 import { type LongestWait, longestWait } from './longest-wait.ts'
 import {
@@ -30,6 +29,26 @@ import { resourceChecks } from './resource-checks.ts'
 import { type Stall, stalls } from './stalls.ts'
 import { timeLimits } from './time-limits.ts'
 import { readChecks, sendingOrder, userChecks, usualWaits } from './user-checks.ts'
+
+/** A failure of these checks is final, because later events cannot correct it. */
+const safety = [
+  ...['duplicates', 'order', 'reassigned', 'phantoms', 'content', 'recipients', 'session-log'],
+  ...['reads', 'sequences', 'ownership', 'epochs', 'terms', 'leaders', 'history', 'processes']
+]
+/** These checks describe the state at the end, so an earlier result has no meaning. */
+const ofTheEnd = ['loss', 'settled', 'serving']
+
+/** Marks checks that need a complete drill as undecided. */
+function untilInterrupted(checks: readonly ReportCheck[]): ReportCheck[] {
+  return checks.map(check => {
+    const { name, ok, detail } = check
+    if (ofTheEnd.includes(name)) {
+      return { name, ok: 'unknown', detail: 'interrupted: needs a complete drill', examples: [] }
+    }
+    if (ok !== false || safety.includes(name)) return check
+    return { ...check, ok: 'unknown', detail: `interrupted: ${detail}` }
+  })
+}
 
 /** Changes with the fields of the report. */
 export const reportFormat = 7

@@ -9,9 +9,37 @@ import type { World } from '../world.ts'
 import { disturbNetwork } from './network-faults.ts'
 import { changeMembers, handOver } from './operations.ts'
 import { addReplica } from './replica-operations.ts'
-import { shutDown } from './shut-down.ts'
 import { abortMove, changeSets, moveSlots } from './slot-operations.ts'
 import { changeUser } from './user-operations.ts'
+
+const limitMs = 8_000
+
+/**
+ * Simulates SIGTERM: the roles leave, then the process ends.
+ * @param done called when it is down.
+ */
+function shutDown(process: SimProcess, done: () => void): void {
+  if (!process.alive || process.leaving) return
+  process.leaving = true
+  const { world, life } = process
+  world.note('leave', process, 0)
+  const deadlineMs = world.kernel.nowMs() + limitMs
+  const poll = (): void => {
+    if (process.life !== life || !process.alive) return
+    let busy = false
+    for (const endpoint of process.roles.keys()) {
+      process.role(endpoint, role => {
+        if (!role.stopping()) busy = true
+      })
+    }
+    if (busy && world.kernel.nowMs() < deadlineMs) process.after(world.swarm.tickMs, poll)
+    else {
+      process.crash('killed', Number.POSITIVE_INFINITY)
+      done()
+    }
+  }
+  process.enqueue(poll)
+}
 
 /** How long a process stays down after it found its disk full. */
 const restartMs = 200

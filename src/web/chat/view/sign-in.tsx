@@ -4,8 +4,8 @@ import { RingsetError } from 'ringset/client'
 import type { Account, Proof, SignInOffer } from '../model/account.ts'
 import { claimOf } from '../model/claim-of.ts'
 import { explanation } from '../model/explanation.ts'
+import { lastUser } from '../model/remembered.ts'
 import { Rings } from './icons.tsx'
-import { SignInFields } from './sign-in-fields.tsx'
 
 interface SignInProps {
   readonly account: Account
@@ -94,4 +94,38 @@ function proofOf(form: FormData, offer: SignInOffer | undefined): Proof {
   const user = claimOf(credential, offer?.uidClaim ?? 'sub')
   if (user === undefined) throw new RingsetError('SIGN_IN_REFUSED')
   return { user, credential }
+}
+
+/** What the entry point needs to verify a user. */
+function SignInFields({ method }: { readonly method: SignInOffer['method'] | undefined }) {
+  if (method === 'token') {
+    return (
+      <label>
+        Access token
+        <input name="credential" type="password" required autofocus autocomplete="off" />
+      </label>
+    )
+  }
+  return (
+    <>
+      <label>
+        Name
+        <input
+          name="user"
+          required
+          autofocus
+          autocomplete="username"
+          autocapitalize="none"
+          spellcheck={false}
+          defaultValue={lastUser() ?? ''}
+        />
+      </label>
+      {method === 'password' && (
+        <label>
+          Password
+          <input name="password" type="password" required autocomplete="current-password" />
+        </label>
+      )}
+    </>
+  )
 }

@@ -1,0 +1,23 @@
+import { readdirSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { describe, expect, it } from 'vitest'
+import { readText, root, writtenFiles } from './files.ts'
+
+const sources = writtenFiles().filter(path => /^(src|cmd)[/\\].*(?<!\.test)\.tsx?$/.test(path))
+
+describe('the layout', () => {
+  it('has at most 14 entries in src', () => {
+    expect(readdirSync(join(root, 'src')).length).toBeLessThanOrEqual(14)
+  })
+
+  it('has at most 20 source files in a folder', () => {
+    const counts = new Map<string, number>()
+    for (const path of sources) counts.set(dirname(path), (counts.get(dirname(path)) ?? 0) + 1)
+    expect(counts.size).toBeGreaterThan(50)
+    expect([...counts].filter(([, count]) => count > 20)).toEqual([])
+  })
+
+  it('has at most 700 lines in a source file', () => {
+    expect(sources.filter(path => readText(path).trimEnd().split('\n').length > 700)).toEqual([])
+  })
+})
