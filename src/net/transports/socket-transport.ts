@@ -13,7 +13,7 @@ export class SocketTransport implements Transport {
     owned[transportOf] = this
     socket.on('data', onData)
     socket.on('drain', onDrain)
-    socket.on('error', onError)
+    socket.on('error', ignoreError)
     socket.on('close', onClose)
   }
 
@@ -81,8 +81,8 @@ function onDrain(this: Socket): void {
   ;(this as OwnedSocket)[transportOf].owner.drained()
 }
 
-/** The `close` event follows and notifies the owner. */
-function onError(): void {}
+/** An `error` event without a listener ends the process. The `close` event follows it. */
+export function ignoreError(): void {}
 
 function onClose(this: Socket): void {
   ;(this as OwnedSocket)[transportOf].owner.closed()

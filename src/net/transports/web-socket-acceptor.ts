@@ -73,6 +73,7 @@ export class WebSocketAcceptor {
       this.#options.metrics.count('client_origins_refused_total')
       this.#refused.warn('', { origin: origin.slice(0, loggedOriginMax) })
       socket.end('HTTP/1.1 403 Forbidden\r\nConnection: close\r\nContent-Length: 0\r\n\r\n')
+      socket.destroySoon()
       return
     }
     const compressor = acceptsZlib(request.url!) ? this.#compressor : undefined

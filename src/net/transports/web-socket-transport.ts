@@ -2,7 +2,7 @@ import type { Socket } from 'node:net'
 import type { RawData, WebSocket } from 'ws'
 import { RingsetError } from '../../base/errors.ts'
 import type { MessageCompressor } from './message-compressor.ts'
-import { resetSocket } from './socket-transport.ts'
+import { ignoreError, resetSocket } from './socket-transport.ts'
 import type { Transport, TransportOwner } from './transport.ts'
 
 const noBytes = Buffer.alloc(0)
@@ -47,6 +47,8 @@ export class WebSocketTransport implements Transport {
     this.#socket = socket
     this.#unauthenticatedBytes = unauthenticatedBytes
     ;(socket as OwnedSocket)[transportOf] = this
+    // The HTTP server removes its listener at the upgrade, also if the upgrade is then refused.
+    socket.on('error', ignoreError)
     socket.on('close', onClose)
   }
 
