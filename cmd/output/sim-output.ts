@@ -1,7 +1,28 @@
 import { grouped } from '../../src/base/counted.ts'
+import type { Mark } from '../../src/verify/sim/marks.ts'
 import { type SimOptions, type SimVerdict, simulate } from '../../src/verify/sim/simulate.ts'
-import type { SimFailureReport, SimSummary } from '../commands/testing/sim.ts'
 import { clean, paint, print } from './terminal.ts'
+
+/** A seed that broke a rule, and the command that reproduces it. */
+export interface SimFailureReport {
+  readonly seed: number
+  readonly check: string
+  readonly text: string
+  readonly replay: string
+}
+
+/** Results of all seeds of a call. */
+export interface SimSummary {
+  readonly seeds: number
+  readonly failures: readonly SimFailureReport[]
+  readonly virtualSeconds: number
+  readonly realSeconds: number
+  readonly events: number
+  /** Number of runs that reached each rare situation. */
+  readonly marks: Readonly<Partial<Record<Mark, number>>>
+  /** The situations that no run reached. */
+  readonly missing: readonly Mark[]
+}
 
 /** Only the last events are shown: the broken rule is at the end. */
 const storyLinesMax = 30

@@ -3,13 +3,8 @@ import { encodeMembership } from './membership-codec.ts'
 import type { Refusal } from './raft-api.ts'
 import { advanceCommit, appendOwn, confirmReads } from './replication.ts'
 import type { RaftState } from './state.ts'
+import type { MembershipTarget } from './types.ts'
 import { entryKinds, type Membership, type ReplicaId } from './types.ts'
-
-/** The members after a change. */
-export interface MembershipTarget {
-  readonly voters: readonly ReplicaId[]
-  readonly learners: readonly ReplicaId[]
-}
 
 const noVoters: readonly ReplicaId[] = []
 

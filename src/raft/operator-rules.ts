@@ -1,9 +1,8 @@
 import type { ErrorCode } from '../base/error-codes/error-codes.ts'
 import { RingsetError } from '../base/errors.ts'
 import { bestOf } from './hand-over.ts'
-import type { MembershipTarget } from './membership.ts'
 import type { RaftStatus } from './raft-api.ts'
-import type { ReplicaId } from './types.ts'
+import type { MembershipTarget, ReplicaId } from './types.ts'
 
 /**
  * A replica that lacks more entries than this gets neither leadership nor a vote: the group would

@@ -13,12 +13,7 @@ import {
 } from './election.ts'
 import { handleAppend, handleHeartbeat, sendRejection } from './following.ts'
 import { leaveHungDisk, startHandOver, stepDown, tickHandOver } from './hand-over.ts'
-import {
-  leaveJoint,
-  type MembershipTarget,
-  membershipApplied,
-  proposeMembership
-} from './membership.ts'
+import { leaveJoint, membershipApplied, proposeMembership } from './membership.ts'
 import { askForCommit, handleReadIndexAnswer, leaveQuarantine } from './quarantine.ts'
 import type {
   AppendAck,
@@ -43,6 +38,7 @@ import {
   reportUnreachable
 } from './replication.ts'
 import { type RaftInitial, RaftState } from './state.ts'
+import type { MembershipTarget } from './types.ts'
 import {
   entryKinds,
   type Membership,

@@ -4,7 +4,6 @@ import { RaftLog } from './log.ts'
 import { Progress } from './progress.ts'
 import type { LogReader, RaftConfig } from './raft-api.ts'
 import { type ConfirmedRead, Reads } from './reads.ts'
-import type { RepairTurn } from './replica/repair-turns.ts'
 import type {
   HardState,
   Membership,
@@ -14,6 +13,13 @@ import type {
   Role,
   VoteRequest
 } from './types.ts'
+
+/** The replica that may repair its data now: see replica/repair-turns.ts. */
+interface RepairTurn {
+  /** 0 = none. */
+  readonly replica: number
+  ticks: number
+}
 
 /** The state of a replica when it starts. */
 export interface RaftInitial {

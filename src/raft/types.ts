@@ -34,6 +34,12 @@ export interface Membership {
   readonly learners: readonly ReplicaId[]
 }
 
+/** The members after a change. */
+export interface MembershipTarget {
+  readonly voters: readonly ReplicaId[]
+  readonly learners: readonly ReplicaId[]
+}
+
 /** Identifies a state: everything up to `index` applied, under `membership`. */
 export interface SnapshotMeta {
   readonly index: number

@@ -3,7 +3,7 @@ import { setImmediate as breath } from 'node:timers/promises'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
 import type { HistoryLine } from '../../../src/verify/check/history.ts'
-import { type Mark, Marks } from '../../../src/verify/sim/marks.ts'
+import { Marks } from '../../../src/verify/sim/marks.ts'
 import { mutants } from '../../../src/verify/sim/mutants/registry.ts'
 import { shrink } from '../../../src/verify/sim/shrink.ts'
 import { type SimOptions, type SimVerdict, simulate } from '../../../src/verify/sim/simulate.ts'
@@ -21,6 +21,8 @@ import {
   printFailure,
   printSummary,
   printVerdict,
+  type SimFailureReport,
+  type SimSummary,
   showProgress,
   storyOf
 } from '../../output/sim-output.ts'
@@ -37,27 +39,6 @@ export interface SimCommandOptions extends JsonOptions {
   readonly history?: string
   readonly break?: string
   readonly shrink: boolean
-}
-
-/** A seed that broke a rule, and the command that reproduces it. */
-export interface SimFailureReport {
-  readonly seed: number
-  readonly check: string
-  readonly text: string
-  readonly replay: string
-}
-
-/** Results of all seeds of a call. */
-export interface SimSummary {
-  readonly seeds: number
-  readonly failures: readonly SimFailureReport[]
-  readonly virtualSeconds: number
-  readonly realSeconds: number
-  readonly events: number
-  /** Number of runs that reached each rare situation. */
-  readonly marks: Readonly<Partial<Record<Mark, number>>>
-  /** The situations that no run reached. */
-  readonly missing: readonly Mark[]
 }
 
 const seedMax = 1_000_000_000

@@ -1,6 +1,5 @@
-import type { MembershipTarget } from '../membership.ts'
 import type { RaftStatus, Refusal } from '../raft-api.ts'
-import type { RaftMessage, ReplicaId } from '../types.ts'
+import type { MembershipTarget, RaftMessage, ReplicaId } from '../types.ts'
 import type { RowPage, RowRange } from './store.ts'
 
 /**

@@ -1,10 +1,10 @@
 import { assert } from '../../base/errors.ts'
 import type { Clock, Log, Metrics, Random } from '../../base/ports.ts'
-import type { MembershipTarget } from '../membership.ts'
 import { decodeMembership } from '../membership-codec.ts'
 import { handOverTarget } from '../operator-rules.ts'
 import { Raft } from '../raft.ts'
 import type { RaftConfig, RaftStatus, Ready, Refusal } from '../raft-api.ts'
+import type { MembershipTarget } from '../types.ts'
 import {
   type Entry,
   entryKinds,

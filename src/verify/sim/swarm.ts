@@ -1,6 +1,6 @@
 import type { Random } from '../../base/ports.ts'
 import { Prng } from '../../base/prng.ts'
-import type { StepKill } from './faults/step-killer.ts'
+import type { StepKill } from './faults/move-steps.ts'
 import type { ClusterShape } from './topology.ts'
 
 /**

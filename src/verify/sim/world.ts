@@ -36,10 +36,10 @@ export class World {
   readonly kernel = new Kernel()
   readonly invariants = new Invariants()
   readonly marks = new Marks()
-  readonly memberWatch = new MemberWatch(this)
-  readonly replicaWatch = new ReplicaWatch(this)
-  readonly trafficWatch = new TrafficWatch(this)
-  readonly slotWatch = new SlotWatch(this)
+  readonly memberWatch: MemberWatch = new MemberWatch(this)
+  readonly replicaWatch: ReplicaWatch = new ReplicaWatch(this)
+  readonly trafficWatch: TrafficWatch = new TrafficWatch(this)
+  readonly slotWatch: SlotWatch = new SlotWatch(this)
   readonly accessWatch: AccessWatch
   readonly contactWatch = new ContactWatch()
   readonly stepKiller: StepKiller | undefined
@@ -78,8 +78,8 @@ export class World {
     for (const [index, plan] of this.topology.nodes.entries()) {
       const endpoints = [...plan.roles.map(endpointOf), observerEndpoint(plan.id)]
       if (administered) endpoints.push(operatorEndpoint(plan.id))
-      const build = (process: SimProcess): void => buildRoles(process, plan)
-      const node = new SimProcess(this, { index, id: plan.id, endpoints }, build)
+      const build = (process: SimProcess<World>): void => buildRoles(process, plan)
+      const node = new SimProcess<World>(this, { index, id: plan.id, endpoints }, build)
       this.nodes.push(node)
       this.#byId.set(plan.id, node)
     }

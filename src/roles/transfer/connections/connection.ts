@@ -2,7 +2,26 @@ import type { ClientScheme } from '../../../base/host-port.ts'
 import type { WheelEntry } from '../../../base/timer-wheel.ts'
 import type { Page, Route } from '../../../protocol/packets/layouts.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
-import type { Watch } from '../delivery/watches.ts'
+
+/** A user whom connections of this gateway watch. */
+export interface Watched {
+  readonly uid: string
+  readonly watches: Set<Watch>
+  /** Undefined until the first answer. */
+  online: boolean | undefined
+  askedMs: number
+  heardMs: number
+}
+
+/** What one connection watches. */
+export interface Watch {
+  readonly connection: Connection
+  /** Subscribed users who have sent a message to the user of the connection. */
+  readonly contacts: Watched[]
+  /** The other subscribed users. Their presence is not sent. */
+  readonly others: Set<string>
+  end(): void
+}
 
 /**
  * Messages of one session that were pushed and not acknowledged: `from` … `upTo`, without the

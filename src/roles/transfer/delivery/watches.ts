@@ -3,7 +3,7 @@ import { hardLimits, type Page } from '../../../protocol/packets/layouts.ts'
 import { packet } from '../../../protocol/packets/packet.ts'
 import type { RoleEnv } from '../../../protocol/role.ts'
 import type { ClientLinks } from '../connections/client-links.ts'
-import type { Connection } from '../connections/connection.ts'
+import type { Connection, Watch, Watched } from '../connections/connection.ts'
 import type { LogicCaller } from '../requests/logic-caller.ts'
 
 /** The set of each watched user is asked once in this time, or less often above the limit below. */
@@ -14,26 +14,6 @@ const askedPerTurn = 2_000
 const deadlineMs = 2_000
 /** A user counts as offline when the user's set has not answered for this time. */
 const staleMs = 10_000
-
-/** A user whom connections of this gateway watch. */
-interface Watched {
-  readonly uid: string
-  readonly watches: Set<Watch>
-  /** Undefined until the first answer. */
-  online: boolean | undefined
-  askedMs: number
-  heardMs: number
-}
-
-/** What one connection watches. */
-export interface Watch {
-  readonly connection: Connection
-  /** Subscribed users who have sent a message to the user of the connection. */
-  readonly contacts: Watched[]
-  /** The other subscribed users. Their presence is not sent. */
-  readonly others: Set<string>
-  end(): void
-}
 
 type Subscription = (contacts: readonly string[] | undefined) => void
 

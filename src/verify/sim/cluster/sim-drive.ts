@@ -1,6 +1,17 @@
 import type { Prng } from '../../../base/prng.ts'
+import type { ReplicaApi } from '../../../raft/replica/replica-api.ts'
 import { MemoryDisk } from '../../../storage/memory/memory-store.ts'
-import type { SimProcess } from './sim-process.ts'
+import type { SimContext } from '../context.ts'
+
+/** The process that writes to a drive. */
+interface DriveOwner {
+  readonly world: SimContext
+  readonly index: number
+  readonly alive: boolean
+  readonly replicas: readonly { readonly api: ReplicaApi }[]
+  after(delayMs: number, event: () => void): void
+  note(what: string): void
+}
 
 /**
  * Writes the data of a process to its simulated disk, one batch at a time, with the speed and
@@ -14,12 +25,12 @@ export class SimDrive {
   old = false
   /** If set, called instead of completing a batch. The process dies. */
   fails: (() => void) | undefined
-  readonly #process: SimProcess
+  readonly #process: DriveOwner
   readonly #random: Prng
   #stuck = false
   #busy = false
 
-  constructor(process: SimProcess, random: Prng) {
+  constructor(process: DriveOwner, random: Prng) {
     this.#process = process
     this.#random = random
   }
@@ -74,8 +85,7 @@ export class SimDrive {
 
   /** Deletes the database. A file next to it shows the loss. */
   wipe(): void {
-    const process = this.#process
-    process.world.note('wipe', process, 0)
+    this.#process.note('wipe')
     this.disk = this.disk.wipe('wiped by the simulation')
   }
 
@@ -84,23 +94,20 @@ export class SimDrive {
    * @param lose returns how many of a number of entries are lost.
    */
   damageLog(lose: (entries: number) => number): void {
-    const process = this.#process
-    process.world.note('logDamage', process, 0)
+    this.#process.note('logDamage')
     this.disk.damage(lose, 'damaged by the simulation')
   }
 
   /** Replaces the data with an earlier copy. */
   restore(copy: MemoryDisk): void {
-    const process = this.#process
-    process.world.note('oldDisk', process, 0)
+    this.#process.note('oldDisk')
     this.disk = copy
     this.old = true
   }
 
   /** Deletes everything. */
   replace(): void {
-    const process = this.#process
-    process.world.note('newDisk', process, 0)
+    this.#process.note('newDisk')
     this.disk = new MemoryDisk()
   }
 }

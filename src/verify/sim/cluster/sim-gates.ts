@@ -6,8 +6,8 @@ import { type Packet, packet } from '../../../protocol/packets/packet.ts'
 import type { ClientLinks, TransferRole } from '../../../roles/transfer/connections/client-links.ts'
 import { addressesOf } from '../../../roles/transfer/gateway-addresses.ts'
 import type { ClientLink, DialEvents } from '../../../sdk/client/core-env.ts'
+import type { SimContext } from '../context.ts'
 import { SimFailure } from '../invariants/invariants.ts'
-import type { World } from '../world.ts'
 import type { SimProcess } from './sim-process.ts'
 import { tokenExpiryMs } from './sim-tokens.ts'
 
@@ -59,16 +59,16 @@ export const clientAddressOf = (transferId: string): string => `tcp://${transfer
 
 /** All client connections of the world. */
 export class SimGates {
-  readonly #world: World
+  readonly #world: SimContext
   readonly random: Prng
   readonly #gates = new Map<string, Gate>()
 
-  constructor(world: World) {
+  constructor(world: SimContext) {
     this.#world = world
     this.random = new Prng(world.seed, 'clients')
   }
 
-  get world(): World {
+  get world(): SimContext {
     return this.#world
   }
 

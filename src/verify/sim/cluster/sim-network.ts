@@ -3,10 +3,14 @@ import { Prng } from '../../../base/prng.ts'
 import type { EndpointId } from '../../../protocol/endpoint.ts'
 import { decodeFrame, encodeFrame } from '../../../protocol/packets/frame.ts'
 import { answer, isUrgent, type Packet, packet } from '../../../protocol/packets/packet.ts'
+import type { SimContext } from '../context.ts'
 import { SimFailure } from '../invariants/invariants.ts'
-import type { World } from '../world.ts'
 import { type Envelope, Link, type Side } from './sim-link.ts'
 import type { SimProcess } from './sim-process.ts'
+
+interface NetworkContext extends SimContext {
+  readonly trafficWatch: { adopted(process: SimProcess): void }
+}
 
 /**
  * Timeouts of the real links: a silent link is closed after this, and its process is reported as
@@ -26,14 +30,14 @@ const waitingMax = 1_024
  * ends or the timeout closes the connection. A reset drops packets in transit.
  */
 export class SimNetwork {
-  readonly #world: World
+  readonly #world: NetworkContext
   readonly #random: Prng
   readonly links: Link[] = []
   readonly #homes = new Map<EndpointId, SimProcess>()
   readonly #sides: (Side | undefined)[][] = []
   readonly #writer = new ByteWriter(4_096)
 
-  constructor(world: World) {
+  constructor(world: NetworkContext) {
     this.#world = world
     this.#random = new Prng(world.seed, 'network')
   }

@@ -5,13 +5,14 @@ import type { EndpointId } from '../../../protocol/endpoint.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
 import type { Role, RoleEnv } from '../../../protocol/role.ts'
 import { createTableKeeper } from '../../../protocol/table/create-table-keeper.ts'
+import type { SharedTables } from '../../../protocol/table/shared-tables.ts'
 import type { TableKeeper } from '../../../protocol/table/table-keeper.ts'
 import type { TableView } from '../../../protocol/table/table-view.ts'
 import { TickPlan } from '../../../protocol/tick-plan.ts'
 import type { ReplicaApi } from '../../../raft/replica/replica-api.ts'
 import type { MemoryDisk } from '../../../storage/memory/memory-store.ts'
+import type { SimContext } from '../context.ts'
 import { LifeMarks, SimFailure } from '../invariants/invariants.ts'
-import type { World } from '../world.ts'
 import { SimDrive } from './sim-drive.ts'
 
 /** Delay until the table on disk is updated. */
@@ -24,6 +25,39 @@ export interface HostedReplica {
   readonly api: ReplicaApi
 }
 
+type Ending = 'killed' | 'powerLoss'
+
+/** The parts of the world that a process calls. */
+export interface ProcessContext extends SimContext {
+  readonly metrics: Metrics
+  readonly tables: SharedTables
+  readonly tampering: { keeper?(keeper: TableKeeper, process: SimProcess): TableKeeper }
+  readonly network: {
+    started(process: SimProcess): void
+    stopped(process: SimProcess, kind: Ending): void
+    refresh(process: SimProcess): void
+    homeOf(endpoint: EndpointId): SimProcess | undefined
+    send(
+      process: SimProcess,
+      home: SimProcess,
+      from: EndpointId,
+      to: EndpointId,
+      sent: Packet
+    ): boolean
+  }
+  readonly gates: { stopped(process: SimProcess, kind: Ending): void }
+  readonly replicaWatch: { logged(event: string, facts: object, process: SimProcess): void }
+  readonly stepKiller: { table(view: TableView): void } | undefined
+  note(what: string, process: SimProcess, detail: number): void
+}
+
+/** For parts that observe or disturb all nodes. */
+export interface ClusterContext extends SimContext {
+  readonly nodes: readonly SimProcess[]
+  node(nodeId: string): SimProcess
+  leadersOf(group: string): HostedReplica[]
+}
+
 interface LocalPacket {
   readonly to: EndpointId
   readonly from: EndpointId
@@ -34,12 +68,12 @@ interface LocalPacket {
  * A node of the cluster. Simulates the host's node and role runner. A crash clears its memory, but
  * not its disk, table file and clock. Events during a pause are delayed until its end.
  */
-export class SimProcess {
-  readonly world: World
+export class SimProcess<C extends ProcessContext = ProcessContext> {
+  readonly world: C
   readonly index: number
   readonly nodeId: string
   readonly endpoints: readonly EndpointId[]
-  readonly #build: (process: SimProcess) => void
+  readonly #build: () => void
   readonly #random: Prng
   readonly drive: SimDrive
   #tableFile: Buffer | undefined
@@ -73,19 +107,19 @@ export class SimProcess {
   #soon: (() => void)[] = []
 
   constructor(
-    world: World,
+    world: C,
     node: {
       readonly index: number
       readonly id: string
       readonly endpoints: readonly EndpointId[]
     },
-    build: (process: SimProcess) => void
+    build: (process: SimProcess<C>) => void
   ) {
     this.world = world
     this.index = node.index
     this.nodeId = node.id
     this.endpoints = node.endpoints
-    this.#build = build
+    this.#build = () => build(this)
     this.#random = new Prng(world.seed, `process ${node.id}`)
     this.#rate = 1 + (this.#random.float() * 2 - 1) * world.swarm.drift
     this.wallSkewMs = (this.#random.float() * 2 - 1) * 200
@@ -131,7 +165,7 @@ export class SimProcess {
     if (this.keeper.view().epoch > 0) this.#sawTable(this.keeper.view())
     this.keeper.onAdopted(view => this.#adopted(view))
     this.world.note('start', this, this.life)
-    this.#build(this)
+    this.#build()
     for (const role of this.roles.values()) {
       role.start()
       this.#wake(role)
@@ -141,7 +175,7 @@ export class SimProcess {
   }
 
   /** Ends the process without a shutdown. The peers notice it according to `kind`. */
-  crash(kind: 'killed' | 'powerLoss', keepUnsynced: number): void {
+  crash(kind: Ending, keepUnsynced: number): void {
     if (!this.alive) return
     this.world.note(kind, this, keepUnsynced)
     this.alive = false
@@ -161,7 +195,7 @@ export class SimProcess {
   }
 
   /** Ends the process permanently. */
-  retire(kind: 'killed' | 'powerLoss'): void {
+  retire(kind: Ending): void {
     this.retired = true
     this.crash(kind, 0)
   }
@@ -190,6 +224,11 @@ export class SimProcess {
   }
 
   // Events
+
+  /** Adds an event of this process to the hash and the log. */
+  note(what: string): void {
+    this.world.note(what, this, 0)
+  }
 
   /** Runs `event` now, or after the pause. It is dropped if the process dies before. */
   enqueue(event: () => void): void {

@@ -22,15 +22,27 @@ import {
   defaultTransferTimes
 } from '../../../roles/transfer/transfer-options.ts'
 import { WatchedMachine } from '../invariants/invariants.ts'
+import type { ReplicaWatch } from '../invariants/replica-watch.ts'
+import type { TrafficWatch } from '../invariants/traffic-watch.ts'
 import { withCore } from '../mutants/core-of.ts'
-import type { Site } from '../mutants/mutant.ts'
+import type { Site, Tampering } from '../mutants/mutant.ts'
 import { exponential } from '../swarm.ts'
 import { arbiterGroup, type NodePlan, type RolePlan } from '../topology.ts'
 import { LaterVersion } from './later-version.ts'
+import type { SimGates } from './sim-gates.ts'
 import { clientAddressOf } from './sim-gates.ts'
 import { operatorEndpoint, SimOperator } from './sim-operator.ts'
-import type { SimProcess } from './sim-process.ts'
+import type { ProcessContext, SimProcess } from './sim-process.ts'
 import { verifierOf } from './sim-tokens.ts'
+
+interface RoleContext extends ProcessContext {
+  readonly tampering: Tampering
+  readonly gates: SimGates
+  readonly replicaWatch: ReplicaWatch
+  readonly trafficWatch: TrafficWatch
+}
+
+type NodeProcess = SimProcess<RoleContext>
 
 /** Defaults of the configuration, for any tick length. */
 const raftTimesMs = {
@@ -83,7 +95,7 @@ function raftConfig(tickMs: number): Omit<RaftConfig, 'id'> {
  * Creates the production roles of a node in its simulated process. Corresponds to the host's
  * `buildRoles`.
  */
-export function buildRoles(process: SimProcess, { id, address, roles }: NodePlan): void {
+export function buildRoles(process: NodeProcess, { id, address, roles }: NodePlan): void {
   const { topology } = process.world
   const arbiters = topology
     .replicasOf(arbiterGroup)
@@ -108,7 +120,7 @@ export function buildRoles(process: SimProcess, { id, address, roles }: NodePlan
 }
 
 /** The environment of a role, with observers for its packets and logs. */
-function envOf(process: SimProcess, plan: RolePlan): RoleEnv {
+function envOf(process: NodeProcess, plan: RolePlan): RoleEnv {
   const env = process.env(endpointOf(plan))
   const { trafficWatch, tampering, seed } = process.world
   const strange =
@@ -136,7 +148,7 @@ interface Identity {
 
 type PlanOf<R extends RolePlan['role']> = Extract<RolePlan, { readonly role: R }>
 
-function addRouter(process: SimProcess, plan: PlanOf<'router'>, identity: Identity): void {
+function addRouter(process: NodeProcess, plan: PlanOf<'router'>, identity: Identity): void {
   const { set, replica: replicaId } = plan
   const env = envOf(process, plan)
   const role = new Router(env, {
@@ -153,7 +165,7 @@ function addRouter(process: SimProcess, plan: PlanOf<'router'>, identity: Identi
   process.roles.set(env.self, role)
 }
 
-function addArbiter(process: SimProcess, plan: PlanOf<'arbiter'>): void {
+function addArbiter(process: NodeProcess, plan: PlanOf<'arbiter'>): void {
   const { replica: replicaId } = plan
   const env = envOf(process, plan)
   const { keeper } = process
@@ -180,7 +192,7 @@ function addArbiter(process: SimProcess, plan: PlanOf<'arbiter'>): void {
   process.roles.set(env.self, role)
 }
 
-function addTransfer(process: SimProcess, plan: PlanOf<'transfer'>, identity: Identity): void {
+function addTransfer(process: NodeProcess, plan: PlanOf<'transfer'>, identity: Identity): void {
   const env = envOf(process, plan)
   const { swarm, gates } = process.world
   const gate = gates.open(process, plan.id)
@@ -204,7 +216,7 @@ function addTransfer(process: SimProcess, plan: PlanOf<'transfer'>, identity: Id
 }
 
 function replica(
-  process: SimProcess,
+  process: NodeProcess,
   group: string,
   replicaId: number,
   endpoint: EndpointId,
@@ -226,7 +238,7 @@ function replica(
   const make = (): ReplicaApi =>
     createReplica({
       ...ports,
-      send: repeatsOf(site, ports.send),
+      send: repeatsOf(site, replicaWatch, ports.send),
       machine: new WatchedMachine(machine, (index, entry, effect) =>
         replicaWatch.applied(api, site, index, entry, effect)
       ),
@@ -242,23 +254,27 @@ function replica(
       snapshotChunkBytes: world.swarm.snapshotChunkBytes,
       wake: () => process.wake(endpoint)
     })
-  const made = tampering.core === undefined ? make() : tampered(make, site)
+  const made = tampering.core === undefined ? make() : tampered(make, site, tampering)
   replicaWatch.replica(made, site)
   const api = tampering.replica?.(made, site) ?? made
   process.replicas.push({ endpoint, group, replicaId, api })
   return api
 }
 
-function tampered(make: () => ReplicaApi, site: Site): ReplicaApi {
+function tampered(make: () => ReplicaApi, site: Site, tampering: Tampering): ReplicaApi {
   const { made, core } = withCore(make)
-  site.process.world.tampering.core!(core, site)
+  tampering.core!(core, site)
   return made
 }
 
 /** Sends the messages of a group, and repeats some of them late. */
-function repeatsOf(site: Site, send: (message: RaftMessage) => void): typeof send {
+function repeatsOf(
+  site: Site,
+  replicaWatch: ReplicaWatch,
+  send: (message: RaftMessage) => void
+): typeof send {
   const { process, group, replicaId } = site
-  const { swarm, marks, replicaWatch } = process.world
+  const { swarm, marks } = process.world
   const random = new Prng(process.bootId, `repeats ${group}/${replicaId}`)
   return message => {
     replicaWatch.sent(message, site)

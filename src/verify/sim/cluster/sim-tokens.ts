@@ -1,9 +1,9 @@
 import type { VerifyToken } from '../../../roles/transfer/transfer-options.ts'
-import type { World } from '../world.ts'
+import type { SimContext } from '../context.ts'
 import type { SimProcess } from './sim-process.ts'
 
 /** A token contains its user and its expiry in virtual time. */
-export function issueToken({ kernel, swarm }: World, uid: string): string {
+export function issueToken({ kernel, swarm }: SimContext, uid: string): string {
   return `${uid} ${swarm.tokenMs === 0 ? Number.POSITIVE_INFINITY : kernel.nowMs() + swarm.tokenMs}`
 }
 

@@ -21,3 +21,8 @@ export type MoveStep = (typeof moveSteps)[number]
  */
 export const stepVictims = ['source', 'destination', 'arbiter'] as const
 export type StepVictim = (typeof stepVictims)[number]
+
+export interface StepKill {
+  readonly step: MoveStep
+  readonly victim: StepVictim
+}

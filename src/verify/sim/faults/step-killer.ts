@@ -1,14 +1,9 @@
 import { Prng } from '../../../base/prng.ts'
 import type { TableView } from '../../../protocol/table/table-view.ts'
+import type { ClusterContext } from '../cluster/sim-process.ts'
 import { exponential, pick } from '../swarm.ts'
 import { arbiterGroup } from '../topology.ts'
-import type { World } from '../world.ts'
-import type { MoveStep, StepVictim } from './move-steps.ts'
-
-export interface StepKill {
-  readonly step: MoveStep
-  readonly victim: StepVictim
-}
+import type { MoveStep, StepKill } from './move-steps.ts'
 
 interface Way {
   readonly source: string
@@ -25,7 +20,7 @@ const meanDelayMs = 4
  * Kills a leader when a slot has reached a given step of its move, immediately or slightly later.
  */
 export class StepKiller {
-  readonly #world: World
+  readonly #world: ClusterContext
   readonly #kill: StepKill
   readonly #random: Prng
   readonly #ways = new Map<number, Way>()
@@ -33,7 +28,7 @@ export class StepKiller {
   #killedMs = Number.NEGATIVE_INFINITY
   #stopped = false
 
-  constructor(world: World, kill: StepKill) {
+  constructor(world: ClusterContext, kill: StepKill) {
     this.#world = world
     this.#kill = kill
     this.#random = new Prng(world.seed, 'step killer')

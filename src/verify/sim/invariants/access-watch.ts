@@ -1,6 +1,6 @@
 import type { UserChange } from '../../../protocol/packets/layouts.ts'
+import type { SimContext } from '../context.ts'
 import type { FaultKind } from '../swarm.ts'
-import type { World } from '../world.ts'
 import { SimFailure } from './invariants.ts'
 
 /**
@@ -25,12 +25,12 @@ interface Access {
 
 /** Checks that blocks and kicks affect the devices of their user, and no others. */
 export class AccessWatch {
-  readonly #world: World
+  readonly #world: SimContext
   readonly #users = new Map<string, Access>()
   /** Since when every gateway reaches the leader of its set. */
   #reachableMs: number
 
-  constructor(world: World) {
+  constructor(world: SimContext) {
     this.#world = world
     const calm = world.swarm.faults.every(({ kind }) => harmless.includes(kind))
     this.#reachableMs = calm ? 0 : Number.POSITIVE_INFINITY

@@ -1,12 +1,12 @@
-import type { MembershipTarget } from '../../../raft/membership.ts'
 import { decodeMembership } from '../../../raft/membership-codec.ts'
 import type { RaftStatus } from '../../../raft/raft-api.ts'
 import type { ReplicaApi } from '../../../raft/replica/replica-api.ts'
 import type { GroupStore } from '../../../raft/replica/store.ts'
+import type { MembershipTarget } from '../../../raft/types.ts'
 import { type Entry, entryKinds, type Membership, type ReplicaId } from '../../../raft/types.ts'
 import type { MemoryDisk } from '../../../storage/memory/memory-store.ts'
+import type { ClusterContext } from '../cluster/sim-process.ts'
 import type { Site } from '../mutants/mutant.ts'
-import type { World } from '../world.ts'
 import { SimFailure } from './invariants.ts'
 
 /** A membership change in some log. It may not be committed yet. */
@@ -33,10 +33,10 @@ interface GroupMembers {
  * memberships are still possible.
  */
 export class MemberWatch {
-  readonly #world: World
+  readonly #world: ClusterContext
   readonly #groups = new Map<string, GroupMembers>()
 
-  constructor(world: World) {
+  constructor(world: ClusterContext) {
     this.#world = world
   }
 

@@ -2,10 +2,16 @@ import { crc32 } from '../../../base/crc32.ts'
 import type { ReplicaApi } from '../../../raft/replica/replica-api.ts'
 import type { GroupStore } from '../../../raft/replica/store.ts'
 import type { RaftMessage, ReplicaId } from '../../../raft/types.ts'
-import type { SimProcess } from '../cluster/sim-process.ts'
+import type { ClusterContext, SimProcess } from '../cluster/sim-process.ts'
 import type { Site } from '../mutants/mutant.ts'
-import type { World } from '../world.ts'
 import { SimFailure } from './invariants.ts'
+import type { MemberWatch } from './member-watch.ts'
+import type { SlotWatch } from './slot-watch.ts'
+
+interface ReplicaContext extends ClusterContext {
+  readonly memberWatch: MemberWatch
+  readonly slotWatch: SlotWatch
+}
 
 type SnapshotAnswer = Extract<RaftMessage, { type: 'snapshotAnswer' }>
 
@@ -20,7 +26,7 @@ const dataLosses = ['wipe', 'newDisk', 'oldDisk', 'logDamage']
 
 /** Observes all replicas: checks invariants of their logs and disks, and counts rare situations. */
 export class ReplicaWatch {
-  readonly #world: World
+  readonly #world: ReplicaContext
   readonly #groups = new Map<string, GroupFacts>()
   /** Replica → last index on its disk before the disk lost data. */
   readonly #lost = new Map<string, number>()
@@ -35,7 +41,7 @@ export class ReplicaWatch {
   /** Callbacks for the next process that begins to receive a snapshot. */
   #installs: ((process: SimProcess) => void)[] = []
 
-  constructor(world: World) {
+  constructor(world: ReplicaContext) {
     this.#world = world
   }
 

@@ -1,9 +1,14 @@
 import type { SlotState } from '../../../roles/router/state/ownership.ts'
 import type { RouterMachine } from '../../../roles/router/state/router-machine.ts'
+import type { SimContext } from '../context.ts'
 import type { MoveStep } from '../faults/move-steps.ts'
+import type { StepKiller } from '../faults/step-killer.ts'
 import type { Site } from '../mutants/mutant.ts'
-import type { World } from '../world.ts'
 import { SimFailure } from './invariants.ts'
+
+interface SlotContext extends SimContext {
+  readonly stepKiller: StepKiller | undefined
+}
 
 interface Change {
   readonly slot: number
@@ -13,7 +18,7 @@ interface Change {
 
 /** Checks that a slot never has two owners, according to the logs of the groups (I-3). */
 export class SlotWatch {
-  readonly #world: World
+  readonly #world: SlotContext
   /** Replica → changes of the entry that it is applying. */
   readonly #changes = new Map<string, Change[]>()
   /** Slot → group → its newest state in any replica. */
@@ -21,7 +26,7 @@ export class SlotWatch {
   readonly #abandoned = new Set<string>()
   readonly #newestEpoch = new Map<number, number>()
 
-  constructor(world: World) {
+  constructor(world: SlotContext) {
     this.#world = world
   }
 

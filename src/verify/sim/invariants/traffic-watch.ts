@@ -11,10 +11,16 @@ import { positionOf } from '../../../roles/router/state/sessions/session-state.t
 import type { SessionRow } from '../../../roles/router/state/sessions/sessions.ts'
 import { sameConnection } from '../../../roles/router/state/users/presence.ts'
 import { Transfer } from '../../../roles/transfer/transfer.ts'
-import type { SimProcess } from '../cluster/sim-process.ts'
+import type { SimNetwork } from '../cluster/sim-network.ts'
+import type { ClusterContext, SimProcess } from '../cluster/sim-process.ts'
 import type { Site } from '../mutants/mutant.ts'
-import type { World } from '../world.ts'
 import { SimFailure } from './invariants.ts'
+import type { SlotWatch } from './slot-watch.ts'
+
+interface TrafficContext extends ClusterContext {
+  readonly network: SimNetwork
+  readonly slotWatch: SlotWatch
+}
 
 const dropped = errorCodes.PROPOSAL_DROPPED.number
 const behind = errorCodes.ROUTER_BEHIND.number
@@ -34,7 +40,7 @@ interface ChannelFacts {
 
 /** Observes the packets between roles and their effect on routers, and counts rare situations. */
 export class TrafficWatch {
-  readonly #world: World
+  readonly #world: TrafficContext
   readonly #channels = new Map<string, ChannelFacts>()
   readonly #sequences = new Map<string, number>()
   /** Message id of a device → first term in which it was used. */
@@ -43,7 +49,7 @@ export class TrafficWatch {
   /** Router → a function that returns the epoch since which it owns a slot. */
   readonly #ownership = new Map<EndpointId, (slot: number) => number>()
 
-  constructor(world: World) {
+  constructor(world: TrafficContext) {
     this.#world = world
   }
 

@@ -6,9 +6,10 @@ import type { GroupStore } from '../../../raft/replica/store.ts'
 import type { RaftState } from '../../../raft/state.ts'
 import type { ClientLinks } from '../../../roles/transfer/connections/client-links.ts'
 import type { Transfer } from '../../../roles/transfer/transfer.ts'
-import type { SimProcess } from '../cluster/sim-process.ts'
+import type { SimNetwork } from '../cluster/sim-network.ts'
+import type { ClusterContext, SimProcess } from '../cluster/sim-process.ts'
+import type { UserContext } from '../context.ts'
 import type { Swarm } from '../swarm.ts'
-import type { World } from '../world.ts'
 
 /** An intentional defect, to test that the checks detect it. */
 export interface Mutant {
@@ -24,7 +25,7 @@ export interface Mutant {
    */
   readonly world: Partial<Swarm>
   /** Called once per run. */
-  tamper(world: World): Tampering
+  tamper(world: ClusterContext & UserContext & { readonly network: SimNetwork }): Tampering
 }
 
 /** The location of a replica. */

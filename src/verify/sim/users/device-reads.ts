@@ -1,24 +1,24 @@
 import { Prng } from '../../../base/prng.ts'
 import type { ClientCore } from '../../../sdk/client/client-core.ts'
 import { pageValue } from '../../check/page-value.ts'
+import type { UserContext } from '../context.ts'
 import { isFailure } from '../history.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 import { pick } from '../swarm.ts'
-import type { World } from '../world.ts'
 
 const deadlineMs = 20_000
 const pageMessages = 5
 
 /** Reads the end of a device's sessions, where a lagging replica would be visible. */
 export class DeviceReads {
-  readonly #world: World
+  readonly #world: UserContext
   readonly #uid: string
   readonly #name: string
   readonly #sessions: readonly string[]
   readonly #random: Prng
   #count = 0
 
-  constructor(world: World, uid: string, name: string, sessions: readonly string[]) {
+  constructor(world: UserContext, uid: string, name: string, sessions: readonly string[]) {
     this.#world = world
     this.#uid = uid
     this.#name = name

@@ -3,9 +3,9 @@ import type { Random } from '../../../base/ports.ts'
 import { type Packet, packet } from '../../../protocol/packets/packet.ts'
 import type { ClientLink } from '../../../sdk/client/core-env.ts'
 import type { Outgoing } from '../../../sdk/client/sending/outbox.ts'
+import type { SimContext } from '../context.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 import { pick } from '../swarm.ts'
-import type { World } from '../world.ts'
 
 interface Acknowledged {
   readonly session: string
@@ -24,11 +24,11 @@ const firstSequence = 2 ** 40
  * received messages detect whether one was accepted twice.
  */
 export class LateRepeats {
-  readonly #world: World
+  readonly #world: SimContext
   readonly #acknowledged: Acknowledged[] = []
   readonly #asked = new Map<number, Acknowledged>()
 
-  constructor(world: World) {
+  constructor(world: SimContext) {
     this.#world = world
   }
 

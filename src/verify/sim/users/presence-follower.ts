@@ -7,8 +7,13 @@ import type { ClientEvents } from '../../../sdk/client/api.ts'
 import type { ClientCore } from '../../../sdk/client/client-core.ts'
 import { Presence } from '../../../sdk/client/conversations/presence.ts'
 import { Emitter } from '../../../sdk/client/emitter.ts'
+import type { SimContext } from '../context.ts'
 import { SimFailure } from '../invariants/invariants.ts'
-import type { World } from '../world.ts'
+
+export interface PresenceContext extends SimContext {
+  readonly contactWatch: ContactWatch
+  readonly devices: readonly { readonly uid: string }[]
+}
 
 const requestMs = 5_000
 /** A user changes the visibility with this probability at each tick. */
@@ -39,7 +44,7 @@ export class ContactWatch {
 
 /** The part of a device that watches all users, and sometimes hides its own. */
 export class PresenceFollower {
-  readonly #world: World
+  readonly #world: PresenceContext
   readonly #name: string
   readonly #uid: string
   readonly #random: Prng
@@ -54,7 +59,7 @@ export class PresenceFollower {
   /** The last request had no answer, but may have had an effect. */
   #inDoubt = false
 
-  constructor(world: World, name: string, uid: string, first: boolean) {
+  constructor(world: PresenceContext, name: string, uid: string, first: boolean) {
     this.#world = world
     this.#name = name
     this.#uid = uid

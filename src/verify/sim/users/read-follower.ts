@@ -5,8 +5,14 @@ import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { ReadState } from '../../../protocol/packets/layouts.ts'
 import { type Packet, packet } from '../../../protocol/packets/packet.ts'
 import type { ClientLink } from '../../../sdk/client/core-env.ts'
+import type { UserContext } from '../context.ts'
 import { SimFailure } from '../invariants/invariants.ts'
-import type { World } from '../world.ts'
+import type { TrafficWatch } from '../invariants/traffic-watch.ts'
+
+export interface ReaderContext extends UserContext {
+  readonly trafficWatch: TrafficWatch
+  readonly devices: readonly { readonly uid: string; readonly held: ReadonlyMap<string, number> }[]
+}
 
 /** Higher than all sequence numbers of clients and of late repeats. */
 const firstSequence = 2 ** 41
@@ -35,7 +41,7 @@ interface List {
  * conversation list does.
  */
 export class ReadFollower {
-  readonly #world: World
+  readonly #world: ReaderContext
   readonly #name: string
   readonly #uid: string
   readonly #random: Prng
@@ -50,7 +56,7 @@ export class ReadFollower {
   #count = 0
   #sequence = firstSequence
 
-  constructor(world: World, name: string, uid: string) {
+  constructor(world: ReaderContext, name: string, uid: string) {
     this.#world = world
     this.#name = name
     this.#uid = uid

@@ -1,18 +1,18 @@
 import { Prng } from '../../../base/prng.ts'
 import type { Signal } from '../../../protocol/packets/layouts.ts'
 import type { ClientCore } from '../../../sdk/client/client-core.ts'
+import type { UserContext } from '../context.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 import { pick } from '../swarm.ts'
-import type { World } from '../world.ts'
 
 /** The part of a device that sends signals, and checks those that it receives. */
 export class SignalFollower {
-  readonly #world: World
+  readonly #world: UserContext
   readonly #name: string
   readonly #uid: string
   readonly #random: Prng
 
-  constructor(world: World, name: string, uid: string) {
+  constructor(world: UserContext, name: string, uid: string) {
     this.#world = world
     this.#name = name
     this.#uid = uid

@@ -8,10 +8,10 @@ import { RouteRole } from '../../../roles/route/route-role.ts'
 import type { RequestOptions } from '../../../roles/route/route-types.ts'
 import { contentOf } from '../../check/message-content.ts'
 import { pageValue } from '../../check/page-value.ts'
+import type { UserContext } from '../context.ts'
 import { isFailure } from '../history.ts'
 import { bodyOf } from '../message-body.ts'
 import { exponential } from '../swarm.ts'
-import type { World } from '../world.ts'
 
 const deadlineMs = 8_000
 const thinkMs = 30
@@ -21,7 +21,7 @@ const thinkMs = 30
  * pages and sequences.
  */
 export class SimBackend extends RouteRole {
-  readonly #world: World
+  readonly #world: UserContext
   readonly #env: RoleEnv
   readonly #reads: HistoryReads
   readonly #name: string
@@ -32,7 +32,7 @@ export class SimBackend extends RouteRole {
   working = true
 
   /** @param sessions sessions of the user `bot`, whom this backend represents. */
-  constructor(world: World, env: RoleEnv, sessions: readonly string[]) {
+  constructor(world: UserContext, env: RoleEnv, sessions: readonly string[]) {
     super(env)
     this.#world = world
     this.#env = env

@@ -11,19 +11,24 @@ import type { ClientLink } from '../../../sdk/client/core-env.ts'
 import { Inbox } from '../../../sdk/client/receiving/inbox.ts'
 import { defaultOutboxOptions, Outbox, Outgoing } from '../../../sdk/client/sending/outbox.ts'
 import { contentOf, numberIn } from '../../check/message-content.ts'
-import type { ClientEnd } from '../cluster/sim-gates.ts'
+import type { ClientEnd, SimGates } from '../cluster/sim-gates.ts'
 import { issueToken } from '../cluster/sim-tokens.ts'
 import { isFailure } from '../history.ts'
+import type { AccessWatch } from '../invariants/access-watch.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 import { bodyOf } from '../message-body.ts'
 import { exponential, pick } from '../swarm.ts'
-import type { World } from '../world.ts'
 import { DeviceReads } from './device-reads.ts'
 import { LateRepeats } from './late-repeats.ts'
+import type { PresenceContext } from './presence-follower.ts'
 import { PresenceFollower } from './presence-follower.ts'
+import type { ReaderContext } from './read-follower.ts'
 import { ReadFollower } from './read-follower.ts'
 import { SendingOrder } from './sending-order.ts'
 import { SignalFollower } from './signal-follower.ts'
+
+type DeviceContext = ReaderContext &
+  PresenceContext & { readonly gates: SimGates; readonly accessWatch: AccessWatch }
 
 const tickMs = 100
 const idBlock = 1_000
@@ -44,7 +49,7 @@ export class SimDevice implements ClientEnd {
   readonly uid: string
   readonly deviceId: string
   readonly #class: DeviceClass
-  readonly #world: World
+  readonly #world: DeviceContext
   readonly #random: Prng
   readonly #addresses: readonly string[]
   muted = false
@@ -76,7 +81,7 @@ export class SimDevice implements ClientEnd {
   sending = true
 
   constructor(
-    world: World,
+    world: DeviceContext,
     who: { readonly uid: string; readonly deviceId: string; readonly class: DeviceClass },
     addresses: readonly string[],
     sessions: readonly string[]

@@ -1,0 +1,34 @@
+import type { SimHistory } from './history.ts'
+import type { Invariants } from './invariants/invariants.ts'
+import type { Kernel } from './kernel.ts'
+import type { Marks } from './marks.ts'
+import type { Swarm } from './swarm.ts'
+import type { Topology } from './topology.ts'
+import type { Trace } from './trace.ts'
+
+/**
+ * What every part of a simulation may use. `World` implements it and creates the parts. A part that
+ * needs another part extends this interface, so no part imports `World`.
+ */
+export interface SimContext {
+  readonly seed: number
+  readonly trace: Trace
+  readonly swarm: Swarm
+  readonly topology: Topology
+  readonly kernel: Kernel
+  readonly invariants: Invariants
+  readonly marks: Marks
+  readonly history: SimHistory
+  counted(what: string): void
+}
+
+/** For simulated users: their sessions, and what has been sent in them. */
+export interface UserContext extends SimContext {
+  readonly sessions: readonly string[]
+  readonly sentMs: readonly number[]
+  members(session: string): readonly string[]
+  nextMessage(session: string): number
+  acked(session: string, msgid: number, message: number): void
+  received(session: string, msgid: number): void
+  latestOf(session: string): number
+}
