@@ -45,8 +45,6 @@ row(['mutant', 'caught by', `of ${budget}`, 'seconds', 'what is broken'])
 let bad = 0
 for (const mutant of mutants) {
   if (names.length > 0 && !names.includes(mutant.name)) continue
-  // Only drills detect it.
-  if (mutant.noticedBy.length === 0) continue
   const { caughtBy, seed, falseAlarm, seconds } = judge(mutant)
   const expected = mutant.noticedBy.includes(caughtBy)
   const check = seed === 0 ? 'SURVIVED' : `${caughtBy}${expected ? '' : ' (unexpected)'}`

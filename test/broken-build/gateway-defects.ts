@@ -31,6 +31,20 @@ export function delaysOneUser(): Tampering {
   }
 }
 
+/** Each acknowledgement is sent one and a half seconds late. */
+export function delaysAcknowledgements(): Tampering {
+  return {
+    links: links =>
+      withMethods(links, {
+        send: (connId, sent) => {
+          if (sent.kind !== 'ACK') return links.send(connId, sent)
+          setTimeout(() => links.send(connId, sent), 1_500)
+          return true
+        }
+      })
+  }
+}
+
 /** Messages that a client sends at once, as after an outage, are processed in reverse order. */
 export function reversesBacklog(): Tampering {
   const backlogs = new Map<number, (() => void)[]>()

@@ -3,8 +3,8 @@ import { type SimVerdict, simulate } from '../../src/verify/sim/simulate.ts'
 import type { FaultKind, Swarm } from '../../src/verify/sim/swarm.ts'
 
 /**
- * A scenario of the catalogue in docs/testing.md that needs a whole cluster: in these worlds it
- * happens, and nothing breaks.
+ * A problem of other Raft implementations that needs a whole cluster. The numbers continue those of
+ * the scripts in `test/script/raft/`. In these worlds the situation occurs, and all checks pass.
  */
 interface Scenario {
   readonly name: string

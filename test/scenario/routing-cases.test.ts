@@ -13,10 +13,7 @@ import {
   watchPackets
 } from '../support/scripted-world.ts'
 
-/**
- * Cases of docs/testing.md, "Failure cases of the routing table", that no drawn world is sure to
- * come into.
- */
+// Failure cases of the routing table and of slot moves that a random world may never reach.
 
 function mustPass({ ok, check, text, seed }: SimVerdict): void {
   expect(ok, `seed ${seed}: ${check}: ${text}`).toBe(true)

@@ -13,10 +13,6 @@ import {
   sessionState,
   visibility
 } from '../../src/protocol/packets/layouts.ts'
-import { mutants } from '../../src/verify/sim/mutants/registry.ts'
-import { brokenBuilds } from '../broken-build/builds.ts'
-import { edits } from '../broken-build/edits.ts'
-import { wrongPackets } from '../broken-build/wrong-packets.ts'
 
 const layouts = {
   message,
@@ -104,30 +100,3 @@ export function withLayers(architecturePage: string): string {
   }
   return lines.join('\n')
 }
-
-/** docs/testing.md with a row for each complaint, and for each other broken build. */
-export function withDefects(testingPage: string): string {
-  const noticeable = [...mutants, ...wrongPackets, ...edits].filter(one => one.complaint)
-  const complaints = noticeable.map(({ name, complaint, breaks, noticedBy }) => {
-    const simulated = typeof noticedBy === 'string' ? [] : noticedBy
-    const build = brokenBuilds.find(one => one.name === name)
-    const drill = build ? `\`${build.scenario}\`: ${checksCell(build.noticedBy)}` : '–'
-    return `| ${complaint} | \`${name}\`: ${breaks} | ${checksCell(simulated)} | ${drill} |`
-  })
-  const others = brokenBuilds
-    .filter(({ name }) => !noticeable.some(one => one.name === name))
-    .map(one => `| \`${one.name}\` | \`${one.scenario}\` | ${checksCell(one.noticedBy)} |`)
-  const page = withRows(testingPage, '| rule broken | drill | noticed by |', others)
-  return withRows(page, '| complaint | defect | simulation | shortest drill |', complaints)
-}
-
-/** Replaces the rows of the table that has this first line. */
-function withRows(page: string, head: string, rows: readonly string[]): string {
-  const lines = page.split('\n')
-  const at = lines.indexOf(head)
-  if (at < 0) throw new Error(`the page has no table that begins with ${head}`)
-  return [...lines.slice(0, at + 2), ...rows, ...lines.slice(lines.indexOf('', at))].join('\n')
-}
-
-const checksCell = (checks: readonly string[]): string =>
-  checks.map(check => `\`${check}\``).join(', ') || '–'

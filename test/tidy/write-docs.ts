@@ -1,12 +1,11 @@
 // Brings the parts of docs/ that are made from code up to date: `npm run docs`.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { protocolVectors } from '../support/protocol-vectors.ts'
-import { withDefects, withKinds, withLayers } from './pages.ts'
+import { withKinds, withLayers } from './pages.ts'
 
 for (const [name, update] of [
   ['protocol.md', withKinds],
-  ['architecture.md', withLayers],
-  ['testing.md', withDefects]
+  ['architecture.md', withLayers]
 ] as const) {
   const url = new URL(`../../docs/${name}`, import.meta.url)
   writeFileSync(url, update(readFileSync(url, 'utf8')))

@@ -151,8 +151,6 @@ export interface Swarm extends ClusterShape {
   readonly tenants: boolean
   /** Lifetime of a token; 0: unlimited. */
   readonly tokenMs: number
-  /** Never random: the first device of each user is a browser instead of a phone. */
-  readonly browsers?: boolean
   /** Never random: a leader dies when a slot has reached this step of its move. */
   readonly stepKill?: StepKill
   /** Faults of this seed, each with the mean time between two. */

@@ -111,10 +111,9 @@ export class World {
         role.role === 'transfer' && role.set !== spare ? [clientAddressOf(role.id)] : []
       )
     )
-    const first = this.swarm.browsers ? 'web' : 'mobile'
     for (const uid of uids) {
       const classes = random.float() < this.swarm.secondDevices ? 2 : 1
-      for (const deviceClass of ([first, 'desktop'] as const).slice(0, classes)) {
+      for (const deviceClass of (['mobile', 'desktop'] as const).slice(0, classes)) {
         const who = { uid, deviceId: deviceClass, class: deviceClass }
         const own = this.sessions.filter(session => this.#membersOf.get(session)!.includes(uid))
         for (const session of own) {

@@ -16,10 +16,8 @@ export interface Mutant {
   readonly name: string
   /** The defect in one sentence. */
   readonly breaks: string
-  /** How a user of the messenger would describe it. */
-  readonly complaint?: string
-  /** The checks that must detect it; none: only drills do. */
-  readonly noticedBy: readonly string[]
+  /** Checks of the simulation. One of them must detect the defect. */
+  readonly noticedBy: readonly [string, ...string[]]
   /**
    * Properties of a world in which the defect is likely to have an effect. The others are random.
    */

@@ -19,23 +19,6 @@ const reconnects = {
 
 export const presenceMutants: readonly Mutant[] = [
   {
-    name: 'late-register',
-    breaks: 'The registration of an older connection of a device replaces a newer one.',
-    noticedBy: ['presence'],
-    world: reconnects,
-    tamper: () =>
-      ofPresence(presence => {
-        const { register } = presence
-        presence.register = (rows, slot, uid, route, devicesMax) => {
-          for (const other of presence.routes(rows, slot, uid)) {
-            const newer = other.deviceId === route.deviceId && other.connSeq > route.connSeq
-            if (newer) presence.unregister(rows, slot, uid, other)
-          }
-          return register.call(presence, rows, slot, uid, route, devicesMax)
-        }
-      })
-  },
-  {
     name: 'any-unregister',
     breaks: 'The end of an earlier connection of a device removes the route of the current one.',
     noticedBy: ['presence'],

@@ -3,7 +3,7 @@ import type { Packet } from '../../../protocol/packets/packet.ts'
 import { parseSession } from '../../../protocol/session.ts'
 import { type Mutant, type Tampering, withMethods } from './mutant.ts'
 
-/** A world without faults, so that each complaint has one cause. */
+/** A world without faults, so that each failure has one cause. */
 export const calm = {
   users: 6,
   sendEveryMs: 400,
@@ -19,7 +19,6 @@ export const pushMutants: readonly Mutant[] = [
   {
     name: 'push-to-others',
     breaks: 'A gateway also sends each push to another connection.',
-    complaint: 'I can read what others write to each other.',
     noticedBy: ['foreign'],
     world: calm,
     tamper: () => ({ links: pushesToNext })
@@ -27,7 +26,6 @@ export const pushMutants: readonly Mutant[] = [
   {
     name: 'pushes-ignored',
     breaks: 'Gateways ignore messages that routers push to clients.',
-    complaint: 'Messages arrive half a minute late.',
     noticedBy: ['service'],
     world: calm,
     tamper: () => ({ packet: sent => (sent.kind === 'DELIVER' ? undefined : sent) })
@@ -35,7 +33,6 @@ export const pushMutants: readonly Mutant[] = [
   {
     name: 'push-forgotten',
     breaks: 'A gateway ignores one of ten pushes. The next one of the session repairs it.',
-    complaint: 'Sometimes a message arrives half a minute late.',
     noticedBy: ['service'],
     world: calm,
     tamper: () => {
@@ -46,23 +43,13 @@ export const pushMutants: readonly Mutant[] = [
   {
     name: 'second-device-late',
     breaks: 'Gateways ignore messages that routers push to desktops.',
-    complaint: 'My laptop shows messages much later than my phone.',
     noticedBy: ['service'],
     world: calm,
     tamper: () => atDesktops(withoutMessages)
   },
   {
-    name: 'typing-one-device',
-    breaks: 'Gateways do not send signals to desktops.',
-    complaint: 'My phone shows that a friend is typing, and my laptop does not.',
-    noticedBy: [],
-    world: calm,
-    tamper: () => atDesktops(withoutSignals)
-  },
-  {
     name: 'one-user-unheard',
     breaks: 'A gateway pushes nothing to the first user who connected to it.',
-    complaint: 'All my friends get messages, and I do not.',
     noticedBy: ['liveness', 'loss'],
     world: calm,
     tamper: () => {
@@ -76,7 +63,6 @@ export const pushMutants: readonly Mutant[] = [
   {
     name: 'own-messages-missing',
     breaks: 'A gateway does not push the messages of a user to their other devices.',
-    complaint: 'What I write on my phone is missing on my laptop.',
     noticedBy: ['liveness', 'loss'],
     world: calm,
     tamper: () =>
@@ -89,7 +75,6 @@ export const pushMutants: readonly Mutant[] = [
   {
     name: 'long-text-damaged',
     breaks: 'The bytes of a message after the 50th are garbage.',
-    complaint: 'Long messages end in garbage.',
     noticedBy: ['content', 'copies'],
     world: calm,
     tamper: () => ({
@@ -105,7 +90,6 @@ export const pushMutants: readonly Mutant[] = [
   {
     name: 'wrong-sender',
     breaks: 'A push names the other member of the conversation as the sender.',
-    complaint: 'My own messages look as if my friend had written them.',
     noticedBy: ['phantoms', 'reassigned'],
     world: calm,
     tamper: () =>
@@ -119,7 +103,6 @@ export const pushMutants: readonly Mutant[] = [
   {
     name: 'wrong-time',
     breaks: 'A push gives the time of a message an hour late.',
-    complaint: 'Messages carry the wrong time.',
     noticedBy: ['times'],
     world: calm,
     tamper: () =>
@@ -132,7 +115,6 @@ export const pushMutants: readonly Mutant[] = [
   {
     name: 'wrong-type',
     breaks: 'A push gives each message the type of a text.',
-    complaint: 'Pictures arrive as unreadable text.',
     noticedBy: ['content', 'copies'],
     world: calm,
     tamper: () =>
@@ -143,7 +125,6 @@ export const pushMutants: readonly Mutant[] = [
   {
     name: 'missed-messages-capped',
     breaks: 'A device that comes back gets only the last five messages of a conversation.',
-    complaint: 'After a long flight most messages are missing.',
     noticedBy: ['contiguity', 'loss'],
     world: { ...calm, sendEveryMs: 100, faults: [{ kind: 'clientRestart', everyMs: 500 }] },
     tamper: () => ({
@@ -246,17 +227,5 @@ function withoutMessages(received: Packet, desktops: Desktops): Packet {
   const items = received.payload.items.map(({ connIds, page }) => {
     return { connIds: connIds.filter(connId => !desktops.has(connId)), page }
   })
-  return { ...received, payload: { ...received.payload, items } }
-}
-
-function withoutSignals(received: Packet, desktops: Desktops): Packet {
-  if (received.kind !== 'NOTIFY') return received
-  const items = received.payload.items.flatMap(({ connIds, notice }) => [
-    { connIds: connIds.filter(connId => !desktops.has(connId)), notice },
-    {
-      connIds: connIds.filter(connId => desktops.has(connId)),
-      notice: { ...notice, signals: [] }
-    }
-  ])
   return { ...received, payload: { ...received.payload, items } }
 }

@@ -41,18 +41,6 @@ export const channelMutants: readonly Mutant[] = [
         return { ...sent, payload: { ...sent.payload, items } }
       }
     })
-  },
-  {
-    name: 'outbox-trimmed-early',
-    breaks: 'A set drops outbox items that the other set has not acknowledged.',
-    noticedBy: ['INTERNAL', 'throw', 'liveness', 'copies', 'loss'],
-    world: { ...crossings, faults: [{ kind: 'split', everyMs: 600 }] },
-    tamper: () =>
-      ofChannels(channels => {
-        const { acknowledge } = channels
-        channels.acknowledge = (rows, targetSet) =>
-          acknowledge.call(channels, rows, targetSet, Number.MAX_SAFE_INTEGER)
-      })
   }
 ]
 

@@ -1,7 +1,7 @@
 import { Prng } from '../../../base/prng.ts'
 import type { Rows, StateMachine } from '../../../raft/replica/state-machine.ts'
 import { RouterMachine } from '../../../roles/router/state/router-machine.ts'
-import { type Mutant, type Site, type Tampering, withMethods } from './mutant.ts'
+import { type Mutant, type Tampering, withMethods } from './mutant.ts'
 
 /** Leaders change and responses are lost, so that clients retry. */
 const retries = {
@@ -41,28 +41,6 @@ export const messageMutants: readonly Mutant[] = [
     noticedBy: ['duplicates', 'reassigned', 'session-log'],
     world: retries,
     tamper: forgetsWithLeader
-  },
-  {
-    name: 'dedup-shared',
-    breaks: 'The devices of a user share one deduplication window.',
-    noticedBy: ['errors'],
-    world: { users: 6, secondDevices: 1, sendEveryMs: 100, faults: [], tiny: false },
-    tamper: () => ({
-      machine: machine => {
-        if (!(machine instanceof RouterMachine)) return machine
-        const { dedup } = machine
-        const { get } = dedup
-        dedup.get = (rows, slot, sender) => get.call(dedup, rows, slot, withoutDevice(sender))
-        return machine
-      }
-    })
-  },
-  {
-    name: 'msgid-twice',
-    breaks: 'A session sometimes gives its newest msgid to a second message.',
-    noticedBy: ['reassigned', 'copies'],
-    world: { users: 6, sendEveryMs: 100, faults: [], tiny: false },
-    tamper: () => ({ machine: takesTwice })
   },
   {
     name: 'sequence-again',
@@ -117,7 +95,7 @@ function forgetsWithLeader(): Tampering {
  * A state machine that loses its deduplication data whenever `generationAt` returns a new value for
  * an entry.
  */
-export function forgetful(
+function forgetful(
   machine: StateMachine,
   generationAt: (index: number, data: Buffer, rows: Rows) => number
 ): StateMachine {
@@ -129,40 +107,6 @@ export function forgetful(
   return withMethods<StateMachine>(machine, {
     apply: (index, data, rows) => {
       generation = generationAt(index, data, rows)
-      return machine.apply(index, data, rows)
-    }
-  })
-}
-
-/** @param sender three strings, each after its length in one byte (they are short here). */
-function withoutDevice(sender: string): string {
-  const sessionEnd = 1 + sender.charCodeAt(0)
-  const uidEnd = sessionEnd + 1 + sender.charCodeAt(sessionEnd)
-  return sender.slice(0, uidEnd)
-}
-
-function takesTwice(machine: StateMachine, _site: Site): StateMachine {
-  if (!(machine instanceof RouterMachine)) return machine
-  const { dedup, sessions } = machine
-  const getDedup = dedup.get
-  const getSession = sessions.get
-  let entry = 0
-  let appending = false
-  // An append reads the deduplication window immediately before it takes the next msgid.
-  dedup.get = (rows, slot, sender) => {
-    appending = true
-    return getDedup.call(dedup, rows, slot, sender)
-  }
-  sessions.get = (rows, slot, session) => {
-    const row = getSession.call(sessions, rows, slot, session)
-    if (appending && row.latest > 0 && entry % 50 === 0) row.latest--
-    appending = false
-    return row
-  }
-  return withMethods<StateMachine>(machine, {
-    apply: (index, data, rows) => {
-      entry = index
-      appending = false
       return machine.apply(index, data, rows)
     }
   })

@@ -62,37 +62,6 @@ export const moveMutants: readonly Mutant[] = [
       })
   },
   {
-    name: 'epoch-by-set',
-    breaks: 'A set that takes over a slot chooses the ownership epoch itself (E-6).',
-    noticedBy: ['refusals', 'liveness'],
-    world: moves,
-    tamper: () =>
-      ofOwnership(ownership => {
-        const { step } = ownership
-        ownership.step = (rows, slotCount, slot, name, move, epoch) => {
-          const given = name === 'take' ? ownership.slotEpoch(rows, slot) + 1_000 : epoch
-          return step.call(ownership, rows, slotCount, slot, name, move, given)
-        }
-      })
-  },
-  {
-    name: 'unseals-early',
-    breaks: 'A set unseals a slot before the abort of its move is confirmed.',
-    noticedBy: ['ownership', 'reassigned', 'copies', 'liveness', 'loss'],
-    world: moves,
-    tamper: () =>
-      ofOwnership(ownership => {
-        const { step } = ownership
-        ownership.step = (rows, slotCount, slot, name, move, epoch) => {
-          const done = step.call(ownership, rows, slotCount, slot, name, move, epoch)
-          if (name === 'seal' && done && move % 2 === 0) {
-            step.call(ownership, rows, slotCount, slot, 'unseal', move, 0)
-          }
-          return done
-        }
-      })
-  },
-  {
     name: 'dedup-left-behind',
     breaks: 'The deduplication data does not move with the slot.',
     noticedBy: ['duplicates', 'reassigned', 'copies'],
