@@ -10,11 +10,7 @@ const testTimeout = 30_000
 const isolate = false
 const ofProcesses = { testTimeout: 180_000, hookTimeout: 60_000, fileParallelism: false }
 
-/**
- * `unit`, `contract`, `script`, `scenario` and `tidy` run in the test process. `browser` starts
- * Chromium, and `cluster` real node processes. `long` does so for minutes and only on request: `npm
- * run test:long`.
- */
+/** docs/testing.md describes the projects. `npm test` runs all except `integration` and `long`. */
 export default defineConfig({
   test: {
     reporters: ['default', new CountReporter()],
@@ -41,16 +37,8 @@ export default defineConfig({
         }
       },
       { test: { name: 'tidy', include: ['test/tidy/**/*.test.ts'], testTimeout, isolate } },
-      {
-        test: {
-          name: 'browser',
-          include: ['test/browser/**/*.test.ts'],
-          testTimeout: 60_000,
-          hookTimeout: 60_000,
-          fileParallelism: false
-        }
-      },
       { test: { name: 'cluster', include: ['test/cluster/**/*.test.ts'], ...ofProcesses } },
+      { test: { name: 'integration', include: ['test/integration/**/*.test.ts'], ...ofProcesses } },
       ...(process.env.RINGSET_LONG === undefined
         ? []
         : [{ test: { name: 'long', include: ['test/long/**/*.test.ts'], ...ofProcesses } }])

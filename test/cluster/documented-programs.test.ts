@@ -3,9 +3,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { build } from 'esbuild'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { browserPath, launchBrowser } from '../support/browser.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 interface Program {
@@ -117,31 +115,3 @@ it('they run to their end', async () => {
   expect(stderr).toBe('')
   expect(stdout).toMatch(/^message 1 of 1$/m)
 })
-
-it.skipIf(browserPath() === undefined && process.env.CI === undefined)(
-  'the one for browsers connects on a page of the entry point',
-  async () => {
-    const text = readFileSync(files[programs.findIndex(one => one.heading === 'Browsers')]!, 'utf8')
-    const [imports = ''] = /^import .*$/m.exec(text) ?? []
-    const body = text.replace(imports, '').replace('export {}', '')
-    const { outputFiles } = await build({
-      stdin: {
-        contents: `${imports}\nglobalThis.state = (async () => {${body}\nreturn client.status.state })()`,
-        resolveDir: folder,
-        loader: 'ts'
-      },
-      bundle: true,
-      platform: 'browser',
-      write: false
-    })
-    const browser = await launchBrowser()
-    try {
-      const page = await browser.newPage()
-      await page.goto(entry)
-      await page.evaluate(outputFiles[0]!.text)
-      expect(await page.evaluate('state')).toBe('connected')
-    } finally {
-      await browser.close()
-    }
-  }
-)

@@ -1,21 +1,10 @@
-import { accessSync, constants } from 'node:fs'
-import { delimiter, join } from 'node:path'
 import { type Browser, chromium } from 'playwright-core'
+import { programPath } from './programs.ts'
 
-const names = ['chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable', 'chrome']
-
-/** The browser of RINGSET_BROWSER, or one on the PATH. */
-export function browserPath(): string | undefined {
-  const folders = (process.env.PATH ?? '').split(delimiter)
-  const candidates = folders.flatMap(folder => names.map(name => join(folder, name)))
-  return process.env.RINGSET_BROWSER ?? candidates.find(isExecutable)
-}
-
+/** Only for `test/integration/`: `npm test` must not need a browser. */
 export async function launchBrowser(): Promise<Browser> {
-  const executablePath = browserPath()
-  if (executablePath === undefined) throw new Error('install Chromium, or set RINGSET_BROWSER')
   return await chromium.launch({
-    executablePath,
+    executablePath: programPath('Chromium'),
     args: [
       '--disable-quic',
       '--disable-background-networking',
@@ -23,13 +12,4 @@ export async function launchBrowser(): Promise<Browser> {
       '--disable-sync'
     ]
   })
-}
-
-function isExecutable(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK)
-    return true
-  } catch {
-    return false
-  }
 }

@@ -1,6 +1,10 @@
+import { writeFileSync } from 'node:fs'
 import type { Reporter, TestModule } from 'vitest/node'
 
-/** Prints a last line `N passed, N failed` that any tool can parse. */
+/**
+ * Prints a last line `N passed, N failed` that any tool can parse. If RINGSET_TEST_COUNTS names a
+ * file, writes the two numbers there instead, so that `.ci/run` can add up several runs.
+ */
 export class CountReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[], errors: readonly unknown[]): void {
     let passed = 0
@@ -14,6 +18,11 @@ export class CountReporter implements Reporter {
         else if (state === 'skipped') skipped += 1
         else failed += 1
       }
+    }
+    const file = process.env.RINGSET_TEST_COUNTS
+    if (file !== undefined) {
+      writeFileSync(file, `${passed} ${failed}\n`)
+      return
     }
     process.on('exit', () => {
       console.log(`${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`)

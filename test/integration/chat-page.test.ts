@@ -8,20 +8,14 @@ import { SignJWT } from 'jose'
 import type { Browser, Locator, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { compileTable } from '../../src/protocol/table/compile-table.ts'
-import { browserPath, launchBrowser } from '../support/browser.ts'
+import { launchBrowser } from '../support/browser.ts'
 import { EntryHarness } from '../support/entry-harness.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 const timeout = 20_000
 const builtPage = fileURLToPath(new URL('../../dist/page', import.meta.url))
-const hasBrowser = browserPath() !== undefined
-if (!hasBrowser) {
-  console.warn(
-    'No browser: install Chromium, or name one in RINGSET_BROWSER, to test the chat page.'
-  )
-}
 
-describe.skipIf(!hasBrowser && process.env.CI === undefined)('the chat page', () => {
+describe('the chat page', () => {
   let cluster: TestCluster
   let browser: Browser
   let url: string
@@ -34,8 +28,8 @@ describe.skipIf(!hasBrowser && process.env.CI === undefined)('the chat page', ()
   const problems: string[] = []
 
   beforeAll(async () => {
-    cluster = await TestCluster.start()
     browser = await launchBrowser()
+    cluster = await TestCluster.start()
     url = (await cluster.status()).entries[0]!.url
     ;[ann] = (await cluster.usersOf('s1', 1, 'ann')) as [string]
     ;[bob] = (await cluster.usersOf('s2', 1, 'bob')) as [string]

@@ -11,7 +11,7 @@ let profile: BrowserContext
 beforeAll(async () => {
   pages = await ClientPages.start()
 })
-afterAll(() => pages.close())
+afterAll(() => pages?.close())
 beforeEach(async () => {
   gateway = new FakeGateway()
   await gateway.listen('ws')

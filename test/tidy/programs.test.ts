@@ -1,0 +1,20 @@
+import { describe, expect, it } from 'vitest'
+import { missingAptPackages, programPath } from '../support/programs.ts'
+import { readText, writtenFiles } from './files.ts'
+
+describe('programs other than Node', () => {
+  it('are named with their installation if they are missing', () => {
+    expect(() => programPath('Chromium', { PATH: '' })).toThrow('apt-get install chromium')
+    expect(() => programPath('Chromium', { RINGSET_BROWSER: '/none' })).toThrow('is /none, which')
+    expect(missingAptPackages({ PATH: '' })).toContain('chromium')
+    expect(programPath('Chromium', { RINGSET_BROWSER: process.execPath })).toBe(process.execPath)
+  })
+
+  it('are used only by integration tests', () => {
+    const others = writtenFiles().filter(path =>
+      /^(?!test.(integration|tidy)).*\.test\.ts$/.test(path)
+    )
+    const launchers = /support\/(browser|client-page|programs)\.ts/
+    expect(others.filter(path => launchers.test(readText(path)))).toEqual([])
+  })
+})
