@@ -12,8 +12,8 @@ export interface CertificateFiles {
   readonly key: string
 }
 
-/** Settings of `tls.createSecureContext` and `tls.Server.setSecureContext`. */
-export interface TlsSettings {
+/** Settings of `tls.createSecureContext`. */
+interface TlsSettings {
   readonly cert: string
   readonly key: string
   readonly minVersion: 'TLSv1.3'
@@ -30,7 +30,6 @@ export class Certificate {
   readonly #files: CertificateFiles
   readonly #log: Log
   readonly #metrics: Metrics
-  readonly #followers: ((settings: TlsSettings) => void)[] = []
   #settings: TlsSettings
   #context: SecureContext
   /** The last logged error, until a reload succeeds. */
@@ -53,16 +52,6 @@ export class Certificate {
     return new TLSSocket(socket, { isServer: true, secureContext: this.#context })
   }
 
-  /** For servers that accept TLS connections themselves. */
-  get settings(): TlsSettings {
-    return this.#settings
-  }
-
-  /** Calls `use` after each change of the settings. */
-  follow(use: (settings: TlsSettings) => void): void {
-    this.#followers.push(use)
-  }
-
   /** Reads the files again. */
   reload(): void {
     try {
@@ -72,7 +61,6 @@ export class Certificate {
         this.#context = contextOf(settings, this.#files)
         this.#settings = settings
         this.#report()
-        for (const use of this.#followers) use(settings)
         this.#log.info('certificate_reloaded', { file: this.#files.certificate })
       }
       this.#refusal = undefined

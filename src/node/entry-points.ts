@@ -49,12 +49,14 @@ export class EntryPoints {
 
 /** Gateways on the same node always have the other descriptors for clients. */
 const descriptorShare = 0.5
+/** A socket, and a file of the chat page. */
+const descriptorsPerConnection = 2
 /** One address may have this share of the connections of an entry point. */
 const addressShare = 0.1
 
 function connectionLimits({ limits, cluster, entry, nodes }: ClusterConfig, servers: number) {
   const { clients } = shareDescriptors(nodes.length)
-  const connections = Math.ceil((clients * descriptorShare) / servers)
+  const connections = Math.ceil((clients * descriptorShare) / descriptorsPerConnection / servers)
   return {
     connections,
     connectionsPerAddress: Math.ceil(connections * addressShare),

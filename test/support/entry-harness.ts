@@ -2,6 +2,7 @@ import type { z } from 'zod'
 import { type LogFacts, noMetrics, silentLog } from '../../src/base/ports.ts'
 import { entry } from '../../src/config/schema/entry-schema.ts'
 import type { Certificate } from '../../src/net/certificate.ts'
+import type { HttpLimits } from '../../src/net/clients/http-server.ts'
 import type { TableView } from '../../src/protocol/table/table-view.ts'
 import { ChoiceRules } from '../../src/services/entry/choice-rules.ts'
 import { type EntryServer, startEntryServer } from '../../src/services/entry/entry-server.ts'
@@ -18,6 +19,12 @@ export interface Answer {
 export class EntryHarness {
   readonly secret: Buffer<ArrayBuffer>
   wallMs = 1_700_000_000_000
+  limits: HttpLimits = {
+    connections: 100,
+    connectionsPerAddress: 10,
+    connectionsPerSecondPerAddress: 10_000,
+    exemptNetworks: ['127.0.0.1']
+  }
   readonly logged: LogFacts[] = []
   readonly gauges = new Map<string, number>()
   readonly #table: TableView
@@ -42,12 +49,7 @@ export class EntryHarness {
       certificate,
       origins,
       version: '1',
-      limits: {
-        connections: 100,
-        connectionsPerAddress: 10,
-        connectionsPerSecondPerAddress: 10_000,
-        exemptNetworks: ['127.0.0.1']
-      },
+      limits: this.limits,
       pageDirectory,
       cluster: 'test',
       settings: parsed,

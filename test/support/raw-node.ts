@@ -24,7 +24,12 @@ export interface Claims {
 /** A HELLO for the challenge that `raw` has received. */
 export async function helloFrame(raw: RawPeer, claims: Claims): Promise<Buffer> {
   const { nonce } = (await raw.first('CHALLENGE')).payload
-  const { remoteAddress, remotePort, localAddress, localPort } = raw.socket
+  return helloFor(raw.socket, nonce, claims)
+}
+
+/** A HELLO for the nonce of a challenge that has arrived on `socket`. */
+export function helloFor(socket: Socket, nonce: Buffer, claims: Claims): Buffer {
+  const { remoteAddress, remotePort, localAddress, localPort } = socket
   const address = `${remoteAddress}:${remotePort}`
   const hello = {
     nodeId: claims.nodeId ?? 'raw',

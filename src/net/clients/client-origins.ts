@@ -14,6 +14,8 @@ export type OriginLimits = Pick<
 /** The open connections of one client address. */
 export interface ClientOrigin {
   readonly network: string
+  /** The limits do not apply. */
+  readonly exempt: boolean
   connections: number
 }
 
@@ -37,8 +39,9 @@ export class ClientOrigins {
   /** Counts a new connection; `leave` must follow. Undefined: it exceeds a limit. */
   enter(address: string): ClientOrigin | undefined {
     const network = networkOf(address)
-    const origin = this.#origins.get(network) ?? { network, connections: 0 }
-    if (!this.#exempt.some(block => block.contains(address))) {
+    const exempt = this.#exempt.some(block => block.contains(address))
+    const origin = this.#origins.get(network) ?? { network, exempt, connections: 0 }
+    if (!exempt) {
       if (origin.connections >= this.#limit) return undefined
       if (this.#openings.tryTake(network) > 0) return undefined
     }

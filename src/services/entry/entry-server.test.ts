@@ -149,6 +149,24 @@ it('one address cannot take the connections of the others', async () => {
   }
 })
 
+it('many addresses cannot either: their connections make room', async () => {
+  const port = Number(new URL(await test.start({ signIn: 'demo' })).port)
+  const open = (localAddress: string) =>
+    connect({ port, host: '127.0.0.1', localAddress }).on('error', () => {})
+  const oldest = open('127.0.0.2')
+  await once(oldest, 'connect')
+  const held = Array.from({ length: 110 }, (_, i) => open(`127.0.1.${1 + (i % 11)}`))
+  try {
+    await Promise.any(held.map(socket => once(socket, 'close')))
+    expect((await get(`http://127.0.0.1:${port}/v1/sign-in`)).status).toBe(200)
+    const request = 'GET /v1/sign-in HTTP/1.1\r\nhost: localhost\r\n'
+    oldest.write(`${request}\r\n${request}connection: close\r\n\r\n`)
+    expect((await text(oldest)).match(/HTTP\/1.1 200 /g)).toHaveLength(2)
+  } finally {
+    for (const socket of held) socket.destroy()
+  }
+})
+
 describe('requests of one address', () => {
   it('are limited, and the answer says for how long', async () => {
     const url = await test.start({ requestsPerMinutePerAddress: 2 })

@@ -1,7 +1,4 @@
-import { createServer } from 'node:http'
-import { createServer as createSecureServer } from 'node:https'
-import type { AddressInfo, Server, Socket } from 'node:net'
-import type { Server as TlsServer } from 'node:tls'
+import type { AddressInfo } from 'node:net'
 import cors from '@fastify/cors'
 import swagger from '@fastify/swagger'
 import Fastify, { type FastifyInstance, type FastifyReply } from 'fastify'
@@ -9,7 +6,7 @@ import { RingsetError, reasonOf } from '../../base/errors.ts'
 import type { Log, Metrics } from '../../base/ports.ts'
 import { type HostPort, listenFailure } from '../../net/address.ts'
 import type { Certificate } from '../../net/certificate.ts'
-import { ClientOrigins, type OriginLimits } from '../../net/clients/client-origins.ts'
+import { type HttpLimits, HttpServer } from '../../net/clients/http-server.ts'
 import { FailureLog } from '../../net/failure-log.ts'
 import { type ApiOptions, addApiRoutes } from './api-routes.ts'
 import { readForwardedFor } from './forwarded-for.ts'
@@ -25,8 +22,7 @@ export interface EntryServerOptions extends ApiOptions {
   readonly origins: readonly string[]
   /** Version of the program. */
   readonly version: string
-  /** `connections`: limit of all open connections. */
-  readonly limits: OriginLimits & { readonly connections: number }
+  readonly limits: HttpLimits
   /** The built chat page. */
   readonly pageDirectory: string
 }
@@ -38,28 +34,18 @@ export interface EntryServer {
 }
 
 const maxBodyBytes = 16 * 1024
-/** Time limit for receiving a request. */
-const requestMs = 10_000
 /** Time limit of the requests in progress when the server is closed. */
 const closeGraceMs = 1_000
-/** An unused connection is closed after this time. */
-const idleMs = 30_000
-const timeouts = {
-  requestTimeout: requestMs,
-  headersTimeout: requestMs,
-  handshakeTimeout: requestMs,
-  keepAliveTimeout: idleMs,
-  connectionsCheckingInterval: 1_000
-}
 
 /** Starts the HTTP server of an entry point. Rejects with a `listenFailure`. */
 export async function startEntryServer(options: EntryServerOptions): Promise<EntryServer> {
-  const { at, certificate, log, metrics, origins, settings } = options
+  const { at, log, metrics, origins, settings } = options
+  const onRefused = () => metrics.count('entry_connections_refused_total')
+  const http = new HttpServer({ ...options, onRefused }, (request, response) =>
+    app.routing(request, response)
+  )
   const app = Fastify({
-    serverFactory: handler =>
-      certificate === undefined
-        ? createServer(timeouts, handler)
-        : createSecureServer({ ...certificate.settings, ...timeouts }, handler),
+    serverFactory: () => http.server,
     trustProxy: settings.trustedProxies.length > 0 && settings.trustedProxies,
     bodyLimit: maxBodyBytes,
     // A request with a field of the wrong type is an error; by default, Fastify converts it.
@@ -71,14 +57,13 @@ export async function startEntryServer(options: EntryServerOptions): Promise<Ent
       answer.code(status).send(failureOf(error))
     },
     clientErrorHandler: (_, socket) => {
-      if (socket.writable) socket.end(malformedAnswer)
-      else socket.destroy()
+      if (socket.writable) socket.write(malformedAnswer)
+      // `end` would keep the descriptor until the client closes its side.
+      socket.destroy()
     }
   })
-  certificate?.follow(changed => (app.server as Server as TlsServer).setSecureContext(changed))
   // Browsers send other types without asking whether the site of the page may send requests here.
   app.removeContentTypeParser('text/plain')
-  const sockets = limitConnections(app.server, options)
   handleErrors(app, log, metrics)
   readForwardedFor(app, log, metrics)
   if (settings.signIn === 'demo') refuseForeignHosts(app)
@@ -107,40 +92,11 @@ export async function startEntryServer(options: EntryServerOptions): Promise<Ent
     port: (app.server.address() as AddressInfo).port,
     close: async () => {
       // Node waits for connections without a request, which browsers open in advance.
-      const timer = setTimeout(() => {
-        for (const socket of sockets) socket.destroy()
-      }, closeGraceMs)
+      const timer = setTimeout(() => http.closeConnections(), closeGraceMs)
       await app.close()
       clearTimeout(timer)
     }
   }
-}
-
-/**
- * A client must not take the places of all others, or the descriptors of the gateways. Returns the
- * open connections.
- */
-function limitConnections(
-  server: Server,
-  { limits, clock, metrics }: EntryServerOptions
-): ReadonlySet<Socket> {
-  const origins = new ClientOrigins(limits, clock)
-  const sockets = new Set<Socket>()
-  server.maxConnections = limits.connections
-  server.on('connection', (socket: Socket) => {
-    const origin = origins.enter(socket.remoteAddress ?? '')
-    if (origin === undefined) {
-      metrics.count('entry_connections_refused_total')
-      socket.destroy()
-      return
-    }
-    sockets.add(socket)
-    socket.once('close', () => {
-      sockets.delete(socket)
-      origins.leave(origin)
-    })
-  })
-  return sockets
 }
 
 const malformedText = JSON.stringify(failureOf(new RingsetError('BAD_REQUEST')))

@@ -32,7 +32,9 @@ export class FileLock {
     const path = resolve(file)
     const folder = await open(dirname(path), 'r')
     const holder = JSON.stringify({ pid: process.pid, host: hostname() })
-    const server = createServer(socket => socket.on('error', () => {}).end(holder))
+    const server = createServer(socket =>
+      socket.on('error', () => {}).end(holder, () => socket.destroy())
+    )
     const own = shortPath(path, folder, `.lock.${randomUUID()}`)
     try {
       await new Promise<void>((listening, fail) => {

@@ -1,0 +1,163 @@
+import { createServer, type RequestListener, type Server } from 'node:http'
+import type { Socket } from 'node:net'
+import type { Clock } from '../../base/ports.ts'
+import type { Certificate } from '../certificate.ts'
+import { ignoreError } from '../transports/socket-transport.ts'
+import { type ClientOrigin, ClientOrigins, type OriginLimits } from './client-origins.ts'
+
+export interface HttpTimeouts {
+  /** Time to receive a request. For the first one, it includes the TLS handshake. */
+  readonly requestMs: number
+  /** An unused connection is closed after this time. */
+  readonly idleMs: number
+  /** Time from the head of a request until the client has accepted the whole response. */
+  readonly responseMs: number
+}
+
+export interface HttpLimits extends OriginLimits, Partial<HttpTimeouts> {
+  /** Limit of all open connections. */
+  readonly connections: number
+}
+
+export interface HttpServerOptions {
+  /** Without it, the server speaks plain HTTP. */
+  readonly certificate?: Certificate | undefined
+  readonly limits: HttpLimits
+  readonly clock: Clock
+  /** A connection was refused or closed because of a limit. */
+  onRefused(): void
+}
+
+const defaultTimeouts: HttpTimeouts = { requestMs: 10_000, idleMs: 30_000, responseMs: 60_000 }
+/** Limit of the requests of one connection that wait for the response to an earlier one. */
+const pipelinedMax = 16
+/** Number of connections from which one is selected to make room for a new one. */
+const evictionCandidates = 32
+
+interface Connection {
+  readonly origin: ClientOrigin
+  /** Requests that wait for their turn. */
+  waiting: number
+  deadline: NodeJS.Timeout | undefined
+}
+
+/**
+ * An HTTP or HTTPS server for untrusted clients. It adds the limits that `node:http` lacks: each
+ * connection has a deadline at all times and one request in progress, and no group of addresses can
+ * take all connections.
+ */
+export class HttpServer {
+  /** Does not listen yet. */
+  readonly server: Server
+  readonly #options: HttpServerOptions
+  readonly #timeouts: HttpTimeouts
+  readonly #origins: ClientOrigins
+  /** The one whose last request began longest ago is first. */
+  readonly #connections = new Map<Socket, Connection>()
+
+  constructor(options: HttpServerOptions, handler: RequestListener) {
+    this.#options = options
+    this.#timeouts = { ...defaultTimeouts, ...options.limits }
+    this.#origins = new ClientOrigins(options.limits, options.clock)
+    const { requestMs, idleMs } = this.#timeouts
+    const settings = {
+      requestTimeout: requestMs,
+      headersTimeout: requestMs,
+      keepAliveTimeout: idleMs,
+      connectionsCheckingInterval: Math.ceil(requestMs / 10)
+    }
+    this.server = createServer(settings, this.#oneAtATime(handler))
+    // A refused connection must cost neither a parser nor a TLS handshake.
+    const [parse] = this.server.listeners('connection')
+    this.server.removeAllListeners('connection').on('connection', (socket: Socket) => {
+      const accepted = this.#accept(socket)
+      if (accepted !== undefined) parse!.call(this.server, accepted)
+    })
+  }
+
+  /** Closes all connections, also those with a request in progress. */
+  closeConnections(): void {
+    for (const socket of this.#connections.keys()) socket.destroy()
+  }
+
+  /** Returns the socket that carries HTTP, or undefined if the connection was refused. */
+  #accept(plain: Socket): Socket | undefined {
+    const { certificate, limits } = this.#options
+    const origin = this.#origins.enter(plain.remoteAddress ?? '')
+    if (origin === undefined) {
+      this.#refuse(plain)
+      return undefined
+    }
+    if (this.#connections.size >= limits.connections) this.#evict()
+    const socket = certificate?.secure(plain) ?? plain
+    const connection: Connection = { origin, waiting: 0, deadline: undefined }
+    this.#connections.set(socket, connection)
+    this.#awaitRequest(socket, connection)
+    socket.on('error', ignoreError).once('close', () => this.#forget(socket))
+    return socket
+  }
+
+  /** Closes one of the oldest connections: that of the address with the most connections. */
+  #evict(): void {
+    let selected: Socket | undefined
+    let most = 0
+    let examined = 0
+    for (const [socket, { origin }] of this.#connections) {
+      // A proxy has the connections of many clients.
+      const weight = origin.exempt ? 1 : origin.connections
+      if (weight > most) [selected, most] = [socket, weight]
+      if (++examined === evictionCandidates) break
+    }
+    if (selected !== undefined) this.#refuse(selected)
+  }
+
+  #refuse(socket: Socket): void {
+    this.#options.onRefused()
+    this.#forget(socket)
+    socket.destroy()
+  }
+
+  #forget(socket: Socket): void {
+    const connection = this.#connections.get(socket)
+    if (connection === undefined) return
+    this.#connections.delete(socket)
+    clearTimeout(connection.deadline)
+    this.#origins.leave(connection.origin)
+  }
+
+  /**
+   * Node starts all pipelined requests at once, and reports a closed connection only to the first
+   * response. The others would keep their open files for ever.
+   */
+  #oneAtATime(handler: RequestListener): RequestListener {
+    return (request, response) => {
+      const { socket } = request
+      const connection = this.#connections.get(socket)
+      if (connection === undefined) return
+      const start = (): void => {
+        connection.waiting--
+        if (socket.destroyed) return
+        this.#connections.delete(socket)
+        this.#connections.set(socket, connection)
+        this.#closeAfter(socket, connection, this.#timeouts.responseMs)
+        // Before the listener of Node, which starts the next request.
+        response.prependOnceListener('finish', () => this.#awaitRequest(socket, connection))
+        handler(request, response)
+      }
+      connection.waiting++
+      if (response.socket !== null) start()
+      else if (connection.waiting > pipelinedMax) this.#refuse(socket)
+      else response.once('socket', start)
+    }
+  }
+
+  /** Empty lines restart the idle timeout of Node, and do not start its request timeout. */
+  #awaitRequest(socket: Socket, connection: Connection): void {
+    this.#closeAfter(socket, connection, this.#timeouts.idleMs + this.#timeouts.requestMs)
+  }
+
+  #closeAfter(socket: Socket, connection: Connection, delayMs: number): void {
+    clearTimeout(connection.deadline)
+    if (!socket.destroyed) connection.deadline = setTimeout(() => socket.destroy(), delayMs)
+  }
+}

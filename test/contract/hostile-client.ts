@@ -1,0 +1,87 @@
+import { connect, type Socket } from 'node:net'
+import { Duplex } from 'node:stream'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { connect as connectTls } from 'node:tls'
+import { decodeFrame } from '../../src/protocol/packets/frame.ts'
+import type { KindName } from '../../src/protocol/packets/kinds.ts'
+import type { Packet } from '../../src/protocol/packets/packet.ts'
+
+type Bytes = Buffer | string
+/**
+ * Bytes to send, or an action, which may return bytes to send. After the whole of a step in
+ * `signsIn`, the listener may keep a silent connection.
+ */
+export type Step = Bytes | ((client: HostileClient) => unknown) | { readonly signsIn: Step }
+export type Request = readonly Step[]
+
+/** A client that reads only what a step needs, and never closes its side unless it is told to. */
+export class HostileClient {
+  /** Carries the protocol: `tcp`, or TLS over it. */
+  socket: Socket
+  readonly tcp: Socket
+  mayStay = false
+
+  constructor(port: number) {
+    this.tcp = connect({ port, host: '127.0.0.1', noDelay: true, allowHalfOpen: true })
+    this.socket = this.tcp.on('error', () => {})
+  }
+
+  /** Waits for an event of the socket, or its end. */
+  event(name: string): Promise<void> {
+    return new Promise(resolve => {
+      if (this.socket.destroyed) resolve()
+      else this.socket.once(name, resolve).once('end', resolve).once('close', resolve)
+    })
+  }
+
+  startTls(): Promise<void> {
+    // Node crashes at the reset of a socket whose handle a TLS client has taken over.
+    const { tcp } = this
+    const socket = new Duplex({
+      read: () => tcp.resume(),
+      write: (bytes, _, done) => tcp.write(bytes, () => done()),
+      final: done => tcp.end(done)
+    })
+    tcp.on('data', bytes => socket.push(bytes) || tcp.pause()).on('end', () => socket.push(null))
+    tcp.on('close', () => socket.destroy())
+    socket.on('close', () => tcp.destroy())
+    const options = { socket, rejectUnauthorized: false, allowHalfOpen: true }
+    this.socket = connectTls(options).on('error', () => {})
+    return this.event('secureConnect')
+  }
+
+  /** The first frame from the listener, which has this kind. */
+  async receive<K extends KindName>(_kind: K): Promise<Packet<K>> {
+    await this.event('readable')
+    const bytes: Buffer = this.socket.read()
+    return decodeFrame(bytes, 0, bytes.length).packet as Packet<K>
+  }
+
+  /** Sends the bytes again and again until the connection is closed. */
+  repeat(bytes: Bytes): void {
+    const timer = setInterval(() => this.socket.write(bytes), 50).unref()
+    this.socket.once('close', () => clearInterval(timer))
+  }
+
+  /** @param share of the bytes of the step that is sent, at least one byte. */
+  async perform(step: Step, share = 1): Promise<void> {
+    if (typeof step === 'object' && 'signsIn' in step) {
+      this.mayStay = share === 1 || typeof step.signsIn === 'function'
+      return this.perform(step.signsIn, share)
+    }
+    const result = typeof step === 'function' ? await step(this) : step
+    if (typeof result !== 'string' && !Buffer.isBuffer(result)) return
+    const bytes = Buffer.from(result)
+    this.socket.write(bytes.subarray(0, Math.max(1, Math.floor(bytes.length * share))))
+  }
+
+  /** A listener in this process has then handled what was sent. */
+  async settle(turns = 5): Promise<void> {
+    for (let turn = 0; turn < turns; turn++) await nextTurn()
+  }
+
+  reset(): void {
+    if (!this.tcp.destroyed) this.tcp.resetAndDestroy()
+    this.socket.destroy()
+  }
+}

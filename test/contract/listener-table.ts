@@ -1,0 +1,228 @@
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { type ClientScheme, clientSchemes } from '../../src/base/host-port.ts'
+import { silentLog } from '../../src/base/ports.ts'
+import { Certificate } from '../../src/net/certificate.ts'
+import { dialerHandshake } from '../../src/net/peers/socket-handshake.ts'
+import { startControlServer } from '../../src/operations/control/control-server.ts'
+import { type ControlSource, forEachCall } from '../../src/operations/control/control-source.ts'
+import { WatchResponse } from '../../src/operations/control/gen/ringset/control/v1/control.ts'
+import { packet } from '../../src/protocol/packets/packet.ts'
+import { certificateFiles } from '../support/certificates.ts'
+import { startListener } from '../support/client-listener-harness.ts'
+import { EntryHarness } from '../support/entry-harness.ts'
+import { startNetwork, testSecret } from '../support/peer-network-harness.ts'
+import { helloFor } from '../support/raw-node.ts'
+import { frameOf } from '../support/raw-peer.ts'
+import type { HostileClient, Request, Step } from './hostile-client.ts'
+
+/** A kind of port that must pass `listeners.test.ts`. */
+export interface Listener {
+  readonly name: string
+  /** The file that opens the port. */
+  readonly source: string
+  /** Starts it with short timeouts. @param folder empty, and deleted afterwards. */
+  start(folder: string): Promise<{ readonly port: number; close(): Promise<unknown> }>
+  /** Each kind of request, including those that are refused. */
+  readonly requests: Readonly<Record<string, Request>>
+}
+
+/** Files that look as if they opened a port, and why the contract does not apply. */
+export const exemptSources: Readonly<Record<string, string>> = {
+  'src/net/address.ts': 'opens the ports of others',
+  'src/net/clients/http-server.ts': 'the users of `HttpServer` are in the table',
+  'src/net/transports/web-socket-acceptor.ts': 'has no port; the gateway passes connections to it',
+  'src/operations/doctor/port-checks.ts': 'only tests whether a port is free',
+  'src/operations/launch/free-ports.ts': 'only tests whether a port is free',
+  'src/operations/launch/used-ports.ts': 'only tests whether a port is free',
+  'src/sdk/client/node/file-lock.ts': 'a Unix socket that reads nothing and closes at once'
+}
+
+const timeoutMs = 500
+const garbage = 'no protocol begins like this\r\n\r\n'
+const ping = frameOf(packet('LINK_PING', {}))
+const connect = frameOf(
+  packet('CONNECT', { token: 't', deviceId: 'd', class: 'mobile', sdkVersion: '1', connSeq: 1 })
+)
+
+export const tlsHandshake: Step = client => client.startTls()
+
+/** The same requests after a TLS handshake, and faults in the handshake. */
+function overTls(requests: Listener['requests']): Listener['requests'] {
+  const secured = Object.entries(requests).map(([name, steps]) => [name, [tlsHandshake, ...steps]])
+  return {
+    ...Object.fromEntries(secured),
+    'no TLS': [garbage],
+    'an invalid TLS record': [tlsHandshake, client => client.tcp.write(garbage)],
+    'half a TLS record': [Buffer.from([0x16, 3, 1, 2, 0, 1, 0])]
+  }
+}
+
+function http(line: string, headers: readonly string[] = []): string {
+  return [`${line} HTTP/1.1`, 'host: 127.0.0.1', ...headers, '', ''].join('\r\n')
+}
+
+function upgrade(...headers: string[]): string {
+  const key = `sec-websocket-key: ${'A'.repeat(22)}==`
+  const usual = ['connection: upgrade', 'upgrade: websocket', 'sec-websocket-version: 13', key]
+  return http('GET /', [...usual, ...headers])
+}
+
+/** A WebSocket frame with a mask of zeros. @param payload at most 125 bytes. */
+function webSocketFrame(opcode: number, payload: Buffer = Buffer.alloc(0)): Buffer {
+  return Buffer.concat([Buffer.from([0x80 | opcode, 0x80 | payload.length, 0, 0, 0, 0]), payload])
+}
+
+/** What every port that speaks HTTP may receive. */
+const httpRequests: Listener['requests'] = {
+  garbage: [garbage],
+  'an unknown path': [http('GET /none'), '\r\n'],
+  'empty lines without end': [http('GET /none'), client => client.repeat('\r\n')],
+  'a tunnel': [http('CONNECT example.com:443')],
+  'an upgrade to another protocol': [http('GET /', ['connection: upgrade', 'upgrade: h2c'])],
+  'an upgrade from a foreign page': [upgrade('origin: https://evil.example')],
+  'an unknown expectation': [http('GET /', ['expect: more'])],
+  'a large head': [http('GET /', [`cookie: ${'x'.repeat(20_000)}`])]
+}
+
+const tcpRequests: Listener['requests'] = {
+  garbage: [garbage],
+  'a packet before CONNECT': [ping],
+  'a session': [{ signsIn: connect }, ping, garbage]
+}
+
+const webSocketRequests: Listener['requests'] = {
+  ...httpRequests,
+  'an upgrade behind another request': [http('GET /') + upgrade()],
+  'a text message': [upgrade(), webSocketFrame(1, Buffer.from('text'))],
+  'an invalid frame': [upgrade(), garbage],
+  'a closing handshake': [upgrade(), webSocketFrame(9), webSocketFrame(8)],
+  'a session': [upgrade(), { signsIn: webSocketFrame(2, connect) }, webSocketFrame(2, ping)]
+}
+
+function gateway(scheme: ClientScheme): Listener {
+  const requests = scheme === 'ws' || scheme === 'wss' ? webSocketRequests : tcpRequests
+  return {
+    name: `gateway (${scheme})`,
+    source: 'src/net/clients/client-listener.ts',
+    start: async () => {
+      const limits = { greetingTimeoutMs: timeoutMs, closingMs: 100 }
+      const { listener, ports } = await startListener({ limits })
+      return { port: ports[scheme], close: () => listener.stop() }
+    },
+    requests: scheme === 'tls' || scheme === 'wss' ? overTls(requests) : requests
+  }
+}
+
+const json = 'content-type: application/json'
+const entryRequests: Listener['requests'] = {
+  ...httpRequests,
+  'a sign-in': [http('POST /v1/login', [json, 'content-length: 14']), '{"user":"ann"}'],
+  'a body in chunks': [http('POST /v1/login', [json, 'transfer-encoding: chunked']), '1\r\n{\r\n'],
+  'a large body': [http('POST /v1/login', [json, 'content-length: 1000000']), 'x'.repeat(20_000)],
+  'a file that is not read': [http('GET /assets/large.js')],
+  'pipelined files': [http('GET /assets/large.js').repeat(4)],
+  'too many pipelined files': [http('GET /assets/large.js').repeat(300)]
+}
+
+function entryPoint(scheme: 'http' | 'https'): Listener {
+  return {
+    name: `entry point (${scheme})`,
+    source: 'src/services/entry/entry-server.ts',
+    start: async folder => {
+      mkdirSync(join(folder, 'assets'))
+      writeFileSync(join(folder, 'index.html'), '<!doctype html>')
+      // More than the buffers of a connection hold.
+      writeFileSync(join(folder, 'assets', 'large.js'), Buffer.alloc(8 * 2 ** 20))
+      const entry = new EntryHarness()
+      const timeouts = { requestMs: timeoutMs, idleMs: timeoutMs, responseMs: timeoutMs }
+      entry.limits = { ...entry.limits, ...timeouts, connections: 10_000 }
+      const certificate =
+        scheme === 'https' ? new Certificate(certificateFiles('first'), silentLog) : undefined
+      const url = await entry.start({ signIn: 'demo' }, folder, certificate)
+      return { port: Number(new URL(url).port), close: () => entry.close() }
+    },
+    requests: scheme === 'https' ? overTls(entryRequests) : entryRequests
+  }
+}
+
+function hello(secret: Buffer): Step {
+  return async client => {
+    const { nonce } = (await client.receive('CHALLENGE')).payload
+    return helloFor(client.socket, nonce, { secret, purpose: 'logic-client' })
+  }
+}
+
+const peerPort: Listener = {
+  name: 'peer port',
+  source: 'src/net/peers/peer-network.ts',
+  start: async () => {
+    const limits = { handshakeTimeoutMs: timeoutMs, linkTimeoutMs: timeoutMs }
+    const { network, address } = await startNetwork({ nodeId: 'n1', limits })
+    return { port: Number(address.split(':')[1]), close: () => network.close() }
+  },
+  requests: {
+    garbage: [garbage],
+    'a wrong secret': [hello(Buffer.from('wrong'))],
+    'a link': [hello(testSecret), ping, garbage]
+  }
+}
+
+function http2Frame(type: number, flags: number, stream: number, payload: Buffer): Buffer {
+  const head = Buffer.from([0, 0, 0, type, flags, 0, 0, 0, stream])
+  head.writeUIntBE(payload.length, 0, 3)
+  return Buffer.concat([head, payload])
+}
+
+/** The steps of a gRPC call with an empty request. */
+function grpcCall(method: string): Step[] {
+  const headers = Object.entries({
+    ':method': 'POST',
+    ':scheme': 'http',
+    ':authority': 'n1',
+    ':path': `/ringset.control.v1.NodeControl/${method}`,
+    'content-type': 'application/grpc'
+  })
+  // Literal fields without compression: RFC 7541, section 6.2.2.
+  const text = (value: string) => String.fromCharCode(value.length) + value
+  const block = headers.map(([name, value]) => `\0${text(name)}${text(value)}`).join('')
+  return [
+    'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n',
+    http2Frame(4, 0, 0, Buffer.alloc(0)),
+    http2Frame(1, 4, 1, Buffer.from(block)),
+    http2Frame(0, 1, 1, Buffer.alloc(5))
+  ]
+}
+
+function controlHandshake({ socket }: HostileClient): Promise<void> {
+  const dialed = { address: `127.0.0.1:${socket.remotePort}`, nodeId: 'n1', tunnel: false }
+  return dialerHandshake(socket, testSecret, dialed, performance.now())
+}
+
+const controlSignIn: Step = { signsIn: controlHandshake }
+
+const controlPort: Listener = {
+  name: 'control port',
+  source: 'src/operations/control/control-server.ts',
+  start: () => {
+    const calls = forEachCall(() => () => Promise.reject(new Error('refused')))
+    const source = { ...calls, sight: () => WatchResponse.fromPartial({}) } as ControlSource
+    const identity = { nodeId: 'n1', credential: testSecret.toString() }
+    return startControlServer({ host: '127.0.0.1', port: 0, ...identity, source, log: silentLog })
+  },
+  requests: {
+    garbage: [garbage],
+    'a handshake for another port': [hello(testSecret)],
+    'garbage after the handshake': [controlSignIn, garbage],
+    'a call': [controlSignIn, ...grpcCall('Status')],
+    'a stream': [controlSignIn, ...grpcCall('Watch')]
+  }
+}
+
+export const listeners: readonly Listener[] = [
+  ...clientSchemes.map(gateway),
+  entryPoint('http'),
+  entryPoint('https'),
+  peerPort,
+  controlPort
+]
