@@ -1,101 +1,167 @@
-import { Argument, type Command, Option } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import { grouped } from '../../../src/base/counted.ts'
-import type { BenchReport, BenchRun } from '../../../src/verify/bench/bench.ts'
+import type { BenchOptions, BenchReport, BenchRun } from '../../../src/verify/bench/bench.ts'
+import { closeBenchClusters } from '../../../src/verify/bench/bench-cluster.ts'
+import { benchIdle } from '../../../src/verify/bench/idle-bench.ts'
+import {
+  benchMessages,
+  benchPopulation,
+  type Phase,
+  type PopulationOptions,
+  phaseNames
+} from '../../../src/verify/bench/messages-bench.ts'
+import { benchRouter } from '../../../src/verify/bench/router-bench.ts'
 import { exitCodes } from '../../failure.ts'
 import { type JsonOptions, seconds, wholeNumber, withExample, withJson } from '../../options.ts'
 import { note, paint, print, printJson, tableLines } from '../../output/terminal.ts'
 import { StopSignals } from '../../stop-signals.ts'
 
-type BenchCommandOptions = JsonOptions & {
-  readonly seconds: number
+interface PopulationFlags extends Omit<PopulationOptions, 'shape'> {
   readonly users: number
-  readonly single: boolean
-  readonly transport: 'tcp' | 'ws'
+  readonly conversations: number | undefined
+  readonly conversationsEach: number | undefined
+  readonly online: number
 }
 
-const suites = ['router', 'messages', 'idle'] as const
-type Suite = (typeof suites)[number]
+/** A generator has one port of its machine for each connection. */
+const onlineMax = 25_000
 
 export function configureBench(command: Command): void {
-  command
-    .description(
-      'Starts a temporary cluster on this machine and measures it.\n\n' +
-        '  router    committed appends to one group of three replicas, 1, 8, 64 and 512 in flight\n' +
-        '  messages  messages between users of two sets: throughput, and latency at a fixed rate\n' +
-        '  idle      memory per idle connection'
-    )
-    .addArgument(new Argument('<suite>', 'what to measure').choices(suites))
+  command.description('Starts a temporary cluster on this machine and measures it.')
+  const router = addSuite(command, 'router', benchRouter).description(
+    'Measures committed appends to one group of three replicas, with 1, 8, 64 and 512 in flight.'
+  )
+  withExample(router, 'ringset bench router')
+  const messages = addSuite(command, 'messages', benchMessages)
+    .description('Measures messages between users: throughput, and latency at a fixed rate.')
+    .addOption(layoutOption('local'))
+    .option('--users <count>', 'number of users', wholeNumber(3, onlineMax), 500)
+    .option('--cached', '5,000 conversations, which fit into the caches, instead of 125,000', false)
+  withExample(messages, 'ringset bench messages', 'ringset bench messages --layout single --cached')
+  configurePopulation(addSuite(command, 'population', population))
+  const idle = addSuite(command, 'idle', benchIdle)
+    .description('Measures the memory of an idle connection.')
+    .option('--users <count>', 'number of users', wholeNumber(2, onlineMax), 500)
     .addOption(
-      new Option('--seconds <seconds>', 'duration of each measurement')
-        .argParser(seconds)
-        .default(10)
-    )
-    .addOption(
-      new Option('--users <count>', 'number of users, for messages and idle')
-        .argParser(wholeNumber(2, 20_000))
-        .default(500)
-    )
-    .option('--single', 'for messages: one process with all roles instead of nine processes', false)
-    .addOption(
-      new Option('--transport <name>', 'for idle: how the users connect')
+      new Option('--transport <name>', 'how the users connect')
         .choices(['tcp', 'ws'])
         .default('tcp')
     )
-  withExample(
-    withJson(command),
-    'ringset bench router',
-    'ringset bench messages --seconds 20 --users 2000 --json',
-    'ringset bench messages --single'
-  )
-  command.action(bench)
+  withExample(idle, 'ringset bench idle --users 3000 --transport ws')
 }
 
-async function bench(suite: Suite, options: BenchCommandOptions): Promise<void> {
+function configurePopulation(command: Command): void {
+  const each = 'instead of a skewed population: conversations of each user who is online'
+  const phases = 'phases in their order, each with an optional duration, such as silence:60,steady'
+  command
+    .summary('Measures a realistic population: silence, load, overload, reconnects and failures.')
+    .description(
+      'Creates users and conversations, signs some of the users in, and measures these phases:\n\n' +
+        '  silence        only heartbeats\n' +
+        '  saturation     as many messages as the cluster carries\n' +
+        '  steady         messages at a fixed rate\n' +
+        '  reconnect      all devices lose their connections at once\n' +
+        '  leader-change  each set changes its leader, with messages at a fixed rate\n' +
+        '  restart        the node of a leader is killed and started again\n' +
+        '  overload       messages at a multiple of saturation'
+    )
+    .addOption(layoutOption('single'))
+    .option('--users <count>', 'number of users', wholeNumber(3, 10_000_000), 10_000)
+    .option(
+      '--conversations <count>',
+      'number of conversations; few users have very many (default: 10 times the users)',
+      wholeNumber(0, 100_000_000)
+    )
+    .addOption(
+      new Option('--conversations-each <count>', each)
+        .argParser(wholeNumber(0, 20_000))
+        .conflicts(['users', 'conversations'])
+    )
+    .option('--online <count>', 'number of users online', wholeNumber(1, onlineMax), 1_000)
+    .option('--data <dir>', 'keep the data in this folder, and use it again in later runs')
+    .addOption(
+      new Option('--phases <list>', phases).argParser(phaseList).default(
+        phaseNames.map(name => ({ name })),
+        'all'
+      )
+    )
+    .option(
+      '--heartbeat <seconds>',
+      'fixed interval of heartbeats (default: from 30 s up)',
+      seconds
+    )
+    .option('--settle <seconds>', 'wait before silence, until receipts are stored', seconds, 35)
+    .option('--rate <count>', 'messages per second at the fixed rate', wholeNumber(1, 1e6), 500)
+    .option('--in-flight <count>', 'unfinished messages in saturation', wholeNumber(1, 1e5), 512)
+    .option('--overload <factor>', 'multiple of saturation in overload', wholeNumber(1, 100), 5)
+    .option('--timeout <seconds>', 'time for an acknowledgement in overload', seconds, 2)
+  withExample(
+    command,
+    'ringset bench population',
+    'ringset bench population --online 1500 --conversations-each 200 --heartbeat 10 --phases silence:20',
+    'ringset bench population --users 200000 --online 15000 --data large --phases steady,restart'
+  )
+}
+
+function population(flags: PopulationFlags): Promise<BenchReport> {
+  const { users, conversations = 10 * users, conversationsEach, online } = flags
+  const size = conversationsEach === undefined ? { users, conversations } : { conversationsEach }
+  return benchPopulation({ ...flags, shape: { ...size, online } })
+}
+
+function layoutOption(initial: string): Option {
+  const about =
+    'name of a file in cluster-configs, or path of a configuration to run on this machine'
+  return new Option('--layout <name>', about).default(initial)
+}
+
+function phaseList(text: string): Phase[] {
+  return text.split(',').map(item => {
+    const [given, duration] = item.split(':')
+    const name = phaseNames.find(one => one === given)
+    if (name === undefined) throw new InvalidArgumentError(`Phases are ${phaseNames.join(', ')}.`)
+    return { name, seconds: duration === undefined ? undefined : seconds(duration) }
+  })
+}
+
+type Suite<Options> = (options: Options) => Promise<BenchReport>
+
+function addSuite<O extends BenchOptions>(parent: Command, name: string, suite: Suite<O>): Command {
+  return withJson(parent.command(name))
+    .option('--seconds <seconds>', 'duration of each measurement', seconds, 10)
+    .action((options: O & JsonOptions) => bench(suite, options))
+}
+
+async function bench<O extends BenchOptions>(
+  suite: Suite<O>,
+  options: O & JsonOptions
+): Promise<void> {
   const startedMs = performance.now()
   const onProgress = (text: string): void => {
     const at = `${Math.round((performance.now() - startedMs) / 1_000)} s`.padStart(6)
     note(paint(`${at}  ${text}`, 'dim', process.stderr.isTTY === true))
   }
+  let stopping: Promise<void> | undefined
   const signals = new StopSignals()
   signals.stop.addEventListener('abort', () => {
     note('stopping')
-    void interrupt().finally(() => process.exit(exitCodes.unreachable))
+    stopping = closeBenchClusters().finally(() => process.exit(exitCodes.unreachable))
   })
   signals.hurry.addEventListener('abort', () => process.exit(exitCodes.unreachable))
-  const report = await run(suite, { ...options, onProgress }).finally(() => signals.release())
+  const report = await suite({ ...options, onProgress }).finally(async () => {
+    // A stopped cluster causes errors, which are not shown.
+    await stopping
+    signals.release()
+  })
   if (options.json) printJson(toJson(report))
   else printReport(report)
 }
 
-async function interrupt(): Promise<void> {
-  await (await import('../../../src/verify/bench/bench-cluster.ts')).closeBenchClusters()
-}
-
-async function run(
-  suite: Suite,
-  options: BenchCommandOptions & { onProgress(text: string): void }
-): Promise<BenchReport> {
-  switch (suite) {
-    case 'router':
-      return (await import('../../../src/verify/bench/router-bench.ts')).benchRouter(options)
-    case 'messages':
-      return (await import('../../../src/verify/bench/messages-bench.ts')).benchMessages(options)
-    case 'idle':
-      return (await import('../../../src/verify/bench/idle-bench.ts')).benchIdle(options)
-  }
-}
-
-function toJson({ suite, acked, runs, environment }: BenchReport): unknown {
-  return {
-    suite,
-    acked,
-    results: runs.flatMap(({ rows, usage, driverCpuPercent, facts }) =>
-      rows.length === 0
-        ? [{ name: suite, ...facts }]
-        : rows.map((row, i) => (i === 0 ? { ...row, usage, driverCpuPercent, ...facts } : row))
-    ),
-    environment
-  }
+function toJson({ runs, ...report }: BenchReport): unknown {
+  const results = runs.map(({ name, rows: [whole, ...parts], facts, usage }) => {
+    return { ...whole, name, ...facts, parts, usage }
+  })
+  return { ...report, results }
 }
 
 function printReport({ suite, acked, runs, environment }: BenchReport): void {
@@ -105,7 +171,9 @@ function printReport({ suite, acked, runs, environment }: BenchReport): void {
   print(`on: ringset ${ringset}, Node ${node}, ${cores} × ${cpu}, ${memoryGiB} GiB, ${system}`)
   print('the load generator and all processes share this machine')
   print()
-  const rows = runs.flatMap(({ rows }) => rows)
+  const rows = runs.flatMap(({ rows }) =>
+    rows.map((row, i) => (i === 0 ? row : { ...row, name: `  ${row.name}` }))
+  )
   if (rows.length > 0) {
     const head = ['', 'per second', 'p50 ms', 'p99 ms', 'p99.9 ms', 'max ms', 'failed']
     const cells = rows.map(row => [
@@ -122,17 +190,20 @@ function printReport({ suite, acked, runs, environment }: BenchReport): void {
   for (const run of runs) printUsage(run)
 }
 
-function printUsage({ rows, usage, driverCpuPercent, facts }: BenchRun): void {
+function printUsage({ name, usage, facts }: BenchRun): void {
   print()
-  if (rows[0] !== undefined) print(paint(rows[0].name.trim(), 'bold'))
-  for (const [name, value] of Object.entries(facts ?? {})) print(`  ${words(name)}: ${value}`)
-  for (const { roles, processes, cpuPercent, rssMiB } of usage?.usage ?? []) {
-    const cpu = `${Math.round(cpuPercent)} % of a core`
-    print(`  ${processes} × ${roles}: ${cpu}, ${Math.round(rssMiB)} MiB`)
+  print(paint(name, 'bold'))
+  for (const [fact, value] of Object.entries(facts)) {
+    print(`  ${words(fact)}: ${typeof value === 'number' ? value.toLocaleString('en-US') : value}`)
   }
-  if (driverCpuPercent !== undefined) {
-    print(`  load generator: ${Math.round(driverCpuPercent)} % of a core`)
+  if (usage === undefined) return
+  const line = (what: string, cpuPercent: number, rssMiB: number): void =>
+    print(`  ${what}: ${cpuPercent.toFixed(1)} % of a core, ${grouped(rssMiB)} MiB`)
+  for (const { roles, processes, cpuPercent, rssMiB } of usage.roles) {
+    line(`${processes} × ${roles}`, cpuPercent, rssMiB)
   }
+  print(`  busiest second of the cluster: ${usage.busiestSecondCpuPercent.toFixed(1)} % of a core`)
+  line('load generator', usage.generatorCpuPercent, usage.generatorRssMiB)
 }
 
 function ms(value: number): string {

@@ -1,25 +1,47 @@
+import { existsSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { RingsetError } from '../../base/errors.ts'
+import { loadConfig } from '../../config/config.ts'
+import { portsOf } from '../../config/node-ports.ts'
+import { packagePath } from '../../config/package-path.ts'
 import type { ClusterConfigInput } from '../../config/schema/schema.ts'
 import { readSecrets } from '../../config/secrets.ts'
 import { freePorts } from '../../operations/launch/free-ports.ts'
 import { startCluster } from '../../operations/launch/launch.ts'
 import type { RunningCluster } from '../../operations/launch/running-cluster.ts'
 import { wholeClusterConfig } from '../../operations/launch/whole-cluster.ts'
+import { LogicClient } from '../../sdk/backend/logic-client.ts'
 
 type NodeInput = ClusterConfigInput['nodes'][number]
 type RoleInput = NodeInput['roles'][number]
 
-/**
- * A temporary cluster on free loopback ports. `close` stops its processes and deletes its folder.
- */
+/** A cluster on free loopback ports. */
 export interface BenchCluster {
   readonly cluster: RunningCluster
   readonly secret: Buffer
   readonly config: ClusterConfigInput
+  isClosing(): boolean
+  /** Stops the processes, and deletes the data folder if it is a temporary one. */
   close(): Promise<void>
+}
+
+export interface LayoutOptions {
+  /** The name of a file in cluster-configs, or the path of a configuration file. */
+  readonly layout: string
+  /** A data folder that is kept. Default: a temporary one. */
+  readonly data?: string | undefined
+  /** Fixed interval of the heartbeats of clients, in seconds. Default: that of the layout. */
+  readonly heartbeat?: number | undefined
+}
+
+/** All clients have one address, and few users produce the load of many. */
+const generatorLimits = {
+  sendBytesPerSecondPerUser: 0,
+  readBytesPerSecondPerUser: 0,
+  connectionsPerAddress: 1_000_000,
+  connectionsPerSecondPerAddress: 100_000
 }
 
 /**
@@ -43,17 +65,41 @@ export async function routersOnly(): Promise<BenchCluster> {
   return startBenchCluster({ cluster: { name: 'bench' }, sets: [{ id: 's1' }], nodes })
 }
 
-/** All roles in one process without replication, as in cluster-configs/single.yaml. */
-export async function singleProcess(): Promise<BenchCluster> {
-  const [peerPort, controlPort, tcpPort] = (await freePorts(3)) as [number, number, number]
-  const roles: RoleInput[] = [
-    { role: 'arbiter', replica: 1 },
-    { role: 'router', set: 's1', replica: 1 },
-    { role: 'transfer', id: 's1-t1', set: 's1', tcpPort },
-    { role: 'logic', id: 's1-l1', set: 's1' }
-  ]
-  const nodes = [{ id: 'n1', peerPort, controlPort, roles }]
-  return startBenchCluster({ cluster: { name: 'bench' }, sets: [{ id: 's1' }], nodes })
+/**
+ * The cluster of a configuration, but on this machine, without entry points and without TLS. Throws
+ * CONFIG_INVALID, and WRONG_CLUSTER if the data folder belongs to a real cluster.
+ */
+export async function startLayout(options: LayoutOptions): Promise<BenchCluster> {
+  const { layout, data, heartbeat } = options
+  const included = packagePath('cluster-configs', `${layout}.yaml`)
+  const {
+    entry: _entry,
+    tls: _tls,
+    ...given
+  } = loadConfig(existsSync(included) ? included : layout)
+  const ports = await freePorts(given.nodes.flatMap(portsOf).length)
+  const nodes = given.nodes.map(({ host: _, ...node }): NodeInput => {
+    const roles = node.roles.flatMap((role): RoleInput[] => {
+      if (role.role !== 'transfer') return role.role === 'entry' ? [] : [role]
+      const { id, set, weight } = role
+      return [{ role: 'transfer', id, set, weight, tcpPort: ports.pop()! }]
+    })
+    return { ...node, peerPort: ports.pop()!, controlPort: ports.pop()!, roles }
+  })
+  const presence = { ...given.presence }
+  if (heartbeat !== undefined) {
+    presence.heartbeatMinMs = Math.round(heartbeat * 1_000)
+    presence.heartbeatMaxMs = presence.heartbeatMinMs
+  }
+  const cluster = { ...given.cluster, name: 'bench' }
+  const config = { ...given, cluster, presence, nodes: nodes.filter(node => node.roles.length > 0) }
+  return startBenchCluster(config, data)
+}
+
+/** @param deadlineMs of each call. */
+export function logicClientOf({ config, secret }: BenchCluster, deadlineMs = 10_000): LogicClient {
+  const addresses = config.nodes.map(({ peerPort }) => `127.0.0.1:${peerPort}`)
+  return new LogicClient({ addresses, secret, deadlineMs })
 }
 
 /**
@@ -73,26 +119,35 @@ export async function closeBenchClusters(): Promise<void> {
   await Promise.all(started.map(one => one.then(({ close }) => close()).catch(() => {})))
 }
 
-function startBenchCluster(config: ClusterConfigInput): Promise<BenchCluster> {
-  const starting = start(config)
+function startBenchCluster(config: ClusterConfigInput, kept?: string): Promise<BenchCluster> {
+  const starting = start({ ...config, limits: { ...config.limits, ...generatorLimits } }, kept)
   started.push(starting)
   return starting
 }
 
-async function start(config: ClusterConfigInput): Promise<BenchCluster> {
+async function start(config: ClusterConfigInput, kept: string | undefined): Promise<BenchCluster> {
   const { signal } = interrupted
-  const directory = await mkdtemp(join(tmpdir(), 'ringset-bench-'))
+  const directory = kept ?? (await mkdtemp(join(tmpdir(), 'ringset-bench-')))
+  const removeFolder = async (): Promise<void> => {
+    if (kept === undefined) await rm(directory, { recursive: true, force: true })
+  }
   try {
     if (signal.aborted) throw new RingsetError('CANCELLED', 'stopped')
     const cluster = await startCluster({ config, dataDirectory: directory, signal })
-    const close = async (): Promise<void> => {
+    const stop = async (): Promise<void> => {
       await cluster.stopAll({ timeoutMs: 5_000 })
       cluster.close()
-      await rm(directory, { recursive: true, force: true })
+      await removeFolder()
     }
-    return { cluster, config, secret: readSecrets(directory).secret, close }
+    let closing: Promise<void> | undefined
+    const close = (): Promise<void> => {
+      closing ??= stop()
+      return closing
+    }
+    const { secret } = readSecrets(directory)
+    return { cluster, config, secret, close, isClosing: () => closing !== undefined }
   } catch (error) {
-    await rm(directory, { recursive: true, force: true })
+    await removeFolder()
     throw error
   }
 }

@@ -1,6 +1,9 @@
-import type { BenchEnvironment } from './environment.ts'
+import { arch, cpus, platform, release, totalmem } from 'node:os'
+import { version } from '../../base/version.ts'
+import type { ClusterControl } from '../../operations/control/cluster-control.ts'
 import type { LatencySummary } from './latency.ts'
-import type { WindowUsage } from './role-usage.ts'
+import type { LoadPlan, LoadResult } from './load.ts'
+import { type Usage, UsageMeter } from './usage.ts'
 
 export interface BenchRow extends LatencySummary {
   readonly name: string
@@ -8,13 +11,13 @@ export interface BenchRow extends LatencySummary {
   readonly failed: number
 }
 
-/** Rows that were measured in one period, and the resources that the processes used in it. */
+/** The results of one measured period. */
 export interface BenchRun {
+  readonly name: string
+  /** The whole operation, then its parts. */
   readonly rows: readonly BenchRow[]
-  readonly usage?: WindowUsage
-  /** Processor time of the load generator, percent of one core. */
-  readonly driverCpuPercent?: number
-  readonly facts?: Readonly<Record<string, string | number>>
+  readonly usage?: Usage
+  readonly facts: Readonly<Record<string, string | number>>
 }
 
 export interface BenchReport {
@@ -28,4 +31,67 @@ export interface BenchReport {
 export interface BenchOptions {
   readonly seconds: number
   readonly onProgress: (text: string) => void
+}
+
+/**
+ * The machine and versions of a measurement. Printed with every result, because results are only
+ * comparable on the same environment.
+ */
+interface BenchEnvironment {
+  readonly node: string
+  readonly ringset: string
+  readonly cpu: string
+  readonly cores: number
+  readonly memoryGiB: number
+  readonly system: string
+  readonly at: string
+}
+
+export function describeEnvironment(): BenchEnvironment {
+  const processors = cpus()
+  return {
+    node: process.version,
+    ringset: version,
+    cpu: processors[0]?.model.trim() ?? 'unknown',
+    cores: processors.length,
+    memoryGiB: Math.round(totalmem() / 2 ** 30),
+    system: `${platform()} ${release()} ${arch()}`,
+    at: new Date().toISOString()
+  }
+}
+
+/** A load that calls `onWindow` at the edges of its measured period. */
+export type Load = (plan: Required<Pick<LoadPlan, 'onWindow'>>) => Promise<LoadResult>
+
+/** Runs a load, and measures the resources that it uses. */
+export async function measured(
+  name: string,
+  control: ClusterControl,
+  load: Load
+): Promise<Required<BenchRun>> {
+  let meter!: UsageMeter
+  let usage!: Usage
+  const { errors, startedPerSecond, ...figures } = await load({
+    onWindow: async edge => {
+      if (edge === 'start') meter = await UsageMeter.start(control)
+      else usage = await meter.stop()
+    }
+  })
+  const facts = {
+    startedPerSecond: Math.round(startedPerSecond),
+    cpuMicrosPerOperation: cpuMicrosEach(usage, figures.count),
+    syncsPerOperation: rounded(usage.syncs / Math.max(1, figures.count)),
+    newTerms: usage.terms,
+    ...errors
+  }
+  return { name, rows: [{ name, ...figures }], usage, facts }
+}
+
+/** The processor time of the cluster, divided among `count` operations. */
+export function cpuMicrosEach({ cpuPercent, seconds }: Usage, count: number): number {
+  return count === 0 ? 0 : Math.round((cpuPercent * 10_000 * seconds) / count)
+}
+
+export function rounded(value: number): number {
+  return Math.round(value * 1_000) / 1_000
 }

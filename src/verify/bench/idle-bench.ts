@@ -1,7 +1,7 @@
-import type { BenchOptions, BenchReport } from './bench.ts'
+import { type BenchOptions, type BenchReport, describeEnvironment } from './bench.ts'
 import { type BenchCluster, wholeCluster } from './bench-cluster.ts'
-import { describeEnvironment } from './environment.ts'
-import { type BenchTransport, People } from './people.ts'
+import { ConversationGraph } from './conversation-graph.ts'
+import { type BenchTransport, OnlineUsers } from './online-users.ts'
 
 export interface IdleOptions extends BenchOptions {
   readonly users: number
@@ -13,17 +13,11 @@ export async function benchIdle(options: IdleOptions): Promise<BenchReport> {
   const { seconds, users, transport, onProgress } = options
   onProgress('starting a one-set cluster of six processes')
   const own = await wholeCluster(['s1'])
-  let people: People | undefined
+  const graph = new ConversationGraph({ online: users, conversationsEach: 0 })
+  const online = new OnlineUsers(own, graph, transport)
   try {
     const emptyBytes = await settledBytes(own, seconds)
-    const shownEvery = Math.ceil(users / 10)
-    let shown = 0
-    const onConnected = (connected: number): void => {
-      if (connected < shown + shownEvery) return
-      shown = connected
-      onProgress(`${connected} users online`)
-    }
-    people = await People.connect(own, users, onConnected, transport)
+    await online.signIn(done => onProgress(`${done} users online`))
     onProgress('waiting until memory use is stable')
     const fullBytes = await settledBytes(own, seconds)
     return {
@@ -32,6 +26,7 @@ export async function benchIdle(options: IdleOptions): Promise<BenchReport> {
         'connected, authenticated, registered with the router; resident memory of the gateway processes (without kernel buffers)',
       runs: [
         {
+          name: 'idle',
           rows: [],
           facts: {
             transport,
@@ -45,7 +40,7 @@ export async function benchIdle(options: IdleOptions): Promise<BenchReport> {
       environment: describeEnvironment()
     }
   } finally {
-    await people?.close()
+    online.close()
     await own.close()
   }
 }

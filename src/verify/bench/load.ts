@@ -1,3 +1,4 @@
+import { RingsetError } from '../../base/errors.ts'
 import { LatencyRecorder, type LatencySummary } from './latency.ts'
 
 /**
@@ -9,9 +10,15 @@ export type Operation = (n: number, worker: number, startedMs: number) => Promis
 
 export interface LoadResult extends LatencySummary {
   readonly perSecond: number
-  readonly seconds: number
+  /** Below the rate of an open loop if the generator is the limit. */
+  readonly startedPerSecond: number
   readonly failed: number
+  /** Number of failed operations by error code. */
+  readonly errors: Readonly<Record<string, number>>
 }
+
+/** An open loop that is behind its schedule reads its sockets after this number of operations. */
+const startsPerTurn = 2_000
 
 export interface LoadPlan {
   readonly warmupSeconds: number
@@ -58,11 +65,12 @@ export async function openLoop(
   const running = new Set<Promise<void>>()
   const pump = (): void => {
     if (window.over) return
-    for (let dueMs = startMs + next * intervalMs; dueMs <= performance.now(); ) {
+    const due = Math.min((performance.now() - startMs) / intervalMs, next + startsPerTurn)
+    while (next <= due) {
+      const dueMs = startMs + next * intervalMs
       const done = window.observe(operation(next++, 0, dueMs), dueMs)
       running.add(done)
       void done.then(() => running.delete(done))
-      dueMs = startMs + next * intervalMs
     }
     setTimeout(pump, 1)
   }
@@ -77,7 +85,8 @@ class Window {
   readonly #plan: LoadPlan
   readonly #latencies = new LatencyRecorder()
   #measuring = false
-  #failed = 0
+  #started = 0
+  readonly #errors: Record<string, number> = {}
   over = false
 
   constructor(plan: LoadPlan) {
@@ -85,11 +94,13 @@ class Window {
   }
 
   async observe(done: Promise<unknown>, startedMs: number): Promise<void> {
+    if (this.#measuring) this.#started++
     try {
       await done
       if (this.#measuring) this.#latencies.record(performance.now() - startedMs)
-    } catch {
-      if (this.#measuring) this.#failed += 1
+    } catch (error) {
+      const code = error instanceof RingsetError ? error.code : 'INTERNAL'
+      if (this.#measuring) this.#errors[code] = (this.#errors[code] ?? 0) + 1
     }
   }
 
@@ -108,12 +119,13 @@ class Window {
     return {
       ...summary,
       perSecond: summary.count / tookSeconds,
-      seconds: tookSeconds,
-      failed: this.#failed
+      startedPerSecond: this.#started / tookSeconds,
+      failed: Object.values(this.#errors).reduce((sum, count) => sum + count, 0),
+      errors: this.#errors
     }
   }
 }
 
-function pause(ms: number): Promise<void> {
+export function pause(ms: number): Promise<void> {
   return new Promise(resolve => setTimeout(resolve, ms))
 }

@@ -1,104 +1,105 @@
-import type { BenchOptions, BenchReport, BenchRow, BenchRun } from './bench.ts'
-import { singleProcess, wholeCluster } from './bench-cluster.ts'
-import { describeEnvironment } from './environment.ts'
-import type { LatencyRecorder } from './latency.ts'
-import { closedLoop, type LoadPlan, type LoadResult, openLoop } from './load.ts'
-import { measured } from './measured.ts'
-import { contactsPerUser, People } from './people.ts'
+import { type BenchOptions, type BenchReport, type BenchRun, describeEnvironment } from './bench.ts'
+import { Population, type PopulationSetup } from './population.ts'
 
-const bodyBytes = 128
-/** Time for the just-in-time compilers of all processes. */
-const warmUpSeconds = 8
-const openRates = [1_000]
-const inFlights = [64, 512]
+const acked =
+  'the sender has the msgid (fsynced on a majority of the home set), and the receiver has the message; further rows show each part'
+
+/** Conversations of `bench messages`: more than the caches of the routers hold, or fewer. */
+const workingSets = { large: 125_000, cached: 5_000 }
 
 export interface MessagesOptions extends BenchOptions {
+  readonly layout: string
   readonly users: number
-  /** One process with all roles instead of two sets in nine processes. */
-  readonly single: boolean
+  readonly cached: boolean
 }
 
 /**
- * Chat messages between users in different sets: from the client to the disks of a majority, back
- * as an acknowledgement, and on to the receiver.
+ * Chat messages: from the client to the disks of a majority, back as an acknowledgement, and on to
+ * the receiver.
  */
 export async function benchMessages(options: MessagesOptions): Promise<BenchReport> {
-  const { seconds, users, single, onProgress } = options
-  onProgress(`starting ${single ? 'one process' : 'a two-set cluster of nine processes'}`)
-  const own = await (single ? singleProcess() : wholeCluster(['s1', 's2']))
-  let people: People | undefined
-  try {
-    people = await People.connect(own, users, connected => onProgress(`${connected} users online`))
-    const { control } = own.cluster
-    const warmupSeconds = 2
-    const runs: BenchRun[] = []
-    onProgress('warming up')
-    const body = Buffer.alloc(bodyBytes, 'x')
-    const warm = people
-    await closedLoop((_n, _worker, startedMs) => warm.message(body, startedMs), {
-      inFlight: 256,
-      warmupSeconds: 0,
-      seconds: warmUpSeconds
-    })
-    for (const inFlight of inFlights) {
-      onProgress(`closed loop, ${inFlight} in flight`)
-      runs.push(
-        await run(people, `${inFlight} in flight`, control, (operation, plan) =>
-          closedLoop(operation, { inFlight, warmupSeconds, seconds, ...plan })
-        )
-      )
-    }
-    for (const perSecond of openRates) {
-      onProgress(`open loop, ${perSecond} messages per second`)
-      runs.push(
-        await run(people, `${perSecond}/s offered`, control, (operation, plan) =>
-          openLoop(operation, { perSecond, warmupSeconds, seconds, ...plan })
-        )
-      )
-    }
-    return {
-      suite: 'messages',
-      acked: `the sender has the msgid (fsynced on a majority of the home set), and the receiver has the message; further rows show each part. ${users} users write to ${contactsPerUser} contacts each`,
-      runs,
-      environment: describeEnvironment()
-    }
-  } finally {
-    await people?.close()
-    await own.close()
-  }
+  const { seconds, users, cached } = options
+  const conversations = cached ? workingSets.cached : workingSets.large
+  const startedEach = Math.min(Math.ceil(conversations / users), Math.floor((users - 1) / 2))
+  const shape = { online: users, conversationsEach: 2 * startedEach }
+  const runs = await Population.run({ ...options, shape }, async population => [
+    await population.saturation('64 in flight', seconds, 64),
+    await population.saturation('512 in flight', seconds, 512),
+    await population.steady('1,000/s offered', seconds, 1_000)
+  ])
+  return { suite: 'messages', acked, runs, environment: describeEnvironment() }
 }
 
-type Load = (
-  operation: (n: number, worker: number, startedMs: number) => Promise<unknown>,
-  plan: Pick<LoadPlan, 'onWindow'>
-) => Promise<LoadResult>
+/** In the default order. Overload is the last one, because it leaves a backlog. */
+export const phaseNames = [
+  'silence',
+  'saturation',
+  'steady',
+  'reconnect',
+  'leader-change',
+  'restart',
+  'overload'
+] as const
 
-async function run(
-  people: People,
-  name: string,
-  control: Parameters<typeof measured>[1],
-  load: Load
+export interface Phase {
+  readonly name: (typeof phaseNames)[number]
+  /** Default: `seconds` of the options. */
+  readonly seconds?: number | undefined
+}
+
+export interface PopulationOptions extends BenchOptions, PopulationSetup {
+  readonly phases: readonly Phase[]
+  /** Seconds before silence is measured. */
+  readonly settle: number
+  /** Messages per second of `steady` and `leader-change`. */
+  readonly rate: number
+  readonly inFlight: number
+  /** Rate of `overload`, as a multiple of saturation. */
+  readonly overload: number
+  /** Seconds after which a client gives up a message in `overload`. */
+  readonly timeout: number
+}
+
+/** Runs phases on one population, in the given order. */
+export async function benchPopulation(options: PopulationOptions): Promise<BenchReport> {
+  const runs = await Population.run(options, async population => {
+    const done: BenchRun[] = []
+    for (const phase of options.phases) {
+      if (phase.name === 'overload' && !done.some(({ name }) => name === 'saturation')) {
+        done.push(await runPhase(population, { name: 'saturation' }, options, done))
+      }
+      done.push(await runPhase(population, phase, options, done))
+    }
+    return done
+  })
+  return { suite: 'population', acked, runs, environment: describeEnvironment() }
+}
+
+function runPhase(
+  population: Population,
+  phase: Phase,
+  options: PopulationOptions,
+  earlier: readonly BenchRun[]
 ): Promise<BenchRun> {
-  const body = Buffer.alloc(bodyBytes, 'x')
-  return measured(
-    `acked and delivered, ${name}`,
-    control,
-    ({ onWindow }) =>
-      load((_n, _worker, startedMs) => people.message(body, startedMs), {
-        onWindow: async edge => {
-          people.stopMeasuring()
-          await onWindow?.(edge)
-          if (edge === 'start') people.startMeasuring()
-        }
-      }),
-    windowSeconds => [
-      row(`  acked, ${name}`, people.ackLatencies, windowSeconds),
-      row(`  delivered, ${name}`, people.deliveryLatencies, windowSeconds)
-    ]
-  )
-}
-
-function row(name: string, latencies: LatencyRecorder, seconds: number): BenchRow {
-  const summary = latencies.summary()
-  return { name, ...summary, perSecond: summary.count / seconds, failed: 0 }
+  const { name, seconds = options.seconds } = phase
+  switch (name) {
+    case 'silence':
+      return population.silence(seconds, options.settle)
+    case 'saturation':
+      return population.saturation(name, seconds, options.inFlight)
+    case 'steady':
+      return population.steady(name, seconds, options.rate)
+    case 'overload':
+      return population.overload(seconds, {
+        saturationPerSecond: earlier.findLast(run => run.name === 'saturation')!.rows[0]!.perSecond,
+        factor: options.overload,
+        timeoutMs: options.timeout * 1_000
+      })
+    case 'reconnect':
+      return population.reconnect()
+    case 'leader-change':
+      return population.leaderChange(seconds, options.rate)
+    case 'restart':
+      return population.restart()
+  }
 }

@@ -1,10 +1,13 @@
 import { p2pSession } from '../../protocol/session.ts'
-import { LogicClient } from '../../sdk/backend/logic-client.ts'
-import type { BenchOptions, BenchReport, BenchRun } from './bench.ts'
-import { routersOnly } from './bench-cluster.ts'
-import { describeEnvironment } from './environment.ts'
+import {
+  type BenchOptions,
+  type BenchReport,
+  type BenchRun,
+  describeEnvironment,
+  measured
+} from './bench.ts'
+import { logicClientOf, routersOnly } from './bench-cluster.ts'
 import { closedLoop, type Operation } from './load.ts'
-import { measured } from './measured.ts'
 
 const bodyBytes = 128
 const peersPerWorker = 16
@@ -17,11 +20,9 @@ const warmUpSeconds = 6
  */
 export async function benchRouter({ seconds, onProgress }: BenchOptions): Promise<BenchReport> {
   onProgress('starting three router processes')
-  const { cluster, config, secret, close } = await routersOnly()
-  const client = new LogicClient({
-    addresses: config.nodes.map(({ peerPort }) => `127.0.0.1:${peerPort}`),
-    secret
-  })
+  const own = await routersOnly()
+  const { cluster, close } = own
+  const client = logicClientOf(own)
   try {
     await client.ready()
     const body = Buffer.alloc(bodyBytes, 'x')

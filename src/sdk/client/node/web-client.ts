@@ -1,4 +1,5 @@
 import { WebSocket } from 'ws'
+import type { ClientTransports } from '../../../net/clients/client-connection.ts'
 import { WriteTurn } from '../../../net/packet-stream.ts'
 import { turnEnd } from '../../../net/turn-end.ts'
 import type { BasicClient, ClientOptions } from '../api.ts'
@@ -12,14 +13,19 @@ type OriginFor = (gateway: URL) => string | undefined
 
 const turn = new WriteTurn(turnEnd)
 
-function webPlatform(originFor: OriginFor): Platform {
+/** Connects clients in Node to `ws://` and `wss://`. */
+export function webSockets(originFor: OriginFor = () => undefined): ClientTransports {
   const create: CreateWebSocket = url => {
     const socket = new WebSocket(url, { perMessageDeflate: false, origin: originFor(new URL(url)) })
     // Browsers report errors only by the `close` event.
     return socket.on('error', () => {})
   }
+  return { turn, open: address => openWebSocket(create, address) }
+}
+
+function webPlatform(originFor: OriginFor): Platform {
   return {
-    ...nodePlatform({ turn, open: address => openWebSocket(create, address) }),
+    ...nodePlatform(webSockets(originFor)),
     schemes: ['ws', 'wss'],
     addressForm: 'ws://host:port or wss://host:port',
     checkAddress: address => void new URL(address)

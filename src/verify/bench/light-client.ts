@@ -1,0 +1,118 @@
+import { randomBytes } from 'node:crypto'
+import type { RingsetError } from '../../base/errors.ts'
+import type { Random } from '../../base/ports.ts'
+import type { ClientTransports } from '../../net/clients/client-connection.ts'
+import { messageTypes } from '../../protocol/content.ts'
+import type { Packet } from '../../protocol/packets/packet.ts'
+import { ClientCore } from '../../sdk/client/client-core.ts'
+import { AddressBook } from '../../sdk/client/connection/address-book.ts'
+import { connectFirst } from '../../sdk/client/connection/gateway-race.ts'
+import type { ClientLink, CoreEnv, DialEvents } from '../../sdk/client/core-env.ts'
+import { Inbox } from '../../sdk/client/receiving/inbox.ts'
+import {
+  defaultOutboxOptions,
+  Outbox,
+  Outgoing,
+  type SendResult
+} from '../../sdk/client/sending/outbox.ts'
+
+/** What the clients of a benchmark share. */
+export interface ClientHost {
+  readonly transports: ClientTransports
+  readonly addresses: readonly string[]
+  readonly random: Random
+  token(uid: string): string
+  /** A message of another user has arrived. */
+  onMessage(body: Buffer): void
+  /** A client has compared its cursors with those of its set, and lacks no message. */
+  onCaughtUp(client: LightClient): void
+  /** A connection has ended. */
+  onDisconnected(client: LightClient): void
+  /** A client has ended and does not connect again. */
+  onFailed(error: RingsetError): void
+}
+
+/**
+ * A new device of a user: the state machine of the SDK on a real connection, without the store, the
+ * events and the promises of the SDK. It starts at the newest messages.
+ */
+export class LightClient {
+  readonly #host: ClientHost
+  readonly #core: ClientCore
+  readonly #outbox = new Outbox(performance.now(), 1, Number.MAX_SAFE_INTEGER, defaultOutboxOptions)
+  readonly #cluster = { tag: 0 }
+  #events: DialEvents | undefined
+  #pings = 0
+  #connected = false
+
+  constructor(host: ClientHost, uid: string) {
+    this.#host = host
+    const { random, addresses } = host
+    const env: CoreEnv = {
+      nowMs: () => performance.now(),
+      wallMs: Date.now,
+      random,
+      dial: (address, events) => this.#dial(address, events),
+      token: done => done(host.token(uid)),
+      onState: (state, error) => {
+        if (this.#connected && state !== 'closed') host.onDisconnected(this)
+        this.#connected = state === 'connected'
+        if (state === 'kicked' || state === 'failed') host.onFailed(error!)
+      },
+      onStarted: () => {}
+    }
+    const inbox = new Inbox((_session, message) => {
+      if (message.from !== uid) host.onMessage(message.body)
+      return 'done'
+    })
+    const deviceId = randomBytes(16).toString('hex')
+    const options = { deviceId, class: 'mobile', connSeq: 0, freshTokens: true } as const
+    const book = new AddressBook(addresses, random)
+    this.#core = new ClientCore(env, options, book, inbox, this.#outbox)
+  }
+
+  start(): void {
+    this.#core.start()
+  }
+
+  tick(): void {
+    this.#core.tick()
+  }
+
+  /** @param deadlineAtMs by `performance.now()`. */
+  send(session: string, body: Buffer, deadlineAtMs: number, onDone: (r: SendResult) => void): void {
+    this.#outbox.add(new Outgoing(session, messageTypes.bytes, body, deadlineAtMs, onDone))
+    this.#core.pump()
+  }
+
+  /** Ends the connection without a farewell, as a network does. The client connects again. */
+  interrupt(): void {
+    this.#events?.onClose(undefined)
+  }
+
+  close(): void {
+    this.#core.close()
+  }
+
+  #dial(address: string, events: DialEvents): void {
+    this.#events = events
+    connectFirst(this.#host.transports, [address], this.#cluster, {
+      onOpen: link => events.onOpen(this.#countingPings(link)),
+      onClose: error => events.onClose(error),
+      onPacket: received => {
+        const pings = this.#pings
+        events.onPacket(received)
+        const isLast = received.kind === 'PONG' && !received.payload.more && this.#pings === pings
+        if (isLast) this.#host.onCaughtUp(this)
+      }
+    })
+  }
+
+  #countingPings(link: ClientLink): ClientLink {
+    const send = (packet: Packet): boolean => {
+      if (packet.kind === 'PING') this.#pings++
+      return link.send(packet)
+    }
+    return { ...link, send }
+  }
+}

@@ -1,0 +1,225 @@
+import { RingsetError } from '../../base/errors.ts'
+import { isWebSocket } from '../../base/host-port.ts'
+import { Prng } from '../../base/prng.ts'
+import { clientAddresses } from '../../config/node-ports.ts'
+import { gatewaySockets } from '../../net/clients/gateway-sockets.ts'
+import { createToken } from '../../net/clients/token.ts'
+import { p2pSession } from '../../protocol/session.ts'
+import { webSockets } from '../../sdk/client/node/web-client.ts'
+import type { BenchCluster } from './bench-cluster.ts'
+import { type ConversationGraph, uidOf } from './conversation-graph.ts'
+import { LatencyRecorder, type LatencySummary } from './latency.ts'
+import { type ClientHost, LightClient } from './light-client.ts'
+import { pause } from './load.ts'
+
+/** How the users connect. */
+export type BenchTransport = 'tcp' | 'ws'
+
+const bodyBytes = 128
+/** Each body begins with the number of its message, which identifies it on arrival. */
+const idBytes = 6
+const signInsAtOnce = 100
+const oneDayMs = 86_400_000
+const messageTimeoutMs = 30_000
+/** A wait for clients fails if none of them has caught up in this time. */
+const stallTimeoutMs = 60_000
+/**
+ * Each client has a tick every 100 ms, as in the SDK. They take turns in groups: the ticks of all
+ * clients at once would delay the messages of the generator.
+ */
+const tickMs = 100
+const tickGroups = 10
+
+interface Undelivered {
+  readonly startedMs: number
+  readonly onDone: (error?: RingsetError) => void
+}
+
+/** The clients of the users who are online, all in this process. */
+export class OnlineUsers {
+  readonly ackLatencies = new LatencyRecorder()
+  readonly deliveryLatencies = new LatencyRecorder()
+  /** Completed comparisons of cursors. While no client connects, these are the heartbeats. */
+  comparisons = 0
+  disconnections = 0
+  readonly #graph: ConversationGraph
+  readonly #conversations: readonly number[]
+  readonly #clients: LightClient[]
+  /** Clients that have not caught up since their last connection ended. */
+  readonly #behind: Set<LightClient>
+  readonly #random = new Prng(Date.now())
+  readonly #undelivered = new Map<number, Undelivered>()
+  readonly #timer = setInterval(() => this.#tick(), tickMs / tickGroups)
+  #ticks = Math.floor(performance.now() / (tickMs / tickGroups))
+  #messages = 0
+  #onCaughtUp: ((client: LightClient) => void) | undefined
+  #failure: RingsetError | undefined
+
+  constructor(own: BenchCluster, graph: ConversationGraph, transport: BenchTransport = 'tcp') {
+    const { config, secret } = own
+    this.#graph = graph
+    this.#conversations = graph.onlineConversations()
+    const host: ClientHost = {
+      transports: transport === 'ws' ? webSockets() : gatewaySockets(),
+      addresses: config.nodes
+        .flatMap(node => node.roles.flatMap(role => clientAddresses(config, node.host, role)))
+        .filter(address => isWebSocket(address) === (transport === 'ws')),
+      random: this.#random,
+      token: uid => createToken(secret, uid, Date.now() + oneDayMs),
+      onMessage: body => this.#delivered(body.readUIntBE(0, idBytes)),
+      onCaughtUp: client => {
+        this.comparisons++
+        this.#behind.delete(client)
+        this.#onCaughtUp?.(client)
+      },
+      onDisconnected: client => {
+        this.disconnections++
+        this.#behind.add(client)
+      },
+      onFailed: error => {
+        this.#failure ??= error
+      }
+    }
+    this.#clients = Array.from({ length: graph.online }, (_, i) => new LightClient(host, uidOf(i)))
+    this.#behind = new Set(this.#clients)
+  }
+
+  get count(): number {
+    return this.#clients.length
+  }
+
+  /** Number of conversations that `message` chooses from. */
+  get activeConversations(): number {
+    return this.#conversations.length
+  }
+
+  /** Connects all users, 100 at a time. Returns the time that each took to catch up. */
+  signIn(onProgress: (done: number) => void): Promise<LatencySummary> {
+    return this.#catchUpAll(signInsAtOnce, client => client.start(), onProgress)
+  }
+
+  /** Ends all connections at once. Returns the time that each client took to catch up again. */
+  reconnect(onProgress: (done: number) => void): Promise<LatencySummary> {
+    return this.#catchUpAll(this.count, client => client.interrupt(), onProgress)
+  }
+
+  /**
+   * Waits until all clients are connected and lack no message. Throws TIMEOUT, or the error that
+   * has ended a client.
+   */
+  async allCaughtUp(onProgress: (done: number) => void): Promise<void> {
+    let [fewest, progressMs, shownMs] = [this.count, performance.now(), performance.now()]
+    while (this.#behind.size > 0) {
+      if (this.#failure !== undefined) throw this.#failure
+      const [nowMs, done] = [performance.now(), this.count - this.#behind.size]
+      if (this.#behind.size < fewest) [fewest, progressMs] = [this.#behind.size, nowMs]
+      if (nowMs > progressMs + stallTimeoutMs) {
+        throw new RingsetError('TIMEOUT', `only ${done} of ${this.count} users have caught up`)
+      }
+      if (nowMs > shownMs + 2_000) {
+        shownMs = nowMs
+        onProgress(done)
+      }
+      await pause(10)
+    }
+  }
+
+  /** Sends a message in a random conversation. Resolves when it is acknowledged and delivered. */
+  message(startedMs: number): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const id = ++this.#messages
+      let missing = 2
+      const onDone = (error?: RingsetError): void => {
+        if (error !== undefined) {
+          this.#undelivered.delete(id)
+          reject(error)
+        } else if (--missing === 0) resolve()
+      }
+      this.#undelivered.set(id, { startedMs, onDone })
+      this.#send(id, startedMs, messageTimeoutMs, onDone)
+    })
+  }
+
+  /**
+   * Sends a message in a random conversation. Resolves when it is acknowledged. The client gives up
+   * `timeoutMs` after `startedMs`.
+   */
+  acknowledgedMessage(startedMs: number, timeoutMs: number): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#send(0, startedMs, timeoutMs, error => {
+        if (error !== undefined) reject(error)
+        // The client checks deadlines only in its ticks.
+        else if (performance.now() > startedMs + timeoutMs) reject(new RingsetError('TIMEOUT'))
+        else resolve()
+      })
+    })
+  }
+
+  close(): void {
+    clearInterval(this.#timer)
+    for (const client of this.#clients) client.close()
+  }
+
+  #send(id: number, startedMs: number, timeoutMs: number, onDone: Undelivered['onDone']): void {
+    const { starters, partners } = this.#graph
+    const at = this.#conversations[this.#random.below(this.#conversations.length)]!
+    const [starter, partner] = [starters[at]!, partners[at]!]
+    const sender = this.#clients[this.#random.below(2) === 0 ? starter : partner]!
+    const body = Buffer.allocUnsafe(bodyBytes).fill('x')
+    body.writeUIntBE(id, 0, idBytes)
+    sender.send(p2pSession(uidOf(starter), uidOf(partner)), body, startedMs + timeoutMs, result => {
+      if (result instanceof RingsetError) return onDone(result)
+      this.ackLatencies.record(performance.now() - startedMs)
+      onDone()
+    })
+  }
+
+  #delivered(id: number): void {
+    const message = this.#undelivered.get(id)
+    if (message === undefined) return
+    this.#undelivered.delete(id)
+    this.deliveryLatencies.record(performance.now() - message.startedMs)
+    message.onDone()
+  }
+
+  /** Calls `begin` for each client, but only for `atOnce` that have not caught up yet. */
+  async #catchUpAll(
+    atOnce: number,
+    begin: (client: LightClient) => void,
+    onProgress: (done: number) => void
+  ): Promise<LatencySummary> {
+    const latencies = new LatencyRecorder()
+    const startedMs = new Map<LightClient, number>()
+    let next = 0
+    const beginNext = (): void => {
+      const client = this.#clients[next++]
+      if (client === undefined) return
+      startedMs.set(client, performance.now())
+      begin(client)
+    }
+    this.#onCaughtUp = client => {
+      const sinceMs = startedMs.get(client)
+      if (sinceMs === undefined) return
+      startedMs.delete(client)
+      latencies.record(performance.now() - sinceMs)
+      beginNext()
+    }
+    for (let i = 0; i < atOnce; i++) beginNext()
+    await this.allCaughtUp(onProgress)
+    return latencies.summary()
+  }
+
+  /** A late timer ticks all groups whose turn has passed. */
+  #tick(): void {
+    const nowMs = performance.now()
+    const due = Math.floor(nowMs / (tickMs / tickGroups))
+    for (let turn = Math.max(this.#ticks, due - tickGroups) + 1; turn <= due; turn++) {
+      for (let i = turn % tickGroups; i < this.count; i += tickGroups) this.#clients[i]!.tick()
+    }
+    this.#ticks = due
+    for (const { startedMs, onDone } of this.#undelivered.values()) {
+      if (nowMs < startedMs + messageTimeoutMs) break
+      onDone(new RingsetError('TIMEOUT', 'the message was not delivered'))
+    }
+  }
+}

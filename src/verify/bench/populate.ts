@@ -1,0 +1,85 @@
+import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
+import { grouped } from '../../base/counted.ts'
+import { RingsetError } from '../../base/errors.ts'
+import { textOf } from '../../config/text-of.ts'
+import { replaceFile } from '../../config/whole-file.ts'
+import { type BenchCluster, logicClientOf } from './bench-cluster.ts'
+import { type ConversationGraph, type PopulationShape, uidOf } from './conversation-graph.ts'
+
+const appendsAtOnce = 1_024
+const appendTimeoutMs = 60_000
+const progressMs = 2_000
+
+/** The file that tells what a kept data folder contains. */
+interface PopulationRecord {
+  /** The options that determine the data. */
+  readonly content: object
+  /** All conversations before this one exist. */
+  readonly created: number
+}
+
+/** The conversations in a data folder. Their creation can be interrupted and continued. */
+export class StoredPopulation {
+  readonly #content: object
+
+  constructor(shape: PopulationShape, layout: string) {
+    // In a skewed population, the conversations do not depend on the number of users online.
+    const { online: _, ...skewed } = shape
+    this.#content = { layout, ...('users' in shape ? skewed : shape) }
+  }
+
+  /** Number of existing conversations. Throws INVALID_ARGUMENT for another population. */
+  createdIn(directory: string): number {
+    const text = textOf(fileIn(directory))
+    if (text === undefined) return 0
+    const { content, created } = JSON.parse(text) as PopulationRecord
+    if (isDeepStrictEqual(content, this.#content)) return created
+    const other = `${directory} contains another population: ${JSON.stringify(content)}`
+    throw new RingsetError('INVALID_ARGUMENT', other)
+  }
+
+  /** Appends one message to each missing conversation. Returns their number. */
+  async complete(
+    own: BenchCluster,
+    { starters, partners, conversations }: ConversationGraph,
+    onProgress: (text: string) => void
+  ): Promise<number> {
+    const directory = own.cluster.dataDirectory
+    const before = this.createdIn(directory)
+    const client = logicClientOf(own, appendTimeoutMs)
+    // With the same ids, a repetition after an interruption appends nothing.
+    const message = { deviceId: 'first', clientMsgId: 1, body: Buffer.alloc(64) }
+    const inProgress = new Set<number>()
+    let next = before
+    const save = (): number => {
+      const record = { content: this.#content, created: Math.min(next, ...inProgress) }
+      replaceFile(fileIn(directory), JSON.stringify(record satisfies PopulationRecord))
+      return record.created
+    }
+    const work = async (): Promise<void> => {
+      while (next < conversations) {
+        const at = next++
+        inProgress.add(at)
+        await client.append({ ...message, uid: uidOf(starters[at]!), to: uidOf(partners[at]!) })
+        inProgress.delete(at)
+      }
+    }
+    save()
+    const timer = setInterval(() => {
+      if (own.isClosing()) return
+      onProgress(`${grouped(save())} of ${grouped(conversations)} conversations`)
+    }, progressMs)
+    try {
+      await Promise.all(Array.from({ length: appendsAtOnce }, work))
+      return save() - before
+    } finally {
+      clearInterval(timer)
+      await client.close()
+    }
+  }
+}
+
+function fileIn(directory: string): string {
+  return join(directory, 'population.json')
+}
