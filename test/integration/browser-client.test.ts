@@ -29,11 +29,11 @@ async function openClient(): Promise<Page> {
   return page
 }
 
-async function start(page: Page): Promise<void> {
+async function start(page: Page, options = ''): Promise<void> {
   await page.waitForFunction('globalThis.sdk')
   await page.evaluate(`
     globalThis.got = []
-    globalThis.client = sdk.createClient({ uid: 'ann', token: 'good', addresses: ['${gateway.address}'] })
+    globalThis.client = sdk.createClient({ uid: 'ann', token: 'good', addresses: ['${gateway.address}'], ${options} })
     client.on('message', ({ text }) => got.push(text))
     client.on('notify', ({ text }) => got.push('notify ' + text))
     globalThis.started = client.connect()
@@ -194,11 +194,67 @@ describe('the client in Chromium', () => {
       [first, second].map(page => holds(page, `client.status.state === 'connected'`))
     )
     await second.evaluate('client.forget()')
-    await holds(first, `client.status.error?.code === 'SIGN_IN_REFUSED'`)
+    await holds(first, `client.status.error?.code === 'SIGNED_OUT'`)
     expect(await first.evaluate('client.status.state')).toBe('closed')
     // The ended client must not keep a new one of the same page from connecting.
     await start(first)
     await first.evaluate('started')
+  })
+
+  it('signs out all tabs while offline, and leaves no database', async () => {
+    const first = await openClient()
+    await first.evaluate('started')
+    const second = await openClient()
+    const shared = await pages.open(profile)
+    await start(shared, 'store: new sdk.MemoryStore()')
+    await Promise.all([second, shared].map(page => page.evaluate('started')))
+    await gateway.listener.stop()
+    await holds(second, `client.status.state === 'connecting'`)
+    await first.evaluate(`void client.send({ to: 'bob' }, 'unsent').catch(() => {})`)
+    await expect.poll(() => second.evaluate('client.countUnsent()')).toBe(1)
+    await second.evaluate('client.forget()')
+    for (const page of [first, shared]) {
+      await holds(page, `client.status.error?.code === 'SIGNED_OUT'`)
+    }
+    await expect.poll(() => first.evaluate('indexedDB.databases()')).toEqual([])
+  })
+
+  it('stores nothing with a store in memory', async () => {
+    const page = await pages.open(profile)
+    await start(page, 'store: new sdk.MemoryStore()')
+    expect(await send(page, 'hello')).toBe(1)
+    expect(await page.evaluate('indexedDB.databases()')).toEqual([])
+  })
+
+  const refuse = (name: string): string => `throw new DOMException('refused', '${name}')`
+  it.each([
+    {
+      browser: 'has no secure context',
+      script: `delete Navigator.prototype.locks
+        delete Crypto.prototype.randomUUID
+        delete Crypto.prototype.subtle`,
+      storeError: undefined
+    },
+    {
+      browser: 'has used up its quota',
+      script: `IDBObjectStore.prototype.put = () => { ${refuse('QuotaExceededError')} }`,
+      storeError: 'STORE_FAILED'
+    },
+    {
+      browser: 'blocks cookies',
+      script: `IDBFactory.prototype.open = () => { ${refuse('SecurityError')} }
+        LockManager.prototype.request = async () => { ${refuse('SecurityError')} }`,
+      storeError: 'STORE_FAILED'
+    }
+  ])('works in two tabs if the browser $browser', async ({ script, storeError }) => {
+    await profile.addInitScript(script)
+    const first = await openClient()
+    expect(await send(first, 'one')).toBe(1)
+    const second = await openClient()
+    expect(await send(second, 'two')).toBe(2)
+    expect(await second.evaluate('client.storeError?.code')).toBe(storeError)
+    await second.evaluate('client.forget()')
+    await holds(first, `client.status.error?.code === 'SIGNED_OUT'`)
   })
 
   it('can be replaced in the same page after the gateway has ended it', async () => {
@@ -211,7 +267,7 @@ describe('the client in Chromium', () => {
     await page.evaluate('started')
     // A user who signs out on the page of the old client has signed out everywhere.
     await page.evaluate('ended.forget()')
-    await holds(page, `client.status.error?.code === 'SIGN_IN_REFUSED'`)
+    await holds(page, `client.status.error?.code === 'SIGNED_OUT'`)
   })
 
   it('notices within two seconds that the browser is offline', async () => {

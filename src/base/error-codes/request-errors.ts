@@ -171,6 +171,13 @@ export const requestErrors = {
     'The sign-in was refused: the user is unknown, or the credentials are wrong.',
     'Ask the user to sign in again.'
   ),
+  SIGNED_OUT: entry(
+    57,
+    'not-done',
+    false,
+    'The user has signed out, in this tab of the browser or in another one.',
+    'Ask the user to sign in again.'
+  ),
   NOT_LEADER: entry(
     60,
     'not-done',

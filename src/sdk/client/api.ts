@@ -147,6 +147,8 @@ export interface ClientEvents {
    * messages are gone, and the msgids of all sessions begin again.
    */
   reset: undefined
+  /** The store has begun to fail, or works again (`error` is undefined). See `storeError`. */
+  storage: { readonly error: RingsetError | undefined }
   /** A message of this client was queued, sent or refused. */
   outgoing: OutgoingStatus
   /** The user has read a session on any device, or another member has read it. */
@@ -253,7 +255,10 @@ export type Credentials =
 
 /** Options of a client except its credentials. */
 export interface ClientSettings {
-  /** URL of the HTTP entry point, which signs users in and selects gateways. */
+  /**
+   * URL of the HTTP entry point, which signs users in and selects gateways. It may have a path. In
+   * browsers it may be relative to the page, and the default is the origin of the page.
+   */
   readonly entry?: string | undefined
   /**
    * Gateways, such as `tcp://host:port` or `wss://host/path`. Without `entry`, at least one. With
@@ -299,6 +304,11 @@ export interface BasicClient extends AsyncDisposable {
   readonly gateway: string | undefined
   /** Messages without an acknowledgement, oldest first, including those of an earlier run. */
   readonly outgoing: readonly OutgoingMessage[]
+  /**
+   * Defined while the store fails, for example because the browser blocks it or its quota is used
+   * up. The client then continues in memory: a reload loses unsent messages and the sign-in.
+   */
+  readonly storeError: RingsetError | undefined
 
   /**
    * Resolves after the first connection. The client then reconnects automatically. Rejects and
@@ -349,6 +359,12 @@ export interface BasicClient extends AsyncDisposable {
   /** Gives up an unsent message, also one of an earlier run. False if there is none. */
   discard(clientMsgId: number): boolean
 
+  /**
+   * Number of unsent messages that `forget` would delete: those of this client, and in browsers
+   * those of the other tabs with the same database, also of closed ones.
+   */
+  countUnsent(): Promise<number>
+
   /** Default: the newest 100 messages. */
   history(session: string, range?: HistoryRange, options?: CallOptions): Promise<History>
 
@@ -383,13 +399,14 @@ export interface BasicClient extends AsyncDisposable {
 
   /**
    * Waits up to 2 s for running listeners, disconnects, rejects unacknowledged messages with
-   * CANCELLED and saves the cursors.
+   * CANCELLED and saves the cursors. With `keepUnsent`, the next run sends these messages: their
+   * error has the outcome `unknown` and the fact `kept`.
    */
   close(): Promise<void>
 
   /**
-   * Signs the user out: closes the client, also in other tabs, and deletes its store with the
-   * session and unsent messages.
+   * Signs the user out, also without a connection: closes the client, and those of other tabs with
+   * SIGNED_OUT, and deletes the store with the session and unsent messages.
    */
   forget(): Promise<void>
 }

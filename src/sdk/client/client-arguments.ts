@@ -34,9 +34,16 @@ const store: rules.Rule<string | false | ClientStore> = (value, name) => {
   return typeof value === 'string' ? text(nameBytes)(value, name) : ownStore(value, name)
 }
 
-const entryUrl = rules.parsed('the URL of an entry point, such as https://host:port', url => {
-  if (!/^https?:$/.test(new URL(url).protocol)) throw new Error('not HTTP')
-})
+/** Returns the absolute URL, without query, fragment and final slash. */
+function entryUrl(pageUrl: string | undefined): rules.Rule<string> {
+  const isUrl = rules.parsed('the URL of an entry point, such as https://host:port', url => {
+    if (!/^https?:$/.test(new URL(url, pageUrl).protocol)) throw new Error('not HTTP')
+  })
+  return (value, name) => {
+    const { origin, pathname } = new URL(isUrl(value, name), pageUrl)
+    return origin + pathname.replace(/\/+$/, '')
+  }
+}
 
 const optionFields = (platform: Platform) =>
   fields({
@@ -45,7 +52,7 @@ const optionFields = (platform: Platform) =>
     credential: optional(tokenOf(credentialBytes)),
     uid: optional(rules.uid),
     token: optional(tokenOf(tokenBytes)),
-    entry: optional(entryUrl),
+    entry: optional(entryUrl(platform.pageUrl)),
     addresses: optional(rules.addresses(platform.addressForm, platform.checkAddress), []),
     class: optional(oneOf(deviceClasses), platform.class),
     deviceId: optional(deviceId),

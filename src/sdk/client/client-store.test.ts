@@ -246,6 +246,29 @@ describe('a client with a store', () => {
     expect([...(await store.load()).keys()].filter(key => key.startsWith('unsent'))).toEqual([])
   })
 
+  it('reports `not-done` only for messages that the next run does not send', async () => {
+    const store = new MemoryStore()
+    const storedTexts = async (): Promise<string[]> =>
+      [...(await store.load())].flatMap(([key, value]) =>
+        key.startsWith('unsent') ? JSON.parse(value).text : []
+      )
+    const client = make({ store, keepUnsent: true })
+    await client.connect()
+    const tooLarge = client.send({ to: 'bob' }, 'x'.repeat(200))
+    await expect(tooLarge).rejects.toMatchObject({ code: 'BODY_TOO_LARGE', outcome: 'not-done' })
+    expect(await storedTexts()).toEqual([])
+    await bench.gateway.listener.stop()
+    await until('the disconnect', () => client.status.state === 'connecting')
+    const late = client.send({ to: 'bob' }, 'late', { timeoutMs: 1 })
+    await expect(late).rejects.toMatchObject({ outcome: 'not-done' })
+    expect(await storedTexts()).toEqual([])
+    const waiting = client.send({ to: 'bob' }, 'waiting').catch(error => error)
+    await client.close()
+    expect(await waiting).toMatchObject({ outcome: 'unknown', facts: { kept: true } })
+    expect(await storedTexts()).toEqual(['waiting'])
+    expect(await client.countUnsent()).toBe(1)
+  })
+
   it.each(['memory', 'file'])(
     'keeps its state when a message is sent before `connect`: %s',
     async kind => {
@@ -323,6 +346,7 @@ describe('a client with a store', () => {
       await client.send({ to: 'bob' }, 'a')
       await until('the failure', () => events.includes('client_store_failed'))
       expect(client.status.state).toBe('connected')
+      expect(client.storeError).toMatchObject({ code: 'STORE_FAILED' })
       Object.assign(store, { save })
     }
   })

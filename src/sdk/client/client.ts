@@ -29,7 +29,7 @@ import { Presence } from './conversations/presence.ts'
 import type { ClientState, CoreEnv, DialEvents } from './core-env.ts'
 import { Emitter } from './emitter.ts'
 import { inTime } from './in-time.ts'
-import type { Network, Platform } from './platform.ts'
+import type { Network, Place, Platform } from './platform.ts'
 import type { Consumer } from './receiving/deliveries.ts'
 import type { MessageLoop } from './receiving/message-loop.ts'
 import { historyOf } from './receiving/received-message.ts'
@@ -53,6 +53,7 @@ const names: Readonly<Record<keyof ClientEvents, true>> = {
   notify: true,
   state: true,
   reset: true,
+  storage: true,
   outgoing: true,
   read: true,
   delivered: true,
@@ -138,6 +139,7 @@ export class MessengerClient implements api.BasicClient {
   readonly #clock: Clock = { nowMs: () => performance.now(), wallMs: () => Date.now() }
   readonly #random = new Prng(Math.floor(Math.random() * Number.MAX_SAFE_INTEGER))
   readonly #cluster: KnownCluster = { tag: 0 }
+  readonly #place: Place
   readonly #network: Network
   readonly #saved: SavedState | undefined
   readonly #book: AddressBook
@@ -162,9 +164,15 @@ export class MessengerClient implements api.BasicClient {
     const owner = `${entry ?? ''} ${user ?? uid}`
     const clock = this.#clock
     this.#options = options
-    const place = platform.open(store, owner, log)
+    const place = platform.open(store, owner, () => {
+      this.#signOut(new RingsetError('SIGNED_OUT')).catch(error => this.#onStoreError(error))
+    })
+    this.#place = place
     this.#network = place.network
-    const saved = place.store && new SavedState(place.store, log, clock)
+    const isShared = place.database !== undefined
+    const onError = (error: RingsetError | undefined): void => this.#onStoreError(error)
+    const saved =
+      place.store && new SavedState(place.store, { clock, isOptional: isShared, onError })
     this.#saved = saved
     this.#book = new AddressBook(options.addresses, this.#random)
     const entryApi = entry === undefined ? undefined : new EntryApi(entry, platform.schemes)
@@ -176,7 +184,7 @@ export class MessengerClient implements api.BasicClient {
     })
     this.#sender = new Sender({
       clock,
-      log,
+      hasRandomIds: isShared || (options.keepUnsent && saved !== undefined),
       saved: options.keepUnsent ? saved : undefined,
       onAdded: () => this.#pump(),
       onStatus: status => {
@@ -224,6 +232,10 @@ export class MessengerClient implements api.BasicClient {
 
   get outgoing(): readonly api.OutgoingMessage[] {
     return this.#sender.outgoing
+  }
+
+  get storeError(): RingsetError | undefined {
+    return this.#saved?.error
   }
 
   connect(options: api.CallOptions = {}): Promise<void> {
@@ -290,6 +302,10 @@ export class MessengerClient implements api.BasicClient {
     return this.#sender.discard(clientMsgId)
   }
 
+  async countUnsent(): Promise<number> {
+    return this.#sender.countUnsent((await this.#place.database?.unsentIds()) ?? [])
+  }
+
   async history(
     given: string,
     range: api.HistoryRange = { newest: 100 },
@@ -336,12 +352,7 @@ export class MessengerClient implements api.BasicClient {
   }
 
   async forget(): Promise<void> {
-    await this.#receiver.close()
-    const error = new RingsetError('SIGN_IN_REFUSED', 'the user has signed out')
-    this.#network.endAll(error)
-    this.#end(error)
-    await this.#saved?.clear()
-    await this.#saved?.close()
+    await Promise.all([this.#signOut(), this.#place.signOutEverywhere?.()])
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -362,6 +373,14 @@ export class MessengerClient implements api.BasicClient {
     this.#receiver.tick()
     this.#device.tick(this.#core.connSeq, this.#pump)
     this.#saved?.tick()
+  }
+
+  /** @param reason for the application; undefined after its own call of `forget`. */
+  async #signOut(reason?: RingsetError): Promise<void> {
+    void this.#receiver.close(reason)
+    this.#end(new RingsetError('SIGNED_OUT'), reason)
+    await this.#saved?.clear()
+    await this.#saved?.close()
   }
 
   async #connect(): Promise<void> {
@@ -452,6 +471,11 @@ export class MessengerClient implements api.BasicClient {
       clientTicker.remove(this)
     }
     this.#show(shownStates[state], error)
+  }
+
+  #onStoreError(error: RingsetError | undefined): void {
+    if (error !== undefined) this.#options.log.warn('client_store_failed', { error: `${error}` })
+    this.#events.emit('storage', { error })
   }
 
   #show(state: api.ConnectionState, error: RingsetError | undefined): void {

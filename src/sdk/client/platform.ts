@@ -1,4 +1,3 @@
-import type { RingsetError } from '../../base/errors.ts'
 import type { Log } from '../../base/ports.ts'
 import type { KnownCluster } from '../../net/clients/client-connection.ts'
 import type { DeviceClass } from '../../protocol/device-class.ts'
@@ -14,6 +13,8 @@ export interface Platform {
   readonly log: Log
   /** The entry point for a client without any address. */
   readonly entry: string | undefined
+  /** The base of a relative `entry`. */
+  readonly pageUrl: string | undefined
   /** Schemes of the gateway addresses that it can connect to. */
   readonly schemes: readonly string[]
   /** The form of an address, for error messages. */
@@ -24,13 +25,18 @@ export interface Platform {
    * The connections and the store of one client.
    * @param store option of the application.
    * @param user identifies the user and the cluster.
+   * @param onSignOut called when the user has signed out in another tab.
    */
-  open(store: string | false | ClientStore | undefined, user: string, log: Log): Place
+  open(store: string | false | ClientStore | undefined, user: string, onSignOut: () => void): Place
 }
 
 export interface Place {
   readonly network: Network
   readonly store: ClientStore | undefined
+  /** Defined if `store` is the database of a browser, which all tabs share and which may fail. */
+  readonly database?: { unsentIds(): Promise<readonly number[]> } | undefined
+  /** Signs the user out in all other tabs, and deletes their database. */
+  signOutEverywhere?(): Promise<void>
 }
 
 /** Events that a platform reports to a client. */
@@ -50,8 +56,6 @@ export interface Network {
   /** Connects to the first of several addresses that responds. */
   dial(addresses: readonly string[], cluster: KnownCluster, events: DialEvents): void
   start(events: NetworkEvents): void
-  /** Ends the connections of all tabs with this error. */
-  endAll(error: RingsetError): void
   /** May be called again. */
   close(): void
 }

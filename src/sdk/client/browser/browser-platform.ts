@@ -6,8 +6,7 @@ import { openWebSocket } from '../connection/web-sockets.ts'
 import type { Network, Place, Platform } from '../platform.ts'
 import { warningLog } from '../safe-log.ts'
 import { IndexedDbStore } from './indexed-db-store.ts'
-import { PageNetwork } from './page-network.ts'
-import { TabNetwork } from './tab-network.ts'
+import { openChannel, TabNetwork } from './tab-network.ts'
 import { TabStore } from './tab-store.ts'
 
 const transports: ClientTransports = {
@@ -28,19 +27,32 @@ export const browserPlatform: Platform = {
   keepUnsent: true,
   log: warningLog((_, line) => console.warn(`ringset: ${line}`)),
   entry: globalThis.location?.origin,
+  pageUrl: globalThis.location?.href,
   // A page that was loaded by HTTPS may not open other connections.
   schemes: globalThis.location?.protocol === 'https:' ? ['wss'] : ['ws', 'wss'],
   addressForm: 'ws://host:port/path or wss://…',
   checkAddress: address => {
     if (!/^wss?:$/.test(new URL(address).protocol)) throw new RingsetError('CONFIG_INVALID')
   },
-  open(store, user, log): Place {
-    if (store === false) return { network: new PageNetwork(dial), store: undefined }
-    if (typeof store === 'object') return { network: new PageNetwork(dial), store }
-    const name = `ringset ${store ?? user}`
-    const tabs = navigator.locks ? new TabNetwork(name, dial) : new PageNetwork(dial)
-    const shared = new TabStore(new IndexedDbStore(name), tabs, log)
-    if (tabs instanceof TabNetwork) tabs.orphans = () => shared.orphans()
-    return { network: tabs, store: shared }
+  open(store, user, onSignOut): Place {
+    const name = `ringset ${typeof store === 'string' ? store : user}`
+    // Independent of the connection and of the store, so that it reaches every tab.
+    const signOutName = `${name} sign-out`
+    const signOuts = openChannel(signOutName)
+    signOuts?.addEventListener('message', onSignOut)
+    const signOutEverywhere = (): Promise<void> => {
+      signOuts?.close()
+      const channel = openChannel(signOutName)
+      channel?.postMessage(null)
+      channel?.close()
+      return new IndexedDbStore(name).destroy()
+    }
+    const hasDatabase = store === undefined || typeof store === 'string'
+    const network = new TabNetwork(hasDatabase ? name : undefined, dial)
+    network.onClose = () => signOuts?.close()
+    if (!hasDatabase) return { network, store: store || undefined, signOutEverywhere }
+    const database = new TabStore(new IndexedDbStore(name), network)
+    network.orphans = () => database.orphans()
+    return { network, store: database, database, signOutEverywhere }
   }
 }

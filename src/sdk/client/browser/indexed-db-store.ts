@@ -1,6 +1,10 @@
+import { RingsetError } from '../../../base/errors.ts'
+import { inTime } from '../in-time.ts'
 import type { ClientStore, StoredValues } from '../store/store.ts'
 
 const table = 'values'
+/** A tab that hangs can delay the opening for ever. */
+const openTimeoutMs = 5_000
 
 /**
  * Keeps the state of a device in a database of the browser, which may be shared by several tabs.
@@ -8,6 +12,8 @@ const table = 'values'
 export class IndexedDbStore implements ClientStore {
   readonly #name: string
   #database: Promise<IDBDatabase> | undefined
+  /** Another tab has deleted the database. A later write must not create it again. */
+  #isDeleted = false
 
   constructor(name: string) {
     this.#name = name
@@ -38,7 +44,25 @@ export class IndexedDbStore implements ClientStore {
   async close(): Promise<void> {
     const database = this.#database
     this.#database = undefined
-    ;(await database)?.close()
+    const opened = await database?.catch(() => undefined)
+    opened?.close()
+  }
+
+  /** Deletes the database, whose name contains that of the user. Other tabs write nothing more. */
+  async destroy(): Promise<void> {
+    this.#database ??= this.#open()
+    // The browser refuses all storage.
+    if (!(await inTime(this.#database, openTimeoutMs).catch(() => undefined))) return
+    try {
+      // The deletion waits for all tabs, so the values are deleted first.
+      await this.clear()
+    } finally {
+      await this.close()
+      await new Promise(resolve => {
+        const request = indexedDB.deleteDatabase(this.#name)
+        for (const end of ['success', 'blocked', 'error']) request.addEventListener(end, resolve)
+      })
+    }
   }
 
   /** Resolves when the transaction is complete. */
@@ -46,8 +70,9 @@ export class IndexedDbStore implements ClientStore {
     mode: IDBTransactionMode,
     work: (store: IDBObjectStore) => T
   ): Promise<T> {
+    if (this.#isDeleted) throw new RingsetError('STORE_FAILED', 'the database was deleted')
     this.#database ??= this.#open()
-    const database = await this.#database
+    const database = await inTime(this.#database, openTimeoutMs)
     return await new Promise<T>((resolve, reject) => {
       const transaction = database.transaction(table, mode)
       const requests = work(transaction.objectStore(table))
@@ -72,7 +97,10 @@ export class IndexedDbStore implements ClientStore {
         }
         // The user has deleted the data of the site.
         database.onclose = forget
-        database.onversionchange = forget
+        database.onversionchange = () => {
+          this.#isDeleted = true
+          forget()
+        }
         resolve(database)
       }
     })

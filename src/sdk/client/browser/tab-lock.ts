@@ -16,16 +16,22 @@ export class TabLock {
     return this.#held
   }
 
-  /** Resolves when it is known whether this tab holds the lock. Otherwise the tab waits for it. */
+  /**
+   * Resolves when it is known whether this tab holds the lock. Otherwise the tab waits for it.
+   * Rejects if the browser refuses locks, as it does while cookies are blocked.
+   */
   start(): Promise<void> {
-    return new Promise(known => {
+    return new Promise((known, refused) => {
       const request = navigator.locks.request(this.#name, { ifAvailable: true }, lock => {
         if (lock === null) this.#wait()
         const held = lock === null ? undefined : this.#hold()
         known()
         return held
       })
-      request.catch(() => this.#stolen())
+      request.catch(error => {
+        this.#requestFailed()
+        refused(error)
+      })
     })
   }
 
@@ -33,7 +39,7 @@ export class TabLock {
   steal(): void {
     this.#waiting.abort()
     const request = navigator.locks.request(this.#name, { steal: true }, () => this.#hold())
-    request.catch(() => this.#stolen())
+    request.catch(() => this.#requestFailed())
   }
 
   release(): void {
@@ -47,7 +53,7 @@ export class TabLock {
     const { signal } = this.#waiting
     const request = navigator.locks.request(this.#name, { signal }, () => this.#hold())
     request.catch(() => {
-      if (!signal.aborted) this.#stolen()
+      if (!signal.aborted) this.#requestFailed()
     })
   }
 
@@ -60,7 +66,9 @@ export class TabLock {
     })
   }
 
-  #stolen(): void {
+  /** A lock that this tab held was stolen. Any other request would fail again. */
+  #requestFailed(): void {
+    if (!this.#held) return
     this.#held = false
     this.#wait()
     this.#onChange(false)

@@ -29,8 +29,6 @@ interface Notice {
   readonly packet?: Packet
   /** The connection has ended. */
   readonly closed?: { readonly code: ErrorCode; readonly text: string }
-  /** Also for the tab with the connection. */
-  readonly all?: boolean
 }
 
 /** Packets that only concern the connection to the gateway. */
@@ -53,19 +51,24 @@ const checkTabsMs = 5_000
  * to a gateway. To the others it is the gateway: it forwards their packets, the answers to them,
  * and all pushes. Each tab therefore works as if it were alone, including its recovery from lost
  * packets.
+ *
+ * Without a shared store or without Web Locks, each tab is a device with a connection of its own.
+ * Browsers have no locks on pages of plain HTTP, and refuse them while cookies are blocked.
  */
 export class TabNetwork implements Network, Tabs {
-  readonly id = crypto.getRandomValues(new Uint32Array(2)).join('-')
-  readonly areOneDevice = true
   /** Reads the unsent messages of closed tabs. */
   orphans: () => Promise<StoredValues> = async () => new Map()
+  onClose = (): void => {}
+  readonly #id = crypto.getRandomValues(new Uint32Array(2)).join('-')
   readonly #name: string
   readonly #dialGateway: Dial
-  readonly #channel: BroadcastChannel
+  /** Undefined if each tab is a device of its own. */
+  #channel: BroadcastChannel | undefined
   readonly #lock: TabLock
   readonly #sign: TabLock
   #stop = (): void => {}
   #closed = false
+  #isReleased = false
   /** The present connection of this tab: to a gateway, or through another tab. */
   #own: DialEvents | undefined
   /** Identifies the requests of this tab. */
@@ -82,30 +85,49 @@ export class TabNetwork implements Network, Tabs {
   // In the others:
   #silence: ReturnType<typeof setTimeout> | undefined
 
-  constructor(name: string, dialGateway: Dial) {
-    this.#name = name
+  /** @param name of the store that the tabs share; undefined: none. */
+  constructor(name: string | undefined, dialGateway: Dial) {
+    this.#name = name ?? ''
     this.#dialGateway = dialGateway
-    this.#lock = new TabLock(name, held => this.#lockChanged(held))
-    this.#sign = new TabLock(`${name} ${this.id}`, () => {})
-    this.#channel = new BroadcastChannel(name)
-    this.#channel.onmessage = ({ data }: MessageEvent<Request | Notice>) => {
+    this.#lock = new TabLock(this.#name, held => this.#lockChanged(held))
+    this.#sign = new TabLock(`${name} ${this.#id}`, () => {})
+    if (name === undefined || !navigator.locks) return
+    this.#channel = openChannel(name)
+    this.#channel?.addEventListener('message', ({ data }: MessageEvent<Request | Notice>) => {
       if ('from' in data) this.#requested(data)
       else if (data.to === undefined || data.to === this.id) this.#noticed(data)
-    }
+    })
+  }
+
+  get areOneDevice(): boolean {
+    return this.#channel !== undefined
+  }
+
+  /** Tabs without locks cannot see which others are open, so they share their unsent messages. */
+  get id(): string {
+    return this.areOneDevice ? this.#id : 'page'
   }
 
   get primary(): boolean {
-    return this.#lock.held
+    return this.#lock.held || !this.areOneDevice
   }
 
   /** Resolves when it is known which tab is connected. */
   async ready(): Promise<void> {
-    // Shows the other tabs that this one is open.
-    await this.#sign.start()
-    await this.#lock.start()
+    if (!this.areOneDevice || this.#closed) return
+    try {
+      // Shows the other tabs that this one is open.
+      await this.#sign.start()
+      if (!this.#closed) await this.#lock.start()
+    } catch {
+      this.#channel?.close()
+      this.#channel = undefined
+    }
   }
 
   async open(): Promise<ReadonlySet<string>> {
+    // A message that two tabs send is stored once.
+    if (!this.areOneDevice) return new Set()
     const { held = [] } = await navigator.locks.query()
     const prefix = `${this.#name} `
     const names = held.map(({ name = '' }) => name).filter(name => name.startsWith(prefix))
@@ -116,10 +138,12 @@ export class TabNetwork implements Network, Tabs {
     // Before `wake` of the same event: this tab must know who is connected.
     const stopFreezing = watchFreeze(
       () => this.#freeze(),
-      () => void this.#lock.start()
+      () => {
+        if (this.areOneDevice) this.#lock.start().catch(() => {})
+      }
     )
     const stopWatching = watchPage(events)
-    const timer = setInterval(() => void this.#adoptOrphans(events), checkTabsMs)
+    const timer = setInterval(() => this.#adoptOrphans(events).catch(() => {}), checkTabsMs)
     this.#stop = () => {
       stopFreezing()
       stopWatching()
@@ -129,7 +153,7 @@ export class TabNetwork implements Network, Tabs {
 
   dial(addresses: readonly string[], cluster: KnownCluster, events: DialEvents): void {
     this.#own = events
-    if (!this.#lock.held) {
+    if (!this.primary) {
       this.#join()
       return
     }
@@ -152,23 +176,17 @@ export class TabNetwork implements Network, Tabs {
     })
   }
 
-  endAll({ code, message: text }: RingsetError): void {
-    const notice: Notice = { to: undefined, closed: { code, text }, all: true }
-    // Not the channel of this tab, which may be closed already.
-    const channel = new BroadcastChannel(this.#name)
-    channel.postMessage(notice)
-    channel.close()
-  }
-
   close(): void {
     if (this.#closed) return
     this.#closed = true
+    this.onClose()
     this.#stop()
     this.#leave()
     setTimeout(() => {
       this.#lock.release()
       this.#sign.release()
-      this.#channel.close()
+      this.#isReleased = true
+      this.#channel?.close()
     }, releaseMs)
   }
 
@@ -177,14 +195,14 @@ export class TabNetwork implements Network, Tabs {
     if (!this.primary || this.#known.size === 0) return
     const open = await this.open()
     const closed = [...this.#known].filter(id => !open.has(id))
-    for (const id of closed) this.#known.delete(id)
     if (closed.length > 0) events.adopt(await this.orphans())
+    for (const id of closed) this.#known.delete(id)
   }
 
   /** Sends a packet of this tab. */
   #send(packet: Packet): boolean {
     this.#bootId ||= packet.bootId
-    if (this.#lock.held) {
+    if (this.primary) {
       if (packet.kind === 'PING') this.#intervalMs = packet.payload.intervalMs
       return this.#gateway?.send(this.#withAllWatched(this.id, packet)) ?? false
     }
@@ -196,7 +214,7 @@ export class TabNetwork implements Network, Tabs {
   #leave(): void {
     this.#own = undefined
     clearTimeout(this.#silence)
-    if (this.#lock.held) this.#disconnect()
+    if (this.primary) this.#disconnect()
     else this.#post({ from: this.id, left: true })
   }
 
@@ -205,6 +223,7 @@ export class TabNetwork implements Network, Tabs {
    * answers the others, but receives nothing from the gateway.
    */
   #freeze(): void {
+    if (!this.areOneDevice) return
     this.#lost(new RingsetError('UNREACHABLE', 'the page is frozen'))
     this.#lock.release()
   }
@@ -222,8 +241,7 @@ export class TabNetwork implements Network, Tabs {
     this.#gateway?.close()
     this.#gateway = undefined
     this.#welcome = undefined
-    if (this.#lock.held && this.#tabs.size > 0)
-      this.#post({ to: undefined, closed: { code, text } })
+    if (this.primary && this.#tabs.size > 0) this.#post({ to: undefined, closed: { code, text } })
     this.#tabs.clear()
     this.#watched.clear()
   }
@@ -255,14 +273,14 @@ export class TabNetwork implements Network, Tabs {
   #kicked(packet: Packet, events: DialEvents): void {
     this.#own = undefined
     setTimeout(() => {
-      if (this.#lock.held) events.onPacket(packet)
+      if (this.primary) events.onPacket(packet)
       else events.onClose(new RingsetError('UNREACHABLE', 'another tab is connected'))
     }, releaseMs)
   }
 
   /** Another tab has sent a packet or wants to connect. */
   #requested({ from, packet, left }: Request): void {
-    if (!this.#lock.held) return
+    if (!this.primary) return
     if (left) {
       this.#tabs.delete(from)
       this.#watched.delete(from)
@@ -300,9 +318,9 @@ export class TabNetwork implements Network, Tabs {
   }
 
   /** The tab with the connection has sent something. */
-  #noticed({ packet, closed, all = false }: Notice): void {
+  #noticed({ packet, closed }: Notice): void {
     const events = this.#own
-    if ((this.#lock.held && !all) || events === undefined) return
+    if (this.primary || events === undefined) return
     clearTimeout(this.#silence)
     if (closed !== undefined) this.#lost(new RingsetError(closed.code, closed.text))
     else if (packet === undefined) {
@@ -311,6 +329,15 @@ export class TabNetwork implements Network, Tabs {
   }
 
   #post(message: Request | Notice): void {
-    this.#channel.postMessage(message)
+    if (!this.#isReleased) this.#channel?.postMessage(message)
+  }
+}
+
+/** Undefined if the browser refuses it. Some do while cookies are blocked. */
+export function openChannel(name: string): BroadcastChannel | undefined {
+  try {
+    return new BroadcastChannel(name)
+  } catch {
+    return undefined
   }
 }

@@ -1,8 +1,7 @@
-import type { Log } from '../../../base/ports.ts'
 import { signInKey } from '../connection/sign-in.ts'
 import { readPrefix } from '../conversations/conversations.ts'
 import { unsentPrefix } from '../sending/unsent.ts'
-import { type ClientStore, MemoryStore, type StoredValues } from '../store/store.ts'
+import type { ClientStore, StoredValues } from '../store/store.ts'
 
 /** The tabs of a browser that use the same store. */
 export interface Tabs {
@@ -22,6 +21,8 @@ export interface Tabs {
 
 const startPollMs = 100
 const startTimeoutMs = 10_000
+/** About the size of the state of a new device. */
+const probeLength = 2_048
 /** Whether a value belongs to the user, and not to one device. */
 const isOfUser = (key: string): boolean => key === signInKey || key.startsWith(readPrefix)
 /** An unsent message: the id of its tab, and its key. */
@@ -29,26 +30,22 @@ const ownedKey = /^tab\/([^/]+)\/(.+)$/
 
 /**
  * The store of several tabs. Unsent messages belong to a tab until it is closed. Another tab then
- * adopts them. Without a database, as in some private windows, the state ends with the tab.
+ * adopts them.
  */
 export class TabStore implements ClientStore {
-  #store: ClientStore
+  readonly #store: ClientStore
   readonly #tabs: Tabs
-  readonly #log: Log
+  /** Adopted messages that a full database could not move: their keys in it. */
+  readonly #unmoved = new Map<string, string>()
 
-  constructor(store: ClientStore, tabs: Tabs, log: Log) {
+  constructor(store: ClientStore, tabs: Tabs) {
     this.#store = store
     this.#tabs = tabs
-    this.#log = log
   }
 
   async load(): Promise<StoredValues> {
     await this.#tabs.ready()
-    let values = await this.#store.load().catch(error => {
-      this.#log.warn('client_store_failed', { error: `${error}` })
-      this.#store = new MemoryStore()
-      return this.#store.load()
-    })
+    let values = await this.#store.load()
     if (this.#tabs.areOneDevice && !this.#tabs.primary) values = await this.#started(values)
     const adopted = await this.#adopt(values)
     const shared = [...values].filter(([key]) => this.#isShared(key) && !ownedKey.test(key))
@@ -65,8 +62,9 @@ export class TabStore implements ClientStore {
     if (own.size > 0) await this.#store.save(own)
   }
 
+  /** The tab in which the user signs out deletes the database for all: see `signOutEverywhere`. */
   async clear(): Promise<void> {
-    await this.#store.clear()
+    await this.close()
   }
 
   async close(): Promise<void> {
@@ -78,17 +76,29 @@ export class TabStore implements ClientStore {
     return await this.#adopt(await this.#store.load())
   }
 
+  /** The unsent messages of all tabs; none if the database cannot be read. */
+  async unsentIds(): Promise<number[]> {
+    const values = await this.#store.load().catch((): StoredValues => new Map())
+    const keys = [...values.keys()].flatMap(key => ownedKey.exec(key)?.[2] ?? [])
+    return keys.map(key => Number(key.slice(unsentPrefix.length)))
+  }
+
   async #adopt(values: StoredValues): Promise<Map<string, string>> {
     const open = await this.#tabs.open()
     const adopted = new Map<string, string>()
     const changes = new Map<string, string | undefined>()
+    const oldKeys = new Map<string, string>()
     for (const [key, value] of values) {
       const [, tab = '', unsent = ''] = ownedKey.exec(key) ?? []
-      if (tab === '' || open.has(tab)) continue
+      if (tab === '' || open.has(tab) || this.#unmoved.has(unsent)) continue
+      oldKeys.set(unsent, key)
       adopted.set(unsent, value)
       changes.set(key, undefined).set(this.#ownKey(unsent), value)
     }
-    if (changes.size > 0) await this.#store.save(changes)
+    if (changes.size === 0) return adopted
+    await this.#store.save(changes).catch(() => {
+      for (const [unsent, key] of oldKeys) this.#unmoved.set(unsent, key)
+    })
     return adopted
   }
 
@@ -97,6 +107,7 @@ export class TabStore implements ClientStore {
     let values = first
     const untilMs = performance.now() + startTimeoutMs
     const isStarted = (): boolean => Number(values.get('connSeq') ?? 0) > 0
+    if (isStarted() || !(await this.#isWritable())) return values
     // This tab becomes the first one if the other is closed meanwhile.
     while (!isStarted() && !this.#tabs.primary && performance.now() < untilMs) {
       await new Promise(resolve => setTimeout(resolve, startPollMs))
@@ -105,11 +116,23 @@ export class TabStore implements ClientStore {
     return values
   }
 
+  async #isWritable(): Promise<boolean> {
+    // Browsers compress values.
+    const value = crypto.getRandomValues(new Uint32Array(probeLength / 8)).join('')
+    try {
+      await this.#store.save(new Map([['probe', value]]))
+      await this.#store.save(new Map([['probe', undefined]]))
+      return true
+    } catch {
+      return false
+    }
+  }
+
   #isShared(key: string): boolean {
     return this.#tabs.areOneDevice || isOfUser(key)
   }
 
   #ownKey(key: string): string {
-    return `tab/${this.#tabs.id}/${key}`
+    return this.#unmoved.get(key) ?? `tab/${this.#tabs.id}/${key}`
   }
 }

@@ -12,6 +12,7 @@ export function nodePlatform(sockets: ClientTransports): Platform {
     keepUnsent: false,
     log: processWarnings,
     entry: undefined,
+    pageUrl: undefined,
     schemes: ['tcp', 'tls'],
     addressForm: 'tcp://host:port or tls://host:port',
     checkAddress: address => void parseAddress(address.replace(/^tls:\/\//, '')),
@@ -23,7 +24,6 @@ export function nodePlatform(sockets: ClientTransports): Platform {
           connectFirst(sockets, addresses, cluster, events)
         },
         start: () => {},
-        endAll: () => {},
         close: () => {}
       }
     })

@@ -80,9 +80,9 @@ export class Receiver {
     for (const loop of this.#loops) loop.end(this.#end.error)
   }
 
-  /** Delivers nothing more, and waits up to 2 s for running listeners. */
-  async close(): Promise<void> {
-    this.endLoops(undefined)
+  /** Delivers nothing more, and waits up to 2 s for running listeners. See `endLoops`. */
+  async close(error?: RingsetError): Promise<void> {
+    this.endLoops(error)
     await inTime(this.#deliveries.close(), listenerPatienceMs).catch(() => {})
   }
 

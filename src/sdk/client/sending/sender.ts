@@ -1,6 +1,7 @@
 import { RingsetError } from '../../../base/errors.ts'
-import type { Clock, Log } from '../../../base/ports.ts'
+import type { Clock } from '../../../base/ports.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
+import { refusal } from '../../../roles/route/message-refusal.ts'
 import type {
   BasicClient,
   CallOptions,
@@ -71,7 +72,8 @@ interface SendRequest {
 
 interface SenderOptions {
   readonly clock: Clock
-  readonly log: Log
+  /** Counted ids cannot be shared with other tabs, or with runs that send unsent messages. */
+  readonly hasRandomIds: boolean
   /** Undefined if unsent messages end with the client. */
   readonly saved: SavedState | undefined
   /** A message was added. */
@@ -90,6 +92,9 @@ export class Sender {
   /** Times are unique, so that restored messages keep their order. */
   #lastAtMs = 0
   #ended: RingsetError | undefined
+  /** Whether the store keeps the messages that the end of the client interrupts. */
+  #keepsInterrupted = false
+  readonly #interruptedIds: number[] = []
 
   constructor(options: SenderOptions) {
     this.#options = options
@@ -104,10 +109,17 @@ export class Sender {
       .map(item => new UnsentView(item))
   }
 
+  /** Number of unsent messages of this client, together with those of these ids. */
+  countUnsent(storedIds: readonly number[]): number {
+    const ids = [...this.outbox.items()].map(({ clientMsgId }) => clientMsgId)
+    if (!this.#options.hasRandomIds) return ids.length
+    return new Set([...ids, ...this.#interruptedIds, ...storedIds]).size
+  }
+
   /** Sends the messages of earlier runs before those of this one. */
   restore(values: StoredValues): void {
     for (const unsent of this.#unsent?.restore(values) ?? []) {
-      this.#add(unsent, Number.POSITIVE_INFINITY, () => {})
+      this.#add(unsent, Number.POSITIVE_INFINITY, undefined)
     }
   }
 
@@ -127,13 +139,12 @@ export class Sender {
         if (item !== undefined) this.outbox.cancel(item, aborted(signal!))
       }
       signal?.addEventListener('abort', abort)
+      // First, because `#add` may end the message at once.
+      this.#unsent?.keep(message)
       item = this.#add(message, clock.nowMs() + timeout, result => {
         signal?.removeEventListener('abort', abort)
         if (result instanceof RingsetError) reject(result)
         else resolve(sentOf(session, result))
-      })
-      this.#unsent?.keep(message).catch(error => {
-        this.#options.log.warn('client_store_failed', { error: `${error}` })
       })
     })
   }
@@ -147,24 +158,49 @@ export class Sender {
     return false
   }
 
-  /** Refuses further messages. The store keeps the present ones for the next run. */
+  /**
+   * Refuses further messages. The store keeps the present ones for the next run, unless the user
+   * has signed out.
+   */
   end(error: RingsetError): void {
-    this.#ended ??= error
+    if (this.#ended !== undefined) return
+    this.#ended = error
+    this.#keepsInterrupted = error.code !== 'SIGNED_OUT'
   }
 
-  /** Counted ids cannot be shared with other devices or runs. */
   #newId(): number {
-    return this.#unsent === undefined ? 0 : freshKeyId()
+    return this.#options.hasRandomIds ? freshKeyId() : 0
   }
 
-  #add(message: Unsent, deadlineAtMs: number, onDone: (result: SendResult) => void): Outgoing {
+  /** Reports a result. Its outcome is `not-done` only when no later run can send the message. */
+  #settle(clientMsgId: number, result: SendResult, report: (result: SendResult) => void): void {
+    const failed = result instanceof RingsetError
+    if (this.#unsent === undefined) report(result)
+    else if (failed && this.#keepsInterrupted) {
+      this.#interruptedIds.push(clientMsgId)
+      report(keptForNextRun(result))
+    } else {
+      const dropped = this.#unsent.drop(clientMsgId)
+      if (!failed || result.outcome === 'unknown') report(result)
+      else void dropped.then(isDropped => report(isDropped ? result : keptForNextRun(result)))
+    }
+  }
+
+  /** @param onDone undefined for a message of an earlier run, which may have sent it. */
+  #add(
+    message: Unsent,
+    deadlineAtMs: number,
+    onDone: ((result: SendResult) => void) | undefined
+  ): Outgoing {
     const { session, type, body, clientMsgId } = message
     const { onAdded, onStatus } = this.#options
     const finished = (result: SendResult): void => {
+      const isInDoubt = result instanceof RingsetError && onDone === undefined
+      this.#settle(clientMsgId, isInDoubt ? refusal(result, true) : result, report)
+    }
+    const report = (result: SendResult): void => {
       const failed = result instanceof RingsetError
-      // The next run sends what the end of this one has interrupted.
-      if (!failed || this.#ended === undefined) this.#unsent?.drop(clientMsgId)
-      onDone(result)
+      onDone?.(result)
       onStatus(() => {
         const view = new UnsentView(item)
         if (failed) return { message: view, state: 'failed', error: result }
@@ -199,6 +235,12 @@ class UnsentView implements OutgoingMessage {
   get text(): string {
     return textOf(this.body)
   }
+}
+
+function keptForNextRun(cause: RingsetError): RingsetError {
+  const text = `the message remains in the store, and the next run sends it: ${cause.message}`
+  const reason = cause.facts.reason ?? cause.code
+  return new RingsetError('CANCELLED', text, { reason, kept: true }, cause)
 }
 
 function sentOf(session: string, { msgid, duplicate, atMs }: PayloadOf<'ACK'>): Sent {

@@ -29,16 +29,19 @@ export class UnsentMessages {
     return found.sort((a, b) => a.atMs - b.atMs)
   }
 
-  /** Rejects if the store fails; the message is then lost with this run. */
-  keep({ clientMsgId, key, session, type, body, atMs }: Unsent): Promise<void> {
+  /** While the store fails, the message would be lost with this run. */
+  keep({ clientMsgId, key, session, type, body, atMs }: Unsent): void {
     const text = type === messageTypes.bytes ? binaryText(body) : platformBytes.decode(body)
-    return this.#saved.save({
-      [`${unsentPrefix}${clientMsgId}`]: JSON.stringify({ key, session, type, text, atMs })
-    })
+    const value = JSON.stringify({ key, session, type, text, atMs })
+    this.#saved.save({ [`${unsentPrefix}${clientMsgId}`]: value }).catch(() => {})
   }
 
-  drop(clientMsgId: number): void {
-    this.#saved.set(`${unsentPrefix}${clientMsgId}`, undefined)
+  /** Resolves with false if a later run may still send the message. */
+  drop(clientMsgId: number): Promise<boolean> {
+    return this.#saved.remove(`${unsentPrefix}${clientMsgId}`).then(
+      () => true,
+      () => false
+    )
   }
 }
 

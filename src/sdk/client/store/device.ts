@@ -66,13 +66,11 @@ const idBlock = 10_000
 class Identity {
   readonly #saved: SavedState
   readonly #outbox: Outbox
-  readonly #log: Log
   #saving = false
 
-  constructor(saved: SavedState, outbox: Outbox, log: Log) {
+  constructor(saved: SavedState, outbox: Outbox) {
     this.#saved = saved
     this.#outbox = outbox
-    this.#log = log
   }
 
   /**
@@ -95,7 +93,8 @@ class Identity {
           this.#outbox.raiseCeiling(idCeiling)
           onMore()
         },
-        error => this.#log.warn('client_store_failed', { error: `${error}` })
+        // The next tick tries again.
+        () => {}
       )
       .finally(() => {
         this.#saving = false
@@ -129,7 +128,7 @@ export class Device {
     this.#options = options
     this.#outbox = outbox
     this.#saved = saved
-    this.#identity = saved && new Identity(saved, outbox, options.log)
+    this.#identity = saved && new Identity(saved, outbox)
   }
 
   get id(): string {

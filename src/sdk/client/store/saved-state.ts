@@ -1,5 +1,5 @@
 import { RingsetError } from '../../../base/errors.ts'
-import type { Clock, Log } from '../../../base/ports.ts'
+import type { Clock } from '../../../base/ports.ts'
 import { inTime } from '../in-time.ts'
 import type { ClientStore, StoredValues } from './store.ts'
 
@@ -7,6 +7,17 @@ import type { ClientStore, StoredValues } from './store.ts'
 const storeTimeoutMs = 10_000
 /** Cursors and other values that may be lost are written at most this often. */
 const pauseMs = 500
+
+/** Pause after a write that has failed. */
+const retryMs = 2_000
+
+interface SavedStateOptions {
+  readonly clock: Pick<Clock, 'nowMs'>
+  /** The client continues in memory if the store fails: `load` and `save` do not reject. */
+  readonly isOptional: boolean
+  /** The store has begun to fail, or works again (undefined). */
+  readonly onError: (error: RingsetError | undefined) => void
+}
 
 type Changes = Map<string, string | undefined>
 
@@ -16,8 +27,7 @@ type Changes = Map<string, string | undefined>
  */
 export class SavedState {
   readonly #store: ClientStore
-  readonly #log: Log
-  readonly #clock: Pick<Clock, 'nowMs'>
+  readonly #options: SavedStateOptions
   #changes: Changes = new Map()
   /** Ends the wait of the first write. */
   #begin = (): void => {}
@@ -29,18 +39,29 @@ export class SavedState {
   #loadStarted = false
   #loaded = false
   #closed = false
-  #cleared = false
+  /** Set when the store was cleared, or could not be loaded. */
+  #writesNothing = false
+  #error: RingsetError | undefined
 
-  constructor(store: ClientStore, log: Log, clock: Pick<Clock, 'nowMs'>) {
+  constructor(store: ClientStore, options: SavedStateOptions) {
     this.#store = store
-    this.#log = log
-    this.#clock = clock
+    this.#options = options
+  }
+
+  /** Why the state is only in memory at present. */
+  get error(): RingsetError | undefined {
+    return this.#error
   }
 
   /** Rejects with CONFIG_INVALID for a wrong result, or with the error of the store. */
   async load(): Promise<StoredValues> {
     this.#loadStarted = true
-    const values: unknown = (await failing(() => this.#store.load())) ?? new Map()
+    const loaded = failing(() => this.#store.load()).catch(error => {
+      if (!this.#options.isOptional) throw error
+      this.#writesNothing = true
+      this.#setError(error)
+    })
+    const values: unknown = (await loaded) ?? new Map()
     this.#loaded = true
     this.#begin()
     if (this.#closed) await this.#close()
@@ -51,28 +72,36 @@ export class SavedState {
   /** Written within half a second. Later values replace earlier ones. */
   set(key: string, value: string | undefined): void {
     this.#changes.set(key, value)
-    this.#writeLater()
+    this.#writeIn(this.#error === undefined ? pauseMs : retryMs)
   }
 
   tick(): void {
-    if (this.#clock.nowMs() < this.#dueAtMs) return
+    if (this.#options.clock.nowMs() < this.#dueAtMs) return
     this.#dueAtMs = Number.POSITIVE_INFINITY
     // Until the next attempt, the store is only outdated: a restart delivers some messages again.
-    this.save().catch(error => this.#log.warn('client_store_failed', { error: `${error}` }))
+    this.save().catch(() => {})
   }
 
   /** Resolves when these and all earlier changes are persistent. */
   save(changes: Readonly<Record<string, string | undefined>> = {}): Promise<void> {
     for (const [key, value] of Object.entries(changes)) this.#changes.set(key, value)
-    const written = this.#writing.then(() => this.#write())
-    this.#writing = written.catch(() => {})
-    return written
+    const written = this.#enqueue(() => this.#write())
+    return this.#options.isOptional ? written.catch(() => {}) : written
+  }
+
+  /** Resolves when no later run can load the value. Rejects also if the store is optional. */
+  remove(key: string): Promise<void> {
+    this.#changes.set(key, undefined)
+    if (!this.#loaded) return Promise.resolve()
+    // A store that is full refuses the other changes, but not a deletion.
+    const deleteAlone = () => answered(() => this.#store.save(new Map([[key, undefined]])))
+    return this.#enqueue(() => this.#write().catch(deleteAlone))
   }
 
   /** Deletes everything, and saves nothing more. */
   async clear(): Promise<void> {
     this.#changes = new Map()
-    this.#cleared = true
+    this.#writesNothing = true
     this.#begin()
     await this.#writing
     await answered(() => this.#store.clear())
@@ -99,24 +128,38 @@ export class SavedState {
     }
   }
 
+  #enqueue(write: () => Promise<void>): Promise<void> {
+    const written = this.#writing.then(write)
+    this.#writing = written.catch(() => {})
+    return written
+  }
+
   async #write(): Promise<void> {
     const changes = this.#changes
-    if (changes.size === 0 || this.#cleared) return
     this.#changes = new Map()
+    if (changes.size === 0 || this.#writesNothing) return
     this.#dueAtMs = Number.POSITIVE_INFINITY
     try {
       await answered(() => this.#store.save(changes))
+      this.#setError(undefined)
     } catch (error) {
       // Newer values replace those of the failed write.
       for (const [key, value] of this.#changes) changes.set(key, value)
       this.#changes = changes
-      this.#writeLater()
+      this.#writeIn(retryMs)
+      this.#setError(error as RingsetError)
       throw error
     }
   }
 
-  #writeLater(): void {
-    this.#dueAtMs = Math.min(this.#dueAtMs, this.#clock.nowMs() + pauseMs)
+  #writeIn(delayMs: number): void {
+    this.#dueAtMs = Math.min(this.#dueAtMs, this.#options.clock.nowMs() + delayMs)
+  }
+
+  #setError(error: RingsetError | undefined): void {
+    const isChange = (error === undefined) !== (this.#error === undefined)
+    this.#error = error
+    if (isChange) this.#options.onError(error)
   }
 }
 

@@ -25,7 +25,7 @@ export type Screen =
   | { readonly kind: 'ended'; readonly uid: string; readonly status: ConnectionStatus }
 
 /** After these errors the user has to sign in again. */
-const expired = new Set(['TOKEN_EXPIRED', 'BAD_TOKEN', 'SIGN_IN_REFUSED'])
+const expired = new Set(['TOKEN_EXPIRED', 'BAD_TOKEN', 'SIGN_IN_REFUSED', 'SIGNED_OUT'])
 /** The page waits for the first connection until it is closed: the longest timeout. */
 const foreverMs = 2 ** 31 - 1
 /** Someone who signs in waits for an answer. */
