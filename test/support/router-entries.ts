@@ -4,13 +4,9 @@ import { p2pSession, parseSession } from '../../src/protocol/session.ts'
 import type { SlotRange } from '../../src/protocol/table/table.ts'
 import type { TableView } from '../../src/protocol/table/table-view.ts'
 import { defaultRouterLimits } from '../../src/roles/router/limits.ts'
-import {
-  beginEntry,
-  finishEntry,
-  writeAppend,
-  writeCommand,
-  writeImport
-} from '../../src/roles/router/state/commands.ts'
+import { writeAppend } from '../../src/roles/router/state/commands/append.ts'
+import { writeImport } from '../../src/roles/router/state/commands/channel-commands.ts'
+import { beginEntry, finishEntry, writeCommand } from '../../src/roles/router/state/commands.ts'
 import { encodeMessage } from '../../src/roles/router/state/sessions/timelines.ts'
 
 export type CommandWriter = (writer: ByteWriter) => void

@@ -7,12 +7,8 @@ import { ByteWriter } from '../../src/base/bytes.ts'
 import { packet } from '../../src/protocol/packets/packet.ts'
 import { p2pSession, parseSession } from '../../src/protocol/session.ts'
 import { Router } from '../../src/roles/router/router.ts'
-import {
-  beginEntry,
-  finishEntry,
-  writeAppend,
-  writeCommand
-} from '../../src/roles/router/state/commands.ts'
+import { writeAppend } from '../../src/roles/router/state/commands/append.ts'
+import { beginEntry, finishEntry, writeCommand } from '../../src/roles/router/state/commands.ts'
 import { RouterMachine } from '../../src/roles/router/state/router-machine.ts'
 import { FakeGroup } from './fake-replica.ts'
 import { MapRows } from './map-rows.ts'

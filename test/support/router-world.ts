@@ -246,8 +246,10 @@ export function appendPayload(
 /** Rows in which all 64 slots are in `state` since `slotEpoch`. */
 export function ownershipRows(state: SlotState, slotEpoch: number): Map<string, Buffer> {
   const meta = new ByteWriter()
+  meta.u8(1)
   meta.varint(64)
   const page = new ByteWriter()
+  page.u8(1)
   page.varint(64)
   page.u8(slotStates.indexOf(state))
   page.varint(slotEpoch)

@@ -44,6 +44,13 @@ export const operationErrors = {
     'Checksum verification of the data folder failed.',
     'Start the node again: the leader repairs the data. If the node does not start because no other replica exists, restore its `db` folder from a backup. In all other cases move the folder of the node away, but do not delete it. See docs/operations.md.'
   ),
+  ROW_VERSION_UNKNOWN: entry(
+    187,
+    'not-done',
+    false,
+    'A stored row has a version that this release cannot read.',
+    'A newer release wrote the row, on this node or on the node that sent it. Upgrade this node to the newest release in the cluster.'
+  ),
   DATA_LOCKED: entry(
     106,
     'not-done',

@@ -4,7 +4,7 @@ import { MapRows } from '../../../test/support/map-rows.ts'
 import { decodeTable, encodeTable } from '../../protocol/table/table-codec.ts'
 import type { Rows } from '../../raft/replica/state-machine.ts'
 import { type AnnouncedProcess, type ArbiterCommand, encodeCommands } from './arbiter-commands.ts'
-import { ArbiterMachine, tableRow } from './arbiter-machine.ts'
+import { ArbiterMachine, storedTable, tableRow } from './arbiter-machine.ts'
 import { firstTable } from './first-table.ts'
 import { bootIdOf, endpointOf, knownProcesses } from './processes.ts'
 
@@ -48,7 +48,7 @@ class Harness {
   }
 
   get table() {
-    return decodeTable(this.rows.get(tableRow)!)
+    return decodeTable(storedTable(key => this.rows.get(key))!)
   }
 
   state(endpoint: string) {

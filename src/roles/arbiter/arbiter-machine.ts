@@ -1,8 +1,15 @@
-import { ByteReader, ByteWriter } from '../../base/bytes.ts'
 import { assert } from '../../base/errors.ts'
+import { id48, list, u8 } from '../../base/fields.ts'
 import type { RoutingTable } from '../../protocol/table/table.ts'
 import { decodeTable, encodeTable } from '../../protocol/table/table-codec.ts'
 import { tableFault } from '../../protocol/table/table-rules.ts'
+import {
+  decodeRow,
+  encodeRow,
+  type RowFormat,
+  rowContent,
+  storedRow
+} from '../../raft/replica/row-format.ts'
 import type { Rows, StateMachine } from '../../raft/replica/state-machine.ts'
 import {
   type AnnouncedProcess,
@@ -32,16 +39,25 @@ export type ArbiterResult =
 
 /** Row with the encoded routing table. */
 export const tableRow = 'table'
+export const tableFormat: RowFormat = { name: tableRow, version: 1 }
+
+/** The encoded routing table; undefined while there is none. */
+export function storedTable(getRow: GetRow): Buffer | undefined {
+  const row = getRow(tableRow)
+  return row && rowContent(tableFormat, row)
+}
 
 /** Row with the former boot ids of a process, newest first. */
-const bootsRow = (process: AnnouncedProcess): string => `boots/${endpointOf(process)}`
+const bootsRow = (process: AnnouncedProcess): string => `${bootsFormat.name}/${endpointOf(process)}`
+const bootsFormat = { name: 'boots', version: 1, codec: list(id48()) } as const
 const bootsKept = 8
 
 /**
  * Row with the highest replica number that a set's router group has ever had; missing while none
  * was added.
  */
-const highestRow = (setId: string): string => `replicas/${setId}`
+const highestRow = (setId: string): string => `${highestFormat.name}/${setId}`
+const highestFormat = { name: 'replicas', version: 1, codec: u8() } as const
 
 export type GetRow = (key: string) => Buffer | undefined
 
@@ -57,8 +73,8 @@ export class ArbiterMachine implements StateMachine {
   /** The table as of the last applied entry. @param getRow reads rows that are at least as new. */
   table(getRow: GetRow): RoutingTable | undefined {
     if (this.#table === undefined) {
-      const row = getRow(tableRow)
-      this.#table = row === undefined ? null : decodeTable(row)
+      const encoded = storedTable(getRow)
+      this.#table = encoded === undefined ? null : decodeTable(encoded)
     }
     return this.#table ?? undefined
   }
@@ -83,7 +99,7 @@ export class ArbiterMachine implements StateMachine {
     }
     if (table !== undefined && table !== before && !this.#inForce(table, rows)) {
       this.#table = { ...table, epoch }
-      rows.put(tableRow, encodeTable(this.#table))
+      rows.put(tableRow, storedRow(tableFormat, encodeTable(this.#table)))
     }
     return results
   }
@@ -95,7 +111,7 @@ export class ArbiterMachine implements StateMachine {
   #inForce(table: RoutingTable, rows: Rows): boolean {
     // A move that this entry started belongs to the next epoch.
     if (tableFault(table) !== undefined) return false
-    return rows.get(tableRow)?.equals(encodeTable(table)) ?? false
+    return storedTable(key => rows.get(key))?.equals(encodeTable(table)) ?? false
   }
 }
 
@@ -141,7 +157,12 @@ export function judgePlace(
   router: PlacedRouter,
   getRow: GetRow
 ): RoutingTable | PlaceRefusal {
-  return withPlaced(table, router, getRow(highestRow(router.setId))?.readUInt8(0) ?? 0)
+  return withPlaced(table, router, highestEver(router.setId, getRow))
+}
+
+function highestEver(setId: string, getRow: GetRow): number {
+  const row = getRow(highestRow(setId))
+  return row === undefined ? 0 : decodeRow(highestFormat, row)
 }
 
 /**
@@ -155,9 +176,9 @@ function applyPlace(
 ): RoutingTable | PlaceRefusal {
   const next = judgePlace(table, router, key => rows.get(key))
   if (typeof next === 'string' || next === table) return next
-  const known = rows.get(highestRow(router.setId))?.readUInt8(0) ?? 0
+  const known = highestEver(router.setId, key => rows.get(key))
   const highest = Math.max(known, highestReplica(table, router.setId), router.replicaId)
-  if (highest > known) rows.put(highestRow(router.setId), Buffer.from([highest]))
+  if (highest > known) rows.put(highestRow(router.setId), encodeRow(highestFormat, highest))
   return next
 }
 
@@ -165,16 +186,10 @@ function rememberBoot(table: RoutingTable, process: AnnouncedProcess, rows: Rows
   const bootId = bootIdOf(table, process)
   if (bootId === 0 || bootId === process.bootId) return
   const boots = [bootId, ...replacedBoots(process, key => rows.get(key))].slice(0, bootsKept)
-  const writer = new ByteWriter(bootsKept * 6)
-  for (const boot of boots) writer.u48(boot)
-  rows.put(bootsRow(process), writer.copy())
+  rows.put(bootsRow(process), encodeRow(bootsFormat, boots))
 }
 
 function replacedBoots(process: AnnouncedProcess, getRow: GetRow): number[] {
   const row = getRow(bootsRow(process))
-  if (row === undefined) return []
-  const reader = new ByteReader(row)
-  const boots: number[] = []
-  while (reader.remaining > 0) boots.push(reader.u48())
-  return boots
+  return row === undefined ? [] : decodeRow(bootsFormat, row)
 }

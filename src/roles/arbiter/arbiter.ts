@@ -17,7 +17,12 @@ import type { ProposeOutcome, ReplicaApi } from '../../raft/replica/replica-api.
 import type { StateMachine } from '../../raft/replica/state-machine.ts'
 import type { RaftMessage } from '../../raft/types.ts'
 import { type AnnouncedProcess, encodeCommands } from './arbiter-commands.ts'
-import { ArbiterMachine, type ArbiterResult, judgeAnnounce, tableRow } from './arbiter-machine.ts'
+import {
+  ArbiterMachine,
+  type ArbiterResult,
+  judgeAnnounce,
+  storedTable
+} from './arbiter-machine.ts'
 import {
   type Caller,
   Callers,
@@ -213,7 +218,7 @@ export class Arbiter implements Role {
 
   /** The newest table that the group has committed, encoded; undefined while there is none. */
   issuedTable(): Buffer | undefined {
-    return this.#getRow(tableRow)
+    return storedTable(this.#getRow)
   }
 
   #table(): RoutingTable | undefined {
@@ -354,7 +359,7 @@ export class Arbiter implements Role {
     if (table === undefined || table.epoch === this.#publishedEpoch) return
     this.#publishedEpoch = table.epoch
     this.#env.metrics.gauge('arbiter_epoch', table.epoch)
-    const adoption = this.#options.keeper.adopt(this.#getRow(tableRow)!)
+    const adoption = this.#options.keeper.adopt(storedTable(this.#getRow)!)
     if (adoption === 'conflict' || adoption === 'foreign' || adoption === 'malformed') {
       this.#env.metrics.count('arbiter_tables_refused_total')
       this.#env.log.error('arbiter.table_refused', { adoption, epoch: table.epoch })

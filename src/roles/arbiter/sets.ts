@@ -11,6 +11,7 @@ import {
   tableLimits,
   validReplica
 } from '../../protocol/table/table-rules.ts'
+import { type RowFormat, rowContent, storedRow } from '../../raft/replica/row-format.ts'
 import type { Rows } from '../../raft/replica/state-machine.ts'
 import type { SetChange } from './arbiter-commands.ts'
 
@@ -44,7 +45,8 @@ export interface JudgedSet {
 
 type GetRow = (key: string) => Buffer | undefined
 
-const noteRow = (setId: string): string => `sets/${setId}`
+const noteRow = (setId: string): string => `${noteFormat.name}/${setId}`
+const noteFormat: RowFormat = { name: 'sets', version: 1 }
 
 /** @param epoch of the new table. */
 export function judgeSet(
@@ -202,11 +204,12 @@ function writeNote(note: SetNote): Buffer {
     row.writeUInt8(note.clean ? noteStates.clean : noteStates.leaving)
     row.writeUIntBE(note.epoch, 1, 6)
   }
-  return row
+  return storedRow(noteFormat, row)
 }
 
-function readNote(row: Buffer | undefined): SetNote | undefined {
-  if (row === undefined) return undefined
+function readNote(stored: Buffer | undefined): SetNote | undefined {
+  if (stored === undefined) return undefined
+  const row = rowContent(noteFormat, stored)
   const state = row.readUInt8()
   if (state === noteStates.gone) return { state: 'gone' }
   const clean = state === noteStates.clean

@@ -3,7 +3,6 @@ import type { ReplicaApi } from '../../raft/replica/replica-api.ts'
 import type { StateMachine } from '../../raft/replica/state-machine.ts'
 import type { RaftMessage } from '../../raft/types.ts'
 import type { RouterLimits } from './limits.ts'
-import type { CacheSizes } from './state/router-machine.ts'
 
 /** What the process reports to the arbiters about this router. */
 export interface RouterIdentity {
@@ -23,7 +22,8 @@ export interface RouterOptions {
   /** A gateway that has not renewed its lease for this time is declared dead. */
   readonly transferLeaseMs: number
   readonly limits?: Partial<RouterLimits>
-  readonly cacheSizes?: CacheSizes
+  /** Limits the cache of each kind of row below its declared size. */
+  readonly cacheRowsMax?: number
   /** The disk is nearly full: messages are refused with DISK_NEARLY_FULL. */
   diskLow?(): boolean
   /**

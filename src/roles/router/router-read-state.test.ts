@@ -7,8 +7,8 @@ import type { PayloadOf } from '../../protocol/packets/kinds.ts'
 import type { ReadState, Route } from '../../protocol/packets/layouts.ts'
 import type { Packet } from '../../protocol/packets/packet.ts'
 import { p2pSession } from '../../protocol/session.ts'
-import { sessionKey } from './state/rows/slot-rows.ts'
 import { examinedMax } from './state/sessions/read-cursors.ts'
+import { sessionKey } from './state/sessions/sessions.ts'
 
 const leader = 'router/s1/1'
 const session = p2pSession('ann', 'bob')

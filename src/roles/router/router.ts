@@ -8,28 +8,15 @@ import { decodeRaftMessage, encodeRaftMessage, mayOvertake } from '../../raft/co
 import type { ReplicaApi } from '../../raft/replica/replica-api.ts'
 import type { RaftMessage } from '../../raft/types.ts'
 import { Admission, type RouterParts } from './leader/admission.ts'
-import { ChannelReceiver } from './leader/channels/channel-receiver.ts'
-import { ChannelSender } from './leader/channels/channel-sender.ts'
-import { GapPuller } from './leader/channels/gap-puller.ts'
-import { Delivery } from './leader/delivery/delivery.ts'
-import { Notices } from './leader/delivery/notices.ts'
-import { Receipts } from './leader/delivery/receipts.ts'
-import { InitialOwnership } from './leader/initial-ownership.ts'
 import { LeaderHints } from './leader/leader-hints.ts'
-import { Leases } from './leader/leases.ts'
+import { createLeaderParts, type LeaderPart, type LeaderParts } from './leader/leader-parts.ts'
 import { Listing } from './leader/listing.ts'
-import { Proposals } from './leader/proposals.ts'
 import { isAnswer, Replies } from './leader/replies.ts'
 import { ElectionQueue } from './leader/requests/election-queue.ts'
-import { Reads } from './leader/requests/reads.ts'
-import { Requests } from './leader/requests/requests.ts'
-import { SequenceAllocator } from './leader/requests/sequence-allocator.ts'
-import { SessionRoutes } from './leader/session-routes.ts'
-import { defaultRouterLimits, type RouterLimits } from './limits.ts'
-import { SlotMover } from './moves/slot-mover.ts'
+import { defaultRouterLimits } from './limits.ts'
 import type { RouterOptions, RouterStatus } from './router-options.ts'
-import type { MachineListener } from './state/machine-listener.ts'
-import { defaultCacheSizes, RouterMachine } from './state/router-machine.ts'
+import { RouterMachine } from './state/router-machine.ts'
+import type { MachineListener } from './state/router-state.ts'
 
 const hopsMax = 3
 /** With this many waiting messages, a leader drops signals. */
@@ -41,40 +28,25 @@ const handOverMs = 3_000
 export class Router implements Role {
   readonly #env: RoleEnv
   readonly #options: RouterOptions
-  readonly #limits: RouterLimits
   readonly #machine: RouterMachine
   readonly #replica: ReplicaApi
   readonly #hints = new LeaderHints()
   readonly #listing: Listing
-  readonly #admission: Admission
   readonly #elections: ElectionQueue
-  readonly #routes: SessionRoutes
   readonly #replies: Replies
-  readonly #proposals: Proposals
-  readonly #requests: Requests
-  readonly #reads: Reads
-  readonly #delivery: Delivery
-  readonly #notices: Notices
-  readonly #receipts: Receipts
-  readonly #leases: Leases
-  readonly #sequences: SequenceAllocator
-  readonly #sender: ChannelSender
-  readonly #receiver: ChannelReceiver
-  readonly #puller: GapPuller
-  readonly #slots: InitialOwnership
-  readonly #mover: SlotMover
+  readonly #leader: LeaderParts
+  /** The same parts, in the order in which they are called. */
+  readonly #leaderParts: readonly LeaderPart[]
   readonly #announcer: Announcer
   #ledTerm = 0
-  #sequence = 0
   #messages = 0
   #stoppingSinceMs: number | undefined
 
   constructor(env: RoleEnv, options: RouterOptions) {
     this.#env = env
     this.#options = options
-    this.#limits = { ...defaultRouterLimits, ...options.limits }
     const { setId, replicaId } = options
-    this.#machine = new RouterMachine(this.#listener(), options.cacheSizes ?? defaultCacheSizes)
+    this.#machine = new RouterMachine(this.#listener(), options.cacheRowsMax)
     this.#replica = options.replica(
       this.#machine,
       message => this.#sendRaft(message),
@@ -86,54 +58,22 @@ export class Router implements Role {
     const hints = this.#hints
     const diskLow = (): boolean => options.diskLow?.() ?? false
     const parts: RouterParts = { env, setId, replicaId, replica, machine, rows, hints, diskLow }
-    const nextSequence = (): number => ++this.#sequence
-    this.#listing = new Listing(parts)
-    this.#admission = new Admission(parts)
-    this.#elections = new ElectionQueue(env, this.#admission)
-    this.#routes = new SessionRoutes(setId, () => env.table())
-    this.#replies = new Replies(env, () => replica.term())
-    this.#proposals = new Proposals({
-      env,
-      replica,
-      limits: this.#limits,
-      tenantsToTell: () =>
-        machine.ownership.tenants(rows).length > 0 ? [] : (env.table().table?.tenants ?? []),
-      settle: (caller, request, result) => this.#requests.settle(caller, request, result)
-    })
-    const admission = this.#admission
-    const routes = this.#routes
-    const replies = this.#replies
-    const proposals = this.#proposals
-    this.#delivery = new Delivery(parts, routes)
-    this.#notices = new Notices(parts, routes, (uid, session) =>
-      this.#receipts.deliveredTo(uid, session)
-    )
-    this.#receipts = new Receipts(parts, routes, proposals, this.#notices)
-    const receipts = this.#receipts
-    this.#reads = new Reads(
-      { parts, admission, routes, replies, proposals, receipts },
-      this.#limits
-    )
-    this.#leases = new Leases(parts, admission, proposals, replies, options.transferLeaseMs)
-    this.#sequences = new SequenceAllocator(parts, proposals, this.#replies)
-    this.#requests = new Requests({
-      ...{ parts, admission, routes, proposals, replies },
-      limits: this.#limits,
-      leases: this.#leases,
-      sequences: this.#sequences
-    })
-    this.#sender = new ChannelSender(parts, this.#routes, this.#limits, proposals, nextSequence)
-    this.#receiver = new ChannelReceiver(parts, admission, routes, proposals, replies)
-    this.#puller = new GapPuller(parts, this.#routes, proposals, nextSequence)
-    this.#slots = new InitialOwnership(parts, proposals)
-    const survives = (): boolean => this.#listing.survivor && replica.abandon()
-    const moving = {
-      ...{ parts, routes: this.#routes, proposals, nextSequence, survives },
-      ...{ admission: this.#admission, replies: this.#replies },
-      arbiterReachable: () => this.#announcer.heard
-    }
+    const admission = new Admission(parts)
     const arbiters = (): readonly EndpointId[] => arbitersOf(env.table(), options.arbiters)
-    this.#mover = new SlotMover(moving, this.#puller, arbiters)
+    this.#listing = new Listing(parts)
+    this.#elections = new ElectionQueue(env, admission)
+    this.#replies = new Replies(env, () => replica.term())
+    this.#leader = createLeaderParts({
+      parts,
+      admission,
+      arbiters,
+      limits: { ...defaultRouterLimits, ...options.limits },
+      replies: this.#replies,
+      transferLeaseMs: options.transferLeaseMs,
+      arbiterReachable: () => this.#announcer.heard,
+      survives: () => this.#listing.survivor && replica.abandon()
+    })
+    this.#leaderParts = Object.values(this.#leader)
     const announcement = () =>
       announcementOf(options, env.bootId, this.#stoppingSinceMs !== undefined)
     this.#announcer = new Announcer(env, arbiters, announcement, options.announceMs)
@@ -143,19 +83,19 @@ export class Router implements Role {
     return {
       appended: (row, msgid, message) => {
         this.#messages++
-        this.#delivery.appended(row, msgid, message, this.#isLeader())
+        this.#leader.delivery.appended(row, msgid, message, this.#isLeader())
       },
-      changed: (row, members) => this.#notices.changed(row, members, this.#isLeader()),
+      changed: (row, members) => this.#leader.notices.changed(row, members, this.#isLeader()),
       queued: (targetSet, position, session, message) => {
-        if (this.#ledTerm !== 0) this.#sender.queued(targetSet, position, session, message)
+        if (this.#ledTerm !== 0) this.#leader.sender.queued(targetSet, position, session, message)
       },
       registered: (route, replaced) => {
-        this.#leases.evictions.registered(route, replaced, this.#isLeader())
+        this.#leader.leases.evictions.registered(route, replaced, this.#isLeader())
       },
       ended: (routes, reason) => {
-        this.#leases.evictions.ended(routes, reason, this.#isLeader())
+        this.#leader.leases.evictions.ended(routes, reason, this.#isLeader())
       },
-      unregistered: route => this.#leases.evictions.unregistered(route)
+      unregistered: route => this.#leader.leases.evictions.unregistered(route)
     }
   }
 
@@ -174,14 +114,7 @@ export class Router implements Role {
     if (quiet) this.#listing.noticeRemoval()
     else this.#replica.tick()
     this.#followLeadership()
-    if (this.#ledTerm !== 0) {
-      this.#leases.tick()
-      this.#receipts.tick()
-      this.#sender.tick()
-      this.#puller.tick()
-      this.#slots.tick()
-      this.#mover.tick()
-    }
+    if (this.#ledTerm !== 0) for (const part of this.#leaderParts) part.tick?.()
     if (!quiet) this.#announcer.tick()
   }
 
@@ -209,40 +142,33 @@ export class Router implements Role {
     if (peer.startsWith(own)) {
       this.#replica.peer(Number(peer.slice(own.length)), up, refused && this.listed())
     } else if (!up && peer.startsWith('router/')) {
-      this.#sender.onPeerDown(peer)
+      this.#leader.sender.onPeerDown(peer)
     }
   }
 
   onTable(): void {
     this.#hints.prune(this.#env.table())
-    this.#slots.onTable()
-    this.#mover.onTable()
+    for (const part of this.#leaderParts) part.onTable?.()
   }
 
   flush(): void {
-    this.#advance()
-    const released = this.#handleWaiting()
-    const moved = this.#ledTerm !== 0 && this.#mover.flush()
-    if (released || moved) this.#advance()
-    this.#reads.answer()
-    this.#delivery.flush()
-    this.#notices.flush(this.#ledTerm !== 0)
+    this.#submit()
+    let hasCommands = this.#handleWaiting()
     if (this.#ledTerm !== 0) {
-      this.#receipts.flush()
-      this.#sender.flush()
+      for (const part of this.#leaderParts) if (part.resume?.() === true) hasCommands = true
     }
-    this.#machine.trim()
+    if (hasCommands) this.#submit()
+    for (const part of this.#leaderParts) part.flush?.(this.#ledTerm !== 0)
+    // Reads between entries add rows to the caches too.
+    this.#machine.catalog.trim()
   }
 
-  #advance(): void {
+  #submit(): void {
     do {
-      this.#requests.flush()
-      this.#proposals.flush()
-      this.#reads.flush()
-      this.#sequences.flush()
+      for (const part of this.#leaderParts) part.submit?.()
       this.#replica.flush()
       this.#followLeadership()
-    } while (this.#requests.waiting > 0 && this.#proposals.hasRoom())
+    } while (this.#leader.requests.waiting > 0 && this.#leader.proposals.hasRoom())
   }
 
   #handleWaiting(): boolean {
@@ -289,10 +215,10 @@ export class Router implements Role {
       users,
       sessions,
       messages: this.#messages,
-      connections: this.#leases.connections,
-      pendingCommands: this.#requests.waiting + this.#proposals.pending,
-      lastEntryCommands: this.#proposals.lastBatch,
-      outboxes: this.#sender.depths()
+      connections: this.#leader.leases.connections,
+      pendingCommands: this.#leader.requests.waiting + this.#leader.proposals.pending,
+      lastEntryCommands: this.#leader.proposals.lastBatch,
+      outboxes: this.#leader.sender.depths()
     }
   }
 
@@ -303,23 +229,24 @@ export class Router implements Role {
         this.#onRaft(from, received)
         break
       case 'CHANNEL':
-        this.#receiver.onChannel(from, received)
+        this.#leader.receiver.onChannel(from, received)
         break
       case 'SIGNAL':
-        if (this.#requests.waiting < busyRequests) this.#notices.signal(from, received.payload)
+        if (this.#leader.requests.waiting < busyRequests)
+          this.#leader.notices.signal(from, received.payload)
         break
       case 'RECEIPTS':
-        this.#receipts.take(from, received)
+        this.#leader.receipts.take(from, received)
         break
       case 'RENEW':
-        this.#leases.onRenew(from, received)
+        this.#leader.leases.onRenew(from, received)
         break
       case 'SLOT_READ':
-        this.#mover.source.onRead(from, received)
+        this.#leader.mover.source.onRead(from, received)
         break
       case 'SLOT_READ_OK':
       case 'MOVE_REPORT_OK':
-        this.#mover.onAnswer(from, received)
+        this.#leader.mover.onAnswer(from, received)
         break
       case 'CHANNEL_OK':
       case 'HISTORY_READ_OK':
@@ -328,7 +255,8 @@ export class Router implements Role {
         this.#onAnswer(from, received)
         break
       default:
-        if (this.#requests.take(from, received) || this.#reads.take(from, received)) return
+        if (this.#leader.requests.take(from, received) || this.#leader.reads.take(from, received))
+          return
         if (isAnswer(received)) return
         this.#replies.error(from, received, 'UNKNOWN_KIND')
     }
@@ -352,9 +280,9 @@ export class Router implements Role {
   ): void {
     if (answer.bootId !== this.#env.bootId || this.#announcer.onPacket(answer)) return
     if (answer.kind === 'ANNOUNCE_OK') return
-    if (answer.kind === 'ERROR' && this.#mover.onAnswer(from, answer)) return
-    if (answer.kind !== 'HISTORY_READ_OK' && this.#sender.onAnswer(from, answer)) return
-    if (answer.kind !== 'CHANNEL_OK') this.#puller.onAnswer(from, answer)
+    if (answer.kind === 'ERROR' && this.#leader.mover.onAnswer(from, answer)) return
+    if (answer.kind !== 'HISTORY_READ_OK' && this.#leader.sender.onAnswer(from, answer)) return
+    if (answer.kind !== 'CHANNEL_OK') this.#leader.puller.onAnswer(from, answer)
   }
 
   #sendRaft(message: RaftMessage): void {
@@ -372,18 +300,7 @@ export class Router implements Role {
     this.#ledTerm = ledTerm
     const leading = ledTerm !== 0
     this.#env.log.info('router_leadership', { leading, term: replica.term() })
-    this.#requests.onLeadership()
-    this.#proposals.onLeadership()
-    this.#delivery.onLeadership(leading)
-    this.#notices.onLeadership(leading)
-    this.#receipts.onLeadership()
-    this.#leases.onLeadership(leading)
-    this.#sequences.onLeadership()
-    this.#sender.onLeadership(leading)
-    this.#receiver.onLeadership()
-    this.#puller.onLeadership()
-    this.#slots.onLeadership(leading)
-    this.#mover.onLeadership()
+    for (const part of this.#leaderParts) part.onLeadership(leading)
   }
 
   /** True also before it serves, while entries of earlier terms are being applied. */

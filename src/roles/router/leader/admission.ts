@@ -4,7 +4,7 @@ import type { LeaderHint } from '../../../protocol/packets/layouts.ts'
 import type { PacketHeader } from '../../../protocol/packets/packet.ts'
 import type { RoleEnv } from '../../../protocol/role.ts'
 import type { ReplicaApi } from '../../../raft/replica/replica-api.ts'
-import type { RouterMachine } from '../state/router-machine.ts'
+import type { RouterState } from '../state/router-state.ts'
 import type { RowReader } from '../state/rows/row-table.ts'
 import type { LeaderHints } from './leader-hints.ts'
 
@@ -14,7 +14,7 @@ export interface RouterParts {
   readonly setId: string
   readonly replicaId: number
   readonly replica: ReplicaApi
-  readonly machine: RouterMachine
+  readonly machine: RouterState
   readonly rows: RowReader
   readonly hints: LeaderHints
   diskLow(): boolean

@@ -59,19 +59,19 @@ describe('the commands of a turn', () => {
   it('are logged in the order in which they were written', () => {
     const { proposals, logged, propose } = bench([], 1)
     for (const epoch of [1, 2, 3]) propose(epoch)
-    proposals.flush()
+    proposals.submit()
     expect(logged.map(data => data.at(-1))).toEqual([1, 2, 3])
   })
 
   it('are not logged without the earlier ones, on which they may depend', () => {
     const { proposals, logged, results, propose } = bench([undefined, 'overloaded'], 1)
     for (const epoch of [1, 2, 3]) propose(epoch)
-    proposals.flush()
+    proposals.submit()
     expect(logged.map(data => data.at(-1))).toEqual([1])
     expect(results).toEqual([{ error: 'OVERLOADED' }, { error: 'OVERLOADED' }])
     expect(proposals.pending).toBe(1)
     propose(4)
-    proposals.flush()
+    proposals.submit()
     expect(logged.map(data => data.at(-1))).toEqual([1, 4])
   })
 
@@ -88,7 +88,7 @@ describe('the commands of a turn', () => {
     const entriesAt = (nowMs: number): number => {
       env.now = nowMs
       propose(1)
-      proposals.flush()
+      proposals.submit()
       return logged.length
     }
     expect([1_000, 1_002, 1_004, 1_006, 1_008].map(entriesAt)).toEqual(expected.entries)
@@ -102,7 +102,7 @@ describe('the commands of a turn', () => {
     propose(1)
     knowTable()
     propose(2)
-    proposals.flush()
+    proposals.submit()
     expect(headers().map(({ slotCount }) => slotCount)).toEqual([0, 64])
     expect(headers()[1]!.tenants).toEqual(tenants)
   })
@@ -114,7 +114,7 @@ describe('the commands of a turn', () => {
     expect(results).toEqual(Array(3).fill({ error: 'NO_LEADER' }))
     expect(proposals.pending).toBe(0)
     propose(4)
-    proposals.flush()
+    proposals.submit()
     expect(logged.map(data => data.at(-1))).toEqual([4])
   })
 })

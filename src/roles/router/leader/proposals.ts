@@ -7,7 +7,8 @@ import type { SlotRange } from '../../../protocol/table/table.ts'
 import type { Refusal } from '../../../raft/raft-api.ts'
 import type { ProposeOutcome, ReplicaApi } from '../../../raft/replica/replica-api.ts'
 import type { RouterLimits } from '../limits.ts'
-import { beginEntry, commandError, finishEntry } from '../state/commands.ts'
+import { commandError } from '../state/commands/command.ts'
+import { beginEntry, finishEntry } from '../state/commands.ts'
 
 /** A timer is not worth its cost for a shorter wait. */
 const shortestWaitMs = 0.5
@@ -116,7 +117,7 @@ export class Proposals {
    * While the disk writes the last entry, the next one grows: under load the size of entries
    * follows the speed of the disk.
    */
-  flush(): void {
+  submit(): void {
     const { env, replica } = this.#options
     if (this.#full.length === 0 && (replica.appending() || this.#gathers())) return
     if (this.#open !== undefined) this.#close(this.#open)

@@ -1,6 +1,6 @@
 import { parseSession, readSession, type SessionParts } from '../../../protocol/session.ts'
 import type { TableView } from '../../../protocol/table/table-view.ts'
-import type { AppendRouting } from '../state/commands.ts'
+import type { AppendRouting } from '../state/commands/append.ts'
 
 /** Routing data derived from a session id and the routing table. */
 export interface SessionRoute extends AppendRouting {

@@ -3,13 +3,14 @@ import { MapRows } from '../../../../test/support/map-rows.ts'
 import type { RouterParts } from '../leader/admission.ts'
 import { Channels } from '../state/channels.ts'
 import { Ownership } from '../state/ownership.ts'
+import { RowCatalog } from '../state/rows/row-kind.ts'
 import { OutboxScanner } from './outbox-scanner.ts'
 
 /** A set with outboxes filled by the test. */
 class Sender {
   readonly rows = new MapRows()
-  readonly channels = new Channels()
-  readonly ownership = new Ownership()
+  readonly channels = new Channels(new RowCatalog())
+  readonly ownership = new Ownership(new RowCatalog())
   readonly watch: OutboxScanner
   blocks = 0
 

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { ByteWriter } from '../../../base/bytes.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import { type Packet, packet } from '../../../protocol/packets/packet.ts'
-import { newState } from '../state/sessions/session-state.ts'
+import { newState } from '../state/sessions/sessions.ts'
 import { BackgroundWork } from './background-work.ts'
 import type { OutboxScanner } from './outbox-scanner.ts'
 import { type ArrivalPorts, SlotArrival } from './slot-arrival.ts'
@@ -41,7 +41,10 @@ class Stage {
           readRows: (_: unknown, found: (page: unknown) => void) =>
             found({ rows: keys.map(key => [key, Buffer.alloc(0)]), more: false })
         },
-        machine: { sessions: { get: () => ({ latest: 0 }) } }
+        machine: {
+          sessions: { get: () => ({ latest: 0 }) },
+          catalog: { namesOf: () => ['presence'] }
+        }
       },
       routes: { route: () => ({ slot, localMembers: 0, targetSets: [] }) },
       proposals: {

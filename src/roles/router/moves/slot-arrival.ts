@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter } from '../../../base/bytes.ts'
+import type { ByteWriter } from '../../../base/bytes.ts'
 import type { EndpointId } from '../../../protocol/endpoint.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { SessionRange } from '../../../protocol/packets/layouts.ts'
@@ -6,15 +6,11 @@ import type { Packet } from '../../../protocol/packets/packet.ts'
 import type { RouterParts } from '../leader/admission.ts'
 import type { Proposals } from '../leader/proposals.ts'
 import type { SessionRoutes } from '../leader/session-routes.ts'
-import { isCommandError, writeCommand } from '../state/commands.ts'
-import { slotPrefix } from '../state/rows/row-keys.ts'
-import {
-  type ArrivingSlot,
-  eraKey,
-  type MovedSession,
-  type SlotRowKind,
-  slotRowName
-} from '../state/rows/slot-rows.ts'
+import { isCommandError } from '../state/commands/command.ts'
+import type { ArrivingSlot, MovedSession } from '../state/commands/slot-commands.ts'
+import { writeCommand } from '../state/commands.ts'
+import { decodeEra, encodeEra, eraKey } from '../state/eras.ts'
+import { slotPrefix, slotRowName } from '../state/rows/row-keys.ts'
 import { encodeMessage } from '../state/sessions/timelines.ts'
 import type { BackgroundWork } from './background-work.ts'
 import { type PendingRead, SlotReader } from './slot-reader.ts'
@@ -132,7 +128,7 @@ export class SlotArrival {
     this.#waited = false
     this.#sealed = this.lost
     this.#era = 1
-    const first = (): void => (this.lost ? this.#disconnect(task) : this.#sessions(task, ''))
+    const first = (): void => (this.lost ? this.#discardRows(task) : this.#sessions(task, ''))
     const task: Task = { read: undefined, step: first }
     this.#tasks = [task]
   }
@@ -211,15 +207,20 @@ export class SlotArrival {
   }
 
   /**
-   * The slot may have been here before. Its connections have ended since, but only the lost set has
-   * a record of it.
+   * The slot may have been here before. Its rows that are not copied, such as connections, are out
+   * of date, but only the lost set has a record of it.
    */
-  #disconnect(task: Task): void {
+  #discardRows(task: Task, kinds = this.#ports.parts.machine.catalog.namesOf('discarded')): void {
+    const [kind, ...rest] = kinds
+    if (kind === undefined) {
+      this.#rows(task, '')
+      return
+    }
     const write: Change = (writer, keys) => {
       const rows = keys.map(key => ({ key, value: Buffer.alloc(0) }))
       writeCommand(writer, 'importRows', { ...this.head, rows })
     }
-    this.#change(task, 'presence', write, () => this.#rows(task, ''))
+    this.#change(task, kind, write, () => this.#discardRows(task, rest))
   }
 
   /**
@@ -238,7 +239,7 @@ export class SlotArrival {
   }
 
   /** Changes the slot's existing rows of one kind, a page at a time. */
-  #change(task: Task, kind: SlotRowKind, write: Change, done: () => void, from = ''): void {
+  #change(task: Task, kind: string, write: Change, done: () => void, from = ''): void {
     task.step = () => this.#change(task, kind, write, done, from)
     if (this.#imports > 0 || this.#reading) return
     const prefix = `${slotPrefix(this.head.slot)}/${kind}`
@@ -304,12 +305,10 @@ export class SlotArrival {
   #recovered({ rows, next }: Answer): Answer['rows'] {
     const key = eraKey(this.head.slot)
     const former = rows.find(row => row.key === key)
-    if (former !== undefined) this.#era = new ByteReader(former.value).varint() + 1
+    if (former !== undefined) this.#era = decodeEra(former.value) + 1
     const others = rows.filter(row => row !== former)
     if (next !== '') return others
-    const value = new ByteWriter(8)
-    value.varint(this.#era)
-    return [...others, { key, value: value.copy() }]
+    return [...others, { key, value: encodeEra(this.#era) }]
   }
 
   /**

@@ -91,7 +91,7 @@ export class SlotMover {
   }
 
   /** Takes the steps that have become possible in this turn. True when there may be proposals. */
-  flush(): boolean {
+  resume(): boolean {
     if (!this.#due) return false
     this.tick()
     return true

@@ -4,7 +4,7 @@ import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { SessionRange } from '../../../protocol/packets/layouts.ts'
 import { type Packet, packet } from '../../../protocol/packets/packet.ts'
 import type { RouterParts } from '../leader/admission.ts'
-import type { ArrivingSlot } from '../state/rows/slot-rows.ts'
+import type { ArrivingSlot } from '../state/commands/slot-commands.ts'
 
 type Answer = PayloadOf<'SLOT_READ_OK'>
 

@@ -1,5 +1,6 @@
 import type { GapPuller, RenewalCaller } from '../leader/channels/gap-puller.ts'
-import { isCommandError, writeCommand } from '../state/commands.ts'
+import { isCommandError } from '../state/commands/command.ts'
+import { writeCommand } from '../state/commands.ts'
 import { slotPrefix } from '../state/rows/row-keys.ts'
 import { sessionsOfPage } from '../state/users/user-index.ts'
 import type { ArrivalPorts } from './slot-arrival.ts'

@@ -10,9 +10,8 @@ import type { Admission, RouterParts } from '../leader/admission.ts'
 import type { Proposals } from '../leader/proposals.ts'
 import { headerOf, type Replies } from '../leader/replies.ts'
 import type { SessionRoutes } from '../leader/session-routes.ts'
-import { isCommandError } from '../state/commands.ts'
-import { slotPrefix } from '../state/rows/row-keys.ts'
-import { slotRowName } from '../state/rows/slot-rows.ts'
+import { isCommandError } from '../state/commands/command.ts'
+import { slotPrefix, slotRowName } from '../state/rows/row-keys.ts'
 import { copyOf } from '../state/sessions/session-state.ts'
 import { decodeMessage, firstMessage } from '../state/sessions/timelines.ts'
 import { sessionsOfPage } from '../state/users/user-index.ts'
@@ -35,11 +34,6 @@ export interface SourcePorts {
 const pageBytes = 64 * 1024
 const pageMessages = 500
 const readsMax = 64
-/**
- * Rows that are copied unchanged, in the order of the keys. Connections are not copied: they end
- * with the move.
- */
-const rowKinds = ['access', 'dedup', 'era', 'sequence', 'user', 'user-page'] as const
 const empty: Answer = { sealed: false, next: '', sessions: [], messages: [], rows: [] }
 
 /**
@@ -184,7 +178,7 @@ export class SlotSource {
   #rows(from: EndpointId, request: SlotRead): void {
     const prefix = slotPrefix(request.payload.slot)
     const rows: Answer['rows'] = []
-    const ranges = rowKinds.map(kind => `${prefix}/${kind}/`)
+    const ranges = this.#parts.machine.catalog.namesOf('copied').map(kind => `${prefix}/${kind}/`)
     this.#gather(from, request, ranges, {
       take: (_, [key, value]) => {
         rows.push({ key, value })

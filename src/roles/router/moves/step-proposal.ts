@@ -1,6 +1,7 @@
 import type { RoleEnv } from '../../../protocol/role.ts'
 import type { Proposals } from '../leader/proposals.ts'
-import { type CommandOf, isCommandError, writeCommand } from '../state/commands.ts'
+import { isCommandError } from '../state/commands/command.ts'
+import { type CommandOf, writeCommand } from '../state/commands.ts'
 
 interface StepPorts {
   readonly parts: { readonly env: RoleEnv }

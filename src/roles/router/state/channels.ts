@@ -1,10 +1,12 @@
-import { ByteReader, ByteWriter } from '../../../base/bytes.ts'
+import { ByteReader } from '../../../base/bytes.ts'
 import { assert } from '../../../base/errors.ts'
 import { list, struct, u16, uint } from '../../../base/fields.ts'
 import { name, session } from '../../../protocol/packets/layouts.ts'
+import { decodeRow, encodeRow, rowContent } from '../../../raft/replica/row-format.ts'
 import type { Rows } from '../../../raft/replica/state-machine.ts'
 import { groupPrefix } from './rows/row-keys.ts'
-import { type Row, type RowReader, RowTable, storedAs } from './rows/row-table.ts'
+import { type Row, type RowCache, type RowCatalog, storedAs } from './rows/row-kind.ts'
+import { GroupTable, type RowReader } from './rows/row-table.ts'
 
 /**
  * The sending side of a channel. Positions count 1, 2, 3 …; an item refers to a message, which
@@ -35,41 +37,55 @@ interface NamesRow extends Row {
   names: string[]
 }
 
-const block = list(struct({ slot: u16(), session, msgid: uint() }))
+const blockRows = {
+  name: 'outbox-block',
+  version: 1,
+  codec: list(struct({ slot: u16(), session, msgid: uint() }))
+} as const
 
 /**
  * Channels to and from other sets. All items that one entry adds to an outbox form one block,
  * stored under its first position, so that a burst costs one row per target set. Acknowledged
  * blocks are deleted from the front.
  */
-export class Channels {
-  readonly #outboxes = new RowTable<OutboxRow>({
-    name: 'outbox',
-    capacity: 4_096,
-    blank: key => ({
-      key,
-      dirty: false,
-      targetSet: key.slice(`${groupPrefix}/outbox/`.length),
-      last: 0,
-      acked: 0,
-      firstBlock: 1
-    }),
-    ...storedAs(struct({ last: uint(), acked: uint(), firstBlock: uint() }))
-  })
-  readonly #inboxes = new RowTable<InboxRow>({
-    name: 'inbox',
-    capacity: 4_096,
-    blank: key => ({ key, dirty: false, applied: 0 }),
-    ...storedAs(struct({ applied: uint() }))
-  })
-  readonly #targets = new RowTable<NamesRow>({
-    name: 'targets',
-    capacity: 2,
-    blank: key => ({ key, dirty: false, names: [] }),
-    ...storedAs(struct({ names: list(name) }))
-  })
+export class Channels implements RowCache {
+  readonly #outboxes: GroupTable<OutboxRow>
+  readonly #inboxes: GroupTable<InboxRow>
+  readonly #targets: GroupTable<NamesRow>
   /** Items that the current entry adds, per target set. */
   readonly #adding = new Map<string, OutboxItem[]>()
+
+  constructor(catalog: RowCatalog) {
+    catalog.addGroupRows(blockRows, this)
+    this.#outboxes = new GroupTable<OutboxRow>(catalog, {
+      name: 'outbox',
+      version: 1,
+      cacheRows: 4_096,
+      blank: key => ({
+        key,
+        dirty: false,
+        targetSet: key.slice(`${groupPrefix}/outbox/`.length),
+        last: 0,
+        acked: 0,
+        firstBlock: 1
+      }),
+      ...storedAs(struct({ last: uint(), acked: uint(), firstBlock: uint() }))
+    })
+    this.#inboxes = new GroupTable<InboxRow>(catalog, {
+      name: 'inbox',
+      version: 1,
+      cacheRows: 4_096,
+      blank: key => ({ key, dirty: false, applied: 0 }),
+      ...storedAs(struct({ applied: uint() }))
+    })
+    this.#targets = new GroupTable<NamesRow>(catalog, {
+      name: 'targets',
+      version: 1,
+      cacheRows: 2,
+      blank: key => ({ key, dirty: false, names: [] }),
+      ...storedAs(struct({ names: list(name) }))
+    })
+  }
 
   /** Sets to which this group ever sent items. */
   targetSets(rows: RowReader): readonly string[] {
@@ -99,7 +115,7 @@ export class Channels {
   block(rows: RowReader, targetSet: string, first: number): OutboxItem[] {
     const bytes = rows.get(blockKey(targetSet, first))
     assert(bytes !== undefined, 'an unacknowledged outbox block exists', { targetSet, first })
-    return block.read(new ByteReader(bytes))
+    return decodeRow(blockRows, bytes)
   }
 
   /**
@@ -115,7 +131,7 @@ export class Channels {
       const bytes = rows.get(blockKey(targetSet, outbox.firstBlock))
       // Damage may have destroyed the block in the last replica of a lost set: search for the next
       // one position by position.
-      const next = outbox.firstBlock + (bytes === undefined ? 1 : new ByteReader(bytes).varint())
+      const next = outbox.firstBlock + (bytes === undefined ? 1 : itemCountOf(bytes))
       if (next - 1 > upTo) break
       rows.delete(blockKey(targetSet, outbox.firstBlock))
       outbox.firstBlock = next
@@ -136,27 +152,20 @@ export class Channels {
   }
 
   flush(rows: Rows): void {
-    if (this.#adding.size > 0) {
-      for (const [targetSet, items] of this.#adding) {
-        const first = this.outbox(rows, targetSet).last - items.length + 1
-        const writer = new ByteWriter(512)
-        block.write(writer, items)
-        rows.put(blockKey(targetSet, first), writer.copy())
-      }
-      this.#adding.clear()
+    if (this.#adding.size === 0) return
+    for (const [targetSet, items] of this.#adding) {
+      const first = this.outbox(rows, targetSet).last - items.length + 1
+      rows.put(blockKey(targetSet, first), encodeRow(blockRows, items))
     }
-    this.#targets.flush(rows)
-    this.#outboxes.flush(rows)
-    this.#inboxes.flush(rows)
+    this.#adding.clear()
   }
 
   reset(): void {
     this.#adding.clear()
-    this.#targets.reset()
-    this.#outboxes.reset()
-    this.#inboxes.reset()
   }
 }
 
 const blockKey = (targetSet: string, first: number): string =>
-  `${groupPrefix}/outbox-block/${targetSet}/${first}`
+  `${groupPrefix}/${blockRows.name}/${targetSet}/${first}`
+
+const itemCountOf = (block: Buffer): number => new ByteReader(rowContent(blockRows, block)).varint()

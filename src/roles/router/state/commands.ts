@@ -1,33 +1,62 @@
 import type { ByteReader, ByteWriter } from '../../../base/bytes.ts'
-import type { ErrorCode } from '../../../base/error-codes/error-codes.ts'
-import { assert } from '../../../base/errors.ts'
-import {
-  blob,
-  bool,
-  type Codec,
-  type Field,
-  id48,
-  list,
-  oneOf,
-  struct,
-  text,
-  u8,
-  u16,
-  uint,
-  type ValueOf
-} from '../../../base/fields.ts'
-import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
-import {
-  hardLimits,
-  name,
-  route,
-  session,
-  sessionState,
-  uid,
-  userChanges
-} from '../../../protocol/packets/layouts.ts'
+import { assert, RingsetError } from '../../../base/errors.ts'
 import type { SlotRange } from '../../../protocol/table/table.ts'
-import { slotSteps, tenantSlots } from './ownership.ts'
+import { append } from './commands/append.ts'
+import { channelCommands } from './commands/channel-commands.ts'
+import type { Command, Handler } from './commands/command.ts'
+import { cursorCommands } from './commands/cursor-commands.ts'
+import { slotCommands } from './commands/slot-commands.ts'
+import { userCommands } from './commands/user-commands.ts'
+import { tenantSlots } from './ownership.ts'
+
+/** All commands of a router's log. Each is declared in the file of its subject, in `commands/`. */
+export const commands = {
+  append,
+  ...channelCommands,
+  ...cursorCommands,
+  ...userCommands,
+  ...slotCommands
+} satisfies Record<string, Handler>
+
+const handlers: (Handler | undefined)[] = []
+for (const handler of Object.values(commands)) {
+  const { number } = handler
+  assert(handlers[number] === undefined, 'each command has its own number', { number })
+  handlers[number] = handler
+}
+
+export function handlerOf(number: number): Handler {
+  const handler = handlers[number]
+  if (handler !== undefined) return handler
+  throw new RingsetError('INTERNAL', 'an entry holds an unknown command', { kind: number })
+}
+
+type Commands = typeof commands
+/** The commands that have a layout. `writeAppend` and `writeImport` write the other two. */
+type CommandName = {
+  [K in keyof Commands]: Commands[K] extends { layout: unknown } ? K : never
+}[keyof Commands]
+
+/** A value whose lists are not changed. */
+type Constant<T> = T extends Buffer
+  ? T
+  : T extends readonly (infer Item)[]
+    ? readonly Constant<Item>[]
+    : T extends object
+      ? { readonly [K in keyof T]: Constant<T[K]> }
+      : T
+export type CommandOf<K extends CommandName> =
+  Commands[K] extends Command<infer T> ? Constant<T> : never
+
+export function writeCommand<K extends CommandName>(
+  writer: ByteWriter,
+  name: K,
+  command: CommandOf<K>
+): void {
+  const { number, layout } = commands[name] as Command<unknown>
+  writer.u8(number)
+  layout.write(writer, command)
+}
 
 /**
  * A log entry: header, then commands. Each command succeeds or fails independently. The leader
@@ -37,50 +66,6 @@ import { slotSteps, tenantSlots } from './ownership.ts'
 export const entryVersion = 1
 /** An entry that adds the tenants of the cluster to the log: their list follows the header. */
 const tenantsVersion = 2
-
-export const commandKinds = {
-  append: 1,
-  register: 2,
-  unregister: 3,
-  expireTransfer: 4,
-  import: 5,
-  fill: 6,
-  channelAcked: 7,
-  raiseSequence: 8,
-  own: 9,
-  slotStep: 10,
-  routeEpoch: 11,
-  importMessages: 12,
-  importRows: 14,
-  dropRows: 15,
-  redirect: 16,
-  breakSessions: 17,
-  userChange: 18,
-  importSessions: 19,
-  read: 20,
-  visibility: 21,
-  receipt: 22
-} as const
-
-/** Why a command of an entry had no effect. */
-export interface CommandError {
-  readonly error: ErrorCode
-}
-
-const errors = new Map<ErrorCode, CommandError>()
-
-export function commandError(code: ErrorCode): CommandError {
-  let known = errors.get(code)
-  if (known === undefined) {
-    known = { error: code }
-    errors.set(code, known)
-  }
-  return known
-}
-
-export function isCommandError(result: unknown): result is CommandError {
-  return typeof result === 'object' && result !== null && 'error' in result
-}
 
 /** Offset of the time in the header: after the version. */
 const wallMsAt = 1
@@ -128,166 +113,4 @@ export function readEntryHeader(reader: ByteReader): EntryHeader {
   const slotCount = reader.u32()
   const count = reader.u16()
   return { wallMs, slotCount, count, tenants: hasTenants ? tenantSlots.read(reader) : [] }
-}
-
-/** Routing data that the leader adds to an append. */
-export interface AppendRouting {
-  readonly localMembers: number
-  readonly targetSets: readonly string[]
-}
-
-/** A message in its stored form, after its length: it can be read without decoding. */
-const stored: Field<Buffer> = {
-  ...blob(hardLimits.frameBytes),
-  minBytes: 4,
-  write: (writer, message) => {
-    writer.u32(message.length)
-    writer.raw(message)
-  },
-  read: readSized
-}
-
-/** Of commands that only the owner of the slot executes. */
-const owned = { slot: u16(), slotEpoch: uint() }
-/** Of imports: the arriving slot and its move. */
-const arriving = { slot: u16(), move: uint() }
-const routing = { localMembers: uint(), targetSets: list(name) }
-const rowKey = text(hardLimits.rowKeyBytes)
-
-/** The last message of a session that a member has received or read. */
-const position = struct({
-  ...owned,
-  ...routing,
-  homeSlot: u16(),
-  session,
-  position: u8(),
-  msgid: uint()
-})
-
-/**
- * What follows the kind of a command. `append` and `import` are not here: they are read without
- * decoding, because they are most of the log.
- */
-export const layouts = {
-  register: struct({ ...owned, uid, route, devicesMax: u8() }),
-  unregister: struct({ ...owned, uid, route }),
-  expireTransfer: struct({ transferId: name, transferBootId: id48() }),
-  /** Messages that a copy lacks. `slot`: the home of the session. */
-  fill: struct({ slot: u16(), localMembers: uint(), session, messages: list(stored) }),
-  channelAcked: struct({ targetSet: name, position: uint() }),
-  raiseSequence: struct({ ...owned, name, step: uint() }),
-  own: struct({ runs: list(struct({ first: uint(), count: uint(), slotEpoch: uint() })) }),
-  slotStep: struct({ step: oneOf(slotSteps), slot: u16(), move: uint(), epoch: uint() }),
-  routeEpoch: struct({ epoch: uint() }),
-  /** The `slot` of a message or session is the home of the session. */
-  importMessages: struct({
-    ...arriving,
-    messages: list(struct({ slot: u16(), session, msgid: uint(), message: stored }))
-  }),
-  importSessions: struct({
-    ...arriving,
-    sessions: list(struct({ slot: u16(), session, latest: uint(), state: sessionState }))
-  }),
-  importRows: struct({
-    ...arriving,
-    rows: list(struct({ key: rowKey, value: blob(hardLimits.frameBytes) }))
-  }),
-  dropRows: struct({ slot: u16(), epoch: uint(), keys: list(rowKey) }),
-  /**
-   * The new destination of a message in the outbox for a set that its member has left. `slot`: the
-   * home of the session.
-   */
-  redirect: struct({ slot: u16(), session, msgid: uint(), ...routing }),
-  /**
-   * `era`: how often the slot was recovered, including this time. `targetSets`: the other sets of
-   * the members.
-   */
-  breakSessions: struct({
-    ...arriving,
-    era: uint(),
-    sessions: list(struct({ session, targetSets: list(name) }))
-  }),
-  userChange: struct({ ...owned, uid, change: oneOf(userChanges), after: uint() }),
-  visibility: struct({ ...owned, uid, visible: bool(), changes: uint() }),
-  /** `slot`: of the reader. `position`: of the reader in the session id. */
-  read: position,
-  /**
-   * `slot`: of a member in this set. `position`: in the session id, of the member whose device has
-   * the messages.
-   */
-  receipt: position
-}
-
-type Layouts = typeof layouts
-/** A value whose lists are not changed. */
-type Constant<T> = T extends Buffer
-  ? T
-  : T extends readonly (infer Item)[]
-    ? readonly Constant<Item>[]
-    : T extends object
-      ? { readonly [K in keyof T]: Constant<T[K]> }
-      : T
-export type CommandOf<K extends keyof Layouts> = Constant<ValueOf<Layouts[K]>>
-
-export function writeCommand<K extends keyof Layouts>(
-  writer: ByteWriter,
-  kind: K,
-  command: CommandOf<K>
-): void {
-  writer.u8(commandKinds[kind])
-  const layout = layouts[kind] as Codec<unknown>
-  layout.write(writer, command)
-}
-
-export function writeAppend(
-  writer: ByteWriter,
-  slot: number,
-  slotEpoch: number,
-  { localMembers, targetSets }: AppendRouting,
-  payload: PayloadOf<'APPEND'>
-): void {
-  writer.u8(commandKinds.append)
-  writer.u16(slot)
-  writer.varint(slotEpoch)
-  writer.varint(localMembers)
-  writer.u8(targetSets.length)
-  for (const setId of targetSets) writer.string(setId)
-  writer.string(payload.session)
-  writer.string(payload.uid)
-  writer.string(payload.deviceId)
-  writer.varint(payload.clientMsgId)
-  writer.u8(payload.type)
-  writer.bytes(payload.body)
-}
-
-export interface ImportItem {
-  /** Home slot of the session. */
-  readonly slot: number
-  readonly localMembers: number
-  readonly session: string
-  /** In its stored form. */
-  readonly message: Buffer
-}
-
-export function writeImport(
-  writer: ByteWriter,
-  sourceSet: string,
-  firstPosition: number,
-  items: readonly ImportItem[]
-): void {
-  writer.u8(commandKinds.import)
-  writer.string(sourceSet)
-  writer.varint(firstPosition)
-  writer.varint(items.length)
-  for (const item of items) {
-    writer.u16(item.slot)
-    writer.varint(item.localMembers)
-    writer.string(item.session)
-    stored.write(writer, item.message)
-  }
-}
-
-/** A view of a message after its length. */
-export function readSized(reader: ByteReader): Buffer {
-  return reader.raw(reader.u32())
 }

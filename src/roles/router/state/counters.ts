@@ -1,5 +1,6 @@
 import { struct, uint } from '../../../base/fields.ts'
-import { type Row, type RowReader, RowTable, storedAs } from './rows/row-table.ts'
+import { type Row, type RowCatalog, storedAs } from './rows/row-kind.ts'
+import { GroupTable, type RowReader } from './rows/row-table.ts'
 
 /** Size of the group's data, for operators. */
 export interface Counters extends Row {
@@ -8,11 +9,12 @@ export interface Counters extends Row {
   sessions: number
 }
 
-export class CountersTable extends RowTable<Counters> {
-  constructor() {
-    super({
+export class CountersTable extends GroupTable<Counters> {
+  constructor(catalog: RowCatalog) {
+    super(catalog, {
       name: 'counters',
-      capacity: 2,
+      version: 1,
+      cacheRows: 2,
       blank: key => ({ key, dirty: false, users: 0, sessions: 0 }),
       ...storedAs(struct({ users: uint(), sessions: uint() }))
     })
@@ -20,5 +22,11 @@ export class CountersTable extends RowTable<Counters> {
 
   get(rows: RowReader): Counters {
     return this.ofGroup(rows)
+  }
+
+  add(rows: RowReader, counter: 'users' | 'sessions', change: number): void {
+    const row = this.ofGroup(rows)
+    row[counter] += change
+    this.touch(row)
   }
 }

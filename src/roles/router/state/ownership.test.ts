@@ -2,11 +2,12 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { MapRows } from '../../../../test/support/map-rows.ts'
 import { Ownership, type SlotStep, slotSteps } from './ownership.ts'
+import { RowCatalog } from './rows/row-kind.ts'
 
 const slotCount = 8
 
 function owned(rows: MapRows): Ownership {
-  const ownership = new Ownership()
+  const ownership = new Ownership(new RowCatalog())
   ownership.own(rows, slotCount, [{ first: 0, count: 4, slotEpoch: 1 }])
   return ownership
 }
@@ -56,7 +57,7 @@ describe('the ownership of slots', () => {
     expect(ownership.space(rows, slotCount, tenants)).toEqual(space)
     expect(ownership.space(rows, slotCount, [])).toEqual(space)
     ownership.flush(rows)
-    const again = new Ownership()
+    const again = new Ownership(new RowCatalog())
     expect(again.tenants(rows)).toEqual(tenants)
     expect([again.routeEpoch(rows), again.state(rows, 3), again.slotCount(rows)]).toEqual([
       0,
@@ -114,7 +115,7 @@ describe('the ownership of slots', () => {
           ownership.step(rows, slotCount, one.slot, one.step, one.move, one.epoch)
         }
         ownership.flush(rows)
-        const read = new Ownership()
+        const read = new Ownership(new RowCatalog())
         for (let slot = 0; slot < slotCount; slot++) {
           expect(read.state(rows, slot)).toBe(ownership.state(rows, slot))
           expect(read.slotEpoch(rows, slot)).toBe(ownership.slotEpoch(rows, slot))

@@ -5,8 +5,10 @@ import { list, struct, uint } from '../../../base/fields.ts'
 import { uid } from '../../../protocol/packets/layouts.ts'
 import type { SlotSpace } from '../../../protocol/table/slot-of.ts'
 import type { SlotRange, SlotRun } from '../../../protocol/table/table.ts'
+import { type RowFormat, rowContent, storedRow } from '../../../raft/replica/row-format.ts'
 import type { Rows } from '../../../raft/replica/state-machine.ts'
 import { groupPrefix } from './rows/row-keys.ts'
+import type { RowCache, RowCatalog } from './rows/row-kind.ts'
 import type { RowReader } from './rows/row-table.ts'
 
 /**
@@ -43,14 +45,16 @@ export const tenantSlots = list(struct({ prefix: uid, first: uint(), count: uint
 
 const slotsPerRow = 256
 const writer = new ByteWriter(4_096)
-const metaKey = `${groupPrefix}/ownership`
-const pageKey = (page: number): string => `${groupPrefix}/ownership/${page}`
+/** One row with the slot count, the route epoch and the tenants, and one per page of slots. */
+const format: RowFormat = { name: 'ownership', version: 1 }
+const metaKey = `${groupPrefix}/${format.name}`
+const pageKey = (page: number): string => `${metaKey}/${page}`
 
 /**
  * Slot → state and ownership epoch, logged by the group itself (E-5), and the epoch of the current
  * move. All slots are kept in typed arrays; a row packs 256 slots as runs.
  */
-export class Ownership {
+export class Ownership implements RowCache {
   #states = new Uint8Array(0)
   #epochs = new Float64Array(0)
   #moves = new Float64Array(0)
@@ -63,6 +67,10 @@ export class Ownership {
   readonly #counts = slotStates.map(() => 0)
   /** Called for each change, in the order of the log. */
   onChange: ((slot: number, state: SlotState, slotEpoch: number) => void) | undefined
+
+  constructor(catalog: RowCatalog) {
+    catalog.addGroupRows(format, this)
+  }
 
   /** 0 before the group has its first slots. */
   slotCount(rows: RowReader): number {
@@ -240,11 +248,11 @@ export class Ownership {
     writer.varint(this.#states.length)
     if (this.#routeEpoch > 0 || this.#tenants.length > 0) writer.varint(this.#routeEpoch)
     if (this.#tenants.length > 0) tenantSlots.write(writer, [...this.#tenants])
-    rows.put(metaKey, writer.copy())
+    rows.put(metaKey, storedRow(format, writer.finish()))
     for (const page of this.#dirtyPages) {
       writer.reset()
       this.#writePage(page * slotsPerRow)
-      rows.put(pageKey(page), writer.copy())
+      rows.put(pageKey(page), storedRow(format, writer.finish()))
     }
     this.#dirtyPages.clear()
     this.#metaDirty = false
@@ -285,14 +293,14 @@ export class Ownership {
     if (this.#loaded) return
     this.#loaded = true
     const meta = rows.get(metaKey)
-    const reader = meta === undefined ? undefined : new ByteReader(meta)
+    const reader = meta === undefined ? undefined : new ByteReader(rowContent(format, meta))
     const slotCount = reader?.varint() ?? 0
     this.#routeEpoch = reader !== undefined && reader.remaining > 0 ? reader.varint() : 0
     this.#tenants = reader !== undefined && reader.remaining > 0 ? tenantSlots.read(reader) : []
     this.#size(slotCount)
     for (let first = 0; first < slotCount; first += slotsPerRow) {
       const bytes = rows.get(pageKey(first / slotsPerRow))
-      if (bytes !== undefined) this.#readPage(new ByteReader(bytes), first)
+      if (bytes !== undefined) this.#readPage(new ByteReader(rowContent(format, bytes)), first)
     }
   }
 

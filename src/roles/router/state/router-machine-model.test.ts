@@ -21,16 +21,16 @@ import { oneSetTable } from '../../../../test/support/router-table.ts'
 import type { DeviceClass } from '../../../protocol/device-class.ts'
 import { firstKeyId } from '../../../protocol/message-key.ts'
 import { p2pSession } from '../../../protocol/session.ts'
-import { type CacheSizes, RouterMachine } from './router-machine.ts'
+import { RouterMachine } from './router-machine.ts'
 import { dedupWindow } from './sessions/dedup.ts'
 import { decodeMessage, getMessage } from './sessions/timelines.ts'
 
 const table = oneSetTable()
-const tiny: CacheSizes = { sessions: 1, dedup: 1, presence: 1, users: 1 }
-const machineOf = (sizes?: CacheSizes): RouterMachine =>
+const tiny = 1
+const machineOf = (cacheRowsMax?: number): RouterMachine =>
   new RouterMachine(
     { appended() {}, queued() {}, registered() {}, unregistered() {}, ended() {}, changed() {} },
-    sizes
+    cacheRowsMax
   )
 
 interface Send {

@@ -25,7 +25,13 @@ import { slotOfKey } from '../../../protocol/table/slot-of.ts'
 import type { SlotRange } from '../../../protocol/table/table.ts'
 import { RouterMachine } from './router-machine.ts'
 import { dedupWindow, keyWindow } from './sessions/dedup.ts'
-import { decodeMessage, encodeMessage, getMessage, putMessage } from './sessions/timelines.ts'
+import {
+  decodeMessage,
+  encodeMessage,
+  getMessage,
+  putMessage,
+  timelineRow
+} from './sessions/timelines.ts'
 
 class Bench {
   readonly rows = new MapRows()
@@ -133,7 +139,7 @@ describe('append', () => {
     const one = append(table, { from: 'ann', to: 'bob', clientMsgId: 1 })
     bench.apply(one)
     const made = encodeMessage(nextOrBreak(undefined, 0, 1, 5_000))
-    putMessage(bench.rows, slot, session, 1, made)
+    putMessage(bench.rows, slot, session, 1, timelineRow(made))
     expect(bench.apply(one)).toEqual([{ msgid: 1, duplicate: true, atMs: 0 }])
   })
 

@@ -1,10 +1,16 @@
 import { struct, uint } from '../../../base/fields.ts'
-import { type Row, type RowReader, RowTable, storedAs } from './rows/row-table.ts'
+import { type Row, type RowCatalog, storedAs } from './rows/row-kind.ts'
+import { type RowReader, SlotTable } from './rows/row-table.ts'
 
 /** More numbers than a sequence can use. */
 const eraNumbers = 2 ** 40
 
-export interface SequenceRow extends Row {
+export interface SequenceRange {
+  readonly first: number
+  readonly last: number
+}
+
+interface SequenceRow extends Row {
   /** No number above it was ever assigned. */
   ceiling: number
 }
@@ -13,11 +19,13 @@ export interface SequenceRow extends Row {
  * Name → ceiling. The leader assigns the numbers below it from memory, so they may jump but never
  * repeat.
  */
-export class Sequences extends RowTable<SequenceRow> {
-  constructor(capacity: number) {
-    super({
+export class Sequences extends SlotTable<SequenceRow> {
+  constructor(catalog: RowCatalog) {
+    super(catalog, {
       name: 'sequence',
-      capacity,
+      version: 1,
+      move: 'copied',
+      cacheRows: 8_192,
       blank: key => ({ key, dirty: false, ceiling: 0 }),
       ...storedAs(struct({ ceiling: uint() }))
     })
@@ -28,13 +36,7 @@ export class Sequences extends RowTable<SequenceRow> {
    * @param era how often the slot was recovered from a lost set. It is unknown which numbers the
    * lost replicas had assigned, so the sequence continues with much higher ones.
    */
-  raise(
-    rows: RowReader,
-    slot: number,
-    name: string,
-    step: number,
-    era: number
-  ): { first: number; last: number } {
+  raise(rows: RowReader, slot: number, name: string, step: number, era: number): SequenceRange {
     const row = this.ofSlot(rows, slot, name)
     row.ceiling = Math.max(row.ceiling, era * eraNumbers)
     const first = row.ceiling + 1

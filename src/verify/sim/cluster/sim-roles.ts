@@ -77,7 +77,6 @@ const tinyLimits = {
   channelItems: 2,
   channelWindow: 1
 }
-const tinyCaches = { sessions: 2, dedup: 1, presence: 1, users: 1 }
 
 function raftConfig(tickMs: number): Omit<RaftConfig, 'id'> {
   const ticks = (timeMs: number): number => Math.ceil(timeMs / tickMs)
@@ -158,7 +157,7 @@ function addRouter(process: NodeProcess, plan: PlanOf<'router'>, identity: Ident
     replicaId,
     announceMs,
     transferLeaseMs: process.world.swarm.transferLeaseMs,
-    ...(process.world.swarm.tiny && { limits: tinyLimits, cacheSizes: tinyCaches }),
+    ...(process.world.swarm.tiny && { limits: tinyLimits, cacheRowsMax: 1 }),
     replica: (machine, send, onLeadership) =>
       replica(process, set, replicaId, env.self, { machine, send, onLeadership })
   })

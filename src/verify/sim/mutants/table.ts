@@ -4,7 +4,13 @@ import { isDelta, peekDelta } from '../../../protocol/table/table-delta.ts'
 import type { TableKeeper } from '../../../protocol/table/table-keeper.ts'
 import type { TableView } from '../../../protocol/table/table-view.ts'
 import type { ReplicaApi } from '../../../raft/replica/replica-api.ts'
-import { ArbiterMachine, tableRow } from '../../../roles/arbiter/arbiter-machine.ts'
+import { rowContent, storedRow } from '../../../raft/replica/row-format.ts'
+import {
+  ArbiterMachine,
+  storedTable,
+  tableFormat,
+  tableRow
+} from '../../../roles/arbiter/arbiter-machine.ts'
 import type { SimProcess } from '../cluster/sim-process.ts'
 import { arbiterGroup } from '../topology.ts'
 import type { World } from '../world.ts'
@@ -102,7 +108,7 @@ function countsBeforehand(): Tampering {
       if (group !== arbiterGroup) return replica
       return withMethods(replica, {
         propose: (data, done) => {
-          const row = replica.getRow(tableRow)
+          const row = storedTable(key => replica.getRow(key))
           if (row !== undefined) said.set(data.toString('latin1'), decodeTable(row).epoch + 1)
           return replica.propose(data, done)
         }
@@ -119,7 +125,7 @@ function countsBeforehand(): Tampering {
           put: (key, value) => {
             const epoch = said.get(data.toString('latin1'))
             const counted = key === tableRow && epoch !== undefined && Buffer.isBuffer(value)
-            rows.put(key, counted ? encodeTable({ ...decodeTable(value), epoch }) : value)
+            rows.put(key, counted ? withEpoch(value, () => epoch) : value)
           }
         })
       return machine
@@ -137,7 +143,9 @@ function reusesEpochs(): Tampering {
       return withMethods(replica, {
         getRow: key => {
           const row = replica.getRow(key)
-          return key === tableRow && row !== undefined ? withHalfEpoch(row) : row
+          return key === tableRow && row !== undefined
+            ? withEpoch(row, epoch => Math.ceil(epoch / 2))
+            : row
         }
       })
     },
@@ -151,9 +159,9 @@ function reusesEpochs(): Tampering {
   }
 }
 
-function withHalfEpoch(encoded: Buffer): Buffer {
-  const table = decodeTable(encoded)
-  return encodeTable({ ...table, epoch: Math.ceil(table.epoch / 2) })
+function withEpoch(row: Buffer, change: (epoch: number) => number): Buffer {
+  const table = decodeTable(rowContent(tableFormat, row))
+  return storedRow(tableFormat, encodeTable({ ...table, epoch: change(table.epoch) }))
 }
 
 function takesOlder(keeper: TableKeeper): TableKeeper {

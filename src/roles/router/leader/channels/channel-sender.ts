@@ -3,7 +3,8 @@ import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { type Packet, packet } from '../../../../protocol/packets/packet.ts'
 import type { RouterLimits } from '../../limits.ts'
-import { type CommandOf, commandError, isCommandError, writeCommand } from '../../state/commands.ts'
+import { commandError, isCommandError } from '../../state/commands/command.ts'
+import { type CommandOf, writeCommand } from '../../state/commands.ts'
 import { isState } from '../../state/sessions/session-state.ts'
 import { decodeMessage } from '../../state/sessions/timelines.ts'
 import { isBehind, type RouterParts } from '../admission.ts'
@@ -93,8 +94,8 @@ export class ChannelSender {
     }
   }
 
-  flush(): void {
-    if (isBehind(this.#parts)) return
+  flush(leading: boolean): void {
+    if (!leading || isBehind(this.#parts)) return
     for (const { channel } of this.#targets.values()) this.#pump(channel)
   }
 

@@ -8,7 +8,7 @@ import { type Packet, packet } from '../../../../protocol/packets/packet.ts'
 import { p2pSession } from '../../../../protocol/session.ts'
 import type { ArrivalPorts } from '../../moves/slot-arrival.ts'
 import { SlotMover } from '../../moves/slot-mover.ts'
-import { commandKinds } from '../../state/commands.ts'
+import { commands } from '../../state/commands.ts'
 import type { SlotState } from '../../state/ownership.ts'
 import type { Gap } from '../../state/sessions/gaps.ts'
 import type { RouterParts } from '../admission.ts'
@@ -111,7 +111,7 @@ class Stage {
 /** Reads a fill of up to 127 messages. */
 function fillIn(writer: ByteWriter): { localMembers: number; messages: number } {
   const reader = new ByteReader(writer.copy())
-  expect(reader.u8()).toBe(commandKinds.fill)
+  expect(reader.u8()).toBe(commands.fill.number)
   reader.u16()
   const localMembers = reader.varint()
   reader.string(999)
@@ -200,7 +200,7 @@ describe('copies to bring up to date with their home set', () => {
     Object.assign(stage.parts.machine, { ownership })
     Object.assign(stage.parts.replica, {
       readRows: (_: unknown, found: (read: unknown) => void) =>
-        found({ rows: [['0001/user-page/0/a', page.copy()]], more: false })
+        found({ rows: [['0001/user-page/0/a', Buffer.from([1, ...page.copy()])]], more: false })
     })
     const { parts, routes, proposals } = stage
     const ports = { parts, routes, proposals, nextSequence: () => 1 }

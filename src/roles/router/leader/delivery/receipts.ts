@@ -129,8 +129,8 @@ export class Receipts {
   }
 
   /** Sends receipts to other sets. A lost packet is replaced when the receipt is stored. */
-  flush(): void {
-    if (this.#outgoing.size === 0) return
+  flush(leading: boolean): void {
+    if (!leading || this.#outgoing.size === 0) return
     const { env, hints } = this.#parts
     for (const [setId, items] of this.#outgoing) {
       const to = hints.endpoint(env.table(), setId)
@@ -169,7 +169,7 @@ export class Receipts {
     if (setId === undefined) return
     const items = this.#outgoing.get(setId)
     if (items === undefined) this.#outgoing.set(setId, [item])
-    else if (items.push(item) >= itemsMax) this.flush()
+    else if (items.push(item) >= itemsMax) this.flush(true)
   }
 
   /** @param done called exactly once, also if nothing can be stored now. */

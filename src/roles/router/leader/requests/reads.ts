@@ -159,7 +159,10 @@ export class Reads {
     return 'ROUTER_BEHIND'
   }
 
-  flush(): void {
+  /** Reads need no reset: each has the term that confirmed it, and is refused in another. */
+  onLeadership(): void {}
+
+  submit(): void {
     if (this.#batch.length === 0) return
     const batch = this.#batch
     this.#batch = []
@@ -181,7 +184,7 @@ export class Reads {
   }
 
   /** Answers confirmed reads for one time slice; the rest follows later. */
-  answer(): void {
+  flush(): void {
     if (this.#due.size === 0) return
     const { env } = this.#parts
     const startMs = env.nowMs()

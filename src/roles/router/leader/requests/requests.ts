@@ -14,7 +14,9 @@ import { hardLimits } from '../../../../protocol/packets/layouts.ts'
 import { type Packet, packet } from '../../../../protocol/packets/packet.ts'
 import { checkUid } from '../../../../protocol/session.ts'
 import type { RouterLimits } from '../../limits.ts'
-import { isCommandError, writeAppend, writeCommand } from '../../state/commands.ts'
+import { writeAppend } from '../../state/commands/append.ts'
+import { isCommandError } from '../../state/commands/command.ts'
+import { writeCommand } from '../../state/commands.ts'
 import { positionOf } from '../../state/sessions/session-state.ts'
 import type { Registration } from '../../state/users/presence.ts'
 import type { Admission, RouterParts } from '../admission.ts'
@@ -133,7 +135,7 @@ export class Requests {
   }
 
   /** Fills the next log entry with waiting messages, in fair shares of their senders. */
-  flush(): void {
+  submit(): void {
     const nowMs = this.#with.parts.env.nowMs()
     while (this.#appends.size > 0 && this.#with.proposals.hasRoom()) {
       const { from, request, atMs } = this.#appends.take()!

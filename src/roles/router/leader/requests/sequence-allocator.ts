@@ -1,8 +1,9 @@
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import type { Packet } from '../../../../protocol/packets/packet.ts'
-import { type CommandError, isCommandError, writeCommand } from '../../state/commands.ts'
-import type { SequenceRange } from '../../state/router-machine.ts'
+import { type CommandError, isCommandError } from '../../state/commands/command.ts'
+import { writeCommand } from '../../state/commands.ts'
+import type { SequenceRange } from '../../state/sequences.ts'
 import type { RouterParts } from '../admission.ts'
 import { type Proposals, refusalCode } from '../proposals.ts'
 import type { Replies } from '../replies.ts'
@@ -81,7 +82,7 @@ export class SequenceAllocator {
   }
 
   /** Requests of one turn share one ReadIndex round. */
-  flush(): void {
+  submit(): void {
     if (this.#unconfirmed.length === 0) return
     const batch = this.#unconfirmed
     this.#unconfirmed = []

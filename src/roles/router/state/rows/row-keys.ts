@@ -15,6 +15,24 @@ export function slotPrefix(slot: number): string {
   return prefix
 }
 
+/** The key of a slot's row. @param kind the name of its kind. */
+export const slotRowKey = (slot: number, kind: string, id: string): string =>
+  `${slotPrefix(slot)}/${kind}/${id}`
+
+/** The key of a slot's row, and its parts. */
+export interface SlotRowName {
+  readonly key: string
+  readonly slot: number
+  readonly kind: string
+  readonly id: string
+}
+
+export function slotRowName(key: string): SlotRowName {
+  const at = key.indexOf('/', 5)
+  const slot = Number.parseInt(key.slice(0, 4), 16)
+  return { key, slot, kind: key.slice(5, at), id: key.slice(at + 1) }
+}
+
 /** Text of a number that sorts numerically: a letter for the count of digits, then the digits. */
 export function sortable(value: number): string {
   const digits = `${value}`

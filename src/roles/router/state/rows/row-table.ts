@@ -1,39 +1,10 @@
 import { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
-import type { Codec } from '../../../../base/fields.ts'
+import { rowContent } from '../../../../raft/replica/row-format.ts'
 import type { LiveRow, Rows } from '../../../../raft/replica/state-machine.ts'
-import { groupPrefix, slotPrefix } from './row-keys.ts'
+import { groupPrefix, slotRowKey } from './row-keys.ts'
+import type { CachedRowKind, Row, RowCache, RowCatalog, SlotRowKind } from './row-kind.ts'
 
 export type RowReader = Pick<Rows, 'get'>
-
-/** A decoded row. It is mutable: code that changes it calls `touch` in the same entry. */
-export interface Row {
-  readonly key: string
-  /** Changed by the entry that is being applied. */
-  dirty: boolean
-  /** Set by the table. */
-  live?: LiveRow
-}
-
-export interface RowKind<T extends Row> {
-  /** Its part of the keys. */
-  readonly name: string
-  /** Rows that are cached in decoded form; the actual maximum is twice as high. */
-  readonly capacity: number
-  blank(key: string): T
-  read(row: T, reader: ByteReader): void
-  /** If nothing is written, the row is deleted. */
-  write(row: T, writer: ByteWriter): void
-}
-
-/** For rows that are stored as these fields. */
-export function storedAs<T extends object>(
-  fields: Codec<T>
-): Pick<RowKind<Row & T>, 'read' | 'write'> {
-  return {
-    read: (row, reader) => Object.assign(row, fields.read(reader)),
-    write: (row, writer) => fields.write(writer, row)
-  }
-}
 
 /**
  * One kind of rows, with a cache of decoded rows. At the end of an entry `flush` puts the changed
@@ -41,30 +12,19 @@ export function storedAs<T extends object>(
  * has two generations of a map: a look-up costs one probe, and rows that were unused for a whole
  * generation are dropped, only between entries.
  */
-export class RowTable<T extends Row> {
-  readonly #kind: RowKind<T>
+abstract class RowTable<T extends Row> implements RowCache {
+  protected readonly kind: CachedRowKind<T>
+  readonly #cacheRows: number
   #young = new Map<string, T>()
   #old = new Map<string, T>()
   #dirty: T[] = []
 
-  constructor(kind: RowKind<T>) {
-    this.#kind = kind
+  constructor(catalog: RowCatalog, kind: CachedRowKind<T>) {
+    this.kind = kind
+    this.#cacheRows = Math.min(kind.cacheRows, catalog.cacheRowsMax)
   }
 
-  /** A row of a slot; `id` is unique in the table. */
-  ofSlot(rows: RowReader, slot: number, id: string): T {
-    const { name } = this.#kind
-    return this.#cached(id) ?? this.#load(rows, id, `${slotPrefix(slot)}/${name}/${id}`)
-  }
-
-  /** A row of the group; without an `id` the only one of the table. */
-  ofGroup(rows: RowReader, id = ''): T {
-    const { name } = this.#kind
-    const cached = this.#cached(id)
-    return cached ?? this.#load(rows, id, `${groupPrefix}/${name}${id && `/${id}`}`)
-  }
-
-  #cached(id: string): T | undefined {
+  protected cached(id: string): T | undefined {
     const young = this.#young.get(id)
     if (young !== undefined) return young
     const old = this.#old.get(id)
@@ -73,10 +33,10 @@ export class RowTable<T extends Row> {
   }
 
   /** Decodes the row at `key`, or creates a blank one, which is stored only after `touch`. */
-  #load(rows: RowReader, id: string, key: string): T {
-    const row = this.#kind.blank(key)
+  protected load(rows: RowReader, id: string, key: string): T {
+    const row = this.kind.blank(key)
     const bytes = rows.get(key)
-    if (bytes !== undefined) this.#kind.read(row, new ByteReader(bytes))
+    if (bytes !== undefined) this.kind.read(row, new ByteReader(rowContent(this.kind, bytes)))
     this.#young.set(id, row)
     return row
   }
@@ -85,7 +45,7 @@ export class RowTable<T extends Row> {
    * Drops the cached row `id`, which is out of date. Not allowed for a row that the current entry
    * has touched.
    */
-  forget(id: string): void {
+  evict(id: string): void {
     this.#young.delete(id)
     this.#old.delete(id)
   }
@@ -96,24 +56,22 @@ export class RowTable<T extends Row> {
     this.#dirty.push(row)
   }
 
-  /**
-   * Puts all touched rows, in the order in which they were first touched, and drops unused ones.
-   */
+  /** Puts all touched rows, in the order in which they were first touched. */
   flush(rows: Rows): void {
     const dirty = this.#dirty
+    if (dirty.length === 0) return
     for (let i = 0; i < dirty.length; i++) {
       const row = dirty[i]!
       row.dirty = false
-      row.live ??= new TableRow(this.#kind, row)
+      row.live ??= new TableRow(this.kind, row)
       rows.put(row.key, row.live)
     }
     dirty.length = 0
-    this.trim()
   }
 
   /** Between entries: drops the older generation when the younger one is full. */
   trim(): void {
-    if (this.#young.size < this.#kind.capacity) return
+    if (this.#young.size < this.#cacheRows) return
     this.#old = this.#young
     this.#young = new Map()
   }
@@ -125,20 +83,48 @@ export class RowTable<T extends Row> {
   }
 }
 
+/** Rows that belong to a slot: the data of a user, of a session or of a name. */
+export class SlotTable<T extends Row> extends RowTable<T> {
+  constructor(catalog: RowCatalog, kind: CachedRowKind<T> & SlotRowKind) {
+    super(catalog, kind)
+    catalog.addSlotRows(kind, this)
+  }
+
+  /** @param id unique among the rows of all slots. */
+  ofSlot(rows: RowReader, slot: number, id: string): T {
+    return this.cached(id) ?? this.load(rows, id, slotRowKey(slot, this.kind.name, id))
+  }
+}
+
+/** Rows that belong to the whole group. They stay in it when slots move. */
+export class GroupTable<T extends Row> extends RowTable<T> {
+  constructor(catalog: RowCatalog, kind: CachedRowKind<T>) {
+    super(catalog, kind)
+    catalog.addGroupRows(kind, this)
+  }
+
+  /** @param id none for the only row of the table. */
+  ofGroup(rows: RowReader, id = ''): T {
+    const { name } = this.kind
+    return this.cached(id) ?? this.load(rows, id, `${groupPrefix}/${name}${id && `/${id}`}`)
+  }
+}
+
 const writer = new ByteWriter(4_096)
 
 class TableRow<T extends Row> implements LiveRow {
-  readonly #kind: RowKind<T>
+  readonly #kind: CachedRowKind<T>
   readonly #row: T
 
-  constructor(kind: RowKind<T>, row: T) {
+  constructor(kind: CachedRowKind<T>, row: T) {
     this.#kind = kind
     this.#row = row
   }
 
   encode(): Buffer | undefined {
     writer.reset()
+    writer.u8(this.#kind.version)
     this.#kind.write(this.#row, writer)
-    return writer.length === 0 ? undefined : writer.copy()
+    return writer.length === 1 ? undefined : writer.copy()
   }
 }

@@ -1,6 +1,7 @@
 import type { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
 import { firstKeyId } from '../../../../protocol/message-key.ts'
-import { type Row, type RowReader, RowTable } from '../rows/row-table.ts'
+import type { Row, RowCatalog } from '../rows/row-kind.ts'
+import { type RowReader, SlotTable } from '../rows/row-table.ts'
 import { putVarint, varintBytesMax } from '../rows/varint.ts'
 
 /** Number of message ids of one device in one session that are remembered. */
@@ -22,11 +23,13 @@ export interface DedupRow extends Row {
  * its clientMsgIds, so it used or gave up an id below a full window long ago. Keys have no order: a
  * full window drops the key that was used first, which would count as new if it came again.
  */
-export class Dedup extends RowTable<DedupRow> {
-  constructor(capacity: number) {
-    super({
+export class Dedup extends SlotTable<DedupRow> {
+  constructor(catalog: RowCatalog) {
+    super(catalog, {
       name: 'dedup',
-      capacity,
+      version: 1,
+      move: 'copied',
+      cacheRows: 16_384,
       blank: key => ({ key, dirty: false, clientMsgIds: [], msgids: [] }),
       read: readDedup,
       write: writeDedup

@@ -1,6 +1,7 @@
 import { list, struct, u16, uint } from '../../../../base/fields.ts'
 import { session } from '../../../../protocol/packets/layouts.ts'
-import { type Row, type RowReader, RowTable } from '../rows/row-table.ts'
+import type { Row, RowCatalog } from '../rows/row-kind.ts'
+import { GroupTable, type RowReader } from '../rows/row-table.ts'
 
 /** A copy that lacks messages of its home set. They are pulled from there. */
 export interface Gap {
@@ -21,13 +22,13 @@ export const gapsMax = 4_096
 
 /**
  * Copies with a gap, in one row. Gaps occur only after a slot move or a redirection of messages.
- * The name of the row is part of the storage format.
  */
-export class Gaps extends RowTable<GapsRow> {
-  constructor() {
-    super({
-      name: 'holes',
-      capacity: 2,
+export class Gaps extends GroupTable<GapsRow> {
+  constructor(catalog: RowCatalog) {
+    super(catalog, {
+      name: 'gaps',
+      version: 1,
+      cacheRows: 2,
       blank: key => ({ key, dirty: false, gaps: new Map() }),
       read: ({ gaps }, reader) => {
         for (const gap of stored.read(reader)) gaps.set(gap.session, gap)

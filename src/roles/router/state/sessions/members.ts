@@ -1,10 +1,17 @@
 import { parseSession } from '../../../../protocol/session.ts'
 import { type SlotSpace, slotOfKey } from '../../../../protocol/table/slot-of.ts'
 import type { Rows } from '../../../../raft/replica/state-machine.ts'
-import type { RouterMachine } from '../router-machine.ts'
-import type { SessionRow } from './sessions.ts'
+import type { CountersTable } from '../counters.ts'
+import type { Ownership } from '../ownership.ts'
+import type { UserIndex } from '../users/user-index.ts'
+import type { SessionRow, Sessions } from './sessions.ts'
 
-type Tables = Pick<RouterMachine, 'ownership' | 'sessions' | 'users' | 'counters'>
+interface Tables {
+  readonly ownership: Ownership
+  readonly sessions: Sessions
+  readonly users: UserIndex
+  readonly counters: CountersTable
+}
 
 /** Which members of a session live in this set and have it in their index. */
 export class Members {
@@ -30,10 +37,7 @@ export class Members {
       row.localMembers |= bit
       // A conversation with oneself has the same member twice.
       if (i > 0 && members[0] === uid && (row.localMembers & 1) !== 0) continue
-      if (!users.add(rows, slotOfKey(uid, space), uid, row.session)) continue
-      const counted = counters.get(rows)
-      counted.users++
-      counters.touch(counted)
+      if (users.add(rows, slotOfKey(uid, space), uid, row.session)) counters.add(rows, 'users', 1)
     }
     return true
   }

@@ -1,69 +1,11 @@
-import type { ByteReader } from '../../../../base/bytes.ts'
 import type { ReadState } from '../../../../protocol/packets/layouts.ts'
-import type { SlotSpace } from '../../../../protocol/table/slot-of.ts'
 import type { Rows } from '../../../../raft/replica/state-machine.ts'
-import { type CommandError, type CommandOf, commandError, layouts } from '../commands.ts'
-import type { RouterMachine } from '../router-machine.ts'
-import { positionOf, stateMessage } from './session-state.ts'
+import { positionOf } from './session-state.ts'
 import type { SessionRow } from './sessions.ts'
 import { decodeMessage, firstMessage } from './timelines.ts'
 
 /** One command examines this many messages at most. The leader repeats it until it is complete. */
 export const examinedMax = 512
-
-/** The session that a command changes. `msgid`: at most the latest one here. */
-function targetOf(machine: RouterMachine, rows: Rows, command: CommandOf<'read'>) {
-  const { slot, slotEpoch, homeSlot, session, msgid } = command
-  const refusal = machine.ownership.refusal(rows, slot, slotEpoch)
-  const row = machine.sessions.get(rows, homeSlot, session)
-  return { refusal, row, msgid: Math.min(msgid, row.latest) }
-}
-
-/** Executes READ: moves the read cursor of a member forward, and informs the other member's set. */
-export function read(
-  machine: RouterMachine,
-  reader: ByteReader,
-  rows: Rows,
-  space: SlotSpace
-): ReadState | CommandError {
-  const command = layouts.read.read(reader)
-  const { localMembers, targetSets, position } = command
-  const { refusal, row, msgid } = targetOf(machine, rows, command)
-  if (refusal !== undefined) return commandError(refusal)
-  const member = row.state.members[position]!
-  if (msgid <= member.readTo) return readStateOf(row, position)
-  // The other member may be on the way to another set, which would miss the change.
-  if (machine.members.sealed(rows, row.session, localMembers, space)) {
-    return commandError('SLOT_SEALED')
-  }
-  advance(rows, row, position, msgid)
-  member.deliveredTo = Math.max(member.deliveredTo, member.readTo)
-  machine.changed(row, localMembers)
-  if (targetSets.length > 0) machine.queue(rows, row, 0, stateMessage(row), targetSets)
-  return readStateOf(row, position)
-}
-
-/** Stores that a device of a member has all messages up to this one. */
-export function receive(
-  machine: RouterMachine,
-  reader: ByteReader,
-  rows: Rows,
-  space: SlotSpace
-): { done: boolean } | CommandError {
-  const command = layouts.receipt.read(reader)
-  const { localMembers, targetSets, position } = command
-  const { refusal, row, msgid } = targetOf(machine, rows, command)
-  if (refusal !== undefined) return commandError(refusal)
-  const member = row.state.members[position]!
-  if (msgid <= member.deliveredTo) return { done: true }
-  if (machine.members.sealed(rows, row.session, localMembers, space)) {
-    return commandError('SLOT_SEALED')
-  }
-  member.deliveredTo = msgid
-  machine.changed(row, localMembers & (1 << (1 - position)))
-  if (targetSets.length > 0) machine.queue(rows, row, 0, stateMessage(row), targetSets)
-  return { done: true }
-}
 
 /**
  * Whether the other member is a contact of the member at `position`: has written here. Others could
@@ -94,10 +36,10 @@ export function readStateOf(row: SessionRow, position: number): ReadState {
 }
 
 /**
- * Counts the messages of the other member that the cursor passes, or those that remain above it if
- * they are fewer. No message is examined more often than it is passed.
+ * Moves a read cursor forward. Counts the messages of the other member that it passes, or those
+ * that remain above it if they are fewer. No message is examined more often than it is passed.
  */
-function advance(rows: Rows, row: SessionRow, position: number, msgid: number): void {
+export function advanceCursor(rows: Rows, row: SessionRow, position: number, msgid: number): void {
   const member = row.state.members[position]!
   const { sent } = row.state.members[1 - position]!
   const above = row.latest - msgid

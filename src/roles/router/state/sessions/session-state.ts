@@ -1,24 +1,8 @@
 import { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
 import { type SessionState, sessionState } from '../../../../protocol/packets/layouts.ts'
 import { parseSession } from '../../../../protocol/session.ts'
-import type { SessionRow } from './sessions.ts'
+import type { OwnState, SessionRow } from './sessions.ts'
 import { decodeMessage, encodeMessage } from './timelines.ts'
-
-type Writable<T> = { -readonly [K in keyof T]: T[K] }
-
-/** A member of a session, as stored: see `memberState` in layouts.ts. */
-export type Member = Writable<SessionState['members'][number]>
-
-/** The state of a session that its row owns and changes. */
-export interface OwnState {
-  atMs: number
-  readonly members: Member[]
-}
-
-const newMember = (): Member => ({ sent: 0, newest: 0, readTo: 0, seen: 0, deliveredTo: 0 })
-
-/** The state of a session without messages. */
-export const newState = (): OwnState => ({ atMs: 0, members: [newMember(), newMember()] })
 
 /** A copy for a packet: packets never change. */
 export function copyOf({ atMs, members }: OwnState): SessionState {

@@ -1,7 +1,24 @@
 import type { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
-import { sessionState } from '../../../../protocol/packets/layouts.ts'
-import { type Row, type RowReader, RowTable } from '../rows/row-table.ts'
-import { newState, type OwnState } from './session-state.ts'
+import { type SessionState, sessionState } from '../../../../protocol/packets/layouts.ts'
+import { slotRowKey } from '../rows/row-keys.ts'
+import type { Row, RowCatalog } from '../rows/row-kind.ts'
+import { type RowReader, SlotTable } from '../rows/row-table.ts'
+
+type Writable<T> = { -readonly [K in keyof T]: T[K] }
+
+/** A member of a session, as stored: see `memberState` in layouts.ts. */
+type Member = Writable<SessionState['members'][number]>
+
+/** The state of a session that its row owns and changes. */
+export interface OwnState {
+  atMs: number
+  readonly members: Member[]
+}
+
+const newMember = (): Member => ({ sent: 0, newest: 0, readTo: 0, seen: 0, deliveredTo: 0 })
+
+/** The state of a session without messages. */
+export const newState = (): OwnState => ({ atMs: 0, members: [newMember(), newMember()] })
 
 /**
  * A session in this group. In its home set this row assigns msgids, elsewhere it is a copy. The row
@@ -16,30 +33,32 @@ export interface SessionRow extends Row {
   first: number
   /** Bit i = member i of the session id lives in this set and has the session in its index. */
   localMembers: number
-  /** Other sets that get all messages, as of the last append. */
-  targetSets: readonly string[]
   state: OwnState
   /** Index of the last entry that changed what a member here sees of `state.members`. */
   changedAt: number
 }
 
-const none: readonly string[] = []
+const kindName = 'session'
+
+export const sessionKey = (slot: number, session: string): string =>
+  slotRowKey(slot, kindName, session)
 
 /** What a row has when it is not stored. */
 const withoutMessages = () => ({
   latest: 0,
   first: 0,
   localMembers: 0,
-  targetSets: none,
   state: newState(),
   changedAt: 0
 })
 
-export class Sessions extends RowTable<SessionRow> {
-  constructor(capacity: number) {
-    super({
-      name: 'session',
-      capacity,
+export class Sessions extends SlotTable<SessionRow> {
+  constructor(catalog: RowCatalog) {
+    super(catalog, {
+      name: kindName,
+      version: 1,
+      move: 'session',
+      cacheRows: 32_768,
       blank: key => ({
         key,
         dirty: false,
@@ -67,8 +86,6 @@ function readSession(row: SessionRow, reader: ByteReader): void {
   row.latest = reader.varint()
   row.first = reader.varint()
   row.localMembers = reader.varint()
-  const count = reader.u8()
-  if (count > 0) row.targetSets = Array.from({ length: count }, () => reader.string(255))
   row.state = sessionState.read(reader)
   row.changedAt = reader.varint()
 }
@@ -79,8 +96,6 @@ function writeSession(row: SessionRow, writer: ByteWriter): void {
   writer.varint(row.latest)
   writer.varint(row.first)
   writer.varint(row.localMembers)
-  writer.u8(row.targetSets.length)
-  for (const setId of row.targetSets) writer.string(setId)
   sessionState.write(writer, row.state)
   writer.varint(row.changedAt)
 }

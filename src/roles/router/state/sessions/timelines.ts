@@ -1,26 +1,34 @@
 import { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
 import { eraMessages, nextEra } from '../../../../protocol/eras.ts'
 import { type Message, message as messageField } from '../../../../protocol/packets/layouts.ts'
+import { rowContent, storedRow } from '../../../../raft/replica/row-format.ts'
 import type { Rows } from '../../../../raft/replica/state-machine.ts'
 import { slotPrefix, sortable } from '../rows/row-keys.ts'
+import type { SlotRowKind } from '../rows/row-kind.ts'
 import type { RowReader } from '../rows/row-table.ts'
 import { putVarint, varintBytes } from '../rows/varint.ts'
+
+/**
+ * The content of a row is a `message` exactly as packets encode it, so that bytes are copied and
+ * never encoded again.
+ */
+export const timelineRows: SlotRowKind = { name: 'timeline', version: 1, move: 'message' }
 
 export const timelineKey = (slot: number, session: string, msgid: number): string =>
   `${slotPrefix(slot)}/timeline/${session}/${sortable(msgid)}`
 
-/**
- * A row is a `message` exactly as kinds.ts encodes it, so that bytes are copied and never encoded
- * again.
- */
+/** The row for an encoded message, in a new buffer. */
+export const timelineRow = (message: Buffer): Buffer => storedRow(timelineRows, message)
+
+/** @param row made by `timelineRow` or `layTimelineRow`. */
 export function putMessage(
   rows: Rows,
   slot: number,
   session: string,
   msgid: number,
-  message: Buffer
+  row: Buffer
 ): void {
-  rows.add(timelineKey(slot, session, msgid), message)
+  rows.add(timelineKey(slot, session, msgid), row)
 }
 
 export function getMessage(
@@ -29,7 +37,8 @@ export function getMessage(
   session: string,
   msgid: number
 ): Buffer | undefined {
-  return rows.get(timelineKey(slot, session, msgid))
+  const row = rows.get(timelineKey(slot, session, msgid))
+  return row && rowContent(timelineRows, row)
 }
 
 /**
@@ -77,11 +86,11 @@ export function encodeMessage(message: Message): Buffer {
 }
 
 /**
- * Builds a message from an append command that already has its fields in this order: only msgid and
- * time are new.
+ * Builds the row of a message from an append command that already has its fields in this order:
+ * only msgid and time are new.
  * @param fromStart where the sender's uid begins in `data`; body length and body follow `typeEnd`.
  */
-export function layMessage(
+export function layTimelineRow(
   msgid: number,
   atMs: number,
   data: Buffer,
@@ -89,11 +98,12 @@ export function layMessage(
   typeEnd: number,
   bodyEnd: number
 ): Buffer {
-  const message = Buffer.allocUnsafe(varintBytes(msgid) + varintBytes(atMs) + bodyEnd - fromStart)
-  let at = putVarint(message, 0, msgid)
+  const row = Buffer.allocUnsafe(1 + varintBytes(msgid) + varintBytes(atMs) + bodyEnd - fromStart)
+  row[0] = timelineRows.version
+  let at = putVarint(row, 1, msgid)
   // For a few dozen bytes a loop is faster than a call into native code.
-  for (let i = fromStart; i < typeEnd; i++) message[at++] = data[i]!
-  at = putVarint(message, at, atMs)
-  data.copy(message, at, typeEnd, bodyEnd)
-  return message
+  for (let i = fromStart; i < typeEnd; i++) row[at++] = data[i]!
+  at = putVarint(row, at, atMs)
+  data.copy(row, at, typeEnd, bodyEnd)
+  return row
 }

@@ -1,7 +1,8 @@
 import type { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import { type Route, route as routeField } from '../../../../protocol/packets/layouts.ts'
-import { type Row, type RowReader, RowTable } from '../rows/row-table.ts'
+import type { Row, RowCatalog } from '../rows/row-kind.ts'
+import { type RowReader, SlotTable } from '../rows/row-table.ts'
 import type { Transfers } from './transfers.ts'
 
 interface PresenceRow extends Row {
@@ -25,13 +26,16 @@ export type Registration =
 const noRoutes: readonly Route[] = []
 
 /** uid → connections of its devices. */
-export class Presence extends RowTable<PresenceRow> {
+export class Presence extends SlotTable<PresenceRow> {
   readonly #transfers: Transfers
 
-  constructor(transfers: Transfers, capacity: number) {
-    super({
+  constructor(catalog: RowCatalog, transfers: Transfers) {
+    super(catalog, {
       name: 'presence',
-      capacity,
+      version: 1,
+      // Connections end with the move.
+      move: 'discarded',
+      cacheRows: 32_768,
       blank: key => ({ key, dirty: false, routes: [], lastReplaced: noRoutes }),
       read: readPresence,
       write: writePresence

@@ -1,6 +1,7 @@
 import { bool, id48, list, struct } from '../../../../base/fields.ts'
 import { name } from '../../../../protocol/packets/layouts.ts'
-import { type Row, type RowReader, RowTable } from '../rows/row-table.ts'
+import type { Row, RowCatalog } from '../rows/row-kind.ts'
+import { GroupTable, type RowReader } from '../rows/row-table.ts'
 
 /** One run of a gateway process. */
 export interface TransferInstance {
@@ -24,11 +25,12 @@ export const instanceId = (transferId: string, transferBootId: number): string =
  * All gateway instances that ever registered a route here, in one row: an entry that marks an
  * instance dead drops all its routes at once.
  */
-export class Transfers extends RowTable<TransfersRow> {
-  constructor() {
-    super({
+export class Transfers extends GroupTable<TransfersRow> {
+  constructor(catalog: RowCatalog) {
+    super(catalog, {
       name: 'transfers',
-      capacity: 2,
+      version: 1,
+      cacheRows: 2,
       blank: key => ({ key, dirty: false, instances: new Map() }),
       read: ({ instances }, reader) => {
         for (const one of stored.read(reader)) {

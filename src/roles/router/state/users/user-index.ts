@@ -1,8 +1,8 @@
-import { ByteReader } from '../../../../base/bytes.ts'
 import { list, struct, uint } from '../../../../base/fields.ts'
 import { session } from '../../../../protocol/packets/layouts.ts'
-import type { Rows } from '../../../../raft/replica/state-machine.ts'
-import { type Row, type RowReader, RowTable, storedAs } from '../rows/row-table.ts'
+import { decodeRow } from '../../../../raft/replica/row-format.ts'
+import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
+import { type RowReader, SlotTable } from '../rows/row-table.ts'
 
 const sessionsPerRow = 32
 
@@ -14,11 +14,15 @@ interface UserPageRow extends Row {
   sessions: string[]
 }
 
-const userPage = struct({ sessions: list(session) })
+const userPage = {
+  name: 'user-page',
+  version: 1,
+  codec: struct({ sessions: list(session) })
+} as const
 
 /** @param page a stored row with some of the sessions of a user. */
 export function sessionsOfPage(page: Buffer): string[] {
-  return userPage.read(new ByteReader(page)).sessions
+  return decodeRow(userPage, page).sessions
 }
 
 /**
@@ -26,21 +30,25 @@ export function sessionsOfPage(page: Buffer): string[] {
  * with many sessions writes one small row.
  */
 export class UserIndex {
-  readonly #users: RowTable<UserRow>
-  readonly #pages: RowTable<UserPageRow>
+  readonly #users: SlotTable<UserRow>
+  readonly #pages: SlotTable<UserPageRow>
 
-  constructor(capacity: number) {
-    this.#users = new RowTable<UserRow>({
+  constructor(catalog: RowCatalog) {
+    this.#users = new SlotTable<UserRow>(catalog, {
       name: 'user',
-      capacity,
+      version: 1,
+      move: 'copied',
+      counter: 'users',
+      cacheRows: 8_192,
       blank: key => ({ key, dirty: false, sessionCount: 0 }),
       ...storedAs(struct({ sessionCount: uint() }))
     })
-    this.#pages = new RowTable<UserPageRow>({
-      name: 'user-page',
-      capacity,
+    this.#pages = new SlotTable<UserPageRow>(catalog, {
+      ...userPage,
+      move: 'copied',
+      cacheRows: 8_192,
       blank: key => ({ key, dirty: false, sessions: [] }),
-      ...storedAs(userPage)
+      ...storedAs(userPage.codec)
     })
   }
 
@@ -69,27 +77,6 @@ export class UserIndex {
       yield* this.#page(rows, slot, uid, page).sessions.slice(at)
       at = 0
     }
-  }
-
-  /** @param user the user's row; otherwise a page of sessions. */
-  forget(user: boolean, id: string): void {
-    if (user) this.#users.forget(id)
-    else this.#pages.forget(id)
-  }
-
-  flush(rows: Rows): void {
-    this.#users.flush(rows)
-    this.#pages.flush(rows)
-  }
-
-  trim(): void {
-    this.#users.trim()
-    this.#pages.trim()
-  }
-
-  reset(): void {
-    this.#users.reset()
-    this.#pages.reset()
   }
 
   #user(rows: RowReader, slot: number, uid: string): UserRow {

@@ -13,7 +13,7 @@ import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { p2pSession } from '../../../../protocol/session.ts'
 import { writeCommand } from '../commands.ts'
 import { RouterMachine } from '../router-machine.ts'
-import { newState } from '../sessions/session-state.ts'
+import { newState } from '../sessions/sessions.ts'
 import { encodeMessage, timelineKey } from '../sessions/timelines.ts'
 
 /** Rows that record which of them are read. */

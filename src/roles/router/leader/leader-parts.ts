@@ -1,0 +1,99 @@
+import type { EndpointId } from '../../../protocol/endpoint.ts'
+import type { RouterLimits } from '../limits.ts'
+import { SlotMover } from '../moves/slot-mover.ts'
+import type { Admission, RouterParts } from './admission.ts'
+import { ChannelReceiver } from './channels/channel-receiver.ts'
+import { ChannelSender } from './channels/channel-sender.ts'
+import { GapPuller } from './channels/gap-puller.ts'
+import { Delivery } from './delivery/delivery.ts'
+import { Notices } from './delivery/notices.ts'
+import { Receipts } from './delivery/receipts.ts'
+import { InitialOwnership } from './initial-ownership.ts'
+import { Leases } from './leases.ts'
+import { Proposals } from './proposals.ts'
+import type { Replies } from './replies.ts'
+import { Reads } from './requests/reads.ts'
+import { Requests } from './requests/requests.ts'
+import { SequenceAllocator } from './requests/sequence-allocator.ts'
+import { SessionRoutes } from './session-routes.ts'
+
+/**
+ * A part of the leader's work. It exists on every replica, and its state is only in memory. A turn
+ * of the router calls `submit`, flushes the replica, and then calls `resume` and `flush`.
+ */
+export interface LeaderPart {
+  /** A term of leadership has begun or ended: drops the state of the previous one. */
+  onLeadership(leading: boolean): void
+  /** The process has adopted a newer routing table. */
+  onTable?(): void
+  /** Called on the leader at every tick, for timeouts and background work. */
+  tick?(): void
+  /** Gives the commands and reads of this turn to the replica. May be called several times. */
+  submit?(): void
+  /**
+   * Called on the leader after entries were applied, for work that waited for them. True if there
+   * may be new commands: the router then calls `submit` again.
+   */
+  resume?(): boolean
+  /** Sends the packets of this turn. */
+  flush?(leading: boolean): void
+}
+
+export interface LeaderPorts {
+  readonly parts: RouterParts
+  readonly limits: RouterLimits
+  readonly admission: Admission
+  readonly replies: Replies
+  readonly transferLeaseMs: number
+  arbiters(): readonly EndpointId[]
+  arbiterReachable(): boolean
+  /** The set is lost, and this replica provides its remaining data. */
+  survives(): boolean
+}
+
+export type LeaderParts = ReturnType<typeof createLeaderParts>
+
+/** Constructs the parts. The router calls each method on all parts, in the order of the result. */
+export function createLeaderParts(ports: LeaderPorts) {
+  const { parts, limits, admission, replies, survives, arbiterReachable } = ports
+  const { env, replica, machine, rows } = parts
+  let sequence = 0
+  const nextSequence = (): number => ++sequence
+  const routes = new SessionRoutes(parts.setId, () => env.table())
+  const proposals: Proposals = new Proposals({
+    env,
+    replica,
+    limits,
+    tenantsToTell: () =>
+      machine.ownership.tenants(rows).length > 0 ? [] : (env.table().table?.tenants ?? []),
+    settle: (caller, request, result) => requests.settle(caller, request, result)
+  })
+  const shared = { parts, admission, routes, proposals, replies }
+  const notices: Notices = new Notices(parts, routes, (uid, session) =>
+    receipts.deliveredTo(uid, session)
+  )
+  const receipts = new Receipts(parts, routes, proposals, notices)
+  const leases = new Leases(parts, admission, proposals, replies, ports.transferLeaseMs)
+  const sequences = new SequenceAllocator(parts, proposals, replies)
+  const requests = new Requests({ ...shared, limits, leases, sequences })
+  const puller = new GapPuller(parts, routes, proposals, nextSequence)
+  const moving = { ...shared, nextSequence, survives, arbiterReachable }
+  return {
+    // Fills the entry that `proposals` submits.
+    requests,
+    // Fails the unlogged commands of a term before later parts propose those of the next one.
+    proposals,
+    reads: new Reads({ ...shared, receipts }, limits),
+    // Messages are sent before the notices that refer to them.
+    delivery: new Delivery(parts, routes),
+    notices,
+    leases,
+    receipts,
+    sequences,
+    sender: new ChannelSender(parts, routes, limits, proposals, nextSequence),
+    receiver: new ChannelReceiver(parts, admission, routes, proposals, replies),
+    puller,
+    initialOwnership: new InitialOwnership(parts, proposals),
+    mover: new SlotMover(moving, puller, ports.arbiters)
+  } satisfies Record<string, LeaderPart>
+}

@@ -1,0 +1,155 @@
+import type { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
+import { breakMessage, eraMessages, isBreak } from '../../../../protocol/eras.ts'
+import { firstKeyId } from '../../../../protocol/message-key.ts'
+import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
+import { hardLimits } from '../../../../protocol/packets/layouts.ts'
+import type { Rows } from '../../../../raft/replica/state-machine.ts'
+import type { RouterState } from '../router-state.ts'
+import type { SessionRow } from '../sessions/sessions.ts'
+import {
+  decodeMessage,
+  encodeMessage,
+  getMessage,
+  layTimelineRow,
+  timelineRow
+} from '../sessions/timelines.ts'
+import { applyMessage } from './apply-message.ts'
+import { type CommandError, commandError, type Entry, type Handler } from './command.ts'
+
+export interface AppendResult {
+  readonly msgid: number
+  readonly duplicate: boolean
+  readonly atMs: number
+}
+
+/** Routing data that the leader adds to an append. */
+export interface AppendRouting {
+  readonly localMembers: number
+  readonly targetSets: readonly string[]
+}
+
+/** A new message for a session whose home is here. Most of the log, so it is not decoded. */
+export const append: Handler = { number: 1, execute: executeAppend }
+
+export function writeAppend(
+  writer: ByteWriter,
+  slot: number,
+  slotEpoch: number,
+  { localMembers, targetSets }: AppendRouting,
+  payload: PayloadOf<'APPEND'>
+): void {
+  writer.u8(append.number)
+  writer.u16(slot)
+  writer.varint(slotEpoch)
+  writer.varint(localMembers)
+  writer.u8(targetSets.length)
+  for (const setId of targetSets) writer.string(setId)
+  writer.string(payload.session)
+  writer.string(payload.uid)
+  writer.string(payload.deviceId)
+  writer.varint(payload.clientMsgId)
+  writer.u8(payload.type)
+  writer.bytes(payload.body)
+}
+
+function executeAppend(
+  state: RouterState,
+  reader: ByteReader,
+  entry: Entry
+): AppendResult | CommandError {
+  const { data, rows, wallMs } = entry
+  const slot = reader.u16()
+  const slotEpoch = reader.varint()
+  const localMembers = reader.varint()
+  const targetCount = reader.u8()
+  const targetSets: string[] = []
+  for (let i = 0; i < targetCount; i++) targetSets.push(reader.string(hardLimits.nameBytes))
+  const senderStart = reader.position
+  const session = reader.string(hardLimits.sessionBytes)
+  const fromStart = reader.position
+  reader.skip(reader.varint())
+  const uidEnd = reader.position
+  reader.skip(reader.varint())
+  const deviceEnd = reader.position
+  const clientMsgId = reader.varint()
+  reader.skip(1)
+  const typeEnd = reader.position
+  const bodyBytes = reader.varint()
+  const bodyStart = reader.position
+  reader.skip(bodyBytes)
+
+  const refusal = state.ownership.refusal(rows, slot, slotEpoch)
+  if (refusal !== undefined) return commandError(refusal)
+
+  const sender =
+    clientMsgId < firstKeyId
+      ? data.toString('latin1', senderStart, deviceEnd)
+      : `${data.toString('latin1', senderStart, uidEnd)}\0`
+  const seen = state.dedup.get(rows, slot, sender)
+  const before = state.dedup.find(seen, clientMsgId)
+  if (before < 0) return commandError('DUPLICATE_EXPIRED')
+  if (before > 0) {
+    const body = data.subarray(bodyStart, bodyStart + bodyBytes)
+    return duplicateResult(rows, slot, session, before, data[typeEnd - 1]!, body)
+  }
+
+  const row = state.sessions.get(rows, slot, session)
+  if (state.members.leaving(rows, row, localMembers, entry.space)) {
+    return commandError('SLOT_SEALED')
+  }
+  if (row.latest === 0) beginEra(state, entry, row, targetSets)
+  const msgid = row.latest + 1
+  const stored = layTimelineRow(msgid, wallMs, data, fromStart, typeEnd, bodyStart + bodyBytes)
+  const message = applyMessage(state, entry, row, localMembers, msgid, stored)
+  state.dedup.add(seen, clientMsgId, msgid)
+  state.queue(rows, row, msgid, message, targetSets)
+  return { msgid, duplicate: false, atMs: wallMs }
+}
+
+/** The same id again: returns the first result, unless the content differs. */
+function duplicateResult(
+  rows: Rows,
+  slot: number,
+  session: string,
+  msgid: number,
+  type: number,
+  body: Buffer
+): AppendResult | CommandError {
+  const kept = getMessage(rows, slot, session, msgid)
+  if (kept === undefined) return { msgid, duplicate: true, atMs: 0 }
+  const first = decodeMessage(kept)
+  // Damage has destroyed the message, so its content is unknown.
+  if (isBreak(first)) return { msgid, duplicate: true, atMs: 0 }
+  if (first.type !== type || !first.body.equals(body)) return commandError('MESSAGE_ID_REUSED')
+  return { msgid, duplicate: true, atMs: first.atMs }
+}
+
+/**
+ * In a recovered slot, a session without a message may have lost some: it does not start with
+ * msgid 1 again.
+ */
+function beginEra(
+  state: RouterState,
+  entry: Entry,
+  row: SessionRow,
+  targetSets: readonly string[]
+): void {
+  const era = state.eras.get(entry.rows, row.slot)
+  if (era === 0) return
+  row.first = era * eraMessages
+  appendBreak(state, entry, row, era, targetSets)
+}
+
+/** Continues a session in a new era, with a break message for all its members. */
+export function appendBreak(
+  state: RouterState,
+  entry: Entry,
+  row: SessionRow,
+  era: number,
+  targetSets: readonly string[]
+): void {
+  const made = breakMessage(era, row.latest, entry.wallMs)
+  const stored = timelineRow(encodeMessage(made))
+  const message = applyMessage(state, entry, row, row.localMembers, made.msgid, stored)
+  state.queue(entry.rows, row, made.msgid, message, targetSets)
+}

@@ -1,0 +1,181 @@
+import { ByteReader, type ByteWriter } from '../../../../base/bytes.ts'
+import { list, struct, u16, uint } from '../../../../base/fields.ts'
+import { isNext } from '../../../../protocol/eras.ts'
+import { hardLimits, name, session } from '../../../../protocol/packets/layouts.ts'
+import type { RouterState } from '../router-state.ts'
+import {
+  isState,
+  knowsMore,
+  stateIn,
+  stateMessage,
+  takeMembers
+} from '../sessions/session-state.ts'
+import { decodeMessage, getMessage, timelineRow } from '../sessions/timelines.ts'
+import { applyMessage, introduceSession } from './apply-message.ts'
+import { command, type Entry, type Handler, routing, sizedMessage } from './command.ts'
+
+export interface ImportResult {
+  /** Everything up to this position of the source's channel is applied. */
+  readonly applied: number
+}
+
+/** A copy of a session. */
+interface Copy {
+  /** Home slot of the session. */
+  readonly slot: number
+  readonly session: string
+  /** Bit i = member i lives in this set. */
+  readonly localMembers: number
+}
+
+export interface ImportItem extends Copy {
+  /** In its stored form. */
+  readonly message: Buffer
+}
+
+/** A batch of a channel. It is as frequent as `append`, so it is read item by item. */
+const importBatch: Handler = { number: 5, execute: executeImport }
+
+/** The commands that keep the copies of sessions in other sets up to date. */
+export const channelCommands = {
+  import: importBatch,
+
+  /** Messages that a copy lacks. `slot`: the home of the session. */
+  fill: command({
+    number: 6,
+    layout: struct({ slot: u16(), localMembers: uint(), session, messages: list(sizedMessage) }),
+    apply(state, { messages, ...copy }, entry) {
+      for (const message of messages) extendCopy(state, entry, copy, message)
+      return { latest: state.sessions.get(entry.rows, copy.slot, copy.session).latest }
+    }
+  }),
+
+  channelAcked: command({
+    number: 7,
+    layout: struct({ targetSet: name, position: uint() }),
+    apply({ channels }, { targetSet, position }, { rows }) {
+      channels.acknowledge(rows, targetSet, position)
+      return { acked: channels.outbox(rows, targetSet).acked }
+    }
+  }),
+
+  /**
+   * Sends a message of an outbox once more, to the sets where its members live now. `slot`: the
+   * home of the session.
+   */
+  redirect: command({
+    number: 16,
+    layout: struct({ slot: u16(), session, msgid: uint(), ...routing }),
+    apply(state, { slot, session, msgid, localMembers, targetSets }, entry) {
+      const { rows, space } = entry
+      const row = state.sessions.get(rows, slot, session)
+      const message = msgid === 0 ? stateMessage(row) : getMessage(rows, slot, session, msgid)
+      if (message === undefined || state.members.leaving(rows, row, localMembers, space)) {
+        return { done: false }
+      }
+      introduceSession(state, entry, row, localMembers)
+      state.queue(rows, row, msgid, message, targetSets)
+      return { done: true }
+    }
+  })
+}
+
+export function writeImport(
+  writer: ByteWriter,
+  sourceSet: string,
+  firstPosition: number,
+  items: readonly ImportItem[]
+): void {
+  writer.u8(importBatch.number)
+  writer.string(sourceSet)
+  writer.varint(firstPosition)
+  writer.varint(items.length)
+  for (const item of items) {
+    writer.u16(item.slot)
+    writer.varint(item.localMembers)
+    writer.string(item.session)
+    sizedMessage.write(writer, item.message)
+  }
+}
+
+function executeImport(state: RouterState, reader: ByteReader, entry: Entry): ImportResult {
+  const sourceSet = reader.string(hardLimits.nameBytes)
+  const firstPosition = reader.varint()
+  const count = reader.varint()
+  const before = state.channels.applied(entry.rows, sourceSet)
+  let applied = before
+  for (let i = 0; i < count; i++) {
+    const slot = reader.u16()
+    const localMembers = reader.varint()
+    const session = reader.string(hardLimits.sessionBytes)
+    const message = sizedMessage.read(reader)
+    if (firstPosition + i !== applied + 1) continue
+    const copy = { slot, session, localMembers }
+    const outcome = isState(message)
+      ? mergePositions(state, entry, copy, message, sourceSet)
+      : extendCopy(state, entry, copy, message)
+    if (outcome === 'done') applied++
+  }
+  if (applied > before) state.channels.setApplied(entry.rows, sourceSet, applied)
+  return { applied }
+}
+
+/** Adds the next message to a copy. A later one leaves a gap. `wait`: it must be sent again. */
+function extendCopy(
+  state: RouterState,
+  entry: Entry,
+  { slot, session, localMembers }: Copy,
+  message: Buffer
+): 'done' | 'wait' {
+  const { gaps, members, ownership, sessions } = state
+  const { rows, space } = entry
+  // The member has left in the meantime: its new set pulls the message from the home set.
+  if (localMembers === 0) {
+    gaps.close(rows, session)
+    return 'done'
+  }
+  const row = sessions.get(rows, slot, session)
+  const msgid = new ByteReader(message).varint()
+  const home = ownership.state(rows, slot)
+  if (members.leaving(rows, row, localMembers, space)) return 'wait'
+  if (home === 'owned' || msgid <= row.latest) {
+    // A slot move may have copied the session before its member here received a message.
+    if (row.latest > 0) introduceSession(state, entry, row, localMembers)
+    return 'done'
+  }
+  // The session has a new home, but this set does not know it yet.
+  if (home === 'sealed') return 'wait'
+  const next = msgid === row.latest + 1 || isNext(decodeMessage(message), row.latest)
+  if (!next) {
+    if (!gaps.open(rows, slot, session, msgid, localMembers)) return 'wait'
+    // The session must be in the index of its members if their slot moves, or if the session's
+    // home arrives here, before the gap is filled.
+    members.index(rows, row, localMembers, space)
+    return 'done'
+  }
+  applyMessage(state, entry, row, localMembers, msgid, timelineRow(message))
+  gaps.filled(rows, session, msgid)
+  return 'done'
+}
+
+/**
+ * The set of the other member sends the positions of both members. If those of the member here
+ * are outdated, this set replies with the current ones.
+ */
+function mergePositions(
+  state: RouterState,
+  { rows, space }: Entry,
+  { slot, session, localMembers }: Copy,
+  message: Buffer,
+  sourceSet: string
+): 'done' | 'wait' {
+  if (localMembers === 0) return 'done'
+  if (state.members.sealed(rows, session, localMembers, space)) return 'wait'
+  const row = state.sessions.get(rows, slot, session)
+  if (row.latest === 0) return 'done'
+  const theirs = stateIn(message)
+  const owned = state.members.owned(rows, session, space)
+  if (takeMembers(row, theirs, 0, owned)) state.changed(row, localMembers)
+  if (knowsMore(row, theirs)) state.queue(rows, row, 0, stateMessage(row), [sourceSet])
+  return 'done'
+}

@@ -1,0 +1,60 @@
+import { struct, u8, u16, uint } from '../../../../base/fields.ts'
+import { session } from '../../../../protocol/packets/layouts.ts'
+import { advanceCursor, readStateOf } from '../sessions/read-cursors.ts'
+import { stateMessage } from '../sessions/session-state.ts'
+import { commandError, owned, ownerCommand, routing } from './command.ts'
+
+/** The last message that a member has received or read. `position`: in the session id. */
+const layout = struct({
+  ...owned,
+  ...routing,
+  homeSlot: u16(),
+  session,
+  position: u8(),
+  msgid: uint()
+})
+
+/** The commands that move the cursors of a member of a session. */
+export const cursorCommands = {
+  /** Moves the read cursor forward, and informs the other member's set. `slot`: of the reader. */
+  read: ownerCommand({
+    number: 20,
+    layout,
+    apply(state, command, { rows, space }) {
+      const { homeSlot, session, localMembers, targetSets, position } = command
+      const row = state.sessions.get(rows, homeSlot, session)
+      const msgid = Math.min(command.msgid, row.latest)
+      const member = row.state.members[position]!
+      if (msgid <= member.readTo) return readStateOf(row, position)
+      // The other member may be on the way to another set, which would miss the change.
+      if (state.members.sealed(rows, session, localMembers, space)) {
+        return commandError('SLOT_SEALED')
+      }
+      advanceCursor(rows, row, position, msgid)
+      member.deliveredTo = Math.max(member.deliveredTo, member.readTo)
+      state.changed(row, localMembers)
+      if (targetSets.length > 0) state.queue(rows, row, 0, stateMessage(row), targetSets)
+      return readStateOf(row, position)
+    }
+  }),
+
+  /** A device of the member has all messages up to this one. `slot`: of any member in this set. */
+  receipt: ownerCommand({
+    number: 22,
+    layout,
+    apply(state, command, { rows, space }) {
+      const { homeSlot, session, localMembers, targetSets, position } = command
+      const row = state.sessions.get(rows, homeSlot, session)
+      const msgid = Math.min(command.msgid, row.latest)
+      const member = row.state.members[position]!
+      if (msgid <= member.deliveredTo) return { done: true }
+      if (state.members.sealed(rows, session, localMembers, space)) {
+        return commandError('SLOT_SEALED')
+      }
+      member.deliveredTo = msgid
+      state.changed(row, localMembers & (1 << (1 - position)))
+      if (targetSets.length > 0) state.queue(rows, row, 0, stateMessage(row), targetSets)
+      return { done: true }
+    }
+  })
+}

@@ -1,0 +1,255 @@
+import { assert } from '../../../../base/errors.ts'
+import {
+  blob,
+  list,
+  oneOf,
+  struct,
+  text,
+  u16,
+  uint,
+  type ValueOf
+} from '../../../../base/fields.ts'
+import { eraMessages } from '../../../../protocol/eras.ts'
+import { hardLimits, name, session, sessionState } from '../../../../protocol/packets/layouts.ts'
+import { slotSteps } from '../ownership.ts'
+import type { RouterState } from '../router-state.ts'
+import { type SlotRowName, slotRowName } from '../rows/row-keys.ts'
+import { membersIn } from '../sessions/members.ts'
+import { takeCounts, takeMembers } from '../sessions/session-state.ts'
+import type { SessionRow } from '../sessions/sessions.ts'
+import { firstMessage, getMessage, timelineRow } from '../sessions/timelines.ts'
+import { appendBreak } from './append.ts'
+import { advanceSession, publishMessage, storeMessage } from './apply-message.ts'
+import { type Command, command, type Entry, sizedMessage } from './command.ts'
+
+/** A slot that comes to this set, and the epoch of its move. */
+export interface ArrivingSlot {
+  readonly slot: number
+  readonly move: number
+}
+
+const arriving = { slot: u16(), move: uint() }
+const rowKey = text(hardLimits.rowKeyBytes)
+/** `slot`: the home of the session. */
+const movedSession = struct({ slot: u16(), session, latest: uint(), state: sessionState })
+/** A session as known to the set that a slot leaves. */
+export type MovedSession = ValueOf<typeof movedSession>
+
+/** The commands that change the ownership of slots and move their rows: see docs/slot-moves.md. */
+export const slotCommands = {
+  own: command({
+    number: 9,
+    layout: struct({ runs: list(struct({ first: uint(), count: uint(), slotEpoch: uint() })) }),
+    apply: ({ ownership }, { runs }, { rows, space }) => ({
+      taken: ownership.own(rows, space.slotCount, runs)
+    })
+  }),
+
+  slotStep: command({
+    number: 10,
+    layout: struct({ step: oneOf(slotSteps), slot: u16(), move: uint(), epoch: uint() }),
+    apply({ ownership, gaps }, { step, slot, move, epoch }, { rows, space }) {
+      const done = ownership.step(rows, space.slotCount, slot, step, move, epoch)
+      // A lost set may have announced messages that were lost with it.
+      if (done && step === 'take') gaps.closeHome(rows, slot)
+      return { done }
+    }
+  }),
+
+  routeEpoch: command({
+    number: 11,
+    layout: struct({ epoch: uint() }),
+    apply({ ownership }, { epoch }, { rows }) {
+      ownership.raiseRouteEpoch(rows, epoch)
+      return { done: true }
+    }
+  }),
+
+  /** Messages are imported before their session. They are invisible until then. */
+  importMessages: arrivalCommand({
+    number: 12,
+    layout: struct({
+      ...arriving,
+      messages: list(struct({ slot: u16(), session, msgid: uint(), message: sizedMessage }))
+    }),
+    apply(state, { messages }, entry) {
+      for (const { slot, session, msgid, message } of messages) {
+        const row = state.sessions.get(entry.rows, slot, session)
+        if (msgid > row.latest) storeMessage(entry, row, msgid, timelineRow(message))
+      }
+    }
+  }),
+
+  /** Sessions of the slot, and copies of its users. */
+  importSessions: arrivalCommand({
+    number: 19,
+    layout: struct({ ...arriving, sessions: list(movedSession) }),
+    apply(state, { slot, sessions }, entry) {
+      for (const moved of sessions) importSession(state, entry, slot, moved)
+    }
+  }),
+
+  /** All other rows of the slot, unchanged. A row without a value is deleted. */
+  importRows: arrivalCommand({
+    number: 14,
+    layout: struct({
+      ...arriving,
+      rows: list(struct({ key: rowKey, value: blob(hardLimits.frameBytes) }))
+    }),
+    apply(state, { slot, rows }, entry) {
+      for (const { key, value } of rows) {
+        const name = slotRowName(key)
+        assert(name.slot === slot, 'an imported row belongs to the arriving slot', { slot })
+        replaceRow(state, entry, name, value.length === 0 ? undefined : Buffer.from(value))
+      }
+    }
+  }),
+
+  /**
+   * The sessions of a slot that comes from a lost set continue in a new era. `era`: how often the
+   * slot was recovered, including this time. `targetSets`: the other sets of the members.
+   */
+  breakSessions: arrivalCommand({
+    number: 17,
+    layout: struct({
+      ...arriving,
+      era: uint(),
+      sessions: list(struct({ session, targetSets: list(name) }))
+    }),
+    apply(state, { slot, era, sessions }, entry) {
+      for (const { session, targetSets } of sessions) {
+        const row = state.sessions.get(entry.rows, slot, session)
+        // A previous leader may have added the break.
+        if (row.latest === 0 || row.latest >= era * eraMessages) continue
+        appendBreak(state, entry, row, era, targetSets)
+      }
+    }
+  }),
+
+  /** Deletes rows of a slot that left, except those that another member here still needs. */
+  dropRows: command({
+    number: 15,
+    layout: struct({ slot: u16(), epoch: uint(), keys: list(rowKey) }),
+    apply(state, { slot, epoch, keys }, entry) {
+      const { ownership } = state
+      const { rows } = entry
+      const arrivals = ownership.count(rows, 'importing') + ownership.count(rows, 'imported')
+      const isGone = ownership.state(rows, slot) === 'gone'
+      const done = isGone && ownership.slotEpoch(rows, slot) === epoch && arrivals === 0
+      if (done) for (const key of keys) dropRow(state, entry, slot, slotRowName(key))
+      return { done }
+    }
+  })
+}
+
+/** Declares a command that has an effect only while its slot arrives with its move. */
+function arrivalCommand<T extends ArrivingSlot>(
+  declared: Omit<Command<T>, 'execute'> & {
+    apply(state: RouterState, command: T, entry: Entry): void
+  }
+): Command<T> {
+  return command<T>({
+    ...declared,
+    apply(state, fields, entry) {
+      const { ownership } = state
+      const isImporting = ownership.state(entry.rows, fields.slot) === 'importing'
+      const done = isImporting && ownership.move(entry.rows, fields.slot) === fields.move
+      if (done) declared.apply(state, fields, entry)
+      return { done }
+    }
+  })
+}
+
+/** An existing copy is extended. A session whose home is here only gets the new member. */
+function importSession(state: RouterState, entry: Entry, slot: number, moved: MovedSession): void {
+  const { rows, space } = entry
+  const row = state.sessions.get(rows, moved.slot, moved.session)
+  const home = state.ownership.state(rows, moved.slot)
+  if (home !== 'owned' && home !== 'sealed') publishImported(state, entry, row, moved)
+  const arrivingMembers = membersIn(row.session, slot, space)
+  const { localMembers } = row
+  row.localMembers |= arrivingMembers
+  const owned = state.members.owned(rows, row.session, space)
+  if (takeMembers(row, moved.state, arrivingMembers, owned)) state.changed(row, localMembers)
+  state.sessions.touch(row)
+}
+
+/** Users wait for this, so only messages that are new to a member here are read. */
+function publishImported(
+  state: RouterState,
+  entry: Entry,
+  row: SessionRow,
+  moved: MovedSession
+): void {
+  const { rows } = entry
+  const { slot, session, latest } = moved
+  if (latest <= row.latest) return
+  if (row.localMembers === 0) {
+    const isStored = getMessage(rows, slot, session, latest) !== undefined
+    assert(isStored, 'messages are imported before their session', { latest })
+    advanceSession(state, entry, row, latest)
+    takeCounts(row, moved.state)
+  }
+  while (row.latest < latest) {
+    const next = firstMessage(rows, slot, session, row.latest + 1, latest)
+    assert(next !== undefined, 'messages are imported before their session', { latest: row.latest })
+    publishMessage(state, entry, row, row.localMembers, next.msgid, next.row)
+  }
+  state.gaps.filled(rows, session, latest)
+}
+
+/** Writes or deletes the stored form of a row, and keeps its cache and its counter correct. */
+function replaceRow(
+  { catalog, counters }: RouterState,
+  { rows }: Entry,
+  { key, kind: kindName, id }: SlotRowName,
+  value: Buffer | undefined
+): void {
+  const { kind, evict } = catalog.slotRows(kindName)
+  if (kind.counter !== undefined) {
+    const change = Number(value !== undefined) - Number(rows.get(key) !== undefined)
+    if (change !== 0) counters.add(rows, kind.counter, change)
+  }
+  evict(id)
+  if (value === undefined) rows.delete(key)
+  else rows.put(key, value)
+}
+
+/** @param slot the slot that left. The row may be a copy that one of its users needed. */
+function dropRow(state: RouterState, entry: Entry, slot: number, name: SlotRowName): void {
+  const { move } = state.catalog.slotRows(name.kind).kind
+  switch (move) {
+    case 'copied':
+    case 'discarded':
+      if (name.slot === slot) replaceRow(state, entry, name, undefined)
+      break
+    case 'session':
+      dropSession(state, entry, slot, state.sessions.get(entry.rows, name.slot, name.id))
+      break
+    case 'message': {
+      const session = name.id.slice(0, name.id.lastIndexOf('/'))
+      const { latest } = state.sessions.get(entry.rows, name.slot, session)
+      if (latest === 0) replaceRow(state, entry, name, undefined)
+      break
+    }
+    default:
+      move satisfies never
+  }
+}
+
+function dropSession(
+  state: RouterState,
+  { rows, space }: Entry,
+  slot: number,
+  row: SessionRow
+): void {
+  const home = state.ownership.state(rows, row.slot)
+  row.localMembers &= ~membersIn(row.session, slot, space)
+  if (row.localMembers !== 0 || home === 'owned' || home === 'sealed') {
+    state.sessions.touch(row)
+    return
+  }
+  if (row.latest > 0) state.counters.add(rows, 'sessions', -1)
+  state.gaps.close(rows, row.session)
+  state.sessions.clear(row)
+}

@@ -1,0 +1,63 @@
+import { bool, id48, oneOf, struct, u8, uint } from '../../../../base/fields.ts'
+import { name, route, uid, userChanges } from '../../../../protocol/packets/layouts.ts'
+import { command, commandError, owned, ownerCommand } from './command.ts'
+
+/** The commands for the data of users, and for named sequences. */
+export const userCommands = {
+  register: ownerCommand({
+    number: 2,
+    layout: struct({ ...owned, uid, route, devicesMax: u8() }),
+    apply({ access, presence, listener }, { slot, uid, route, devicesMax }, { rows }) {
+      if (access.blockedSinceMs(rows, slot, uid) > 0) return commandError('BLOCKED')
+      const registration = presence.register(rows, slot, uid, route, devicesMax)
+      if ('replaced' in registration) listener.registered(route, registration.replaced)
+      return registration
+    }
+  }),
+
+  unregister: ownerCommand({
+    number: 3,
+    layout: struct({ ...owned, uid, route }),
+    apply({ presence, listener }, { slot, uid, route }, { rows }) {
+      listener.unregistered(route)
+      return { removed: presence.unregister(rows, slot, uid, route) }
+    }
+  }),
+
+  expireTransfer: command({
+    number: 4,
+    layout: struct({ transferId: name, transferBootId: id48() }),
+    apply: ({ transfers }, { transferId, transferBootId }, { rows }) => ({
+      expired: transfers.expire(rows, transferId, transferBootId)
+    })
+  }),
+
+  /** Ends all connections of a user, forbids new ones, or allows them again. */
+  userChange: ownerCommand({
+    number: 18,
+    layout: struct({ ...owned, uid, change: oneOf(userChanges), after: uint() }),
+    apply({ access, presence, listener }, { slot, uid, change, after }, { rows, wallMs }) {
+      const disconnect = (): number => {
+        const ended = presence.clear(rows, slot, uid)
+        listener.ended(ended, change === 'block' ? 'blocked' : 'kicked')
+        return ended.length
+      }
+      const answer = access.change(rows, slot, uid, { change, after, wallMs }, disconnect)
+      return answer ?? commandError('USER_CHANGED')
+    }
+  }),
+
+  visibility: ownerCommand({
+    number: 21,
+    layout: struct({ ...owned, uid, visible: bool(), changes: uint() }),
+    apply: ({ access }, { slot, uid, visible, changes }, { rows }) =>
+      access.setVisibility(rows, slot, uid, { visible, changes })
+  }),
+
+  raiseSequence: ownerCommand({
+    number: 8,
+    layout: struct({ ...owned, name, step: uint() }),
+    apply: ({ sequences, eras }, { slot, name, step }, { rows }) =>
+      sequences.raise(rows, slot, name, step, eras.get(rows, slot))
+  })
+}

@@ -1,0 +1,110 @@
+import type { Route } from '../../../protocol/packets/layouts.ts'
+import type { Rows } from '../../../raft/replica/state-machine.ts'
+import { Channels } from './channels.ts'
+import { CountersTable } from './counters.ts'
+import { Eras } from './eras.ts'
+import { Ownership } from './ownership.ts'
+import { RowCatalog } from './rows/row-kind.ts'
+import { Sequences } from './sequences.ts'
+import { Dedup } from './sessions/dedup.ts'
+import { Gaps } from './sessions/gaps.ts'
+import { Members } from './sessions/members.ts'
+import { countMessage } from './sessions/session-state.ts'
+import { type SessionRow, Sessions } from './sessions/sessions.ts'
+import { timelineRows } from './sessions/timelines.ts'
+import { Access } from './users/access.ts'
+import { Presence } from './users/presence.ts'
+import { Transfers } from './users/transfers.ts'
+import { UserIndex } from './users/user-index.ts'
+
+/** Observes entries while they are applied. Must not change rows. */
+export interface MachineListener {
+  /**
+   * A message was added to a timeline, or is the first for a member here. Never change `message`.
+   */
+  appended(row: SessionRow, msgid: number, message: Buffer): void
+  /** Positions in a session have changed. @param members bit i = member i sees the change. */
+  changed(row: SessionRow, members: number): void
+  queued(targetSet: string, position: number, session: string, message: Buffer): void
+  /** @param replaced the connections that the route replaced. */
+  registered(route: Route, replaced: readonly Route[]): void
+  /** An operator has ended these connections. */
+  ended(routes: readonly Route[], reason: 'kicked' | 'blocked'): void
+  /** The connection has ended, whether it still had a route or not. */
+  unregistered(route: Route): void
+}
+
+/**
+ * The tables of a set. Commands change them, and the leader reads them. The tables know neither
+ * commands nor this class.
+ */
+export class RouterState {
+  readonly listener: MachineListener
+  readonly catalog: RowCatalog
+  readonly ownership: Ownership
+  readonly counters: CountersTable
+  readonly eras: Eras
+  readonly sessions: Sessions
+  readonly dedup: Dedup
+  readonly gaps: Gaps
+  readonly channels: Channels
+  readonly transfers: Transfers
+  readonly presence: Presence
+  readonly access: Access
+  readonly users: UserIndex
+  readonly sequences: Sequences
+  readonly members: Members
+  /** Index of the entry that is being applied, or that was applied last; 0 after a start. */
+  index = 0
+
+  /** @param cacheRowsMax limits the cache of each kind of row below its declared size. */
+  constructor(listener: MachineListener, cacheRowsMax?: number) {
+    const catalog = new RowCatalog(cacheRowsMax)
+    this.listener = listener
+    this.catalog = catalog
+    this.ownership = new Ownership(catalog)
+    this.counters = new CountersTable(catalog)
+    this.eras = new Eras(catalog)
+    this.sessions = new Sessions(catalog)
+    catalog.addSlotRows(timelineRows)
+    this.dedup = new Dedup(catalog)
+    this.gaps = new Gaps(catalog)
+    this.channels = new Channels(catalog)
+    this.transfers = new Transfers(catalog)
+    this.presence = new Presence(catalog, this.transfers)
+    this.access = new Access(catalog)
+    this.users = new UserIndex(catalog)
+    this.sequences = new Sequences(catalog)
+    this.members = new Members(this)
+  }
+
+  /**
+   * The current entry has changed positions of members of a session.
+   * @param members bit i = member i sees the change.
+   */
+  changed(row: SessionRow, members: number): void {
+    row.changedAt = this.index
+    this.sessions.touch(row)
+    this.listener.changed(row, members)
+  }
+
+  /** Counts a message that was added to the timeline. @param message in its stored form. */
+  count(row: SessionRow, message: Buffer): void {
+    const informed = countMessage(row, message) & row.localMembers
+    if (informed !== 0) this.changed(row, informed)
+  }
+
+  /** Adds a message to the outboxes for these sets. @param msgid 0 for `stateMessage`. */
+  queue(
+    rows: Rows,
+    { slot, session }: SessionRow,
+    msgid: number,
+    message: Buffer,
+    targetSets: readonly string[]
+  ): void {
+    for (const targetSet of targetSets) {
+      const position = this.channels.push(rows, targetSet, { slot, session, msgid })
+      this.listener.queued(targetSet, position, session, message)
+    }
+  }
+}

@@ -1,0 +1,126 @@
+import type { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
+import { assert } from '../../../../base/errors.ts'
+import type { Codec } from '../../../../base/fields.ts'
+import type { RowFormat } from '../../../../raft/replica/row-format.ts'
+import type { LiveRow, Rows } from '../../../../raft/replica/state-machine.ts'
+
+/** A decoded row. It is mutable: code that changes it calls `touch` in the same entry. */
+export interface Row {
+  readonly key: string
+  /** Changed by the entry that is being applied. */
+  dirty: boolean
+  /** Set by the table. */
+  live?: LiveRow
+}
+
+/**
+ * What happens to a row when its slot moves to another set; see docs/slot-moves.md.
+ * - `copied`: copied unchanged after the seal, and deleted in the old set.
+ * - `discarded`: deleted in the old set, and not copied.
+ * - `session`, `message`: merged with the copy that the new set may have. The old set keeps them
+ *   while one of its users is a member.
+ */
+export type MoveRule = 'copied' | 'discarded' | 'session' | 'message'
+
+/** A kind of row whose keys are `<slot>/<name>/<id>`. */
+export type SlotRowKind = RowFormat & {
+  readonly move: MoveRule
+  /** The counter that has the number of these rows. Slot moves keep it correct. */
+  readonly counter?: 'users'
+}
+
+/** A kind of row that is used in decoded form. Its `name` is its part of the keys. */
+export type CachedRowKind<T extends Row> = RowFormat & {
+  /** Number of rows in one of the two generations of the cache. */
+  readonly cacheRows: number
+  /** The value of a row that is not stored. */
+  blank(key: string): T
+  read(row: T, reader: ByteReader): void
+  /** If nothing is written, the row is deleted. */
+  write(row: T, writer: ByteWriter): void
+}
+
+/** For rows that are stored as these fields. */
+export function storedAs<T extends object>(
+  fields: Codec<T>
+): Pick<CachedRowKind<Row & T>, 'read' | 'write'> {
+  return {
+    read: (row, reader) => Object.assign(row, fields.read(reader)),
+    write: (row, writer) => fields.write(writer, row)
+  }
+}
+
+/** Holds rows in memory, and their changes until the end of an entry. */
+export interface RowCache {
+  /** Puts the rows that the entry has changed. */
+  flush(rows: Rows): void
+  /** Between entries: drops rows above the size of the cache. */
+  trim?(): void
+  /** Drops everything, because all rows were replaced. */
+  reset(): void
+}
+
+/** A declared kind of a slot's rows. */
+export interface DeclaredSlotRows {
+  readonly kind: SlotRowKind
+  /** Drops a row from the cache, because a slot move has replaced or deleted its stored form. */
+  evict(id: string): void
+}
+
+/**
+ * All kinds of rows of a router. A table adds itself when it is constructed. Flushes, resets and
+ * slot moves use this catalog, so they cannot miss a kind.
+ */
+export class RowCatalog {
+  /** Upper limit for `cacheRows` of all kinds. */
+  readonly cacheRowsMax: number
+  readonly #caches: RowCache[] = []
+  readonly #groupNames = new Set<string>()
+  readonly #slotRows = new Map<string, DeclaredSlotRows>()
+
+  constructor(cacheRowsMax = Number.POSITIVE_INFINITY) {
+    this.cacheRowsMax = cacheRowsMax
+  }
+
+  /** Declares rows that belong to the whole group and stay in it when slots move. */
+  addGroupRows({ name }: RowFormat, cache: RowCache): void {
+    assert(!this.#groupNames.has(name), 'a kind of row is declared once', { name })
+    this.#groupNames.add(name)
+    this.#caches.push(cache)
+  }
+
+  /** Declares rows that belong to a slot. @param cache none for rows that are never decoded. */
+  addSlotRows(kind: SlotRowKind, cache?: RowCache & Pick<DeclaredSlotRows, 'evict'>): void {
+    const { name } = kind
+    assert(!this.#slotRows.has(name), 'a kind of row is declared once', { name })
+    this.#slotRows.set(name, { kind, evict: id => cache?.evict(id) })
+    if (cache !== undefined) this.#caches.push(cache)
+  }
+
+  slotRows(name: string): DeclaredSlotRows {
+    const declared = this.#slotRows.get(name)
+    assert(declared !== undefined, 'a row of a slot is of a declared kind', { name })
+    return declared
+  }
+
+  /** The names of the kinds with this rule, in the order of their keys. */
+  namesOf(move: MoveRule): string[] {
+    return [...this.#slotRows.values()]
+      .filter(({ kind }) => kind.move === move)
+      .map(({ kind }) => kind.name)
+      .sort((a, b) => (`${a}/` < `${b}/` ? -1 : 1))
+  }
+
+  flush(rows: Rows): void {
+    for (const cache of this.#caches) cache.flush(rows)
+    this.trim()
+  }
+
+  trim(): void {
+    for (const cache of this.#caches) cache.trim?.()
+  }
+
+  reset(): void {
+    for (const cache of this.#caches) cache.reset()
+  }
+}
