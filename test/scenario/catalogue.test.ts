@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { type SimVerdict, simulate } from '../../src/verify/sim/simulate.ts'
 import type { FaultKind, Swarm } from '../../src/verify/sim/swarm.ts'
+import { isLongRun, sample } from '../support/sample.ts'
 
 /**
  * A problem of other Raft implementations that needs a whole cluster. The numbers continue those of
@@ -271,12 +272,12 @@ function run(scenario: Scenario, seed: number): SimVerdict {
 }
 
 describe('the catalogue in whole clusters', () => {
-  it.each(scenarios)('$name', scenario => {
+  it.each(sample(scenarios, 7))('$name', scenario => {
     const met: Record<string, number> = {}
     for (const seed of scenario.seeds) {
       const counts = Object.values(met)
-      // `RINGSET_SEEDS=all` goes on when everything has happened.
-      if (process.env.RINGSET_SEEDS !== 'all' && counts.length > 0 && !counts.includes(0)) break
+      // A long run continues after the situation has occurred.
+      if (!isLongRun && counts.length > 0 && !counts.includes(0)) break
       for (const [what, times] of Object.entries(scenario.met(run(scenario, seed)))) {
         met[what] = (met[what] ?? 0) + (times ?? 0)
       }
@@ -288,7 +289,7 @@ describe('the catalogue in whole clusters', () => {
     const faults = { crash: 150, reset: 20, storm: 2_000 }
     const world = { ...quick, snapshotChunkBytes: 128 * 1024 }
     const scenario: Scenario = { name: '', faults, world, seeds: [], met: () => ({}) }
-    for (const seed of [1, 2, 3]) {
+    for (const seed of sample([1, 2, 3], 1)) {
       const { virtualMs, counts } = run(scenario, seed)
       expect(counts.fault_crash! + counts.fault_reset!).toBeGreaterThan(200)
       // Lost receipts are repeated with the next heartbeat, after 30 s. The rest takes much less.

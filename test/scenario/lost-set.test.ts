@@ -4,6 +4,7 @@ import type { SimProcess } from '../../src/verify/sim/cluster/sim-process.ts'
 import { atArbiter } from '../../src/verify/sim/faults/slot-operations.ts'
 import type { Swarm } from '../../src/verify/sim/swarm.ts'
 import type { World } from '../../src/verify/sim/world.ts'
+import { sample } from '../support/sample.ts'
 import { leaderOf, play, repeatedly } from '../support/scripted-world.ts'
 
 const atMs = 3_000
@@ -86,7 +87,9 @@ describe('a set that has lost its majority for good', () => {
     expect(broken).toBeGreaterThan(0)
   }
 
-  it.each([1, 2, 3])('is recovered from its last replica, seed %s', seed => mustBeRecovered(seed))
+  it.each(sample([1, 2, 3], 1))('is recovered from its last replica, seed %s', seed =>
+    mustBeRecovered(seed)
+  )
 
   it('is recovered although that one dies again and again meanwhile', () => {
     mustBeRecovered(4, world => {

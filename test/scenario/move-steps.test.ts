@@ -2,11 +2,9 @@ import { describe, expect, it } from 'vitest'
 import { moveSteps, stepVictims } from '../../src/verify/sim/faults/move-steps.ts'
 import { simulate } from '../../src/verify/sim/simulate.ts'
 import type { Swarm } from '../../src/verify/sim/swarm.ts'
+import { sample } from '../support/sample.ts'
 
-/**
- * More than the tests have time for: `RINGSET_STEP_SEEDS=100 npx vitest run
- * test/scenario/move-steps.test.ts`.
- */
+/** Seeds for each combination. For more: `RINGSET_STEP_SEEDS=100 npm run test:long`. */
 const seeds = Number(process.env.RINGSET_STEP_SEEDS ?? 1)
 const combinations = moveSteps.flatMap(step => stepVictims.map(victim => ({ step, victim })))
 
@@ -26,7 +24,7 @@ const world: Partial<Swarm> = {
 }
 
 describe('a move whose leaders die', () => {
-  it.each(combinations)(
+  it.each(sample(combinations, 4))(
     'at the step $step, that of the $victim',
     ({ step, victim }) => {
       let kills = 0

@@ -4,6 +4,7 @@ import { Prng } from '../../src/base/prng.ts'
 import { atArbiter } from '../../src/verify/sim/faults/slot-operations.ts'
 import type { SimVerdict } from '../../src/verify/sim/simulate.ts'
 import type { World } from '../../src/verify/sim/world.ts'
+import { isLongRun, sample } from '../support/sample.ts'
 import {
   leaderOf,
   moveSlot,
@@ -31,9 +32,9 @@ const staleCodes = [errorCodes.STALE_SLOT.number, errorCodes.MOVED.number] as co
 
 describe('a back end that starts with a table', () => {
   /** How many epochs old; undefined: none at all; 'corrupt': bytes that are no table. */
-  const tables = [1, 5, undefined, 'corrupt'] as const
+  const tables = [5, 1, 'corrupt', undefined] as const
 
-  it.each(tables)('of this age in epochs: %s', age => {
+  it.each(sample(tables, 2))('of this age in epochs: %s', age => {
     let startedWith = -1
     let newest = 0
     let wasted = 0
@@ -189,15 +190,15 @@ describe('a hot slot', () => {
   })
 })
 
-describe('a thousand moves', () => {
+describe('many moves', () => {
   it('in a row, under load', () => {
-    const moves = 1_000
+    const [moves, seconds] = isLongRun ? [1_000, 45] : [100, 7]
     let asked = 0
     // The move of a slot takes more of a simulation than of a cluster: groups of one replica, who
     // still log and sync everything.
     const small = { routers: 1, arbiters: 1, tickMs: 50, sendEveryMs: 400 }
-    const verdict = play({ seed: 4, seconds: 45, world: small }, world => {
-      repeatedly(world, { fromMs: 1_500, untilMs: 44_000, everyMs: 50 }, () => {
+    const verdict = play({ seed: 4, seconds, world: small }, world => {
+      repeatedly(world, { fromMs: 1_500, untilMs: (seconds - 1) * 1_000, everyMs: 50 }, () => {
         atArbiter(world, (_, view) => {
           const { slotCount, moves: underWay } = view.table!
           for (let free = 12 - underWay.length; free > 0 && asked < moves + 50; free--) {
@@ -242,12 +243,16 @@ describe('a logic', () => {
 })
 
 describe('arbiters', () => {
-  it('that are all down for ten minutes stop neither messages nor failover, and go on afterwards', () => {
-    const downMs = 600_000
+  it('that are all down for a long time stop neither messages nor failover, and go on afterwards', () => {
+    const downMs = isLongRun ? 600_000 : 60_000
     const acked: number[] = []
     const epochs: number[] = []
     const verdict = play(
-      { seed: 7, seconds: 2 + 600 + 4, world: { users: 3, sendEveryMs: 3_000, tickMs: 50 } },
+      {
+        seed: 7,
+        seconds: 2 + downMs / 1_000 + 4,
+        world: { users: 3, sendEveryMs: 3_000, tickMs: 50 }
+      },
       world => {
         const { kernel, nodes } = world
         const arbiters = nodes.filter(({ nodeId }) => nodeId.startsWith('a'))
@@ -260,7 +265,7 @@ describe('arbiters', () => {
           for (const node of arbiters) node.crash('powerLoss', 0)
         })
         // A leader dies and comes back with what its table file holds.
-        kernel.schedule(300_000, () => {
+        kernel.schedule(downMs / 2, () => {
           const leader = leaderOf(world, 's1')
           leader.crash('killed', 0)
           kernel.schedule(20_000, () => leader.start())
@@ -273,7 +278,7 @@ describe('arbiters', () => {
       }
     )
     mustPass(verdict)
-    expect(acked[1]! - acked[0]!).toBeGreaterThan(400)
+    expect(acked[1]! - acked[0]!).toBeGreaterThan(downMs / 1_500)
     expect(epochs[1]).toBe(epochs[0])
     expect(verdict.marks['slot moved']).toBe(1)
     expect(verdict.elections).toBeGreaterThanOrEqual(5)

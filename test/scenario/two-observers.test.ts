@@ -3,6 +3,7 @@ import type { RoutingTable } from '../../src/protocol/table/table.ts'
 import type { SimProcess } from '../../src/verify/sim/cluster/sim-process.ts'
 import { Trace } from '../../src/verify/sim/trace.ts'
 import { World } from '../../src/verify/sim/world.ts'
+import { sample } from '../support/sample.ts'
 
 const downAfterMs = 3_000
 
@@ -56,7 +57,7 @@ const up = ['up']
 const allDown = ['down', 'down', 'down']
 
 describe('a node that the leading arbiter does not hear', () => {
-  it.each([1, 2, 3])(
+  it.each(sample([1, 2, 3], 1))(
     'stays up while only their link is cut, and is down when it dies, %i',
     seed => {
       const calm = new Calm(seed)
@@ -73,7 +74,7 @@ describe('a node that the leading arbiter does not hear', () => {
     }
   )
 
-  it.each([1, 2])('stays up while packets pass one way only, %i', seed => {
+  it.each(sample([1, 2], 1))('stays up while packets pass one way only, %i', seed => {
     for (const there of [true, false]) {
       const calm = new Calm(seed)
       const { leader, world } = calm
@@ -84,39 +85,45 @@ describe('a node that the leading arbiter does not hear', () => {
     }
   })
 
-  it.each([1, 2, 3])('is down at once when it dies in front of everybody, %i', seed => {
+  it.each(sample([1, 2, 3], 1))('is down at once when it dies in front of everybody, %i', seed => {
     const calm = new Calm(seed)
     calm.world.node('s1-a').crash('killed', 0)
     calm.pass(700)
     expect(calm.statesOf('s1-a')).toEqual(allDown)
   })
 
-  it.each([1, 2, 3])('is down after downAfterMs when its machine falls silent, %i', seed => {
-    const calm = new Calm(seed)
-    calm.world.node('s1-a').crash('powerLoss', 0)
-    calm.pass(downAfterMs - 600)
-    expect(calm.statesOf('s1-a')).not.toEqual(allDown)
-    calm.pass(1_100)
-    expect(calm.statesOf('s1-a')).toEqual(allDown)
-  })
-
-  it.each([1, 2])('is down when it is cut off from everybody, and up again after, %i', seed => {
-    const calm = new Calm(seed)
-    const node = calm.world.node('s1-c')
-    const others = calm.world.nodes.filter(other => other !== node)
-    const cutAll = (cut: boolean): void => {
-      for (const other of others) {
-        calm.cut(node, other, cut)
-        calm.cut(other, node, cut)
-      }
+  it.each(sample([1, 2, 3], 1))(
+    'is down after downAfterMs when its machine falls silent, %i',
+    seed => {
+      const calm = new Calm(seed)
+      calm.world.node('s1-a').crash('powerLoss', 0)
+      calm.pass(downAfterMs - 600)
+      expect(calm.statesOf('s1-a')).not.toEqual(allDown)
+      calm.pass(1_100)
+      expect(calm.statesOf('s1-a')).toEqual(allDown)
     }
-    cutAll(true)
-    calm.pass(downAfterMs + 1_000)
-    expect(calm.statesOf('s1-c')).toEqual(['down'])
-    cutAll(false)
-    calm.pass(5_000)
-    expect(calm.statesOf('s1-c')).toEqual(up)
-  })
+  )
+
+  it.each(sample([1, 2], 1))(
+    'is down when it is cut off from everybody, and up again after, %i',
+    seed => {
+      const calm = new Calm(seed)
+      const node = calm.world.node('s1-c')
+      const others = calm.world.nodes.filter(other => other !== node)
+      const cutAll = (cut: boolean): void => {
+        for (const other of others) {
+          calm.cut(node, other, cut)
+          calm.cut(other, node, cut)
+        }
+      }
+      cutAll(true)
+      calm.pass(downAfterMs + 1_000)
+      expect(calm.statesOf('s1-c')).toEqual(['down'])
+      cutAll(false)
+      calm.pass(5_000)
+      expect(calm.statesOf('s1-c')).toEqual(up)
+    }
+  )
 
   it('is down when no node of the set responds', () => {
     const calm = new Calm(1)

@@ -1,0 +1,8 @@
+/** `npm run test:long` runs all simulated scenarios, and `npm test` a sample of them. */
+export const isLongRun = process.env.RINGSET_LONG !== undefined
+
+/** All cases in a long run. Otherwise `count` of them, evenly spaced and always the same. */
+export function sample<T>(cases: readonly T[], count: number): readonly T[] {
+  if (isLongRun || count >= cases.length) return cases
+  return Array.from({ length: count }, (_, i) => cases[Math.floor((i * cases.length) / count)]!)
+}
