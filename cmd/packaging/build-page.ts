@@ -1,6 +1,4 @@
-import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 
 const root = join(import.meta.dirname, '../..')
 const page = join(root, 'src/web/chat')
@@ -9,11 +7,11 @@ const page = join(root, 'src/web/chat')
 const sdk = join(root, 'src/sdk/client/browser/browser.ts')
 
 /**
- * Builds the page. Returns the folder.
+ * Builds the page into `outDir`, which is emptied first.
  *
  * @param client module that replaces the SDK in tests
  */
-export async function buildPage(outDir = join(root, 'dist/page'), client = sdk): Promise<string> {
+export async function buildPage(outDir: string, client = sdk): Promise<void> {
   const { build } = await import('vite')
   await build({
     configFile: false,
@@ -33,17 +31,4 @@ export async function buildPage(outDir = join(root, 'dist/page'), client = sdk):
       modulePreload: { polyfill: false }
     }
   })
-  return outDir
 }
-
-/** The page is built again only after a change of the sources or of the installed packages. */
-function isCurrent(): boolean {
-  const built = join(root, 'dist/page/index.html')
-  if (!existsSync(built)) return false
-  const builtAtMs = statSync(built).mtimeMs
-  const sources = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' })
-  const inputs = [...sources.map(name => join('src', name)), 'package-lock.json']
-  return inputs.every(name => statSync(join(root, name)).mtimeMs < builtAtMs)
-}
-
-if (process.argv[1] === fileURLToPath(import.meta.url) && !isCurrent()) await buildPage()
