@@ -1,5 +1,8 @@
-import { defineConfig } from 'vitest/config'
+import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config'
 import { CountReporter } from './test/support/count-reporter.ts'
+import { isLongRun } from './test/support/sample.ts'
+
+type Options = TestProjectInlineConfiguration['test']
 
 /** Sufficient for a busy machine. No test waits until this timeout. */
 const testTimeout = 30_000
@@ -7,41 +10,40 @@ const testTimeout = 30_000
  * Files share their process and its modules, which takes a third less time. A test must therefore
  * undo what it changes in modules and globals, and cannot use `vi.mock`.
  */
-const isolate = false
-const ofProcesses = { testTimeout: 180_000, hookTimeout: 60_000, fileParallelism: false }
+const shared = { isolate: false }
+const ofProcesses = { testTimeout: 180_000, hookTimeout: 60_000 }
+/** Runs after all other projects, one file at a time. */
+const alone = { ...ofProcesses, fileParallelism: false }
+/** Cluster tests that fail if a recovery takes some hundred milliseconds longer. */
+const timed = ['test/cluster/chaos.test.ts', 'test/cluster/failover-time.test.ts']
+
+function project(name: string, options: Options): TestProjectInlineConfiguration {
+  return { test: { name, include: [`test/${name}/**/*.test.ts`], testTimeout, ...options } }
+}
 
 /** docs/testing.md describes the projects. `npm test` runs all except `integration` and `long`. */
 export default defineConfig({
   test: {
     reporters: ['default', new CountReporter()],
-    // The default leaves one processor idle. Tests with real processes run one file at a time.
+    // The default leaves one processor idle.
     maxWorkers: '100%',
     projects: [
-      {
-        test: {
-          name: 'unit',
-          include: ['src/**/*.test.ts', 'cmd/**/*.test.ts'],
-          testTimeout,
-          isolate
-        }
-      },
-      { test: { name: 'contract', include: ['test/contract/**/*.test.ts'], testTimeout } },
-      { test: { name: 'script', include: ['test/script/**/*.test.ts'], testTimeout, isolate } },
-      {
-        test: {
-          name: 'scenario',
-          include: ['test/scenario/**/*.test.ts'],
-          testTimeout: 120_000,
-          // The simulation allocates many short-lived objects.
-          execArgv: ['--max-semi-space-size=64']
-        }
-      },
-      { test: { name: 'tidy', include: ['test/tidy/**/*.test.ts'], testTimeout, isolate } },
-      { test: { name: 'cluster', include: ['test/cluster/**/*.test.ts'], ...ofProcesses } },
-      { test: { name: 'integration', include: ['test/integration/**/*.test.ts'], ...ofProcesses } },
-      ...(process.env.RINGSET_LONG === undefined
-        ? []
-        : [{ test: { name: 'long', include: ['test/long/**/*.test.ts'], ...ofProcesses } }])
+      project('unit', { ...shared, include: ['src/**/*.test.ts', 'cmd/**/*.test.ts'] }),
+      project('contract', {}),
+      project('script', shared),
+      // The simulation allocates many short-lived objects.
+      project('scenario', { testTimeout: 120_000, execArgv: ['--max-semi-space-size=64'] }),
+      project('tidy', shared),
+      // A cluster has nine processes, so the number of workers does not grow with the processors.
+      project('cluster', {
+        ...ofProcesses,
+        exclude: timed,
+        maxWorkers: 2,
+        sequence: { groupOrder: 1 }
+      }),
+      project('timed', { ...alone, include: timed }),
+      project('integration', alone),
+      ...(isLongRun ? [project('long', alone)] : [])
     ]
   }
 })

@@ -6,6 +6,7 @@ import { judge } from '../../src/verify/check/check.ts'
 import { parseHistory } from '../../src/verify/check/history.ts'
 import type { Receive } from '../../src/verify/check/values.ts'
 import { Drill, taken } from '../support/drill.ts'
+import { sample } from '../support/sample.ts'
 
 const scenario = `name: short
 proves: The drill itself works from its first process to its last.
@@ -28,21 +29,14 @@ faults:
   - { do: cut, target: leader of s2, at: 0.1, seconds: 9 }
 `
 
-/**
- * The phases in which a drill is interrupted. The long ones run with `RINGSET_INTERRUPTS=all npx
- * vitest run test/cluster/chaos.test.ts`.
- */
-const shortPhases = [
+/** The phases in which a drill is interrupted, and the output with which they begin. */
+const phases = [
   ['while the cluster starts', '  starting\n'],
-  ['while a node is dead and another cut off', 'cut ']
-] as const
-const longPhases = [
   ['in the quiet before the faults', '  load\n'],
+  ['while a node is dead and another cut off', 'cut '],
   ['while everything is mended', '  healing\n'],
   ['at the judgement', '  judging\n']
 ] as const
-const all = process.env.RINGSET_INTERRUPTS === 'all'
-const phases = all ? [...shortPhases, ...longPhases] : shortPhases
 
 describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
   let drill: Drill
@@ -88,23 +82,26 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
     expect(drill.processes()).toEqual(new Map())
   })
 
-  it.each(phases)('leaves nothing behind when it is interrupted %s', async (_when, text) => {
-    drill = new Drill(brief)
-    await drill.said(text)
-    const ports = text.includes('starting') ? [] : drill.ports()
-    drill.interrupt()
-    const exit = await drill.ended
-    // In the last phase, the drill may end before it handles the signal.
-    if (!text.includes('judging')) {
-      expect(exit).toBe(3)
-      const loaded = !text.includes('starting')
-      if (!loaded) expect(drill.progress).toContain('CANCELLED')
-      const file = join(drill.report, 'report.json')
-      if (loaded) expect(JSON.parse(readFileSync(file, 'utf8')).verdict).toBe('interrupted')
-      expect(ports.length).toBe(text.includes('starting') ? 0 : 27)
+  it.each(sample(phases, 1))(
+    'leaves nothing behind when it is interrupted %s',
+    async (_when, text) => {
+      drill = new Drill(brief)
+      await drill.said(text)
+      const ports = text.includes('starting') ? [] : drill.ports()
+      drill.interrupt()
+      const exit = await drill.ended
+      // In the last phase, the drill may end before it handles the signal.
+      if (!text.includes('judging')) {
+        expect(exit).toBe(3)
+        const loaded = !text.includes('starting')
+        if (!loaded) expect(drill.progress).toContain('CANCELLED')
+        const file = join(drill.report, 'report.json')
+        if (loaded) expect(JSON.parse(readFileSync(file, 'utf8')).verdict).toBe('interrupted')
+        expect(ports.length).toBe(text.includes('starting') ? 0 : 27)
+      }
+      expect(readdirSync(drill.temporary)).toEqual([])
+      expect(drill.processes()).toEqual(new Map())
+      expect(await taken(ports)).toEqual([])
     }
-    expect(readdirSync(drill.temporary)).toEqual([])
-    expect(drill.processes()).toEqual(new Map())
-    expect(await taken(ports)).toEqual([])
-  })
+  )
 })

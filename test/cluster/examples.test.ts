@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { Prng } from '../../src/base/prng.ts'
 import { dataFolder } from '../../src/config/data-folder.ts'
 import { p2pSession } from '../../src/protocol/session.ts'
+import { isLongRun } from '../support/sample.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 import { until } from '../support/until.ts'
 
@@ -70,8 +71,7 @@ describe('the examples', () => {
 
   it('echo-bot.ts answers each message once, although it is killed repeatedly', async () => {
     const random = new Prng(Date.now())
-    const questions = 150
-    const kills = 6
+    const [questions, kills] = isLongRun ? [150, 6] : [50, 2]
     const bot = 'echo-killed'
     const env = {
       ...process.env,

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { GroupWrite } from '../../src/raft/replica/store.ts'
 import { GroupKeys } from '../../src/storage/keys.ts'
 import { createLevel } from '../../src/storage/level.ts'
+import { sample } from '../support/sample.ts'
 import { flipBit, judge, newestLog, work, zeroPage } from './level-damage.ts'
 import { openAt, runAsync, TestFolder } from './level-harness.ts'
 import { rows } from './store-contract.ts'
@@ -11,6 +12,7 @@ import { liesOf, workloadEntry, workloadHardState } from './store-workload.ts'
 
 /** Cases under way together: they spend most of their time on fsync. */
 const atOnce = 4
+const damagedPercents = sample([...Array(100).keys()], 20)
 
 const soleGroups = new Map([['set-1', 'set s1']])
 
@@ -38,10 +40,10 @@ describe('a damaged write-ahead log', () => {
     ['a lost tail', truncateSync]
   ]
   for (const [what, damage] of damages) {
-    it(`${what} at every 1 % quarantines`, async () => {
+    it(`${what} anywhere quarantines`, async () => {
       const sizeBytes = statSync(newestLog(original)).size
       const outcomes = new Map<number, string>()
-      const percents = Array.from({ length: 100 }, (_, percent) => percent)
+      const percents = [...damagedPercents]
       const hurt = async (percent: number): Promise<void> => {
         const directory = folder.copy(original)
         damage(newestLog(directory), Math.floor((sizeBytes * percent) / 100))
@@ -54,7 +56,7 @@ describe('a damaged write-ahead log', () => {
         }
       }
       await Promise.all(Array.from({ length: atOnce }, worker))
-      expect(outcomes.size).toBe(100)
+      expect(outcomes.size).toBe(damagedPercents.length)
       expect([...outcomes].filter(([, outcome]) => outcome !== 'quarantined')).toEqual([])
     }, 120_000)
   }

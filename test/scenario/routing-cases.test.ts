@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { errorCodes } from '../../src/base/error-codes/error-codes.ts'
 import { Prng } from '../../src/base/prng.ts'
 import { atArbiter } from '../../src/verify/sim/faults/slot-operations.ts'
+import type { Mark } from '../../src/verify/sim/marks.ts'
 import type { SimVerdict } from '../../src/verify/sim/simulate.ts'
 import type { World } from '../../src/verify/sim/world.ts'
 import { isLongRun, sample } from '../support/sample.ts'
@@ -102,15 +103,13 @@ describe('a back end that starts with a table', () => {
         moveSessions(world, bots, 2_000)
         moveSessions(world, bots, 4_000)
       })
-    const verdicts = [1, 2, 3, 4].map(hears)
-    verdicts.forEach(mustPass)
-    const wanted = ['slot moved', 'table adopted from a client', 'router behind its asker'] as const
-    for (const mark of wanted) {
-      expect(
-        verdicts.some(({ marks }) => (marks[mark] ?? 0) > 0),
-        mark
-      ).toBe(true)
+    let missing: Mark[] = ['slot moved', 'table adopted from a client', 'router behind its asker']
+    for (let seed = 1; seed <= 4 && (isLongRun || missing.length > 0); seed++) {
+      const verdict = hears(seed)
+      mustPass(verdict)
+      missing = missing.filter(mark => !verdict.marks[mark])
     }
+    expect(missing).toEqual([])
   })
 })
 

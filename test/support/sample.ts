@@ -1,4 +1,4 @@
-/** `npm run test:long` runs all simulated scenarios, and `npm test` a sample of them. */
+/** `npm run test:long` runs all cases of slow tests, and `npm test` a sample of them. */
 export const isLongRun = process.env.RINGSET_LONG !== undefined
 
 /** All cases in a long run. Otherwise `count` of them, evenly spaced and always the same. */
