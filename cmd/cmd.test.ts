@@ -137,6 +137,7 @@ const base: RoutingTable = {
   moves: [],
   grey: [],
   tenants: [],
+  level: 1,
   pins: [],
   arbiters: [],
   sets: [
@@ -214,6 +215,7 @@ const nodeView = {
   epoch: 1,
   uptimeMs: 1,
   scrub: null,
+  knownLevel: 1,
   rssBytes: 1,
   cpuMicros: 1,
   eventLoopP99Ms: 1,
@@ -221,6 +223,7 @@ const nodeView = {
   controlAddress: ''
 }
 const status: ClusterStatus = {
+  level: 1,
   cluster: 'c',
   clusterId: '',
   epoch: 1,

@@ -15,7 +15,15 @@ const lost = (...roles: string[]): SetView => ({
 })
 const pictureWith = (set: SetView) => {
   const arbiter = { ...group, leader: 'n9', replicas: [] }
-  const empty = { cluster: 'c', clusterId: '', epoch: 1, moves: [], entries: [], nodes: [] }
+  const empty = {
+    cluster: 'c',
+    clusterId: '',
+    epoch: 1,
+    level: 1,
+    moves: [],
+    entries: [],
+    nodes: []
+  }
   const status: ClusterStatus = { ...empty, arbiter, sets: [set] }
   return { atMs: 0, status, perSecond: new Map(), cores: new Map() }
 }

@@ -5,6 +5,7 @@ import type {
   ScrubView,
   SetView
 } from '../../src/operations/control/cluster-status.ts'
+import { pendingLevel } from '../../src/operations/control/cluster-status.ts'
 import { slotsText } from '../slot-list.ts'
 import { type Picture, totalRates } from './rates.ts'
 import { bytesText, type Colour, durationText, paint, tableLines } from './terminal.ts'
@@ -35,6 +36,7 @@ export function statusLines(picture: Picture, withRates: boolean): string[] {
   return [
     headline(status),
     ...entryLine(status),
+    ...upgradeLines(status),
     '',
     ...tableLines([...heads, 'replicas', 'conns', 'users'], sets),
     ...movesLines(status),
@@ -106,7 +108,19 @@ function headline(status: ClusterStatus): string {
   const { arbiter } = status
   const name = paint(status.cluster || 'cluster', 'bold')
   const leader = arbiter.leader ?? paint('none', 'red')
-  return `${name} ${status.clusterId}  epoch ${status.epoch}  arbiter ${leader} (term ${arbiter.term}; ${replicasText(arbiter)})`
+  return `${name} ${status.clusterId}  epoch ${status.epoch}  level ${status.level}  arbiter ${leader} (term ${arbiter.term}; ${replicasText(arbiter)})`
+}
+
+/** Empty unless some nodes know a higher feature level than the cluster has. */
+export function upgradeLines(status: Pick<ClusterStatus, 'level' | 'nodes'>): string[] {
+  const pending = pendingLevel(status)
+  if (pending === undefined) return []
+  const { level, waitsFor } = pending
+  const text =
+    waitsFor.length > 0
+      ? `feature level ${level} waits for the upgrade of ${waitsFor.join(', ')}`
+      : `all nodes know feature level ${level}; the arbiters raise the cluster to it`
+  return [paint(`${text}; after that, no downgrade is possible`, 'yellow')]
 }
 
 /** The web addresses of the cluster. */

@@ -117,6 +117,26 @@ export class ByteWriter {
     this.raw(bytes)
   }
 
+  /** Begins bytes whose varint length precedes them. Pass the result to `endSized`. */
+  beginSized(): number {
+    return this.#room(1)
+  }
+
+  endSized(start: number): void {
+    const length = this.#at - start - 1
+    if (length < 0x80) {
+      this.#buffer[start] = length
+      return
+    }
+    let extraBytes = 0
+    for (let rest = length >>> 7; rest > 0; rest >>>= 7) extraBytes++
+    const end = this.#room(extraBytes)
+    this.#buffer.copyWithin(start + 1 + extraBytes, start + 1, end)
+    this.#at = start
+    this.varint(length)
+    this.#at = end + extraBytes
+  }
+
   /** varint byte length, then UTF-8. */
   string(text: string): void {
     if (text.length <= shortText && this.#ascii(text)) return
@@ -183,7 +203,7 @@ export class ByteWriter {
 export class ByteReader {
   readonly #buffer: Buffer
   #at: number
-  readonly #end: number
+  #end: number
 
   constructor(buffer: Buffer, start = 0, end = buffer.length) {
     this.#buffer = buffer
@@ -235,6 +255,21 @@ export class ByteReader {
       scale *= 0x80
     }
     throw new RingsetError('BAD_PACKET', 'a number is over 53 bits')
+  }
+
+  /** Reads a varint length, and limits the reader to that many bytes until `endSized(result)`. */
+  beginSized(): number {
+    const outerEnd = this.#end
+    const length = this.varint()
+    this.#at = this.#take(length)
+    this.#end = this.#at + length
+    return outerEnd
+  }
+
+  /** Skips the bytes that were not read since `beginSized`. */
+  endSized(outerEnd: number): void {
+    this.#at = this.#end
+    this.#end = outerEnd
   }
 
   /** Skips bytes. */

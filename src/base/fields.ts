@@ -1,5 +1,5 @@
 import type { ByteReader, ByteWriter } from './bytes.ts'
-import { RingsetError } from './errors.ts'
+import { assert, RingsetError } from './errors.ts'
 
 export interface Codec<T> {
   write(writer: ByteWriter, value: T): void
@@ -21,6 +21,8 @@ export interface Field<T> extends Codec<T> {
    * The fields of a struct in their order on the wire, `deviceId: text ≤ 64`; none for other types.
    */
   readonly parts: readonly string[]
+  /** The value is, or ends with, a field that may be missing: see `added`. */
+  readonly openEnded?: boolean
 }
 
 const noParts: readonly string[] = []
@@ -134,16 +136,21 @@ export function blob(limitBytes: number): Field<Buffer> {
 
 /**
  * One of a fixed list of words, as its index in one byte. The order of the list is part of the
- * protocol.
+ * protocol; new words go to its end.
+ *
+ * @param fallback is read for a word of a later version. Without it, such a word is BAD_PACKET.
  */
-export function oneOf<const T extends readonly string[]>(words: T): Field<T[number]> {
+export function oneOf<const T extends readonly string[]>(
+  words: T,
+  fallback?: T[number]
+): Field<T[number]> {
   return {
     minBytes: 1,
-    type: `one of ${words.join(', ')}`,
+    type: `one of ${words.join(', ')}${fallback === undefined ? '' : ` (else ${fallback})`}`,
     parts: noParts,
     write: (w, v) => w.u8(words.indexOf(v)),
     read: r => {
-      const word = words[r.u8()]
+      const word = words[r.u8()] ?? fallback
       if (word === undefined) throw new RingsetError('BAD_PACKET', 'an unknown word number')
       return word
     }
@@ -155,6 +162,7 @@ export function oneOf<const T extends readonly string[]>(words: T): Field<T[numb
  * may omit the limit.
  */
 export function list<T>(item: Field<T>, limit = Number.MAX_SAFE_INTEGER): Field<T[]> {
+  assert(!item.openEnded, 'an item with added fields is a record')
   return {
     minBytes: 1,
     type: `list ≤ ${limit} of ${item.type}`,
@@ -181,11 +189,27 @@ export function optional<T>(item: Field<T>): Field<T | undefined> {
     minBytes: 1,
     type: `optional ${item.type}`,
     parts: noParts,
+    openEnded: item.openEnded === true,
     write: (w, value) => {
       w.u8(value === undefined ? 0 : 1)
       if (value !== undefined) item.write(w, value)
     },
     read: r => (r.u8() === 0 ? undefined : item.read(r))
+  }
+}
+
+/**
+ * A field that was added to a released payload or record, after all its other fields. Older senders
+ * omit it; the reader then gets `fallback`. Older readers ignore it.
+ */
+export function added<T>(field: Field<T>, fallback: T): Field<T> {
+  return {
+    ...field,
+    minBytes: 0,
+    type: `added ${field.type}`,
+    parts: noParts,
+    openEnded: true,
+    read: r => (r.remaining === 0 ? fallback : field.read(r))
   }
 }
 
@@ -206,9 +230,17 @@ export function struct<const S extends Record<string, Field<never> | Field<unkno
   const fields = names.map(name => shape[name] as Field<unknown>)
   const parts = fields.map((field, i) => `${names[i]}: ${field.type}`)
   let minBytes = 0
-  for (const field of fields) minBytes += field.minBytes
+  let openEnded = false
+  for (const field of fields) {
+    const isAdded = field.type.startsWith('added ')
+    assert(isAdded || !openEnded, 'only added fields follow an added field')
+    assert(isAdded || !field.openEnded, 'a nested structure with added fields is a record')
+    minBytes += field.minBytes
+    openEnded = isAdded
+  }
   return {
     minBytes,
+    openEnded,
     type: name ?? `{ ${parts.join(', ')} }`,
     parts,
     write: (w, value) => {
@@ -221,6 +253,40 @@ export function struct<const S extends Record<string, Field<never> | Field<unkno
       return value as StructOf<S>
     },
     ...codec
+  }
+}
+
+/** A structure that can grow wherever it is nested. */
+export interface RecordField<T> extends Field<T> {
+  /** The fields without the length, for a value that is the whole payload of a packet. */
+  readonly body: Field<T>
+}
+
+/**
+ * A `struct` that is preceded by its length in bytes. The reader skips unknown fields at its end.
+ */
+export function record<const S extends Record<string, Field<never> | Field<unknown>>>(
+  shape: S,
+  name?: string,
+  codec?: Codec<StructOf<S>>
+): RecordField<StructOf<S>> {
+  const body = struct(shape, name, codec)
+  return {
+    body,
+    minBytes: 1 + body.minBytes,
+    type: name ?? `record ${body.type}`,
+    parts: body.parts,
+    write: (w, value) => {
+      const start = w.beginSized()
+      body.write(w, value)
+      w.endSized(start)
+    },
+    read: r => {
+      const outerEnd = r.beginSized()
+      const value = body.read(r)
+      r.endSized(outerEnd)
+      return value
+    }
   }
 }
 

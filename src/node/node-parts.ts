@@ -14,6 +14,8 @@ export interface NodeParts {
   readonly node: NodeConfig
   /** Random for each start of the process. */
   readonly bootId: number
+  /** The highest feature level that the node knows. */
+  readonly knownLevel: number
   readonly clock: Clock
   readonly log: Log
   readonly metrics: MetricsRegistry

@@ -15,7 +15,9 @@ import { PeerNetwork } from '../net/peers/peer-network.ts'
 import { Periodic } from '../net/periodic.ts'
 import { type ControlServer, startControlServer } from '../operations/control/control-server.ts'
 import { createTableKeeper } from '../protocol/table/create-table-keeper.ts'
+import { highestLevel, levelFault } from '../protocol/table/feature-level.ts'
 import type { TableKeeper } from '../protocol/table/table-keeper.ts'
+import type { TableView } from '../protocol/table/table-view.ts'
 import { type Database, openDatabase } from '../storage/database.ts'
 import { AddressBook } from './address-book.ts'
 import { nodeControlSource } from './control/node-control-source.ts'
@@ -37,12 +39,14 @@ export interface NodeOptions {
   readonly config: ClusterConfig
   readonly nodeId: string
   readonly dataDirectory: string
+  /** The highest feature level that the node knows. Default: that of this program. */
+  readonly knownLevel?: number
 }
 
 export interface RunningNode {
   /**
    * Resolves when the node has stopped gracefully. Rejects after a fatal error (DISK_FAILED,
-   * INTERNAL).
+   * VERSION_TOO_OLD, INTERNAL).
    */
   readonly stopped: Promise<void>
   /**
@@ -155,6 +159,7 @@ export class Node implements RunningNode {
       config,
       node,
       bootId,
+      knownLevel: options.knownLevel ?? highestLevel,
       clock,
       log,
       metrics: this.#metrics,
@@ -183,6 +188,20 @@ export class Node implements RunningNode {
     }
   }
 
+  /**
+   * Throws VERSION_TOO_OLD if the cached table has an unknown feature level. The node stops when it
+   * adopts such a table, which is before it handles the packet that carried it (E-8).
+   */
+  #guardLevel(): void {
+    const faultOf = ({ table }: TableView) => levelFault(table?.level ?? 0, this.#parts.knownLevel)
+    const cached = faultOf(this.#keeper.view())
+    if (cached !== undefined) throw cached
+    this.#keeper.onAdopted(view => {
+      const fault = faultOf(view)
+      if (fault !== undefined) this.#fatal(fault)
+    })
+  }
+
   #guardRepairs(): RepairGuard {
     return new RepairGuard({
       log: this.#log,
@@ -198,6 +217,7 @@ export class Node implements RunningNode {
   async start(): Promise<void> {
     const { config, node, log } = this.#parts
     try {
+      this.#guardLevel()
       this.#database = await openDatabase({
         directory: join(this.#folder, 'db'),
         clusterNodeIdentity: `${config.cluster.name}/${node.id}`,

@@ -207,6 +207,8 @@ class RoleBuilder implements NodeRoles {
       replicaId,
       peers,
       keeper,
+      knownLevel: this.#parts.knownLevel,
+      nodes: config.nodes.map(({ id }) => id),
       announceMs: config.arbiter.announceMs,
       downAfterMs: config.arbiter.downAfterMs,
       // A node that has a table belongs to an existing cluster and must not found another one
@@ -317,7 +319,7 @@ class RoleBuilder implements NodeRoles {
 
   observer(): void {
     const endpoint = observerEndpoint(this.#parts.node.id)
-    this.#add(endpoint, new Observer(this.#env(endpoint)))
+    this.#add(endpoint, new Observer(this.#env(endpoint), this.#parts.knownLevel))
     this.#add(balancerEndpoint(this.#parts.node.id), this.loads)
   }
 

@@ -44,7 +44,7 @@ class Harness {
   }
 
   sign(nodeId: string, probe: Packet, bootId = 7): void {
-    this.observer.onPacket(`observer/${nodeId}`, answer(probe, 'PROBE_OK', { bootId }))
+    this.observer.onPacket(`observer/${nodeId}`, answer(probe, 'PROBE_OK', { bootId, level: 1 }))
   }
 }
 

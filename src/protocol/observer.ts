@@ -2,6 +2,7 @@ import { type ErrorCode, errorCodes } from '../base/error-codes/error-codes.ts'
 import { type EndpointId, observerEndpoint } from './endpoint.ts'
 import { answer, type Packet, packet } from './packets/packet.ts'
 import type { Role, RoleEnv } from './role.ts'
+import { highestLevel } from './table/feature-level.ts'
 
 /**
  * A refused connection is evidence about the process at that time; after this time another one may
@@ -36,13 +37,16 @@ interface Probe {
  */
 export class Observer implements Role {
   readonly #env: RoleEnv
+  readonly #identity: Packet<'PROBE_OK'>['payload']
   readonly #probes = new Map<EndpointId, Probe>()
   readonly #questions = new Set<Question>()
   readonly #refusedMs = new Map<EndpointId, number>()
   #sequence = 0
 
-  constructor(env: RoleEnv) {
+  /** @param knownLevel the highest feature level that the node knows. */
+  constructor(env: RoleEnv, knownLevel = highestLevel) {
     this.#env = env
+    this.#identity = { bootId: env.bootId, level: knownLevel }
   }
 
   start(): void {}
@@ -64,10 +68,10 @@ export class Observer implements Role {
   onPacket(from: EndpointId, received: Packet): void {
     switch (received.kind) {
       case 'PROBE':
-        this.#env.send(from, answer(received, 'PROBE_OK', { bootId: this.#env.bootId }))
+        this.#env.send(from, answer(received, 'PROBE_OK', this.#identity))
         break
       case 'PROBE_OK':
-        this.#onSign(from, received)
+        this.#onProbeAnswer(from, received)
         break
       case 'OBSERVE':
         if (!from.startsWith('arbiter/')) this.#refuse(from, received, 'FORBIDDEN')
@@ -135,7 +139,7 @@ export class Observer implements Role {
     probe.sent = this.#env.send(peer, packet('PROBE', {}, { bootId, sequence: probe.sequence }))
   }
 
-  #onSign(from: EndpointId, { bootId, sequence, payload }: Packet<'PROBE_OK'>): void {
+  #onProbeAnswer(from: EndpointId, { bootId, sequence, payload }: Packet<'PROBE_OK'>): void {
     if (bootId !== this.#env.bootId || this.#probes.get(from)?.sequence !== sequence) return
     this.#settle(from, payload.bootId)
   }

@@ -7,10 +7,10 @@ import { isUid } from './session.ts'
  */
 export const tokenLayout = 'rs1'
 
-/** The unverified uid of a token; undefined for another format. */
+/** The unverified uid of a token, also of a later format (`rs2` …); otherwise undefined. */
 export function claimedUid(token: string): string | undefined {
   const parts = token.split('.')
-  return parts.length === 4 && parts[0] === tokenLayout ? readUid(parts[1]!) : undefined
+  return parts.length >= 4 && /^rs\d+$/.test(parts[0]!) ? readUid(parts[1]!) : undefined
 }
 
 /** Undefined unless the base64url text contains a valid uid. */

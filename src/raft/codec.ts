@@ -124,7 +124,7 @@ export function encodeRaftMessage(message: RaftMessage): Buffer {
 
 /**
  * Reads one message. Data that is kept after the call (entries, a snapshot chunk) is copied from
- * `input`.
+ * `input`. Bytes after the last field are fields of a later version, and are ignored.
  * @throws BAD_PACKET for a malformed message.
  */
 export function decodeRaftMessage(input: Buffer): RaftMessage {
@@ -139,9 +139,7 @@ export function decodeRaftMessage(input: Buffer): RaftMessage {
     term: reader.varint()
   }
   if (type === 'append') return { ...head, type, ...readAppend(reader, input, head.term) }
-  const body = bodies[type].read(reader)
-  reader.end()
-  return { ...head, ...body } as RaftMessage
+  return { ...head, ...bodies[type].read(reader) } as RaftMessage
 }
 
 /** Indexes follow from `prevIndex`, so they are not sent. */
@@ -181,6 +179,5 @@ function readAppend(
     const data = reader.bytes(reader.remaining)
     entries.push({ index: prevIndex + i, term, kind: kind as EntryKind, data })
   }
-  reader.end()
   return { prevIndex, prevTerm, commit, entries }
 }

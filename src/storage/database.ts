@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { assert, type RingsetError } from '../base/errors.ts'
 import type { Log, Metrics } from '../base/ports.ts'
 import type { GroupStore } from '../raft/replica/store.ts'
+import { prepareFormat } from './data-format.ts'
 import type { DiskFaults } from './disk-faults.ts'
 import { type BatchSource, DiskWriter } from './disk-writer.ts'
 import type { GroupState } from './group-state.ts'
@@ -27,7 +28,7 @@ import { storageError } from './storage-errors.ts'
 import type { WriteBatch } from './write-batch.ts'
 
 export interface DatabaseOptions {
-  /** Contains the LevelDB directory `level` and the file `meta`; created when missing. */
+  /** Contains the LevelDB directory `level` and the files `meta` and `format`; may be missing. */
   readonly directory: string
   readonly log: Log
   readonly metrics: Metrics
@@ -90,8 +91,8 @@ const superWindowBuffers = 3
 /**
  * Opens, checks and if necessary corrects the database of a directory. Loss or damage puts the
  * affected groups into quarantine (see `RecoveredGroup`); it is never treated as a fresh start.
- * Throws DATA_LOCKED, WRONG_CLUSTER, DATA_DAMAGED, DATA_INACCESSIBLE, NO_DESCRIPTORS or
- * DISK_FAILED.
+ * Throws DATA_LOCKED, WRONG_CLUSTER, DATA_DAMAGED, DATA_INACCESSIBLE, FORMAT_TOO_OLD,
+ * FORMAT_TOO_NEW, NO_DESCRIPTORS or DISK_FAILED.
  */
 export async function openDatabase(options: DatabaseOptions): Promise<Database> {
   const { directory, soleGroups = new Map(), log } = options
@@ -99,6 +100,7 @@ export async function openDatabase(options: DatabaseOptions): Promise<Database> 
   const place = { directory: join(directory, 'level'), metaPath, soleGroups, log }
   try {
     await mkdir(directory, { recursive: true })
+    await prepareFormat(directory, log)
     try {
       await mustBeOpenable(place)
       return await openOnce(options, place, false)

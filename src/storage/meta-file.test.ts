@@ -42,7 +42,7 @@ describe('the meta file', () => {
     slot.writeUInt32BE(slot.length, 10)
     slot.writeUInt32BE(crc32(slot), 14)
     writeFileSync(path, slot)
-    expect(() => readMetaFile(path)).toThrow(expect.objectContaining({ code: 'UNSUPPORTED' }))
+    expect(() => readMetaFile(path)).toThrow(expect.objectContaining({ code: 'FORMAT_TOO_OLD' }))
   })
 
   it('is missing at first, then has the stored state', async () => {

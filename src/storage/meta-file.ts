@@ -48,7 +48,7 @@ const magic = 0x52534d31
 
 export type MetaFound = { state: MetaState; version: number } | 'absent' | 'damaged'
 
-/** Reads the newest valid slot. Throws UNSUPPORTED if another version has written it. */
+/** Reads the newest valid slot. Throws FORMAT_TOO_OLD if it has an earlier encoding. */
 export function readMetaFile(path: string): MetaFound {
   let file: number
   try {
@@ -216,7 +216,7 @@ function decodeSlot(
     return { state: { ...state, groups: new Map(state.groups) }, version }
   } catch (error) {
     // The checksum is right, so this is not damage: nothing may be repaired or replaced.
-    const text = 'the data folder was written by another version of ringset'
-    throw new RingsetError('UNSUPPORTED', text, {}, error)
+    const text = 'the meta file does not have the format that the file `format` states'
+    throw new RingsetError('FORMAT_TOO_OLD', text, {}, error)
   }
 }

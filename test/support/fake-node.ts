@@ -113,6 +113,7 @@ function table({ sets, nodes }: ClusterConfig) {
     moves: [],
     grey: [],
     tenants: [],
+    level: 1,
     arbiters: [],
     sets: sets
       .filter(({ id: set }) => isListed(set))

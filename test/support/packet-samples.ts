@@ -215,7 +215,7 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   OBSERVE: { suspects: [{ nodeId: 'n2', bootId }] },
   OBSERVE_OK: { heard: [true] },
   PROBE: empty,
-  PROBE_OK: { bootId },
+  PROBE_OK: { bootId, level: 1 },
   LOAD: empty,
   LOAD_OK: { connections: 130, capacity: 50_000 }
 }

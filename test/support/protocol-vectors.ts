@@ -26,6 +26,7 @@ export const exampleTable: RoutingTable = {
   moves: [],
   grey: [],
   tenants: [],
+  level: 1,
   pins: [],
   sets: [
     {

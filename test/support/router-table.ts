@@ -18,6 +18,7 @@ export function routerTable(
     moves: [],
     grey: [],
     tenants: [],
+    level: 1,
     pins: [],
     sets: setIds.map(id => ({
       id,

@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
 import { counted, grouped } from '../../../src/base/counted.ts'
 import { dataFolder } from '../../../src/config/data-folder.ts'
+import { clusterStatus } from '../../../src/operations/control/cluster-status.ts'
 import { openCluster } from '../../../src/operations/launch/launch.ts'
 import { withRollLock } from '../../../src/operations/launch/launch-lock.ts'
 import type { RunningCluster } from '../../../src/operations/launch/running-cluster.ts'
@@ -15,6 +16,7 @@ import {
   withJson
 } from '../../options.ts'
 import { RollView } from '../../output/roll-view.ts'
+import { upgradeLines } from '../../output/status-lines.ts'
 import { clean, note, paint, print, printJson } from '../../output/terminal.ts'
 import { StopSignals } from '../../stop-signals.ts'
 
@@ -27,6 +29,9 @@ interface RollReport extends Omit<Proof, 'ok' | 'findings'> {
   /** Not restarted because of Ctrl-C. */
   readonly left: readonly string[]
   readonly seconds: number
+  /** Feature level of the cluster before the first restart, and after the last one. */
+  readonly levelBefore: number
+  readonly level: number
 }
 
 export function configureRoll(command: Command): void {
@@ -61,15 +66,18 @@ async function roll(cluster: RunningCluster, { sets, json }: RollCommandOptions)
   const startMs = performance.now()
   try {
     await work.check()
+    const levelBefore = (await cluster.control.sample()).table?.level ?? 0
     probe = await Probe.start(cluster)
     await work.run()
     view.judging()
     const { ok, findings, ...proof } = await probe.end()
     view.end()
     const seconds = Math.round(performance.now() - startMs) / 1_000
-    const report: RollReport = { nodes, left: work.left, ...proof, seconds }
+    const status = clusterStatus(await cluster.control.sample())
+    const { level } = status
+    const report: RollReport = { nodes, left: work.left, ...proof, seconds, levelBefore, level }
     if (json) printJson(report)
-    else reportLines(report, ok).forEach(print)
+    else [...levelLines(report), ...upgradeLines(status), ...reportLines(report, ok)].forEach(print)
     for (const finding of findings) note(finding)
     if (!ok || work.left.length > 0) process.exitCode = exitCodes.refused
   } catch (error) {
@@ -81,6 +89,11 @@ async function roll(cluster: RunningCluster, { sets, json }: RollCommandOptions)
     await probe?.close()
     signals.release()
   }
+}
+
+function levelLines({ levelBefore, level }: RollReport): string[] {
+  if (level <= levelBefore) return []
+  return [`feature level raised from ${levelBefore} to ${level}: older versions no longer start`]
 }
 
 function reportLines(report: RollReport, ok: boolean): string[] {

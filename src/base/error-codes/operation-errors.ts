@@ -296,6 +296,27 @@ export const operationErrors = {
     'The replica is the only voter of its group.',
     'Add and promote another replica first.'
   ),
+  VERSION_TOO_OLD: entry(
+    210,
+    'not-done',
+    false,
+    'The cluster has a feature level that this version of ringset does not know.',
+    'Install the version that the other nodes run. The level of a cluster cannot be lowered.'
+  ),
+  FORMAT_TOO_NEW: entry(
+    211,
+    'not-done',
+    false,
+    'A later version of ringset has written the data. It was not changed.',
+    'Use that version or a later one.'
+  ),
+  FORMAT_TOO_OLD: entry(
+    212,
+    'not-done',
+    false,
+    'An earlier version of ringset has written the data, and this one cannot migrate it. It was not changed.',
+    'To keep the data, use the version that wrote it. To start without it, move the data folder away, or name another one with `--data`.'
+  ),
   ZONE_DECIDES: entry(
     142,
     'not-done',

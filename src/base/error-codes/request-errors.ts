@@ -44,6 +44,13 @@ export const requestErrors = {
     'This process does not support the request.',
     'Use a process with the right role or a newer version.'
   ),
+  FEATURE_DISABLED: entry(
+    19,
+    'not-done',
+    false,
+    'The request needs a higher feature level than the cluster has.',
+    'Complete the upgrade of all nodes. `ringset doctor` names those that are missing.'
+  ),
   FRAME_TOO_LARGE: entry(
     20,
     'not-done',

@@ -4,10 +4,8 @@ import { networkInterfaces } from 'node:os'
 import { ByteWriter } from '../../base/bytes.ts'
 import { RingsetError } from '../../base/errors.ts'
 import { hostPort } from '../../base/host-port.ts'
-import { kinds, type PayloadOf } from '../../protocol/packets/kinds.ts'
+import { helloPayload, type PayloadOf, welcomePayload } from '../../protocol/packets/kinds.ts'
 import { type DialedAddress, parseAddress } from '../address.ts'
-
-const noMac = Buffer.alloc(0)
 
 /**
  * 32 random bytes from the cryptographic generator. The seeded `Random` is not suitable for
@@ -33,7 +31,7 @@ export function helloMac(secret: Buffer, nonce: Buffer, hello: PayloadOf<'HELLO'
   const writer = new ByteWriter(1_024)
   writer.string('ringset hello')
   writer.bytes(nonce)
-  kinds.HELLO.payload.write(writer, { ...hello, mac: noMac })
+  writer.raw(helloPayload.signedBytes(hello))
   return createHmac('sha256', secret).update(writer.finish()).digest()
 }
 
@@ -49,7 +47,7 @@ export function welcomeMac(
   const writer = new ByteWriter(1_024)
   writer.string('ringset welcome')
   writer.bytes(macOfHello)
-  kinds.WELCOME.payload.write(writer, { ...welcome, mac: noMac })
+  writer.raw(welcomePayload.signedBytes(welcome))
   return createHmac('sha256', secret).update(writer.finish()).digest()
 }
 

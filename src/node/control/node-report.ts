@@ -36,6 +36,7 @@ export class NodeReport {
       pid: process.pid,
       bootId,
       version,
+      knownLevel: this.#parts.knownLevel,
       uptimeMs: Math.round(clock.nowMs() - this.#startedMs),
       state: this.#state(),
       cluster: config.cluster.name,

@@ -15,6 +15,7 @@ const table: RoutingTable = {
   moves: [],
   grey: [],
   tenants: [],
+  level: 1,
   pins: [],
   arbiters: [{ replicaId: 1, nodeId: 'n1', address: '' }],
   sets: ['s1', 's2'].map(id => ({

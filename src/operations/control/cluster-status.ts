@@ -122,6 +122,8 @@ export interface NodeView {
    */
   readonly state: string
   readonly pid: number
+  /** The highest feature level that its program knows; 0 while it does not respond. */
+  readonly knownLevel: number
   readonly epoch: number
   readonly uptimeMs: number
   readonly rssBytes: number
@@ -138,6 +140,8 @@ export interface ClusterStatus {
   readonly cluster: string
   readonly clusterId: string
   readonly epoch: number
+  /** Feature level of the cluster; 0 without a table. */
+  readonly level: number
   readonly arbiter: GroupView
   readonly sets: readonly SetView[]
   /** Slots that are moving between sets, ascending. */
@@ -161,6 +165,7 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
     cluster: answered[0]?.cluster ?? '',
     clusterId: table?.clusterId ?? '',
     epoch: table?.epoch ?? 0,
+    level: table?.level ?? 0,
     arbiter: groupView(
       answered.flatMap(status => status.arbiters.map(own => ({ status, own }))),
       table?.arbiters ?? []
@@ -172,6 +177,20 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
     ),
     nodes: sample.nodes.map(node => nodeView(node, zones))
   }
+}
+
+/**
+ * The feature level that some nodes know and the cluster does not have yet, and the nodes that are
+ * older or do not respond. Undefined when no upgrade is in progress.
+ */
+export function pendingLevel({
+  level,
+  nodes
+}: Pick<ClusterStatus, 'level' | 'nodes'>): { level: number; waitsFor: string[] } | undefined {
+  const highest = Math.max(...nodes.map(({ knownLevel }) => knownLevel))
+  if (level === 0 || highest <= level) return undefined
+  const waitsFor = nodes.filter(({ knownLevel }) => knownLevel < highest).map(({ id }) => id)
+  return { level: highest, waitsFor }
 }
 
 /** Node id → zone, from the configurations of the nodes. */
@@ -336,6 +355,7 @@ function nodeView(
     zone: zones.get(id) ?? '',
     state: status?.state ?? (error === 'WRONG_NODE' ? error : 'unreachable'),
     pid: status?.pid ?? 0,
+    knownLevel: status?.knownLevel ?? 0,
     epoch: status?.epoch ?? 0,
     uptimeMs: status?.uptimeMs ?? 0,
     rssBytes: status?.process?.rssBytes ?? 0,

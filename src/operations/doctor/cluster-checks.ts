@@ -1,7 +1,12 @@
 import { errorCodes } from '../../base/error-codes/error-codes.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import type { ClusterSample } from '../control/cluster-control.ts'
-import { clusterStatus, type GroupView, scrubView } from '../control/cluster-status.ts'
+import {
+  clusterStatus,
+  type GroupView,
+  pendingLevel,
+  scrubView
+} from '../control/cluster-status.ts'
 import { foreignTables, type IssuedTable } from '../control/issued-tables.ts'
 import { type Finding, fail, ok, orOk, warn } from './finding.ts'
 import { spaceFinding } from './machine-checks.ts'
@@ -55,7 +60,8 @@ export function clusterChecks(
     clockSkew(clocks),
     eventLoops(sample),
     ...invariants(sample),
-    ...versions(sample)
+    ...versions(sample),
+    featureLevel(sample)
   ]
 }
 
@@ -273,4 +279,17 @@ function versions({ nodes: all }: ClusterSample): Finding[] {
   if (known.size <= 1) return [ok('versions', [...known].join())]
   const text = `nodes run ${[...known].sort().join(' and ')}`
   return [warn('versions', text, 'complete the upgrade: ringset roll')]
+}
+
+function featureLevel(sample: ClusterSample): Finding {
+  const status = clusterStatus(sample)
+  const pending = pendingLevel(status)
+  if (pending === undefined) return ok('feature-level', `${status.level}`)
+  const { level, waitsFor } = pending
+  const text = `the cluster has level ${status.level}, so the features of level ${level} are disabled`
+  const remedy =
+    waitsFor.length > 0
+      ? `upgrade and start ${waitsFor.join(', ')}; after that, no downgrade is possible`
+      : 'repeat the check; if the problem persists, `arbiter.level_waits` in the log of the leading arbiter names the nodes that it cannot reach'
+  return warn('feature-level', text, remedy)
 }

@@ -86,6 +86,7 @@ function sampleOf(scene: Scene): ClusterSample {
     moves: [],
     grey: [],
     tenants: [],
+    level: 1,
     pins: [],
     arbiters: [],
     sets: [

@@ -8,6 +8,8 @@ export const clientErrorCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'UNREACHABLE',
   'CANCELLED',
   'OVERLOADED',
+  'UNSUPPORTED',
+  'FEATURE_DISABLED',
   'FRAME_TOO_LARGE',
   'BAD_FRAME',
   'BAD_PACKET',

@@ -85,7 +85,7 @@ describe('encodeFrame', () => {
     )
     expect(encoded(sent).toString('hex')).toBe(
       '00000027' + // length of the rest: 36 bytes of header, 3 of payload
-        '01' + // version
+        '02' + // version
         '60' + // kind 96
         '00' + // no table
         '35' + // hop, priority
@@ -161,7 +161,7 @@ describe('decodeFrame', () => {
     const bytes = encoded(packet('LINK_PING', {}))
     expect(errorOf(() => decodeFrame(bytes, 0, 39)).code).toBe('BAD_FRAME')
     const version = Buffer.from(bytes)
-    version[4] = 2
+    version[4] = 1
     expect(errorOf(() => decoded(version)).code).toBe('BAD_FRAME')
     const flags = Buffer.from(bytes)
     flags[6] = 2
@@ -184,9 +184,7 @@ describe('decodeFrame', () => {
     expect(bad.facts).toMatchObject({ ...expected, kind: 'SEQUENCE' })
   })
 
-  it('refuses bytes left over and a table that runs past the end as BAD_PACKET', () => {
-    const long = Buffer.concat([encoded(packet('LINK_PING', {})), Buffer.from('x')])
-    expect(errorOf(() => decoded(long)).code).toBe('BAD_PACKET')
+  it('refuses a table that runs past the end as BAD_PACKET', () => {
     const table = encoded(packet('LINK_PING', {}), Buffer.from('table'))
     table.writeUInt32BE(6, headerBytes)
     expect(errorOf(() => decoded(table)).code).toBe('BAD_PACKET')

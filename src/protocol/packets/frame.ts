@@ -16,7 +16,7 @@ import type { Packet, PacketHeader } from './packet.ts'
 
 /** Bytes before the payload, including the length field. */
 export const headerBytes = 40
-export const frameVersion = 1
+export const frameVersion = 2
 /** `to` or `from` of a packet for the link itself (handshake, LINK_PING, TABLE_PULL …). */
 export const linkIndex = 0xff
 
@@ -99,7 +99,8 @@ export function decodeFrame(buffer: Buffer, start: number, end: number): Frame {
   const version = buffer[start + 4]!
   const flags = buffer[start + 6]!
   if (version !== frameVersion) {
-    throw new RingsetError('BAD_FRAME', 'unknown frame version', { version })
+    const text = `the frame has protocol version ${version}, not ${frameVersion}`
+    throw new RingsetError('BAD_FRAME', text, { version })
   }
   if (flags > flagTable) throw new RingsetError('BAD_FRAME', 'unknown frame flags', { flags })
   const to = buffer[start + 22]!
@@ -121,9 +122,8 @@ export function decodeFrame(buffer: Buffer, start: number, end: number): Frame {
     throw refused('UNKNOWN_KIND', header, to, from, undefined, { kind: buffer[start + 5]! })
   }
   try {
-    const reader = new OwningReader(buffer, at, end)
-    header.payload = kind.payload.read(reader)
-    reader.end()
+    // Bytes after the last field are fields of a later version.
+    header.payload = kind.payload.read(new OwningReader(buffer, at, end))
   } catch (error) {
     if (!(error instanceof RingsetError)) throw error
     throw refused(error.code, header, to, from, error.message, { ...error.facts, kind: kind.name })

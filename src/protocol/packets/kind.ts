@@ -1,4 +1,4 @@
-import type { Field } from '../../base/fields.ts'
+import type { Field, RecordField } from '../../base/fields.ts'
 
 /** One packet kind. */
 export interface Kind<T> {
@@ -25,8 +25,13 @@ export interface RoutedKind<T, R extends RequestRules> extends Kind<T> {
   readonly rules: R
 }
 
+/** The frame states the length of a payload, so a record does not repeat it there. */
+function bodyOf<T>(payload: Field<T> | RecordField<T>): Field<T> {
+  return 'body' in payload ? payload.body : payload
+}
+
 export function kind<T>(number: number, payload: Field<T>): Kind<T> {
-  return { number, payload }
+  return { number, payload: bodyOf(payload) }
 }
 
 /**
@@ -40,7 +45,7 @@ export function request<N extends string, T, A, const R extends RequestRules>(
   rules: R
 ) {
   return {
-    [name]: { number, payload, rules },
-    [`${name}_OK`]: { number: number + 1, payload: answer }
+    [name]: { number, payload: bodyOf(payload), rules },
+    [`${name}_OK`]: { number: number + 1, payload: bodyOf(answer) }
   } as { readonly [K in N]: RoutedKind<T, R> } & { readonly [K in `${N}_OK`]: Kind<A> }
 }

@@ -5,6 +5,7 @@ import {
   list,
   oneOf,
   optional,
+  record,
   struct,
   text,
   u8,
@@ -37,13 +38,14 @@ import {
   uid,
   visibility
 } from './layouts.ts'
+import { errorPayload, signed } from './link-payloads.ts'
 import { ackCodec, sendCodec } from './message-codecs.ts'
 import { requestKinds } from './request-kinds.ts'
 
 const token = text(1_024)
 const empty = struct({})
-const eviction = { reason: oneOf(evictionReasons), by: optional(device) }
-const endpoints = list(struct({ index: u8(), id: name }), 255)
+const eviction = { reason: oneOf(evictionReasons, 'kicked'), by: optional(device) }
+const endpoints = list(record({ index: u8(), id: name }), 255)
 /** Client addresses of gateways. */
 const addresses = list(text(256), 64)
 const cursors = list(cursor, hardLimits.listItems)
@@ -62,6 +64,24 @@ const ack = struct(
 /** The sessions that the cursors cover: see share.ts. */
 const share = uintTo(shareMax)
 
+export const helloPayload = signed({
+  nodeId: name,
+  bootId: id48(),
+  purpose: oneOf(['node', 'logic-client', 'control']),
+  to: destination,
+  from: text(64),
+  ageMs: uint(),
+  endpoints,
+  nonce: blob(32)
+})
+
+export const welcomePayload = signed({
+  nodeId: name,
+  bootId: id48(),
+  endpoints,
+  hints: list(leaderHint, 1_000)
+})
+
 /**
  * All packet kinds: number on the wire (never re-used) and payload layout. The answer to a request
  * is the kind with the suffix `_OK`, or ERROR; it repeats the request's (bootId, sequence).
@@ -69,39 +89,9 @@ const share = uintTo(shareMax)
 export const kinds = {
   // Any link
   CHALLENGE: kind(1, struct({ nonce: blob(32) })),
-  HELLO: kind(
-    2,
-    struct({
-      nodeId: name,
-      bootId: id48(),
-      purpose: oneOf(['node', 'logic-client', 'control']),
-      to: destination,
-      from: text(64),
-      ageMs: uint(),
-      endpoints,
-      nonce: blob(32),
-      mac: blob(32)
-    })
-  ),
-  WELCOME: kind(
-    3,
-    struct({
-      nodeId: name,
-      bootId: id48(),
-      endpoints,
-      mac: blob(32),
-      hints: list(leaderHint, 1_000)
-    })
-  ),
-  ERROR: kind(
-    4,
-    struct({
-      code: uint(),
-      text: text(1_000),
-      retryAfterMs: uint(),
-      hint: optional(leaderHint)
-    })
-  ),
+  HELLO: kind(2, helloPayload),
+  WELCOME: kind(3, welcomePayload),
+  ERROR: kind(4, errorPayload),
   /**
    * Requests the receiver's routing table. The table is attached to the TABLE answer, as to any
    * packet.
@@ -195,7 +185,7 @@ export const kinds = {
     struct({
       transferBootId: id48(),
       items: list(
-        struct({ connIds: list(uint(), hardLimits.listItems), page }),
+        record({ connIds: list(uint(), hardLimits.listItems), page }),
         hardLimits.listItems
       )
     })
@@ -205,7 +195,7 @@ export const kinds = {
     struct({
       transferBootId: id48(),
       items: list(
-        struct({ connIds: list(uint(), hardLimits.listItems), notice }),
+        record({ connIds: list(uint(), hardLimits.listItems), notice }),
         hardLimits.listItems
       )
     })
@@ -213,7 +203,7 @@ export const kinds = {
   /** Devices of these users have all messages of the sessions up to `msgid`. */
   RECEIPTS: kind(
     91,
-    struct({ items: list(struct({ uid, session, msgid: uint() }), hardLimits.listItems) })
+    struct({ items: list(record({ uid, session, msgid: uint() }), hardLimits.listItems) })
   ),
   /** A newer connection replaced this one, or an operator ended it. */
   EVICT: kind(89, struct({ transferBootId: id48(), connId: uint(), ...eviction })),
@@ -237,10 +227,10 @@ export const kinds = {
     struct({
       sealed: bool(),
       next: text(hardLimits.rowKeyBytes),
-      sessions: list(struct({ session, msgid: uint(), state: sessionState }), hardLimits.listItems),
-      messages: list(struct({ session, message }), hardLimits.listItems),
+      sessions: list(record({ session, msgid: uint(), state: sessionState }), hardLimits.listItems),
+      messages: list(record({ session, message }), hardLimits.listItems),
       rows: list(
-        struct({ key: text(hardLimits.rowKeyBytes), value: blob(hardLimits.frameBytes) }),
+        record({ key: text(hardLimits.rowKeyBytes), value: blob(hardLimits.frameBytes) }),
         hardLimits.listItems
       )
     })
@@ -256,7 +246,7 @@ export const kinds = {
       targetSet: name,
       routeEpoch: uint(),
       firstPosition: uint(),
-      items: list(struct({ session, message: storedMessage }), hardLimits.listItems)
+      items: list(record({ session, message: storedMessage }), hardLimits.listItems)
     })
   ),
   /** Everything up to `position` is applied at the target. */
@@ -294,14 +284,14 @@ export const kinds = {
   OBSERVE: kind(
     116,
     struct({
-      suspects: list(struct({ nodeId: name, bootId: id48() }), hardLimits.suspects)
+      suspects: list(record({ nodeId: name, bootId: id48() }), hardLimits.suspects)
     })
   ),
   /** `heard`: in the order of the question. */
   OBSERVE_OK: kind(117, struct({ heard: list(bool(), hardLimits.suspects) })),
   PROBE: kind(118, empty),
-  /** The boot id of the answering process. */
-  PROBE_OK: kind(119, struct({ bootId: id48() })),
+  /** The boot id of the answering process, and the highest feature level that it knows. */
+  PROBE_OK: kind(119, struct({ bootId: id48(), level: uint() })),
 
   // Entry point and gateway
   LOAD: kind(120, empty),

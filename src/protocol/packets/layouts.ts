@@ -5,6 +5,7 @@ import {
   id48,
   list,
   oneOf,
+  record,
   struct,
   text,
   u8,
@@ -38,6 +39,8 @@ export const uid = text(hardLimits.uidBytes)
 export const deviceId = text(hardLimits.deviceIdBytes)
 export const session = text(hardLimits.sessionBytes)
 export const name = text(hardLimits.nameBytes)
+/** A class of a later version is shown as `desktop`. CONNECT accepts only known classes. */
+const reportedClass = oneOf(deviceClasses, 'desktop')
 export const body = blob(hardLimits.bodyBytes)
 
 /**
@@ -66,10 +69,10 @@ export const storedMessage: Field<Buffer> = { ...message, ...storedMessageCodec 
  * The connection of one device of a user. `transferId`, `transferBootId`, `connId` and `connSeq`
  * identify it.
  */
-export const route = struct(
+export const route = record(
   {
     deviceId,
-    class: oneOf(deviceClasses),
+    class: reportedClass,
     transferId: name,
     transferBootId: id48(),
     connId: uint(),
@@ -81,7 +84,7 @@ export const route = struct(
 export type Route = ValueOf<typeof route>
 
 /** "I hold this session without a gap up to msgid." */
-export const cursor = struct({ session, msgid: uint() }, 'cursor')
+export const cursor = record({ session, msgid: uint() }, 'cursor')
 export type Cursor = ValueOf<typeof cursor>
 
 /**
@@ -90,22 +93,22 @@ export type Cursor = ValueOf<typeof cursor>
  */
 const messages = list(message, hardLimits.listItems)
 const pageFields = { session, first: uint(), latest: uint(), messages }
-export const page = struct(pageFields, 'page', pageCodec(hardLimits, messages))
+export const page = record(pageFields, 'page', pageCodec(hardLimits, messages))
 export type Page = ValueOf<typeof page>
 
 /** The answer to a read. `stale`: it comes from a copy, which may lack the newest messages. */
-export const historyPage = struct({ ...pageFields, stale: bool() }, 'historyPage')
+export const historyPage = record({ ...pageFields, stale: bool() }, 'historyPage')
 export type HistoryPage = ValueOf<typeof historyPage>
 
 /** The leader of a set's router group, as far as the sender knows. The newest term wins. */
-export const leaderHint = struct({ setId: name, replicaId: u8(), term: uint() }, 'leaderHint')
+export const leaderHint = record({ setId: name, replicaId: u8(), term: uint() }, 'leaderHint')
 export type LeaderHint = ValueOf<typeof leaderHint>
 
 /**
  * A session as one of its members sees it. `unread`: number of messages of others above `readTo`,
  * up to `latest`.
  */
-export const readState = struct(
+export const readState = record(
   {
     session,
     latest: uint(),
@@ -119,14 +122,14 @@ export const readState = struct(
 export type ReadState = ValueOf<typeof readState>
 
 /** A short-lived notice of a member of a session, such as `typing`. */
-const signal = struct({ session, from: uid, name: text(hardLimits.signalNameBytes) })
+const signal = record({ session, from: uid, name: text(hardLimits.signalNameBytes) })
 export type Signal = ValueOf<typeof signal>
 
 /**
  * What has changed for the devices of a user. `reads`: the whole state of each session, so that an
  * earlier notice is not needed.
  */
-export const notice = struct(
+export const notice = record(
   {
     reads: list(readState, hardLimits.listItems),
     signals: list(signal, hardLimits.listItems)
@@ -136,14 +139,14 @@ export const notice = struct(
 export type Notice = ValueOf<typeof notice>
 
 /** An entry of the conversation list, with the newest message. */
-export const conversation = struct({ state: readState, message }, 'conversation')
+export const conversation = record({ state: readState, message }, 'conversation')
 
 /**
  * What a set stores about one member of a session: how many messages the member has sent, and the
  * newest of them; `readTo`, the msgid up to which the member has read everything; how many messages
  * of the other member that includes; and the newest msgid that a device of the member has.
  */
-const memberState = struct({
+const memberState = record({
   sent: uint(),
   newest: uint(),
   readTo: uint(),
@@ -152,15 +155,15 @@ const memberState = struct({
 })
 
 /** `atMs`: time of the newest message. `members`: in the order of the session id. */
-export const sessionState = struct({ atMs: uint(), members: list(memberState, 2) }, 'sessionState')
+export const sessionState = record({ atMs: uint(), members: list(memberState, 2) }, 'sessionState')
 export type SessionState = ValueOf<typeof sessionState>
 
 /** Messages `from` to `to` of a session, both included. */
-export const sessionRange = struct({ session, from: uint(), to: uint() })
+export const sessionRange = record({ session, from: uint(), to: uint() })
 export type SessionRange = ValueOf<typeof sessionRange>
 
 /** One device of a user. */
-export const device = struct({ deviceId, class: oneOf(deviceClasses) }, 'device')
+export const device = record({ deviceId, class: reportedClass }, 'device')
 export type Device = ValueOf<typeof device>
 
 /**
@@ -174,7 +177,7 @@ export type EvictionReason = (typeof evictionReasons)[number]
 /**
  * Whether the contacts of a user see when the user is online. `changes`: number of changes so far.
  */
-export const visibility = struct({ visible: bool(), changes: uint() }, 'visibility')
+export const visibility = record({ visible: bool(), changes: uint() }, 'visibility')
 export type Visibility = ValueOf<typeof visibility>
 
 /** `kick`: ends all connections · `block`: ends them and refuses new ones · `unblock`. */
@@ -191,4 +194,4 @@ export const slotParts = ['sessions', 'messages', 'rows', 'seal'] as const
  * The process that a connecting process intends to reach. Without a node id it is identified by its
  * address: as configured, and as shown by the socket.
  */
-export const destination = struct({ nodeId: name, address: text(256), socketAddress: text(64) })
+export const destination = record({ nodeId: name, address: text(256), socketAddress: text(64) })

@@ -1,4 +1,15 @@
-import { bool, id48, list, oneOf, struct, text, u8, uint, uintTo } from '../../base/fields.ts'
+import {
+  bool,
+  id48,
+  list,
+  oneOf,
+  record,
+  struct,
+  text,
+  u8,
+  uint,
+  uintTo
+} from '../../base/fields.ts'
 import { shareMax } from '../share.ts'
 import { request } from './kind.ts'
 import {
@@ -26,7 +37,7 @@ const fromUsers = { ...fromGateways, users: true } as const
 /** A time and a session. */
 const place = text(hardLimits.sessionBytes + 20)
 const users = list(
-  struct({ uid, routes: list(route, 1_000), blockedSinceMs: uint(), changes: uint() }),
+  record({ uid, routes: list(route, 1_000), blockedSinceMs: uint(), changes: uint() }),
   1_000
 )
 const connection = struct({ uid, route })

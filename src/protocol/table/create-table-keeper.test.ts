@@ -14,6 +14,7 @@ function tableOf(epoch: number, zone = 'default', clusterId = '0a0000000001'): R
     moves: [],
     grey: [],
     tenants: [],
+    level: 1,
     pins: [],
     sets: [{ ...set, transfers: [], logics: [], routers: [] }],
     arbiters: []

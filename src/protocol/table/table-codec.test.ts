@@ -18,6 +18,7 @@ const smallTable: RoutingTable = {
   moves: [],
   grey: [],
   tenants: [],
+  level: 1,
   pins: [{ match: 'uid', value: 'alice', setId: 's2' }],
   sets: ['s1', 's2'].map(id => ({
     id,

@@ -11,6 +11,7 @@ import {
   u8,
   uint
 } from '../../base/fields.ts'
+import { highestLevel } from './feature-level.ts'
 import type { RoutingTable, SlotRun } from './table.ts'
 import { tableFault, tableLimits } from './table-rules.ts'
 
@@ -50,7 +51,7 @@ class StringPool {
 }
 
 /** First byte of an encoded table. Others are rejected. */
-const format = 1
+const format = 2
 const hashBytes = 8
 
 /** The header of an encoded table; see `peekTable`. */
@@ -60,7 +61,10 @@ export interface TableLabel {
   readonly contentHash: number
 }
 
-/** The lists of a table. */
+/**
+ * The lists of a table. A later feature level may add fields after the last one. It writes them only
+ * in tables of that level, because all arbiters must create the same bytes.
+ */
 function layoutOf(pool: StringPool) {
   const id = pool.text(tableLimits.idBytes)
   const address = pool.text(tableLimits.addressBytes)
@@ -124,21 +128,28 @@ function runsField(field: Field<Omit<SlotRun, 'first'>[]>): Field<SlotRun[]> {
 export function encodeTable(table: RoutingTable): Buffer {
   const fault = tableFault(table)
   assert(fault === undefined, 'only a sound table is encoded', { fault })
-  return write(table)
+  const writer = write(table)
+  const hash = contentHash(writer.finish())
+  writer.u32(Math.floor(hash / 0x1_0000_0000))
+  writer.u32(hash % 0x1_0000_0000)
+  return writer.copy()
 }
 
 /**
  * Throws BAD_PACKET unless `encoded` is the canonical form of a valid table. Keeps no reference to
- * `encoded`.
+ * `encoded`. The fields of unknown feature levels are skipped, so always forward the received bytes.
  */
 export function decodeTable(encoded: Buffer): RoutingTable {
-  peekTable(encoded)
+  const label = peekTable(encoded)
+  if (contentHash(encoded.subarray(0, -hashBytes)) !== label.contentHash) {
+    throw new RingsetError('BAD_PACKET', 'a routing table does not match its hash')
+  }
   const reader = new ByteReader(encoded, 0, encoded.length - hashBytes)
   const table = read(reader)
-  reader.end()
+  if (table.level <= highestLevel) reader.end()
   const fault = tableFault(table)
   if (fault !== undefined) throw new RingsetError('BAD_PACKET', `a bad routing table: ${fault}`)
-  if (!write(table).equals(encoded)) {
+  if (!write(table).finish().equals(encoded.subarray(0, reader.position))) {
     throw new RingsetError('BAD_PACKET', 'a routing table is not in canonical form')
   }
   return table
@@ -168,17 +179,16 @@ function readHead(reader: ByteReader): Pick<RoutingTable, 'clusterId' | 'epoch'>
   return { clusterId: reader.u48().toString(16).padStart(12, '0'), epoch: reader.varint() }
 }
 
-function write(table: RoutingTable): Buffer {
+/** All bytes except the hash. */
+function write(table: RoutingTable): ByteWriter {
   const writer = new ByteWriter(4_096)
   writer.u8(format)
   writer.u48(Number.parseInt(table.clusterId, 16))
   writer.varint(table.epoch)
   writer.u8(Math.log2(table.slotCount))
+  writer.varint(table.level)
   layoutOf(new StringPool()).write(writer, table as Mutable<RoutingTable>)
-  const hash = contentHash(writer.finish())
-  writer.u32(Math.floor(hash / 0x1_0000_0000))
-  writer.u32(hash % 0x1_0000_0000)
-  return writer.copy()
+  return writer
 }
 
 /** Fields have mutable values, but writing does not change them. */
@@ -191,7 +201,7 @@ function read(reader: ByteReader): RoutingTable {
     throw new RingsetError('BAD_PACKET', 'too many slots')
   }
   const slotCount = 2 ** exponent
-  return { ...head, slotCount, ...layoutOf(new StringPool()).read(reader) }
+  return { ...head, slotCount, level: reader.varint(), ...layoutOf(new StringPool()).read(reader) }
 }
 
 /**
@@ -200,7 +210,7 @@ function read(reader: ByteReader): RoutingTable {
  * combined. Detects accidental differences; it does not protect against forgery. Two CRC-32 with
  * different seeds are not sufficient: if one of them collides, both do.
  */
-function contentHash(bytes: Uint8Array): number {
+export function contentHash(bytes: Uint8Array): number {
   let a = 0x811c9dc5
   let b = 0x9e3779b9
   for (let i = 0; i < bytes.length; i++) {

@@ -14,6 +14,7 @@ export const tableLimits = {
   slotCount: 32_768,
   /** Epochs have 32 bits. */
   epoch: 0xffff_ffff,
+  level: 0xffff,
   sets: 1_000,
   setWeight: 100,
   processWeight: 1_000,
@@ -74,6 +75,7 @@ function validText(text: string, limitBytes: number): boolean {
 export function tableFault(table: RoutingTable): string | undefined {
   if (!clusterIdPattern.test(table.clusterId)) return 'the cluster id is not 12 hex digits'
   if (!whole(table.epoch, 1, tableLimits.epoch)) return 'the epoch is out of range'
+  if (!whole(table.level, 1, tableLimits.level)) return 'the feature level is out of range'
   const { slotCount } = table
   if (!whole(slotCount, 1, tableLimits.slotCount) || (slotCount & (slotCount - 1)) !== 0) {
     return 'the slot count is not a power of two within the limit'

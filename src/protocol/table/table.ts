@@ -10,6 +10,8 @@ export interface RoutingTable {
   readonly clusterId: string
   /** 1, 2, 3 …; never decreases (I-6). */
   readonly epoch: number
+  /** Feature level, from 1: every node knows it. It never decreases. See feature-level.ts. */
+  readonly level: number
   /** A power of two that never changes. */
   readonly slotCount: number
   /** Ascending, gap-free, covering 0 … slotCount − 1. */

@@ -77,10 +77,25 @@ const commands = list(
     /** With `done` the new set owns the slot. */
     endMove: struct({ slot: uint(), epoch: uint(), done: bool() }),
     set: struct({ change: setChange }),
-    order: struct({ order: orderField })
+    order: struct({ order: orderField }),
+    /** Has no effect unless it raises the feature level. */
+    level: struct({ level: uint() })
   })
 )
 export type ArbiterCommand = ValueOf<typeof commands>[number]
+
+/** The feature level from which a command may be proposed. */
+export const commandLevels: Readonly<Record<ArbiterCommand['type'], number>> = {
+  bootstrap: 1,
+  announce: 1,
+  down: 1,
+  place: 1,
+  move: 1,
+  endMove: 1,
+  set: 1,
+  order: 1,
+  level: 1
+}
 
 /** First byte of every entry. */
 const formatVersion = 1

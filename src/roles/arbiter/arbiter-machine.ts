@@ -1,5 +1,6 @@
 import { assert } from '../../base/errors.ts'
 import { id48, list, u8 } from '../../base/fields.ts'
+import { highestLevel, levelFault } from '../../protocol/table/feature-level.ts'
 import type { RoutingTable } from '../../protocol/table/table.ts'
 import { decodeTable, encodeTable } from '../../protocol/table/table-codec.ts'
 import { tableFault } from '../../protocol/table/table-rules.ts'
@@ -69,14 +70,26 @@ export type GetRow = (key: string) => Buffer | undefined
 export class ArbiterMachine implements StateMachine {
   /** Undefined = not read from the rows yet; null = the rows have none. */
   #table: RoutingTable | null | undefined
+  readonly #knownLevel: number
+
+  constructor(knownLevel = highestLevel) {
+    this.#knownLevel = knownLevel
+  }
 
   /** The table as of the last applied entry. @param getRow reads rows that are at least as new. */
   table(getRow: GetRow): RoutingTable | undefined {
     if (this.#table === undefined) {
       const encoded = storedTable(getRow)
-      this.#table = encoded === undefined ? null : decodeTable(encoded)
+      this.#table = encoded === undefined ? null : this.#checked(decodeTable(encoded))
     }
     return this.#table ?? undefined
+  }
+
+  /** Throws VERSION_TOO_OLD: this replica would encode the table without its later fields (I-6). */
+  #checked(table: RoutingTable): RoutingTable {
+    const fault = levelFault(table.level, this.#knownLevel)
+    if (fault !== undefined) throw fault
+    return table
   }
 
   reset(): void {
@@ -93,7 +106,7 @@ export class ArbiterMachine implements StateMachine {
       if (typeof outcome === 'string') {
         results.push(outcome)
       } else {
-        table = outcome
+        table = this.#checked(outcome)
         results.push('done')
       }
     }
@@ -145,6 +158,9 @@ function applyCommand(
   if (command.type === 'move') return withMove(table, command.slot, command.to, epoch)
   if (command.type === 'endMove') return withMoveEnded(table, command, command.done, epoch)
   if (command.type === 'order') return withOrder(table, command.order, epoch)
+  if (command.type === 'level') {
+    return command.level > table.level ? { ...table, level: command.level } : table
+  }
   const { process } = command
   const next = judgeAnnounce(table, process, key => rows.get(key))
   if (typeof next !== 'string' && next !== table) rememberBoot(table, process, rows)

@@ -9,6 +9,7 @@ import {
   priorities
 } from '../../protocol/packets/packet.ts'
 import type { Role, RoleEnv } from '../../protocol/role.ts'
+import { hasLevel, highestLevel } from '../../protocol/table/feature-level.ts'
 import type { ReplicaEntry, RoutingTable } from '../../protocol/table/table.ts'
 import { encodeTable } from '../../protocol/table/table-codec.ts'
 import type { TableKeeper } from '../../protocol/table/table-keeper.ts'
@@ -16,7 +17,7 @@ import { decodeRaftMessage, encodeRaftMessage, mayOvertake } from '../../raft/co
 import type { ProposeOutcome, ReplicaApi } from '../../raft/replica/replica-api.ts'
 import type { StateMachine } from '../../raft/replica/state-machine.ts'
 import type { RaftMessage } from '../../raft/types.ts'
-import { type AnnouncedProcess, encodeCommands } from './arbiter-commands.ts'
+import { type AnnouncedProcess, commandLevels, encodeCommands } from './arbiter-commands.ts'
 import {
   ArbiterMachine,
   type ArbiterResult,
@@ -33,6 +34,7 @@ import {
 } from './callers.ts'
 import { type BootstrapPlan, firstTable } from './first-table.ts'
 import { IndirectProbes } from './indirect-probes.ts'
+import { LevelPoll } from './level-poll.ts'
 import { Liveness } from './liveness.ts'
 import { LostState } from './lost-state.ts'
 import { OperatorChanges } from './operator-changes.ts'
@@ -72,6 +74,10 @@ export interface ArbiterOptions {
   readonly changeSpacingMs?: number | undefined
   /** The process's table keeper; it gets each applied table. */
   readonly keeper: TableKeeper
+  /** The highest feature level that the node knows. Default: that of this program. */
+  readonly knownLevel?: number | undefined
+  /** Nodes that must know a level before the cluster gets it, besides those of the table. */
+  readonly nodes?: readonly string[] | undefined
 }
 
 const changesPerEntry = 1_024
@@ -88,11 +94,12 @@ const handOverMs = 2_000
 export class Arbiter implements Role {
   readonly #env: RoleEnv
   readonly #options: ArbiterOptions
-  readonly #machine = new ArbiterMachine()
+  readonly #machine: ArbiterMachine
   readonly #replica: ReplicaApi
   readonly #callers: Callers
   readonly #liveness: Liveness
   readonly #probes: IndirectProbes
+  readonly #levelPoll: LevelPoll
   readonly #lostState: LostState
   /** Changes that operators and routers request, apart from announcements. */
   readonly changes: OperatorChanges
@@ -108,7 +115,9 @@ export class Arbiter implements Role {
   constructor(env: RoleEnv, options: ArbiterOptions) {
     this.#env = env
     this.#options = options
-    const { bootstrap, peers, replicaId } = options
+    const { bootstrap, peers, replicaId, knownLevel = highestLevel, nodes = [] } = options
+    this.#machine = new ArbiterMachine(knownLevel)
+    this.#levelPoll = new LevelPoll(env, { knownLevel, nodes, roundMs: options.announceMs })
     if (bootstrap !== undefined) {
       const clusterId = env.random.id48().toString(16).padStart(12, '0')
       this.#firstTable = firstTable({ clusterId, ...bootstrap }, peers)
@@ -153,6 +162,7 @@ export class Arbiter implements Role {
     this.#lostState.check(this.#table()?.epoch ?? 0, this.#options.keeper.view().epoch)
     this.#proposeFirstTable()
     this.#findDown(nowMs)
+    this.#raiseLevel(nowMs)
   }
 
   ticksToNext(): number {
@@ -173,6 +183,9 @@ export class Arbiter implements Role {
       case 'OBSERVE_OK':
         this.#probes.onAnswer(from, packet)
         this.#checkedMs = Number.NEGATIVE_INFINITY
+        break
+      case 'PROBE_OK':
+        this.#levelPoll.onAnswer(from, packet)
         break
       case 'TABLE_PULL':
         this.#env.send(from, answer(packet, 'TABLE', {}))
@@ -258,6 +271,7 @@ export class Arbiter implements Role {
     const nowMs = this.#env.nowMs()
     if (leading) this.#liveness.begin(nowMs)
     this.#probes.reset()
+    this.#levelPoll.reset()
     this.#checkedMs = Number.NEGATIVE_INFINITY
     this.#lostState.reset()
     const waiting = [...this.#waiting.values()]
@@ -296,7 +310,8 @@ export class Arbiter implements Role {
   }
 
   #enqueue(change: Change): Refused | undefined {
-    const { endpoint } = change
+    const { endpoint, command } = change
+    if (!hasLevel(this.#table(), commandLevels[command.type])) return refused('FEATURE_DISABLED')
     if (this.#waiting.size >= changesWaiting && !this.#waiting.has(endpoint)) {
       return refused('OVERLOADED', soonMs)
     }
@@ -378,6 +393,15 @@ export class Arbiter implements Role {
       this.#inFlight = false
     })
     this.#inFlight = refusal === undefined
+  }
+
+  #raiseLevel(nowMs: number): void {
+    const table = this.#table()
+    if (table === undefined || this.#lostState.lost) return
+    const level = this.#levelPoll.poll(table, nowMs)
+    if (level === undefined) return
+    this.#env.log.info('arbiter.raising_level', { from: table.level, to: level })
+    this.#enqueue({ endpoint: 'level', command: { type: 'level', level }, caller: undefined })
   }
 
   #findDown(nowMs: number): void {

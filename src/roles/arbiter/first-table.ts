@@ -1,4 +1,5 @@
 import { RingsetError } from '../../base/errors.ts'
+import { highestLevel } from '../../protocol/table/feature-level.ts'
 import { targetOwners } from '../../protocol/table/ring.ts'
 import { runsOf } from '../../protocol/table/runs.ts'
 import { reserveSlots } from '../../protocol/table/slot-of.ts'
@@ -65,6 +66,7 @@ export function firstTable(
   const table: RoutingTable = {
     clusterId,
     epoch: 1,
+    level: highestLevel,
     slotCount,
     runs,
     pins: [],

@@ -16,14 +16,24 @@ export interface DeviceState {
   readonly cursors: readonly Cursor[]
 }
 
+/**
+ * Unknown keys are ignored and kept. A later SDK that changes the meaning of a key stores a higher
+ * number at the key `format`; without that key the format is 1.
+ */
+const storeFormat = 1
 const cursorPrefix = 'cursor/'
 
 export function cursorKey(session: string): string {
   return cursorPrefix + session
 }
 
-/** Throws STORE_DAMAGED. */
+/** Throws STORE_DAMAGED or FORMAT_TOO_NEW. */
 export function deviceState(values: StoredValues): DeviceState {
+  const format = count(values, 'format', 1)
+  if (format > storeFormat) {
+    const text = `the store has format ${format}; this SDK reads format ${storeFormat}`
+    throw new RingsetError('FORMAT_TOO_NEW', text, { format })
+  }
   const cursors: Cursor[] = []
   for (const key of values.keys()) {
     if (!key.startsWith(cursorPrefix)) continue

@@ -156,6 +156,7 @@ describe('a gateway that a drill drains', () => {
       pins: [],
       grey: [],
       tenants: [],
+      level: 1,
       arbiters: [],
       sets
     }

@@ -5,6 +5,7 @@ import type { EndpointId } from '../../../protocol/endpoint.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
 import type { Role, RoleEnv } from '../../../protocol/role.ts'
 import { createTableKeeper } from '../../../protocol/table/create-table-keeper.ts'
+import { highestLevel } from '../../../protocol/table/feature-level.ts'
 import type { SharedTables } from '../../../protocol/table/shared-tables.ts'
 import type { TableKeeper } from '../../../protocol/table/table-keeper.ts'
 import type { TableView } from '../../../protocol/table/table-view.ts'
@@ -130,6 +131,12 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
 
   get carry(): CarryMode {
     return this.later ? 'always' : this.world.swarm.carry
+  }
+
+  /** The highest feature level that it knows. In a mixed cluster, a restart upgrades a process. */
+  get knownLevel(): number {
+    const upgraded = this.later || (this.world.swarm.mixed && this.life > 1)
+    return highestLevel + (upgraded ? 1 : 0)
   }
 
   get disk(): MemoryDisk {
@@ -401,6 +408,10 @@ export class SimProcess<C extends ProcessContext = ProcessContext> {
   }
 
   #sawTable(view: TableView): void {
+    const isNode = this.index < this.world.topology.nodes.length
+    if (isNode && view.table!.level > this.knownLevel) {
+      throw new SimFailure('versions', `the cluster has a level that ${this.nodeId} does not know`)
+    }
     this.world.invariants.table(this.nodeId, this.marks, view)
     this.world.note('table', this, view.epoch)
   }

@@ -111,7 +111,7 @@ export function buildRoles(process: NodeProcess, { id, address, roles }: NodePla
     }
   }
   const observer = observerEndpoint(id)
-  process.roles.set(observer, new Observer(process.env(observer)))
+  process.roles.set(observer, new Observer(process.env(observer), process.knownLevel))
   const operator = operatorEndpoint(id)
   if (process.endpoints.includes(operator)) {
     process.roles.set(operator, new SimOperator(process.env(operator)))
@@ -173,6 +173,8 @@ function addArbiter(process: NodeProcess, plan: PlanOf<'arbiter'>): void {
     replicaId,
     peers: topology.replicasOf(arbiterGroup),
     keeper,
+    knownLevel: process.knownLevel,
+    nodes: topology.nodes.map(({ id }) => id),
     announceMs,
     downAfterMs,
     bootstrap:

@@ -110,6 +110,8 @@ export interface StatusResponse {
   tableHash: number;
   /** Entry points of this node. */
   entries: EntryStatus[];
+  /** Highest feature level that the program knows. The level of the cluster is in the routing table. */
+  knownLevel: number;
 }
 
 export interface StatusResponse_MetricsEntry {
@@ -1118,6 +1120,7 @@ function createBaseStatusResponse(): StatusResponse {
     wallMs: 0,
     tableHash: 0,
     entries: [],
+    knownLevel: 0,
   };
 }
 
@@ -1182,6 +1185,9 @@ export const StatusResponse: MessageFns<StatusResponse> = {
     }
     for (const v of message.entries) {
       EntryStatus.encode(v!, writer.uint32(162).fork()).join();
+    }
+    if (message.knownLevel !== 0) {
+      writer.uint32(240).uint32(message.knownLevel);
     }
     return writer;
   },
@@ -1362,6 +1368,14 @@ export const StatusResponse: MessageFns<StatusResponse> = {
             message.entries.push(EntryStatus.decode(reader, reader.uint32()));
             continue;
           }
+          case 30: {
+            if (tag !== 240) {
+              break;
+            }
+
+            message.knownLevel = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1409,6 +1423,7 @@ export const StatusResponse: MessageFns<StatusResponse> = {
     message.wallMs = object.wallMs ?? 0;
     message.tableHash = object.tableHash ?? 0;
     message.entries = object.entries?.map((e) => EntryStatus.fromPartial(e)) || [];
+    message.knownLevel = object.knownLevel ?? 0;
     return message;
   },
 };

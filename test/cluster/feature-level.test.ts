@@ -1,0 +1,63 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { parseConfig } from '../../src/config/config.ts'
+import { readSecrets } from '../../src/config/secrets.ts'
+import type { RunningNode } from '../../src/node/node.ts'
+import { runNode } from '../../src/node/run-node.ts'
+import { ClusterControl } from '../../src/operations/control/cluster-control.ts'
+import { clusterStatus, pendingLevel } from '../../src/operations/control/cluster-status.ts'
+import { freePorts } from '../../src/operations/launch/free-ports.ts'
+import { highestLevel } from '../../src/protocol/table/feature-level.ts'
+import { eventually } from '../support/eventually.ts'
+
+it('the level rises with the last upgraded node, which then cannot be downgraded', async () => {
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'ringset-level-'))
+  const [a, b, c, d, tcpPort] = await freePorts(5)
+  const set = 's1'
+  const roles = [
+    { role: 'arbiter', replica: 1 },
+    { role: 'router', set, replica: 1 },
+    { role: 'transfer', id: 't1', set, tcpPort }
+  ]
+  const nodes = [
+    { id: 'n1', peerPort: a, controlPort: b, roles },
+    { id: 'n2', peerPort: c, controlPort: d, roles: [{ role: 'logic', id: 'l1', set }] }
+  ]
+  const settings = { cluster: { name: 'levels' }, log: { level: 'error' }, sets: [{ id: set }] }
+  const config = parseConfig({ ...settings, nodes })
+  const running: RunningNode[] = []
+  const run = async (nodeId: string, knownLevel: number): Promise<RunningNode> => {
+    running.push(await runNode({ config, nodeId, dataDirectory, knownLevel }))
+    return running.at(-1)!
+  }
+  const later = highestLevel + 1
+  await run('n1', later)
+  const older = await run('n2', highestLevel)
+  const { credential } = readSecrets(dataDirectory)
+  const control = await ClusterControl.discover(`127.0.0.1:${b}`, credential)
+  onTestFinished(async () => {
+    control.close()
+    for (const node of running) await node.stop(false)
+    rmSync(dataDirectory, { recursive: true, force: true })
+  })
+  const status = async () => clusterStatus(await control.sample())
+
+  await eventually('the cluster has a table', 20_000, async () => (await status()).level > 0)
+  expect(pendingLevel(await status())).toEqual({ level: later, waitsFor: ['n2'] })
+
+  await older.stop(false)
+  const upgraded = await run('n2', later)
+  await eventually('both nodes have the new level', 20_000, async () => {
+    const { level, epoch, nodes } = await status()
+    return level === later && nodes.every(node => node.epoch === epoch)
+  })
+
+  await upgraded.stop(false)
+  const tooOld = { code: 'VERSION_TOO_OLD' }
+  await expect(run('n2', highestLevel)).rejects.toMatchObject(tooOld)
+  // Without its cached table, the node learns the level from its peers.
+  rmSync(join(dataDirectory, 'nodes', 'n2', 'table.bin'))
+  await expect((await run('n2', highestLevel)).stopped).rejects.toMatchObject(tooOld)
+})
