@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { codeOf } from '../../../test/support/codes.ts'
 import { message, route } from '../../../test/support/router-entries.ts'
 import { routerTable, twoSetTable, uidsOf } from '../../../test/support/router-table.ts'
@@ -332,6 +332,22 @@ describe('channels between sets', () => {
     world.cut.clear()
     world.pass(5_000)
     expect(copyOf(world, bob, p2pSession(ann, bob))).toEqual([1])
+  })
+
+  it.each([
+    ['logs an error if a majority confirms this leader', true],
+    ['is normal for a deposed leader', false]
+  ])('an acknowledgement beyond the end %s', (_, leads) => {
+    const world = new RouterWorld(table, ['s1', 's2'])
+    for (const { endpoint } of nodesOf(world, 's2')) world.cut.add(endpoint)
+    world.append(leader, ann, bob, 1)
+    const { env, router, replica } = world.leader('s1')
+    vi.spyOn(replica, 'read').mockImplementation(done => void done(leads))
+    const error = vi.spyOn(env.log, 'error')
+    const ack = { kind: 'CHANNEL_OK' as const, payload: { position: 2 } }
+    router.onPacket('router/s2/1', { ...plain, bootId: env.bootId, sequence: 1, ...ack })
+    expect(error).toHaveBeenCalledTimes(leads ? 1 : 0)
+    error.mockRestore()
   })
 })
 

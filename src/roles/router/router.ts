@@ -7,12 +7,13 @@ import type { Role, RoleEnv } from '../../protocol/role.ts'
 import { decodeRaftMessage, encodeRaftMessage, mayOvertake } from '../../raft/codec.ts'
 import type { ReplicaApi } from '../../raft/replica/replica-api.ts'
 import type { RaftMessage } from '../../raft/types.ts'
-import { Admission, type RouterParts } from './leader/admission.ts'
+import { Admission } from './leader/admission.ts'
 import { LeaderHints } from './leader/leader-hints.ts'
 import { createLeaderParts, type LeaderPart, type LeaderParts } from './leader/leader-parts.ts'
 import { Listing } from './leader/listing.ts'
 import { isAnswer, Replies } from './leader/replies.ts'
 import { ElectionQueue } from './leader/requests/election-queue.ts'
+import { SetCalls } from './leader/set-calls.ts'
 import { defaultRouterLimits } from './limits.ts'
 import type { RouterOptions, RouterStatus } from './router-options.ts'
 import { RouterMachine } from './state/router-machine.ts'
@@ -57,7 +58,8 @@ export class Router implements Role {
     const machine = this.#machine
     const hints = this.#hints
     const diskLow = (): boolean => options.diskLow?.() ?? false
-    const parts: RouterParts = { env, setId, replicaId, replica, machine, rows, hints, diskLow }
+    const calls = new SetCalls(env, hints)
+    const parts = { env, setId, replicaId, replica, machine, rows, hints, calls, diskLow }
     const admission = new Admission(parts)
     const arbiters = (): readonly EndpointId[] => arbitersOf(env.table(), options.arbiters)
     this.#listing = new Listing(parts)
@@ -142,7 +144,7 @@ export class Router implements Role {
     if (peer.startsWith(own)) {
       this.#replica.peer(Number(peer.slice(own.length)), up, refused && this.listed())
     } else if (!up && peer.startsWith('router/')) {
-      this.#leader.sender.onPeerDown(peer)
+      this.#leader.calls.onPeerDown(peer)
     }
   }
 
@@ -224,6 +226,7 @@ export class Router implements Role {
 
   #dispatch(from: EndpointId, received: Packet): void {
     if (received.hop > hopsMax) throw new RingsetError('BAD_PACKET', 'too many hops')
+    const { requests, reads } = this.#leader
     switch (received.kind) {
       case 'RAFT':
         this.#onRaft(from, received)
@@ -232,8 +235,7 @@ export class Router implements Role {
         this.#leader.receiver.onChannel(from, received)
         break
       case 'SIGNAL':
-        if (this.#leader.requests.waiting < busyRequests)
-          this.#leader.notices.signal(from, received.payload)
+        if (requests.waiting < busyRequests) this.#leader.notices.signal(from, received.payload)
         break
       case 'RECEIPTS':
         this.#leader.receipts.take(from, received)
@@ -244,21 +246,11 @@ export class Router implements Role {
       case 'SLOT_READ':
         this.#leader.mover.source.onRead(from, received)
         break
-      case 'SLOT_READ_OK':
-      case 'MOVE_REPORT_OK':
-        this.#leader.mover.onAnswer(from, received)
-        break
-      case 'CHANNEL_OK':
-      case 'HISTORY_READ_OK':
-      case 'ERROR':
-      case 'ANNOUNCE_OK':
-        this.#onAnswer(from, received)
-        break
       default:
-        if (this.#leader.requests.take(from, received) || this.#leader.reads.take(from, received))
-          return
-        if (isAnswer(received)) return
-        this.#replies.error(from, received, 'UNKNOWN_KIND')
+        if (isAnswer(received)) this.#onAnswer(from, received)
+        else if (!requests.take(from, received) && !reads.take(from, received)) {
+          this.#replies.error(from, received, 'UNKNOWN_KIND')
+        }
     }
   }
 
@@ -274,15 +266,12 @@ export class Router implements Role {
     this.#replica.step(message)
   }
 
-  #onAnswer(
-    from: EndpointId,
-    answer: Packet<'CHANNEL_OK' | 'HISTORY_READ_OK' | 'ERROR' | 'ANNOUNCE_OK'>
-  ): void {
+  #onAnswer(from: EndpointId, answer: Packet): void {
     if (answer.bootId !== this.#env.bootId || this.#announcer.onPacket(answer)) return
-    if (answer.kind === 'ANNOUNCE_OK') return
-    if (answer.kind === 'ERROR' && this.#leader.mover.onAnswer(from, answer)) return
-    if (answer.kind !== 'HISTORY_READ_OK' && this.#leader.sender.onAnswer(from, answer)) return
-    if (answer.kind !== 'CHANNEL_OK') this.#leader.puller.onAnswer(from, answer)
+    if (this.#leader.calls.onAnswer(from, answer)) return
+    if (answer.kind === 'ERROR' || answer.kind === 'MOVE_REPORT_OK') {
+      this.#leader.mover.onAnswer(answer)
+    }
   }
 
   #sendRaft(message: RaftMessage): void {

@@ -7,6 +7,7 @@ import type { ReplicaApi } from '../../../raft/replica/replica-api.ts'
 import type { RouterState } from '../state/router-state.ts'
 import type { RowReader } from '../state/rows/row-table.ts'
 import type { LeaderHints } from './leader-hints.ts'
+import type { SetCalls } from './set-calls.ts'
 
 /** Shared dependencies of the parts of a router role. */
 export interface RouterParts {
@@ -17,6 +18,7 @@ export interface RouterParts {
   readonly machine: RouterState
   readonly rows: RowReader
   readonly hints: LeaderHints
+  readonly calls: SetCalls
   diskLow(): boolean
 }
 

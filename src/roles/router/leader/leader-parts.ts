@@ -57,8 +57,6 @@ export type LeaderParts = ReturnType<typeof createLeaderParts>
 export function createLeaderParts(ports: LeaderPorts) {
   const { parts, limits, admission, replies, survives, arbiterReachable } = ports
   const { env, replica, machine, rows } = parts
-  let sequence = 0
-  const nextSequence = (): number => ++sequence
   const routes = new SessionRoutes(parts.setId, () => env.table())
   const proposals: Proposals = new Proposals({
     env,
@@ -76,8 +74,8 @@ export function createLeaderParts(ports: LeaderPorts) {
   const leases = new Leases(parts, admission, proposals, replies, ports.transferLeaseMs)
   const sequences = new SequenceAllocator(parts, proposals, replies)
   const requests = new Requests({ ...shared, limits, leases, sequences })
-  const puller = new GapPuller(parts, routes, proposals, nextSequence)
-  const moving = { ...shared, nextSequence, survives, arbiterReachable }
+  const puller = new GapPuller(parts, routes, proposals)
+  const moving = { ...shared, survives, arbiterReachable }
   return {
     // Fills the entry that `proposals` submits.
     requests,
@@ -90,7 +88,9 @@ export function createLeaderParts(ports: LeaderPorts) {
     leases,
     receipts,
     sequences,
-    sender: new ChannelSender(parts, routes, limits, proposals, nextSequence),
+    // Ends calls that have timed out before the following parts repeat them.
+    calls: parts.calls,
+    sender: new ChannelSender(parts, routes, limits, proposals),
     receiver: new ChannelReceiver(parts, admission, routes, proposals, replies),
     puller,
     initialOwnership: new InitialOwnership(parts, proposals),

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { ByteWriter } from '../../../base/bytes.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import { type Packet, packet } from '../../../protocol/packets/packet.ts'
+import { SetCalls } from '../leader/set-calls.ts'
 import { newState } from '../state/sessions/sessions.ts'
 import { BackgroundWork } from './background-work.ts'
 import type { OutboxScanner } from './outbox-scanner.ts'
@@ -21,7 +22,6 @@ class Stage {
   readonly ports: ArrivalPorts
   /** Slots with messages that wait in an outbox. */
   waiting = new Set<number>()
-  #sequence = 0
 
   constructor() {
     const env = {
@@ -32,10 +32,11 @@ class Stage {
       log: { info: () => {} }
     }
     const keys = Array.from({ length: 1_200 }, (_, i) => `0007/dedup/${i}`)
+    const hints = { endpoint: () => 'router/s1/1', failed: () => {}, note: () => {} }
     const ports = {
       parts: {
         env,
-        hints: { endpoint: () => 'router/s1/1', failed: () => {} },
+        calls: new SetCalls(env as never, hints as never),
         rows: {},
         replica: {
           readRows: (_: unknown, found: (page: unknown) => void) =>
@@ -52,7 +53,6 @@ class Stage {
         own: (done: (result: unknown) => void) => this.logged.push(done)
       },
       background: new BackgroundWork(),
-      nextSequence: () => ++this.#sequence,
       maySeal: () => true,
       turn: () => {}
     }
@@ -67,10 +67,10 @@ class Stage {
   }
 
   /** Answers the last request. */
-  answer(arrival: SlotArrival, given: Partial<PayloadOf<'SLOT_READ_OK'>>): void {
+  answer(given: Partial<PayloadOf<'SLOT_READ_OK'>>): void {
     const { sequence } = this.asked.at(-1)!
     const none = { sealed: false, next: '', sessions: [], messages: [], rows: [] }
-    arrival.onAnswer(
+    this.ports.parts.calls.onAnswer(
       'router/s1/1',
       packet('SLOT_READ_OK', { ...none, ...given }, { bootId: 1, sequence })
     )
@@ -100,10 +100,10 @@ describe('copying a slot', () => {
     const stage = new Stage()
     const arrival = new SlotArrival({ slot, move: 3 }, { setId: 's1', lost: false }, stage.ports)
     arrival.tick()
-    stage.answer(arrival, { sessions: [{ session, msgid: latest, state: newState() }] })
+    stage.answer({ sessions: [{ session, msgid: latest, state: newState() }] })
     expect(stage.parts).toEqual(['sessions', 'messages'])
     stage.nowMs += 20
-    stage.answer(arrival, pageOf(1))
+    stage.answer(pageOf(1))
     arrival.tick()
     expect(stage.parts, 'nothing is asked for before the page is logged').toHaveLength(2)
     stage.log()
@@ -121,7 +121,7 @@ describe('copying a slot', () => {
     const arrivals = [1, 2].map(move => new SlotArrival({ slot, move }, source, stage.ports))
     for (const arrival of arrivals) {
       arrival.tick()
-      stage.answer(arrival, { sessions: [{ session, msgid: latest, state: newState() }] })
+      stage.answer({ sessions: [{ session, msgid: latest, state: newState() }] })
     }
     expect(stage.parts.filter(part => part === 'messages')).toHaveLength(1)
   })
@@ -133,15 +133,15 @@ describe('copying a slot', () => {
     const stage = new Stage()
     const arrival = new SlotArrival({ slot, move: 3 }, { setId: 's1', lost }, stage.ports)
     arrival.tick()
-    stage.answer(arrival, { sealed: lost })
+    stage.answer({ sealed: lost })
     if (!lost) {
       expect(stage.parts).toEqual(['sessions', 'seal'])
-      stage.answer(arrival, { sealed: true })
+      stage.answer({ sealed: true })
       // Asked for beside the sessions, and of no interest here.
       expect(stage.asked.pop()!.payload.part).toBe('rows')
     } else stage.log()
     arrival.tick()
-    stage.answer(arrival, {
+    stage.answer({
       sealed: true,
       sessions: [{ session, msgid: latest, state: newState() }]
     })
@@ -150,7 +150,7 @@ describe('copying a slot', () => {
       const { ranges } = stage.asked.at(-1)!.payload
       expect(ranges[0]!.from).toBe(msgid)
       stage.nowMs += 20
-      stage.answer(arrival, { sealed: true, ...pageOf(msgid) })
+      stage.answer({ sealed: true, ...pageOf(msgid) })
     }
   })
 
@@ -158,12 +158,12 @@ describe('copying a slot', () => {
     const stage = new Stage()
     const arrival = new SlotArrival({ slot, move: 3 }, { setId: 's1', lost: false }, stage.ports)
     arrival.tick()
-    stage.answer(arrival, {})
-    stage.answer(arrival, { sealed: true })
+    stage.answer({})
+    stage.answer({ sealed: true })
     // Asked for beside the sessions, and of no interest here.
     expect(stage.asked.pop()!.payload.part).toBe('rows')
     // A replica that led the old set earlier, and lacks the messages accepted since.
-    stage.answer(arrival, {
+    stage.answer({
       sealed: false,
       sessions: [{ session, msgid: latest - 5, state: newState() }]
     })
@@ -172,7 +172,7 @@ describe('copying a slot', () => {
     stage.nowMs += 30
     arrival.tick()
     expect(stage.parts.slice(-2)).toEqual(['sessions', 'sessions'])
-    stage.answer(arrival, {
+    stage.answer({
       sealed: true,
       sessions: [{ session, msgid: latest, state: newState() }]
     })

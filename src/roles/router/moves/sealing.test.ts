@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest'
+import { route } from '../../../../test/support/router-entries.ts'
 import { twoSetTable, uidsOf } from '../../../../test/support/router-table.ts'
 import { RouterWorld } from '../../../../test/support/router-world.ts'
+import { p2pSession, parseSession } from '../../../protocol/session.ts'
 import { compileTable } from '../../../protocol/table/compile-table.ts'
 
 describe('a moving slot', () => {
@@ -21,5 +23,33 @@ describe('a moving slot', () => {
     world.cut.delete('arbiter/1')
     world.pass(3_000)
     expect([send(2), imported()]).toEqual(['ERROR', true])
+  })
+
+  it('gets no pushes after the seal, and the newest one if the move is aborted', () => {
+    const before = twoSetTable()
+    const [ann, bob] = uidsOf(before, 's1', 2) as [string, string]
+    const writer = parseSession(p2pSession(ann, bob)).routingKey
+    const reader = writer === ann ? bob : ann
+    const world = new RouterWorld(before, ['s1', 's2'], { transferLeaseMs: 60_000 })
+    const pushed = (): number[] =>
+      world
+        .take('DELIVER')
+        .flatMap(({ payload }) => payload.items.flatMap(({ page }) => page.messages))
+        .map(({ msgid }) => msgid)
+    world.register('router/s1/1', reader, route({}))
+    world.append('router/s1/1', writer, reader, 1)
+    expect(pushed()).toEqual([1])
+
+    const moves = [{ slot: before.slotOf(reader), to: 's2', epoch: 2 }]
+    world.adopt(compileTable({ ...before.table!, epoch: 2, moves }))
+    world.pass(3_000)
+    for (const id of [2, 3]) {
+      expect(world.append('router/s1/1', writer, reader, id).kind).toBe('APPEND_OK')
+    }
+    expect(pushed()).toEqual([])
+
+    world.adopt(compileTable({ ...before.table!, epoch: 3 }))
+    world.pass(100)
+    expect(pushed()).toEqual([3])
   })
 })

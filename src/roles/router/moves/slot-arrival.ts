@@ -1,11 +1,10 @@
 import type { ByteWriter } from '../../../base/bytes.ts'
-import type { EndpointId } from '../../../protocol/endpoint.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { SessionRange } from '../../../protocol/packets/layouts.ts'
-import type { Packet } from '../../../protocol/packets/packet.ts'
 import type { RouterParts } from '../leader/admission.ts'
 import type { Proposals } from '../leader/proposals.ts'
 import type { SessionRoutes } from '../leader/session-routes.ts'
+import type { SetCall } from '../leader/set-calls.ts'
 import { isCommandError } from '../state/commands/command.ts'
 import type { ArrivingSlot, MovedSession } from '../state/commands/slot-commands.ts'
 import { writeCommand } from '../state/commands.ts'
@@ -13,7 +12,6 @@ import { decodeEra, encodeEra, eraKey } from '../state/eras.ts'
 import { slotPrefix, slotRowName } from '../state/rows/row-keys.ts'
 import { encodeMessage } from '../state/sessions/timelines.ts'
 import type { BackgroundWork } from './background-work.ts'
-import { type PendingRead, SlotReader } from './slot-reader.ts'
 import { logSlotStep } from './step-proposal.ts'
 
 type Answer = PayloadOf<'SLOT_READ_OK'>
@@ -21,7 +19,7 @@ type Part = PayloadOf<'SLOT_READ'>['part']
 
 /** One sequence of steps of an arrival. */
 interface Task {
-  read: PendingRead | undefined
+  read: SetCall | undefined
   /** The next step; repeated until it succeeds. */
   step: () => void
 }
@@ -34,7 +32,6 @@ export interface ArrivalPorts {
   readonly routes: SessionRoutes
   readonly proposals: Proposals
   readonly background: BackgroundWork
-  nextSequence(): number
   /**
    * Whether the slot may be sealed now. Limits the number of sealed slots, because their users
    * wait.
@@ -45,6 +42,8 @@ export interface ArrivalPorts {
 }
 
 const rangesMax = 200
+/** Pause after a failed request or import. */
+const pauseMs = 30
 /** If a pass copied at most this many messages, the next one is made after the seal. */
 const lagMessages = 32
 const passesMax = 8
@@ -63,7 +62,8 @@ export class SlotArrival {
   readonly head: ArrivingSlot
   /** The old set is lost: one replica provides its remaining data, which no longer changes. */
   readonly lost: boolean
-  readonly #reader: SlotReader
+  /** The set that has the slot. */
+  readonly #source: string
   readonly #ports: ArrivalPorts
   /**
    * Session → newest message that is stored or being logged, for the sessions seen by this arrival.
@@ -82,46 +82,37 @@ export class SlotArrival {
   /** For a recovered slot: how often it was recovered, including this time. */
   #era = 1
   #reading = false
+  #pausedUntilMs = 0
 
   /** @param source the set that has the slot. */
   constructor(head: ArrivingSlot, source: { setId: string; lost: boolean }, ports: ArrivalPorts) {
     this.head = head
     this.lost = source.lost
-    this.#reader = new SlotReader(head, source.setId, ports.parts, () => ports.nextSequence())
+    this.#source = source.setId
     this.#ports = ports
     this.#begin()
   }
 
-  /**
-   * Repeats requests without an answer and steps that failed, and continues after waiting for
-   * imports.
-   */
+  /** Repeats steps that failed, and continues after waiting for imports. */
   tick(): void {
-    if (this.#reader.paused) return
+    const nowMs = this.#ports.parts.env.nowMs()
     for (const task of [...this.#tasks]) {
-      const { read } = task
-      if (read !== undefined) {
-        if (!this.#reader.hasTimedOut(read)) continue
-        task.read = undefined
-      }
-      if (!this.#reader.paused) task.step()
+      if (task.read === undefined && nowMs >= this.#pausedUntilMs) task.step()
     }
   }
 
-  /** True when the packet answers a request of this arrival. */
-  onAnswer(from: EndpointId, answer: Packet<'SLOT_READ_OK'> | Packet<'ERROR'>): boolean {
-    for (const task of this.#tasks) {
-      const { read } = task
-      if (read?.sequence !== answer.sequence || read.to !== from) continue
-      task.read = undefined
-      this.#reader.onAnswer(read, answer, this.#sealed)
-      return true
-    }
-    return false
+  /** Cancels the requests in progress. */
+  stop(): void {
+    for (const { read } of this.#tasks) this.#ports.parts.calls.cancel(read)
+  }
+
+  #pause(): void {
+    this.#pausedUntilMs = this.#ports.parts.env.nowMs() + pauseMs
   }
 
   /** Starts again. Data that is already here is not requested again. */
   #begin(): void {
+    this.stop()
     this.#held.clear()
     this.#passes = 0
     this.#copied = 0
@@ -139,7 +130,7 @@ export class SlotArrival {
         const { slot } = this.#ports.routes.route(session)
         return { slot, session, latest: msgid, state }
       })
-      this.#then(task, () => this.#messages(task, sessions, answer.next))
+      this.#runStep(task, () => this.#messages(task, sessions, answer.next))
     })
   }
 
@@ -153,7 +144,7 @@ export class SlotArrival {
       if (ranges.length === rangesMax) break
     }
     if (ranges.length === 0) {
-      this.#level(task, sessions, next)
+      this.#importSessions(task, sessions, next)
       return
     }
     if (!this.#mayCopy()) return
@@ -164,13 +155,13 @@ export class SlotArrival {
       })
       const write = (writer: ByteWriter): void =>
         writeCommand(writer, 'importMessages', { ...this.head, messages: moved })
-      const goOn = (): void => {
+      const nextStep = (): void => {
         for (const { session, msgid } of moved) this.#held.set(session, msgid)
         this.#copied += moved.length
-        this.#then(task, () => this.#messages(task, sessions, next))
+        this.#runStep(task, () => this.#messages(task, sessions, next))
       }
       const { env } = this.#ports.parts
-      this.#import(task, write, goOn, () => this.#ports.background.end(this, env.nowMs()))
+      this.#import(task, write, nextStep, () => this.#ports.background.end(this, env.nowMs()))
     })
   }
 
@@ -191,18 +182,18 @@ export class SlotArrival {
    * All messages of a page of sessions are being logged. Before the seal the sessions stay
    * invisible.
    */
-  #level(task: Task, sessions: readonly MovedSession[], next: string): void {
-    const goOn = (): void =>
-      this.#then(task, () => {
+  #importSessions(task: Task, sessions: readonly MovedSession[], next: string): void {
+    const nextStep = (): void =>
+      this.#runStep(task, () => {
         if (next !== '') this.#sessions(task, next)
-        else if (!this.#sealed) this.#passed(task)
+        else if (!this.#sealed) this.#endPass(task)
         else if (this.lost) this.#break(task)
-        else this.#through(task)
+        else this.#endTask(task)
       })
-    if (!this.#sealed || sessions.length === 0) goOn()
+    if (!this.#sealed || sessions.length === 0) nextStep()
     else {
       const command = { ...this.head, sessions }
-      this.#import(task, writer => writeCommand(writer, 'importSessions', command), goOn)
+      this.#import(task, writer => writeCommand(writer, 'importSessions', command), nextStep)
     }
   }
 
@@ -235,7 +226,7 @@ export class SlotArrival {
       })
       writeCommand(writer, 'breakSessions', { ...this.head, era: this.#era, sessions })
     }
-    this.#change(task, 'session', write, () => this.#through(task))
+    this.#change(task, 'session', write, () => this.#endTask(task))
   }
 
   /** Changes the slot's existing rows of one kind, a page at a time. */
@@ -250,25 +241,25 @@ export class SlotArrival {
       const keys = rows.map(([key]) => key)
       const last = more ? keys.at(-1) : undefined
       const next = last === undefined ? done : () => this.#change(task, kind, write, done, last)
-      const goOn = (): void => this.#then(task, next)
-      if (keys.length === 0) goOn()
-      else this.#import(task, writer => write(writer, keys), goOn)
+      const nextStep = (): void => this.#runStep(task, next)
+      if (keys.length === 0) nextStep()
+      else this.#import(task, writer => write(writer, keys), nextStep)
     })
   }
 
   /** The slot is served while it is copied, and sealed only when all copied data is on disk. */
-  #passed(task: Task): void {
+  #endPass(task: Task): void {
     if (this.#imports > 0) return
-    const level = this.#copied <= lagMessages || this.#passes + 1 >= passesMax
-    if (level && !this.#ports.maySeal(this.head.slot)) {
+    const isCaughtUp = this.#copied <= lagMessages || this.#passes + 1 >= passesMax
+    if (isCaughtUp && !this.#ports.maySeal(this.head.slot)) {
       this.#waited = true
       return
     }
-    const seals = level && !this.#waited
+    const seals = isCaughtUp && !this.#waited
     this.#passes++
     this.#copied = 0
     this.#waited = false
-    this.#then(task, () => (seals ? this.#seal(task) : this.#sessions(task, '')))
+    this.#runStep(task, () => (seals ? this.#seal(task) : this.#sessions(task, '')))
   }
 
   #seal(task: Task): void {
@@ -278,7 +269,7 @@ export class SlotArrival {
       this.sealedAtMs ??= this.#ports.parts.env.nowMs()
       const rows: Task = { read: undefined, step: () => this.#rows(rows, '') }
       this.#tasks.push(rows)
-      this.#then(task, () => this.#sessions(task, ''))
+      this.#runStep(task, () => this.#sessions(task, ''))
       rows.step()
     })
   }
@@ -287,16 +278,16 @@ export class SlotArrival {
     this.#ask(task, 'rows', after, [], answer => {
       const { next } = answer
       const rows = this.lost ? this.#recovered(answer) : answer.rows
-      const goOn = (): void =>
-        this.#then(task, () => {
+      const nextStep = (): void =>
+        this.#runStep(task, () => {
           if (next !== '') this.#rows(task, next)
           else if (this.lost) this.#sessions(task, '')
-          else this.#through(task)
+          else this.#endTask(task)
         })
-      if (rows.length === 0) goOn()
+      if (rows.length === 0) nextStep()
       else {
         const command = { ...this.head, rows }
-        this.#import(task, writer => writeCommand(writer, 'importRows', command), goOn)
+        this.#import(task, writer => writeCommand(writer, 'importRows', command), nextStep)
       }
     })
   }
@@ -314,7 +305,7 @@ export class SlotArrival {
   /**
    * When both tasks are complete, everything is being logged, and the step `imported` can follow.
    */
-  #through(task: Task): void {
+  #endTask(task: Task): void {
     this.#tasks = this.#tasks.filter(other => other !== task)
     if (this.#tasks.length > 0) return
     const last: Task = { read: undefined, step: () => this.#imported(last) }
@@ -325,13 +316,13 @@ export class SlotArrival {
   #imported(task: Task): void {
     const step = { step: 'imported', ...this.head, epoch: 0 } as const
     const write = (writer: ByteWriter): void => writeCommand(writer, 'slotStep', step)
-    const goOn = (): void => {
+    const nextStep = (): void => {
       this.#tasks = []
     }
-    this.#import(task, write, goOn, result => logSlotStep(this.#ports.parts.env, step, result))
+    this.#import(task, write, nextStep, result => logSlotStep(this.#ports.parts.env, step, result))
   }
 
-  #then(task: Task, step: () => void): void {
+  #runStep(task: Task, step: () => void): void {
     task.step = step
     step()
   }
@@ -343,7 +334,23 @@ export class SlotArrival {
     ranges: readonly SessionRange[],
     onAnswer: (answer: Answer) => void
   ): void {
-    task.read = this.#reader.request(part, after, ranges, onAnswer)
+    const { calls } = this.#ports.parts
+    const { slot, move } = this.head
+    const request = { slot, epoch: move, part, after, ranges: [...ranges] }
+    task.read = calls.send(this.#source, 'SLOT_READ', request, { slot }, (result, call) => {
+      task.read = undefined
+      // The arrival has started again since.
+      if (!this.#tasks.includes(task)) return
+      if (typeof result === 'string') this.#pause()
+      else if (result.sealed || !this.#sealed) onAnswer(result)
+      else {
+        // A replica that led the old set before the seal may lack messages that were accepted until
+        // then.
+        calls.avoid(call)
+        this.#pause()
+      }
+    })
+    if (task.read === undefined) this.#pause()
   }
 
   /**
@@ -352,14 +359,14 @@ export class SlotArrival {
   #import(
     task: Task,
     write: (writer: ByteWriter) => void,
-    goOn: () => void,
+    nextStep: () => void,
     onResult: (result: unknown) => void = () => {}
   ): void {
-    task.step = () => this.#import(task, write, goOn, onResult)
+    task.step = () => this.#import(task, write, nextStep, onResult)
     if (this.#imports >= importsMax) return
     const writer = this.#ports.proposals.open()
     if (writer === undefined) {
-      this.#reader.pause()
+      this.#pause()
       return
     }
     write(writer)
@@ -370,11 +377,11 @@ export class SlotArrival {
       const done = !isCommandError(result) && (result as { done: boolean }).done
       if (!done) {
         // The move or the leadership is over, and with it this arrival; or the log had no room.
-        this.#reader.pause()
+        this.#pause()
         this.#begin()
       }
       this.#ports.turn()
     })
-    goOn()
+    nextStep()
   }
 }

@@ -70,7 +70,8 @@ export class SlotMover {
     this.source = new SlotSource(ports)
     this.#outboxes = new OutboxScanner(ports.parts)
     this.#puller = puller
-    this.#reports = new ArbiterReports(ports.parts.env, arbiters, ports.nextSequence)
+    const { env, calls } = ports.parts
+    this.#reports = new ArbiterReports(env, arbiters, () => calls.nextSequence())
     this.#emptySet = this.#newDetector()
   }
 
@@ -117,20 +118,9 @@ export class SlotMover {
     this.#emptySet.tick(view)
   }
 
-  /** True when the packet answers a request of this mover. */
-  onAnswer(
-    from: EndpointId,
-    answer: Packet<'SLOT_READ_OK'> | Packet<'MOVE_REPORT_OK'> | Packet<'ERROR'>
-  ): boolean {
-    if (answer.kind !== 'SLOT_READ_OK') {
-      const again = this.#reports.onAnswer(answer)
-      if (again === true) this.#due = true
-      if (again !== undefined || answer.kind === 'MOVE_REPORT_OK') return again !== undefined
-    }
-    for (const arrival of this.#arrivals.values()) {
-      if (arrival.onAnswer(from, answer)) return true
-    }
-    return false
+  /** An answer of the arbiters. */
+  onAnswer(answer: Packet<'MOVE_REPORT_OK'> | Packet<'ERROR'>): void {
+    if (this.#reports.onAnswer(answer) === true) this.#due = true
   }
 
   #newDetector(): EmptySetDetector {
@@ -207,6 +197,7 @@ export class SlotMover {
     const lost = view.set(setId)?.state === 'lost'
     const known = this.#arrivals.get(slot)
     if (known?.head.move === move && known.lost === lost) return
+    known?.stop()
     this.#arrivals.set(slot, new SlotArrival({ slot, move }, { setId, lost }, this.#ports))
   }
 
@@ -215,10 +206,11 @@ export class SlotMover {
     const { machine, rows } = this.#ports.parts
     const state = (slot: number): string =>
       unsettled.has(slot) ? machine.ownership.state(rows, slot) : ''
-    for (const [slot, { sealedAtMs }] of this.#arrivals) {
+    for (const [slot, arrival] of this.#arrivals) {
       if (state(slot) === 'importing') continue
       this.#arrivals.delete(slot)
-      if (sealedAtMs !== undefined) this.#waitingSinceMs.set(slot, sealedAtMs)
+      arrival.stop()
+      if (arrival.sealedAtMs !== undefined) this.#waitingSinceMs.set(slot, arrival.sealedAtMs)
     }
     for (const [slot, sinceMs] of this.#waitingSinceMs) {
       if (state(slot) === 'imported') continue

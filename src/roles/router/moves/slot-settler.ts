@@ -23,7 +23,7 @@ export class SlotSettler implements RenewalCaller {
   #after: string
   #open = 0
   /** Sessions whose state is still to be sent to the other member's set. */
-  #untold: string[] = []
+  #statesToSend: string[] = []
   #ended = false
   #stopped = false
   #busy = false
@@ -40,7 +40,7 @@ export class SlotSettler implements RenewalCaller {
 
   tick(): void {
     if (this.#busy || this.#open > 0 || this.#ports.parts.env.nowMs() < this.#restUntilMs) return
-    if (this.#untold.length > 0) this.#tell()
+    if (this.#statesToSend.length > 0) this.#sendStates()
     else if (this.#ended) this.#settle()
     else this.#read()
   }
@@ -65,7 +65,7 @@ export class SlotSettler implements RenewalCaller {
       for (const [, value] of rows) {
         for (const session of sessionsOfPage(value)) this.#renew(session)
       }
-      this.#tell()
+      this.#sendStates()
       this.#after = rows.at(-1)?.[0] ?? this.#after
       this.#ended = !more
     })
@@ -74,21 +74,21 @@ export class SlotSettler implements RenewalCaller {
   #renew(session: string): void {
     const { slot } = this.#ports.routes.route(session)
     this.#open++
-    this.#untold.push(session)
+    this.#statesToSend.push(session)
     this.#puller.renew(slot, session, this)
   }
 
   /** The other set answers if it knows a newer state. */
-  #tell(): void {
+  #sendStates(): void {
     const { proposals, routes } = this.#ports
-    const untold = this.#untold
-    this.#untold = []
-    for (const session of untold) {
+    const sessions = this.#statesToSend
+    this.#statesToSend = []
+    for (const session of sessions) {
       const { slot, localMembers, targetSets } = routes.route(session)
       if (targetSets.length === 0) continue
       const writer = proposals.open()
       if (writer === undefined) {
-        this.#untold.push(session)
+        this.#statesToSend.push(session)
         continue
       }
       writeCommand(writer, 'redirect', { slot, session, msgid: 0, localMembers, targetSets })
@@ -96,7 +96,7 @@ export class SlotSettler implements RenewalCaller {
       proposals.own(result => {
         this.#open--
         const done = !isCommandError(result) && (result as { done: boolean }).done
-        if (!done) this.#untold.push(session)
+        if (!done) this.#statesToSend.push(session)
       })
     }
   }

@@ -1,7 +1,4 @@
-import { type ErrorCode, errorCodeOf } from '../../../../base/error-codes/error-codes.ts'
-import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
-import { type Packet, packet } from '../../../../protocol/packets/packet.ts'
 import type { RouterLimits } from '../../limits.ts'
 import { commandError, isCommandError } from '../../state/commands/command.ts'
 import { type CommandOf, writeCommand } from '../../state/commands.ts'
@@ -10,22 +7,12 @@ import { decodeMessage } from '../../state/sessions/timelines.ts'
 import { isBehind, type RouterParts } from '../admission.ts'
 import type { Proposals } from '../proposals.ts'
 import type { SessionRoutes } from '../session-routes.ts'
+import type { CallResult, SetCall } from '../set-calls.ts'
 import { OutgoingChannel } from './outgoing-channel.ts'
 
-/** A batch without an answer after this time is sent again, to another replica. */
-const answerMs = 1_000
 /** The outbox is trimmed after this many acknowledged items, or after this time. */
 const trimItems = 4_096
 const trimMs = 1_000
-
-/** Errors of a replica that is the leader nevertheless. */
-const leadsStill = new Set<ErrorCode>([
-  'OVERLOADED',
-  'DISK_NEARLY_FULL',
-  'ROUTER_BEHIND',
-  'STALE_SLOT',
-  'PROPOSAL_DROPPED'
-])
 
 type Batch = Pick<PayloadOf<'CHANNEL'>, 'firstPosition' | 'items'>
 
@@ -41,28 +28,22 @@ export class ChannelSender {
   readonly #routes: SessionRoutes
   readonly #limits: RouterLimits
   readonly #proposals: Proposals
-  readonly #nextSequence: () => number
   readonly #targets = new Map<string, TargetSet>()
-  /** Sequence of a batch in flight → target set of its channel. */
-  readonly #flights = new Map<number, string>()
 
   constructor(
     parts: RouterParts,
     routes: SessionRoutes,
     limits: RouterLimits,
-    proposals: Proposals,
-    nextSequence: () => number
+    proposals: Proposals
   ) {
     this.#parts = parts
     this.#routes = routes
     this.#limits = limits
     this.#proposals = proposals
-    this.#nextSequence = nextSequence
   }
 
   onLeadership(leading: boolean): void {
     this.#targets.clear()
-    this.#flights.clear()
     if (!leading) return
     const { machine, rows } = this.#parts
     for (const targetSet of machine.channels.targetSets(rows)) this.#target(targetSet)
@@ -72,28 +53,6 @@ export class ChannelSender {
     this.#target(targetSet).channel.queued(position, session, message)
   }
 
-  /** True when `answer` belongs to a batch of this sender. */
-  onAnswer(from: EndpointId, answer: Packet<'CHANNEL_OK'> | Packet<'ERROR'>): boolean {
-    const targetSet = this.#flights.get(answer.sequence)
-    if (targetSet === undefined) return false
-    if (!from.startsWith(`router/${targetSet}/`)) return true
-    this.#flights.delete(answer.sequence)
-    const target = this.#targets.get(targetSet)
-    if (target === undefined) return true
-    if (answer.kind === 'CHANNEL_OK') this.#onAcked(target, from, answer)
-    else this.#onError(target, from, answer.payload)
-    return true
-  }
-
-  /**
-   * The process behind `peer` is unreachable: batches sent to it need not wait for their timeout.
-   */
-  onPeerDown(peer: EndpointId): void {
-    for (const { channel } of this.#targets.values()) {
-      if (channel.flights.some(({ to }) => to === peer)) this.#fail(channel, peer)
-    }
-  }
-
   flush(leading: boolean): void {
     if (!leading || isBehind(this.#parts)) return
     for (const { channel } of this.#targets.values()) this.#pump(channel)
@@ -101,13 +60,7 @@ export class ChannelSender {
 
   tick(): void {
     const nowMs = this.#parts.env.nowMs()
-    for (const target of this.#targets.values()) {
-      const oldest = target.channel.flights[0]
-      if (oldest !== undefined && nowMs - oldest.sentAtMs > answerMs) {
-        this.#fail(target.channel, oldest.to)
-      }
-      this.#trim(target, nowMs)
-    }
+    for (const target of this.#targets.values()) this.#trim(target, nowMs)
   }
 
   /** Unacknowledged items per target set. */
@@ -131,7 +84,7 @@ export class ChannelSender {
   }
 
   #pump(channel: OutgoingChannel): void {
-    const { env, hints, setId: sourceSet } = this.#parts
+    const { env, calls, setId: sourceSet } = this.#parts
     const { targetSet } = channel
     const routeEpoch = env.table().epoch
     for (;;) {
@@ -142,18 +95,15 @@ export class ChannelSender {
         this.#settle(channel, batch, nowMs)
         continue
       }
-      const sequence = this.#nextSequence()
-      const header = { bootId: env.bootId, sequence, deadlineMs: answerMs }
-      const to = hints.endpoint(env.table(), targetSet)
-      const sent =
-        to !== undefined &&
-        env.send(to, packet('CHANNEL', { sourceSet, targetSet, routeEpoch, ...batch }, header))
-      if (!sent) {
-        this.#fail(channel, to)
+      const payload = { sourceSet, targetSet, routeEpoch, ...batch }
+      const call = calls.send(targetSet, 'CHANNEL', payload, {}, (result, call) =>
+        this.#answered(channel, call, result)
+      )
+      if (call === undefined) {
+        channel.failed(nowMs)
         return
       }
-      channel.launched(sequence, to, batch.items.length, nowMs)
-      this.#flights.set(sequence, targetSet)
+      channel.launched(call, batch.items.length)
     }
   }
 
@@ -168,12 +118,8 @@ export class ChannelSender {
    * them.
    */
   #settle(channel: OutgoingChannel, { firstPosition, items }: Batch, nowMs: number): void {
-    if (channel.flights.length > 0) {
-      channel.rewind(nowMs)
-      this.#dropStale(channel)
-      return
-    }
-    channel.answered(0, firstPosition + items.length - 1, nowMs)
+    if (channel.flights.length > 0) channel.rewind(nowMs)
+    else channel.answered(undefined, firstPosition + items.length - 1, nowMs)
   }
 
   /**
@@ -218,55 +164,35 @@ export class ChannelSender {
     return redirections.length > 0
   }
 
-  #onAcked(target: TargetSet, from: EndpointId, answer: Packet<'CHANNEL_OK'>): void {
-    const { env, machine, rows, hints } = this.#parts
-    const { channel } = target
-    const { position } = answer.payload
-    const replicaId = Number(from.slice(from.lastIndexOf('/') + 1))
-    hints.note(env.table(), { setId: channel.targetSet, replicaId, term: answer.term })
-    if (position > machine.channels.outbox(rows, channel.targetSet).last) {
-      env.log.error('channel_acknowledged_beyond_its_end', {
-        targetSet: channel.targetSet,
-        position
-      })
-      this.#fail(channel, from)
-      return
+  #answered(channel: OutgoingChannel, call: SetCall, result: CallResult<'CHANNEL'>): void {
+    const nowMs = this.#parts.env.nowMs()
+    if (result === 'redirected') channel.rewind(nowMs)
+    else if (result === 'failed') channel.failed(nowMs)
+    else if (this.#isInOutbox(channel, result.position)) {
+      channel.answered(call, result.position, nowMs)
+    } else {
+      this.#parts.calls.avoid(call)
+      channel.failed(nowMs)
+      this.#reportPosition(channel, result.position)
     }
-    channel.answered(answer.sequence, position, env.nowMs())
-    this.#dropStale(channel)
   }
 
-  #onError(target: TargetSet, from: EndpointId, error: PayloadOf<'ERROR'>): void {
-    const { env, hints } = this.#parts
-    const { channel } = target
-    const code: ErrorCode = errorCodeOf(error.code)
-    const { hint } = error
-    if (code === 'NOT_LEADER' && hint !== undefined && hint.setId === channel.targetSet) {
-      const before = hints.endpoint(env.table(), channel.targetSet)
-      hints.note(env.table(), hint)
-      if (hints.endpoint(env.table(), channel.targetSet) !== before) {
-        channel.rewind(env.nowMs())
-        this.#dropStale(channel)
-        return
-      }
-    }
-    env.log.debug('channel_refused', { targetSet: channel.targetSet, from, code })
-    this.#fail(channel, leadsStill.has(code) ? undefined : from)
+  #isInOutbox({ targetSet }: OutgoingChannel, position: number): boolean {
+    const { machine, rows } = this.#parts
+    return position <= machine.channels.outbox(rows, targetSet).last
   }
 
-  /** @param to the replica that failed, if another one should be tried. */
-  #fail(channel: OutgoingChannel, to: EndpointId | undefined): void {
-    if (to !== undefined) this.#parts.hints.failed(this.#parts.env.table(), to)
-    channel.failed(this.#parts.env.nowMs())
-    this.#dropStale(channel)
-  }
-
-  /** Drops batches that the channel no longer counts as in flight. */
-  #dropStale(channel: OutgoingChannel): void {
-    for (const [sequence, targetSet] of this.#flights) {
-      if (targetSet !== channel.targetSet) continue
-      if (!channel.flights.some(one => one.sequence === sequence)) this.#flights.delete(sequence)
-    }
+  /**
+   * The target has items that this replica does not have. That is normal if a newer leader has sent
+   * them, so it is an error only if a majority confirms this one.
+   */
+  #reportPosition(channel: OutgoingChannel, position: number): void {
+    const { env, replica } = this.#parts
+    replica.read(confirmed => {
+      if (!confirmed || this.#isInOutbox(channel, position)) return
+      const { targetSet } = channel
+      env.log.error('channel_acknowledged_beyond_its_end', { targetSet, position })
+    })
   }
 
   #trim(target: TargetSet, nowMs: number): void {

@@ -4,7 +4,7 @@ import { message } from '../../../../../test/support/router-entries.ts'
 import { routerTable } from '../../../../../test/support/router-table.ts'
 import { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
 import type { EndpointId } from '../../../../protocol/endpoint.ts'
-import { type Packet, packet } from '../../../../protocol/packets/packet.ts'
+import { answer, type Packet } from '../../../../protocol/packets/packet.ts'
 import { p2pSession } from '../../../../protocol/session.ts'
 import type { ArrivalPorts } from '../../moves/slot-arrival.ts'
 import { SlotMover } from '../../moves/slot-mover.ts'
@@ -15,6 +15,7 @@ import type { RouterParts } from '../admission.ts'
 import { LeaderHints } from '../leader-hints.ts'
 import type { Proposals } from '../proposals.ts'
 import type { SessionRoutes } from '../session-routes.ts'
+import { SetCalls } from '../set-calls.ts'
 import { GapPuller } from './gap-puller.ts'
 
 /** Slot 1 has its home in `s1`, which pulls; slot n in set `sn`. */
@@ -43,7 +44,6 @@ class Stage {
   readonly routes: SessionRoutes
   readonly proposals: Proposals
   readonly puller: GapPuller
-  #sequence = 0
 
   constructor() {
     this.env.view = () => table
@@ -66,18 +66,20 @@ class Stage {
         targetSets: []
       })
     } as unknown as SessionRoutes
+    const hints = new LeaderHints()
     this.parts = {
       env: this.env,
       setId: 's1',
       rows: {},
-      hints: new LeaderHints(),
+      hints,
+      calls: new SetCalls(this.env, hints),
       replica: { leading: () => true },
       machine: {
         gaps: { all: () => this.gaps },
         sessions: { get: () => ({ latest: 1 }) }
       }
     } as unknown as RouterParts
-    this.puller = new GapPuller(this.parts, this.routes, this.proposals, () => ++this.#sequence)
+    this.puller = new GapPuller(this.parts, this.routes, this.proposals)
   }
 
   gap(slot: number, name: string): string {
@@ -95,6 +97,7 @@ class Stage {
   /** The requests of the next tick. */
   tick(passMs = 20): { to: EndpointId; packet: Packet<'HISTORY_READ'> }[] {
     this.env.now += passMs
+    this.parts.calls.tick()
     this.puller.tick()
     return this.env.take() as { to: EndpointId; packet: Packet<'HISTORY_READ'> }[]
   }
@@ -103,8 +106,7 @@ class Stage {
     const { session } = asked.packet.payload
     const messages = msgids.map(msgid => message(msgid, 'a'))
     const page = { session, first: 1, latest: 9, messages, stale: false }
-    const { sequence } = asked.packet
-    this.puller.onAnswer(asked.to, packet('HISTORY_READ_OK', page, { sequence }))
+    this.parts.calls.onAnswer(asked.to, answer(asked.packet, 'HISTORY_READ_OK', page))
   }
 }
 
@@ -203,7 +205,7 @@ describe('copies to bring up to date with their home set', () => {
         found({ rows: [['0001/user-page/0/a', Buffer.from([1, ...page.copy()])]], more: false })
     })
     const { parts, routes, proposals } = stage
-    const ports = { parts, routes, proposals, nextSequence: () => 1 }
+    const ports = { parts, routes, proposals }
     const mover = new SlotMover(ports as unknown as ArrivalPorts & never, stage.puller, () => [])
     mover.tick()
     state = 'imported'

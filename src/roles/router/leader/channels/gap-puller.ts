@@ -1,12 +1,11 @@
-import { errorCodeOf } from '../../../../base/error-codes/error-codes.ts'
-import type { EndpointId } from '../../../../protocol/endpoint.ts'
-import { type Packet, packet } from '../../../../protocol/packets/packet.ts'
+import type { HistoryPage } from '../../../../protocol/packets/layouts.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { Gap } from '../../state/sessions/gaps.ts'
 import { encodeMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 import type { Proposals } from '../proposals.ts'
 import type { SessionRoutes } from '../session-routes.ts'
+import type { SetCall } from '../set-calls.ts'
 
 type Copy = Pick<Gap, 'slot' | 'session'>
 
@@ -24,17 +23,15 @@ interface Renewal extends Copy {
 interface Pull {
   readonly session: string
   readonly homeSet: string
-  readonly to: EndpointId | undefined
-  readonly sequence: number
-  /** Timeout of the pull or, after a failure, time of the retry. */
-  untilMs: number
+  call: SetCall | undefined
+  /** After a failure: time of the retry. */
+  retryAtMs: number
   state: 'requested' | 'filling' | 'resting'
 }
 
 const pullsMax = 32
 /** Limit per home set, so that a set that does not answer leaves room for the others. */
 const pullsPerHomeMax = 16
-const answerMs = 1_000
 const restMs = 200
 const pullMessages = 500
 
@@ -46,23 +43,16 @@ export class GapPuller {
   readonly #parts: RouterParts
   readonly #routes: SessionRoutes
   readonly #proposals: Proposals
-  readonly #nextSequence: () => number
   readonly #pulls = new Map<string, Pull>()
   /** Copies to bring up to date, whether they have a gap or not. */
   readonly #renewals = new Map<string, Renewal>()
   /** Sessions to pull, in turn: after a request the session moves to the end. */
   readonly #queue = new Set<string>()
 
-  constructor(
-    parts: RouterParts,
-    routes: SessionRoutes,
-    proposals: Proposals,
-    nextSequence: () => number
-  ) {
+  constructor(parts: RouterParts, routes: SessionRoutes, proposals: Proposals) {
     this.#parts = parts
     this.#routes = routes
     this.#proposals = proposals
-    this.#nextSequence = nextSequence
   }
 
   onLeadership(): void {
@@ -77,7 +67,10 @@ export class GapPuller {
     this.#renewals.set(session, { slot, session, callers })
     this.#queue.add(session)
     // The home set may answer an earlier request by an older table.
-    if (this.#pulls.get(session)?.state === 'requested') this.#pulls.delete(session)
+    const pull = this.#pulls.get(session)
+    if (pull?.state !== 'requested') return
+    this.#parts.calls.cancel(pull.call)
+    this.#pulls.delete(session)
   }
 
   /** Cancels all requests of `caller`. */
@@ -101,25 +94,9 @@ export class GapPuller {
       const copy = this.#wanted(session)
       if (copy === undefined) this.#queue.delete(session)
       else if (this.#pulls.has(session)) continue
-      else if (this.#level(copy)) this.#renewed(session)
-      else this.#begin(copy, places, nowMs)
+      else if (this.#needsNoPull(copy)) this.#renewed(session)
+      else this.#begin(copy, places)
     }
-  }
-
-  /** True when `answer` belongs to a pull. */
-  onAnswer(from: EndpointId, answer: Packet<'HISTORY_READ_OK'> | Packet<'ERROR'>): boolean {
-    const pull = this.#find(answer.sequence)
-    if (pull === undefined || !from.startsWith(`router/${pull.homeSet}/`)) return false
-    const { env, hints } = this.#parts
-    if (answer.kind === 'HISTORY_READ_OK') {
-      this.#fill(pull, answer)
-      return true
-    }
-    const { code, hint } = answer.payload
-    if (errorCodeOf(code) === 'NOT_LEADER' && hint !== undefined) hints.note(env.table(), hint)
-    else this.#failed(pull)
-    this.#rest(pull)
-    return true
   }
 
   #gaps(): ReadonlyMap<string, Gap> {
@@ -134,7 +111,7 @@ export class GapPuller {
    * Whether there is nothing to request: this set is the session's home, or no member in this set
    * needs the copy. A gap is recorded in the log, and is closed there.
    */
-  #level({ slot, session }: Copy): boolean {
+  #needsNoPull({ slot, session }: Copy): boolean {
     const { env, setId } = this.#parts
     const owner = env.table().owner(slot)
     if (owner === undefined) return false
@@ -144,9 +121,7 @@ export class GapPuller {
 
   #expire(nowMs: number): void {
     for (const pull of this.#pulls.values()) {
-      if (pull.untilMs > nowMs || pull.state === 'filling') continue
-      if (pull.state === 'requested') this.#failed(pull)
-      this.#pulls.delete(pull.session)
+      if (pull.state === 'resting' && pull.retryAtMs <= nowMs) this.#pulls.delete(pull.session)
     }
   }
 
@@ -163,7 +138,7 @@ export class GapPuller {
    * Sends a request to the session's home set, if the limits allow it. An immediate failure also
    * counts against the limits of this tick.
    */
-  #begin(copy: Copy, places: Places, nowMs: number): void {
+  #begin(copy: Copy, places: Places): void {
     const { env } = this.#parts
     const { session, slot } = copy
     const owner = env.table().owner(slot)
@@ -171,36 +146,28 @@ export class GapPuller {
     takePlace(places, owner.setId)
     this.#queue.delete(session)
     this.#queue.add(session)
-    this.#ask(copy, owner.setId, owner.slotEpoch, nowMs)
+    this.#ask(copy, owner.setId, owner.slotEpoch)
   }
 
-  #ask({ slot, session }: Copy, homeSet: string, slotEpoch: number, nowMs: number): void {
-    const { env, machine, rows, hints } = this.#parts
-    const sequence = this.#nextSequence()
-    const to = hints.endpoint(env.table(), homeSet)
-    const untilMs = nowMs + answerMs
-    const pull: Pull = { session, homeSet, to, sequence, untilMs, state: 'requested' }
+  #ask({ slot, session }: Copy, homeSet: string, slotEpoch: number): void {
+    const { machine, rows, calls } = this.#parts
+    const pull: Pull = { session, homeSet, call: undefined, retryAtMs: 0, state: 'requested' }
     this.#pulls.set(session, pull)
     const uid = this.#routes.route(session).members[0] ?? ''
     const from = machine.sessions.get(rows, slot, session).latest + 1
-    const header = { bootId: env.bootId, sequence, slot, slotEpoch }
-    const request = packet(
-      'HISTORY_READ',
-      { uid, session, from, limit: pullMessages, copy: false },
-      { ...header, deadlineMs: answerMs }
-    )
-    if (to === undefined || !env.send(to, request)) {
-      this.#failed(pull)
-      this.#rest(pull)
-    }
+    const range = { uid, session, from, limit: pullMessages, copy: false }
+    pull.call = calls.send(homeSet, 'HISTORY_READ', range, { slot, slotEpoch }, result => {
+      if (typeof result === 'string') this.#rest(pull)
+      else this.#fill(pull, result)
+    })
+    if (pull.call === undefined) this.#rest(pull)
   }
 
-  #fill(pull: Pull, answer: Packet<'HISTORY_READ_OK'>): void {
-    const { session, messages } = answer.payload
+  #fill(pull: Pull, { session, messages }: HistoryPage): void {
     const wanted = this.#wanted(pull.session)
-    const level = messages.length === 0 || (wanted !== undefined && this.#level(wanted))
-    if (level) this.#renewed(pull.session)
-    if (session !== pull.session || wanted === undefined || level) {
+    const isCurrent = messages.length === 0 || (wanted !== undefined && this.#needsNoPull(wanted))
+    if (isCurrent) this.#renewed(pull.session)
+    if (session !== pull.session || wanted === undefined || isCurrent) {
       this.#rest(pull)
       return
     }
@@ -220,10 +187,6 @@ export class GapPuller {
     })
   }
 
-  #failed({ to }: Pull): void {
-    if (to !== undefined) this.#parts.hints.failed(this.#parts.env.table(), to)
-  }
-
   #renewed(session: string): void {
     const renewal = this.#renewals.get(session)
     this.#renewals.delete(session)
@@ -232,14 +195,7 @@ export class GapPuller {
 
   #rest(pull: Pull): void {
     pull.state = 'resting'
-    pull.untilMs = this.#parts.env.nowMs() + restMs
-  }
-
-  #find(sequence: number): Pull | undefined {
-    for (const pull of this.#pulls.values()) {
-      if (pull.sequence === sequence && pull.state === 'requested') return pull
-    }
-    return undefined
+    pull.retryAtMs = this.#parts.env.nowMs() + restMs
   }
 }
 

@@ -1,19 +1,18 @@
 import { assert } from '../../../../base/errors.ts'
-import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { RouterLimits } from '../../limits.ts'
 import type { OutboxItem } from '../../state/channels.ts'
 import { stateMessage } from '../../state/sessions/session-state.ts'
 import { getMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
+import type { SetCall } from '../set-calls.ts'
 
 type ChannelItem = PayloadOf<'CHANNEL'>['items'][number]
 
-export interface Flight {
-  readonly sequence: number
-  readonly to: EndpointId
+interface Flight {
+  readonly call: SetCall
+  /** Position of its last item. */
   readonly last: number
-  readonly sentAtMs: number
 }
 
 /**
@@ -80,19 +79,19 @@ export class OutgoingChannel {
     return { firstPosition, items: this.#collect(firstPosition, count) }
   }
 
-  launched(sequence: number, to: EndpointId, items: number, nowMs: number): void {
+  launched(call: SetCall, items: number): void {
     this.sent += items
     const used = this.sent + 1 - this.#freshFirst
     if (this.#fresh.length > 0 && used > 0) {
       this.#fresh.splice(0, used)
       this.#freshFirst += used
     }
-    this.flights.push({ sequence, to, last: this.sent, sentAtMs: nowMs })
+    this.flights.push({ call, last: this.sent })
   }
 
-  /** The target has applied everything up to `position`; this answers the flight `sequence`. */
-  answered(sequence: number, position: number, nowMs: number): void {
-    const flight = this.flights.find(one => one.sequence === sequence)
+  /** The target has applied everything up to `position`; this answers `call`. */
+  answered(call: SetCall | undefined, position: number, nowMs: number): void {
+    const flight = this.flights.find(one => one.call === call)
     const progress = position > this.acked
     this.acked = Math.max(this.acked, position)
     for (const known of this.redirected) if (known <= position) this.redirected.delete(known)
@@ -103,7 +102,9 @@ export class OutgoingChannel {
       return
     }
     if (flight !== undefined) this.#probing = false
-    this.flights = this.flights.filter(one => one.last > position && one.sequence !== sequence)
+    while (this.flights.length > 0 && this.flights[0]!.last <= position) {
+      this.#parts.calls.cancel(this.flights.shift()!.call)
+    }
     this.sent = Math.max(this.sent, this.acked)
   }
 
@@ -115,6 +116,7 @@ export class OutgoingChannel {
 
   /** Clears the flights and continues after the acknowledged position, not before `retryAtMs`. */
   rewind(retryAtMs: number): void {
+    for (const { call } of this.flights) this.#parts.calls.cancel(call)
     this.flights = []
     this.sent = this.acked
     this.#retryAtMs = retryAtMs

@@ -7,30 +7,23 @@ import { decodeMessage, getMessage } from '../../state/sessions/timelines.ts'
 import { instanceId } from '../../state/users/transfers.ts'
 import type { RouterParts } from '../admission.ts'
 import type { SessionRoutes } from '../session-routes.ts'
+import { UnsentChanges } from './unsent-changes.ts'
 
 /** Limits of one DELIVER, approximately. */
 const deliverBytes = 256 * 1024
 const deliverItems = 1_000
-/**
- * Followers remember this many of the newest messages: one of them may lead before the old leader
- * has delivered them.
- */
-const recentMax = 1_024
-const recentMs = 2_000
-/** This many of them are read per turn: a new leader has more urgent work. */
-const againPerTurn = 32
 
-interface Arrivals {
-  readonly slot: number
-  readonly session: string
-  readonly messages: Buffer[]
-}
-
-interface Recent {
+/** A message in a timeline. */
+interface MessageRef {
   readonly slot: number
   readonly session: string
   readonly msgid: number
-  readonly atMs: number
+}
+
+/** The messages of one session in this turn. `msgid`: of the last one. */
+interface Arrivals extends MessageRef {
+  msgid: number
+  readonly messages: Buffer[]
 }
 
 interface Outgoing {
@@ -48,56 +41,28 @@ export class Delivery {
   readonly #parts: RouterParts
   readonly #routes: SessionRoutes
   #arrivals = new Map<string, Arrivals>()
-  #recent: Recent[] = []
-  #recentNext = 0
-  /** Recent messages that this leader has not delivered yet. */
-  #again: Recent[] = []
+  readonly #unsent: UnsentChanges<MessageRef>
 
   constructor(parts: RouterParts, routes: SessionRoutes) {
     this.#parts = parts
     this.#routes = routes
+    this.#unsent = new UnsentChanges(parts)
   }
 
   /** A message was added to a timeline. @param leads whether this replica delivers it. */
   appended(row: SessionRow, msgid: number, message: Buffer, leads: boolean): void {
-    if (leads) this.#arrived(row.slot, row.session, message)
-    else this.#keep({ slot: row.slot, session: row.session, msgid, atMs: this.#parts.env.nowMs() })
+    const { slot, session } = row
+    if (leads) this.#add({ slot, session, msgid }, message)
+    else this.#unsent.keep({ slot, session, msgid })
   }
 
-  /** Delivers the messages (again) that the previous leader may not have delivered. */
   onLeadership(leading: boolean): void {
-    const left = this.#again
-    this.#again = []
-    // This replica may lead again before any other has led.
-    for (const one of left) this.#keep(one)
-    if (!leading) return
-    const sinceMs = this.#parts.env.nowMs() - recentMs
-    const oldestFirst = [
-      ...this.#recent.slice(this.#recentNext),
-      ...this.#recent.slice(0, this.#recentNext)
-    ]
-    this.#again = oldestFirst.filter(({ atMs }) => atMs >= sinceMs)
-    this.#recent = []
-    this.#recentNext = 0
-  }
-
-  /** They are sent before the messages that have arrived since. */
-  #handOutAgain(): void {
-    const { env, rows } = this.#parts
-    const younger = this.#arrivals
-    this.#arrivals = new Map()
-    for (const { slot, session, msgid } of this.#again.splice(0, againPerTurn)) {
-      const message = getMessage(rows, slot, session, msgid)
-      if (message !== undefined) this.#arrived(slot, session, message)
-    }
-    for (const { slot, session, messages } of younger.values()) {
-      for (const message of messages) this.#arrived(slot, session, message)
-    }
-    if (this.#again.length > 0) env.flushIn(0)
+    this.#unsent.onLeadership(leading)
   }
 
   flush(): void {
-    if (this.#again.length > 0) this.#handOutAgain()
+    const due = this.#unsent.takeDue()
+    if (due.length > 0) this.#prepend(due)
     if (this.#arrivals.size === 0) return
     const arrivals = this.#arrivals
     this.#arrivals = new Map()
@@ -106,36 +71,48 @@ export class Delivery {
     for (const one of outgoing.values()) this.#send(one)
   }
 
-  #arrived(slot: number, session: string, message: Buffer): void {
+  /** Older messages are sent before those of this turn. */
+  #prepend(older: readonly MessageRef[]): void {
+    const newer = this.#arrivals
+    this.#arrivals = new Map()
+    for (const ref of older) {
+      const message = getMessage(this.#parts.rows, ref.slot, ref.session, ref.msgid)
+      if (message !== undefined) this.#add(ref, message)
+    }
+    for (const arrivals of newer.values()) {
+      for (const message of arrivals.messages) this.#add(arrivals, message)
+    }
+  }
+
+  #add({ slot, session, msgid }: MessageRef, message: Buffer): void {
     const known = this.#arrivals.get(session)
-    if (known === undefined) this.#arrivals.set(session, { slot, session, messages: [message] })
-    else known.messages.push(message)
+    if (known === undefined) {
+      this.#arrivals.set(session, { slot, session, msgid, messages: [message] })
+      return
+    }
+    known.msgid = msgid
+    known.messages.push(message)
   }
 
-  #keep(one: Recent): void {
-    if (this.#recent.length < recentMax) this.#recent.push(one)
-    else this.#recent[this.#recentNext] = one
-    this.#recentNext = (this.#recentNext + 1) % recentMax
-  }
-
-  #route({ slot, session, messages }: Arrivals, outgoing: Map<string, Outgoing>): void {
+  #route({ slot, session, msgid, messages }: Arrivals, outgoing: Map<string, Outgoing>): void {
     const { machine, rows } = this.#parts
     const row = machine.sessions.get(rows, slot, session)
     const { members, memberSlots } = this.#routes.route(session)
+    const ref = { slot, session, msgid }
     let pages: { page: Page; bytes: number }[] | undefined
     for (let i = 0; i < members.length; i++) {
       if ((row.localMembers & (1 << i)) === 0) continue
       if (i > 0 && members.indexOf(members[i]!) < i) continue
-      for (const route of machine.presence.routes(rows, memberSlots[i]!, members[i]!)) {
+      for (const route of this.#unsent.routes(memberSlots[i]!, members[i]!, ref)) {
         pages ??= pagesOf(row, messages)
         for (const { page, bytes } of pages) {
-          this.#add(outgoing, route.transferId, route.transferBootId, route.connId, page, bytes)
+          this.#addPage(outgoing, route.transferId, route.transferBootId, route.connId, page, bytes)
         }
       }
     }
   }
 
-  #add(
+  #addPage(
     outgoing: Map<string, Outgoing>,
     transferId: string,
     transferBootId: number,

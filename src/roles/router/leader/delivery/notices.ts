@@ -10,6 +10,7 @@ import type { SessionRow } from '../../state/sessions/sessions.ts'
 import { instanceId } from '../../state/users/transfers.ts'
 import type { RouterParts } from '../admission.ts'
 import type { SessionRoutes } from '../session-routes.ts'
+import { UnsentChanges } from './unsent-changes.ts'
 
 type Item = PayloadOf<'NOTIFY'>['items'][number]
 
@@ -20,18 +21,14 @@ interface Outgoing {
   readonly items: Map<string, Item>
 }
 
-interface Changed {
+/** The read state of a session has changed. */
+interface Change {
   readonly slot: number
+  readonly session: string
   /** Bit i = member i sees the change. */
-  members: number
-  atMs: number
+  readonly members: number
 }
 
-/**
- * Followers remember this many changes: one of them may lead before the old leader has sent them.
- */
-const recentMax = 1_024
-const recentMs = 2_000
 /** Further signals of a turn are dropped. */
 const signalsMax = 1_000
 
@@ -43,10 +40,9 @@ export class Notices {
   readonly #parts: RouterParts
   readonly #routes: SessionRoutes
   readonly #deliveredTo: (viewer: string, session: string) => number
-  /**
-   * Sessions with a changed read state: to be sent by a leader, remembered by a follower.
-   */
-  #changed = new Map<string, Changed>()
+  /** The changes of this turn, by session. */
+  readonly #changes = new Map<string, Change>()
+  readonly #unsent: UnsentChanges<Change>
   #outgoing = new Map<string, Outgoing>()
   #signals = 0
 
@@ -59,27 +55,16 @@ export class Notices {
     this.#parts = parts
     this.#routes = routes
     this.#deliveredTo = deliveredTo
+    this.#unsent = new UnsentChanges(parts)
   }
 
   changed({ slot, session }: SessionRow, members: number, leads: boolean): void {
-    const atMs = this.#parts.env.nowMs()
-    const known = this.#changed.get(session)
-    // Oldest first.
-    this.#changed.delete(session)
-    this.#changed.set(session, { slot, members: members | (known?.members ?? 0), atMs })
-    if (leads) return
-    for (const oldest of this.#changed.keys()) {
-      if (this.#changed.size <= recentMax) return
-      this.#changed.delete(oldest)
-    }
+    if (leads) this.#add({ slot, session, members })
+    else this.#unsent.keep({ slot, session, members })
   }
 
   onLeadership(leading: boolean): void {
-    const sinceMs = this.#parts.env.nowMs() - recentMs
-    for (const [session, { atMs }] of this.#changed) {
-      if (atMs < sinceMs) this.#changed.delete(session)
-    }
-    if (leading && this.#changed.size > 0) this.#parts.env.flushIn(0)
+    this.#unsent.onLeadership(leading)
   }
 
   /** Informs the devices of the other member. Works at leaders and followers. */
@@ -106,10 +91,11 @@ export class Notices {
   /** Sends the signals of this turn, and a leader also the changes. */
   flush(leads: boolean): void {
     this.#signals = 0
-    if (leads && this.#changed.size > 0) {
-      for (const [session, changed] of this.#changed) this.#read(session, changed)
-      this.#changed = new Map()
-    }
+    if (leads) {
+      for (const change of this.#unsent.takeDue()) this.#add(change)
+      for (const change of this.#changes.values()) this.#addReadStates(change)
+    } else for (const change of this.#changes.values()) this.#unsent.keep(change)
+    if (this.#changes.size > 0) this.#changes.clear()
     if (this.#outgoing.size === 0) return
     const outgoing = this.#outgoing
     this.#outgoing = new Map()
@@ -123,13 +109,19 @@ export class Notices {
     }
   }
 
-  #read(session: string, { slot, members: informed }: Changed): void {
+  #add(change: Change): void {
+    const members = change.members | (this.#changes.get(change.session)?.members ?? 0)
+    this.#changes.set(change.session, { ...change, members })
+  }
+
+  #addReadStates(change: Change): void {
+    const { slot, session, members: informed } = change
     const { machine, rows } = this.#parts
     const row = machine.sessions.get(rows, slot, session)
     const { members, memberSlots } = this.#routes.route(session)
     for (const [i, uid] of members.entries()) {
       if ((informed & (1 << i)) === 0 || members.indexOf(uid) < i || !isContact(row, i)) continue
-      for (const route of machine.presence.routes(rows, memberSlots[i]!, uid)) {
+      for (const route of this.#unsent.routes(memberSlots[i]!, uid, change)) {
         const { transferId, transferBootId, connId } = route
         const { connIds, notice } = this.#item(transferId, transferBootId, uid)
         if (!connIds.includes(connId)) connIds.push(connId)
