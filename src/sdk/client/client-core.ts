@@ -200,7 +200,9 @@ export class ClientCore {
         if (current()) this.#onPacket(received)
       },
       onClose: error => {
-        if (current()) this.#lost(error ?? new RingsetError('UNREACHABLE'))
+        if (!current()) return
+        if (this.#state === 'connected') this.#catchUp.closed(this.#env.nowMs())
+        this.#lost(error ?? new RingsetError('UNREACHABLE'))
       }
     })
   }
@@ -220,6 +222,7 @@ export class ClientCore {
         break
       case 'PONG':
         this.#catchUp.pong(now, received.sequence, received.payload.more)
+        if (this.#ticksRarely) this.#env.tickIn?.(this.#catchUp.untilHeartbeatMs(now))
         break
       case 'ERROR':
         this.#onError(now, received)

@@ -35,6 +35,38 @@ describe('heartbeats', () => {
     expect(ping!.payload.intervalMs).toBe(24_000)
   })
 
+  it.each([
+    { idleMs: 60_000, isHidden: false, closes: 1 },
+    { idleMs: 60_000, isHidden: true, closes: 2 },
+    { idleMs: 20_000, isHidden: false, closes: 2 }
+  ])('stay below the idle timeout of a proxy: %o', ({ idleMs, isHidden, closes }) => {
+    const bench = new ClientBench()
+    bench.core.ticksRarely(isHidden)
+    let link = bench.online(300_000)
+    let activeAtMs = bench.now
+    for (let seconds = 0; seconds < 1_200; seconds++) {
+      if (link !== bench.last) link = bench.online(300_000)
+      for (const ping of bench.take(link, 'PING')) {
+        if (isHidden) expect(ping.payload.intervalMs).toBeGreaterThanOrEqual(90_000)
+        bench.pong(link, ping)
+        activeAtMs = bench.now
+      }
+      bench.pass(1_000)
+      if (bench.now - activeAtMs >= idleMs && !link.closed) link.events.onClose(undefined)
+    }
+    expect(bench.dialed).toHaveLength(closes + 1)
+  })
+
+  it('keep their interval when a gateway restarts', () => {
+    const bench = new ClientBench()
+    const link = bench.online()
+    bench.pong(link, bench.take(link, 'PING')[0]!)
+    bench.pass(15_000)
+    link.events.onClose(undefined)
+    bench.pass(5_000)
+    expect(bench.take(bench.online(), 'PING')[0]!.payload.intervalMs).toBe(30_000)
+  })
+
   it('check a connection at once after a pause, also while an earlier one has no response', () => {
     const bench = new ClientBench()
     const link = bench.online()

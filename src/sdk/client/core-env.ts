@@ -38,6 +38,11 @@ export interface CoreEnv extends Clock {
   onState(state: ClientState, error: RingsetError | undefined): void
   /** A packet that is not part of connecting, sending or receiving messages. */
   onNotice?(packet: Packet): void
+  /**
+   * Asks for one `tick` after this time, while ticks are rare. Browsers do not delay a timer that
+   * the handler of a received message has set.
+   */
+  tickIn?(delayMs: number): void
   readonly onStarted?: Start['onStarted']
   /** Called for each connection. Returns a value if the device must start anew in this cluster. */
   onCluster?(clusterId: number): Start | undefined

@@ -3,6 +3,8 @@ const growth = 1.5
 const shrink = 0.8
 /** At least two ticks fit into the time after which a gateway closes an idle connection. */
 const rareMs = 90_000
+/** Two silences that differ by less than this share were ended by the same timeout. */
+const tolerance = 0.1
 
 /**
  * Adaptive heartbeat interval: it grows while connections survive it, and settles below the last
@@ -17,12 +19,20 @@ export class Heartbeat {
   /** A failed interval is not tried again. */
   #ceilingMs = Number.POSITIVE_INFINITY
 
+  /** The silence before the last close, unless a connection has survived it since; 0: none. */
+  #suspectMs = 0
+
   /** Set while timers run only once a minute, as in hidden tabs of browsers. */
   ticksRarely = false
 
+  /** Time from one heartbeat to the next. */
   get intervalMs(): number {
-    const wantedMs = this.ticksRarely ? Math.max(this.#intervalMs, rareMs) : this.#intervalMs
-    return Math.round(Math.min(Math.max(wantedMs, this.#minMs), this.#maxMs))
+    return this.#bounded(Math.min(this.announcedMs, this.#ceilingMs))
+  }
+
+  /** The gateway expects the next heartbeat within this time. */
+  get announcedMs(): number {
+    return this.#bounded(this.ticksRarely ? Math.max(this.#intervalMs, rareMs) : this.#intervalMs)
   }
 
   /** Sets the limits of the server. */
@@ -34,12 +44,35 @@ export class Heartbeat {
   /** A heartbeat after a whole idle interval got a response. */
   survived(): void {
     this.#goodMs = this.intervalMs
+    if (this.#goodMs > this.#suspectMs) this.#suspectMs = 0
     this.#intervalMs = Math.min(this.intervalMs * growth, this.#ceilingMs)
   }
 
   /** A heartbeat got no response. */
   failed(): void {
-    this.#ceilingMs = Math.max(this.#minMs, this.intervalMs * shrink)
-    this.#intervalMs = Math.min(this.#goodMs || this.intervalMs, this.#ceilingMs)
+    this.#stayBelow(this.intervalMs)
+  }
+
+  /**
+   * The connection was closed after this time without a packet. A gateway that restarts does that
+   * too, and must not shorten the interval of all its clients. So the close counts only if the
+   * silence was longer than the last good one, or as long as at the close before.
+   */
+  closed(silenceMs: number): void {
+    if (silenceMs < this.#minMs) return
+    const isLonger = this.#goodMs > 0 && silenceMs > this.#goodMs * (1 + tolerance)
+    const isRepeated = Math.abs(silenceMs - this.#suspectMs) < silenceMs * tolerance
+    this.#suspectMs = silenceMs
+    if (isLonger || isRepeated) this.#stayBelow(Math.min(silenceMs, this.intervalMs))
+  }
+
+  #stayBelow(failedMs: number): void {
+    const goodMs = this.#goodMs || this.intervalMs
+    this.#ceilingMs = Math.max(this.#minMs, failedMs * shrink)
+    this.#intervalMs = Math.min(goodMs, this.#ceilingMs)
+  }
+
+  #bounded(ms: number): number {
+    return Math.round(Math.min(Math.max(ms, this.#minMs), this.#maxMs))
   }
 }

@@ -102,6 +102,15 @@ export class CatchUp {
     this.#onStarted = onStarted
   }
 
+  /** The other side, or something on the way to it, has closed the connection. */
+  closed(nowMs: number): void {
+    this.#heartbeat.closed(nowMs - this.#heardAtMs)
+  }
+
+  untilHeartbeatMs(nowMs: number): number {
+    return Math.ceil(Math.min(this.#heartbeatAtMs - nowMs, this.#heartbeat.intervalMs)) + 1
+  }
+
   disconnected(): void {
     this.#sequence = 0
     this.#heartbeatAtMs = Number.POSITIVE_INFINITY
@@ -231,7 +240,7 @@ export class CatchUp {
    */
   #ping(nowMs: number, full: boolean): void {
     const cursors = full ? this.#shareCursors() : undefined
-    const { intervalMs } = this.#heartbeat
+    const intervalMs = this.#heartbeat.announcedMs
     this.#progressAtPing = this.#progress
     this.#refillsAtPing = this.#inbox.refills
     this.#sentAtMs = nowMs
