@@ -252,7 +252,7 @@ describe('the client in Chromium', () => {
     expect(await send(first, 'one')).toBe(1)
     const second = await openClient()
     expect(await send(second, 'two')).toBe(2)
-    expect(await second.evaluate('client.storeError?.code')).toBe(storeError)
+    expect(await first.evaluate('client.storeError?.code')).toBe(storeError)
     await second.evaluate('client.forget()')
     await holds(first, `client.status.error?.code === 'SIGNED_OUT'`)
   })

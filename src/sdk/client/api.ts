@@ -159,11 +159,14 @@ export interface ClientEvents {
   /** A user of `watchPresence`, at first and after each change. */
   presence: Presence
   /**
-   * Whether the contacts of this user see when the user is online. Known after `watchPresence`, and
-   * after each change by this client.
+   * Whether the contacts of this user see when the user is online. Emitted at first and after each
+   * change; for a change on another device within 30 s.
    */
   visibility: { readonly visible: boolean }
-  /** An entry of the conversation list has changed. */
+  /**
+   * A conversation that was listed has changed, or any conversation has a new message. Changes
+   * during an outage or without a connection are reported afterwards.
+   */
   conversation: Conversation
 }
 
@@ -372,7 +375,8 @@ export interface BasicClient extends AsyncDisposable {
 
   /**
    * The user has read the session up to this message. Lower values than before have no effect. The
-   * client repeats it until the cluster has stored it, also after a restart.
+   * client repeats it until the cluster has stored it, also after a restart. A msgid that does not
+   * exist stands for the newest message that this device knows, and never marks later ones.
    */
   markRead(session: string, msgid: number): void
 

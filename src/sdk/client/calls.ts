@@ -1,6 +1,7 @@
 import { RingsetError } from '../../base/errors.ts'
 import type { KindName, PayloadOf } from '../../protocol/packets/kinds.ts'
 import type { Packet } from '../../protocol/packets/packet.ts'
+import type { CallOptions } from './api.ts'
 
 /** Requests whose answer has the suffix `_OK`. */
 export type CallKind = {
@@ -8,7 +9,16 @@ export type CallKind = {
 }[KindName]
 export type CallResult<K extends CallKind> = PayloadOf<Extract<`${K}_OK`, KindName>> | RingsetError
 
-interface Call {
+export type CallAnswer<K extends CallKind> = Exclude<CallResult<K>, RingsetError>
+
+/** Sends a request and resolves with its answer. Rejects with CANCELLED, TIMEOUT … */
+export type Call = <K extends CallKind>(
+  kind: K,
+  payload: PayloadOf<K>,
+  options: CallOptions
+) => Promise<CallAnswer<K>>
+
+interface OpenCall {
   readonly request: Packet
   readonly deadlineAtMs: number
   /** Earliest time of the next attempt after RATE_LIMITED. */
@@ -19,7 +29,7 @@ interface Call {
 /** Requests without a response. Each one ends exactly once, at its deadline at the latest. */
 export class Calls {
   readonly #ask: (request: Packet) => void
-  readonly #calls = new Map<number, Call>()
+  readonly #calls = new Map<number, OpenCall>()
 
   /**
    * @param ask sends a request. It is called again for each new connection and after RATE_LIMITED.
@@ -73,7 +83,7 @@ export class Calls {
     for (const sequence of [...this.#calls.keys()]) this.done(sequence, error)
   }
 
-  #repeat(call: Call): void {
+  #repeat(call: OpenCall): void {
     call.againAtMs = Number.POSITIVE_INFINITY
     this.#ask(call.request)
   }

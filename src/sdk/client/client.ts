@@ -6,7 +6,7 @@ import type { PayloadOf } from '../../protocol/packets/kinds.ts'
 import type * as api from './api.ts'
 import type { CallOptions, ClientEvents, ConnectionState } from './api.ts'
 import { callable, flag, integer, oneOf, session as sessionRule } from './arguments.ts'
-import type { CallKind, CallResult } from './calls.ts'
+import type { CallAnswer, CallKind } from './calls.ts'
 import {
   type CheckedOptions,
   callOptions,
@@ -43,6 +43,7 @@ interface EventSources {
   readonly events: Emitter<ClientEvents>
   readonly receiver: Receiver
   readonly conversations: Conversations
+  readonly presence: Presence
   uid(): string
   /** Whether this tab of a browser emits `notify`. */
   notifies(): boolean
@@ -78,7 +79,10 @@ function listen(
   listenerRule(listener, 'on.listener')
   const { events, receiver, conversations } = sources
   if (event === 'message') return receiver.add(listener as Consumer)
+  const isFirst = !events.hasListener(event)
   const remove = events.on(event, listener as (value: unknown) => unknown)
+  if (event === 'conversation' && isFirst) conversations.refresh()
+  if (event === 'visibility' && isFirst) sources.presence.refresh()
   if (event !== 'notify' && event !== 'conversation') return remove
   // They get messages even if there is no other listener.
   const stop = receiver.add(message => {
@@ -105,8 +109,6 @@ const shownStates: Readonly<Record<ClientState, ConnectionState>> = {
   closed: 'closed'
 }
 
-export type CallAnswer<K extends CallKind> = Exclude<CallResult<K>, RingsetError>
-
 const callTimeoutMs = 10_000
 
 /** Sends a request and resolves with its answer. Rejects with CANCELLED, TIMEOUT … */
@@ -126,6 +128,20 @@ function callOn<K extends CallKind>(
       if (result instanceof RingsetError) reject(result)
       else resolve(result as CallAnswer<K>)
     })
+  })
+}
+
+/** Rejects with CANCELLED or TIMEOUT, as a call with these options does. */
+async function waitFor(promise: Promise<void>, options: CallOptions): Promise<void> {
+  const { signal, timeoutMs = callTimeoutMs } = callOptions(options, 'options')
+  if (signal?.aborted) throw aborted(signal)
+  let abort = (): void => {}
+  const aborts = new Promise<never>((_, reject) => {
+    abort = () => reject(aborted(signal!))
+  })
+  signal?.addEventListener('abort', abort)
+  await inTime(Promise.race([promise, aborts]), timeoutMs).finally(() => {
+    signal?.removeEventListener('abort', abort)
   })
 }
 
@@ -153,6 +169,7 @@ export class MessengerClient implements api.BasicClient {
   readonly #start: DeviceStart
   readonly #presence: Presence
   #core: ClientCore | undefined
+  #heartbeatTimer: ReturnType<typeof setTimeout> | undefined
   #connecting: Promise<void> | undefined
   #status: api.ConnectionStatus = { state: 'connecting', error: undefined }
   #closed: RingsetError | undefined
@@ -188,7 +205,7 @@ export class MessengerClient implements api.BasicClient {
       saved: options.keepUnsent ? saved : undefined,
       onAdded: () => this.#pump(),
       onStatus: status => {
-        if (this.#events.hears('outgoing')) this.#events.emit('outgoing', status())
+        if (this.#events.hasListener('outgoing')) this.#events.emit('outgoing', status())
       }
     })
     this.#device = new Device(options, this.#sender.outbox, saved)
@@ -197,8 +214,10 @@ export class MessengerClient implements api.BasicClient {
       uid: () => this.uid,
       saved,
       events: this.#events,
-      list: (request, call) => this.#call('CONVERSATIONS', request, call),
-      read: request => this.#call('READ', request, {})
+      clock,
+      call: (kind, request, call) => this.#call(kind, request, call),
+      isConnected: () => this.#core?.state === 'connected',
+      newestMsgid: session => this.#receiver.inbox.newestMsgid(session)
     })
     this.#start = new DeviceStart({
       device: this.#device,
@@ -269,6 +288,7 @@ export class MessengerClient implements api.BasicClient {
       events: this.#events,
       receiver: this.#receiver,
       conversations: this.#conversations,
+      presence: this.#presence,
       uid: () => this.uid,
       notifies: () => this.#network.primary
     }
@@ -288,7 +308,9 @@ export class MessengerClient implements api.BasicClient {
     body: string | Uint8Array,
     options?: api.SendOptions
   ): Promise<api.Sent> {
-    return await this.#sender.send(sendArguments(this.uid, to, body, options))
+    const sent = await this.#sender.send(sendArguments(this.uid, to, body, options))
+    this.#conversations.sent(sent.session)
+    return sent
   }
 
   sendAll(
@@ -319,11 +341,13 @@ export class MessengerClient implements api.BasicClient {
     return historyOf(session, page)
   }
 
-  conversations(
+  async conversations(
     range: api.ConversationRange = {},
     options: api.CallOptions = {}
   ): Promise<api.ConversationPage> {
-    return this.#conversations.list(range, options)
+    // A device that starts at the newest messages would miss those between the list and its start.
+    if (this.#device.starting && !this.#closed) await waitFor(this.#start.done, options)
+    return await this.#conversations.list(range, options)
   }
 
   markRead(session: string, msgid: number): void {
@@ -371,6 +395,7 @@ export class MessengerClient implements api.BasicClient {
     this.#core.tick()
     this.#presence.tick(this.#clock.nowMs(), this.#core)
     this.#receiver.tick()
+    this.#conversations.tick()
     this.#device.tick(this.#core.connSeq, this.#pump)
     this.#saved?.tick()
   }
@@ -420,6 +445,10 @@ export class MessengerClient implements api.BasicClient {
         if (received.kind !== 'NOTICE') return
         for (const state of received.payload.reads) this.#conversations.update(state)
         for (const signal of received.payload.signals) this.#events.emit('signal', signal)
+      },
+      tickIn: delayMs => {
+        clearTimeout(this.#heartbeatTimer)
+        this.#heartbeatTimer = setTimeout(() => this.#closed || this.tick(), delayMs)
       },
       onCluster: clusterId => this.#start.onCluster(clusterId),
       ...this.#start.begin()
@@ -484,7 +513,7 @@ export class MessengerClient implements api.BasicClient {
     this.#status = { state, error, replacedBy: replacedBy(error) }
     if (state === 'closed') this.#receiver.endLoops(error)
     // Without a listener, the application would not notice that it receives nothing more.
-    const isUnseen = state === 'closed' && error && this.#core && !this.#events.hears('state')
+    const isUnseen = state === 'closed' && error && this.#core && !this.#events.hasListener('state')
     if (isUnseen) this.#options.log.warn('client_closed', { uid: this.uid, error: `${error}` })
     this.#events.emit('state', this.#status)
   }

@@ -23,7 +23,7 @@ export class Emitter<Events extends object> {
   }
 
   /** Whether the event has a listener. */
-  hears(event: keyof Events): boolean {
+  hasListener(event: keyof Events): boolean {
     return (this.#listeners.get(event)?.size ?? 0) > 0
   }
 

@@ -55,7 +55,7 @@ export class ReadStates {
 
   endedRead(read: StateRead, state: ReadState, line: number): void {
     const { msgid } = read.request as ReadRequest
-    if (state.readTo < Math.min(msgid, state.latest)) {
+    if (state.readTo < msgid && msgid <= state.latest) {
       this.#bad(read.uid, state, line, `does not have the requested cursor ${msgid}`)
     }
     this.#answered(read, state, line)

@@ -1,5 +1,5 @@
 import { signInKey } from '../connection/sign-in.ts'
-import { readPrefix } from '../conversations/conversations.ts'
+import { readPrefix } from '../conversations/read-marks.ts'
 import { unsentPrefix } from '../sending/unsent.ts'
 import type { ClientStore, StoredValues } from '../store/store.ts'
 

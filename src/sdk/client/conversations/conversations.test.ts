@@ -1,124 +1,106 @@
-import { describe, expect, it } from 'vitest'
-import { until } from '../../../../test/support/until.ts'
-import { RingsetError } from '../../../base/errors.ts'
-import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
-import type { ReadState } from '../../../protocol/packets/layouts.ts'
-import type { ClientEvents, Conversation, Message } from '../api.ts'
-import { Emitter } from '../emitter.ts'
-import { ReceivedMessage } from '../receiving/received-message.ts'
-import { Conversations } from './conversations.ts'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { ModelCluster, stateOf } from '../../../../test/support/model-cluster.ts'
+import type { BasicClient, Conversation } from '../api.ts'
+import { MemoryStore } from '../store/store.ts'
 
 const session = 'p2p/ann/bob'
-const state = (latest: number, readTo: number, unread: number): ReadState => {
-  return { session, latest, readTo, unread, peerReadTo: 0, peerDeliveredTo: 0 }
+const pass = (ms: number): Promise<unknown> => vi.advanceTimersByTimeAsync(ms)
+
+let cluster: ModelCluster
+let client: BasicClient
+let store: MemoryStore
+let shown: Map<string, Conversation>
+
+async function start(): Promise<void> {
+  client = cluster.createClient(store)
+  client.on('conversation', conversation => shown.set(conversation.peer, conversation))
+  await Promise.all([client.connect(), pass(1_000)])
 }
 
-function message(msgid: number, from: string): Message {
-  const body = Buffer.from('hi')
-  return new ReceivedMessage(session, {
-    msgid,
-    from,
-    deviceId: 'd',
-    clientMsgId: msgid,
-    type: 0,
-    body,
-    atMs: msgid
-  })
+const stored = () => stateOf(cluster.sessions.get(session)!)
+
+function write(...senders: string[]): void {
+  for (const from of senders) cluster.write('bob', from)
 }
 
-/** The conversations of ann, and a cluster that answers as the test says. */
-function bench(listed: readonly ReadState[]) {
-  const reads: PayloadOf<'READ'>[] = []
-  const answers: ((state: ReadState | RingsetError) => void)[] = []
-  const shown: Conversation[] = []
-  const events = new Emitter<ClientEvents>(() => {})
-  events.on('conversation', conversation => shown.push(conversation))
-  const conversations = new Conversations({
-    uid: () => 'ann',
-    saved: undefined,
-    events,
-    list: async () => ({
-      conversations: listed.map(one => ({
-        state: one,
-        message: { ...message(one.latest, 'bob'), type: 0, body: Buffer.from('hi') }
-      })),
-      next: '',
-      total: listed.length
-    }),
-    read: request => {
-      reads.push(request)
-      return new Promise((resolve, reject) => {
-        answers.push(answer => (answer instanceof Error ? reject(answer) : resolve(answer)))
-      })
-    }
-  })
-  return { conversations, events, reads, answers, shown, last: () => shown.at(-1) }
-}
+beforeEach(async () => {
+  vi.useFakeTimers()
+  cluster = new ModelCluster(1)
+  store = new MemoryStore()
+  shown = new Map()
+  write('bob', 'bob')
+  await start()
+})
+afterEach(async () => {
+  await client.close()
+  vi.useRealTimers()
+})
 
 describe('the conversations of a client', () => {
-  it('emit each new position of the other user once, also for sessions that were not listed', () => {
-    const { conversations, events } = bench([])
-    const told: unknown[] = []
+  it('count new messages of the other user, and never own ones', async () => {
+    write('bob', 'ann')
+    await pass(100)
+    expect(shown.get('bob')).toMatchObject({ unread: 3, latest: { msgid: 4 } })
+  })
+
+  it('all appear when many begin at once and the list fails for a while', async () => {
+    for (let i = 0; i < 40; i++) cluster.write(`user${i}`)
+    cluster.failureRate = 1
+    await pass(3_000)
+    cluster.failureRate = 0
+    await pass(25_000)
+    expect(shown.size).toBe(41)
+  })
+
+  it('emit each new position once, also those of a time without a connection', async () => {
+    const positions: string[] = []
     for (const event of ['read', 'delivered'] as const) {
-      events.on(event, ({ uid, msgid }) => told.push([event, uid, msgid]))
+      client.on(event, ({ uid, msgid }) => positions.push(`${event} ${uid} ${msgid}`))
     }
-    for (const peerReadTo of [2, 1, 2, 3]) {
-      conversations.update({ ...state(5, 0, 0), peerReadTo, peerDeliveredTo: 4 })
-    }
-    expect(told).toEqual([
-      ['read', 'bob', 2],
-      ['delivered', 'bob', 4],
-      ['read', 'bob', 3]
-    ])
+    for (const msgid of [1, 1]) cluster.read(session, 'peerReadTo', msgid)
+    await pass(100)
+    cluster.disconnect(true)
+    cluster.read(session, 'readTo')
+    await pass(5_000)
+    expect(positions).toEqual(['read bob 1', 'delivered bob 1', 'read ann 2'])
+  })
+})
+
+describe('`markRead`', () => {
+  it('has an effect at once, and is repeated on the same connection', async () => {
+    cluster.failureRate = 1
+    client.markRead(session, 2)
+    expect(shown.get('bob')).toMatchObject({ unread: 0, readTo: 2 })
+    await pass(2_000)
+    cluster.sessions.get(session)!.readTo = 0
+    cluster.failureRate = 0
+    await pass(25_000)
+    expect(stored()).toMatchObject({ readTo: 2 })
   })
 
-  it('appear when their first message arrives during a request for the list', async () => {
-    const listed: ReadState[] = []
-    const { conversations, shown } = bench(listed)
-    conversations.received(message(1, 'bob'))
-    listed.push(state(1, 0, 1))
-    conversations.received(message(1, 'bob'))
-    await until('the conversation', () => shown.length > 0)
-    expect(shown).toMatchObject([{ peer: 'bob', unread: 1 }])
+  it('accepts a message that exists, but has not arrived yet', async () => {
+    write('bob')
+    client.markRead(session, 3)
+    await pass(1_000)
+    expect(stored()).toMatchObject({ readTo: 3 })
   })
 
-  it('count new messages of the other user once, and never own ones', async () => {
-    const { conversations, last } = bench([state(5, 3, 2)])
-    const { items, next } = await conversations.list({}, {})
-    expect(items).toMatchObject([{ peer: 'bob', unread: 2, readTo: 3, latest: { msgid: 5 } }])
-    expect(next).toBeUndefined()
-    for (const one of [message(6, 'bob'), message(6, 'bob'), message(7, 'ann')]) {
-      conversations.received(one)
-    }
-    expect(last()).toMatchObject({ unread: 3, latest: { msgid: 7 } })
-    conversations.update(state(6, 3, 3))
-    expect(last()).toMatchObject({ unread: 3 })
-  })
-
-  it('are marked as read immediately, and the request is repeated until it succeeds', async () => {
-    const { conversations, reads, answers, last } = bench([state(5, 3, 2)])
-    await conversations.list({}, {})
-    conversations.markRead(session, 5)
-    expect(last()).toMatchObject({ unread: 0, readTo: 5 })
-    answers[0]!(new RingsetError('TIMEOUT'))
-    await Promise.resolve()
-    await Promise.resolve()
-    conversations.connected()
-    expect(reads.map(({ msgid }) => msgid)).toEqual([5, 5])
-    conversations.markRead(session, 4)
-    conversations.received(message(6, 'bob'))
-    conversations.markRead(session, 6)
-    answers[1]!(state(5, 5, 0))
-    await expect.poll(() => reads.length).toBe(3)
-    answers[2]!(state(6, 6, 0))
-    await expect.poll(() => last()).toMatchObject({ unread: 0, readTo: 6 })
-    conversations.connected()
-    expect(reads).toHaveLength(3)
-  })
-
-  it('begin with the first message of a new session', async () => {
-    const { conversations, last } = bench([state(1, 0, 1)])
-    conversations.received(message(1, 'bob'))
-    await expect.poll(() => last()).toMatchObject({ unread: 1, peer: 'bob' })
+  it.each([
+    { msgid: 1_000, isOffline: false },
+    { msgid: 1_000, isOffline: true },
+    { msgid: 3, isOffline: true }
+  ])('never marks later messages: %o', async ({ msgid, isOffline }) => {
+    if (isOffline) cluster.disconnect(false)
+    client.markRead(session, msgid)
+    await pass(3_000)
+    write('bob', 'bob')
+    await pass(1_000)
+    await client.close()
+    cluster.disconnect(true)
+    await start()
+    await pass(1_000)
+    expect(stored()).toMatchObject({ readTo: 2, unread: 2 })
+    expect(shown.get('bob')).toMatchObject({ readTo: 2, unread: 2 })
+    expect((await store.load()).has(`read/${session}`)).toBe(false)
   })
 })

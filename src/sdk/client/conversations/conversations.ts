@@ -1,3 +1,4 @@
+import type { Clock } from '../../../base/ports.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { ReadState } from '../../../protocol/packets/layouts.ts'
 import { parseSession } from '../../../protocol/session.ts'
@@ -9,227 +10,322 @@ import type {
   ConversationRange,
   Message
 } from '../api.ts'
+import type { Call } from '../calls.ts'
 import { conversationRange } from '../client-arguments.ts'
 import type { Emitter } from '../emitter.ts'
 import { ReceivedMessage } from '../receiving/received-message.ts'
 import type { SavedState } from '../store/saved-state.ts'
 import type { StoredValues } from '../store/store.ts'
+import { ReadMarks, retryDelayMs } from './read-marks.ts'
 
 interface ConversationsOptions {
   readonly uid: () => string
+  readonly clock: Clock
   readonly saved: SavedState | undefined
   readonly events: Emitter<ClientEvents>
-  readonly list: (
-    request: PayloadOf<'CONVERSATIONS'>,
-    options: CallOptions
-  ) => Promise<PayloadOf<'CONVERSATIONS_OK'>>
-  readonly read: (request: PayloadOf<'READ'>) => Promise<ReadState>
+  readonly call: Call
+  readonly isConnected: () => boolean
+  /** The highest msgid of a session that the gateway has reported; 0: none. */
+  readonly newestMsgid: (session: string) => number
 }
 
-interface Known {
+type Listed = PayloadOf<'CONVERSATIONS_OK'>['conversations'][number]
+
+/** What this device knows about one session. */
+class Entry {
+  /** The newest state from the cluster. */
   state: ReadState
-  latest: Message
+  /** Undefined before the session was listed, and above the limit of kept messages. */
+  latest: Message | undefined
+  /** The state and the received messages cover the session up to this msgid. */
+  latestMsgid = 0
   /** Messages of the other user above `state.latest`. */
-  newer: number[]
+  newer: number[] = []
+  /** The application has listed the conversation, or expects an event for it. */
+  isShown = false
+  /** What the application got last: a summary of the conversation, and the user's own cursor. */
+  reported = ''
+  reportedReadTo = 0
+
+  constructor(session: string) {
+    this.state = { session, latest: 0, unread: 0, readTo: 0, peerReadTo: 0, peerDeliveredTo: 0 }
+  }
 }
 
-/** Number of conversations that are read again when an unknown one gets a message. */
-const discovered = 20
-/** Conversations beyond this number are dropped, the one that was not used for longest first. */
-const maxKnown = 10_000
-export const readPrefix = 'read/'
+/** Why an entry has to be read again. */
+interface Outdated {
+  /** Number of list requests before. Only the answer to a later one is up to date. */
+  readonly sinceRequest: number
+  /** Number of complete lists that did not have the session. */
+  misses: number
+}
 
-/** The last messages that the other user of a session has received and read. */
-type PeerPositions = Pick<ReadState, 'peerReadTo' | 'peerDeliveredTo'>
+/** Limit of conversations whose newest message is kept. Others are read again when they change. */
+const keptMessagesMax = 10_000
+/** Above this number of messages that were counted here, the cluster's count is read again. */
+const newerMax = 1_000
+const pageSize = { min: 20, max: 200 }
+/** A list lacks a session that gets a message meanwhile. The next list begins with it. */
+const missesMax = 3
 
 /**
- * The read state of the user's sessions. The cluster counts unread messages; only those that have
- * arrived after the last known state are added here.
+ * The conversations that the application shows, and their read states. The cluster counts unread
+ * messages; only those that have arrived after the last known state are added here.
+ *
+ * An entry that may differ from the cluster's state is marked as outdated: after a new connection,
+ * and when a message does not continue it. The list is then read from its beginning, and again
+ * after errors, until no entry is outdated (ADR 64).
  */
 export class Conversations {
   readonly #options: ConversationsOptions
-  readonly #known = new Map<string, Known>()
-  /** What was reported about other sessions. */
-  readonly #unlisted = new Map<string, PeerPositions>()
-  /** Read cursors that the cluster has not confirmed. */
-  readonly #marked = new Map<string, number>()
-  readonly #reading = new Set<string>()
-  #discovering = false
-  /** A message arrived that the last list may lack. */
-  #incomplete = false
+  readonly #marks: ReadMarks
+  readonly #entries = new Map<string, Entry>()
+  /** Entries that have their newest message, the one that has not changed for longest first. */
+  readonly #withMessage = new Set<Entry>()
+  readonly #outdated = new Map<string, Outdated>()
+  #requests = 0
+  #isRefreshing = false
+  /** Where a list that has failed continues. Otherwise a long one might never reach its end. */
+  #pass: { readonly firstRequest: number; after: string } | undefined
+  #failures = 0
+  #retryAtMs = 0
 
   constructor(options: ConversationsOptions) {
+    const { uid, call } = options
     this.#options = options
+    this.#marks = new ReadMarks({
+      ...options,
+      read: (session, msgid) => call('READ', { uid: uid(), session, msgid }, {}),
+      lookUp: (session, from) => call('HISTORY', { session, from, limit: 1 }, {}),
+      onChange: session => this.#report(this.#entry(session)),
+      onState: state => this.update(state)
+    })
   }
 
   /** Read cursors of an earlier run. */
   restore(values: StoredValues): void {
-    for (const [key, msgid] of values) {
-      if (key.startsWith(readPrefix)) this.#marked.set(key.slice(readPrefix.length), Number(msgid))
-    }
+    this.#marks.restore(values)
   }
 
   /** The read cursors belong to another cluster. */
   forget(): void {
-    for (const session of this.#marked.keys()) {
-      this.#options.saved?.set(readPrefix + session, undefined)
-    }
-    this.#marked.clear()
-    this.#known.clear()
-    this.#unlisted.clear()
+    this.#marks.forget()
+    for (const known of [this.#entries, this.#withMessage, this.#outdated]) known.clear()
   }
 
   connected(): void {
-    for (const session of this.#marked.keys()) this.#send(session)
+    this.#marks.connected()
+    this.#failures = 0
+    this.#retryAtMs = 0
+    this.refresh()
+  }
+
+  /** Reads everything again that the application follows, because changes may have been missed. */
+  refresh(): void {
+    const { events } = this.#options
+    const followsAll = this.#followsReceipts
+    if (!followsAll && !events.hasListener('conversation')) return
+    for (const [session, { isShown }] of this.#entries) {
+      if (isShown || followsAll) this.#markOutdated(session)
+    }
+    this.#refreshIfDue()
+  }
+
+  tick(): void {
+    this.#marks.tick()
+    this.#refreshIfDue()
   }
 
   /** See `Client.conversations`. */
   async list(range: ConversationRange, options: CallOptions): Promise<ConversationPage> {
     const { limit, after } = conversationRange(range, 'conversations.range')
-    const request = { uid: this.#options.uid(), limit, after }
-    const { conversations, next } = await this.#options.list(request, options)
-    const items = conversations.map(({ state, message }) => {
-      const latest = new ReceivedMessage(state.session, message)
-      const known = this.#known.get(state.session)
-      if (known === undefined) this.#add(state.session, { state, latest, newer: [] })
-      else this.#merge(known, state, latest)
-      return this.#shown(this.#known.get(state.session)!)
+    const request = ++this.#requests
+    const { conversations, next } = await this.#page(limit, after, options)
+    const items = conversations.map(listed => {
+      const isNew = !this.#entries.has(listed.state.session)
+      const entry = this.#entry(listed.state.session)
+      // The positions of a conversation that is new to the application are not changes.
+      if (isNew) {
+        entry.state = merged(entry.state, listed.state)
+        entry.reportedReadTo = this.#readTo(entry)
+      }
+      this.#learn(entry, listed, request)
+      const conversation = this.#conversationOf(entry)
+      if (!entry.isShown) entry.reported = summaryOf(conversation)
+      entry.isShown = true
+      return conversation
     })
     return { items, next: next === '' ? undefined : next }
   }
 
   /** See `Client.markRead`. */
   markRead(session: string, msgid: number): void {
-    if (msgid <= this.#readTo(session)) return
-    this.#marked.set(session, msgid)
-    this.#options.saved?.set(readPrefix + session, `${msgid}`)
-    this.#options.events.emit('read', { session, uid: this.#options.uid(), msgid })
-    this.#changed(session)
-    this.#send(session)
+    const entry = this.#entry(session)
+    if (msgid <= this.#readTo(entry)) return
+    const { latestMsgid, state } = entry
+    const newest = Math.max(latestMsgid, state.latest, this.#options.newestMsgid(session))
+    this.#marks.mark(session, msgid, newest)
   }
 
-  /** A message of the `message` event. */
+  /** The user has sent a message, so receipts may follow. */
+  sent(session: string): void {
+    if (this.#followsReceipts) this.#entry(session)
+  }
+
+  /** A message of the `message` event, while `conversation` has a listener. */
   received(message: Message): void {
     const { session, msgid, from } = message
-    const known = this.#known.get(session)
-    if (known === undefined) {
-      void this.#discover()
-      return
+    const entry = this.#entry(session)
+    this.#marks.received(session)
+    if (entry.isShown && msgid <= entry.latestMsgid) return
+    const follows = msgid <= Math.max(entry.latestMsgid, entry.state.latest) + 1
+    if (!entry.isShown || entry.reported === '' || !follows) {
+      entry.isShown = true
+      this.#markOutdated(session)
+    } else {
+      this.#keep(entry, message)
+      const isUnread = from !== this.#options.uid() && msgid > entry.state.latest
+      if (isUnread && entry.newer.push(msgid) > newerMax) this.#markOutdated(session)
+      this.#report(entry)
     }
-    if (msgid <= known.latest.msgid) return
-    known.latest = message
-    if (from !== this.#options.uid() && msgid > known.state.latest) known.newer.push(msgid)
-    this.#changed(session)
-    // The cluster had not received this message when it confirmed a lower cursor.
-    this.#send(session)
+    this.#refreshIfDue()
   }
 
   /** The cluster's state of a session. It may be older than the known one. */
   update(state: ReadState): void {
-    const known = this.#known.get(state.session)
-    if (known === undefined) {
-      const before = this.#unlisted.get(state.session) ?? { peerReadTo: 0, peerDeliveredTo: 0 }
-      this.#emitChanges(state, before)
-      this.#unlisted.set(state.session, {
-        peerReadTo: Math.max(before.peerReadTo, state.peerReadTo),
-        peerDeliveredTo: Math.max(before.peerDeliveredTo, state.peerDeliveredTo)
-      })
-      if (this.#unlisted.size > maxKnown) this.#unlisted.clear()
-      return
-    }
-    this.#merge(known, state, known.latest)
-    this.#changed(state.session)
+    const entry = this.#entry(state.session)
+    this.#merge(entry, state)
+    this.#report(entry)
   }
 
-  /** Emits an event for each position that is higher than in `before`. */
-  #emitChanges({ session, peerReadTo, peerDeliveredTo }: ReadState, before: PeerPositions): void {
+  get #followsReceipts(): boolean {
     const { events } = this.#options
-    const uid = this.#peer(session)
-    if (peerReadTo > before.peerReadTo) {
-      events.emit('read', { session, uid, msgid: peerReadTo })
+    return events.hasListener('read') || events.hasListener('delivered')
+  }
+
+  #entry(session: string): Entry {
+    let entry = this.#entries.get(session)
+    if (entry === undefined) {
+      entry = new Entry(session)
+      this.#entries.set(session, entry)
     }
+    return entry
+  }
+
+  #page(limit: number, after: string, options: CallOptions) {
+    return this.#options.call('CONVERSATIONS', { uid: this.#options.uid(), limit, after }, options)
+  }
+
+  #markOutdated(session: string): void {
+    // The oldest marks come first.
+    this.#outdated.delete(session)
+    this.#outdated.set(session, { sinceRequest: this.#requests, misses: 0 })
+  }
+
+  #refreshIfDue(): void {
+    if (this.#outdated.size === 0 || this.#isRefreshing) return
+    const { clock, isConnected } = this.#options
+    if (!isConnected() || clock.nowMs() < this.#retryAtMs) return
+    this.#isRefreshing = true
+    void this.#readOutdated().finally(() => {
+      this.#isRefreshing = false
+      this.#refreshIfDue()
+    })
+  }
+
+  /** Reads pages until they had all entries that were outdated before the first one. */
+  async #readOutdated(): Promise<void> {
+    this.#pass ??= { firstRequest: this.#requests + 1, after: '' }
+    const pass = this.#pass
+    const isWanted = (one: Outdated | undefined): boolean =>
+      one !== undefined && one.sinceRequest < pass.firstRequest
+    try {
+      do {
+        const isSmall = pass.after === '' && this.#outdated.size <= pageSize.min
+        const request = ++this.#requests
+        const page = await this.#page(isSmall ? pageSize.min : pageSize.max, pass.after, {})
+        for (const listed of page.conversations) {
+          const { session } = listed.state
+          if (this.#outdated.has(session)) this.#learn(this.#entry(session), listed, request)
+        }
+        pass.after = page.next
+        this.#failures = 0
+      } while (pass.after !== '' && isWanted(this.#outdated.values().next().value))
+    } catch {
+      this.#retryAtMs = this.#options.clock.nowMs() + retryDelayMs(++this.#failures)
+      return
+    }
+    this.#pass = undefined
+    for (const [session, one] of this.#outdated) {
+      if (!isWanted(one)) break
+      if (++one.misses >= missesMax) this.#outdated.delete(session)
+      else this.#retryAtMs = this.#options.clock.nowMs() + retryDelayMs(one.misses)
+    }
+  }
+
+  /** @param request the number of the list request that has returned it. */
+  #learn(entry: Entry, { state, message }: Listed, request: number): void {
+    const { session } = state
+    if ((this.#outdated.get(session)?.sinceRequest ?? 0) < request) this.#outdated.delete(session)
+    if (message.msgid >= entry.latestMsgid) this.#keep(entry, new ReceivedMessage(session, message))
+    this.#merge(entry, state)
+    this.#report(entry)
+  }
+
+  #keep(entry: Entry, latest: Message): void {
+    entry.latest = latest
+    entry.latestMsgid = latest.msgid
+    this.#withMessage.delete(entry)
+    this.#withMessage.add(entry)
+    if (this.#withMessage.size <= keptMessagesMax) return
+    const oldest = this.#withMessage.values().next().value!
+    this.#withMessage.delete(oldest)
+    oldest.latest = undefined
+  }
+
+  /** Emits an event for each position of the other user that is higher than before. */
+  #merge(entry: Entry, state: ReadState): void {
+    const { events } = this.#options
+    const { session, peerReadTo, peerDeliveredTo } = state
+    const before = entry.state
+    entry.state = merged(before, state)
+    entry.newer = entry.newer.filter(msgid => msgid > entry.state.latest)
+    const uid = this.#peer(session)
+    if (peerReadTo > before.peerReadTo) events.emit('read', { session, uid, msgid: peerReadTo })
     if (peerDeliveredTo > before.peerDeliveredTo) {
       events.emit('delivered', { session, uid, msgid: peerDeliveredTo })
     }
   }
 
-  /** A message of a new conversation, or of one that was not listed yet. */
-  async #discover(): Promise<void> {
-    this.#incomplete = true
-    if (this.#discovering) return
-    this.#discovering = true
-    try {
-      while (this.#incomplete) {
-        this.#incomplete = false
-        const { items } = await this.list({ limit: discovered }, {})
-        for (const { session } of items) this.#changed(session)
-      }
-    } catch {
-      // The application lists its conversations again after the next connection.
-    } finally {
-      this.#discovering = false
+  /** Emits the user's own cursor and the conversation, if they have changed. */
+  #report(entry: Entry): void {
+    const { events, uid } = this.#options
+    const { session } = entry.state
+    const msgid = this.#readTo(entry)
+    if (msgid > entry.reportedReadTo) {
+      entry.reportedReadTo = msgid
+      events.emit('read', { session, uid: uid(), msgid })
     }
-  }
-
-  #merge(known: Known, state: ReadState, latest: Message): void {
-    const { readTo, peerReadTo, peerDeliveredTo } = known.state
-    const isNewer =
-      state.readTo > readTo || (state.readTo === readTo && state.latest >= known.state.latest)
-    known.state = {
-      ...(isNewer ? state : known.state),
-      peerReadTo: Math.max(peerReadTo, state.peerReadTo),
-      peerDeliveredTo: Math.max(peerDeliveredTo, state.peerDeliveredTo)
+    if (!entry.isShown || !events.hasListener('conversation')) return
+    if (entry.latest === undefined) {
+      if (!this.#outdated.has(session)) this.#markOutdated(session)
+      return
     }
-    known.newer = known.newer.filter(msgid => msgid > known.state.latest)
-    if (latest.msgid > known.latest.msgid) known.latest = latest
-    this.#emitChanges(state, { peerReadTo, peerDeliveredTo })
+    const conversation = this.#conversationOf(entry)
+    const summary = summaryOf(conversation)
+    if (summary === entry.reported) return
+    entry.reported = summary
+    events.emit('conversation', conversation)
   }
 
-  #send(session: string): void {
-    const msgid = this.#marked.get(session)
-    if (msgid === undefined || this.#reading.has(session)) return
-    this.#reading.add(session)
-    const request = { uid: this.#options.uid(), session, msgid }
-    this.#options.read(request).then(
-      state => {
-        this.#reading.delete(session)
-        this.#confirmed(state, msgid)
-      },
-      // The mark remains, and is sent again after the next connection.
-      () => this.#reading.delete(session)
-    )
+  #readTo({ state }: Entry): number {
+    return Math.max(state.readTo, this.#marks.readTo(state.session))
   }
 
-  #confirmed(state: ReadState, sent: number): void {
-    const { session, readTo } = state
-    if (readTo >= (this.#marked.get(session) ?? 0)) {
-      this.#marked.delete(session)
-      this.#options.saved?.set(readPrefix + session, undefined)
-    } else if (readTo >= sent) this.#send(session)
-    this.update(state)
-  }
-
-  #add(session: string, known: Known): void {
-    this.#known.set(session, known)
-    if (this.#known.size <= maxKnown) return
-    for (const oldest of this.#known.keys()) {
-      this.#known.delete(oldest)
-      break
-    }
-  }
-
-  #changed(session: string): void {
-    const known = this.#known.get(session)
-    if (known !== undefined) this.#options.events.emit('conversation', this.#shown(known))
-  }
-
-  #readTo(session: string): number {
-    return Math.max(this.#known.get(session)?.state.readTo ?? 0, this.#marked.get(session) ?? 0)
-  }
-
-  #shown({ state, latest, newer }: Known): Conversation {
+  #conversationOf(entry: Entry): Conversation {
+    const { state, latest, newer } = entry
     const { session, peerReadTo, peerDeliveredTo } = state
-    const readTo = this.#readTo(session)
+    const readTo = this.#readTo(entry)
     // A cursor in the middle that is not confirmed yet: the exact number comes with the answer.
     const known = readTo >= state.latest ? 0 : state.unread
     const unread = known + newer.filter(msgid => msgid > readTo).length
@@ -242,4 +338,19 @@ export class Conversations {
     const uid = this.#options.uid()
     return parts.type === 'p2p' ? parts.members[parts.members[0] === uid ? 1 : 0] : ''
   }
+}
+
+/** A notice can overtake an older answer. */
+function merged(known: ReadState, state: ReadState): ReadState {
+  const isNewer =
+    state.readTo > known.readTo || (state.readTo === known.readTo && state.latest >= known.latest)
+  return {
+    ...(isNewer ? state : known),
+    peerReadTo: Math.max(known.peerReadTo, state.peerReadTo),
+    peerDeliveredTo: Math.max(known.peerDeliveredTo, state.peerDeliveredTo)
+  }
+}
+
+function summaryOf({ latest, unread, readTo, peerReadTo, peerDeliveredTo }: Conversation): string {
+  return `${latest?.msgid} ${unread} ${readTo} ${peerReadTo} ${peerDeliveredTo}`
 }

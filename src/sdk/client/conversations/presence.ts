@@ -19,14 +19,18 @@ const requestMs = 10_000
 const showAttempts = 5
 /** Pause after a request that has failed, for example because the user's set is unavailable. */
 const pauseMs = 3_000
+/** No notice reports that another device has changed the visibility, so it is read again. */
+const visibilityIntervalMs = 30_000
 
 /** Which of the watched users are online, and whether the contacts of this user see it. */
 export class Presence {
   readonly #options: PresenceOptions
   #watched: string[] = []
-  /** What the application was told. */
+  /** What was reported to the application. */
   #online = new Map<string, boolean>()
   #visibility: Visibility | undefined
+  /** Number of the newest known change of the visibility. Answers can arrive out of order. */
+  #newestChange = 0
   /** The present list must be sent at this time. */
   #dueAtMs = Number.POSITIVE_INFINITY
   #asking = false
@@ -52,7 +56,11 @@ export class Presence {
     // Another device may have changed it in the meantime.
     for (let attempts = 0; attempts < showAttempts; attempts++) {
       const { changes } = known
-      known = await this.#options.show({ uid, visible, changes }, options)
+      known = await this.#options.show({ uid, visible, changes }, options).catch(error => {
+        // The request may have taken effect.
+        this.refresh()
+        throw error
+      })
       if (known.visible === visible) {
         this.#learn(known)
         return
@@ -64,7 +72,15 @@ export class Presence {
   /** The gateway of a new connection does not know the list. */
   connected(): void {
     this.#current = false
-    if (this.#watched.length > 0) this.#dueAtMs = 0
+    // The number begins again if the user's set was lost.
+    this.#newestChange = 0
+    this.refresh()
+  }
+
+  /** Reads the state again, if the application follows it. */
+  refresh(): void {
+    if (this.#watched.length > 0 || this.#options.events.hasListener('visibility'))
+      this.#dueAtMs = 0
   }
 
   tick(nowMs: number, core: ClientCore): void {
@@ -78,6 +94,8 @@ export class Presence {
       else {
         this.#current = uids === this.#watched
         this.#learn(result)
+        if (!this.#options.events.hasListener('visibility')) return
+        this.#dueAtMs = Math.min(this.#dueAtMs, nowMs + visibilityIntervalMs)
       }
     })
   }
@@ -95,8 +113,9 @@ export class Presence {
   }
 
   #learn(known: Visibility): void {
-    const { visible, changes } = this.#visibility ?? {}
-    if (changes !== undefined && known.changes < changes) return
+    if (known.changes < this.#newestChange) return
+    const visible = this.#visibility?.visible
+    this.#newestChange = known.changes
     this.#visibility = known
     if (known.visible !== visible) {
       this.#options.events.emit('visibility', { visible: known.visible })

@@ -125,6 +125,12 @@ export class Inbox {
     return this.#sessions.get(session)?.cursor ?? 0
   }
 
+  /** The highest msgid that is known to exist; 0: none. */
+  newestMsgid(session: string): number {
+    const state = this.#sessions.get(session)
+    return state === undefined ? 0 : Math.max(state.seen, state.latest)
+  }
+
   /** False when none of the pages had anything new. */
   acceptAll(pages: readonly Page[]): boolean {
     let anythingNew = false

@@ -48,7 +48,12 @@ export async function markRead(users: TrialUsers, pair: Pair): Promise<void> {
 /** A device that does not know the read state marks an earlier message. */
 async function markEarlier(users: TrialUsers, uid: string, session: string): Promise<void> {
   const browser = users.lasting(uid, { class: 'web' })
+  let hasMessage = false
+  browser.on('message', message => {
+    hasMessage ||= message.session === session && message.msgid >= 3
+  })
   await users.connect(browser)
+  await users.soon('a new device receives old messages', () => hasMessage)
   browser.markRead(session, 3)
   // Is answered after the mark.
   await browser.conversations()

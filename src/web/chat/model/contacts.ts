@@ -23,6 +23,9 @@ export class Contacts {
   readonly #announced = new ExpiringSet(announcedMs)
   readonly #client: BasicClient
   #watched: string | undefined
+  /** What the cluster has. `visible` differs from it while changes are in progress. */
+  #storedVisible: boolean | undefined
+  #toggles = 0
   #signalledAtMs = Number.NEGATIVE_INFINITY
 
   constructor(client: BasicClient, uid: string) {
@@ -31,7 +34,8 @@ export class Contacts {
       this.online.value = new Map([...this.online.value, [contact, online]])
     })
     client.on('visibility', ({ visible }) => {
-      this.visible.value = visible
+      this.#storedVisible = visible
+      if (this.#toggles === 0) this.visible.value = visible
     })
     client.on('signal', ({ session, name, from }) => {
       if (name === typing && from !== uid) this.#startsTyping(session)
@@ -45,6 +49,8 @@ export class Contacts {
     const wanted = [...uids].sort().join('\n')
     if (wanted === this.#watched) return
     this.#watched = wanted
+    // The client reports no more changes of the others.
+    this.online.value = new Map([...this.online.peek()].filter(([uid]) => uids.includes(uid)))
     this.#client.watchPresence(uids)
   }
 
@@ -52,11 +58,13 @@ export class Contacts {
   async toggleVisible(): Promise<void> {
     const before = this.visible.peek()
     this.visible.value = !before
+    this.#toggles++
     try {
       await this.#client.showPresence(!before)
     } catch {
-      this.visible.value = before
+      // The client reports it if the change has taken effect after all.
     }
+    if (--this.#toggles === 0) this.visible.value = this.#storedVisible
   }
 
   /** The user of this page is typing. */

@@ -2,8 +2,12 @@ import { computed, signal } from '@preact/signals'
 import type { BasicClient, Conversation } from 'ringset/client'
 
 const pageSize = 50
+const retryMs = 3_000
 
-/** The user's conversations, the one with the newest message first. */
+/**
+ * The user's conversations, the one with the newest message first. Each page is read once. The
+ * client reports later changes and new conversations, also those of a time without a connection.
+ */
 export class ConversationList {
   readonly loaded = signal(false)
   readonly failed = signal(false)
@@ -18,55 +22,53 @@ export class ConversationList {
   /** Where the next page begins. */
   readonly #next = signal<string | undefined>(undefined)
   #reading = false
+  #retry: ReturnType<typeof setTimeout> | undefined
 
   constructor(client: BasicClient) {
     this.#client = client
-    client.on('conversation', conversation => this.#add([conversation]))
+    client.on('conversation', conversation => {
+      this.#bySession.value = new Map(this.#bySession.peek()).set(
+        conversation.session,
+        conversation
+      )
+    })
   }
 
   of(session: string): Conversation | undefined {
     return this.#bySession.value.get(session)
   }
 
-  /** Reads the first page, or again what may have changed while the page was disconnected. */
+  /** Reads the first page if it is missing, or the page that could not be read. */
   async refresh(): Promise<void> {
-    await this.#read(undefined)
+    if (!this.loaded.peek() || this.failed.peek()) await this.#readPage()
   }
 
   async loadMore(): Promise<void> {
-    if (this.#next.value !== undefined) await this.#read(this.#next.value)
+    if (this.#next.peek() !== undefined) await this.#readPage()
   }
 
-  async #read(after: string | undefined): Promise<void> {
+  async #readPage(): Promise<void> {
     if (this.#reading) return
     this.#reading = true
+    clearTimeout(this.#retry)
     try {
-      const { items, next } = await this.#client.conversations({ after, limit: pageSize })
-      this.#add(items)
-      if (after !== undefined || !this.loaded.value) this.#next.value = next
+      const range = { after: this.#next.peek(), limit: pageSize }
+      const { items, next } = await this.#client.conversations(range)
+      const listed = items.map(item => [item.session, item] as const)
+      // An event is never older than a page.
+      this.#bySession.value = new Map([...listed, ...this.#bySession.peek()])
+      this.#next.value = next
       this.loaded.value = true
       this.failed.value = false
     } catch {
       this.failed.value = true
+      if (this.#client.status.state !== 'closed') {
+        this.#retry = setTimeout(() => void this.refresh(), retryMs)
+      }
     } finally {
       this.#reading = false
     }
   }
-
-  /** A page may have been read before the events that arrived in the meantime. */
-  #add(items: readonly Conversation[]): void {
-    const bySession = new Map(this.#bySession.value)
-    for (const item of items) {
-      const known = bySession.get(item.session)
-      if (!known || progress(item) >= progress(known)) bySession.set(item.session, item)
-    }
-    this.#bySession.value = bySession
-  }
 }
 
 const newest = ({ latest }: Conversation): number => latest?.atMs ?? 0
-
-/** Grows with every change, because messages and positions only move forward. */
-function progress({ latest, readTo, peerReadTo, peerDeliveredTo }: Conversation): number {
-  return (latest?.msgid ?? 0) + readTo + peerReadTo + peerDeliveredTo
-}

@@ -309,7 +309,7 @@ export class Requests {
 function isUnfinished({ kind, payload }: Packet, result: unknown): boolean {
   if (kind !== 'READ') return false
   const { readTo, latest } = result as PayloadOf<'READ_OK'>
-  return readTo < Math.min(payload.msgid, latest)
+  return readTo < payload.msgid && payload.msgid <= latest
 }
 
 function checkDeviceId(deviceId: string): void {

@@ -23,9 +23,10 @@ export const cursorCommands = {
     apply(state, command, { rows, space }) {
       const { homeSlot, session, localMembers, targetSets, position } = command
       const row = state.sessions.get(rows, homeSlot, session)
-      const msgid = Math.min(command.msgid, row.latest)
+      const { msgid } = command
       const member = row.state.members[position]!
-      if (msgid <= member.readTo) return readStateOf(row, position)
+      // A cursor above the newest message is not lowered: each retry would read further messages.
+      if (msgid <= member.readTo || msgid > row.latest) return readStateOf(row, position)
       // The other member may be on the way to another set, which would miss the change.
       if (state.members.sealed(rows, session, localMembers, space)) {
         return commandError('SLOT_SEALED')

@@ -66,12 +66,13 @@ class Group {
 }
 
 describe('a read cursor', () => {
-  it('only moves forward, and not beyond the newest message', () => {
+  it('only moves forward, and only to a message that exists', () => {
     const group = new Group()
     group.send('ann', 'ann', 'ann')
     expect(group.read('bob', 2)).toMatchObject({ readTo: 2, unread: 1, latest: 3 })
     expect(group.read('bob', 1)).toMatchObject({ readTo: 2, unread: 1 })
-    expect(group.read('bob', 2 ** 50)).toMatchObject({ readTo: 3, unread: 0 })
+    expect(group.read('bob', 4)).toMatchObject({ readTo: 2, unread: 1 })
+    expect(group.read('bob', 3)).toMatchObject({ readTo: 3, unread: 0 })
     group.send('ann')
     expect(group.state('bob')).toMatchObject({ readTo: 3, unread: 1 })
     expect(group.state('ann')).toMatchObject({ readTo: 0, unread: 0, peerReadTo: 0 })
@@ -99,8 +100,8 @@ describe('a read cursor', () => {
           } else {
             const msgid = Math.floor((senders.length * one.share) / 10)
             group.read(one.uid, msgid)
-            const reached = Math.min(Math.max(cursors.get(one.uid)!, msgid), senders.length)
-            cursors.set(one.uid, reached)
+            const reached = Math.max(cursors.get(one.uid)!, msgid)
+            if (msgid <= senders.length) cursors.set(one.uid, reached)
           }
           for (const [uid, readTo] of cursors) {
             const unread = senders.slice(readTo).filter(from => from !== uid).length

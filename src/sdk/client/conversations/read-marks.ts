@@ -1,0 +1,206 @@
+import type { RingsetError } from '../../../base/errors.ts'
+import type { Clock } from '../../../base/ports.ts'
+import type { HistoryPage, ReadState } from '../../../protocol/packets/layouts.ts'
+import type { SavedState } from '../store/saved-state.ts'
+import type { StoredValues } from '../store/store.ts'
+
+interface ReadMarksOptions {
+  readonly clock: Clock
+  readonly saved: SavedState | undefined
+  readonly isConnected: () => boolean
+  readonly read: (session: string, msgid: number) => Promise<ReadState>
+  /** A page that begins with this message, if it exists. */
+  readonly lookUp: (session: string, msgid: number) => Promise<HistoryPage>
+  /** The cursor of `readTo` has changed. */
+  readonly onChange: (session: string) => void
+  readonly onState: (state: ReadState) => void
+}
+
+/** A call of `markRead` for a message that this device does not know. */
+interface Claim {
+  readonly msgid: number
+  /** Time of the call, by the wall clock. */
+  readonly atMs: number
+}
+
+interface Mark {
+  /** A message that exists; 0: none. */
+  msgid: number
+  claim: Claim | undefined
+  /** Requests without success since the last one with success. */
+  failures: number
+  retryAtMs: number
+}
+
+export const readPrefix = 'read/'
+/** Limit of requests in progress. The other marks wait. */
+const requestsMax = 16
+/** An answer within this time shows the session as it was at the call of `markRead`. */
+const promptMs = 2_000
+const firstRetryMs = 500
+const maxRetryMs = 10_000
+
+/** Pause after this number of failed requests in a row. Random, so that devices spread. */
+export function retryDelayMs(failures: number): number {
+  return Math.min(firstRetryMs * 2 ** (failures - 1), maxRetryMs) * (0.5 + Math.random() / 2)
+}
+
+/**
+ * Read cursors that the cluster has not confirmed. They are stored and repeated, so they must never
+ * name a message that did not exist when the application set them. A msgid that the device does not
+ * know is therefore looked up in the session first.
+ */
+export class ReadMarks {
+  readonly #options: ReadMarksOptions
+  readonly #marks = new Map<string, Mark>()
+  /** Sessions whose request waits for its turn, is in progress, or waits for its retry. */
+  readonly #queued = new Set<string>()
+  readonly #active = new Set<string>()
+  readonly #delayed = new Map<string, Mark>()
+
+  constructor(options: ReadMarksOptions) {
+    this.#options = options
+  }
+
+  /** The unconfirmed cursor of a session; 0: none. */
+  readTo(session: string): number {
+    return this.#marks.get(session)?.msgid ?? 0
+  }
+
+  /** Adds the marks of an earlier run. */
+  restore(values: StoredValues): void {
+    for (const [key, value] of values) {
+      const found = key.startsWith(readPrefix) && /^(\d{1,16})(?: (\d{1,16}) (\d+))?$/.exec(value)
+      if (!found) continue
+      const [, msgid, claimed, atMs] = found
+      const claim = claimed ? { msgid: Number(claimed), atMs: Number(atMs) } : undefined
+      this.#raise(key.slice(readPrefix.length), Number(msgid), claim)
+    }
+  }
+
+  /** The marks belong to another cluster. */
+  forget(): void {
+    for (const session of this.#marks.keys()) this.#remove(session)
+  }
+
+  /** @param newest the highest msgid of the session that this device knows; 0: none. */
+  mark(session: string, msgid: number, newest: number): void {
+    const claim = msgid > newest ? { msgid, atMs: this.#options.clock.wallMs() } : undefined
+    this.#raise(session, Math.min(msgid, newest), claim)
+    this.#options.onChange(session)
+    this.#sendQueued()
+  }
+
+  /** A message has arrived, which the user's set may have lacked at the last request. */
+  received(session: string): void {
+    if (!this.#delayed.delete(session)) return
+    this.#queued.add(session)
+    this.#sendQueued()
+  }
+
+  connected(): void {
+    this.#retry(Number.POSITIVE_INFINITY)
+  }
+
+  tick(): void {
+    if (this.#delayed.size > 0) this.#retry(this.#options.clock.nowMs())
+  }
+
+  #retry(untilMs: number): void {
+    for (const [session, { retryAtMs }] of this.#delayed) {
+      if (retryAtMs > untilMs) continue
+      this.#delayed.delete(session)
+      this.#queued.add(session)
+    }
+    this.#sendQueued()
+  }
+
+  #raise(session: string, msgid: number, claim: Claim | undefined): void {
+    const mark = this.#marks.get(session) ?? { msgid, claim, failures: 0, retryAtMs: 0 }
+    mark.msgid = Math.max(mark.msgid, msgid)
+    if (claim !== undefined && claim.atMs >= (mark.claim?.atMs ?? 0)) mark.claim = claim
+    this.#marks.set(session, mark)
+    this.#save(session, mark)
+    this.#delayed.delete(session)
+    if (!this.#active.has(session)) this.#queued.add(session)
+  }
+
+  #sendQueued(): void {
+    for (const session of this.#queued) {
+      if (this.#active.size >= requestsMax || !this.#options.isConnected()) return
+      this.#queued.delete(session)
+      void this.#send(session, this.#marks.get(session)!)
+    }
+  }
+
+  async #send(session: string, mark: Mark): Promise<void> {
+    this.#active.add(session)
+    let isDone = false
+    try {
+      isDone = await this.#store(session, mark)
+    } catch (error) {
+      if (isRefused(error as RingsetError)) {
+        this.#remove(session)
+        this.#options.onChange(session)
+      }
+    }
+    this.#active.delete(session)
+    const present = this.#marks.get(session)
+    if (present === mark && !isDone) {
+      mark.retryAtMs = this.#options.clock.nowMs() + retryDelayMs(++mark.failures)
+      this.#delayed.set(session, mark)
+    } else if (present !== undefined) {
+      present.failures = 0
+      this.#queued.add(session)
+    }
+    this.#sendQueued()
+  }
+
+  /** Returns false if a part of the mark as it was at the start has to be repeated. */
+  async #store(session: string, mark: Mark): Promise<boolean> {
+    const { claim } = mark
+    const isDecided = claim === undefined || (await this.#decide(session, mark, claim))
+    if (this.#marks.get(session) !== mark) return true
+    const { msgid } = mark
+    const state = msgid === 0 ? undefined : await this.#options.read(session, msgid)
+    if (this.#marks.get(session) !== mark) return true
+    const readTo = state?.readTo ?? 0
+    if (readTo >= mark.msgid && mark.claim === undefined) this.#remove(session)
+    if (state !== undefined) this.#options.onState(state)
+    return isDecided && readTo >= msgid
+  }
+
+  /** Replaces a claim by the cursor that it stands for. False if that cannot be known yet. */
+  async #decide(session: string, mark: Mark, claim: Claim): Promise<boolean> {
+    const { clock, lookUp, onChange } = this.#options
+    const page = await lookUp(session, claim.msgid).catch(error => {
+      if (isRefused(error)) throw error
+    })
+    if (page === undefined || (page.stale && page.latest < claim.msgid)) return false
+    if (this.#marks.get(session) !== mark) return true
+    const isPrompt = clock.wallMs() - claim.atMs < promptMs
+    const existed = isPrompt || (page.messages[0]?.atMs ?? 0) <= claim.atMs
+    if (claim.msgid <= page.latest && existed) mark.msgid = Math.max(mark.msgid, claim.msgid)
+    // The application means all messages, and this device knew none.
+    else if (isPrompt && mark.msgid === 0) mark.msgid = page.latest
+    if (mark.claim === claim) mark.claim = undefined
+    this.#save(session, mark)
+    onChange(session)
+    return true
+  }
+
+  #save(session: string, { msgid, claim }: Mark): void {
+    const value = claim === undefined ? `${msgid}` : `${msgid} ${claim.msgid} ${claim.atMs}`
+    this.#options.saved?.set(readPrefix + session, value)
+  }
+
+  #remove(session: string): void {
+    for (const sessions of [this.#marks, this.#queued, this.#delayed]) sessions.delete(session)
+    this.#options.saved?.set(readPrefix + session, undefined)
+  }
+}
+
+/** Whether no repetition can succeed: the session is invalid, or the user is not a member. */
+function isRefused({ code }: RingsetError): boolean {
+  return code === 'FORBIDDEN' || code === 'BAD_SESSION' || code === 'BAD_UID'
+}

@@ -1,0 +1,136 @@
+import fc from 'fast-check'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { ModelCluster, stateOf } from '../../../../test/support/model-cluster.ts'
+import { isLongRun } from '../../../../test/support/sample.ts'
+import { p2pSession } from '../../../protocol/session.ts'
+import { Chat } from './chat.ts'
+
+beforeEach(() => void vi.useFakeTimers())
+afterEach(() => void vi.useRealTimers())
+
+const pass = (ms: number): Promise<unknown> => vi.advanceTimersByTimeAsync(ms)
+
+/** The model of the page, with the real client. */
+class Scene {
+  readonly cluster: ModelCluster
+  readonly chat: Chat
+  /** The cursors that this device has set. */
+  readonly #marked = new Map<string, number>()
+
+  constructor(seed: number, conversations: number) {
+    this.cluster = new ModelCluster(seed)
+    this.addPeers(conversations)
+    this.chat = new Chat(this.cluster.createClient(), 'ann')
+    this.chat.client.connect({ timeoutMs: 2 ** 30 }).catch(() => {})
+  }
+
+  addPeers(count: number): void {
+    for (let i = 0; i < count; i++) this.cluster.write(`user${this.cluster.sessions.size}`)
+  }
+
+  peer(index: number): string {
+    return `user${index % Math.max(this.cluster.sessions.size, 1)}`
+  }
+
+  markRead(index: number): void {
+    const { session, latest } = this.chat.conversations.items.value[index % 60] ?? {}
+    if (session === undefined) return
+    this.chat.client.markRead(session, latest!.msgid)
+    this.#marked.set(session, latest!.msgid)
+  }
+
+  async expectConvergence(): Promise<void> {
+    const { cluster, chat } = this
+    const { conversations, contacts } = chat
+    cluster.failureRate = 0
+    if (chat.client.status.state !== 'connected') cluster.disconnect(true)
+    await pass(60_000)
+    while (conversations.hasMore.value) await Promise.all([conversations.loadMore(), pass(300)])
+    await pass(1_000)
+    const shown = conversations.items.value.map(({ peer: _, latest, ...state }) => {
+      return [state.session, { ...state, latest: latest?.msgid }] as const
+    })
+    const stored = [...cluster.sessions].map(([id, session]) => [id, stateOf(session)] as const)
+    expect(Object.fromEntries(shown)).toEqual(Object.fromEntries(stored))
+    for (const [session, msgid] of this.#marked) {
+      expect(cluster.sessions.get(session)!.readTo).toBeGreaterThanOrEqual(msgid)
+    }
+    for (const { peer } of conversations.items.value) {
+      const isOnline = cluster.online.has(peer)
+      const isWatched = conversations.items.value.slice(0, 100).some(one => one.peer === peer)
+      expect(chat.isOnline(peer) ?? (isWatched ? undefined : isOnline), peer).toBe(isOnline)
+    }
+    expect(contacts.visible.value).toBe(cluster.visibility.visible)
+  }
+
+  async close(): Promise<void> {
+    this.chat.stop()
+    await this.chat.client.close()
+  }
+}
+
+const actions: Record<string, (scene: Scene, n: number) => unknown> = {
+  newPeers: (scene, n) => scene.addPeers(n % 70),
+  peerWrites: (scene, n) => scene.cluster.write(scene.peer(n)),
+  otherDeviceWrites: (scene, n) => scene.cluster.write(scene.peer(n), 'ann'),
+  peerReads: (scene, n) => scene.cluster.read(p2pSession('ann', scene.peer(n)), 'peerReadTo'),
+  otherDeviceReads: (scene, n) => scene.cluster.read(p2pSession('ann', scene.peer(n)), 'readTo'),
+  reads: (scene, n) => scene.markRead(n),
+  loadsMore: scene => void scene.chat.conversations.loadMore(),
+  presenceChanges: (scene, n) => scene.cluster.togglePresence(scene.peer(n)),
+  togglesVisibility: scene => void scene.chat.contacts.toggleVisible(),
+  otherDeviceTogglesVisibility: ({ cluster }) => {
+    const { visible, changes } = cluster.visibility
+    cluster.visibility = { visible: !visible, changes: changes + 1 }
+  },
+  failureRateChanges: ({ cluster }, n) => {
+    cluster.failureRate = [0, 0.3, 0.7, 1][n % 4]!
+  },
+  connectionEnds: ({ cluster }, n) => cluster.disconnect(n % 3 > 0)
+}
+
+describe('what the page shows', () => {
+  it(
+    'converges to the state of the cluster after any errors, outages and reconnects',
+    async () => {
+      const step = fc.record({
+        action: fc.constantFrom(...Object.keys(actions)),
+        n: fc.nat(1_000),
+        pauseMs: fc.constantFrom(0, 0, 10, 100, 1_000, 12_000)
+      })
+      const steps = fc.array(step, { maxLength: 40, size: 'max' })
+      const property = fc.asyncProperty(
+        fc.nat(),
+        fc.nat(300),
+        steps,
+        async (seed, count, steps) => {
+          const scene = new Scene(seed, count)
+          try {
+            scene.cluster.failureRate = 0.3
+            for (const { action, n, pauseMs } of steps) {
+              actions[action]!(scene, n)
+              await pass(pauseMs)
+            }
+            await scene.expectConvergence()
+          } finally {
+            await scene.close()
+          }
+        }
+      )
+      await fc.assert(property, { numRuns: isLongRun ? 300 : 12, endOnFailure: true })
+    },
+    isLongRun ? 600_000 : undefined
+  )
+
+  it('has all conversations that began while the page was offline', async () => {
+    const scene = new Scene(1, 2)
+    await pass(1_000)
+    scene.cluster.disconnect(false)
+    scene.addPeers(260)
+    scene.cluster.disconnect(true)
+    await pass(10_000)
+    const { length } = scene.chat.conversations.items.value
+    await scene.close()
+    expect(length).toBe(262)
+  })
+})

@@ -1,0 +1,215 @@
+import { errorCodes } from '../../src/base/error-codes/error-codes.ts'
+import { RingsetError } from '../../src/base/errors.ts'
+import { silentLog } from '../../src/base/ports.ts'
+import { Prng } from '../../src/base/prng.ts'
+import type { PayloadOf } from '../../src/protocol/packets/kinds.ts'
+import type { Message, ReadState } from '../../src/protocol/packets/layouts.ts'
+import { answer, type Packet, packet } from '../../src/protocol/packets/packet.ts'
+import { p2pSession } from '../../src/protocol/session.ts'
+import { isInShare } from '../../src/protocol/share.ts'
+import { MessengerClient } from '../../src/sdk/client/client.ts'
+import type { DialEvents } from '../../src/sdk/client/core-env.ts'
+import { nodePlatform } from '../../src/sdk/client/node/node-platform.ts'
+import type { ClientStore } from '../../src/sdk/client/store/store.ts'
+
+interface Session {
+  readonly id: string
+  readonly peer: string
+  readonly messages: Message[]
+  readTo: number
+  peerReadTo: number
+}
+
+const failures = ['TIMEOUT', 'SET_UNAVAILABLE', 'OVERLOADED', 'RATE_LIMITED'] as const
+const heartbeatMs = 10_000
+
+/**
+ * The cluster as one device of ann sees it by docs/protocol.md, in memory. It uses timers, so tests
+ * run it in fake time.
+ */
+export class ModelCluster {
+  readonly sessions = new Map<string, Session>()
+  readonly online = new Set<string>()
+  visibility = { visible: true, changes: 0 }
+  /** Share of the requests that fail, before or after their effect, and of lost pushes. */
+  failureRate = 0
+  #isReachable = true
+  readonly #random: Prng
+  #connection: DialEvents | undefined
+  #watched: readonly string[] = []
+  /** Sessions whose read state has changed since the last PING of this connection. */
+  readonly #changed = new Set<Session>()
+  /** Packets to the client keep their order. */
+  #deliveredAtMs = 0
+
+  constructor(seed: number) {
+    this.#random = new Prng(seed)
+  }
+
+  createClient(store?: ClientStore): MessengerClient {
+    const network = {
+      primary: true,
+      dial: (_: unknown, __: unknown, events: DialEvents) => this.#dial(events),
+      start: () => {},
+      close: () => {}
+    }
+    const platform = { ...nodePlatform(undefined as never), open: () => ({ network, store }) }
+    const options = { uid: 'ann', token: 'good', addresses: ['tcp://model:1'], log: silentLog }
+    return new MessengerClient(options, platform)
+  }
+
+  /** Ends the connection. Without `isReachable`, further ones are refused. */
+  disconnect(isReachable: boolean): void {
+    this.#isReachable = isReachable
+    const connection = this.#connection
+    this.#connection = undefined
+    connection?.onClose(undefined)
+  }
+
+  /** @param from the peer, or ann on another device. */
+  write(peer: string, from = peer): void {
+    const id = p2pSession('ann', peer)
+    const session = this.sessions.get(id) ?? { id, peer, messages: [], readTo: 0, peerReadTo: 0 }
+    this.sessions.set(id, session)
+    const msgid = session.messages.length + 1
+    const body = Buffer.from('hi')
+    const atMs = Date.now()
+    session.messages.push({ msgid, from, deviceId: 'd', clientMsgId: msgid, type: 0, atMs, body })
+    if (!this.#fails()) this.#send(packet('PUSH', { pages: [pageOf(session, msgid)] }))
+  }
+
+  /** A member reads a session, by default to its end. */
+  read(id: string, cursor: 'readTo' | 'peerReadTo', msgid?: number): void {
+    const session = this.sessions.get(id)
+    if (session === undefined || (msgid ?? 0) > session.messages.length) return
+    session[cursor] = Math.max(session[cursor], msgid ?? session.messages.length)
+    this.#changed.add(session)
+    if (!this.#fails()) this.#send(packet('NOTICE', { reads: [stateOf(session)], signals: [] }))
+  }
+
+  togglePresence(uid: string): void {
+    if (!this.online.delete(uid)) this.online.add(uid)
+    this.#sendPresence()
+  }
+
+  #fails(): boolean {
+    return this.#random.float() < this.failureRate
+  }
+
+  #dial(events: DialEvents): void {
+    if (!this.#isReachable) {
+      events.onClose(new RingsetError('UNREACHABLE'))
+      return
+    }
+    this.#connection = events
+    this.#watched = []
+    this.#changed.clear()
+    const isOpen = (): boolean => this.#connection === events
+    events.onOpen({
+      send: request => {
+        setTimeout(() => isOpen() && this.#receive(request), 1)
+        return true
+      },
+      close: () => {
+        if (isOpen()) this.#connection = undefined
+      }
+    })
+  }
+
+  #send(sent: Packet): void {
+    const connection = this.#connection
+    this.#deliveredAtMs = Math.max(this.#deliveredAtMs, Date.now() + this.#random.below(20))
+    const deliver = () => this.#connection === connection && connection?.onPacket(sent)
+    setTimeout(deliver, this.#deliveredAtMs - Date.now())
+  }
+
+  #receive(request: Packet): void {
+    if (request.kind === 'CONNECT') {
+      const times = { heartbeatMinMs: heartbeatMs, heartbeatMaxMs: heartbeatMs, reconnectMs: 1_000 }
+      const welcome = { ...times, serverTimeMs: 1, bodyLimitBytes: 65_536, clusterId: 7 }
+      this.#send(packet('CONNECTED', welcome))
+      return
+    }
+    const fails = this.#fails()
+    const response = fails && this.#random.below(2) === 0 ? undefined : this.#execute(request)
+    if (!fails && response !== undefined) {
+      // Pushes and notices can overtake these answers.
+      const connection = this.#connection
+      const isRead = request.kind === 'CONVERSATIONS' || request.kind === 'READ'
+      const send = () => this.#connection === connection && this.#send(response)
+      if (isRead) setTimeout(send, this.#random.below(200))
+      else send()
+      if (request.kind === 'WATCH') this.#sendPresence()
+    } else if (fails && request.sequence > 0 && this.#random.below(8) > 0) {
+      const code = errorCodes[failures[this.#random.below(failures.length)]!].number
+      this.#send(answer(request, 'ERROR', { code, text: '', retryAfterMs: 100, hint: undefined }))
+    }
+  }
+
+  #execute(request: Packet): Packet | undefined {
+    switch (request.kind) {
+      case 'PING':
+        this.#synchronize(request.payload)
+        return answer(request, 'PONG', { serverTimeMs: 1, more: false })
+      case 'CONVERSATIONS':
+        return answer(request, 'CONVERSATIONS_OK', this.#list(request.payload))
+      case 'READ': {
+        const { session, msgid } = request.payload
+        this.read(session, 'readTo', msgid)
+        return answer(request, 'READ_OK', stateOf(this.sessions.get(session)!))
+      }
+      case 'HISTORY': {
+        const page = pageOf(this.sessions.get(request.payload.session)!, request.payload.from)
+        return answer(request, 'HISTORY_OK', { ...page, stale: false })
+      }
+      case 'WATCH':
+        this.#watched = request.payload.uids
+        return answer(request, 'WATCH_OK', this.visibility)
+      case 'VISIBILITY': {
+        const { visible, changes } = request.payload
+        if (changes === this.visibility.changes) this.visibility = { visible, changes: changes + 1 }
+        return answer(request, 'VISIBILITY_OK', this.visibility)
+      }
+      default:
+        return undefined
+    }
+  }
+
+  #synchronize({ share, cursors }: PayloadOf<'PING'>): void {
+    const known = new Map(cursors.map(({ session, msgid }) => [session, msgid]))
+    const pages = [...this.sessions.values()]
+      .filter(({ id }) => known.has(id) || (share > 0 && isInShare(share, id)))
+      .map(session => pageOf(session, (known.get(session.id) ?? 0) + 1))
+    this.#send(packet('PUSH', { pages: pages.filter(({ messages }) => messages.length > 0) }))
+    this.#send(packet('NOTICE', { reads: [...this.#changed].map(stateOf), signals: [] }))
+    this.#changed.clear()
+  }
+
+  #list({ limit, after }: PayloadOf<'CONVERSATIONS'>): PayloadOf<'CONVERSATIONS_OK'> {
+    const placeOf = ({ id, messages }: Session): string => `${9e12 - messages.at(-1)!.atMs}/${id}`
+    const following = [...this.sessions.values()]
+      .filter(session => placeOf(session) > after)
+      .sort((a, b) => (placeOf(a) < placeOf(b) ? -1 : 1))
+    // Large messages make a page shorter.
+    const listed = following.slice(0, Math.min(limit, 10 + this.#random.below(200)))
+    return {
+      conversations: listed.map(one => ({ state: stateOf(one), message: one.messages.at(-1)! })),
+      next: listed.length < following.length ? placeOf(listed.at(-1)!) : '',
+      total: this.sessions.size
+    }
+  }
+
+  #sendPresence(): void {
+    this.#send(packet('PRESENCE', { online: this.#watched.filter(uid => this.online.has(uid)) }))
+  }
+}
+
+export function stateOf({ id, peer, messages, readTo, peerReadTo }: Session): ReadState {
+  const unread = messages.slice(readTo).filter(({ from }) => from === peer).length
+  const latest = messages.length
+  return { session: id, latest, unread, readTo, peerReadTo, peerDeliveredTo: peerReadTo }
+}
+
+function pageOf({ id, messages }: Session, from: number) {
+  return { session: id, first: 1, latest: messages.length, messages: messages.slice(from - 1) }
+}
