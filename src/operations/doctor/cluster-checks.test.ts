@@ -71,7 +71,7 @@ describe('the checks of a cluster', () => {
     const checks = clusterChecks(sampleOf(), plain).map(({ check }) => check)
     expect(checks).toEqual([
       ...['nodes', 'leaders', 'replicas', 'tables', 'processes', 'node-disks', 'damage', 'clocks'],
-      ...['event-loops', 'invariants', 'versions']
+      ...['event-loops', 'invariants', 'versions', 'feature-level']
     ])
   })
 

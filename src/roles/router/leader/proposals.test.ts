@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished } from 'vitest'
 import { FakeRoleEnv } from '../../../../test/support/fake-role-env.ts'
 import { oneSetTable } from '../../../../test/support/router-table.ts'
 import { ByteReader } from '../../../base/bytes.ts'
@@ -7,7 +7,7 @@ import type { SlotRange } from '../../../protocol/table/table.ts'
 import type { Refusal } from '../../../raft/raft-api.ts'
 import type { ReplicaApi } from '../../../raft/replica/replica-api.ts'
 import { defaultRouterLimits } from '../limits.ts'
-import { readEntryHeader, writeCommand } from '../state/commands.ts'
+import { commands, readEntryHeader, writeCommand } from '../state/commands.ts'
 import { Proposals } from './proposals.ts'
 
 /** The replica refuses the first entries with `refusals`. */
@@ -49,8 +49,8 @@ function bench(
     knowNoTable: () => {
       view = emptyTableView
     },
-    knowTable: () => {
-      view = compileTable(oneSetTable().table!)
+    knowTable: (level = 1) => {
+      view = compileTable({ ...oneSetTable().table!, level })
     }
   }
 }
@@ -61,6 +61,22 @@ describe('the commands of a turn', () => {
     for (const epoch of [1, 2, 3]) propose(epoch)
     proposals.submit()
     expect(logged.map(data => data.at(-1))).toEqual([1, 2, 3])
+  })
+
+  it('are refused below their feature level, without an effect on the others', () => {
+    Object.assign(commands.routeEpoch, { level: 2 })
+    onTestFinished(() => void Object.assign(commands.routeEpoch, { level: 1 }))
+    const { proposals, logged, results, propose, knowTable, headers } = bench([], 10)
+    propose(1)
+    proposals.submit()
+    expect(logged).toEqual([])
+    propose(2)
+    knowTable(2)
+    propose(3)
+    proposals.submit()
+    expect(results).toEqual([{ error: 'FEATURE_DISABLED' }, { error: 'FEATURE_DISABLED' }])
+    expect(headers()).toMatchObject([{ count: 1 }])
+    expect([...logged[0]!.subarray(13)]).toEqual([commands.routeEpoch.number, 3])
   })
 
   it('are not logged without the earlier ones, on which they may depend', () => {

@@ -3,12 +3,13 @@ import type { ErrorCode } from '../../../base/error-codes/error-codes.ts'
 import type { EndpointId } from '../../../protocol/endpoint.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
 import type { RoleEnv } from '../../../protocol/role.ts'
+import { hasLevel } from '../../../protocol/table/feature-level.ts'
 import type { SlotRange } from '../../../protocol/table/table.ts'
 import type { Refusal } from '../../../raft/raft-api.ts'
 import type { ProposeOutcome, ReplicaApi } from '../../../raft/replica/replica-api.ts'
 import type { RouterLimits } from '../limits.ts'
 import { commandError } from '../state/commands/command.ts'
-import { beginEntry, finishEntry } from '../state/commands.ts'
+import { beginEntry, finishEntry, handlerOf } from '../state/commands.ts'
 
 /** A timer is not worth its cost for a shorter wait. */
 const shortestWaitMs = 0.5
@@ -48,6 +49,10 @@ export class Proposals {
   readonly #writer = new ByteWriter(64 * 1024)
   #open: OpenEntry | undefined
   #full: { data: Buffer; entry: OpenEntry }[] = []
+  /** Position of the command that is being written. */
+  #commandAt = 0
+  /** Report the refusal of commands above the cluster's feature level, at the next `submit`. */
+  #disabled: (() => void)[] = []
   #pendingCommands = 0
   #pendingBytes = 0
   #lastBatch = 0
@@ -97,6 +102,7 @@ export class Proposals {
       this.#close(open)
       return this.open()
     }
+    this.#commandAt = this.#writer.length
     return this.#writer
   }
 
@@ -118,6 +124,7 @@ export class Proposals {
    * follows the speed of the disk.
    */
   submit(): void {
+    this.#refuseDisabled()
     const { env, replica } = this.#options
     if (this.#full.length === 0 && (replica.appending() || this.#gathers())) return
     if (this.#open !== undefined) this.#close(this.#open)
@@ -145,6 +152,7 @@ export class Proposals {
    * state of that term. They had no effect yet, so callers may safely retry.
    */
   onLeadership(): void {
+    this.#refuseDisabled()
     if (this.#open !== undefined) this.#close(this.#open)
     const unlogged = this.#full
     this.#full = []
@@ -177,10 +185,26 @@ export class Proposals {
 
   #add(caller: EndpointId, request: Packet | undefined, done: Done | undefined): void {
     const open = this.#open!
+    const { level } = handlerOf(this.#writer.target[this.#commandAt]!)
+    if (!hasLevel(this.#options.env.table().table, level)) {
+      // A replica of an older version would stop at this command.
+      this.#writer.truncate(this.#commandAt)
+      if (open.callers.length === 0) this.#open = undefined
+      const result = commandError('FEATURE_DISABLED')
+      this.#disabled.push(() =>
+        request ? this.#options.settle(caller, request, result) : done!(result)
+      )
+      return
+    }
     open.callers.push(caller)
     open.requests.push(request)
     open.dones.push(done)
     this.#pendingCommands++
+  }
+
+  #refuseDisabled(): void {
+    if (this.#disabled.length === 0) return
+    for (const refuse of this.#disabled.splice(0)) refuse()
   }
 
   #close(open: OpenEntry): void {

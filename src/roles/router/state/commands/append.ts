@@ -29,7 +29,7 @@ export interface AppendRouting {
 }
 
 /** A new message for a session whose home is here. Most of the log, so it is not decoded. */
-export const append: Handler = { number: 1, execute: executeAppend }
+export const append: Handler = { number: 1, level: 1, execute: executeAppend }
 
 export function writeAppend(
   writer: ByteWriter,

@@ -19,6 +19,8 @@ export interface Entry {
 export interface Handler {
   /** The first byte of the command in the log. A number is never used for another command. */
   readonly number: number
+  /** The feature level that introduced it. A leader does not propose it below that level. */
+  readonly level: number
   /** Reads the whole command, also if it has no effect. Returns an object or a `CommandError`. */
   execute(state: RouterState, reader: ByteReader, entry: Entry): object
 }

@@ -6,6 +6,7 @@ import { command, commandError, owned, ownerCommand } from './command.ts'
 export const userCommands = {
   register: ownerCommand({
     number: 2,
+    level: 1,
     layout: struct({ ...owned, uid, route, devicesMax: u8() }),
     apply({ access, presence, listener }, { slot, uid, route, devicesMax }, { rows }) {
       if (access.blockedSinceMs(rows, slot, uid) > 0) return commandError('BLOCKED')
@@ -17,6 +18,7 @@ export const userCommands = {
 
   unregister: ownerCommand({
     number: 3,
+    level: 1,
     layout: struct({ ...owned, uid, route }),
     apply({ presence, listener }, { slot, uid, route }, { rows }) {
       listener.unregistered(route)
@@ -26,6 +28,7 @@ export const userCommands = {
 
   expireTransfer: command({
     number: 4,
+    level: 1,
     layout: struct({ transferId: name, transferBootId: id48() }),
     apply: ({ transfers }, { transferId, transferBootId }, { rows }) => ({
       expired: transfers.expire(rows, transferId, transferBootId)
@@ -35,6 +38,7 @@ export const userCommands = {
   /** Ends all connections of a user, forbids new ones, or allows them again. */
   userChange: ownerCommand({
     number: 18,
+    level: 1,
     layout: struct({ ...owned, uid, change: oneOf(userChanges), after: uint() }),
     apply({ access, presence, listener }, { slot, uid, change, after }, { rows, wallMs }) {
       const disconnect = (): number => {
@@ -49,6 +53,7 @@ export const userCommands = {
 
   visibility: ownerCommand({
     number: 21,
+    level: 1,
     layout: struct({ ...owned, uid, visible: bool(), changes: uint() }),
     apply: ({ access }, { slot, uid, visible, changes }, { rows }) =>
       access.setVisibility(rows, slot, uid, { visible, changes })
@@ -56,6 +61,7 @@ export const userCommands = {
 
   raiseSequence: ownerCommand({
     number: 8,
+    level: 1,
     layout: struct({ ...owned, name, step: uint() }),
     apply: ({ sequences, eras }, { slot, name, step }, { rows }) =>
       sequences.raise(rows, slot, name, step, eras.get(rows, slot))
