@@ -105,8 +105,8 @@ export class LogicClient {
   readonly #route: RouteClient
   readonly #history: HistoryReads
   readonly #users: UserChanges
-  readonly #self: EndpointId
-  #known = new Set<EndpointId>()
+  readonly #ownEndpoint: EndpointId
+  #knownRouters = new Set<EndpointId>()
   readonly #firstTable: FirstTable
   readonly #identity = new AppendIdentity()
   readonly #spans = new AppendSpans()
@@ -122,7 +122,7 @@ export class LogicClient {
     const random = new Prng(Math.floor(Math.random() * Number.MAX_SAFE_INTEGER))
     const bootId = random.id48()
     const name = checked.name ?? `logic-client-${randomUUID()}`
-    this.#self = `client/${name}`
+    this.#ownEndpoint = `client/${name}`
     const nowMs = (): number => performance.now()
     this.#network = new PeerNetwork({
       nodeId: name,
@@ -146,14 +146,14 @@ export class LogicClient {
       nowMs,
       random,
       bootId,
-      send: (to, packet) => this.#network.send(this.#self, to, packet),
+      send: (to, packet) => this.#network.send(this.#ownEndpoint, to, packet),
       table: () => this.#keeper.view()
     }
     this.#route = new RouteClient(env)
     this.#history = new HistoryReads(env, this.#route)
     this.#users = new UserChanges(env, this.#route)
-    this.#keeper.onAdopted(view => this.#adopted(view))
-    this.#network.addLocal(this.#self)
+    this.#keeper.onAdopted(view => this.#onTable(view))
+    this.#network.addLocal(this.#ownEndpoint)
     for (const [i, address] of addresses.entries()) {
       this.#network.learn(`seed/${i}`, address)
       this.#network.interest(`seed/${i}`)
@@ -177,7 +177,7 @@ export class LogicClient {
    * `deadlineMs` (UNREACHABLE, NO_TABLE), and with CANCELLED when the client is closed.
    */
   async ready(): Promise<void> {
-    await this.#ready()
+    await this.#waitForTable()
   }
 
   /**
@@ -198,10 +198,10 @@ export class LogicClient {
   async latest(sessions: readonly string[]): Promise<Cursor[]> {
     const checked = rules.list(rules.session, 0, hardLimits.listItems)(sessions, 'latest.sessions')
     const keys = checked.map(session => parseSession(session).routingKey)
-    const answers = await this.#bySlot(checked, keys, (group, key) =>
+    const answers = await this.#callPerSlot(checked, keys, (group, key) =>
       this.#call(key, 'LATEST', { sessions: group })
     )
-    return inOrder(
+    return orderByKeys(
       checked,
       answers.flatMap(({ payload }) => payload.cursors),
       cursor => cursor.session
@@ -211,10 +211,10 @@ export class LogicClient {
   /** The connections of the devices of each user. */
   async lookup(uids: readonly string[]): Promise<UserRoutes[]> {
     const checked = rules.list(rules.uid, 0, hardLimits.listItems)(uids, 'lookup.uids')
-    const answers = await this.#bySlot(checked, checked, (group, key) =>
+    const answers = await this.#callPerSlot(checked, checked, (group, key) =>
       this.#call(key, 'LOOKUP', { uids: group })
     )
-    return inOrder(
+    return orderByKeys(
       checked,
       answers.flatMap(({ payload }) =>
         payload.users.map(({ uid, routes, blockedSinceMs }) => ({ uid, routes, blockedSinceMs }))
@@ -286,7 +286,7 @@ export class LogicClient {
       .payload
   }
 
-  async #ready(): Promise<void> {
+  async #waitForTable(): Promise<void> {
     if (this.#closed) throw notSent(closedError())
     if (this.tableEpoch === 0) await this.#firstTable.wait(this.#deadlineMs)
     if (this.#closed) throw closedError()
@@ -312,7 +312,7 @@ export class LogicClient {
     const deadlineAtMs = performance.now() + this.#deadlineMs
     this.#calls++
     try {
-      await this.#ready()
+      await this.#waitForTable()
       return await turn(() => this.#send(request, deadlineAtMs))
     } finally {
       this.#calls--
@@ -336,12 +336,12 @@ export class LogicClient {
   }
 
   /** One call per slot, because a request is routed and checked by one slot. */
-  async #bySlot<T>(
+  async #callPerSlot<T>(
     items: readonly string[],
     keys: readonly string[],
     call: (group: string[], key: string) => Promise<T>
   ): Promise<T[]> {
-    await this.#ready()
+    await this.#waitForTable()
     const view = this.#keeper.view()
     const groups = new Map<number, { readonly key: string; readonly items: string[] }>()
     for (const [i, item] of items.entries()) {
@@ -354,7 +354,7 @@ export class LogicClient {
     return await Promise.all([...groups.values()].map(group => call(group.items, group.key)))
   }
 
-  #adopted(view: TableView): void {
+  #onTable(view: TableView): void {
     const present = new Set<EndpointId>()
     for (const set of view.table?.sets ?? []) {
       for (const { replicaId, address, nodeId } of set.routers) {
@@ -364,8 +364,9 @@ export class LogicClient {
         this.#network.learn(endpoint, address, nodeId)
       }
     }
-    for (const endpoint of this.#known) if (!present.has(endpoint)) this.#network.forget(endpoint)
-    this.#known = present
+    for (const endpoint of this.#knownRouters)
+      if (!present.has(endpoint)) this.#network.forget(endpoint)
+    this.#knownRouters = present
     this.#route.onTable()
     this.#firstTable.end()
   }
@@ -375,7 +376,11 @@ function closedError(): RingsetError {
   return new RingsetError('CANCELLED', 'the client is closed')
 }
 
-function inOrder<T>(keys: readonly string[], found: readonly T[], keyOf: (item: T) => string): T[] {
+function orderByKeys<T>(
+  keys: readonly string[],
+  found: readonly T[],
+  keyOf: (item: T) => string
+): T[] {
   const byKey = new Map(found.map(item => [keyOf(item), item]))
   return keys.map(key => byKey.get(key)!)
 }

@@ -189,18 +189,18 @@ export function invalid(
   value: unknown,
   cause?: unknown
 ): RingsetError {
-  const message = `${name} must be ${wanted}, not ${shown(value)}`
+  const message = `${name} must be ${wanted}, not ${describeValue(value)}`
   return new RingsetError('INVALID_ARGUMENT', message, { argument: name }, cause)
 }
 
-function shown(value: unknown): string {
+function describeValue(value: unknown): string {
   if (typeof value === 'string')
-    return value === '' ? 'an empty string' : JSON.stringify(cut(value))
+    return value === '' ? 'an empty string' : JSON.stringify(truncateText(value))
   if (Array.isArray(value)) return `an array of ${value.length} items`
   if (typeof value === 'object' && value !== null) return 'an object'
   return typeof value === 'function' ? 'a function' : String(value)
 }
 
-function cut(value: string): string {
+function truncateText(value: string): string {
   return value.length > 60 ? `${value.slice(0, 60)}…` : value
 }

@@ -22,20 +22,20 @@ interface OpenCall {
   readonly request: Packet
   readonly deadlineAtMs: number
   /** Earliest time of the next attempt after RATE_LIMITED. */
-  againAtMs: number
+  retryAtMs: number
   readonly onDone: (result: never) => void
 }
 
 /** Requests without a response. Each one ends exactly once, at its deadline at the latest. */
 export class Calls {
-  readonly #ask: (request: Packet) => void
+  readonly #sendRequest: (request: Packet) => void
   readonly #calls = new Map<number, OpenCall>()
 
   /**
    * @param ask sends a request. It is called again for each new connection and after RATE_LIMITED.
    */
   constructor(ask: (request: Packet) => void) {
-    this.#ask = ask
+    this.#sendRequest = ask
   }
 
   get size(): number {
@@ -47,8 +47,8 @@ export class Calls {
     deadlineAtMs: number,
     onDone: (result: CallResult<K>) => void
   ): void {
-    const againAtMs = Number.POSITIVE_INFINITY
-    this.#calls.set(request.sequence, { request, deadlineAtMs, againAtMs, onDone })
+    const retryAtMs = Number.POSITIVE_INFINITY
+    this.#calls.set(request.sequence, { request, deadlineAtMs, retryAtMs, onDone })
   }
 
   /** An answer, or the error that ends the call. Unknown sequences have no effect. */
@@ -61,21 +61,21 @@ export class Calls {
 
   refused(nowMs: number, sequence: number, error: RingsetError, retryAfterMs: number): void {
     const call = this.#calls.get(sequence)
-    const againAtMs = nowMs + retryAfterMs
-    const waits = error.code === 'RATE_LIMITED' && againAtMs < (call?.deadlineAtMs ?? 0)
-    if (waits) call!.againAtMs = againAtMs
+    const retryAtMs = nowMs + retryAfterMs
+    const waits = error.code === 'RATE_LIMITED' && retryAtMs < (call?.deadlineAtMs ?? 0)
+    if (waits) call!.retryAtMs = retryAtMs
     else this.done(sequence, error)
   }
 
   connected(): void {
-    for (const call of this.#calls.values()) this.#repeat(call)
+    for (const call of this.#calls.values()) this.#repeatCall(call)
   }
 
   /** @param connected whether requests can be sent */
   tick(nowMs: number, connected: boolean): void {
     for (const [sequence, call] of this.#calls) {
       if (nowMs >= call.deadlineAtMs) this.done(sequence, new RingsetError('TIMEOUT'))
-      else if (connected && nowMs >= call.againAtMs) this.#repeat(call)
+      else if (connected && nowMs >= call.retryAtMs) this.#repeatCall(call)
     }
   }
 
@@ -83,8 +83,8 @@ export class Calls {
     for (const sequence of [...this.#calls.keys()]) this.done(sequence, error)
   }
 
-  #repeat(call: OpenCall): void {
-    call.againAtMs = Number.POSITIVE_INFINITY
-    this.#ask(call.request)
+  #repeatCall(call: OpenCall): void {
+    call.retryAtMs = Number.POSITIVE_INFINITY
+    this.#sendRequest(call.request)
   }
 }

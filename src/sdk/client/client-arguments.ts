@@ -111,13 +111,13 @@ export function sendArguments(uid: string, recipient: unknown, body: unknown, op
   checkContent(type, bytes)
   const place =
     session === undefined
-      ? p2pSession(signedIn(uid), rules.uid(to, 'send.to.to'))
+      ? p2pSession(requireUid(uid), rules.uid(to, 'send.to.to'))
       : rules.session(session, 'send.to.session')
   return { key, signal, timeoutMs, session: place, type, body: bytes }
 }
 
 /** Throws NOT_CONNECTED while the uid is unknown, before the first sign-in with `user`. */
-function signedIn(uid: string): string {
+function requireUid(uid: string): string {
   if (uid === '') throw new RingsetError('NOT_CONNECTED')
   return uid
 }

@@ -15,7 +15,7 @@ import type { Outbox, Outgoing } from './sending/outbox.ts'
 const sdkVersion = '1'
 const connectTimeoutMs = 8_000
 /** An older attempt may wait for a network that is gone. */
-const freshMs = 1_000
+const freshAttemptMs = 1_000
 const redirectsAtOnce = 3
 const acksPerPacket = 1_000
 /**
@@ -38,7 +38,7 @@ export class ClientCore {
   readonly #catchUp: CatchUp
   readonly #renewal: TokenRenewal
   readonly #bootId: number
-  readonly #calls = new Calls(request => this.#ask(request))
+  readonly #calls = new Calls(request => this.#sendMonitoredRequest(request))
   #state: ClientState = 'waiting'
   #link: ClientLink | undefined
   /** The last address that was tried. */
@@ -67,8 +67,8 @@ export class ClientCore {
     this.#bootId = env.random.id48()
     this.#delay = new ReconnectDelay(env.random)
     this.#connSeq = options.connSeq
-    this.#renewal = new TokenRenewal(env, request => this.#post(request))
-    this.#catchUp = new CatchUp(env, inbox, ping => this.#post(packet('PING', ping)))
+    this.#renewal = new TokenRenewal(env, request => this.#sendRequest(request))
+    this.#catchUp = new CatchUp(env, inbox, ping => this.#sendRequest(packet('PING', ping)))
   }
 
   get state(): ClientState {
@@ -104,21 +104,21 @@ export class ClientCore {
     deadlineMs: number,
     onDone: (result: CallResult<K>) => void
   ): (error: RingsetError) => void {
-    if (this.#isOver() || this.#calls.size >= maxCalls) {
-      onDone(new RingsetError(this.#isOver() ? 'CANCELLED' : 'OVERLOADED'))
+    if (this.#hasFinalState() || this.#calls.size >= maxCalls) {
+      onDone(new RingsetError(this.#hasFinalState() ? 'CANCELLED' : 'OVERLOADED'))
       return () => {}
     }
     const sequence = ++this.#sequence
     const request = packet(kind, payload, { bootId: this.#bootId, sequence })
     this.#calls.add(request, this.#env.nowMs() + deadlineMs, onDone)
-    if (this.#state === 'connected') this.#ask(request)
+    if (this.#state === 'connected') this.#sendMonitoredRequest(request)
     return error => this.#calls.done(sequence, error)
   }
 
   /** Sends a signal if the client is connected. */
   signal(signal: PayloadOf<'SIGNAL'>): void {
     if (this.#state !== 'connected') return
-    this.#post(packet('SIGNAL', signal, { priority: priorities.low }))
+    this.#sendRequest(packet('SIGNAL', signal, { priority: priorities.low }))
   }
 
   tick(): void {
@@ -126,9 +126,9 @@ export class ClientCore {
     const due = now >= this.#dueAtMs
     if (due && this.#state === 'waiting') this.#connect()
     else if (due && this.#state === 'connecting') {
-      this.#lost(new RingsetError('TIMEOUT', 'the gateway did not respond in time'))
+      this.#onConnectionLost(new RingsetError('TIMEOUT', 'the gateway did not respond in time'))
     } else if (due && this.#state === 'connected') {
-      this.#drop()
+      this.#dropConnection()
       this.#connect()
     }
     if (this.#outbox.tick(now)) this.pump()
@@ -137,7 +137,7 @@ export class ClientCore {
       this.#renewal.tick(now)
       if (this.#inbox.hasAcks) this.#ackAtMs = Math.min(this.#ackAtMs, now + ackDelayMs)
       if (now >= this.#ackAtMs) this.#acknowledge()
-      if (!this.#catchUp.tick(now)) this.#lost(new RingsetError('IDLE_TIMEOUT'))
+      if (!this.#catchUp.tick(now)) this.#onConnectionLost(new RingsetError('IDLE_TIMEOUT'))
     }
     this.#calls.tick(now, this.#state === 'connected')
   }
@@ -149,9 +149,9 @@ export class ClientCore {
   wake(): void {
     const nowMs = this.#env.nowMs()
     if (this.#state === 'connected') this.#catchUp.probe(nowMs)
-    else if (this.#state === 'connecting' && nowMs < this.#startedAtMs + freshMs) return
-    else if (!this.#isOver()) {
-      this.#drop()
+    else if (this.#state === 'connecting' && nowMs < this.#startedAtMs + freshAttemptMs) return
+    else if (!this.#hasFinalState()) {
+      this.#dropConnection()
       this.#connect()
     }
   }
@@ -172,10 +172,10 @@ export class ClientCore {
     const attempt = ++this.#attempt
     this.#startedAtMs = this.#env.nowMs()
     this.#dueAtMs = this.#startedAtMs + connectTimeoutMs
-    this.#enter('connecting', undefined)
+    this.#enterState('connecting', undefined)
     this.#env.token(token => {
       if (attempt !== this.#attempt || this.#state !== 'connecting') return
-      if (token instanceof RingsetError) this.#lost(token)
+      if (token instanceof RingsetError) this.#onConnectionLost(token)
       else this.#dial(attempt, token)
     }, this.#tokenRefused)
   }
@@ -202,14 +202,14 @@ export class ClientCore {
       onClose: error => {
         if (!current()) return
         if (this.#state === 'connected') this.#catchUp.closed(this.#env.nowMs())
-        this.#lost(error ?? new RingsetError('UNREACHABLE'))
+        this.#onConnectionLost(error ?? new RingsetError('UNREACHABLE'))
       }
     })
   }
 
   #onPacket(received: Packet): void {
     const now = this.#env.nowMs()
-    this.#catchUp.heard(now)
+    this.#catchUp.packetReceived(now)
     switch (received.kind) {
       case 'ACK':
         this.#outbox.acked(received.sequence, received.payload)
@@ -228,22 +228,22 @@ export class ClientCore {
         this.#onError(now, received)
         break
       case 'CONNECTED':
-        if (this.#state === 'connecting') this.#connected(received.payload)
+        if (this.#state === 'connecting') this.#onConnected(received.payload)
         break
       case 'GATEWAYS':
         this.#book.learn(received.payload.addresses)
         break
       case 'TOKEN_EXPIRES':
-        if (this.#options.freshTokens) this.#renewal.asked()
+        if (this.#options.freshTokens) this.#renewal.fetchToken()
         break
       case 'REDIRECT':
-        this.#redirected(received.payload.addresses)
+        this.#onRedirect(received.payload.addresses)
         break
       case 'KICK':
-        this.#kicked(received.payload)
+        this.#onKick(received.payload)
         break
       case 'RECONNECT':
-        this.#leave(received.payload)
+        this.#onReconnectRequest(received.payload)
         break
       default:
         if (received.bootId === this.#bootId) {
@@ -258,7 +258,7 @@ export class ClientCore {
     const code = errorCodeOf(number)
     if (bootId !== this.#bootId) {
       // A connection error, not a response. A connected client then waits for the close.
-      if (this.#state === 'connecting') this.#lost(new RingsetError(code, text))
+      if (this.#state === 'connecting') this.#onConnectionLost(new RingsetError(code, text))
       return
     }
     if (this.#outbox.refused(now, sequence, code, text, retryAfterMs)) this.pump()
@@ -273,7 +273,7 @@ export class ClientCore {
    * A client that was never connected replaces the connection of an earlier run: its connSeq is
    * lower only because the clock was set back.
    */
-  #kicked(kick: PayloadOf<'KICK'>): void {
+  #onKick(kick: PayloadOf<'KICK'>): void {
     const { connSeq } = kick
     const error = kickError(kick)
     if (connSeq === 0 || this.#wasConnected) {
@@ -281,11 +281,11 @@ export class ClientCore {
       return
     }
     this.#connSeq = Math.max(this.#connSeq, connSeq)
-    this.#drop()
-    this.#wait(error)
+    this.#dropConnection()
+    this.#scheduleAttempt(error)
   }
 
-  #connected(welcome: PayloadOf<'CONNECTED'>): void {
+  #onConnected(welcome: PayloadOf<'CONNECTED'>): void {
     this.#wasConnected = true
     this.#delay.connected(this.#env.nowMs(), welcome.reconnectMs)
     const start = this.#env.onCluster?.(welcome.clusterId)
@@ -294,7 +294,7 @@ export class ClientCore {
     this.#tokenRefused = false
     this.#dueAtMs = Number.POSITIVE_INFINITY
     this.#book.connected()
-    this.#enter('connected', undefined)
+    this.#enterState('connected', undefined)
     const { heartbeatMinMs, heartbeatMaxMs, bodyLimitBytes } = welcome
     this.#catchUp.connected(this.#env.nowMs(), heartbeatMinMs, heartbeatMaxMs, bodyLimitBytes)
     this.#outbox.reconnected(bodyLimitBytes)
@@ -302,38 +302,40 @@ export class ClientCore {
     this.#calls.connected()
   }
 
-  #redirected(addresses: readonly string[]): void {
+  #onRedirect(addresses: readonly string[]): void {
     this.#book.redirected(addresses)
-    this.#drop()
+    this.#dropConnection()
     if (addresses.length === 0) {
-      this.#wait(new RingsetError('SET_UNAVAILABLE', "no gateway of the user's set is running"))
+      this.#scheduleAttempt(
+        new RingsetError('SET_UNAVAILABLE', "no gateway of the user's set is running")
+      )
     } else if (++this.#redirects <= redirectsAtOnce) this.#connect()
-    else this.#wait(new RingsetError('MOVED', 'too many redirects'))
+    else this.#scheduleAttempt(new RingsetError('MOVED', 'too many redirects'))
   }
 
-  #leave({ withinMs, addresses }: PayloadOf<'RECONNECT'>): void {
+  #onReconnectRequest({ withinMs, addresses }: PayloadOf<'RECONNECT'>): void {
     this.#book.redirected(addresses)
     const delayMs = this.#delay.leave(withinMs)
     if (this.#state === 'connected') this.#dueAtMs = this.#env.nowMs() + delayMs
   }
 
   /** The attempt has failed or the connection has ended. */
-  #lost(error: RingsetError): void {
-    this.#drop()
-    if (this.#isOver()) return
+  #onConnectionLost(error: RingsetError): void {
+    this.#dropConnection()
+    if (this.#hasFinalState()) return
     this.#tokenRefused = refusedTokens.has(error.code)
     const refused = this.#tokenRefused && !this.#options.freshTokens
     const cause = this.#state === 'connecting' ? connectError(error, this.#address) : error
     if (refused || isFinal(error)) this.#end('failed', cause)
-    else this.#wait(cause)
+    else this.#scheduleAttempt(cause)
   }
 
-  #wait(error: RingsetError): void {
+  #scheduleAttempt(error: RingsetError): void {
     this.#dueAtMs = this.#env.nowMs() + this.#delay.nextMs(error)
-    this.#enter('waiting', error)
+    this.#enterState('waiting', error)
   }
 
-  #drop(): void {
+  #dropConnection(): void {
     this.#attempt++
     this.#link?.close()
     this.#link = undefined
@@ -342,19 +344,19 @@ export class ClientCore {
   }
 
   #end(state: 'kicked' | 'failed' | 'closed', error: RingsetError): void {
-    if (this.#isOver()) return
-    this.#drop()
+    if (this.#hasFinalState()) return
+    this.#dropConnection()
     this.#dueAtMs = Number.POSITIVE_INFINITY
-    this.#enter(state, state === 'closed' ? undefined : error)
+    this.#enterState(state, state === 'closed' ? undefined : error)
     this.#outbox.cancelAll(error)
     this.#calls.cancelAll(error)
   }
 
-  #isOver(): boolean {
+  #hasFinalState(): boolean {
     return this.#state === 'kicked' || this.#state === 'failed' || this.#state === 'closed'
   }
 
-  #enter(state: ClientState, error: RingsetError | undefined): void {
+  #enterState(state: ClientState, error: RingsetError | undefined): void {
     if (state === this.#state && error === undefined) return
     this.#state = state
     this.#env.onState(state, error)
@@ -367,7 +369,7 @@ export class ClientCore {
   }
 
   /** Sends a request of this client. Returns its sequence, 0 when it was dropped. */
-  #post(request: Packet): number {
+  #sendRequest(request: Packet): number {
     const sequence = ++this.#sequence
     request.bootId = this.#bootId
     request.sequence = sequence
@@ -375,8 +377,8 @@ export class ClientCore {
   }
 
   /** Sends a request and monitors that a response arrives. Returns false when it was dropped. */
-  #ask(request: Packet): boolean {
-    this.#catchUp.asked(this.#env.nowMs())
+  #sendMonitoredRequest(request: Packet): boolean {
+    this.#catchUp.requestSent(this.#env.nowMs())
     return this.#link?.send(request) ?? false
   }
 
@@ -385,6 +387,6 @@ export class ClientCore {
   readonly #sendOne = ({ clientMsgId, session, type, body, sequence }: Outgoing): boolean => {
     const send = { clientMsgId, session, type, body }
     this.#acknowledge()
-    return this.#ask(packet('SEND', send, { bootId: this.#bootId, sequence }))
+    return this.#sendMonitoredRequest(packet('SEND', send, { bootId: this.#bootId, sequence }))
   }
 }

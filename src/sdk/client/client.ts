@@ -4,7 +4,13 @@ import { Prng } from '../../base/prng.ts'
 import type { KnownCluster } from '../../net/clients/client-connection.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
 import type * as api from './api.ts'
-import type { CallOptions, ClientEvents, ConnectionState } from './api.ts'
+import type {
+  BasicClient,
+  CallOptions,
+  ClientEvents,
+  ClientOptions,
+  ConnectionState
+} from './api.ts'
 import { callable, flag, integer, oneOf, session as sessionRule } from './arguments.ts'
 import type { CallAnswer, CallKind } from './calls.ts'
 import {
@@ -28,8 +34,8 @@ import { pageBefore, type ReadPage } from './conversations/page-before.ts'
 import { Presence } from './conversations/presence.ts'
 import type { ClientState, CoreEnv, DialEvents } from './core-env.ts'
 import { Emitter } from './emitter.ts'
-import { inTime } from './in-time.ts'
 import type { Network, Place, Platform } from './platform.ts'
+import { withTimeout } from './promises.ts'
 import type { Consumer } from './receiving/deliveries.ts'
 import type { MessageLoop } from './receiving/message-loop.ts'
 import { historyOf } from './receiving/received-message.ts'
@@ -140,7 +146,7 @@ async function waitFor(promise: Promise<void>, options: CallOptions): Promise<vo
     abort = () => reject(aborted(signal!))
   })
   signal?.addEventListener('abort', abort)
-  await inTime(Promise.race([promise, aborts]), timeoutMs).finally(() => {
+  await withTimeout(Promise.race([promise, aborts]), timeoutMs).finally(() => {
     signal?.removeEventListener('abort', abort)
   })
 }
@@ -170,9 +176,9 @@ export class MessengerClient implements api.BasicClient {
   readonly #presence: Presence
   #core: ClientCore | undefined
   #heartbeatTimer: ReturnType<typeof setTimeout> | undefined
-  #connecting: Promise<void> | undefined
+  #firstConnection: Promise<void> | undefined
   #status: api.ConnectionStatus = { state: 'connecting', error: undefined }
-  #closed: RingsetError | undefined
+  #closeError: RingsetError | undefined
 
   /** Throws INVALID_ARGUMENT, BAD_UID. */
   constructor(given: api.ClientOptions, platform: Platform) {
@@ -259,20 +265,20 @@ export class MessengerClient implements api.BasicClient {
 
   connect(options: api.CallOptions = {}): Promise<void> {
     const { signal, timeoutMs = connectTimeoutMs } = callOptions(options, 'connect.options')
-    if (this.#closed) return Promise.reject(notSent(this.#closed))
-    if (this.#connecting !== undefined) return this.#connecting
+    if (this.#closeError) return Promise.reject(notSent(this.#closeError))
+    if (this.#firstConnection !== undefined) return this.#firstConnection
     const abort = (): void => this.#end(aborted(signal!), aborted(signal!))
     signal?.addEventListener('abort', abort)
     const late = (): RingsetError => connectTimeout(this.#status.error)
-    this.#connecting = inTime(this.#connect(), timeoutMs, late)
+    this.#firstConnection = withTimeout(this.#connect(), timeoutMs, late)
       .catch(async error => {
         const reason = asRingsetError(error)
         this.#end(reason, reason)
-        await inTime(Promise.resolve(this.#saved?.close()), storeTimeoutMs).catch(() => {})
+        await withTimeout(Promise.resolve(this.#saved?.close()), storeTimeoutMs).catch(() => {})
         throw error
       })
       .finally(() => signal?.removeEventListener('abort', abort))
-    return this.#connecting
+    return this.#firstConnection
   }
 
   reconnect(): void {
@@ -346,7 +352,7 @@ export class MessengerClient implements api.BasicClient {
     options: api.CallOptions = {}
   ): Promise<api.ConversationPage> {
     // A device that starts at the newest messages would miss those between the list and its start.
-    if (this.#device.starting && !this.#closed) await waitFor(this.#start.done, options)
+    if (this.#device.starting && !this.#closeError) await waitFor(this.#start.done, options)
     return await this.#conversations.list(range, options)
   }
 
@@ -412,7 +418,7 @@ export class MessengerClient implements api.BasicClient {
     const values = (await this.#saved?.load()) ?? new Map<string, string>()
     if (this.#saved !== undefined) this.#signIn.restore(values, this.#saved)
     const cursors = await this.#device.start(values, this.uid)
-    if (this.#closed) throw this.#closed
+    if (this.#closeError) throw this.#closeError
     this.#receiver.start(cursors)
     this.#sender.restore(values)
     this.#conversations.restore(values)
@@ -448,7 +454,7 @@ export class MessengerClient implements api.BasicClient {
       },
       tickIn: delayMs => {
         clearTimeout(this.#heartbeatTimer)
-        this.#heartbeatTimer = setTimeout(() => this.#closed || this.tick(), delayMs)
+        this.#heartbeatTimer = setTimeout(() => this.#closeError || this.tick(), delayMs)
       },
       onCluster: clusterId => this.#start.onCluster(clusterId),
       ...this.#start.begin()
@@ -478,7 +484,7 @@ export class MessengerClient implements api.BasicClient {
     options: api.CallOptions
   ): Promise<CallAnswer<K>> {
     const checked = callOptions(options, 'options')
-    if (this.#closed) throw notSent(this.#closed)
+    if (this.#closeError) throw notSent(this.#closeError)
     if (!this.#core) throw new RingsetError('NOT_CONNECTED')
     return await callOn(this.#core, kind, payload, checked)
   }
@@ -492,14 +498,14 @@ export class MessengerClient implements api.BasicClient {
       this.#presence.connected()
     }
     if (state === 'kicked' || state === 'failed' || state === 'closed') {
-      this.#closed ??= error ?? new RingsetError('CANCELLED')
-      this.#sender.end(this.#closed)
+      this.#closeError ??= error ?? new RingsetError('CANCELLED')
+      this.#sender.end(this.#closeError)
       this.#receiver.saveCursors()
       // Another client of this page may connect now.
       this.#network.close()
       clientTicker.remove(this)
     }
-    this.#show(shownStates[state], error)
+    this.#setStatus(shownStates[state], error)
   }
 
   #onStoreError(error: RingsetError | undefined): void {
@@ -507,7 +513,7 @@ export class MessengerClient implements api.BasicClient {
     this.#events.emit('storage', { error })
   }
 
-  #show(state: api.ConnectionState, error: RingsetError | undefined): void {
+  #setStatus(state: api.ConnectionState, error: RingsetError | undefined): void {
     // Between two attempts, the error of the last one remains.
     if (state === this.#status.state && error === undefined) return
     this.#status = { state, error, replacedBy: replacedBy(error) }
@@ -520,9 +526,9 @@ export class MessengerClient implements api.BasicClient {
 
   /** @param reason for the application; undefined after `close`. */
   #end(error: RingsetError, reason?: RingsetError): void {
-    this.#closed ??= error
+    this.#closeError ??= error
     this.#sender.end(error)
-    if (this.#status.state !== 'closed') this.#show('closed', reason)
+    if (this.#status.state !== 'closed') this.#setStatus('closed', reason)
     this.#core?.close()
     this.#network.close()
     clientTicker.remove(this)
@@ -555,4 +561,15 @@ function firstConnection(
     })
     core.start()
   })
+}
+
+/** Creates a client and waits for its first connection. */
+export async function connectOn(
+  platform: Platform,
+  options: ClientOptions & CallOptions
+): Promise<BasicClient> {
+  const { signal, timeoutMs, ...given } = options ?? {}
+  const client = new MessengerClient(given, platform)
+  await client.connect({ signal, timeoutMs })
+  return client
 }

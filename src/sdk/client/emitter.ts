@@ -1,4 +1,4 @@
-import { isThenable } from './thenable.ts'
+import { isThenable } from './promises.ts'
 
 /** Called with the event and the exception or rejection of its listener. */
 type OnFailure = (event: string, error: unknown) => void

@@ -1,6 +1,6 @@
 import type { Log, LogFacts } from '../../base/ports.ts'
 import { visibleJson } from '../../base/visible-json.ts'
-import { isThenable } from './thenable.ts'
+import { isThenable } from './promises.ts'
 
 const everyMs = 1_000
 

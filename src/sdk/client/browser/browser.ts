@@ -1,7 +1,6 @@
 /** `ringset/client` in browsers. See src/sdk/client/node/node.ts, which has the same exports. */
 import type { BasicClient, CallOptions, ClientOptions } from '../api.ts'
-import { MessengerClient } from '../client.ts'
-import { connectOn } from '../connect.ts'
+import { connectOn, MessengerClient } from '../client.ts'
 import { browserPlatform } from './browser-platform.ts'
 
 export * from '../sdk.ts'

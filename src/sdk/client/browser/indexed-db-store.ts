@@ -1,5 +1,5 @@
 import { RingsetError } from '../../../base/errors.ts'
-import { inTime } from '../in-time.ts'
+import { withTimeout } from '../promises.ts'
 import type { ClientStore, StoredValues } from '../store/store.ts'
 
 const table = 'values'
@@ -20,7 +20,7 @@ export class IndexedDbStore implements ClientStore {
   }
 
   async load(): Promise<StoredValues> {
-    const [keys, values] = await this.#run('readonly', store => [
+    const [keys, values] = await this.#runTransaction('readonly', store => [
       store.getAllKeys(),
       store.getAll()
     ])
@@ -28,7 +28,7 @@ export class IndexedDbStore implements ClientStore {
   }
 
   async save(changes: ReadonlyMap<string, string | undefined>): Promise<void> {
-    await this.#run('readwrite', store => {
+    await this.#runTransaction('readwrite', store => {
       for (const [key, value] of changes) {
         if (value === undefined) store.delete(key)
         else store.put(value, key)
@@ -38,7 +38,7 @@ export class IndexedDbStore implements ClientStore {
   }
 
   async clear(): Promise<void> {
-    await this.#run('readwrite', store => [store.clear()])
+    await this.#runTransaction('readwrite', store => [store.clear()])
   }
 
   async close(): Promise<void> {
@@ -52,7 +52,7 @@ export class IndexedDbStore implements ClientStore {
   async destroy(): Promise<void> {
     this.#database ??= this.#open()
     // The browser refuses all storage.
-    if (!(await inTime(this.#database, openTimeoutMs).catch(() => undefined))) return
+    if (!(await withTimeout(this.#database, openTimeoutMs).catch(() => undefined))) return
     try {
       // The deletion waits for all tabs, so the values are deleted first.
       await this.clear()
@@ -66,13 +66,13 @@ export class IndexedDbStore implements ClientStore {
   }
 
   /** Resolves when the transaction is complete. */
-  async #run<T extends IDBRequest[]>(
+  async #runTransaction<T extends IDBRequest[]>(
     mode: IDBTransactionMode,
     work: (store: IDBObjectStore) => T
   ): Promise<T> {
     if (this.#isDeleted) throw new RingsetError('STORE_FAILED', 'the database was deleted')
     this.#database ??= this.#open()
-    const database = await inTime(this.#database, openTimeoutMs)
+    const database = await withTimeout(this.#database, openTimeoutMs)
     return await new Promise<T>((resolve, reject) => {
       const transaction = database.transaction(table, mode)
       const requests = work(transaction.objectStore(table))

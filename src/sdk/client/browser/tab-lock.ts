@@ -2,8 +2,8 @@
 export class TabLock {
   readonly #name: string
   readonly #onChange: (held: boolean) => void
-  #held = false
-  #waiting = new AbortController()
+  #isHeld = false
+  #waitController = new AbortController()
   #release = (): void => {}
 
   /** @param onChange called when this tab gets or loses the lock. */
@@ -13,7 +13,7 @@ export class TabLock {
   }
 
   get held(): boolean {
-    return this.#held
+    return this.#isHeld
   }
 
   /**
@@ -23,13 +23,13 @@ export class TabLock {
   start(): Promise<void> {
     return new Promise((known, refused) => {
       const request = navigator.locks.request(this.#name, { ifAvailable: true }, lock => {
-        if (lock === null) this.#wait()
-        const held = lock === null ? undefined : this.#hold()
+        if (lock === null) this.#waitForLock()
+        const held = lock === null ? undefined : this.#holdLock()
         known()
         return held
       })
       request.catch(error => {
-        this.#requestFailed()
+        this.#onRequestFailure()
         refused(error)
       })
     })
@@ -37,29 +37,29 @@ export class TabLock {
 
   /** Takes the lock from a tab that does not respond. */
   steal(): void {
-    this.#waiting.abort()
-    const request = navigator.locks.request(this.#name, { steal: true }, () => this.#hold())
-    request.catch(() => this.#requestFailed())
+    this.#waitController.abort()
+    const request = navigator.locks.request(this.#name, { steal: true }, () => this.#holdLock())
+    request.catch(() => this.#onRequestFailure())
   }
 
   release(): void {
-    this.#waiting.abort()
-    this.#held = false
+    this.#waitController.abort()
+    this.#isHeld = false
     this.#release()
   }
 
-  #wait(): void {
-    this.#waiting = new AbortController()
-    const { signal } = this.#waiting
-    const request = navigator.locks.request(this.#name, { signal }, () => this.#hold())
+  #waitForLock(): void {
+    this.#waitController = new AbortController()
+    const { signal } = this.#waitController
+    const request = navigator.locks.request(this.#name, { signal }, () => this.#holdLock())
     request.catch(() => {
-      if (!signal.aborted) this.#requestFailed()
+      if (!signal.aborted) this.#onRequestFailure()
     })
   }
 
   /** The browser keeps the lock for this tab until the promise resolves. */
-  #hold(): Promise<void> {
-    this.#held = true
+  #holdLock(): Promise<void> {
+    this.#isHeld = true
     this.#onChange(true)
     return new Promise(resolve => {
       this.#release = resolve
@@ -67,10 +67,10 @@ export class TabLock {
   }
 
   /** A lock that this tab held was stolen. Any other request would fail again. */
-  #requestFailed(): void {
-    if (!this.#held) return
-    this.#held = false
-    this.#wait()
+  #onRequestFailure(): void {
+    if (!this.#isHeld) return
+    this.#isHeld = false
+    this.#waitForLock()
     this.#onChange(false)
   }
 }

@@ -32,7 +32,7 @@ interface Notice {
 }
 
 /** Packets that only concern the connection to the gateway. */
-const ofConnection = new Set<KindName>([
+const connectionKinds = new Set<KindName>([
   'GATEWAYS',
   'REDIRECT',
   'RECONNECT',
@@ -65,12 +65,12 @@ export class TabNetwork implements Network, Tabs {
   /** Undefined if each tab is a device of its own. */
   #channel: BroadcastChannel | undefined
   readonly #lock: TabLock
-  readonly #sign: TabLock
-  #stop = (): void => {}
+  readonly #tabLock: TabLock
+  #stopWatching = (): void => {}
   #closed = false
   #isReleased = false
   /** The present connection of this tab: to a gateway, or through another tab. */
-  #own: DialEvents | undefined
+  #ownEvents: DialEvents | undefined
   /** Identifies the requests of this tab. */
   #bootId = 0
   // In the tab with the lock:
@@ -78,24 +78,24 @@ export class TabNetwork implements Network, Tabs {
   #welcome: Packet<'CONNECTED'> | undefined
   readonly #tabs = new Set<string>()
   /** Tabs whose unsent messages this one must adopt when they are closed. */
-  readonly #known = new Set<string>()
+  readonly #tabsToAdopt = new Set<string>()
   #intervalMs = 0
   /** Users whose presence each tab watches. */
-  readonly #watched = new Map<string, readonly string[]>()
+  readonly #watchedByTab = new Map<string, readonly string[]>()
   // In the others:
-  #silence: ReturnType<typeof setTimeout> | undefined
+  #silenceTimer: ReturnType<typeof setTimeout> | undefined
 
   /** @param name of the store that the tabs share; undefined: none. */
   constructor(name: string | undefined, dialGateway: Dial) {
     this.#name = name ?? ''
     this.#dialGateway = dialGateway
-    this.#lock = new TabLock(this.#name, held => this.#lockChanged(held))
-    this.#sign = new TabLock(`${name} ${this.#id}`, () => {})
+    this.#lock = new TabLock(this.#name, held => this.#onLockChange(held))
+    this.#tabLock = new TabLock(`${name} ${this.#id}`, () => {})
     if (name === undefined || !navigator.locks) return
     this.#channel = openChannel(name)
     this.#channel?.addEventListener('message', ({ data }: MessageEvent<Request | Notice>) => {
-      if ('from' in data) this.#requested(data)
-      else if (data.to === undefined || data.to === this.id) this.#noticed(data)
+      if ('from' in data) this.#onTabRequest(data)
+      else if (data.to === undefined || data.to === this.id) this.#onTabNotice(data)
     })
   }
 
@@ -117,7 +117,7 @@ export class TabNetwork implements Network, Tabs {
     if (!this.areOneDevice || this.#closed) return
     try {
       // Shows the other tabs that this one is open.
-      await this.#sign.start()
+      await this.#tabLock.start()
       if (!this.#closed) await this.#lock.start()
     } catch {
       this.#channel?.close()
@@ -144,7 +144,7 @@ export class TabNetwork implements Network, Tabs {
     )
     const stopWatching = watchPage(events)
     const timer = setInterval(() => this.#adoptOrphans(events).catch(() => {}), checkTabsMs)
-    this.#stop = () => {
+    this.#stopWatching = () => {
       stopFreezing()
       stopWatching()
       clearInterval(timer)
@@ -152,12 +152,12 @@ export class TabNetwork implements Network, Tabs {
   }
 
   dial(addresses: readonly string[], cluster: KnownCluster, events: DialEvents): void {
-    this.#own = events
+    this.#ownEvents = events
     if (!this.primary) {
-      this.#join()
+      this.#joinPrimaryTab()
       return
     }
-    const current = (): boolean => this.#own === events
+    const current = (): boolean => this.#ownEvents === events
     this.#dialGateway(addresses, cluster, {
       onOpen: link => {
         if (!current()) {
@@ -165,13 +165,17 @@ export class TabNetwork implements Network, Tabs {
           return
         }
         this.#gateway = link
-        events.onOpen({ ...link, send: packet => this.#send(packet), close: () => this.#leave() })
+        events.onOpen({
+          ...link,
+          send: packet => this.#send(packet),
+          close: () => this.#closeOwnConnection()
+        })
       },
       onPacket: packet => {
-        if (current()) this.#received(packet, events)
+        if (current()) this.#onGatewayPacket(packet, events)
       },
       onClose: error => {
-        if (current()) this.#lost(error)
+        if (current()) this.#onConnectionLost(error)
       }
     })
   }
@@ -180,11 +184,11 @@ export class TabNetwork implements Network, Tabs {
     if (this.#closed) return
     this.#closed = true
     this.onClose()
-    this.#stop()
-    this.#leave()
+    this.#stopWatching()
+    this.#closeOwnConnection()
     setTimeout(() => {
       this.#lock.release()
-      this.#sign.release()
+      this.#tabLock.release()
       this.#isReleased = true
       this.#channel?.close()
     }, releaseMs)
@@ -192,11 +196,11 @@ export class TabNetwork implements Network, Tabs {
 
   /** Sends what a closed tab could not send. */
   async #adoptOrphans(events: NetworkEvents): Promise<void> {
-    if (!this.primary || this.#known.size === 0) return
+    if (!this.primary || this.#tabsToAdopt.size === 0) return
     const open = await this.open()
-    const closed = [...this.#known].filter(id => !open.has(id))
+    const closed = [...this.#tabsToAdopt].filter(id => !open.has(id))
     if (closed.length > 0) events.adopt(await this.orphans())
-    for (const id of closed) this.#known.delete(id)
+    for (const id of closed) this.#tabsToAdopt.delete(id)
   }
 
   /** Sends a packet of this tab. */
@@ -204,16 +208,16 @@ export class TabNetwork implements Network, Tabs {
     this.#bootId ||= packet.bootId
     if (this.primary) {
       if (packet.kind === 'PING') this.#intervalMs = packet.payload.intervalMs
-      return this.#gateway?.send(this.#withAllWatched(this.id, packet)) ?? false
+      return this.#gateway?.send(this.#mergeWatchLists(this.id, packet)) ?? false
     }
     this.#post({ from: this.id, packet })
     return true
   }
 
   /** This tab closes its connection. */
-  #leave(): void {
-    this.#own = undefined
-    clearTimeout(this.#silence)
+  #closeOwnConnection(): void {
+    this.#ownEvents = undefined
+    clearTimeout(this.#silenceTimer)
     if (this.primary) this.#disconnect()
     else this.#post({ from: this.id, left: true })
   }
@@ -224,14 +228,14 @@ export class TabNetwork implements Network, Tabs {
    */
   #freeze(): void {
     if (!this.areOneDevice) return
-    this.#lost(new RingsetError('UNREACHABLE', 'the page is frozen'))
+    this.#onConnectionLost(new RingsetError('UNREACHABLE', 'the page is frozen'))
     this.#lock.release()
   }
 
   /** This tab has lost its connection. */
-  #lost(error: RingsetError = new RingsetError('UNREACHABLE')): void {
-    const events = this.#own
-    this.#own = undefined
+  #onConnectionLost(error: RingsetError = new RingsetError('UNREACHABLE')): void {
+    const events = this.#ownEvents
+    this.#ownEvents = undefined
     this.#disconnect(error)
     events?.onClose(error)
   }
@@ -243,26 +247,26 @@ export class TabNetwork implements Network, Tabs {
     this.#welcome = undefined
     if (this.primary && this.#tabs.size > 0) this.#post({ to: undefined, closed: { code, text } })
     this.#tabs.clear()
-    this.#watched.clear()
+    this.#watchedByTab.clear()
   }
 
-  #lockChanged(held: boolean): void {
+  #onLockChange(held: boolean): void {
     // Other tabs may still wait for the previous one.
     if (held) {
       this.#post({ to: undefined, closed: { code: 'UNREACHABLE', text: 'closed' } })
-      this.#known.add('previous')
+      this.#tabsToAdopt.add('previous')
     }
-    this.#lost(new RingsetError('UNREACHABLE', 'another tab was connected'))
+    this.#onConnectionLost(new RingsetError('UNREACHABLE', 'another tab was connected'))
   }
 
   /** A packet from the gateway. */
-  #received(packet: Packet, events: DialEvents): void {
+  #onGatewayPacket(packet: Packet, events: DialEvents): void {
     const { kind, bootId } = packet
     if (kind === 'CONNECTED') this.#welcome = packet
     const isOwn = bootId === 0 || bootId === this.#bootId
-    const isForOthers = !isOwn || (bootId === 0 && !ofConnection.has(kind))
+    const isForOthers = !isOwn || (bootId === 0 && !connectionKinds.has(kind))
     if (isForOthers && this.#tabs.size > 0) this.#post({ to: undefined, packet })
-    if (kind === 'KICK') this.#kicked(packet, events)
+    if (kind === 'KICK') this.#onKick(packet, events)
     else if (isOwn) events.onPacket(packet)
   }
 
@@ -270,8 +274,8 @@ export class TabNetwork implements Network, Tabs {
    * The gateway ends this connection, because another one has replaced it. That may be the one of a
    * tab that took the lock while this one did not respond.
    */
-  #kicked(packet: Packet, events: DialEvents): void {
-    this.#own = undefined
+  #onKick(packet: Packet, events: DialEvents): void {
+    this.#ownEvents = undefined
     setTimeout(() => {
       if (this.primary) events.onPacket(packet)
       else events.onClose(new RingsetError('UNREACHABLE', 'another tab is connected'))
@@ -279,14 +283,14 @@ export class TabNetwork implements Network, Tabs {
   }
 
   /** Another tab has sent a packet or wants to connect. */
-  #requested({ from, packet, left }: Request): void {
+  #onTabRequest({ from, packet, left }: Request): void {
     if (!this.primary) return
     if (left) {
       this.#tabs.delete(from)
-      this.#watched.delete(from)
+      this.#watchedByTab.delete(from)
     } else if (packet === undefined) {
       this.#tabs.add(from)
-      this.#known.add(from)
+      this.#tabsToAdopt.add(from)
       this.#post({ to: from })
     } else if (packet.kind === 'CONNECT') {
       if (this.#welcome !== undefined) this.#post({ to: from, packet: this.#welcome })
@@ -295,36 +299,36 @@ export class TabNetwork implements Network, Tabs {
       // move a device to the newest ones, would reach all tabs.
       const payload = { ...packet.payload, intervalMs: this.#intervalMs, fromNewest: false }
       this.#gateway?.send({ ...packet, payload })
-    } else if (packet.kind !== 'BYE') this.#gateway?.send(this.#withAllWatched(from, packet))
+    } else if (packet.kind !== 'BYE') this.#gateway?.send(this.#mergeWatchLists(from, packet))
   }
 
   /** The connection has one list of watched users, so WATCH of a tab gets those of all tabs. */
-  #withAllWatched(tab: string, packet: Packet): Packet {
+  #mergeWatchLists(tab: string, packet: Packet): Packet {
     if (packet.kind !== 'WATCH') return packet
     const { uids } = packet.payload
-    this.#watched.set(tab, uids)
-    const all = new Set([...uids, ...[...this.#watched.values()].flat()])
+    this.#watchedByTab.set(tab, uids)
+    const all = new Set([...uids, ...[...this.#watchedByTab.values()].flat()])
     return { ...packet, payload: { uids: [...all].slice(0, hardLimits.watchedUsers) } }
   }
 
   /** Connects through the tab that holds the lock. */
-  #join(): void {
+  #joinPrimaryTab(): void {
     this.#post({ from: this.id })
-    clearTimeout(this.#silence)
-    this.#silence = setTimeout(() => {
+    clearTimeout(this.#silenceTimer)
+    this.#silenceTimer = setTimeout(() => {
       if (document.visibilityState === 'visible') this.#lock.steal()
-      else this.#join()
+      else this.#joinPrimaryTab()
     }, silentMs)
   }
 
   /** The tab with the connection has sent something. */
-  #noticed({ packet, closed }: Notice): void {
-    const events = this.#own
+  #onTabNotice({ packet, closed }: Notice): void {
+    const events = this.#ownEvents
     if (this.primary || events === undefined) return
-    clearTimeout(this.#silence)
-    if (closed !== undefined) this.#lost(new RingsetError(closed.code, closed.text))
+    clearTimeout(this.#silenceTimer)
+    if (closed !== undefined) this.#onConnectionLost(new RingsetError(closed.code, closed.text))
     else if (packet === undefined) {
-      events.onOpen({ send: sent => this.#send(sent), close: () => this.#leave() })
+      events.onOpen({ send: sent => this.#send(sent), close: () => this.#closeOwnConnection() })
     } else if (packet.bootId === 0 || packet.bootId === this.#bootId) events.onPacket(packet)
   }
 

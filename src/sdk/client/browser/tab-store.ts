@@ -24,7 +24,7 @@ const startTimeoutMs = 10_000
 /** About the size of the state of a new device. */
 const probeLength = 2_048
 /** Whether a value belongs to the user, and not to one device. */
-const isOfUser = (key: string): boolean => key === signInKey || key.startsWith(readPrefix)
+const isUserKey = (key: string): boolean => key === signInKey || key.startsWith(readPrefix)
 /** An unsent message: the id of its tab, and its key. */
 const ownedKey = /^tab\/([^/]+)\/(.+)$/
 
@@ -36,7 +36,7 @@ export class TabStore implements ClientStore {
   readonly #store: ClientStore
   readonly #tabs: Tabs
   /** Adopted messages that a full database could not move: their keys in it. */
-  readonly #unmoved = new Map<string, string>()
+  readonly #unmovedKeys = new Map<string, string>()
 
   constructor(store: ClientStore, tabs: Tabs) {
     this.#store = store
@@ -46,9 +46,10 @@ export class TabStore implements ClientStore {
   async load(): Promise<StoredValues> {
     await this.#tabs.ready()
     let values = await this.#store.load()
-    if (this.#tabs.areOneDevice && !this.#tabs.primary) values = await this.#started(values)
-    const adopted = await this.#adopt(values)
-    const shared = [...values].filter(([key]) => this.#isShared(key) && !ownedKey.test(key))
+    if (this.#tabs.areOneDevice && !this.#tabs.primary)
+      values = await this.#waitForDeviceStart(values)
+    const adopted = await this.#adoptMessages(values)
+    const shared = [...values].filter(([key]) => this.#isSharedKey(key) && !ownedKey.test(key))
     return new Map([...shared, ...adopted])
   }
 
@@ -57,7 +58,7 @@ export class TabStore implements ClientStore {
     const own = new Map<string, string | undefined>()
     for (const [key, value] of changes) {
       if (key.startsWith(unsentPrefix)) own.set(this.#ownKey(key), value)
-      else if (isOfUser(key) || (areOneDevice && primary)) own.set(key, value)
+      else if (isUserKey(key) || (areOneDevice && primary)) own.set(key, value)
     }
     if (own.size > 0) await this.#store.save(own)
   }
@@ -73,7 +74,7 @@ export class TabStore implements ClientStore {
 
   /** The unsent messages of tabs that were closed. They belong to this tab now. */
   async orphans(): Promise<StoredValues> {
-    return await this.#adopt(await this.#store.load())
+    return await this.#adoptMessages(await this.#store.load())
   }
 
   /** The unsent messages of all tabs; none if the database cannot be read. */
@@ -83,27 +84,27 @@ export class TabStore implements ClientStore {
     return keys.map(key => Number(key.slice(unsentPrefix.length)))
   }
 
-  async #adopt(values: StoredValues): Promise<Map<string, string>> {
+  async #adoptMessages(values: StoredValues): Promise<Map<string, string>> {
     const open = await this.#tabs.open()
     const adopted = new Map<string, string>()
     const changes = new Map<string, string | undefined>()
     const oldKeys = new Map<string, string>()
     for (const [key, value] of values) {
       const [, tab = '', unsent = ''] = ownedKey.exec(key) ?? []
-      if (tab === '' || open.has(tab) || this.#unmoved.has(unsent)) continue
+      if (tab === '' || open.has(tab) || this.#unmovedKeys.has(unsent)) continue
       oldKeys.set(unsent, key)
       adopted.set(unsent, value)
       changes.set(key, undefined).set(this.#ownKey(unsent), value)
     }
     if (changes.size === 0) return adopted
     await this.#store.save(changes).catch(() => {
-      for (const [unsent, key] of oldKeys) this.#unmoved.set(unsent, key)
+      for (const [unsent, key] of oldKeys) this.#unmovedKeys.set(unsent, key)
     })
     return adopted
   }
 
   /** A new device finds its start positions only once: waits until the first tab has done this. */
-  async #started(first: StoredValues): Promise<StoredValues> {
+  async #waitForDeviceStart(first: StoredValues): Promise<StoredValues> {
     let values = first
     const untilMs = performance.now() + startTimeoutMs
     const isStarted = (): boolean => Number(values.get('connSeq') ?? 0) > 0
@@ -128,11 +129,11 @@ export class TabStore implements ClientStore {
     }
   }
 
-  #isShared(key: string): boolean {
-    return this.#tabs.areOneDevice || isOfUser(key)
+  #isSharedKey(key: string): boolean {
+    return this.#tabs.areOneDevice || isUserKey(key)
   }
 
   #ownKey(key: string): string {
-    return this.#unmoved.get(key) ?? `tab/${this.#tabs.id}/${key}`
+    return this.#unmovedKeys.get(key) ?? `tab/${this.#tabs.id}/${key}`
   }
 }

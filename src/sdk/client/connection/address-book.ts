@@ -7,33 +7,33 @@ const maxPreferred = 64
  * gateway or the entry point has reported, then the configured addresses.
  */
 export class AddressBook {
-  #configured: readonly string[]
-  #preferred: readonly string[] = []
+  #configuredAddresses: readonly string[]
+  #preferredAddresses: readonly string[] = []
   /** Where each list starts. Random, so that the clients spread over the gateways. */
-  #at: number
+  #startIndex: number
   /** Failed attempts since the last success. */
   #failures = 0
 
   constructor(configured: readonly string[], random: Random) {
-    this.#configured = configured
+    this.#configuredAddresses = configured
     // Larger than both lists: with the length of one list as the limit, all clients would start at
     // the same address of the other.
-    this.#at = random.below(2 ** 32)
+    this.#startIndex = random.below(2 ** 32)
   }
 
   get isEmpty(): boolean {
-    return this.#preferred.length + this.#configured.length === 0
+    return this.#preferredAddresses.length + this.#configuredAddresses.length === 0
   }
 
   /** All known addresses have failed since the last connection, or there are none. */
   get isExhausted(): boolean {
-    const count = this.#preferred.length + this.#configured.length
+    const count = this.#preferredAddresses.length + this.#configuredAddresses.length
     return count === 0 || (this.#failures > 0 && this.#failures % count === 0)
   }
 
   /** Gateways that serve the user now. */
   learn(addresses: readonly string[]): void {
-    if (addresses.length > 0) this.#preferred = addresses.slice(0, maxPreferred)
+    if (addresses.length > 0) this.#preferredAddresses = addresses.slice(0, maxPreferred)
   }
 
   /**
@@ -42,8 +42,8 @@ export class AddressBook {
    */
   assigned(gateways: readonly string[], fallbacks: readonly string[]): void {
     this.learn(gateways)
-    if (fallbacks.length > 0) this.#configured = fallbacks
-    this.#at = -1
+    if (fallbacks.length > 0) this.#configuredAddresses = fallbacks
+    this.#startIndex = -1
   }
 
   /** The gateway redirects the client, to one of these addresses if there are any. */
@@ -61,19 +61,19 @@ export class AddressBook {
    * The next address to try. The configured addresses follow when all preferred ones have failed.
    */
   next(): string {
-    this.#at++
-    return this.#address(this.#at, this.#failures++)
+    this.#startIndex++
+    return this.#address(this.#startIndex, this.#failures++)
   }
 
   /** The address that follows in `count` attempts. */
   later(count: number): string {
-    return this.#address(this.#at + count, this.#failures - 1 + count)
+    return this.#address(this.#startIndex + count, this.#failures - 1 + count)
   }
 
   #address(at: number, failures: number): string {
-    const preferred = this.#preferred.length
-    const wanted = failures % (preferred + this.#configured.length)
-    const list = wanted < preferred ? this.#preferred : this.#configured
+    const preferred = this.#preferredAddresses.length
+    const wanted = failures % (preferred + this.#configuredAddresses.length)
+    const list = wanted < preferred ? this.#preferredAddresses : this.#configuredAddresses
     return list[at % list.length]!
   }
 }

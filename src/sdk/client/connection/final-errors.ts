@@ -27,11 +27,11 @@ export function isFinal({ code }: RingsetError): boolean {
 }
 
 /** What ports of other kinds respond to a client: another protocol, or the refusal of a node. */
-const fromOtherPorts = new Set<ErrorCode>(['FRAME_TOO_LARGE', 'UNEXPECTED_PACKET'])
+const otherPortCodes = new Set<ErrorCode>(['FRAME_TOO_LARGE', 'UNEXPECTED_PACKET'])
 
 /** The error to report when an attempt to connect has failed. */
 export function connectError(error: RingsetError, address: string | undefined): RingsetError {
-  if (!fromOtherPorts.has(error.code)) return error
+  if (!otherPortCodes.has(error.code)) return error
   const text = `${address} is not the client port of a gateway`
   return new RingsetError('WRONG_PORT', text, { address }, error)
 }

@@ -15,24 +15,24 @@ export class Heartbeat {
   #minMs = startMs
   #maxMs = startMs
   #intervalMs = startMs
-  #goodMs = 0
+  #goodIntervalMs = 0
   /** A failed interval is not tried again. */
   #ceilingMs = Number.POSITIVE_INFINITY
 
   /** The silence before the last close, unless a connection has survived it since; 0: none. */
-  #suspectMs = 0
+  #suspectSilenceMs = 0
 
   /** Set while timers run only once a minute, as in hidden tabs of browsers. */
   ticksRarely = false
 
   /** Time from one heartbeat to the next. */
   get intervalMs(): number {
-    return this.#bounded(Math.min(this.announcedMs, this.#ceilingMs))
+    return this.#clampMs(Math.min(this.announcedMs, this.#ceilingMs))
   }
 
   /** The gateway expects the next heartbeat within this time. */
   get announcedMs(): number {
-    return this.#bounded(this.ticksRarely ? Math.max(this.#intervalMs, rareMs) : this.#intervalMs)
+    return this.#clampMs(this.ticksRarely ? Math.max(this.#intervalMs, rareMs) : this.#intervalMs)
   }
 
   /** Sets the limits of the server. */
@@ -43,14 +43,14 @@ export class Heartbeat {
 
   /** A heartbeat after a whole idle interval got a response. */
   survived(): void {
-    this.#goodMs = this.intervalMs
-    if (this.#goodMs > this.#suspectMs) this.#suspectMs = 0
+    this.#goodIntervalMs = this.intervalMs
+    if (this.#goodIntervalMs > this.#suspectSilenceMs) this.#suspectSilenceMs = 0
     this.#intervalMs = Math.min(this.intervalMs * growth, this.#ceilingMs)
   }
 
   /** A heartbeat got no response. */
   failed(): void {
-    this.#stayBelow(this.intervalMs)
+    this.#lowerCeiling(this.intervalMs)
   }
 
   /**
@@ -60,19 +60,19 @@ export class Heartbeat {
    */
   closed(silenceMs: number): void {
     if (silenceMs < this.#minMs) return
-    const isLonger = this.#goodMs > 0 && silenceMs > this.#goodMs * (1 + tolerance)
-    const isRepeated = Math.abs(silenceMs - this.#suspectMs) < silenceMs * tolerance
-    this.#suspectMs = silenceMs
-    if (isLonger || isRepeated) this.#stayBelow(Math.min(silenceMs, this.intervalMs))
+    const isLonger = this.#goodIntervalMs > 0 && silenceMs > this.#goodIntervalMs * (1 + tolerance)
+    const isRepeated = Math.abs(silenceMs - this.#suspectSilenceMs) < silenceMs * tolerance
+    this.#suspectSilenceMs = silenceMs
+    if (isLonger || isRepeated) this.#lowerCeiling(Math.min(silenceMs, this.intervalMs))
   }
 
-  #stayBelow(failedMs: number): void {
-    const goodMs = this.#goodMs || this.intervalMs
+  #lowerCeiling(failedMs: number): void {
+    const goodMs = this.#goodIntervalMs || this.intervalMs
     this.#ceilingMs = Math.max(this.#minMs, failedMs * shrink)
     this.#intervalMs = Math.min(goodMs, this.#ceilingMs)
   }
 
-  #bounded(ms: number): number {
+  #clampMs(ms: number): number {
     return Math.round(Math.min(Math.max(ms, this.#minMs), this.#maxMs))
   }
 }

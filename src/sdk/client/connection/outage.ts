@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/ports.ts'
 import type { EntryApi } from './entry-api.ts'
 
 /** After this number of failed attempts, the entry point is asked first. */
-const failuresFirst = 3
+const failuresBeforePing = 3
 const firstBlindMs = 5_000
 const maxBlindMs = 30_000
 
@@ -35,7 +35,7 @@ export class Outage {
     this.isBlind = false
     this.#attempts++
     const nowMs = this.#clock.nowMs()
-    if (this.#attempts <= failuresFirst) this.#blindAtMs = nowMs + firstBlindMs
+    if (this.#attempts <= failuresBeforePing) this.#blindAtMs = nowMs + firstBlindMs
     else {
       await this.#entry?.ping().catch(error => {
         if (nowMs < this.#blindAtMs) throw error

@@ -12,7 +12,7 @@ const maxLeaveMs = 60_000
 /** A connection that ends earlier counts as a failed attempt: a packet may have caused the end. */
 const stableMs = 1_000
 
-const overloaded: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
+const overloadCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'OVERLOADED',
   'RATE_LIMITED',
   'TOO_MANY_CONNECTIONS'
@@ -61,7 +61,7 @@ export class ReconnectDelay {
 
   /** The delay before the next attempt. @param error of the last one. */
   nextMs({ code, facts }: RingsetError): number {
-    const maxMs = overloaded.has(code) ? overloadedMaxMs : this.#maxMs
+    const maxMs = overloadCodes.has(code) ? overloadedMaxMs : this.#maxMs
     const leastMs = Number(facts.retryAfterMs ?? 0)
     const jitter = this.#random.float()
     // After a stable connection the first delay is short but random: many clients reconnect at

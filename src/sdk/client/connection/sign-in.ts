@@ -31,7 +31,7 @@ interface Session extends SignedIn {
 export const signInKey = 'signIn'
 /** A token that expires earlier is replaced before it is used. */
 const usableMs = 10_000
-const signInAgain = new Set(['BAD_TOKEN', 'TOKEN_EXPIRED'])
+const expiredSessionCodes = new Set(['BAD_TOKEN', 'TOKEN_EXPIRED'])
 
 /**
  * Provides connect tokens and the addresses of gateways: from the entry point, from the last run,
@@ -40,7 +40,7 @@ const signInAgain = new Set(['BAD_TOKEN', 'TOKEN_EXPIRED'])
 export class SignIn {
   readonly #options: SignInOptions
   #session: Session | undefined
-  #refreshed = false
+  #hasFreshGateways = false
   #saved: SavedState | undefined
 
   constructor(options: SignInOptions) {
@@ -85,12 +85,12 @@ export class SignIn {
   async #connectToken(newer: boolean): Promise<string> {
     const { token, uid, entry } = this.#options
     if (token === undefined) return await this.#sessionToken(newer)
-    const own = checked(ownToken(await this.#fetched(token), uid!))
+    const own = tokenOrThrow(ownToken(await this.#fetchToken(token), uid!))
     if (entry !== undefined) await this.#findGateways(entry, own)
     return own
   }
 
-  async #fetched(token: TokenSource): Promise<string> {
+  async #fetchToken(token: TokenSource): Promise<string> {
     if (typeof token === 'string') return token
     try {
       return await freshToken(token)
@@ -103,15 +103,15 @@ export class SignIn {
   /** Waits only while no gateway is known: otherwise the client connects during the request. */
   async #findGateways(entry: EntryApi, token: string): Promise<void> {
     const { book, log } = this.#options
-    if (this.#refreshed && !book.isExhausted) return
-    this.#refreshed = true
+    if (this.#hasFreshGateways && !book.isExhausted) return
+    this.#hasFreshGateways = true
     const request = entry.gateways(token).then(
       ({ gateways, fallbacks }) => {
         book.assigned(gateways, fallbacks)
         this.#saved?.set(signInKey, JSON.stringify({ gateways, fallbacks }))
       },
       error => {
-        this.#refreshed = false
+        this.#hasFreshGateways = false
         log.warn('client_entry_failed', { error: `${error}` })
         if (book.isEmpty) throw error
       }
@@ -123,7 +123,7 @@ export class SignIn {
     const { book, clock } = this.#options
     const usable = (this.#session?.expiresAtMs ?? 0) > clock.wallMs() + usableMs
     if (newer || !usable || book.isEmpty) return await this.#renew()
-    if (!this.#refreshed || book.isExhausted) {
+    if (!this.#hasFreshGateways || book.isExhausted) {
       this.#renew().catch(error => {
         this.#options.log.warn('client_entry_failed', { error: `${error}` })
       })
@@ -133,7 +133,7 @@ export class SignIn {
 
   async #renew(): Promise<string> {
     const { user, entry, book, clock, claim } = this.#options
-    this.#refreshed = true
+    this.#hasFreshGateways = true
     const signedIn = await this.#signIn(entry!)
     claim(signedIn.uid)
     const expiresAtMs = clock.wallMs() + signedIn.expiresInMs
@@ -157,7 +157,7 @@ export class SignIn {
 
   async #login(entry: EntryApi): Promise<SignedIn> {
     const { user = '', password, credential: source } = this.#options
-    const credential = source && (await this.#fetched(source))
+    const credential = source && (await this.#fetchToken(source))
     try {
       return await entry.login({ user, password, credential })
     } catch (error) {
@@ -169,7 +169,7 @@ export class SignIn {
 }
 
 function mustSignInAgain(error: unknown): boolean {
-  return error instanceof RingsetError && signInAgain.has(error.code)
+  return error instanceof RingsetError && expiredSessionCodes.has(error.code)
 }
 
 /** Undefined if there is none, or if it is damaged: the user then signs in again. */
@@ -181,7 +181,7 @@ function storedSession(values: StoredValues): Session | undefined {
   }
 }
 
-function checked(token: string | RingsetError): string {
+function tokenOrThrow(token: string | RingsetError): string {
   if (typeof token === 'string') return token
   throw token
 }

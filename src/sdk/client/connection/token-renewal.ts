@@ -14,7 +14,7 @@ export class TokenRenewal {
   readonly #env: CoreEnv
   readonly #post: (request: Packet<'TOKEN'>) => number
   /** Changes with each fetch and each connection, to detect outdated tokens. */
-  #fetch = 0
+  #fetchNumber = 0
   #dueAtMs = Number.POSITIVE_INFINITY
   #sequence = 0
 
@@ -25,34 +25,34 @@ export class TokenRenewal {
   }
 
   /** The gateway requests a new token. */
-  asked(): void {
-    const fetch = ++this.#fetch
-    this.#retryIn(Number.POSITIVE_INFINITY)
+  fetchToken(): void {
+    const fetch = ++this.#fetchNumber
+    this.#scheduleRetry(Number.POSITIVE_INFINITY)
     this.#env.token(token => {
-      if (fetch !== this.#fetch) return
+      if (fetch !== this.#fetchNumber) return
       this.#sequence = token instanceof RingsetError ? 0 : this.#post(packet('TOKEN', { token }))
-      if (this.#sequence === 0) this.#retryIn(retryMs)
+      if (this.#sequence === 0) this.#scheduleRetry(retryMs)
     }, true)
   }
 
   tick(nowMs: number): void {
-    if (nowMs >= this.#dueAtMs) this.asked()
+    if (nowMs >= this.#dueAtMs) this.fetchToken()
   }
 
   /** An ERROR of this connection. Returns false when it does not belong to the token. */
   refused(sequence: number, retryAfterMs: number): boolean {
     if (sequence !== this.#sequence) return false
-    this.#retryIn(Math.max(retryMs, retryAfterMs))
+    this.#scheduleRetry(Math.max(retryMs, retryAfterMs))
     return true
   }
 
   disconnected(): void {
-    this.#fetch++
+    this.#fetchNumber++
     this.#sequence = 0
-    this.#retryIn(Number.POSITIVE_INFINITY)
+    this.#scheduleRetry(Number.POSITIVE_INFINITY)
   }
 
-  #retryIn(ms: number): void {
+  #scheduleRetry(ms: number): void {
     this.#dueAtMs = this.#env.nowMs() + ms
   }
 }

@@ -70,7 +70,7 @@ class WebSocketClientTransport implements Transport {
   bytesRead = 0
   readonly #socket: StandardWebSocket
   /** Messages behind one that is being decompressed; undefined while there is none. */
-  #behind: (Message | undefined)[] | undefined
+  #queuedMessages: (Message | undefined)[] | undefined
   #closed = false
 
   constructor(socket: StandardWebSocket) {
@@ -87,7 +87,7 @@ class WebSocketClientTransport implements Transport {
   /** @param message undefined when the connection has closed. */
   #receive(message: Message | undefined): void {
     if (this.#closed) return
-    if (this.#behind !== undefined) this.#behind.push(message)
+    if (this.#queuedMessages !== undefined) this.#queuedMessages.push(message)
     else if (message === undefined) this.destroy()
     else if (message[0] === zlibStart) void this.#decompress(message)
     else this.owner.received(platformBytes.view(message))
@@ -95,17 +95,17 @@ class WebSocketClientTransport implements Transport {
 
   async #decompress(message: Message): Promise<void> {
     const behind: (Message | undefined)[] = []
-    this.#behind = behind
+    this.#queuedMessages = behind
     const format = new DecompressionStream('deflate')
     const parts = new Blob([message]).stream().pipeThrough(format).getReader()
-    let part = await next(parts)
+    let part = await readPart(parts)
     // The owner gets each part at once, because it limits the size of a frame.
     while (part instanceof Uint8Array && !this.#closed) {
       this.owner.received(platformBytes.view(part))
-      part = await next(parts)
+      part = await readPart(parts)
     }
     if (part instanceof RingsetError && !this.#closed) this.owner.failed(part)
-    this.#behind = undefined
+    this.#queuedMessages = undefined
     for (const later of behind) this.#receive(later)
   }
 
@@ -142,7 +142,7 @@ class WebSocketClientTransport implements Transport {
 }
 
 /** The next part of a message, undefined after the last, or BAD_FRAME. */
-async function next(
+async function readPart(
   parts: ReadableStreamDefaultReader<Uint8Array>
 ): Promise<Uint8Array | RingsetError | undefined> {
   try {

@@ -81,8 +81,8 @@ export class Conversations {
   readonly #marks: ReadMarks
   readonly #entries = new Map<string, Entry>()
   /** Entries that have their newest message, the one that has not changed for longest first. */
-  readonly #withMessage = new Set<Entry>()
-  readonly #outdated = new Map<string, Outdated>()
+  readonly #entriesWithMessage = new Set<Entry>()
+  readonly #outdatedEntries = new Map<string, Outdated>()
   #requests = 0
   #isRefreshing = false
   /** Where a list that has failed continues. Otherwise a long one might never reach its end. */
@@ -97,7 +97,7 @@ export class Conversations {
       ...options,
       read: (session, msgid) => call('READ', { uid: uid(), session, msgid }, {}),
       lookUp: (session, from) => call('HISTORY', { session, from, limit: 1 }, {}),
-      onChange: session => this.#report(this.#entry(session)),
+      onChange: session => this.#reportChanges(this.#entry(session)),
       onState: state => this.update(state)
     })
   }
@@ -110,7 +110,8 @@ export class Conversations {
   /** The read cursors belong to another cluster. */
   forget(): void {
     this.#marks.forget()
-    for (const known of [this.#entries, this.#withMessage, this.#outdated]) known.clear()
+    for (const known of [this.#entries, this.#entriesWithMessage, this.#outdatedEntries])
+      known.clear()
   }
 
   connected(): void {
@@ -128,12 +129,12 @@ export class Conversations {
     for (const [session, { isShown }] of this.#entries) {
       if (isShown || followsAll) this.#markOutdated(session)
     }
-    this.#refreshIfDue()
+    this.#startDueRefresh()
   }
 
   tick(): void {
     this.#marks.tick()
-    this.#refreshIfDue()
+    this.#startDueRefresh()
   }
 
   /** See `Client.conversations`. */
@@ -146,10 +147,10 @@ export class Conversations {
       const entry = this.#entry(listed.state.session)
       // The positions of a conversation that is new to the application are not changes.
       if (isNew) {
-        entry.state = merged(entry.state, listed.state)
+        entry.state = mergeStates(entry.state, listed.state)
         entry.reportedReadTo = this.#readTo(entry)
       }
-      this.#learn(entry, listed, request)
+      this.#applyListEntry(entry, listed, request)
       const conversation = this.#conversationOf(entry)
       if (!entry.isShown) entry.reported = summaryOf(conversation)
       entry.isShown = true
@@ -183,19 +184,19 @@ export class Conversations {
       entry.isShown = true
       this.#markOutdated(session)
     } else {
-      this.#keep(entry, message)
+      this.#keepMessage(entry, message)
       const isUnread = from !== this.#options.uid() && msgid > entry.state.latest
       if (isUnread && entry.newer.push(msgid) > newerMax) this.#markOutdated(session)
-      this.#report(entry)
+      this.#reportChanges(entry)
     }
-    this.#refreshIfDue()
+    this.#startDueRefresh()
   }
 
   /** The cluster's state of a session. It may be older than the known one. */
   update(state: ReadState): void {
     const entry = this.#entry(state.session)
-    this.#merge(entry, state)
-    this.#report(entry)
+    this.#mergeState(entry, state)
+    this.#reportChanges(entry)
   }
 
   get #followsReceipts(): boolean {
@@ -218,77 +219,80 @@ export class Conversations {
 
   #markOutdated(session: string): void {
     // The oldest marks come first.
-    this.#outdated.delete(session)
-    this.#outdated.set(session, { sinceRequest: this.#requests, misses: 0 })
+    this.#outdatedEntries.delete(session)
+    this.#outdatedEntries.set(session, { sinceRequest: this.#requests, misses: 0 })
   }
 
-  #refreshIfDue(): void {
-    if (this.#outdated.size === 0 || this.#isRefreshing) return
+  #startDueRefresh(): void {
+    if (this.#outdatedEntries.size === 0 || this.#isRefreshing) return
     const { clock, isConnected } = this.#options
     if (!isConnected() || clock.nowMs() < this.#retryAtMs) return
     this.#isRefreshing = true
-    void this.#readOutdated().finally(() => {
+    void this.#readOutdatedEntries().finally(() => {
       this.#isRefreshing = false
-      this.#refreshIfDue()
+      this.#startDueRefresh()
     })
   }
 
   /** Reads pages until they had all entries that were outdated before the first one. */
-  async #readOutdated(): Promise<void> {
+  async #readOutdatedEntries(): Promise<void> {
     this.#pass ??= { firstRequest: this.#requests + 1, after: '' }
     const pass = this.#pass
     const isWanted = (one: Outdated | undefined): boolean =>
       one !== undefined && one.sinceRequest < pass.firstRequest
     try {
       do {
-        const isSmall = pass.after === '' && this.#outdated.size <= pageSize.min
+        const isSmall = pass.after === '' && this.#outdatedEntries.size <= pageSize.min
         const request = ++this.#requests
         const page = await this.#page(isSmall ? pageSize.min : pageSize.max, pass.after, {})
         for (const listed of page.conversations) {
           const { session } = listed.state
-          if (this.#outdated.has(session)) this.#learn(this.#entry(session), listed, request)
+          if (this.#outdatedEntries.has(session))
+            this.#applyListEntry(this.#entry(session), listed, request)
         }
         pass.after = page.next
         this.#failures = 0
-      } while (pass.after !== '' && isWanted(this.#outdated.values().next().value))
+      } while (pass.after !== '' && isWanted(this.#outdatedEntries.values().next().value))
     } catch {
       this.#retryAtMs = this.#options.clock.nowMs() + retryDelayMs(++this.#failures)
       return
     }
     this.#pass = undefined
-    for (const [session, one] of this.#outdated) {
+    for (const [session, one] of this.#outdatedEntries) {
       if (!isWanted(one)) break
-      if (++one.misses >= missesMax) this.#outdated.delete(session)
+      if (++one.misses >= missesMax) this.#outdatedEntries.delete(session)
       else this.#retryAtMs = this.#options.clock.nowMs() + retryDelayMs(one.misses)
     }
   }
 
   /** @param request the number of the list request that has returned it. */
-  #learn(entry: Entry, { state, message }: Listed, request: number): void {
+  #applyListEntry(entry: Entry, { state, message }: Listed, request: number): void {
     const { session } = state
-    if ((this.#outdated.get(session)?.sinceRequest ?? 0) < request) this.#outdated.delete(session)
-    if (message.msgid >= entry.latestMsgid) this.#keep(entry, new ReceivedMessage(session, message))
-    this.#merge(entry, state)
-    this.#report(entry)
+    if ((this.#outdatedEntries.get(session)?.sinceRequest ?? 0) < request)
+      this.#outdatedEntries.delete(session)
+    if (message.msgid >= entry.latestMsgid)
+      this.#keepMessage(entry, new ReceivedMessage(session, message))
+    this.#mergeState(entry, state)
+    this.#reportChanges(entry)
   }
 
-  #keep(entry: Entry, latest: Message): void {
+  #keepMessage(entry: Entry, latest: Message): void {
     entry.latest = latest
     entry.latestMsgid = latest.msgid
-    this.#withMessage.delete(entry)
-    this.#withMessage.add(entry)
-    if (this.#withMessage.size <= keptMessagesMax) return
-    const oldest = this.#withMessage.values().next().value!
-    this.#withMessage.delete(oldest)
+    this.#entriesWithMessage.delete(entry)
+    this.#entriesWithMessage.add(entry)
+    if (this.#entriesWithMessage.size <= keptMessagesMax) return
+    const oldest = this.#entriesWithMessage.values().next().value!
+    this.#entriesWithMessage.delete(oldest)
     oldest.latest = undefined
   }
 
   /** Emits an event for each position of the other user that is higher than before. */
-  #merge(entry: Entry, state: ReadState): void {
+  #mergeState(entry: Entry, state: ReadState): void {
     const { events } = this.#options
     const { session, peerReadTo, peerDeliveredTo } = state
     const before = entry.state
-    entry.state = merged(before, state)
+    entry.state = mergeStates(before, state)
     entry.newer = entry.newer.filter(msgid => msgid > entry.state.latest)
     const uid = this.#peer(session)
     if (peerReadTo > before.peerReadTo) events.emit('read', { session, uid, msgid: peerReadTo })
@@ -298,7 +302,7 @@ export class Conversations {
   }
 
   /** Emits the user's own cursor and the conversation, if they have changed. */
-  #report(entry: Entry): void {
+  #reportChanges(entry: Entry): void {
     const { events, uid } = this.#options
     const { session } = entry.state
     const msgid = this.#readTo(entry)
@@ -308,7 +312,7 @@ export class Conversations {
     }
     if (!entry.isShown || !events.hasListener('conversation')) return
     if (entry.latest === undefined) {
-      if (!this.#outdated.has(session)) this.#markOutdated(session)
+      if (!this.#outdatedEntries.has(session)) this.#markOutdated(session)
       return
     }
     const conversation = this.#conversationOf(entry)
@@ -341,7 +345,7 @@ export class Conversations {
 }
 
 /** A notice can overtake an older answer. */
-function merged(known: ReadState, state: ReadState): ReadState {
+function mergeStates(known: ReadState, state: ReadState): ReadState {
   const isNewer =
     state.readTo > known.readTo || (state.readTo === known.readTo && state.latest >= known.latest)
   return {

@@ -25,17 +25,17 @@ const visibilityIntervalMs = 30_000
 /** Which of the watched users are online, and whether the contacts of this user see it. */
 export class Presence {
   readonly #options: PresenceOptions
-  #watched: string[] = []
+  #watchedUids: string[] = []
   /** What was reported to the application. */
-  #online = new Map<string, boolean>()
+  #reportedPresence = new Map<string, boolean>()
   #visibility: Visibility | undefined
   /** Number of the newest known change of the visibility. Answers can arrive out of order. */
   #newestChange = 0
   /** The present list must be sent at this time. */
   #dueAtMs = Number.POSITIVE_INFINITY
-  #asking = false
+  #hasOpenRequest = false
   /** The gateway has the present list. */
-  #current = false
+  #isListCurrent = false
 
   constructor(options: PresenceOptions) {
     this.#options = options
@@ -43,9 +43,11 @@ export class Presence {
 
   /** See `watchPresence`. */
   watch(uids: readonly string[]): void {
-    this.#watched = [...new Set(uids)]
-    this.#online = new Map([...this.#online].filter(([uid]) => this.#watched.includes(uid)))
-    this.#current = false
+    this.#watchedUids = [...new Set(uids)]
+    this.#reportedPresence = new Map(
+      [...this.#reportedPresence].filter(([uid]) => this.#watchedUids.includes(uid))
+    )
+    this.#isListCurrent = false
     this.#dueAtMs = 0
   }
 
@@ -62,7 +64,7 @@ export class Presence {
         throw error
       })
       if (known.visible === visible) {
-        this.#learn(known)
+        this.#updateVisibility(known)
         return
       }
     }
@@ -71,7 +73,7 @@ export class Presence {
 
   /** The gateway of a new connection does not know the list. */
   connected(): void {
-    this.#current = false
+    this.#isListCurrent = false
     // The number begins again if the user's set was lost.
     this.#newestChange = 0
     this.refresh()
@@ -79,21 +81,21 @@ export class Presence {
 
   /** Reads the state again, if the application follows it. */
   refresh(): void {
-    if (this.#watched.length > 0 || this.#options.events.hasListener('visibility'))
+    if (this.#watchedUids.length > 0 || this.#options.events.hasListener('visibility'))
       this.#dueAtMs = 0
   }
 
   tick(nowMs: number, core: ClientCore): void {
-    if (nowMs < this.#dueAtMs || this.#asking || core.state !== 'connected') return
+    if (nowMs < this.#dueAtMs || this.#hasOpenRequest || core.state !== 'connected') return
     this.#dueAtMs = Number.POSITIVE_INFINITY
-    this.#asking = true
-    const uids = this.#watched
+    this.#hasOpenRequest = true
+    const uids = this.#watchedUids
     core.request('WATCH', { uids }, requestMs, result => {
-      this.#asking = false
+      this.#hasOpenRequest = false
       if (result instanceof RingsetError) this.#dueAtMs = Math.min(this.#dueAtMs, nowMs + pauseMs)
       else {
-        this.#current = uids === this.#watched
-        this.#learn(result)
+        this.#isListCurrent = uids === this.#watchedUids
+        this.#updateVisibility(result)
         if (!this.#options.events.hasListener('visibility')) return
         this.#dueAtMs = Math.min(this.#dueAtMs, nowMs + visibilityIntervalMs)
       }
@@ -102,17 +104,17 @@ export class Presence {
 
   /** PRESENCE: all watched users that are online, also those of other tabs. */
   received(online: readonly string[]): void {
-    if (!this.#current) return
+    if (!this.#isListCurrent) return
     const present = new Set(online)
-    for (const uid of this.#watched) {
+    for (const uid of this.#watchedUids) {
       const isOnline = present.has(uid)
-      if (this.#online.get(uid) === isOnline) continue
-      this.#online.set(uid, isOnline)
+      if (this.#reportedPresence.get(uid) === isOnline) continue
+      this.#reportedPresence.set(uid, isOnline)
       this.#options.events.emit('presence', { uid, online: isOnline })
     }
   }
 
-  #learn(known: Visibility): void {
+  #updateVisibility(known: Visibility): void {
     if (known.changes < this.#newestChange) return
     const visible = this.#visibility?.visible
     this.#newestChange = known.changes

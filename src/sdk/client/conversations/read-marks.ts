@@ -54,9 +54,9 @@ export class ReadMarks {
   readonly #options: ReadMarksOptions
   readonly #marks = new Map<string, Mark>()
   /** Sessions whose request waits for its turn, is in progress, or waits for its retry. */
-  readonly #queued = new Set<string>()
-  readonly #active = new Set<string>()
-  readonly #delayed = new Map<string, Mark>()
+  readonly #queuedSessions = new Set<string>()
+  readonly #activeSessions = new Set<string>()
+  readonly #delayedMarks = new Map<string, Mark>()
 
   constructor(options: ReadMarksOptions) {
     this.#options = options
@@ -74,7 +74,7 @@ export class ReadMarks {
       if (!found) continue
       const [, msgid, claimed, atMs] = found
       const claim = claimed ? { msgid: Number(claimed), atMs: Number(atMs) } : undefined
-      this.#raise(key.slice(readPrefix.length), Number(msgid), claim)
+      this.#raiseMark(key.slice(readPrefix.length), Number(msgid), claim)
     }
   }
 
@@ -86,80 +86,80 @@ export class ReadMarks {
   /** @param newest the highest msgid of the session that this device knows; 0: none. */
   mark(session: string, msgid: number, newest: number): void {
     const claim = msgid > newest ? { msgid, atMs: this.#options.clock.wallMs() } : undefined
-    this.#raise(session, Math.min(msgid, newest), claim)
+    this.#raiseMark(session, Math.min(msgid, newest), claim)
     this.#options.onChange(session)
-    this.#sendQueued()
+    this.#sendQueuedMarks()
   }
 
   /** A message has arrived, which the user's set may have lacked at the last request. */
   received(session: string): void {
-    if (!this.#delayed.delete(session)) return
-    this.#queued.add(session)
-    this.#sendQueued()
+    if (!this.#delayedMarks.delete(session)) return
+    this.#queuedSessions.add(session)
+    this.#sendQueuedMarks()
   }
 
   connected(): void {
-    this.#retry(Number.POSITIVE_INFINITY)
+    this.#retryDueMarks(Number.POSITIVE_INFINITY)
   }
 
   tick(): void {
-    if (this.#delayed.size > 0) this.#retry(this.#options.clock.nowMs())
+    if (this.#delayedMarks.size > 0) this.#retryDueMarks(this.#options.clock.nowMs())
   }
 
-  #retry(untilMs: number): void {
-    for (const [session, { retryAtMs }] of this.#delayed) {
+  #retryDueMarks(untilMs: number): void {
+    for (const [session, { retryAtMs }] of this.#delayedMarks) {
       if (retryAtMs > untilMs) continue
-      this.#delayed.delete(session)
-      this.#queued.add(session)
+      this.#delayedMarks.delete(session)
+      this.#queuedSessions.add(session)
     }
-    this.#sendQueued()
+    this.#sendQueuedMarks()
   }
 
-  #raise(session: string, msgid: number, claim: Claim | undefined): void {
+  #raiseMark(session: string, msgid: number, claim: Claim | undefined): void {
     const mark = this.#marks.get(session) ?? { msgid, claim, failures: 0, retryAtMs: 0 }
     mark.msgid = Math.max(mark.msgid, msgid)
     if (claim !== undefined && claim.atMs >= (mark.claim?.atMs ?? 0)) mark.claim = claim
     this.#marks.set(session, mark)
     this.#save(session, mark)
-    this.#delayed.delete(session)
-    if (!this.#active.has(session)) this.#queued.add(session)
+    this.#delayedMarks.delete(session)
+    if (!this.#activeSessions.has(session)) this.#queuedSessions.add(session)
   }
 
-  #sendQueued(): void {
-    for (const session of this.#queued) {
-      if (this.#active.size >= requestsMax || !this.#options.isConnected()) return
-      this.#queued.delete(session)
+  #sendQueuedMarks(): void {
+    for (const session of this.#queuedSessions) {
+      if (this.#activeSessions.size >= requestsMax || !this.#options.isConnected()) return
+      this.#queuedSessions.delete(session)
       void this.#send(session, this.#marks.get(session)!)
     }
   }
 
   async #send(session: string, mark: Mark): Promise<void> {
-    this.#active.add(session)
+    this.#activeSessions.add(session)
     let isDone = false
     try {
-      isDone = await this.#store(session, mark)
+      isDone = await this.#storeMark(session, mark)
     } catch (error) {
       if (isRefused(error as RingsetError)) {
         this.#remove(session)
         this.#options.onChange(session)
       }
     }
-    this.#active.delete(session)
+    this.#activeSessions.delete(session)
     const present = this.#marks.get(session)
     if (present === mark && !isDone) {
       mark.retryAtMs = this.#options.clock.nowMs() + retryDelayMs(++mark.failures)
-      this.#delayed.set(session, mark)
+      this.#delayedMarks.set(session, mark)
     } else if (present !== undefined) {
       present.failures = 0
-      this.#queued.add(session)
+      this.#queuedSessions.add(session)
     }
-    this.#sendQueued()
+    this.#sendQueuedMarks()
   }
 
   /** Returns false if a part of the mark as it was at the start has to be repeated. */
-  async #store(session: string, mark: Mark): Promise<boolean> {
+  async #storeMark(session: string, mark: Mark): Promise<boolean> {
     const { claim } = mark
-    const isDecided = claim === undefined || (await this.#decide(session, mark, claim))
+    const isDecided = claim === undefined || (await this.#resolveClaim(session, mark, claim))
     if (this.#marks.get(session) !== mark) return true
     const { msgid } = mark
     const state = msgid === 0 ? undefined : await this.#options.read(session, msgid)
@@ -171,7 +171,7 @@ export class ReadMarks {
   }
 
   /** Replaces a claim by the cursor that it stands for. False if that cannot be known yet. */
-  async #decide(session: string, mark: Mark, claim: Claim): Promise<boolean> {
+  async #resolveClaim(session: string, mark: Mark, claim: Claim): Promise<boolean> {
     const { clock, lookUp, onChange } = this.#options
     const page = await lookUp(session, claim.msgid).catch(error => {
       if (isRefused(error)) throw error
@@ -195,7 +195,8 @@ export class ReadMarks {
   }
 
   #remove(session: string): void {
-    for (const sessions of [this.#marks, this.#queued, this.#delayed]) sessions.delete(session)
+    for (const sessions of [this.#marks, this.#queuedSessions, this.#delayedMarks])
+      sessions.delete(session)
     this.#options.saved?.set(readPrefix + session, undefined)
   }
 }

@@ -62,7 +62,7 @@ async function take(path: string, folder: FileHandle, own: string): Promise<void
   for (;;) {
     const last = Math.max(0, ...(await numbers(path)))
     const holder = last > 0 ? await holderOf(shortPath(path, folder, `.lock-${last}`)) : undefined
-    if (holder !== undefined) throw locked(path, holder)
+    if (holder !== undefined) throw lockedError(path, holder)
     const next = shortPath(path, folder, `.lock-${last + 1}`)
     try {
       await link(own, next)
@@ -107,7 +107,7 @@ function holderOf(socketPath: string): Promise<string | undefined> {
   })
 }
 
-function locked(path: string, holder: string): RingsetError {
+function lockedError(path: string, holder: string): RingsetError {
   const [, pid, host] = /^\{"pid":(\d+),"host":"([^"]*)"\}$/.exec(holder) ?? []
   const own = Number(pid) === process.pid && host === hostname()
   const other = pid === undefined ? 'a process that does not respond' : `process ${pid} on ${host}`

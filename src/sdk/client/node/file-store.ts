@@ -45,7 +45,7 @@ export class FileStore implements ClientStore {
     try {
       this.#path = await linkedFile(this.#path)
       this.#lock = await lockFile(this.#path)
-      const content = await readIfThere(this.#path)
+      const content = await readOptionalFile(this.#path)
       this.#values = content === undefined ? new Map() : parse(content, this.#path)
       return new Map(this.#values)
     } catch (error) {
@@ -134,7 +134,7 @@ async function replaceFile(path: string, content: string): Promise<void> {
   }
 }
 
-async function readIfThere(path: string): Promise<string | undefined> {
+async function readOptionalFile(path: string): Promise<string | undefined> {
   try {
     return await readFile(path, 'utf8')
   } catch (error) {

@@ -9,10 +9,10 @@ import { nodePlatform } from './node-platform.ts'
 /** A client, and the network between it and the gateways. For drills. Not part of the SDK. */
 export class MeteredClient {
   readonly client: BasicClient
-  readonly #opened: { readonly address: string; readonly transport: Transport }[] = []
-  readonly #unreachable = new Set<string>()
+  readonly #connections: { readonly address: string; readonly transport: Transport }[] = []
+  readonly #unreachableAddresses = new Set<string>()
   /** Each ends a silent connection. */
-  readonly #silent: (() => void)[] = []
+  readonly #silentConnections: (() => void)[] = []
   #isFrozen = false
 
   constructor(options: ClientOptions) {
@@ -20,9 +20,10 @@ export class MeteredClient {
     const metered: ClientTransports = {
       turn: sockets.turn,
       open: async address => {
-        if (this.#unreachable.has(address) || this.#isFrozen) throw new RingsetError('UNREACHABLE')
+        if (this.#unreachableAddresses.has(address) || this.#isFrozen)
+          throw new RingsetError('UNREACHABLE')
         const transport = await sockets.open(address)
-        this.#opened.push({ address, transport })
+        this.#connections.push({ address, transport })
         return transport
       }
     }
@@ -31,7 +32,7 @@ export class MeteredClient {
 
   /** Bytes that the client has received over all its connections. */
   get receivedBytes(): number {
-    return this.#opened.reduce((sum, { transport }) => sum + transport.bytesRead, 0)
+    return this.#connections.reduce((sum, { transport }) => sum + transport.bytesRead, 0)
   }
 
   /** The device loses its power: its connections stay open, and nothing is sent any more. */
@@ -42,8 +43,8 @@ export class MeteredClient {
 
   /** The network drops all further packets of the present connections. New ones are possible. */
   silence(): void {
-    for (const { transport } of this.#opened) {
-      this.#silent.push(transport.destroy.bind(transport))
+    for (const { transport } of this.#connections) {
+      this.#silentConnections.push(transport.destroy.bind(transport))
       transport.reading = false
       for (const name of ['write', 'end', 'destroy', 'reset'] as const) transport[name] = () => {}
     }
@@ -51,12 +52,12 @@ export class MeteredClient {
 
   /** Ends the silent connections. */
   release(): void {
-    for (const destroy of this.#silent) destroy()
+    for (const destroy of this.#silentConnections) destroy()
   }
 
   /** Ends the connections to this address, and refuses further ones. */
   cut(address: string): void {
-    this.#unreachable.add(address)
-    for (const one of this.#opened) if (one.address === address) one.transport.destroy()
+    this.#unreachableAddresses.add(address)
+    for (const one of this.#connections) if (one.address === address) one.transport.destroy()
   }
 }

@@ -1,8 +1,7 @@
 /** `ringset/client` in Node. */
 import { gatewaySockets } from '../../../net/clients/gateway-sockets.ts'
 import type { BasicClient, CallOptions, ClientOptions } from '../api.ts'
-import { MessengerClient } from '../client.ts'
-import { connectOn } from '../connect.ts'
+import { connectOn, MessengerClient } from '../client.ts'
 import { nodePlatform } from './node-platform.ts'
 
 export * from '../sdk.ts'

@@ -54,7 +54,7 @@ class Bench {
     if (!this.#open) return
     const from = (this.#open.cursors[0]?.msgid ?? 0) + 1
     this.#open = undefined
-    this.#catchUp.heard(this.now)
+    this.#catchUp.packetReceived(this.now)
     const to = Math.min(from + this.#pageSize - 1, this.#stored)
     const served = from <= to
     if (served) {
@@ -247,7 +247,7 @@ describe('catching up on more sessions than fit into one PING', () => {
     const toldAllAtMs: number[] = []
     for (let nowMs = 5_000; nowMs < 95_000; nowMs += 10_000) {
       const session = names[nowMs / 5_000]!
-      catchUp.heard(nowMs)
+      catchUp.packetReceived(nowMs)
       catchUp.pushed(nowMs, inbox.accept({ ...page(4, 4), session }))
       catchUp.refused(nowMs, pings.length, 500)
       catchUp.tick(nowMs + 600)

@@ -48,9 +48,9 @@ export class CatchUp {
   #sequence = 0
   #sentAtMs = 0
   #answerByMs = 0
-  #heardAtMs = 0
+  #receivedAtMs = 0
   /** Time of the first request since the last received packet; infinite: none. */
-  #askedAtMs = Number.POSITIVE_INFINITY
+  #requestedAtMs = Number.POSITIVE_INFINITY
   /** Time of the first dropped PING since the last received packet; infinite: none. */
   #droppedAtMs = Number.POSITIVE_INFINITY
   #wholeInterval = false
@@ -58,12 +58,12 @@ export class CatchUp {
   #progressAtPing = 0
   #refillsAtPing = 0
   /** The last response reported more messages. */
-  #more = false
+  #hasMoreMessages = false
   #limitBytes = cursorBytes.min
   /** The share of sessions whose cursors the next PING contains. */
   #share = wholeShare
   /** The share of the unanswered PING. 0: only sessions with gaps. */
-  #shareAsked = 0
+  #requestedShare = 0
   /** Number of shares to send without a pause, including the unanswered one. */
   #sharesLeft = 0
   /** Set while the device skips messages from before its start. */
@@ -91,10 +91,10 @@ export class CatchUp {
     this.#limitBytes = Math.max(cursorBytes.min, Math.min(bodyLimitBytes, cursorBytes.max))
     this.#share = wholeShare
     this.#pauseMs = minPauseMs
-    this.#heardAtMs = nowMs
-    this.#tellAll(nowMs, Number.POSITIVE_INFINITY)
+    this.#receivedAtMs = nowMs
+    this.#sendAllCursors(nowMs, Number.POSITIVE_INFINITY)
     this.#wholeInterval = false
-    this.#more = false
+    this.#hasMoreMessages = false
   }
 
   /** The device has lost its cursors. See `onStarted` of the constructor. */
@@ -104,7 +104,7 @@ export class CatchUp {
 
   /** The other side, or something on the way to it, has closed the connection. */
   closed(nowMs: number): void {
-    this.#heartbeat.closed(nowMs - this.#heardAtMs)
+    this.#heartbeat.closed(nowMs - this.#receivedAtMs)
   }
 
   untilHeartbeatMs(nowMs: number): number {
@@ -115,13 +115,13 @@ export class CatchUp {
     this.#sequence = 0
     this.#heartbeatAtMs = Number.POSITIVE_INFINITY
     this.#pausedUntilMs = Number.POSITIVE_INFINITY
-    this.#askedAtMs = Number.POSITIVE_INFINITY
+    this.#requestedAtMs = Number.POSITIVE_INFINITY
     this.#droppedAtMs = Number.POSITIVE_INFINITY
   }
 
-  heard(nowMs: number): void {
-    this.#heardAtMs = nowMs
-    this.#askedAtMs = Number.POSITIVE_INFINITY
+  packetReceived(nowMs: number): void {
+    this.#receivedAtMs = nowMs
+    this.#requestedAtMs = Number.POSITIVE_INFINITY
     this.#droppedAtMs = Number.POSITIVE_INFINITY
   }
 
@@ -129,8 +129,8 @@ export class CatchUp {
    * A request other than PING was sent, or must wait because too many bytes are unsent. A response
    * is expected.
    */
-  asked(nowMs: number): void {
-    this.#askedAtMs = Math.min(this.#askedAtMs, nowMs)
+  requestSent(nowMs: number): void {
+    this.#requestedAtMs = Math.min(this.#requestedAtMs, nowMs)
   }
 
   /**
@@ -145,7 +145,7 @@ export class CatchUp {
 
   /** Checks at once whether the connection works, and requests missing messages. */
   probe(nowMs: number): void {
-    if (this.#sequence === 0) this.#tellAll(nowMs, Number.POSITIVE_INFINITY)
+    if (this.#sequence === 0) this.#sendAllCursors(nowMs, Number.POSITIVE_INFINITY)
     // What arrived after an earlier PING does not show that the connection still works.
     this.#sentAtMs = nowMs
     this.#answerByMs = Math.min(this.#answerByMs, nowMs + probeTimeoutMs)
@@ -157,7 +157,7 @@ export class CatchUp {
   ticksRarely(nowMs: number, rarely: boolean): void {
     this.#heartbeat.ticksRarely = rarely
     const connected = this.#heartbeatAtMs < Number.POSITIVE_INFINITY
-    if (rarely && connected && this.#sequence === 0) this.#tellAll(nowMs, heartbeatShares)
+    if (rarely && connected && this.#sequence === 0) this.#sendAllCursors(nowMs, heartbeatShares)
   }
 
   pong(nowMs: number, sequence: number, more: boolean): void {
@@ -165,19 +165,19 @@ export class CatchUp {
     this.#sequence = 0
     if (this.#wholeInterval) this.#heartbeat.survived()
     this.#wholeInterval = false
-    this.#more = more
-    const tellingAll = this.#sharesLeft > 0
-    if (!more && this.#shareAsked > 0) {
-      this.#share = shareAfter(this.#shareAsked)
+    this.#hasMoreMessages = more
+    const isSendingAllCursors = this.#sharesLeft > 0
+    if (!more && this.#requestedShare > 0) {
+      this.#share = shareAfter(this.#requestedShare)
       this.#sharesLeft = this.#share === wholeShare ? 0 : Math.max(this.#sharesLeft - 1, 0)
     }
     const unfinished = more || this.#inbox.hasGaps
-    if (!unfinished && this.#sharesLeft === 0) this.#started()
+    if (!unfinished && this.#sharesLeft === 0) this.#finishStart()
     if (!unfinished || this.#progress > this.#progressAtPing) this.#pauseMs = minPauseMs
     if (!unfinished && this.#sharesLeft > 0) this.#ping(nowMs, true)
     else if (more && this.#progress > this.#progressAtPing) this.#ping(nowMs, true)
     else if (unfinished) this.#pause(nowMs, 0)
-    else if (tellingAll) this.#heartbeatAtMs = nowMs + this.#heartbeat.intervalMs
+    else if (isSendingAllCursors) this.#heartbeatAtMs = nowMs + this.#heartbeat.intervalMs
   }
 
   /** An ERROR arrived. Returns true when it belongs to the unanswered PING. */
@@ -192,7 +192,7 @@ export class CatchUp {
   tick(nowMs: number): boolean {
     if (this.#sequence !== 0) {
       if (nowMs < this.#answerByMs) return true
-      if (this.#heardAtMs <= this.#sentAtMs) {
+      if (this.#receivedAtMs <= this.#sentAtMs) {
         this.#heartbeat.failed()
         return false
       }
@@ -203,26 +203,26 @@ export class CatchUp {
       // Not even a PING fits into the send buffer, and nothing was acknowledged.
       return false
     } else if (nowMs >= this.#heartbeatAtMs) {
-      this.#wholeInterval = nowMs - this.#heardAtMs >= this.#heartbeat.intervalMs * 0.9
-      this.#tellAll(nowMs, this.#sharesLeft || heartbeatShares)
+      this.#wholeInterval = nowMs - this.#receivedAtMs >= this.#heartbeat.intervalMs * 0.9
+      this.#sendAllCursors(nowMs, this.#sharesLeft || heartbeatShares)
     } else if (nowMs >= this.#pausedUntilMs || this.#hasRoomAgain()) {
-      this.#ping(nowMs, this.#more || this.#sharesLeft > 0)
-    } else if (nowMs >= this.#askedAtMs + probeAfterMs) {
+      this.#ping(nowMs, this.#hasMoreMessages || this.#sharesLeft > 0)
+    } else if (nowMs >= this.#requestedAtMs + probeAfterMs) {
       // A crashed machine closes no connection, and the next heartbeat may be minutes away.
       this.#wholeInterval = false
       this.#ping(nowMs, false)
-      this.#askedAtMs = Number.POSITIVE_INFINITY
+      this.#requestedAtMs = Number.POSITIVE_INFINITY
     }
     return true
   }
 
-  #started(): void {
+  #finishStart(): void {
     const onStarted = this.#onStarted
     this.#onStarted = undefined
     onStarted?.()
   }
 
-  #tellAll(nowMs: number, shares: number): void {
+  #sendAllCursors(nowMs: number, shares: number): void {
     this.#heartbeatAtMs = nowMs + this.#heartbeat.intervalMs
     this.#sharesLeft = shares
     this.#ping(nowMs, true)
@@ -230,7 +230,9 @@ export class CatchUp {
 
   /** The listener has processed the buffered messages of a session that has more. */
   #hasRoomAgain(): boolean {
-    return this.#inbox.refills > this.#refillsAtPing && (this.#more || this.#inbox.hasGaps)
+    return (
+      this.#inbox.refills > this.#refillsAtPing && (this.#hasMoreMessages || this.#inbox.hasGaps)
+    )
   }
 
   /**
@@ -246,7 +248,7 @@ export class CatchUp {
     this.#sentAtMs = nowMs
     this.#answerByMs = nowMs + answerTimeoutMs
     this.#pausedUntilMs = Number.POSITIVE_INFINITY
-    this.#shareAsked = full ? this.#share : 0
+    this.#requestedShare = full ? this.#share : 0
     this.#sequence = this.#send({
       intervalMs,
       share: cursors === undefined ? 0 : this.#share,

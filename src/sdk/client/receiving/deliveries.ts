@@ -1,7 +1,7 @@
 import type { Log, LogFacts } from '../../../base/ports.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
 import type { Delivery } from '../api.ts'
-import { isThenable } from '../thenable.ts'
+import { isThenable } from '../promises.ts'
 import { ReceivedMessage } from './received-message.ts'
 
 const firstRetryMs = 1_000
@@ -63,7 +63,7 @@ export class Deliveries {
   /** By session. A session has at most one delivery at a time. */
   readonly #pending = new Map<string, Pending>()
   /** Processed messages since the cursors were saved. */
-  #unsaved = 0
+  #unsavedCount = 0
   #saving = false
   #closing = false
   #onIdle: (() => void) | undefined
@@ -84,7 +84,7 @@ export class Deliveries {
     this.#consumers.delete(consumer)
     for (const pending of this.#pending.values()) {
       const run = pending.runs?.find(one => one.consumer === consumer && !one.running)
-      if (run !== undefined) this.#drop(pending, run)
+      if (run !== undefined) this.#dropRun(pending, run)
     }
   }
 
@@ -94,9 +94,9 @@ export class Deliveries {
    */
   offer(session: string, message: Message): 'done' | 'pending' {
     const pending: Pending = { session, message, runs: undefined, processed: false }
-    if (this.#unsaved >= unsavedMax) this.#save()
+    if (this.#unsavedCount >= unsavedMax) this.#save()
     if (this.#start(pending)) {
-      this.#unsaved++
+      this.#unsavedCount++
       return 'done'
     }
     this.#pending.set(session, pending)
@@ -108,14 +108,14 @@ export class Deliveries {
     const now = this.#options.nowMs()
     for (const pending of this.#pending.values()) {
       if (pending.runs === undefined) {
-        if (this.#start(pending)) this.#settle(pending)
+        if (this.#start(pending)) this.#settleMessage(pending)
         continue
       }
       for (const run of [...pending.runs]) {
         if (now < run.dueAtMs) continue
-        if (run.running) this.#reportSlow(pending, run, now)
-        else if (!this.#consumers.has(run.consumer)) this.#drop(pending, run)
-        else if (!this.#held && this.#attempt(pending, run)) this.#finished(pending, run)
+        if (run.running) this.#reportSlowRun(pending, run, now)
+        else if (!this.#consumers.has(run.consumer)) this.#dropRun(pending, run)
+        else if (!this.#isPaused && this.#attempt(pending, run)) this.#onRunSuccess(pending, run)
       }
     }
   }
@@ -129,13 +129,13 @@ export class Deliveries {
     })
   }
 
-  get #held(): boolean {
+  get #isPaused(): boolean {
     return this.#closing || this.#saving
   }
 
   /** Returns true when the message is already processed. */
   #start(pending: Pending): boolean {
-    if (this.#held || this.#consumers.size === 0) return false
+    if (this.#isPaused || this.#consumers.size === 0) return false
     const unfinished: Run[] = []
     pending.runs = unfinished
     for (const consumer of this.#consumers) {
@@ -157,21 +157,21 @@ export class Deliveries {
     try {
       result = run.consumer(new ReceivedMessage(pending.session, pending.message, run.attempt))
     } catch (error) {
-      this.#failed(pending, run, error)
+      this.#onRunFailure(pending, run, error)
       return false
     }
     if (!isThenable(result)) return true
     Promise.resolve(result).then(
-      () => this.#finished(pending, run),
+      () => this.#onRunSuccess(pending, run),
       error => {
-        this.#failed(pending, run, error)
-        if (!this.#consumers.has(run.consumer)) this.#drop(pending, run)
+        this.#onRunFailure(pending, run, error)
+        if (!this.#consumers.has(run.consumer)) this.#dropRun(pending, run)
       }
     )
     return false
   }
 
-  #failed(pending: Pending, run: Run, error: unknown): void {
+  #onRunFailure(pending: Pending, run: Run, error: unknown): void {
     const { attempt } = run
     const retryInMs = Math.min(firstRetryMs * 2 ** Math.min(attempt - 1, 10), maxRetryMs)
     run.running = false
@@ -183,22 +183,22 @@ export class Deliveries {
     this.#checkIdle()
   }
 
-  #finished(pending: Pending, run: Run): void {
+  #onRunSuccess(pending: Pending, run: Run): void {
     pending.processed = true
-    this.#drop(pending, run)
+    this.#dropRun(pending, run)
   }
 
-  #drop(pending: Pending, run: Run): void {
+  #dropRun(pending: Pending, run: Run): void {
     const { runs = [] } = pending
     runs.splice(runs.indexOf(run), 1)
     if (runs.length > 0) return
-    if (pending.processed) this.#settle(pending)
+    if (pending.processed) this.#settleMessage(pending)
     else pending.runs = undefined
     this.#checkIdle()
   }
 
-  #settle({ session }: Pending): void {
-    this.#unsaved++
+  #settleMessage({ session }: Pending): void {
+    this.#unsavedCount++
     this.#pending.delete(session)
     this.#options.onSettled(session)
   }
@@ -209,7 +209,7 @@ export class Deliveries {
    */
   #save(): void {
     const { save } = this.#options
-    this.#unsaved = 0
+    this.#unsavedCount = 0
     if (save === undefined || this.#saving) return
     const saved = (): void => {
       this.#saving = false
@@ -219,7 +219,7 @@ export class Deliveries {
     save().then(saved, saved)
   }
 
-  #reportSlow(pending: Pending, run: Run, now: number): void {
+  #reportSlowRun(pending: Pending, run: Run, now: number): void {
     const forMs = now - run.startedAtMs
     run.dueAtMs = now + forMs
     this.#warn('client_listener_slow', pending, { forMs: Math.round(forMs) })

@@ -78,8 +78,8 @@ export class Inbox {
   readonly #options: InboxOptions
   readonly #sessions = new Map<string, SessionState>()
   readonly #gaps = new Set<SessionState>()
-  #unreported = new Set<SessionState>()
-  #changed = new Set<SessionState>()
+  #unreportedSessions = new Set<SessionState>()
+  #changedSessions = new Set<SessionState>()
   #aheadCount = 0
   #refills = 0
 
@@ -110,13 +110,19 @@ export class Inbox {
 
   /** Whether `takeAcks` has something to return. */
   get hasAcks(): boolean {
-    return this.#unreported.size > 0
+    return this.#unreportedSessions.size > 0
   }
 
   /** Forgets all sessions, and returns their ids. */
   clear(): string[] {
     const sessions = [...this.#sessions.keys()]
-    for (const known of [this.#sessions, this.#gaps, this.#unreported, this.#changed]) known.clear()
+    for (const known of [
+      this.#sessions,
+      this.#gaps,
+      this.#unreportedSessions,
+      this.#changedSessions
+    ])
+      known.clear()
     this.#aheadCount = 0
     return sessions
   }
@@ -149,11 +155,11 @@ export class Inbox {
     state.latest = Math.max(state.latest, page.latest)
     // Messages before `first` are no longer stored anywhere.
     if (page.first > state.cursor + 1 && state.offered === undefined)
-      this.#moveTo(state, page.first - 1)
+      this.#moveCursor(state, page.first - 1)
     let kept = false
-    for (const message of page.messages) kept = this.#take(state, message) || kept
+    for (const message of page.messages) kept = this.#takeMessage(state, message) || kept
     this.#drain(state)
-    this.#unreported.add(state)
+    this.#unreportedSessions.add(state)
     return kept || state.cursor > before
   }
 
@@ -164,7 +170,7 @@ export class Inbox {
     if (state === undefined || offered === undefined) return
     state.offered = undefined
     this.#aheadCount -= state.ahead.delete(offered) ? 1 : 0
-    this.#moveTo(state, offered)
+    this.#moveCursor(state, offered)
     this.#resume(state)
   }
 
@@ -174,9 +180,9 @@ export class Inbox {
    */
   takeAcks(limit: number): Cursor[] {
     const cursors: Cursor[] = []
-    for (const state of this.#unreported) {
+    for (const state of this.#unreportedSessions) {
       if (cursors.length === limit) break
-      this.#unreported.delete(state)
+      this.#unreportedSessions.delete(state)
       if (state.cursor > 0) cursors.push({ session: state.session, msgid: state.cursor })
     }
     return cursors
@@ -184,12 +190,12 @@ export class Inbox {
 
   /** Cursors that moved since the last call, for the store. */
   takeChanged(): Cursor[] {
-    if (this.#changed.size === 0) return []
-    const cursors = [...this.#changed].map(state => ({
+    if (this.#changedSessions.size === 0) return []
+    const cursors = [...this.#changedSessions].map(state => ({
       session: state.session,
       msgid: state.cursor
     }))
-    this.#changed = new Set()
+    this.#changedSessions = new Set()
     return cursors
   }
 
@@ -223,7 +229,7 @@ export class Inbox {
   }
 
   /** False when the message is a duplicate or exceeds the buffer. */
-  #take(state: SessionState, message: Message): boolean {
+  #takeMessage(state: SessionState, message: Message): boolean {
     const { msgid } = message
     if (msgid <= state.cursor) return false
     if (msgid > state.seen) state.seen = msgid
@@ -245,7 +251,7 @@ export class Inbox {
 
   #drain(state: SessionState): void {
     while (!state.waitsForListener) {
-      const next = nextAhead(state)
+      const next = nextBufferedMessage(state)
       if (!next) break
       state.ahead.delete(next.msgid)
       this.#aheadCount--
@@ -267,10 +273,10 @@ export class Inbox {
       return
     }
     state.offered = undefined
-    this.#moveTo(state, message.msgid)
+    this.#moveCursor(state, message.msgid)
   }
 
-  #moveTo(state: SessionState, cursor: number): void {
+  #moveCursor(state: SessionState, cursor: number): void {
     if (state.ahead.size > 0 && cursor > state.cursor + 1) {
       for (const msgid of [...state.ahead.keys()]) {
         if (msgid <= cursor && state.ahead.delete(msgid)) this.#aheadCount--
@@ -278,12 +284,12 @@ export class Inbox {
     }
     state.cursor = cursor
     if (state.seen < cursor) state.seen = cursor
-    this.#unreported.add(state)
-    this.#changed.add(state)
+    this.#unreportedSessions.add(state)
+    this.#changedSessions.add(state)
   }
 }
 
-function nextAhead({ ahead, cursor, seen }: SessionState): Message | undefined {
+function nextBufferedMessage({ ahead, cursor, seen }: SessionState): Message | undefined {
   const next = ahead.get(cursor + 1)
   if (next !== undefined || seen < nextEra(cursor)) return next
   for (const message of ahead.values()) if (isNext(message, cursor)) return message

@@ -24,9 +24,9 @@ const done: Result = { value: undefined, done: true }
 export class MessageLoop implements AsyncIterableIterator<AckableDelivery> {
   readonly #deliveries: Deliveries
   /** Messages that the loop has not taken yet. */
-  readonly #arrived: AckableDelivery[] = []
-  readonly #unacked = new Set<Held>()
-  readonly #waiting: Waiting[] = []
+  readonly #arrivedMessages: AckableDelivery[] = []
+  readonly #unackedMessages = new Set<Held>()
+  readonly #waitingReaders: Waiting[] = []
   readonly #onReturn: () => void
   #ended = false
   #error: RingsetError | undefined
@@ -43,17 +43,17 @@ export class MessageLoop implements AsyncIterableIterator<AckableDelivery> {
   }
 
   next(): Promise<Result> {
-    const value = this.#arrived.shift()
+    const value = this.#arrivedMessages.shift()
     if (value !== undefined) return Promise.resolve({ value, done: false })
     if (this.#error !== undefined) return Promise.reject(this.#error)
     if (this.#ended) return Promise.resolve(done)
-    return new Promise((resolve, reject) => this.#waiting.push({ resolve, reject }))
+    return new Promise((resolve, reject) => this.#waitingReaders.push({ resolve, reject }))
   }
 
   /** Called at the end of a `for await` loop. Unacknowledged messages are delivered again. */
   return(): Promise<Result> {
     this.end()
-    for (const { release } of this.#unacked) release()
+    for (const { release } of this.#unackedMessages) release()
     this.#onReturn()
     return Promise.resolve(done)
   }
@@ -67,8 +67,8 @@ export class MessageLoop implements AsyncIterableIterator<AckableDelivery> {
     this.#ended = true
     this.#error = error
     this.#deliveries.remove(this.#consume)
-    for (const message of this.#arrived.splice(0)) message.nack()
-    for (const { resolve, reject } of this.#waiting.splice(0)) {
+    for (const message of this.#arrivedMessages.splice(0)) message.nack()
+    for (const { resolve, reject } of this.#waitingReaders.splice(0)) {
       if (error === undefined) resolve(done)
       else reject(error)
     }
@@ -77,15 +77,15 @@ export class MessageLoop implements AsyncIterableIterator<AckableDelivery> {
   readonly #consume = (delivery: Delivery): Promise<void> =>
     new Promise((resolve, reject) => {
       const settle = (end: () => void) => () => {
-        this.#unacked.delete(held)
+        this.#unackedMessages.delete(held)
         end()
       }
       const nack = settle(() => reject(new Error('not acknowledged')))
       const message = Object.assign(delivery, { ack: settle(resolve), nack })
       const held: Held = { message, release: nack }
-      this.#unacked.add(held)
-      const next = this.#waiting.shift()
+      this.#unackedMessages.add(held)
+      const next = this.#waitingReaders.shift()
       if (next !== undefined) next.resolve({ value: message, done: false })
-      else this.#arrived.push(message)
+      else this.#arrivedMessages.push(message)
     })
 }

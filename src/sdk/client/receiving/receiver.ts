@@ -2,7 +2,7 @@ import type { RingsetError } from '../../../base/errors.ts'
 import type { Clock, Log } from '../../../base/ports.ts'
 import type { Cursor } from '../../../protocol/packets/layouts.ts'
 import type { Delivery } from '../api.ts'
-import { inTime } from '../in-time.ts'
+import { withTimeout } from '../promises.ts'
 import { cursorKey } from '../store/device-state.ts'
 import type { SavedState } from '../store/saved-state.ts'
 import { type Consumer, Deliveries } from './deliveries.ts'
@@ -83,7 +83,7 @@ export class Receiver {
   /** Delivers nothing more, and waits up to 2 s for running listeners. See `endLoops`. */
   async close(error?: RingsetError): Promise<void> {
     this.endLoops(error)
-    await inTime(this.#deliveries.close(), listenerPatienceMs).catch(() => {})
+    await withTimeout(this.#deliveries.close(), listenerPatienceMs).catch(() => {})
   }
 
   #newInbox(cursors: readonly Cursor[]): Inbox {

@@ -203,18 +203,18 @@ export class Device {
 
   /** @param onMore called when more message ids are available. */
   connected(connSeq: number, onMore: () => void): void {
-    this.#identity?.save(this.#known(connSeq), onMore)
+    this.#identity?.save(this.#connSeqToStore(connSeq), onMore)
   }
 
   tick(connSeq: number, onMore: () => void): void {
-    this.#identity?.tick(this.#known(connSeq), onMore)
+    this.#identity?.tick(this.#connSeqToStore(connSeq), onMore)
   }
 
   /**
    * The value for the store. It is 0 until the device has started, so that an interrupted start is
    * repeated.
    */
-  #known(connSeq: number): number {
+  #connSeqToStore(connSeq: number): number {
     return this.starting ? 0 : connSeq
   }
 }

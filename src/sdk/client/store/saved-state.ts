@@ -1,6 +1,6 @@
 import { RingsetError } from '../../../base/errors.ts'
 import type { Clock } from '../../../base/ports.ts'
-import { inTime } from '../in-time.ts'
+import { withTimeout } from '../promises.ts'
 import type { ClientStore, StoredValues } from './store.ts'
 
 /** Timeout of a write. */
@@ -30,10 +30,10 @@ export class SavedState {
   readonly #options: SavedStateOptions
   #changes: Changes = new Map()
   /** Ends the wait of the first write. */
-  #begin = (): void => {}
+  #allowWrites = (): void => {}
   /** Writes wait for `load`: a store may replace everything that it has not loaded. */
-  #writing = new Promise<void>(resolve => {
-    this.#begin = resolve
+  #lastWrite = new Promise<void>(resolve => {
+    this.#allowWrites = resolve
   })
   #dueAtMs = Number.POSITIVE_INFINITY
   #loadStarted = false
@@ -56,14 +56,14 @@ export class SavedState {
   /** Rejects with CONFIG_INVALID for a wrong result, or with the error of the store. */
   async load(): Promise<StoredValues> {
     this.#loadStarted = true
-    const loaded = failing(() => this.#store.load()).catch(error => {
+    const loaded = callStore(() => this.#store.load()).catch(error => {
       if (!this.#options.isOptional) throw error
       this.#writesNothing = true
       this.#setError(error)
     })
     const values: unknown = (await loaded) ?? new Map()
     this.#loaded = true
-    this.#begin()
+    this.#allowWrites()
     if (this.#closed) await this.#close()
     if (values instanceof Map) return values
     throw new RingsetError('CONFIG_INVALID', 'the store did not return a Map of its values')
@@ -72,7 +72,7 @@ export class SavedState {
   /** Written within half a second. Later values replace earlier ones. */
   set(key: string, value: string | undefined): void {
     this.#changes.set(key, value)
-    this.#writeIn(this.#error === undefined ? pauseMs : retryMs)
+    this.#scheduleWrite(this.#error === undefined ? pauseMs : retryMs)
   }
 
   tick(): void {
@@ -94,7 +94,7 @@ export class SavedState {
     this.#changes.set(key, undefined)
     if (!this.#loaded) return Promise.resolve()
     // A store that is full refuses the other changes, but not a deletion.
-    const deleteAlone = () => answered(() => this.#store.save(new Map([[key, undefined]])))
+    const deleteAlone = () => callWithTimeout(() => this.#store.save(new Map([[key, undefined]])))
     return this.#enqueue(() => this.#write().catch(deleteAlone))
   }
 
@@ -102,9 +102,9 @@ export class SavedState {
   async clear(): Promise<void> {
     this.#changes = new Map()
     this.#writesNothing = true
-    this.#begin()
-    await this.#writing
-    await answered(() => this.#store.clear())
+    this.#allowWrites()
+    await this.#lastWrite
+    await callWithTimeout(() => this.#store.clear())
   }
 
   /**
@@ -116,7 +116,7 @@ export class SavedState {
     if (this.#loaded) await this.#close()
     // Messages of a client that has never connected.
     else if (!this.#loadStarted && this.#changes.size > 0) {
-      await inTime(this.load(), storeTimeoutMs, notResponding)
+      await withTimeout(this.load(), storeTimeoutMs, storeTimeoutError)
     }
   }
 
@@ -124,13 +124,13 @@ export class SavedState {
     try {
       await this.save()
     } finally {
-      await answered(async () => await this.#store.close?.())
+      await callWithTimeout(async () => await this.#store.close?.())
     }
   }
 
   #enqueue(write: () => Promise<void>): Promise<void> {
-    const written = this.#writing.then(write)
-    this.#writing = written.catch(() => {})
+    const written = this.#lastWrite.then(write)
+    this.#lastWrite = written.catch(() => {})
     return written
   }
 
@@ -140,19 +140,19 @@ export class SavedState {
     if (changes.size === 0 || this.#writesNothing) return
     this.#dueAtMs = Number.POSITIVE_INFINITY
     try {
-      await answered(() => this.#store.save(changes))
+      await callWithTimeout(() => this.#store.save(changes))
       this.#setError(undefined)
     } catch (error) {
       // Newer values replace those of the failed write.
       for (const [key, value] of this.#changes) changes.set(key, value)
       this.#changes = changes
-      this.#writeIn(retryMs)
+      this.#scheduleWrite(retryMs)
       this.#setError(error as RingsetError)
       throw error
     }
   }
 
-  #writeIn(delayMs: number): void {
+  #scheduleWrite(delayMs: number): void {
     this.#dueAtMs = Math.min(this.#dueAtMs, this.#options.clock.nowMs() + delayMs)
   }
 
@@ -163,15 +163,15 @@ export class SavedState {
   }
 }
 
-function answered(call: () => Promise<void>): Promise<void> {
-  return inTime(failing(call), storeTimeoutMs, notResponding)
+function callWithTimeout(call: () => Promise<void>): Promise<void> {
+  return withTimeout(callStore(call), storeTimeoutMs, storeTimeoutError)
 }
 
-function notResponding(): RingsetError {
+function storeTimeoutError(): RingsetError {
   return new RingsetError('STORE_FAILED', 'the store does not respond')
 }
 
-async function failing<T>(call: () => T | Promise<T>): Promise<T> {
+async function callStore<T>(call: () => T | Promise<T>): Promise<T> {
   try {
     return await call()
   } catch (error) {

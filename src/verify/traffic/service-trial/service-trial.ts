@@ -4,7 +4,7 @@ import { RingsetError } from '../../../base/errors.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import { hardLimits } from '../../../protocol/packets/layouts.ts'
 import { LogicClient } from '../../../sdk/backend/logic-client.ts'
-import { inTime } from '../../../sdk/client/in-time.ts'
+import { withTimeout } from '../../../sdk/client/promises.ts'
 import {
   demoEntryPoint,
   gatewayAddresses,
@@ -138,7 +138,7 @@ export class ServiceTrial {
     await this.#withBackend(prepareMs, async backend => {
       const stored = [this.#kept, this.#states, this.#returning].map(one => one.store(backend))
       const all = Promise.all([...stored, this.#contacts.meet(backend), this.#silent.connect()])
-      await inTime(all, prepareMs, () => {
+      await withTimeout(all, prepareMs, () => {
         return new RingsetError('TIMEOUT', `data was not stored within ${prepareMs / 1_000} s`)
       })
       this.#isPrepared = true

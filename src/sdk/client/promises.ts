@@ -1,7 +1,7 @@
 import { RingsetError } from '../../base/errors.ts'
 
 /** Rejects with `late()` when the promise does not settle within `ms`. */
-export function inTime<T>(
+export function withTimeout<T>(
   promise: Promise<T>,
   ms: number,
   late: () => RingsetError = () => new RingsetError('TIMEOUT')
@@ -10,4 +10,14 @@ export function inTime<T>(
     const timer = setTimeout(() => reject(late()), ms)
     promise.then(resolve, reject).finally(() => clearTimeout(timer))
   })
+}
+
+/** Any value that `await` would wait for, such as promises of other libraries. */
+export function isThenable(value: unknown): value is PromiseLike<unknown> {
+  try {
+    return typeof (value as { then?: unknown } | null | undefined)?.then === 'function'
+  } catch {
+    // `await` rejects with the exception of the getter.
+    return true
+  }
 }
