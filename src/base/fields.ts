@@ -213,7 +213,11 @@ export function added<T>(field: Field<T>, fallback: T): Field<T> {
   }
 }
 
-type StructOf<S> = { [K in keyof S]: ValueOf<S[K]> }
+/** The names of the fields whose value may be undefined. A writer may omit them. */
+type OptionalIn<S> = { [K in keyof S]: undefined extends ValueOf<S[K]> ? K : never }[keyof S]
+type StructOf<S> = { [K in Exclude<keyof S, OptionalIn<S>>]: ValueOf<S[K]> } & {
+  [K in OptionalIn<S>]?: ValueOf<S[K]>
+}
 
 /**
  * Named fields, in the order written here; the names are not transmitted.

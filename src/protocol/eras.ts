@@ -65,6 +65,11 @@ export function isBreak({ from, type }: Message): boolean {
   return type === breakType && from === ''
 }
 
+/** The number of content messages up to this one; undefined for a break, which has no ordinal. */
+export function ordinalOf(message: Message): number | undefined {
+  return isBreak(message) ? undefined : message.msgid - (message.header?.ordinalOffset ?? 0)
+}
+
 /** The last msgid before a break. */
 export function lastBefore({ body }: Message): number {
   return Number(platformBytes.decode(body))

@@ -1,6 +1,7 @@
 import { breakMessage } from '../../src/protocol/eras.ts'
 import type { KindName, PayloadOf } from '../../src/protocol/packets/kinds.ts'
 import type { Message, Page, Route } from '../../src/protocol/packets/layouts.ts'
+import { messageKinds } from '../../src/protocol/packets/message-header.ts'
 import { wholeShare } from '../../src/protocol/share.ts'
 import { encodeMessage } from '../../src/roles/router/state/sessions/timelines.ts'
 
@@ -19,7 +20,14 @@ const hello: Message = {
   atMs,
   body: Buffer.from('héllo')
 }
-const page: Page = { session, first: 1, latest: 301, messages: [hello] }
+/** A message with all fields of the header. */
+const edit: Message = {
+  ...hello,
+  msgid: 301,
+  clientMsgId: 8,
+  header: { ordinalOffset: 1, kind: messageKinds.edit, target: 300, mentions: ['bob'] }
+}
+const page: Page = { session, first: 1, latest: 301, messages: [hello, edit] }
 /** Message 300, then the break of a session that was recovered after the loss of its set. */
 const pageWithBreak: Page = {
   session,

@@ -1,5 +1,6 @@
 import { ByteWriter } from '../../src/base/bytes.ts'
 import type { Message, Route } from '../../src/protocol/packets/layouts.ts'
+import type { MessageHeader } from '../../src/protocol/packets/message-header.ts'
 import { p2pSession, parseSession } from '../../src/protocol/session.ts'
 import type { SlotRange } from '../../src/protocol/table/table.ts'
 import type { TableView } from '../../src/protocol/table/table-view.ts'
@@ -41,6 +42,7 @@ export interface AppendSpec {
   readonly clientMsgId: number
   readonly deviceId?: string
   readonly type?: number
+  readonly header?: MessageHeader
   readonly body?: string
   readonly localMembers?: number
   readonly targetSets?: readonly string[]
@@ -67,6 +69,7 @@ export const append =
         deviceId: spec.deviceId ?? 'phone',
         clientMsgId: spec.clientMsgId,
         type: spec.type ?? 0,
+        header: spec.header,
         body: Buffer.from(spec.body ?? `${spec.from} ${spec.clientMsgId}`)
       }
     )

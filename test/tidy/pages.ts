@@ -6,6 +6,7 @@ import {
   historyPage,
   leaderHint,
   message,
+  messageHeader,
   notice,
   page,
   readState,
@@ -16,6 +17,7 @@ import {
 
 const layouts = {
   message,
+  messageHeader,
   route,
   cursor,
   page,

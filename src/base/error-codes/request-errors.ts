@@ -283,6 +283,13 @@ export const requestErrors = {
     'The message body exceeds `limits.bodyBytes`.',
     'Send media by URL, or raise `limits.bodyBytes`.'
   ),
+  UNSUPPORTED_MESSAGE: entry(
+    188,
+    'not-done',
+    false,
+    'The header of the message asks for a feature that this cluster does not have.',
+    'Send the message with an empty header: of the kind content, without a target and without mentions.'
+  ),
   BAD_UID: entry(
     81,
     'not-done',

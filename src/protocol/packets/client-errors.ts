@@ -28,6 +28,7 @@ export const clientErrorCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'NO_TABLE',
   'DISK_NEARLY_FULL',
   'BODY_TOO_LARGE',
+  'UNSUPPORTED_MESSAGE',
   'BAD_UID',
   'BAD_SESSION',
   'DUPLICATE_EXPIRED',

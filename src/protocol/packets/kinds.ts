@@ -27,6 +27,7 @@ import {
   historyPage,
   leaderHint,
   message,
+  messageHeader,
   name,
   notice,
   page,
@@ -52,9 +53,9 @@ const cursors = list(cursor, hardLimits.listItems)
 const watched = list(uid, hardLimits.watchedUsers)
 
 const send = struct(
-  { clientMsgId: uint(), session, type: u8(), body },
+  { clientMsgId: uint(), session, type: u8(), header: messageHeader, body },
   undefined,
-  sendCodec(hardLimits)
+  sendCodec(hardLimits, messageHeader)
 )
 const ack = struct(
   { clientMsgId: uint(), session, msgid: uint(), duplicate: bool(), atMs: uint() },

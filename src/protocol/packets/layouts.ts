@@ -14,6 +14,7 @@ import {
 } from '../../base/fields.ts'
 import { deviceClasses } from '../device-class.ts'
 import { messageCodec, pageCodec, storedMessageCodec } from './message-codecs.ts'
+import { headerField } from './message-header.ts'
 
 /** Hard limits of packet fields; configured limits may only be smaller. */
 export const hardLimits = {
@@ -42,6 +43,7 @@ export const name = text(hardLimits.nameBytes)
 /** A class of a later version is shown as `desktop`. CONNECT accepts only known classes. */
 const reportedClass = oneOf(deviceClasses, 'desktop')
 export const body = blob(hardLimits.bodyBytes)
+export const messageHeader = headerField(hardLimits.uidBytes)
 
 /**
  * One message of a timeline. `type`: 0 text (UTF-8), 1 custom bytes, 2 media URL, 3 break
@@ -56,10 +58,11 @@ export const message = struct(
     type: u8(),
     /** Wall clock of the home set's leader when it accepted the message; ms since 1970. */
     atMs: uint(),
+    header: messageHeader,
     body
   },
   'message',
-  messageCodec(hardLimits)
+  messageCodec(hardLimits, messageHeader)
 )
 export type Message = ValueOf<typeof message>
 /** A message that is forwarded in its encoded form. */
@@ -142,9 +145,9 @@ export type Notice = ValueOf<typeof notice>
 export const conversation = record({ state: readState, message }, 'conversation')
 
 /**
- * What a set stores about one member of a session: how many messages the member has sent, and the
- * newest of them; `readTo`, the msgid up to which the member has read everything; how many messages
- * of the other member that includes; and the newest msgid that a device of the member has.
+ * What a set stores about one member of a session: how many content messages the member has sent,
+ * and the newest of them; `readTo`, the msgid up to which the member has read everything; how many
+ * content messages of the other member that includes; and the newest msgid that a device has.
  */
 const memberState = record({
   sent: uint(),
@@ -154,8 +157,14 @@ const memberState = record({
   deliveredTo: uint()
 })
 
-/** `atMs`: time of the newest message. `members`: in the order of the session id. */
-export const sessionState = record({ atMs: uint(), members: list(memberState, 2) }, 'sessionState')
+/**
+ * `preview`: the msgid of the newest content message or break, and `atMs` its time. `ordinal`: the
+ * number of content messages. `members`: in the order of the session id.
+ */
+export const sessionState = record(
+  { preview: uint(), atMs: uint(), ordinal: uint(), members: list(memberState, 2) },
+  'sessionState'
+)
 export type SessionState = ValueOf<typeof sessionState>
 
 /** Messages `from` to `to` of a session, both included. */

@@ -1,4 +1,5 @@
 import type { Codec } from '../../base/fields.ts'
+import type { MessageHeader } from './message-header.ts'
 
 /*
  * Encoders and decoders of layouts that are used for every message, written out field by field.
@@ -13,6 +14,8 @@ interface Limits {
   readonly sessionBytes: number
 }
 
+type Header = MessageHeader | undefined
+
 interface MessageFields {
   msgid: number
   from: string
@@ -20,10 +23,11 @@ interface MessageFields {
   clientMsgId: number
   type: number
   atMs: number
+  header?: Header
   body: Buffer
 }
 
-export const messageCodec = (limits: Limits): Codec<MessageFields> => ({
+export const messageCodec = (limits: Limits, headers: Codec<Header>): Codec<MessageFields> => ({
   write(w, message) {
     w.varint(message.msgid)
     w.string(message.from)
@@ -31,6 +35,7 @@ export const messageCodec = (limits: Limits): Codec<MessageFields> => ({
     w.varint(message.clientMsgId)
     w.u8(message.type)
     w.varint(message.atMs)
+    headers.write(w, message.header)
     w.bytes(message.body)
   },
   read(r) {
@@ -40,8 +45,9 @@ export const messageCodec = (limits: Limits): Codec<MessageFields> => ({
     const clientMsgId = r.varint()
     const type = r.u8()
     const atMs = r.varint()
+    const header = headers.read(r)
     const body = r.bytes(limits.bodyBytes)
-    return { msgid, from, deviceId, clientMsgId, type, atMs, body }
+    return { msgid, from, deviceId, clientMsgId, type, atMs, header, body }
   }
 })
 
@@ -56,6 +62,7 @@ export const storedMessageCodec: Codec<Buffer> = {
     r.varint()
     r.skip(1)
     r.varint()
+    r.skip(r.varint())
     r.skip(r.varint())
     return r.since(start)
   }
@@ -87,21 +94,24 @@ interface SendFields {
   clientMsgId: number
   session: string
   type: number
+  header?: Header
   body: Buffer
 }
 
-export const sendCodec = (limits: Limits): Codec<SendFields> => ({
+export const sendCodec = (limits: Limits, headers: Codec<Header>): Codec<SendFields> => ({
   write(w, send) {
     w.varint(send.clientMsgId)
     w.string(send.session)
     w.u8(send.type)
+    headers.write(w, send.header)
     w.bytes(send.body)
   },
   read(r) {
     const clientMsgId = r.varint()
     const session = r.string(limits.sessionBytes)
     const type = r.u8()
-    return { clientMsgId, session, type, body: r.bytes(limits.bodyBytes) }
+    const header = headers.read(r)
+    return { clientMsgId, session, type, header, body: r.bytes(limits.bodyBytes) }
   }
 })
 
@@ -135,13 +145,14 @@ interface AppendFields extends SendFields {
   deviceId: string
 }
 
-export const appendCodec = (limits: Limits): Codec<AppendFields> => ({
+export const appendCodec = (limits: Limits, headers: Codec<Header>): Codec<AppendFields> => ({
   write(w, append) {
     w.string(append.session)
     w.string(append.uid)
     w.string(append.deviceId)
     w.varint(append.clientMsgId)
     w.u8(append.type)
+    headers.write(w, append.header)
     w.bytes(append.body)
   },
   read(r) {
@@ -150,6 +161,7 @@ export const appendCodec = (limits: Limits): Codec<AppendFields> => ({
     const deviceId = r.string(limits.deviceIdBytes)
     const clientMsgId = r.varint()
     const type = r.u8()
-    return { session, uid, deviceId, clientMsgId, type, body: r.bytes(limits.bodyBytes) }
+    const header = headers.read(r)
+    return { session, uid, deviceId, clientMsgId, type, header, body: r.bytes(limits.bodyBytes) }
   }
 })

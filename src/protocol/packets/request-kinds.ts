@@ -19,6 +19,7 @@ import {
   deviceId,
   hardLimits,
   historyPage,
+  messageHeader,
   name,
   page,
   readState,
@@ -44,9 +45,9 @@ const connection = struct({ uid, route })
 const cursors = list(cursor, hardLimits.listItems)
 const watched = list(uid, hardLimits.watchedUsers)
 const append = struct(
-  { session, uid, deviceId, clientMsgId: uint(), type: u8(), body },
+  { session, uid, deviceId, clientMsgId: uint(), type: u8(), header: messageHeader, body },
   undefined,
-  appendCodec(hardLimits)
+  appendCodec(hardLimits, messageHeader)
 )
 /**
  * `newerConnSeq`: above 0 nothing was registered, because the device has a connection with this

@@ -4,6 +4,7 @@ import { Announcer, arbitersOf } from '../../protocol/announcer.ts'
 import { checkContent } from '../../protocol/content.ts'
 import type { EndpointId } from '../../protocol/endpoint.ts'
 import { type PayloadOf, type RequestWith, requestsWith } from '../../protocol/packets/kinds.ts'
+import { checkHeader } from '../../protocol/packets/message-header.ts'
 import { answer, type Packet, packet, priorities } from '../../protocol/packets/packet.ts'
 import type { Role, RoleEnv } from '../../protocol/role.ts'
 import { parseSession, peerOf, readSession } from '../../protocol/session.ts'
@@ -140,6 +141,7 @@ export class Logic implements Role {
     const { bodyLimitBytes, beforeSend } = this.#options
     if (body.length > bodyLimitBytes) throw new RingsetError('BODY_TOO_LARGE')
     checkContent(type, body)
+    checkHeader(message.header)
     for (const hook of beforeSend) {
       const code = hook(message)
       if (code !== undefined)

@@ -3,6 +3,7 @@ import { codeOf } from '../../../test/support/codes.ts'
 import { oneSetTable, routerTable } from '../../../test/support/router-table.ts'
 import { appendPayload, ownershipRows, RouterWorld } from '../../../test/support/router-world.ts'
 import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
+import { plainHeader } from '../../protocol/packets/message-header.ts'
 import { noSlot } from '../../protocol/packets/packet.ts'
 import { emptyTableView } from '../../protocol/table/compile-table.ts'
 import { encodeRaftMessage } from '../../raft/codec.ts'
@@ -119,6 +120,7 @@ describe('bad input', () => {
     ['a text that is no UTF-8', { body: Buffer.from([0xfc]) }, 'BAD_PACKET'],
     ['a URL that is no UTF-8', { type: 2, body: Buffer.from([0xed, 0xa0, 0x80]) }, 'BAD_PACKET'],
     ['a type that is reserved', { type: 3 }, 'BAD_PACKET'],
+    ['a kind without a feature', { header: { ...plainHeader, kind: 2 } }, 'UNSUPPORTED_MESSAGE'],
     ['bytes of any kind as custom bytes', { type: 1, body: Buffer.from([0xfc]) }, 'OK']
   ])('answers an append with %s, and proposes only what is sound', (_name, fields, code) => {
     const world = new RouterWorld(oneSetTable(), ['s1'], { limits: { bodyBytes: 100 } })

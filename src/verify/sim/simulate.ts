@@ -11,6 +11,7 @@ import { slotsOnTheirWay } from './faults/slot-operations.ts'
 import { unblockUsers } from './faults/user-operations.ts'
 import { SimFailure } from './invariants/invariants.ts'
 import { isMember } from './invariants/member-watch.ts'
+import { checkOrdinal } from './invariants/ordinals.ts'
 import { presenceProblem } from './invariants/presence-check.ts'
 import { checkService, unserved } from './invariants/service-check.ts'
 import type { Mark } from './marks.ts'
@@ -300,7 +301,9 @@ class Run {
       for (const setId of world.topology.setIds) {
         if (!sets.has(setId)) continue
         const leader = world.leadersOf(setId)[0]!
-        const row = getMessage({ get: name => leader.api.getRow(name) }, slot, session, msgid)
+        const rows = { get: (name: string) => leader.api.getRow(name) }
+        checkOrdinal(rows, slot, session, msgid)
+        const row = getMessage(rows, slot, session, msgid)
         const body = row && decodeMessage(row).body
         if (body?.equals(bodyOf(message).body)) continue
         const held = body === undefined ? 'nothing' : body.toString().slice(0, 80)

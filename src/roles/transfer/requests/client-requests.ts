@@ -162,8 +162,8 @@ export class ClientRequests {
   #submit(connection: Connection, request: Packet<'SEND'>, costBytes: number): void {
     const { connId, uid } = connection
     const { deviceId } = connection.route!
-    const { clientMsgId, session, type, body } = request.payload
-    const submit = { session, uid, deviceId, clientMsgId, type, body }
+    const { clientMsgId, session, type, header, body } = request.payload
+    const submit = { session, uid, deviceId, clientMsgId, type, header, body }
     const source = { connId, sequence: request.sequence }
     const done = (result: LogicResult<'APPEND'>): void => {
       connection.inFlight--

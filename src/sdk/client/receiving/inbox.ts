@@ -1,6 +1,7 @@
 import { platformBytes } from '../../../base/platform-bytes.ts'
 import { isNext, nextEra } from '../../../protocol/eras.ts'
 import type { Cursor, Message, Page } from '../../../protocol/packets/layouts.ts'
+import { isContent } from '../../../protocol/packets/message-header.ts'
 import { isInShare } from '../../../protocol/share.ts'
 
 /**
@@ -267,7 +268,8 @@ export class Inbox {
    */
   #offer(state: SessionState, message: Message): void {
     state.offered = message.msgid
-    if (this.#deliver(state.session, message) === 'pending') {
+    // Other kinds belong to features of a newer release: they only move the cursor.
+    if (isContent(message) && this.#deliver(state.session, message) === 'pending') {
       state.ahead.set(message.msgid, message)
       this.#aheadCount++
       return

@@ -1,4 +1,5 @@
 import type { HistoryPage, Message as ProtocolMessage } from '../../../protocol/packets/layouts.ts'
+import { isContent } from '../../../protocol/packets/message-header.ts'
 import type { Delivery, History, MessageType } from '../api.ts'
 import { textOf, typeName } from '../message-types.ts'
 
@@ -32,6 +33,8 @@ export class ReceivedMessage implements Delivery {
 
 export function historyOf(session: string, page: HistoryPage): History {
   const { first, latest, stale } = page
-  const messages = page.messages.map(message => new ReceivedMessage(session, message))
+  const messages = page.messages
+    .filter(isContent)
+    .map(message => new ReceivedMessage(session, message))
   return { first, latest, messages, stale }
 }

@@ -13,7 +13,11 @@ export const readStateMutants: readonly Mutant[] = [
     tamper: () => ({
       packet: sent => {
         if (sent.kind !== 'SLOT_READ_OK') return sent
-        const sessions = sent.payload.sessions.map(one => ({ ...one, state: newState() }))
+        const { members } = newState()
+        const sessions = sent.payload.sessions.map(one => ({
+          ...one,
+          state: { ...one.state, members }
+        }))
         return { ...sent, payload: { ...sent.payload, sessions } }
       }
     })

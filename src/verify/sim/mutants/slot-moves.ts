@@ -62,6 +62,17 @@ export const moveMutants: readonly Mutant[] = [
       })
   },
   {
+    name: 'ordinal-left-behind',
+    breaks: 'The ordinal of a session does not move with the slot.',
+    noticedBy: ['ordinals'],
+    world: { ...moves, sets: 3 },
+    tamper: () =>
+      ofReads(read => ({
+        ...read,
+        sessions: read.sessions.map(one => ({ ...one, state: { ...one.state, ordinal: 0 } }))
+      }))
+  },
+  {
     name: 'dedup-left-behind',
     breaks: 'The deduplication data does not move with the slot.',
     noticedBy: ['duplicates', 'reassigned', 'copies'],

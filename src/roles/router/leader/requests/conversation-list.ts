@@ -4,7 +4,7 @@ import type { Message } from '../../../../protocol/packets/layouts.ts'
 import type { RouterLimits } from '../../limits.ts'
 import { readStateOf } from '../../state/sessions/read-cursors.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
-import { decodeMessage, getMessage } from '../../state/sessions/timelines.ts'
+import { decodeMessage, firstMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 import type { SessionRoutes } from '../session-routes.ts'
 
@@ -25,7 +25,7 @@ interface Listed extends Place {
   readonly row: SessionRow
 }
 
-/** Reads the sessions of a user in the order of their newest messages, in pages. */
+/** Reads the sessions of a user in the order of their newest content messages, in pages. */
 export class ConversationList {
   readonly #parts: RouterParts
   readonly #routes: SessionRoutes
@@ -49,9 +49,9 @@ export class ConversationList {
       yield
       const { slot } = this.#routes.route(session)
       const row = machine.sessions.get(rows, slot, session)
-      if (row.latest === 0) continue
+      if (row.state.preview === 0) continue
       total++
-      const one = { atMs: row.state.atMs || this.#newest(row).atMs, session, row }
+      const one = { atMs: row.state.atMs, session, row }
       if (begin !== undefined && !isBefore(begin, one)) continue
       following++
       insert(listed, one, size)
@@ -63,7 +63,7 @@ export class ConversationList {
     const conversations: Answer['conversations'] = []
     let bytes = 0
     for (const { row, session } of listed) {
-      const message = this.#newest(row)
+      const message = this.#preview(row)
       bytes += overheadBytes + message.body.length
       if (conversations.length > 0 && bytes > this.#limits.pageBytes) break
       const position = this.#routes.route(session).members.indexOf(uid)
@@ -74,8 +74,11 @@ export class ConversationList {
     return { conversations, next: more ? `${last.atMs}/${last.session}` : '', total }
   }
 
-  #newest({ slot, session, latest }: SessionRow): Message {
-    const message = getMessage(this.#parts.rows, slot, session, latest)
+  /** The newest content message or break. */
+  #preview({ slot, session, latest, state }: SessionRow): Message {
+    const { rows } = this.#parts
+    // A message that was lost to damage is followed by a break.
+    const message = firstMessage(rows, slot, session, state.preview, latest)?.row
     assert(message !== undefined, 'a timeline has its newest message', { session, latest })
     return decodeMessage(message)
   }

@@ -11,6 +11,7 @@ import {
   type RequestKind
 } from '../../../../protocol/packets/kinds.ts'
 import { hardLimits } from '../../../../protocol/packets/layouts.ts'
+import { checkHeader } from '../../../../protocol/packets/message-header.ts'
 import { type Packet, packet } from '../../../../protocol/packets/packet.ts'
 import { checkUid } from '../../../../protocol/session.ts'
 import type { RouterLimits } from '../../limits.ts'
@@ -107,6 +108,7 @@ export class Requests {
     if (payload.body.length > limits.bodyBytes) throw new RingsetError('BODY_TOO_LARGE')
     // Logic clients send requests here directly.
     checkContent(payload.type, payload.body)
+    checkHeader(payload.header)
     if (!this.#admitted(from, request, route.slot)) return
     const noRoom = this.#with.admission.room()
     if (noRoom !== undefined) {

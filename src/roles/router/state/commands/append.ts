@@ -1,8 +1,9 @@
 import type { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
-import { breakMessage, eraMessages, isBreak } from '../../../../protocol/eras.ts'
+import { breakMessage, eraMessages, ordinalOf } from '../../../../protocol/eras.ts'
 import { firstKeyId } from '../../../../protocol/message-key.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
-import { hardLimits } from '../../../../protocol/packets/layouts.ts'
+import { hardLimits, messageHeader } from '../../../../protocol/packets/layouts.ts'
+import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import type { Rows } from '../../../../raft/replica/state-machine.ts'
 import type { RouterState } from '../router-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
@@ -11,6 +12,7 @@ import {
   encodeMessage,
   getMessage,
   layTimelineRow,
+  type SentFields,
   timelineRow
 } from '../sessions/timelines.ts'
 import { applyMessage } from './apply-message.ts'
@@ -49,6 +51,7 @@ export function writeAppend(
   writer.string(payload.deviceId)
   writer.varint(payload.clientMsgId)
   writer.u8(payload.type)
+  messageHeader.write(writer, payload.header)
   writer.bytes(payload.body)
 }
 
@@ -74,9 +77,14 @@ function executeAppend(
   const clientMsgId = reader.varint()
   reader.skip(1)
   const typeEnd = reader.position
-  const bodyBytes = reader.varint()
-  const bodyStart = reader.position
-  reader.skip(bodyBytes)
+  const headerBytes = reader.varint()
+  const headerEnd = reader.position + headerBytes
+  // The ordinal of a request is ignored.
+  if (headerBytes > 0) reader.varint()
+  const kindStart = reader.position
+  reader.skip(headerEnd - kindStart)
+  reader.skip(reader.varint())
+  const sent = { data, fromStart, typeEnd, kindStart, headerEnd, bodyEnd: reader.position }
 
   const refusal = state.ownership.refusal(rows, slot, slotEpoch)
   if (refusal !== undefined) return commandError(refusal)
@@ -88,10 +96,7 @@ function executeAppend(
   const seen = state.dedup.get(rows, slot, sender)
   const before = state.dedup.find(seen, clientMsgId)
   if (before < 0) return commandError('DUPLICATE_EXPIRED')
-  if (before > 0) {
-    const body = data.subarray(bodyStart, bodyStart + bodyBytes)
-    return duplicateResult(rows, slot, session, before, data[typeEnd - 1]!, body)
-  }
+  if (before > 0) return duplicateResult(rows, slot, session, before, sent)
 
   const row = state.sessions.get(rows, slot, session)
   if (state.members.leaving(rows, row, localMembers, entry.space)) {
@@ -99,7 +104,8 @@ function executeAppend(
   }
   if (row.latest === 0) beginEra(state, entry, row, targetSets)
   const msgid = row.latest + 1
-  const stored = layTimelineRow(msgid, wallMs, data, fromStart, typeEnd, bodyStart + bodyBytes)
+  const isContent = kindStart === headerEnd || data[kindStart] === messageKinds.content
+  const stored = layTimelineRow(msgid, wallMs, row.state.ordinal + (isContent ? 1 : 0), sent)
   const message = applyMessage(state, entry, row, localMembers, msgid, stored)
   state.dedup.add(seen, clientMsgId, msgid)
   state.queue(rows, row, msgid, message, targetSets)
@@ -112,15 +118,18 @@ function duplicateResult(
   slot: number,
   session: string,
   msgid: number,
-  type: number,
-  body: Buffer
+  sent: SentFields
 ): AppendResult | CommandError {
   const kept = getMessage(rows, slot, session, msgid)
   if (kept === undefined) return { msgid, duplicate: true, atMs: 0 }
   const first = decodeMessage(kept)
+  const ordinal = ordinalOf(first)
   // Damage has destroyed the message, so its content is unknown.
-  if (isBreak(first)) return { msgid, duplicate: true, atMs: 0 }
-  if (first.type !== type || !first.body.equals(body)) return commandError('MESSAGE_ID_REUSED')
+  if (ordinal === undefined) return { msgid, duplicate: true, atMs: 0 }
+  const again = decodeMessage(layTimelineRow(msgid, first.atMs, ordinal, sent).subarray(1))
+  // Another device of the user may repeat an idempotency key.
+  const isSame = encodeMessage({ ...again, deviceId: first.deviceId }).equals(kept)
+  if (!isSame) return commandError('MESSAGE_ID_REUSED')
   return { msgid, duplicate: true, atMs: first.atMs }
 }
 

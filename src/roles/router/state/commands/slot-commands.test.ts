@@ -108,9 +108,14 @@ describe('a session that arrives with its slot', () => {
       { sent: 6, newest: 8, readTo: 5, seen: 2, deliveredTo: 7 },
       { sent: 2, newest: 3, readTo: 8, seen: 6, deliveredTo: 8 }
     ]
-    apply(messages(1, 8), sessions(8, { atMs: 9, members: [ann, bob] }))
+    apply(messages(1, 8), sessions(8, { preview: 8, atMs: 9, ordinal: 7, members: [ann, bob] }))
     // Only the set of a user knows how many messages the user has seen.
-    expect(state()).toEqual({ atMs: 9, members: [ann, { ...bob, seen: 0 }] })
+    expect(state()).toEqual({
+      preview: 8,
+      atMs: 9,
+      ordinal: 7,
+      members: [ann, { ...bob, seen: 0 }]
+    })
   })
 
   it('shows users who had a part of it here the rest, in order', () => {

@@ -9,12 +9,15 @@ import {
   ownAll
 } from '../../../../../test/support/router-entries.ts'
 import { oneSetTable } from '../../../../../test/support/router-table.ts'
+import { ordinalOf } from '../../../../protocol/eras.ts'
 import type { ReadState } from '../../../../protocol/packets/layouts.ts'
+import { messageKinds, plainHeader } from '../../../../protocol/packets/message-header.ts'
 import { p2pSession } from '../../../../protocol/session.ts'
 import { writeCommand } from '../commands.ts'
 import { RouterMachine } from '../router-machine.ts'
 import { examinedMax, readStateOf } from './read-cursors.ts'
 import { positionOf } from './session-state.ts'
+import { decodeMessage, getMessage } from './timelines.ts'
 
 const table = oneSetTable()
 const session = p2pSession('ann', 'bob')
@@ -64,6 +67,42 @@ class Group {
     return readStateOf(row, positionOf(session, uid))
   }
 }
+
+describe('a message that is not content', () => {
+  const header = { ...plainHeader, kind: messageKinds.reaction, target: 1 }
+  const reaction = (from: string, to: string, fields = header): CommandWriter =>
+    append(table, { from, to, clientMsgId: 100, header: fields })
+
+  it('takes a msgid, but no ordinal, and is neither unread nor the preview', () => {
+    const group = new Group()
+    group.send('ann')
+    group.apply(reaction('ann', 'bob'))
+    group.send('ann', 'ann', 'ann')
+    group.apply(reaction('bob', 'ann'))
+    group.machine.reset()
+    const stored = [1, 2, 3, 4, 5, 6].map(msgid =>
+      decodeMessage(getMessage(group.rows, slot, session, msgid)!)
+    )
+    expect(stored.map(ordinalOf)).toEqual([1, 1, 2, 3, 4, 4])
+    expect(stored[1]!.header).toEqual({ ...header, ordinalOffset: 1 })
+    const { state } = group.machine.sessions.get(group.rows, slot, session)
+    expect(state).toMatchObject({ ordinal: 4, preview: 5 })
+    expect(group.state('bob')).toMatchObject({ latest: 6, unread: 4 })
+    expect(group.read('bob', 2)).toMatchObject({ unread: 3 })
+    // Bob is not a contact of Ann.
+    expect(group.state('ann')).toMatchObject({ unread: 0, peerReadTo: 0 })
+  })
+
+  it('is a duplicate only with the same header', () => {
+    const group = new Group()
+    const other = reaction('ann', 'bob', { ...header, target: 2 })
+    expect(group.apply(reaction('ann', 'bob'), reaction('ann', 'bob'), other)).toMatchObject([
+      { duplicate: false },
+      { duplicate: true },
+      { error: 'MESSAGE_ID_REUSED' }
+    ])
+  })
+})
 
 describe('a read cursor', () => {
   it('only moves forward, and only to a message that exists', () => {

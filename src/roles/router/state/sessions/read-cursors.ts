@@ -1,4 +1,5 @@
 import type { ReadState } from '../../../../protocol/packets/layouts.ts'
+import { isContent } from '../../../../protocol/packets/message-header.ts'
 import type { Rows } from '../../../../raft/replica/state-machine.ts'
 import { positionOf } from './session-state.ts'
 import type { SessionRow } from './sessions.ts'
@@ -17,8 +18,8 @@ export function isContact({ state }: SessionRow, position: number): boolean {
 }
 
 /**
- * The read state of a session for the member at `position`. Unread messages are those of the other
- * member above the read cursor.
+ * The read state of a session for the member at `position`. Unread messages are the content
+ * messages of the other member above the read cursor.
  */
 export function readStateOf(row: SessionRow, position: number): ReadState {
   const { session, latest, state } = row
@@ -53,7 +54,7 @@ export function advanceCursor(rows: Rows, row: SessionRow, position: number, msg
   }
 }
 
-/** Counts the peer's messages after `from`, up to `to` or to the limit. */
+/** Counts the peer's content messages after `from`, up to `to` or to the limit. */
 function countPeer(
   rows: Rows,
   { slot, session }: SessionRow,
@@ -66,7 +67,8 @@ function countPeer(
   for (let examined = 0; examined < examinedMax && reached < to; examined++) {
     const found = firstMessage(rows, slot, session, reached + 1, to)
     if (found === undefined) return { count, reached: to }
-    if (positionOf(session, decodeMessage(found.row).from) === 1 - position) count++
+    const message = decodeMessage(found.row)
+    if (isContent(message) && positionOf(session, message.from) === 1 - position) count++
     reached = found.msgid
   }
   return { count, reached }

@@ -1,12 +1,17 @@
 import { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
-import { type SessionState, sessionState } from '../../../../protocol/packets/layouts.ts'
+import {
+  messageHeader,
+  type SessionState,
+  sessionState
+} from '../../../../protocol/packets/layouts.ts'
+import { isContent } from '../../../../protocol/packets/message-header.ts'
 import { parseSession } from '../../../../protocol/session.ts'
 import type { OwnState, SessionRow } from './sessions.ts'
 import { decodeMessage, encodeMessage } from './timelines.ts'
 
 /** A copy for a packet: packets never change. */
-export function copyOf({ atMs, members }: OwnState): SessionState {
-  return { atMs, members: members.map(member => ({ ...member })) }
+export function copyOf(state: OwnState): SessionState {
+  return { ...state, members: state.members.map(member => ({ ...member })) }
 }
 
 /** The position of a member in the session id; −1 for others. */
@@ -16,7 +21,8 @@ export function positionOf(session: string, uid: string): number {
 }
 
 /**
- * Counts a message that was added to the timeline.
+ * Counts a message that was added to the timeline. Only a content message is unread, becomes the
+ * preview or makes its sender a contact.
  * @param message in its stored form.
  * @returns bit i = member i can see the receipts of the other member from now on; see `isContact`.
  */
@@ -27,8 +33,13 @@ export function countMessage({ session, state }: SessionRow, message: Buffer): n
   reader.skip(reader.varint())
   reader.varint()
   reader.skip(1)
-  state.atMs = reader.varint()
-  // Breaks have no sender.
+  const atMs = reader.varint()
+  const header = messageHeader.read(reader)
+  // Breaks have neither a sender nor an ordinal.
+  if (from !== '') state.ordinal = msgid - (header?.ordinalOffset ?? 0)
+  if (!isContent({ header })) return 0
+  state.preview = msgid
+  state.atMs = atMs
   const position = positionOf(session, from)
   const member = state.members[position]
   if (member === undefined) return 0
@@ -39,8 +50,8 @@ export function countMessage({ session, state }: SessionRow, message: Buffer): n
 }
 
 /** Takes the counts of another set's copy, which has more messages. */
-export function takeCounts({ state }: SessionRow, { atMs, members }: SessionState): void {
-  state.atMs = atMs
+export function takeCounts({ state }: SessionRow, { members, ...counts }: SessionState): void {
+  Object.assign(state, counts)
   for (const [i, member] of state.members.entries()) {
     const { sent, newest } = members[i]!
     Object.assign(member, { sent, newest })

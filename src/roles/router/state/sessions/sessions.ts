@@ -11,14 +11,21 @@ type Member = Writable<SessionState['members'][number]>
 
 /** The state of a session that its row owns and changes. */
 export interface OwnState {
+  preview: number
   atMs: number
+  ordinal: number
   readonly members: Member[]
 }
 
 const newMember = (): Member => ({ sent: 0, newest: 0, readTo: 0, seen: 0, deliveredTo: 0 })
 
 /** The state of a session without messages. */
-export const newState = (): OwnState => ({ atMs: 0, members: [newMember(), newMember()] })
+export const newState = (): OwnState => ({
+  preview: 0,
+  atMs: 0,
+  ordinal: 0,
+  members: [newMember(), newMember()]
+})
 
 /**
  * A session in this group. In its home set this row assigns msgids, elsewhere it is a copy. The row

@@ -85,25 +85,39 @@ export function encodeMessage(message: Message): Buffer {
   return writer.finish()
 }
 
-/**
- * Builds the row of a message from an append command that already has its fields in this order:
- * only msgid and time are new.
- * @param fromStart where the sender's uid begins in `data`; body length and body follow `typeEnd`.
- */
+/** Where the fields of a message are in an append command, which has them in the same order. */
+export interface SentFields {
+  readonly data: Buffer
+  /** The sender's uid, deviceId and clientMsgId, and the type. */
+  readonly fromStart: number
+  readonly typeEnd: number
+  /** The fields of the header after `ordinalOffset`. The body with its length follows them. */
+  readonly kindStart: number
+  readonly headerEnd: number
+  readonly bodyEnd: number
+}
+
+/** Builds the row of a message from an append command: only msgid, time and ordinal are new. */
 export function layTimelineRow(
   msgid: number,
   atMs: number,
-  data: Buffer,
-  fromStart: number,
-  typeEnd: number,
-  bodyEnd: number
+  ordinal: number,
+  { data, fromStart, typeEnd, kindStart, headerEnd, bodyEnd }: SentFields
 ): Buffer {
-  const row = Buffer.allocUnsafe(1 + varintBytes(msgid) + varintBytes(atMs) + bodyEnd - fromStart)
+  const offset = msgid - ordinal
+  const isPlain = offset === 0 && kindStart === headerEnd
+  const headerBytes = isPlain ? 0 : varintBytes(offset) + headerEnd - kindStart
+  const addedBytes = 1 + varintBytes(msgid) + varintBytes(atMs) + varintBytes(headerBytes)
+  const row = Buffer.allocUnsafe(
+    addedBytes + typeEnd - fromStart + headerBytes + bodyEnd - headerEnd
+  )
   row[0] = timelineRows.version
   let at = putVarint(row, 1, msgid)
   // For a few dozen bytes a loop is faster than a call into native code.
   for (let i = fromStart; i < typeEnd; i++) row[at++] = data[i]!
   at = putVarint(row, at, atMs)
-  data.copy(row, at, typeEnd, bodyEnd)
+  at = putVarint(row, at, headerBytes)
+  if (!isPlain) at = putVarint(row, at, offset)
+  data.copy(row, at, kindStart, bodyEnd)
   return row
 }

@@ -1,0 +1,37 @@
+import { expect, it } from 'vitest'
+import { ByteReader, ByteWriter } from '../../base/bytes.ts'
+import { messageHeader } from './layouts.ts'
+import { checkHeader, type MessageHeader, plainHeader } from './message-header.ts'
+
+function hexOf(header: MessageHeader | undefined): string {
+  const writer = new ByteWriter()
+  messageHeader.write(writer, header)
+  return writer.finish().toString('hex')
+}
+
+const decoded = (hex: string) => messageHeader.read(new ByteReader(Buffer.from(hex, 'hex')))
+
+it('a plain message has a header of one byte', () => {
+  expect([hexOf(undefined), hexOf(plainHeader)]).toEqual(['00', '00'])
+  expect(decoded('00')).toBeUndefined()
+  checkHeader(decoded('020000'))
+})
+
+it.each<[string, Partial<MessageHeader>]>([
+  ['0103', { ordinalOffset: 3 }],
+  ['020063', { kind: 99 }],
+  ['040002ac02', { kind: 2, target: 300 }],
+  ['06000000010161', { mentions: ['a'] }],
+  ['0600000000beef', { unknownFields: Buffer.from('beef', 'hex') }]
+])('the header %s keeps its bytes, and is refused in a request', (hex, fields) => {
+  expect(decoded(hex)).toEqual({ ...plainHeader, ...fields })
+  expect(hexOf(decoded(hex))).toBe(hex)
+  expect(() => checkHeader(decoded(hex))).toThrow(
+    expect.objectContaining({ code: 'UNSUPPORTED_MESSAGE' })
+  )
+})
+
+it.each(['0500', '0300008005', '0400000001', `8140${'00'.repeat(8_193)}`])(
+  'malformed header %# is BAD_PACKET',
+  hex => expect(() => decoded(hex)).toThrow(expect.objectContaining({ code: 'BAD_PACKET' }))
+)

@@ -1,0 +1,92 @@
+import { ByteReader } from '../../base/bytes.ts'
+import { RingsetError } from '../../base/errors.ts'
+import { type Field, list, struct, text, u8, uint } from '../../base/fields.ts'
+
+/** What a message does. Readers treat other numbers as kinds of a newer release. */
+export const messageKinds = { content: 0, membership: 1, edit: 2, recall: 3, reaction: 4 } as const
+
+/** Limits of the format: the bytes of a header, and the users that a message mentions. */
+export const headerLimits = { headerBytes: 8_192, mentions: 100 } as const
+
+/** The part of a message that servers read. The body stays opaque. */
+export interface MessageHeader {
+  /**
+   * The msgid minus the ordinal, which is the number of content messages up to this one. Set by the
+   * home set; 0 in a request.
+   */
+  readonly ordinalOffset: number
+  /** See `messageKinds`. */
+  readonly kind: number
+  /** The msgid of the message that this one refers to; 0 for none. */
+  readonly target: number
+  /** The uids of mentioned users. */
+  readonly mentions: readonly string[]
+  /** The encoded fields of a newer release. They are kept when the message is encoded again. */
+  readonly unknownFields?: Buffer
+}
+
+/** The values of the fields that a header omits. */
+export const plainHeader: MessageHeader = { ordinalOffset: 0, kind: 0, target: 0, mentions: [] }
+
+/**
+ * A length, then the fields in their order. Fields at the end are omitted if they have their
+ * default, so a plain message has the one byte 0, and its decoded header is undefined.
+ */
+export function headerField(uidBytes: number): Field<MessageHeader | undefined> {
+  const mentions = list(text(uidBytes), headerLimits.mentions)
+  const { parts } = struct({ ordinalOffset: uint(), kind: u8(), target: uint(), mentions })
+  return {
+    minBytes: 1,
+    type: 'messageHeader',
+    parts,
+    write(writer, header) {
+      if (header === undefined) {
+        writer.u8(0)
+        return
+      }
+      const count = fieldCountOf(header)
+      const start = writer.beginSized()
+      if (count > 0) writer.varint(header.ordinalOffset)
+      if (count > 1) writer.u8(header.kind)
+      if (count > 2) writer.varint(header.target)
+      if (count > 3) mentions.write(writer, [...header.mentions])
+      if (header.unknownFields !== undefined) writer.raw(header.unknownFields)
+      writer.endSized(start)
+    },
+    read(outer) {
+      const bytes = outer.varint()
+      if (bytes === 0) return undefined
+      if (bytes > headerLimits.headerBytes) {
+        throw new RingsetError('BAD_PACKET', 'a message header is over its limit', { bytes })
+      }
+      const reader = new ByteReader(outer.raw(bytes))
+      const header = {
+        ordinalOffset: reader.varint(),
+        kind: reader.remaining > 0 ? reader.u8() : 0,
+        target: reader.remaining > 0 ? reader.varint() : 0,
+        mentions: reader.remaining > 0 ? mentions.read(reader) : plainHeader.mentions
+      }
+      if (reader.remaining === 0) return header
+      return { ...header, unknownFields: reader.raw(reader.remaining) }
+    }
+  }
+}
+
+/** The number of known fields that must be written. */
+function fieldCountOf(header: MessageHeader): number {
+  if (header.unknownFields !== undefined || header.mentions.length > 0) return 4
+  if (header.target !== 0) return 3
+  if (header.kind !== messageKinds.content) return 2
+  return header.ordinalOffset === 0 ? 0 : 1
+}
+
+/** Whether applications show the message. Breaks have this kind too. */
+export function isContent({ header }: { readonly header?: MessageHeader | undefined }): boolean {
+  return header === undefined || header.kind === messageKinds.content
+}
+
+/** Throws UNSUPPORTED_MESSAGE for the header of a request that no feature of this release reads. */
+export function checkHeader(header: MessageHeader | undefined): void {
+  if (header === undefined || fieldCountOf(header) === 0) return
+  throw new RingsetError('UNSUPPORTED_MESSAGE', undefined, { kind: header.kind })
+}

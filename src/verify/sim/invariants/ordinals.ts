@@ -1,0 +1,22 @@
+import { ordinalOf } from '../../../protocol/eras.ts'
+import { isContent } from '../../../protocol/packets/message-header.ts'
+import type { RowReader } from '../../../roles/router/state/rows/row-table.ts'
+import { decodeMessage, getMessage } from '../../../roles/router/state/sessions/timelines.ts'
+import { SimFailure } from './invariants.ts'
+
+/** Checks that the ordinal of a stored message follows from that of the message before it. */
+export function checkOrdinal(rows: RowReader, slot: number, session: string, msgid: number): void {
+  const messageAt = (at: number) => {
+    const row = getMessage(rows, slot, session, at)
+    return row && decodeMessage(row)
+  }
+  const message = messageAt(msgid)
+  const before = messageAt(msgid - 1)
+  const previous = msgid === 1 ? 0 : before && ordinalOf(before)
+  // The caller reports missing messages. After a break, ordinals may repeat or jump.
+  if (message === undefined || previous === undefined) return
+  const expected = previous + (isContent(message) ? 1 : 0)
+  const ordinal = ordinalOf(message)
+  if (ordinal === expected) return
+  throw new SimFailure('ordinals', `${session} ${msgid} has ordinal ${ordinal}, not ${expected}`)
+}
