@@ -116,6 +116,7 @@ const homes = {
   yaml: ['config', 'verify/chaos'],
   pino: ['node/observe'],
   hashring: ['protocol/table'],
+  'linkify-it': ['web/chat'],
   preact: ['web/chat'],
   '@preact/signals': ['web/chat'],
   ws: ['net', 'sdk/client']

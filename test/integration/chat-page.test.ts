@@ -220,8 +220,8 @@ describe('the chat page', () => {
     await field(annPage).waitFor({ state: 'detached' })
     const client = cluster.client(bob)
     await client.connect()
-    for (let i = 1; i <= 70; i++) await client.send({ to: ann }, `unread ${i} of 70`)
-    const conversation = annPage.getByRole('link', { name: new RegExp(`${bob}.*70 unread`) })
+    for (let i = 1; i <= 300; i++) await client.send({ to: ann }, `unread ${i}`)
+    const conversation = annPage.getByRole('link', { name: new RegExp(`${bob}.*99\\+ unread`) })
     await conversation.click()
     const isVisible = (text: string) =>
       annPage.evaluate(
@@ -235,16 +235,29 @@ describe('the chat page', () => {
         })()`
       )
     const left = annPage.getByRole('button', { name: /new$/ })
-    await expect.poll(() => left.textContent(), { timeout }).toMatch(/^[45]\d new/)
-    expect(await isVisible('unread 1 of 70')).toBe(true)
+    await expect.poll(() => left.textContent(), { timeout }).toMatch(/^2[78]\d new/)
+    expect(await isVisible('unread 1')).toBe(true)
+    // The next page appears below the visible messages, also without scroll anchoring.
+    await annPage.locator('.scroller').evaluate(element => {
+      element.style.overflowAnchor = 'none'
+      element.scrollTo({ top: 0 })
+    })
+    await bubbles(annPage).getByText('unread 100').waitFor()
+    await expect.poll(() => left.textContent(), { timeout }).toMatch(/^2(4\d|50) new/)
+    expect(await isVisible('unread 50')).toBe(true)
+    await annPage.reload()
+    await bubbles(annPage).getByText('unread 100').waitFor()
+    expect(await isVisible('unread 55')).toBe(true)
     await left.click()
     await expect.poll(() => annPage.title(), { timeout }).toBe('ringset')
-    expect(await isVisible('unread 70 of 70')).toBe(true)
+    expect(await isVisible('unread 300')).toBe(true)
   }, 60_000)
 
-  it('finds a conversation also without its capital letters', async () => {
+  it('finds a conversation by the beginning of its name', async () => {
     await annPage.evaluate(`location.hash = '#/'`)
-    await annPage.getByRole('textbox', { name: /conversation/ }).fill(bob.toUpperCase())
+    await annPage
+      .getByRole('textbox', { name: /conversation/ })
+      .fill(bob.toUpperCase().slice(0, -1))
     await annPage.keyboard.press('Enter')
     await annPage.getByRole('main', { name: `Conversation with ${bob}` }).waitFor()
   }, 60_000)
@@ -264,11 +277,9 @@ describe('the chat page', () => {
     expect(await annPage.getByRole('main').getAttribute('aria-label')).toBeNull()
   }, 60_000)
 
-  it('asks for a new sign-in when the user has signed out in another tab', async () => {
+  it('continues in a new tab without a sign-in, until the user signs out there', async () => {
     const tab = await bobPage.context().newPage()
     await tab.goto(url)
-    await tab.getByLabel('Name').fill(bob)
-    await tab.getByRole('button', { name: 'Sign in' }).click()
     await tab.getByRole('button', { name: 'Sign out' }).click()
     await bobPage.getByText('You have been signed out').waitFor()
     await bobPage.reload()

@@ -11,6 +11,8 @@ import type {
   Sent
 } from '../../src/sdk/client/api.ts'
 
+export { MemoryStore } from '../../src/sdk/client/store/store.ts'
+
 export class RingsetError extends Error {
   readonly code: string
   constructor(code: string, message: string) {
@@ -36,6 +38,9 @@ export class FakeClient {
   status: BasicClient['status'] = { state: 'connecting', error: undefined }
   outgoing: OutgoingMessage[] = []
   refuse = false
+  bodyLimitBytes = 65_536
+  /** The number of further calls of `history` that fail. */
+  historyFailures = 0
   readonly #listeners = new Map<string, Set<(value: never) => unknown>>()
   readonly #messages = new Map<string, Message[]>()
   readonly #positions = new Map<string, Positions>()
@@ -147,12 +152,13 @@ export class FakeClient {
   }
 
   async history(session: string, range: HistoryRange): Promise<History> {
-    await new Promise(done => setTimeout(done, 20))
+    if (this.historyFailures-- > 0) throw new RingsetError('TIMEOUT', '')
     const all = this.#messages.get(session) ?? []
     const from = 'from' in range ? range.from : 1
     const before = 'before' in range ? range.before : Number.POSITIVE_INFINITY
-    const limit = 'newest' in range ? range.newest : 50
-    const messages = all.filter(({ msgid }) => msgid >= from && msgid < before).slice(-limit)
+    const limit = 'newest' in range ? range.newest : (range.limit ?? 100)
+    const inRange = all.filter(({ msgid }) => msgid >= from && msgid < before)
+    const messages = 'from' in range ? inRange.slice(0, limit) : inRange.slice(-limit)
     return { first: all.length && 1, latest: all.length, messages, stale: false }
   }
 
@@ -180,7 +186,17 @@ export class FakeClient {
     this.setState('closed', new RingsetError(code, code))
   }
 
-  async close(): Promise<void> {}
+  async close(): Promise<void> {
+    this.setState('closed')
+  }
+
+  async countUnsent(): Promise<number> {
+    return this.outgoing.length
+  }
+
+  async forget(): Promise<void> {
+    this.end('SIGNED_OUT')
+  }
 
   /** Some conversations to look at. */
   fill(): void {

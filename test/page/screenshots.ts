@@ -41,6 +41,7 @@ const states: Record<string, Script> = {
   'sign-in': page => page.getByLabel('Name').waitFor(),
   'sign-in-password': page => refusedBy(page, 'password', { Name: 'nobody', Password: 'secret' }),
   'sign-in-token': page => refusedBy(page, 'token', { 'Access token': 'a.b.c' }),
+  'sign-in-shared': page => page.getByLabel('Stay signed in').uncheck(),
   empty: async page => {
     await page.getByLabel('Name').fill('new')
     await page.getByRole('button', { name: 'Sign in' }).click()
@@ -71,6 +72,26 @@ const states: Record<string, Script> = {
     await page.getByRole('textbox', { name: 'Message to' }).fill('Are you still there?')
     await page.getByRole('button', { name: 'Send' }).click()
     await page.waitForTimeout(1_500)
+  },
+  'sign-out': async page => {
+    await states.offline!(page)
+    await page.evaluate(`location.hash = '#/'`)
+    await page.getByRole('button', { name: 'Sign out' }).click()
+    await page.getByRole('alertdialog').waitFor()
+  },
+  'too-long': async page => {
+    await open(page)
+    await page
+      .getByRole('textbox', { name: 'Message to' })
+      .fill('A very long story. '.repeat(3_600))
+  },
+  directions: async page => {
+    await open(page)
+    const lines = 'Here is the address:\nשלום, מה שלומך היום?\nمرحبا! https://example.org/a هنا.'
+    for (const text of [lines, '    if (ready) {\n\tgo()\n    }']) {
+      await run(page, `fake.receive('bob', ${JSON.stringify(text)})`)
+    }
+    await page.getByRole('textbox', { name: 'Message to' }).fill('תודה רבה!\nThank you!')
   },
   failed: async page => {
     await open(page)

@@ -164,7 +164,7 @@ function welcome(
     ...gateways,
     ...status.entries
       .slice(0, 1)
-      .map(({ url }) => `open ${paint(url, 'bold')} in two browser windows and chat`),
+      .map(({ url }) => `open ${paint(url, 'bold')} in a browser and chat`),
     'try next:',
     ...[
       'listen --as bob',

@@ -305,6 +305,11 @@ export interface BasicClient extends AsyncDisposable {
   readonly status: ConnectionStatus
   /** Address of the connected gateway. */
   readonly gateway: string | undefined
+  /**
+   * Size of the largest body that the cluster accepts (`limits.bodyBytes`). Before the first
+   * connection, the largest size that any cluster accepts.
+   */
+  readonly bodyLimitBytes: number
   /** Messages without an acknowledgement, oldest first, including those of an earlier run. */
   readonly outgoing: readonly OutgoingMessage[]
   /**

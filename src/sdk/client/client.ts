@@ -255,6 +255,10 @@ export class MessengerClient implements api.BasicClient {
     return this.#core?.address
   }
 
+  get bodyLimitBytes(): number {
+    return this.#sender.outbox.bodyLimitBytes
+  }
+
   get outgoing(): readonly api.OutgoingMessage[] {
     return this.#sender.outgoing
   }

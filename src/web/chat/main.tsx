@@ -1,7 +1,12 @@
 import { render } from 'preact'
+import { createClient } from 'ringset/client'
 import { Account } from './model/account.ts'
+import { localValues, tabValues } from './model/browser-storage.ts'
+import { Remembered } from './model/remembered.ts'
 import { App } from './view/app.tsx'
-import { reloadWhenBlocked } from './view/blocked-gateways.ts'
+import { ignoreKeysOfInputMethods } from './view/input-method.ts'
+import { guardLeaving, reloadWhenBlocked } from './view/leaving.ts'
+import { asksForSignIn } from './view/page-state.ts'
 import '@fontsource-variable/hanken-grotesk/index.css'
 import './style/tokens.css'
 import './style/base.css'
@@ -11,8 +16,12 @@ import './style/conversation.css'
 import './style/messages.css'
 
 const { content } = document.querySelector<HTMLMetaElement>('meta[name="ringset-entry"]')!
+const entry = new URL(content.replace(/\/?$/, '/'), location.href).href
 
-const account = new Account(new URL(content, location.href).href)
-account.resume()
+const remembered = new Remembered(entry, localValues, tabValues)
+const account = new Account({ entry, remembered, createClient })
+if (!asksForSignIn()) account.resume()
+guardLeaving(account)
 reloadWhenBlocked()
+ignoreKeysOfInputMethods()
 render(<App account={account} />, document.body)

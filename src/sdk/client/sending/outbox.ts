@@ -2,6 +2,7 @@ import { type ErrorCode, errorCodes } from '../../../base/error-codes/error-code
 import { RingsetError } from '../../../base/errors.ts'
 import { TimerWheel, type WheelEntry } from '../../../base/timer-wheel.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
+import { hardLimits } from '../../../protocol/packets/layouts.ts'
 import { refusal } from '../../../roles/route/message-refusal.ts'
 import { notSent } from '../client-ended.ts'
 
@@ -123,7 +124,7 @@ export class Outbox {
   /** The ids from here on are not reserved yet. */
   #idCeiling: number
   /** The largest message that the gateway accepts. */
-  #bodyLimitBytes = Number.POSITIVE_INFINITY
+  #bodyLimitBytes: number = hardLimits.bodyBytes
 
   /**
    * @param firstId the first id to use.
@@ -147,6 +148,10 @@ export class Outbox {
 
   get unacked(): number {
     return this.#bySequence.size
+  }
+
+  get bodyLimitBytes(): number {
+    return this.#bodyLimitBytes
   }
 
   get queued(): number {

@@ -1,7 +1,13 @@
 import { signal } from '@preact/signals'
-import { type BasicClient, type ConnectionStatus, createClient, RingsetError } from 'ringset/client'
+import {
+  type BasicClient,
+  type ClientOptions,
+  type ConnectionStatus,
+  MemoryStore
+} from 'ringset/client'
 import { Chat } from './chat.ts'
-import { expireUser, forgetUser, rememberedUser, rememberUser } from './remembered.ts'
+import { type DraftStore, draftsInMemory } from './draft.ts'
+import type { Remembered, User } from './remembered.ts'
 
 /** How the entry point verifies users: the answer of `GET /v1/sign-in`. */
 export interface SignInOffer {
@@ -19,13 +25,34 @@ export interface Proof {
 }
 
 export type Screen =
-  | { readonly kind: 'sign-in'; readonly hasExpired?: boolean }
+  | { readonly kind: 'sign-in'; readonly isSignedOut?: boolean; readonly name?: string }
   | { readonly kind: 'chat'; readonly chat: Chat }
   /** The connection has ended permanently, for example because of another device. */
   | { readonly kind: 'ended'; readonly uid: string; readonly status: ConnectionStatus }
 
+/** A signed-in user. */
+interface Session {
+  readonly user: User
+  /** Set on a shared computer: it replaces the storage of the browser. */
+  readonly store: MemoryStore | undefined
+  readonly drafts: DraftStore
+}
+
+interface AccountOptions {
+  /** URL of the entry point. It ends with a slash. */
+  readonly entry: string
+  readonly remembered: Remembered
+  readonly createClient: (options: ClientOptions) => BasicClient
+}
+
 /** After these errors the user has to sign in again. */
-const expired = new Set(['TOKEN_EXPIRED', 'BAD_TOKEN', 'SIGN_IN_REFUSED', 'SIGNED_OUT'])
+const sessionErrors = new Set([
+  'TOKEN_EXPIRED',
+  'BAD_TOKEN',
+  'TOKEN_REVOKED',
+  'SIGN_IN_REFUSED',
+  'SIGNED_OUT'
+])
 /** The page waits for the first connection until it is closed: the longest timeout. */
 const foreverMs = 2 ** 31 - 1
 /** Someone who signs in waits for an answer. */
@@ -34,58 +61,130 @@ const signInTimeoutMs = 10_000
 /** The user of this tab. */
 export class Account {
   readonly screen = signal<Screen>({ kind: 'sign-in' })
-  readonly #entry: string
-  #client: BasicClient | undefined
+  /** Above 0 while the page asks whether to sign out: the messages that would be deleted. */
+  readonly unsentAtSignOut = signal(0)
+  readonly #options: AccountOptions
+  #current: { readonly session: Session; readonly chat: Chat } | undefined
 
-  /** @param entry URL of the entry point */
-  constructor(entry: string) {
-    this.#entry = entry
+  constructor(options: AccountOptions) {
+    this.#options = options
+  }
+
+  /** True while a user is signed in who wants nothing stored. */
+  get storesNothing(): boolean {
+    return this.#current?.session.store !== undefined
+  }
+
+  /** True if there are unsent messages that would end with the page. */
+  get wouldLoseMessages(): boolean {
+    const chat = this.#current?.chat
+    if (!chat || chat.outbox.waiting === 0) return false
+    return this.storesNothing || chat.client.storeError !== undefined
   }
 
   async offer(): Promise<SignInOffer> {
-    const response = await fetch(new URL('v1/sign-in', this.#entry))
+    const url = new URL('v1/sign-in', this.#options.entry)
+    const response = await fetch(url, { signal: AbortSignal.timeout(signInTimeoutMs) })
     if (!response.ok) throw new Error(`the entry point answered with status ${response.status}`)
     return await response.json()
   }
 
-  /** Rejects with the RingsetError of the sign-in. */
-  async signIn(proof: Proof): Promise<void> {
-    const client = createClient({ entry: this.#entry, ...proof })
+  /**
+   * Rejects with the RingsetError of the sign-in.
+   * @param staysSignedIn false: the browser stores nothing, and the session ends with the page
+   */
+  async signIn(proof: Proof, staysSignedIn: boolean): Promise<void> {
+    const { entry, remembered, createClient } = this.#options
+    const store = staysSignedIn ? undefined : new MemoryStore()
+    const client = createClient({ entry, store, ...proof })
     await client.connect({ timeoutMs: signInTimeoutMs })
-    rememberUser({ user: proof.user, uid: client.uid })
-    this.#show(client, client.uid)
+    const user = { name: proof.user, uid: client.uid }
+    if (staysSignedIn) remembered.add(user)
+    remembered.setTabUser(staysSignedIn ? user : undefined)
+    this.#show(client, { user, store, drafts: staysSignedIn ? remembered : draftsInMemory() })
   }
 
-  /** Continues after a reload. The chat is shown at once, also without a connection. */
+  /**
+   * Continues with the user of this tab, or in a new tab with the last user. The chat is shown at
+   * once, also without a connection.
+   */
   resume(): void {
-    const remembered = rememberedUser()
-    if (remembered === undefined || remembered.hasExpired) return
-    const client = createClient({ entry: this.#entry, user: remembered.user })
-    this.#show(client, remembered.uid)
+    const { remembered } = this.#options
+    const { users, tabUser } = remembered
+    const user = tabUser ? users.find(({ name }) => name === tabUser.name) : users[0]
+    remembered.setTabUser(user)
+    if (user) this.#connect({ user, store: undefined, drafts: remembered })
+  }
+
+  /** Connects again after the connection has ended permanently. */
+  reconnect(): void {
+    if (this.#current) this.#connect(this.#current.session)
+  }
+
+  /** Signs out, unless that would delete messages. Then it sets `unsentAtSignOut`. */
+  async requestSignOut(): Promise<void> {
+    const current = this.#current
+    if (!current) return
+    const unsent = (await current.chat.client.countUnsent()) + current.chat.outbox.failed
+    if (this.#current !== current) return
+    if (unsent === 0) await this.signOut()
+    else this.unsentAtSignOut.value = unsent
+  }
+
+  cancelSignOut(): void {
+    this.unsentAtSignOut.value = 0
+  }
+
+  /** Signs out in all tabs, and deletes drafts and unsent messages. */
+  async signOut(): Promise<void> {
+    const client = this.#current?.chat.client
+    this.#options.remembered.setTabUser(undefined)
+    this.#endSession({ kind: 'sign-in' })
+    await client?.forget()
+  }
+
+  /** The page is closed. Ends a session that is not stored; other tabs stay signed in. */
+  leave(): void {
+    if (!this.storesNothing) return
+    const { client } = this.#current!.chat
+    this.#endSession({ kind: 'sign-in' })
+    void client.close()
+  }
+
+  #connect(session: Session): void {
+    const { entry, createClient } = this.#options
+    const client = createClient({ entry, user: session.user.name, store: session.store })
+    this.#show(client, session)
     // The listener of `state` learns why it failed.
     client.connect({ timeoutMs: foreverMs }).catch(() => {})
   }
 
-  async signOut(): Promise<void> {
-    forgetUser()
-    this.screen.value = { kind: 'sign-in' }
-    await this.#client?.forget()
-  }
-
-  #show(client: BasicClient, uid: string): void {
-    const chat = new Chat(client, uid)
-    this.#client = client
+  #show(client: BasicClient, session: Session): void {
+    const { uid, name } = session.user
+    const chat = new Chat(client, uid, session.drafts)
+    this.#current = { session, chat }
     this.screen.value = { kind: 'chat', chat }
     client.on('state', status => {
-      const { state, error } = status
-      if (state !== 'closed') return
+      if (status.state !== 'closed') return
       chat.stop()
-      if (this.#client !== client || this.screen.peek().kind !== 'chat') return
-      const signsIn = error instanceof RingsetError && expired.has(error.code)
-      if (signsIn) expireUser()
-      this.screen.value = signsIn
-        ? { kind: 'sign-in', hasExpired: true }
-        : { kind: 'ended', uid, status }
+      if (this.#current?.chat !== chat) return
+      const code = status.error?.code ?? ''
+      if (!sessionErrors.has(code)) this.screen.value = { kind: 'ended', uid, status }
+      else if (code === 'SIGNED_OUT' || session.store) {
+        this.#options.remembered.setTabUser(undefined)
+        this.#endSession({ kind: 'sign-in', isSignedOut: true })
+      } else {
+        // The drafts remain for the next sign-in of this user.
+        this.#endSession({ kind: 'sign-in', isSignedOut: true, name })
+      }
     })
+  }
+
+  #endSession(screen: Screen): void {
+    const session = this.#current?.session
+    if (session && !session.store) this.#options.remembered.remove(session.user)
+    this.#current = undefined
+    this.unsentAtSignOut.value = 0
+    this.screen.value = screen
   }
 }

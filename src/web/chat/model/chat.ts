@@ -1,21 +1,25 @@
-import { effect, signal, untracked } from '@preact/signals'
-import { type BasicClient, type Message, p2pSession } from 'ringset/client'
+import { computed, effect, type ReadonlySignal, signal, untracked } from '@preact/signals'
+import { type BasicClient, type Conversation, type Message, p2pSession } from 'ringset/client'
 import { Connection } from './connection.ts'
 import { Contacts } from './contacts.ts'
 import { ConversationList } from './conversation-list.ts'
+import { Draft, type DraftStore } from './draft.ts'
 import { Outbox } from './outbox.ts'
+import type { ShownMessage } from './rows.ts'
 import { Timeline } from './timeline.ts'
 
 /** Users whose presence is watched: those of the newest conversations. */
 const maxWatched = 100
+/** The read position of an unlisted conversation is searched in this number of conversations. */
+const maxSearched = 2_000
+const searchPageSize = 200
 
 /** The conversation that the page shows. */
 export interface OpenConversation {
   readonly peer: string
   readonly session: string
   readonly timeline: Timeline
-  /** The read position when the conversation was opened, if there were unread messages. */
-  readonly unreadAfter: number | undefined
+  readonly draft: Draft
 }
 
 /** Everything that the page shows for a signed-in user. */
@@ -28,18 +32,27 @@ export class Chat {
   readonly open = signal<OpenConversation | undefined>(undefined)
   /** The newest message of another user, for screen readers. */
   readonly incoming = signal<Message | undefined>(undefined)
+  /** The size of the largest message that the cluster accepts. */
+  readonly bodyLimitBytes: ReadonlySignal<number>
+  readonly #drafts: DraftStore
   readonly #effects: (() => void)[]
 
   /** The user's id. The client knows it only after its first sign-in. */
   readonly uid: string
 
-  constructor(client: BasicClient, uid: string) {
+  constructor(client: BasicClient, uid: string, drafts: DraftStore) {
+    this.#drafts = drafts
     this.uid = uid
     this.client = client
     this.outbox = new Outbox(client)
     this.connection = new Connection(client, this.outbox)
     this.conversations = new ConversationList(client)
     this.contacts = new Contacts(client, uid)
+    this.bodyLimitBytes = computed(() => {
+      // Each connection states the limit.
+      void this.connection.status.value
+      return client.bodyLimitBytes
+    })
     client.on('message', message => this.#onMessage(message))
     this.#effects = [
       this.connection.stop,
@@ -78,17 +91,33 @@ export class Chat {
       return
     }
     const session = p2pSession(this.uid, peer)
-    const known = this.conversations.of(session)
-    const unreadAfter = known && known.unread > 0 ? known.readTo : undefined
-    const unread = (known?.latest?.msgid ?? 0) - (known?.readTo ?? 0)
-    const timeline = new Timeline(this.client, this.uid, session, this.outbox, unread)
-    this.open.value = { peer, session, timeline, unreadAfter }
-    void timeline.loadNewest()
+    const { client, uid, outbox } = this
+    const findReadPosition = async (signal: AbortSignal): Promise<number | undefined> => {
+      const found = await this.#findConversation(session, signal)
+      return found?.unread === 0 ? found.latest?.msgid : found?.readTo
+    }
+    const timeline = new Timeline({ client, uid, session, outbox, findReadPosition })
+    this.open.value = { peer, session, timeline, draft: new Draft(this.#drafts, session) }
+    void timeline.load()
   }
 
-  send(session: string, text: string): void {
+  /** A draft that is too long remains. */
+  sendDraft(): void {
+    const open = this.open.peek()
+    if (!open) return
+    const { message, sizeBytes } = open.draft
+    if (message.value === '' || sizeBytes.value > this.bodyLimitBytes.value) return
     this.contacts.stopTyping()
-    this.outbox.send(session, text)
+    this.outbox.send(open.session, message.value)
+    open.draft.text = ''
+  }
+
+  /** Moves the text of a failed message of the open conversation back into its draft. */
+  edit({ key, text }: ShownMessage): void {
+    const draft = this.open.peek()?.draft
+    if (!draft) return
+    draft.text = draft.text === '' ? text : `${text}\n${draft.text}`
+    this.outbox.discard(key)
   }
 
   /**
@@ -104,6 +133,14 @@ export class Chat {
     if (msgid === undefined) open.timeline.trim()
   }
 
+  /** The msgid of the first unread message that the open conversation shows. */
+  firstUnread(): number | undefined {
+    const open = this.open.peek()
+    const readTo = (open && this.conversations.of(open.session)?.readTo) ?? 0
+    return open?.timeline.messages.peek().find(({ own, msgid = 0 }) => !own && msgid > readTo)
+      ?.msgid
+  }
+
   stop(): void {
     for (const stop of this.#effects) stop()
     this.open.peek()?.timeline.close()
@@ -112,8 +149,20 @@ export class Chat {
   /** Reads what has changed while the page was not connected. */
   #synchronise(): void {
     void this.conversations.refresh()
-    const timeline = this.open.peek()?.timeline
-    if (timeline && !timeline.loaded.peek()) void timeline.loadNewest()
+    void this.open.peek()?.timeline.retry()
+  }
+
+  /** A conversation that is opened by its address may not be listed yet. */
+  async #findConversation(session: string, signal: AbortSignal): Promise<Conversation | undefined> {
+    let found = this.conversations.of(session)
+    let after: string | undefined
+    for (let searched = 0; !found && searched < maxSearched; searched += searchPageSize) {
+      const page = await this.client.conversations({ after, limit: searchPageSize }, { signal })
+      found = page.items.find(item => item.session === session)
+      after = page.next
+      if (after === undefined) break
+    }
+    return found
   }
 
   #onMessage(message: Message): void {

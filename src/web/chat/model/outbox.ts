@@ -6,7 +6,7 @@ import type {
   OutgoingStatus,
   RingsetError
 } from 'ringset/client'
-import type { ShownMessage } from './timeline.ts'
+import type { ShownMessage } from './rows.ts'
 
 /** Failed messages that are kept. The oldest ones are dropped first. */
 const maxFailed = 100
@@ -43,6 +43,10 @@ export class Outbox {
     return waiting
   }
 
+  get failed(): number {
+    return [...this.#entries.value.values()].filter(({ error }) => error).length
+  }
+
   of(session: string): ShownMessage[] {
     return [...this.#entries.value]
       .filter(([, { message }]) => message.session === session)
@@ -52,7 +56,7 @@ export class Outbox {
       })
   }
 
-  send(session: string, text: string, key: string = crypto.randomUUID()): void {
+  send(session: string, text: string, key: string = randomKey()): void {
     // The outbox learns the result from the `outgoing` event.
     this.#client.send({ session }, text, { key }).catch(() => {})
   }
@@ -107,4 +111,9 @@ export class Outbox {
   #keyOf({ clientMsgId, deviceId }: { clientMsgId: number; deviceId?: string }): string {
     return `${deviceId ?? this.#client.deviceId} ${clientMsgId}`
   }
+}
+
+/** `crypto.randomUUID` does not exist on a page that was loaded by plain HTTP. */
+function randomKey(): string {
+  return crypto.getRandomValues(new Uint32Array(4)).join('-')
 }

@@ -1,54 +1,80 @@
-/**
- * What the browser keeps besides the client's own store. Each tab has its own user, so that two
- * people can chat in two windows of one browser. A new tab proposes the last user.
- */
-export interface RememberedUser {
+import type { BrowserStorage } from './browser-storage.ts'
+import type { DraftStore } from './draft.ts'
+
+export interface User {
   /** The name of the sign-in. */
-  readonly user: string
+  readonly name: string
   /** The user's id in the cluster. */
   readonly uid: string
-  /** The user has to sign in again, also after a reload. */
-  readonly hasExpired?: boolean
 }
 
-const userKey = 'ringset user'
-const draftKey = (session: string): string => `ringset draft ${session}`
+/**
+ * What the browser keeps besides the client's own store: the users who stay signed in, the user of
+ * this tab, and that user's drafts. Each tab has its own user, so that two people can chat in two
+ * windows of one browser.
+ */
+export class Remembered implements DraftStore {
+  readonly #local: BrowserStorage
+  readonly #tab: BrowserStorage
+  readonly #usersKey: string
+  readonly #userKey: string
+  readonly #draftsKey: string
 
-export function rememberedUser(): RememberedUser | undefined {
-  const stored = sessionStorage.getItem(userKey)
-  return stored === null ? undefined : JSON.parse(stored)
+  /** @param entry URL of the entry point. One origin may serve several clusters. */
+  constructor(entry: string, local: BrowserStorage, tab: BrowserStorage) {
+    this.#local = local
+    this.#tab = tab
+    this.#usersKey = `ringset users ${entry}`
+    this.#userKey = `ringset user ${entry}`
+    this.#draftsKey = `ringset drafts ${entry}`
+  }
+
+  /** The user of this tab, also if the session has expired. */
+  get tabUser(): User | undefined {
+    const stored = this.#tab.get(this.#userKey)
+    return isUser(stored) ? stored : undefined
+  }
+
+  /** The users who have not signed out, the last one to sign in first. */
+  get users(): User[] {
+    const stored = this.#local.get(this.#usersKey)
+    return Array.isArray(stored) ? stored.filter(isUser) : []
+  }
+
+  add(user: User): void {
+    this.#local.set(this.#usersKey, [user, ...this.#others(user)])
+  }
+
+  remove(user: User): void {
+    const others = this.#others(user)
+    this.#local.set(this.#usersKey, others.length > 0 ? others : undefined)
+  }
+
+  /** Drafts remain only for the same user. */
+  setTabUser(user: User | undefined): void {
+    if (!user || this.tabUser?.uid !== user.uid) this.#tab.set(this.#draftsKey, undefined)
+    this.#tab.set(this.#userKey, user)
+  }
+
+  draftOf(session: string): string {
+    const text = this.#drafts()[session]
+    return typeof text === 'string' ? text : ''
+  }
+
+  saveDraft(session: string, text: string): void {
+    this.#tab.set(this.#draftsKey, { ...this.#drafts(), [session]: text || undefined })
+  }
+
+  #drafts(): Record<string, unknown> {
+    return Object(this.#tab.get(this.#draftsKey))
+  }
+
+  #others(user: User): User[] {
+    return this.users.filter(({ name }) => name !== user.name)
+  }
 }
 
-/** The name of the last sign-in in this browser. */
-export function lastUser(): string | undefined {
-  return localStorage.getItem(userKey) ?? undefined
-}
-
-export function rememberUser(remembered: RememberedUser): void {
-  // Drafts remain only for the same user.
-  if (rememberedUser()?.uid !== remembered.uid) sessionStorage.clear()
-  sessionStorage.setItem(userKey, JSON.stringify(remembered))
-  localStorage.setItem(userKey, remembered.user)
-}
-
-/** Keeps the drafts until another user signs in. */
-export function expireUser(): void {
-  const expired = { ...rememberedUser(), hasExpired: true }
-  sessionStorage.setItem(userKey, JSON.stringify(expired))
-}
-
-/** Also removes the drafts. */
-export function forgetUser(): void {
-  sessionStorage.clear()
-  localStorage.removeItem(userKey)
-}
-
-/** The text that the user has written but not sent. It survives a reload. */
-export function draftOf(session: string): string {
-  return sessionStorage.getItem(draftKey(session)) ?? ''
-}
-
-export function saveDraft(session: string, text: string): void {
-  if (text === '') sessionStorage.removeItem(draftKey(session))
-  else sessionStorage.setItem(draftKey(session), text)
+function isUser(value: unknown): value is User {
+  const { name, uid } = Object(value)
+  return typeof name === 'string' && typeof uid === 'string'
 }

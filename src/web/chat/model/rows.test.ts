@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { type Row, rowsOf } from './rows.ts'
-import type { ShownMessage } from './timeline.ts'
+import { type Row, rowsOf, type ShownMessage } from './rows.ts'
 
 const minuteMs = 60_000
 const noonMs = new Date(2026, 2, 2, 12).getTime()
@@ -54,7 +53,5 @@ describe('the rows of a conversation', () => {
     const messages = [message(1, 'bob', 0), message(2, 'ann', 1), message(3, 'bob', 2)]
     const rows = rowsOf(messages, { deliveredTo: 2, readTo: 2 }, 1)
     expect(short(rows)).toEqual(['day', '[1]', '[2] read', 'unread', '[3]'])
-    const newest = rowsOf(messages.slice(2), { deliveredTo: 2, readTo: 2 }, 1)
-    expect(short(newest)).toEqual(['day', '[3]'])
   })
 })

@@ -1,4 +1,18 @@
-import type { ShownMessage } from './timeline.ts'
+import type { MessageType, RingsetError } from 'ringset/client'
+
+/** A message as the page shows it: stored in the session, or not sent yet. */
+export interface ShownMessage {
+  /** The same before and after the message is stored, so that its element remains. */
+  readonly key: string
+  readonly own: boolean
+  readonly type: MessageType
+  readonly text: string
+  readonly atMs: number
+  /** Undefined until the cluster has stored the message. */
+  readonly msgid: number | undefined
+  /** Why the message was not sent. */
+  readonly error: RingsetError | undefined
+}
 
 /** Up to which message the other user has received and read the session. */
 export interface PeerPositions {
@@ -39,8 +53,7 @@ export function rowsOf(
   unreadAfter = Number.POSITIVE_INFINITY
 ): Row[] {
   const rows: Row[] = []
-  // While older unread messages are not loaded, the first one is unknown.
-  let marked = (messages[0]?.msgid ?? 0) > unreadAfter + 1
+  let marked = false
   for (const [index, message] of messages.entries()) {
     const before = messages[index - 1]
     const after = messages[index + 1]

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { isLong, isOnlyEmoji, textParts } from './text-parts.ts'
+import { foldedParts, isLong, isOnlyEmoji, textParts } from './text-parts.ts'
 
 const links = (text: string) =>
   textParts(text).flatMap(part => (part.kind === 'link' ? [part.href] : []))
@@ -13,7 +13,13 @@ describe('the parts of a text', () => {
       ['https://www.example.org/', 'http://localhost:8080/']
     ],
     ['javascript:alert(1) data:text/html,x //x', []],
-    ['https://', []],
+    ['https:// www. www.!', []],
+    ['https://example.com/a，然后告诉我', ['https://example.com/a']],
+    [
+      '看https://example.com。再看（www.example.org/b）',
+      ['https://example.com/', 'https://www.example.org/b']
+    ],
+    ['https://example.org/中文', ['https://example.org/%E4%B8%AD%E6%96%87']],
     // The rest would be shown from right to left, as the name of another site.
     ['https://b.example/\u202egro.elpmaxe', ['https://b.example/']]
   ])('has the links of %s', (text, expected) => {
@@ -30,6 +36,29 @@ describe('the parts of a text', () => {
       ).toBe(text)
     }
   )
+
+  it.each([
+    ['http://a/', ')'],
+    ['http://a/', '.'],
+    ['http://a/', '(['],
+    ['', 'http://a/('],
+    ['', 'http://a.b '],
+    ['', `http://${'xn--a.'.repeat(10)}_ `],
+    ['👍', ' ']
+  ])('takes little time for %s and a megabyte of %j', (start, repeated) => {
+    const text = `${start}${repeated.repeat(2 ** 20 / repeated.length)}x`
+    const before = process.cpuUsage()
+    expect(textParts(text).length).toBeLessThan(202)
+    expect(isOnlyEmoji(text)).toBe(false)
+    expect(process.cpuUsage(before).user / 1_000).toBeLessThan(500)
+  })
+
+  it('is cut when it is folded, but a link keeps its address', () => {
+    const parts = foldedParts(textParts(`${'x'.repeat(1_989)} https://example.org/a and more`))
+    expect(parts.slice(1)).toEqual([
+      { kind: 'link', text: 'https://ex', href: 'https://example.org/a' }
+    ])
+  })
 })
 
 it('a long text has many lines or characters', () => {

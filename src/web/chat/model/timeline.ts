@@ -1,49 +1,52 @@
-import { computed, type ReadonlySignal, signal } from '@preact/signals'
-import type { BasicClient, Message, MessageType, RingsetError } from 'ringset/client'
+import { batch, computed, type ReadonlySignal, signal } from '@preact/signals'
+import type { BasicClient, History, Message } from 'ringset/client'
 import type { Outbox } from './outbox.ts'
-
-/** A message as the page shows it: stored in the session, or not sent yet. */
-export interface ShownMessage {
-  /** The same before and after the message is stored, so that its element remains. */
-  readonly key: string
-  readonly own: boolean
-  readonly type: MessageType
-  readonly text: string
-  readonly atMs: number
-  /** Undefined until the cluster has stored the message. */
-  readonly msgid: number | undefined
-  /** Why the message was not sent. */
-  readonly error: RingsetError | undefined
-}
+import type { ShownMessage } from './rows.ts'
 
 type StoredMessage = ShownMessage & { readonly msgid: number }
+type Request = (signal: AbortSignal) => Promise<void>
+
+interface TimelineOptions {
+  readonly client: BasicClient
+  readonly uid: string
+  readonly session: string
+  readonly outbox: Outbox
+  /** Finds the msgid after which unread messages may follow. Undefined if it is unknown. */
+  readonly findReadPosition: (signal: AbortSignal) => Promise<number | undefined>
+}
 
 const pageSize = 50
-/** Unread messages are loaded at once up to this number, so that the user can start with them. */
-const maxUnread = 250
-/** Older messages are dropped above this number, and read again when they are needed. */
+/** Above this number, messages far from the visible ones are dropped, and read again on request. */
 const maxKept = 1_000
+const retryDelayMs = 2_000
 
-/** The messages of the open conversation: the newest ones, and older ones on request. */
+/**
+ * The messages of the open conversation: a range without gaps. It begins around the first unread
+ * message, and grows in both directions on request. A failed request is repeated.
+ */
 export class Timeline {
   readonly session: string
   readonly messages: ReadonlySignal<readonly ShownMessage[]>
-  /** False until the newest messages are known. */
+  /** False until the first range is known. */
   readonly loaded = signal(false)
+  readonly isReading = signal(false)
   readonly failed = signal(false)
   readonly hasOlder = signal(false)
+  readonly hasNewer = computed(() => this.loaded.value && this.#newestMsgid.value > this.latest)
+  /** The line "New messages" follows this msgid. */
+  readonly unreadAfter = signal<number | undefined>(undefined)
   readonly #stored = signal<readonly StoredMessage[]>([])
-  readonly #client: BasicClient
-  readonly #uid: string
-  readonly #firstPageSize: number
+  /** The newest known msgid of the session. It may be beyond the range. */
+  readonly #newestMsgid = signal(0)
+  readonly #options: TimelineOptions
   readonly #closed = new AbortController()
   #reading: Promise<void> | undefined
+  #failedRequest: Request | undefined
+  #retryTimer: ReturnType<typeof setTimeout> | undefined
 
-  /** @param unread messages after the user's read position */
-  constructor(client: BasicClient, uid: string, session: string, outbox: Outbox, unread = 0) {
-    this.#client = client
-    this.#uid = uid
-    this.#firstPageSize = pageSize + (unread <= maxUnread ? unread : 0)
+  constructor(options: TimelineOptions) {
+    const { session, outbox } = options
+    this.#options = options
     this.session = session
     this.messages = computed(() => {
       const stored = this.#stored.value
@@ -56,21 +59,38 @@ export class Timeline {
     })
   }
 
-  /** The newest stored msgid, or 0. */
+  /** The last msgid of the range, or 0. */
   get latest(): number {
     return this.#stored.value.at(-1)?.msgid ?? 0
   }
 
-  loadNewest(): Promise<void> {
+  /** Loads the messages around the first unread one, or else the newest ones. */
+  load(): Promise<void> {
+    const { client, findReadPosition } = this.#options
     return this.#read(async signal => {
-      const page = await this.#client.history(
-        this.session,
-        { newest: this.#firstPageSize },
-        { signal }
-      )
-      this.#add(page.messages)
-      this.hasOlder.value = (page.messages[0]?.msgid ?? 0) > page.first
-      this.loaded.value = true
+      const newest = await client.history(this.session, { newest: pageSize }, { signal })
+      const readTo = newest.latest === 0 ? undefined : await findReadPosition(signal)
+      if (readTo === undefined || readTo >= newest.latest) return this.#replace(newest)
+      if (!beginsLater(newest) || newest.messages[0]!.msgid <= readTo) {
+        return this.#replace(newest, readTo)
+      }
+      const [read, unread] = await Promise.all([
+        client.history(this.session, { before: readTo + 1, limit: pageSize }, { signal }),
+        client.history(this.session, { from: readTo + 1, limit: pageSize }, { signal })
+      ])
+      // A page from a copy may end early.
+      const earlier = read.latest >= readTo ? read.messages : []
+      this.#replace({ ...unread, messages: [...earlier, ...unread.messages] }, readTo)
+    })
+  }
+
+  /** Skips the messages between the range and the newest ones. */
+  async loadNewest(): Promise<void> {
+    while (this.#reading) await this.#reading
+    if (!this.hasNewer.peek()) return
+    await this.#read(async signal => {
+      const range = { newest: pageSize }
+      this.#replace(await this.#options.client.history(this.session, range, { signal }))
     })
   }
 
@@ -79,64 +99,119 @@ export class Timeline {
     if (before === undefined || !this.hasOlder.value) return Promise.resolve()
     return this.#read(async signal => {
       const range = { before, limit: pageSize }
-      const page = await this.#client.history(this.session, range, { signal })
-      this.#add(page.messages)
-      this.hasOlder.value = page.messages.length > 0 && page.messages[0]!.msgid > page.first
+      const page = await this.#options.client.history(this.session, range, { signal })
+      // The range was trimmed meanwhile.
+      if (this.#stored.value[0]?.msgid !== before) return
+      if (page.latest < before) throw new Error('the page comes from a copy that lacks messages')
+      batch(() => {
+        this.#stored.value = [...this.#shown(page.messages), ...this.#stored.value].slice(
+          0,
+          maxKept
+        )
+        this.hasOlder.value = beginsLater(page)
+      })
     })
   }
 
-  /** Adds a message of the `message` event. */
+  loadNewer(): Promise<void> {
+    if (!this.hasNewer.value) return Promise.resolve()
+    return this.#read(async signal => {
+      const range = { from: this.latest + 1, limit: pageSize }
+      const page = await this.#options.client.history(this.session, range, { signal })
+      batch(() => {
+        this.#append(page.messages)
+        if (this.#stored.value.length > maxKept) this.#keepLast(maxKept)
+      })
+      if (this.latest < range.from)
+        throw new Error('the page comes from a copy that lacks messages')
+    })
+  }
+
+  /** Repeats the request that has failed, without waiting for the delay. */
+  async retry(): Promise<void> {
+    if (this.#failedRequest) await this.#read(this.#failedRequest)
+  }
+
+  /** Adds a message of the `message` event, if it continues the range. */
   receive(message: Message): void {
-    const { latest } = this
-    this.#add([message])
-    const follows = message.msgid <= latest + 1 || message.type === 'break'
-    if (this.loaded.value && !follows) void this.#fillGap(latest + 1)
+    const hadNewer = this.hasNewer.value
+    const previous = message.type === 'break' ? Number(message.text) : message.msgid - 1
+    const fits = this.#stored.value.length <= maxKept
+    const isFirst = !this.loaded.value && this.latest === 0
+    batch(() => {
+      this.#newestMsgid.value = Math.max(this.#newestMsgid.value, message.msgid)
+      if (fits && (isFirst || previous <= this.latest)) this.#append([message])
+    })
+    if (fits && !hadNewer) void this.loadNewer()
   }
 
   /** Called while the newest messages are visible. */
   trim(): void {
-    if (this.#stored.value.length <= maxKept) return
-    this.#stored.value = this.#stored.value.slice(-pageSize)
-    this.hasOlder.value = true
+    if (this.#stored.value.length > maxKept / 2) this.#keepLast(pageSize)
   }
 
   close(): void {
     this.#closed.abort()
-  }
-
-  #fillGap(from: number): Promise<void> {
-    return this.#read(async signal => {
-      const page = await this.#client.history(this.session, { from }, { signal })
-      this.#add(page.messages)
-    })
+    clearTimeout(this.#retryTimer)
   }
 
   /** One request at a time. */
-  #read(request: (signal: AbortSignal) => Promise<void>): Promise<void> {
-    this.#reading ??= request(this.#closed.signal)
-      .then(
-        () => {
-          this.failed.value = false
-        },
-        () => {
-          this.failed.value = !this.#closed.signal.aborted
-        }
-      )
-      .finally(() => {
-        this.#reading = undefined
-      })
+  #read(request: Request): Promise<void> {
+    const finish = (failedRequest: Request | undefined): void => {
+      this.#reading = undefined
+      clearTimeout(this.#retryTimer)
+      if (this.#closed.signal.aborted) return
+      this.#failedRequest = failedRequest
+      this.failed.value = failedRequest !== undefined
+      this.isReading.value = false
+      if (failedRequest) this.#retryTimer = setTimeout(() => this.retry(), retryDelayMs)
+    }
+    this.#reading ??= request(this.#closed.signal).then(
+      () => finish(undefined),
+      () => finish(request)
+    )
+    this.isReading.value = true
     return this.#reading
   }
 
-  #add(messages: readonly Message[]): void {
-    const merged = new Map(this.#stored.value.map(message => [message.msgid, message]))
-    for (const message of messages) merged.set(message.msgid, shown(message, this.#uid))
-    this.#stored.value = [...merged.values()].sort((a, b) => a.msgid - b.msgid)
+  #replace(page: History, unreadAfter?: number): void {
+    // Messages that have arrived during the request remain if they continue the page.
+    const last = page.messages.at(-1)?.msgid ?? 0
+    const later = this.#stored.value.filter(({ msgid }) => msgid > last)
+    batch(() => {
+      const kept = later[0]?.msgid === last + 1 ? later : []
+      this.#stored.value = [...this.#shown(page.messages), ...kept]
+      const latest = page.messages.length > 0 ? page.latest : 0
+      this.#newestMsgid.value = Math.max(this.#newestMsgid.value, latest)
+      this.hasOlder.value = beginsLater(page)
+      this.unreadAfter.value = unreadAfter
+      this.loaded.value = true
+    })
+  }
+
+  #append(messages: readonly Message[]): void {
+    const added = this.#shown(messages.filter(({ msgid }) => msgid > this.latest))
+    if (added.length > 0) this.#stored.value = [...this.#stored.value, ...added]
+  }
+
+  #keepLast(count: number): void {
+    const kept = this.#stored.value.slice(-count)
+    batch(() => {
+      this.#stored.value = kept
+      this.hasOlder.value = true
+      if (kept[0]!.msgid > (this.unreadAfter.value ?? 0)) this.unreadAfter.value = undefined
+    })
+  }
+
+  #shown(messages: readonly Message[]): StoredMessage[] {
+    return messages.map(({ from, deviceId, clientMsgId, type, text, atMs, msgid }) => {
+      const own = from === this.#options.uid
+      return { key: `${deviceId} ${clientMsgId}`, own, type, text, atMs, msgid, error: undefined }
+    })
   }
 }
 
-function shown(message: Message, uid: string): StoredMessage {
-  const { deviceId, clientMsgId, type, text, atMs, msgid } = message
-  const own = message.from === uid
-  return { key: `${deviceId} ${clientMsgId}`, own, type, text, atMs, msgid, error: undefined }
+/** True if the session has messages before those of the page. */
+function beginsLater({ messages, first }: History): boolean {
+  return (messages[0]?.msgid ?? 0) > first
 }

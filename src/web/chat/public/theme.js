@@ -1,2 +1,6 @@
 // Runs before the first paint, so that the page does not flash in the other theme.
-document.documentElement.dataset.theme = localStorage.getItem('ringset theme') ?? 'system'
+try {
+  document.documentElement.dataset.theme = JSON.parse(localStorage.getItem('ringset theme'))
+} catch {
+  // The storage is blocked: the theme of the system applies.
+}

@@ -1,18 +1,22 @@
+import type { Account } from '../model/account.ts'
 import type { Chat } from '../model/chat.ts'
 import { Rings } from './icons.tsx'
 
 /** Visible from an interruption of the connection until all messages are sent. */
-export function Banner({ chat }: { readonly chat: Chat }) {
+export function Banner({ account, chat }: { readonly account: Account; readonly chat: Chat }) {
   const interruption = chat.connection.interruption.value
   const { waiting } = chat.outbox
   const messages = waiting === 1 ? 'one message' : `${waiting} messages`
+  const advice = account.wouldLoseMessages
+    ? 'Keep this page open until your messages are sent.'
+    : 'Messages are sent later.'
   return (
     <div class="banner" role="status" data-shown={interruption !== undefined}>
       {interruption && (
         <p>
           <Rings class={interruption} />
           {interruption === 'disconnected'
-            ? 'No connection. Messages are sent later.'
+            ? `No connection. ${advice}`
             : `Connected again. Sending ${messages}…`}
           {interruption === 'disconnected' && (
             <button type="button" class="text-button" onClick={() => chat.client.reconnect()}>

@@ -18,12 +18,14 @@ export function Ended({ account, uid, status }: EndedProps) {
     <main class="sign-in">
       <div class="card">
         <Rings />
-        <h1>{uid} is disconnected</h1>
+        <h1>
+          <bdi>{uid}</bdi> is disconnected
+        </h1>
         <p role="alert">{endOf(status)}</p>
-        <button type="button" class="primary" onClick={() => account.resume()}>
+        <button type="button" class="primary" onClick={() => account.reconnect()}>
           {replacements.has(status.error?.code ?? '') ? 'Use here' : 'Try again'}
         </button>
-        <button type="button" class="text-button" onClick={() => account.signOut()}>
+        <button type="button" class="text-button" onClick={() => account.requestSignOut()}>
           Sign out
         </button>
       </div>

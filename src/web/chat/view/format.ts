@@ -6,7 +6,13 @@ const dateOfYear = new Intl.DateTimeFormat('en-GB', { dateStyle: 'long' })
 const shortDate = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short' })
 const shortDateOfYear = new Intl.DateTimeFormat('en-GB', { dateStyle: 'short' })
 
+const count = new Intl.NumberFormat('en')
+
 const dayMs = 24 * 3_600_000
+
+export function countText(value: number): string {
+  return count.format(value)
+}
 
 export function timeText(atMs: number): string {
   return time.format(atMs)

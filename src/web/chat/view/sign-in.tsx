@@ -1,23 +1,25 @@
-import { useSignal } from '@preact/signals'
+import { type Signal, useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import { RingsetError } from 'ringset/client'
 import type { Account, Proof, SignInOffer } from '../model/account.ts'
 import { claimOf } from '../model/claim-of.ts'
 import { explanation } from '../model/explanation.ts'
-import { lastUser } from '../model/remembered.ts'
 import { Rings } from './icons.tsx'
 
 interface SignInProps {
   readonly account: Account
-  readonly hasExpired: boolean | undefined
+  readonly isSignedOut?: boolean
+  /** The name to propose. */
+  readonly name?: string
 }
 
 const offerRetryMs = 2_000
 
-export function SignIn({ account, hasExpired = false }: SignInProps) {
+export function SignIn({ account, isSignedOut = false, name = '' }: SignInProps) {
   const offer = useSignal<SignInOffer | undefined>(undefined)
-  const problem = useSignal(hasExpired ? 'You have been signed out. Please sign in again.' : '')
+  const problem = useSignal(isSignedOut ? 'You have been signed out. Please sign in again.' : '')
   const isUnreachable = useSignal(false)
+  const staysSignedIn = useSignal(true)
   const busy = useSignal(false)
   useEffect(() => {
     let timer: ReturnType<typeof setTimeout> | undefined
@@ -40,7 +42,7 @@ export function SignIn({ account, hasExpired = false }: SignInProps) {
     busy.value = true
     problem.value = ''
     try {
-      await account.signIn(proofOf(new FormData(form), offer.value))
+      await account.signIn(proofOf(new FormData(form), offer.value), staysSignedIn.value)
     } catch (error) {
       const isRefused = error instanceof RingsetError && error.code === 'SIGN_IN_REFUSED'
       problem.value =
@@ -63,7 +65,8 @@ export function SignIn({ account, hasExpired = false }: SignInProps) {
           <p>People sign in to this server with another application.</p>
         ) : (
           <>
-            <SignInFields method={method} />
+            <SignInFields method={method} name={name} isStored={staysSignedIn.value} />
+            <StayChoice staysSignedIn={staysSignedIn} />
             <button type="submit" class="primary" disabled={busy.value || method === undefined}>
               {busy.value ? 'Signing in…' : 'Sign in'}
             </button>
@@ -74,7 +77,7 @@ export function SignIn({ account, hasExpired = false }: SignInProps) {
         </p>
         {method === 'demo' && (
           <p class="hint">
-            This is a demo: any name works. Open a second window with another name to chat.
+            This is a demo: any name works. To chat with yourself, sign in and choose “Add a user”.
           </p>
         )}
       </form>
@@ -96,8 +99,37 @@ function proofOf(form: FormData, offer: SignInOffer | undefined): Proof {
   return { user, credential }
 }
 
+function StayChoice({ staysSignedIn }: { readonly staysSignedIn: Signal<boolean> }) {
+  return (
+    <div class="choice">
+      <input
+        type="checkbox"
+        id="stay"
+        aria-describedby="stay-hint"
+        checked={staysSignedIn.value}
+        onChange={event => {
+          staysSignedIn.value = event.currentTarget.checked
+        }}
+      />
+      <label for="stay">Stay signed in</label>
+      <p class="hint" id="stay-hint">
+        {staysSignedIn.value
+          ? 'Turn this off on a shared computer.'
+          : 'Nothing is stored. A reload signs you out.'}
+      </p>
+    </div>
+  )
+}
+
+interface SignInFieldsProps {
+  readonly method: SignInOffer['method'] | undefined
+  readonly name: string
+  /** False: the browser should not keep what the user enters. */
+  readonly isStored: boolean
+}
+
 /** What the entry point needs to verify a user. */
-function SignInFields({ method }: { readonly method: SignInOffer['method'] | undefined }) {
+function SignInFields({ method, name, isStored }: SignInFieldsProps) {
   if (method === 'token') {
     return (
       <label>
@@ -114,16 +146,22 @@ function SignInFields({ method }: { readonly method: SignInOffer['method'] | und
           name="user"
           required
           autofocus
-          autocomplete="username"
+          autocomplete={isStored ? 'username' : 'off'}
+          dir="auto"
           autocapitalize="none"
           spellcheck={false}
-          defaultValue={lastUser() ?? ''}
+          defaultValue={name}
         />
       </label>
       {method === 'password' && (
         <label>
           Password
-          <input name="password" type="password" required autocomplete="current-password" />
+          <input
+            name="password"
+            type="password"
+            required
+            autocomplete={isStored ? 'current-password' : 'off'}
+          />
         </label>
       )}
     </>

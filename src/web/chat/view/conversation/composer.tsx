@@ -1,51 +1,41 @@
-import { useSignal } from '@preact/signals'
 import { useLayoutEffect, useRef } from 'preact/hooks'
-import type { Chat } from '../../model/chat.ts'
-import { draftOf, saveDraft } from '../../model/remembered.ts'
+import type { Chat, OpenConversation } from '../../model/chat.ts'
+import { countText } from '../format.ts'
 import { SendIcon } from '../icons.tsx'
 import { hasKeyboard } from '../page-state.ts'
 import { EmojiPicker } from './emoji-picker.tsx'
 
 interface ComposerProps {
   readonly chat: Chat
-  readonly session: string
-  readonly peer: string
+  readonly open: OpenConversation
 }
 
-export function Composer({ chat, session, peer }: ComposerProps) {
+export function Composer({ chat, open }: ComposerProps) {
+  const { session, peer, draft } = open
   const field = useRef<HTMLTextAreaElement>(null)
-  const isEmpty = useSignal(true)
-  const changed = (): void => {
+  useLayoutEffect(() => {
     const { current } = field
-    isEmpty.value = current!.value.trim() === ''
+    // An assignment would end the composition of an input method.
+    if (current!.value !== draft.text) current!.value = draft.text
     current!.style.height = 'auto'
     current!.style.height = `${current!.scrollHeight}px`
-    saveDraft(session, current!.value)
-  }
+  }, [draft, draft.text])
   useLayoutEffect(() => {
-    field.current!.value = draftOf(session)
-    changed()
     if (hasKeyboard.matches) field.current!.focus()
   }, [session])
   const onInput = (): void => {
-    changed()
-    if (!isEmpty.value) chat.contacts.signalTyping(session)
+    draft.text = field.current!.value
+    if (draft.message.value !== '') chat.contacts.signalTyping(session)
   }
-  const send = (): void => {
-    const text = field.current!.value.trim()
+  const send = (event: Event): void => {
+    event.preventDefault()
+    chat.sendDraft()
+    field.current!.value = draft.text
     field.current!.focus()
-    if (text === '') return
-    chat.send(session, text)
-    field.current!.value = ''
-    changed()
   }
   const onKeyDown = (event: KeyboardEvent): void => {
     // On touch screens the return key begins a new line, and the button sends.
-    // While an input method composes a character, the return key confirms it.
-    const sends = event.key === 'Enter' && !event.shiftKey && !event.isComposing
-    if (!sends || !hasKeyboard.matches) return
-    event.preventDefault()
-    send()
+    if (event.key === 'Enter' && !event.shiftKey && hasKeyboard.matches) send(event)
   }
   const insert = (emoji: string): void => {
     const { current } = field
@@ -53,25 +43,32 @@ export function Composer({ chat, session, peer }: ComposerProps) {
     current!.focus()
     onInput()
   }
+  const limitBytes = chat.bodyLimitBytes.value
+  const isTooLong = draft.sizeBytes.value > limitBytes
   return (
-    <form
-      class="composer"
-      onSubmit={event => {
-        event.preventDefault()
-        send()
-      }}
-    >
+    <form class="composer" onSubmit={send}>
+      <p class="too-long" id="too-long">
+        <span role="alert">{isTooLong && 'This message is too long.'}</span>
+        {isTooLong && (
+          <span class="size">
+            {countText(draft.sizeBytes.value)} of {countText(limitBytes)} bytes
+          </span>
+        )}
+      </p>
       <EmojiPicker onPick={insert} />
       <textarea
         ref={field}
         rows={1}
         aria-label={`Message to ${peer}`}
+        aria-invalid={isTooLong}
+        aria-describedby="too-long"
         placeholder="Write a message"
+        autocomplete="off"
         dir="auto"
         onInput={onInput}
         onKeyDown={onKeyDown}
       />
-      <button type="submit" class="send" disabled={isEmpty.value}>
+      <button type="submit" class="send" disabled={draft.message.value === '' || isTooLong}>
         <SendIcon />
         <span class="for-screen-readers">Send</span>
       </button>

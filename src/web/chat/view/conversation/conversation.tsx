@@ -41,7 +41,7 @@ export function Conversation({ chat, open }: ConversationProps) {
         </div>
       </header>
       <MessageList key={session} chat={chat} open={open} />
-      <Composer chat={chat} session={session} peer={peer} />
+      <Composer chat={chat} open={open} />
     </main>
   )
 }

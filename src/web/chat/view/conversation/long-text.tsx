@@ -2,8 +2,13 @@ import { useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 
+interface LongTextProps {
+  readonly folded: ComponentChildren
+  readonly children: ComponentChildren
+}
+
 /** Shows the beginning of a long text, and the rest on request. */
-export function LongText({ children }: { readonly children: ComponentChildren }) {
+export function LongText({ folded, children }: LongTextProps) {
   const isOpen = useSignal(false)
   const text = useRef<HTMLSpanElement>(null)
   const foldedTopPx = useRef(0)
@@ -21,7 +26,7 @@ export function LongText({ children }: { readonly children: ComponentChildren })
   return (
     <>
       <span class={isOpen.value ? 'opened-text' : 'long-text'} ref={text} tabIndex={-1}>
-        {children}
+        {isOpen.value ? children : folded}
       </span>
       {!isOpen.value && (
         <button type="button" class="text-button" onClick={open}>

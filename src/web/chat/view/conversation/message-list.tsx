@@ -1,5 +1,5 @@
 import { type Signal, useComputed } from '@preact/signals'
-import { useLayoutEffect } from 'preact/hooks'
+import { useLayoutEffect, useMemo } from 'preact/hooks'
 import type { Chat, OpenConversation } from '../../model/chat.ts'
 import { type Row, rowsOf } from '../../model/rows.ts'
 import type { Timeline } from '../../model/timeline.ts'
@@ -21,16 +21,20 @@ export function MessageList({ chat, open }: MessageListProps) {
   const readTo = useComputed(() => chat.conversations.of(session)?.peerReadTo ?? 0)
   const rows = useComputed(() => {
     const positions = { deliveredTo: deliveredTo.value, readTo: readTo.value }
-    return rowsOf(timeline.messages.value, positions, open.unreadAfter)
+    return rowsOf(timeline.messages.value, positions, timeline.unreadAfter.value)
   })
   const { scroller, atEnd, onScroll, toEnd } = useScrolling(chat, timeline, rows)
   const isLoaded = timeline.loaded.value
   const newestOwn = rows.value.findLast(row => row.kind === 'message' && row.message.own)
-  const sending = newestOwn?.kind === 'message' && newestOwn.state === 'waiting' && newestOwn.key
+  const openedAtMs = useMemo(Date.now, [])
+  const isSending =
+    newestOwn?.kind === 'message' &&
+    newestOwn.state === 'waiting' &&
+    newestOwn.message.atMs >= openedAtMs
   // Shows a new own message also while older ones are visible.
   useLayoutEffect(() => {
-    if (sending) toEnd()
-  }, [sending])
+    if (isSending) void toEnd()
+  }, [isSending && newestOwn.key])
   return (
     <div class="messages">
       <section
@@ -45,21 +49,27 @@ export function MessageList({ chat, open }: MessageListProps) {
           {isLoaded && !timeline.hasOlder.value && (
             <StartOfConversation uid={chat.uid} peer={peer} />
           )}
-          {!isLoaded && <Loading chat={chat} timeline={timeline} />}
+          {(!isLoaded || (timeline.hasOlder.value && timeline.failed.value)) && (
+            <Loading chat={chat} timeline={timeline} />
+          )}
           {rows.value.map(row =>
             row.kind === 'message' ? (
               <Message
                 key={row.key}
                 row={row}
                 peer={peer}
-                outbox={chat.outbox}
+                chat={chat}
                 isNewestOwn={row === newestOwn}
               />
             ) : (
               <Separator key={row.key} row={row} />
             )
           )}
-          <Typing chat={chat} session={session} />
+          {timeline.hasNewer.value ? (
+            <Loading chat={chat} timeline={timeline} />
+          ) : (
+            <Typing chat={chat} session={session} />
+          )}
         </ol>
       </section>
       <ToEnd chat={chat} session={session} isHidden={atEnd} onClick={toEnd} />
@@ -81,13 +91,13 @@ interface LoadingProps {
 /** Explains why messages are missing. */
 function Loading({ chat, timeline }: LoadingProps) {
   if (chat.connection.status.value.state !== 'connected') {
-    return <li class="separator late">Earlier messages are shown once you are connected.</li>
+    return <li class="separator late">More messages are shown once you are connected.</li>
   }
   if (!timeline.failed.value) return <li class="separator late">Loading…</li>
   return (
     <li class="separator">
       The messages could not be loaded.
-      <button type="button" class="text-button" onClick={() => timeline.loadNewest()}>
+      <button type="button" class="text-button" onClick={() => timeline.retry()}>
         Try again
       </button>
     </li>

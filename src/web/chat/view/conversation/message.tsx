@@ -1,8 +1,7 @@
 import { useMemo } from 'preact/hooks'
+import type { Chat } from '../../model/chat.ts'
 import { explanation } from '../../model/explanation.ts'
-import type { Outbox } from '../../model/outbox.ts'
-import type { MessageRow } from '../../model/rows.ts'
-import type { ShownMessage } from '../../model/timeline.ts'
+import type { MessageRow, ShownMessage } from '../../model/rows.ts'
 import { timeText } from '../format.ts'
 import { MessageText } from './message-text.tsx'
 import { StateMark, stateNames } from './state-mark.tsx'
@@ -10,7 +9,7 @@ import { StateMark, stateNames } from './state-mark.tsx'
 interface MessageProps {
   readonly row: MessageRow
   readonly peer: string
-  readonly outbox: Outbox
+  readonly chat: Chat
   /** The newest own message also has its state as a word. */
   readonly isNewestOwn: boolean
 }
@@ -19,15 +18,15 @@ interface MessageProps {
  * Renders a message again only if it has changed: a conversation may show a thousand, and changes
  * several times for each new one.
  */
-export function Message({ row, peer, outbox, isNewestOwn }: MessageProps) {
+export function Message({ row, peer, chat, isNewestOwn }: MessageProps) {
   const { message, state, startsGroup, endsGroup, marksState } = row
   return useMemo(
-    () => <Item row={row} peer={peer} outbox={outbox} isNewestOwn={isNewestOwn} />,
-    [message, state, startsGroup, endsGroup, marksState, peer, outbox, isNewestOwn]
+    () => <Item row={row} peer={peer} chat={chat} isNewestOwn={isNewestOwn} />,
+    [message, state, startsGroup, endsGroup, marksState, peer, chat, isNewestOwn]
   )
 }
 
-function Item({ row, peer, outbox, isNewestOwn }: MessageProps) {
+function Item({ row, peer, chat, isNewestOwn }: MessageProps) {
   const { message, state, startsGroup, endsGroup, marksState } = row
   const classes = [
     'message',
@@ -53,12 +52,24 @@ function Item({ row, peer, outbox, isNewestOwn }: MessageProps) {
       {state === 'failed' && (
         <p class="failure">
           {explanation(message.error)}
-          {message.error?.code !== 'BODY_TOO_LARGE' && (
-            <button type="button" class="text-button" onClick={() => outbox.sendAgain(message.key)}>
+          {message.error?.code === 'BODY_TOO_LARGE' ? (
+            <button type="button" class="text-button" onClick={() => chat.edit(message)}>
+              Edit
+            </button>
+          ) : (
+            <button
+              type="button"
+              class="text-button"
+              onClick={() => chat.outbox.sendAgain(message.key)}
+            >
               Send again
             </button>
           )}
-          <button type="button" class="text-button" onClick={() => outbox.discard(message.key)}>
+          <button
+            type="button"
+            class="text-button"
+            onClick={() => chat.outbox.discard(message.key)}
+          >
             Delete
           </button>
         </p>

@@ -1,23 +1,24 @@
 import { type ReadonlySignal, untracked, useSignal, useSignalEffect } from '@preact/signals'
-import { useLayoutEffect, useRef } from 'preact/hooks'
+import { useLayoutEffect, useMemo, useRef } from 'preact/hooks'
 import type { Chat } from '../../model/chat.ts'
 import type { Row } from '../../model/rows.ts'
 import type { Timeline } from '../../model/timeline.ts'
 import { isAttentive } from '../page-state.ts'
 
-/** Older messages are loaded when the top is this near. */
+/** More messages are loaded when the top or the bottom is this near. */
 const loadDistancePx = 800
 const atEndPx = 40
 /** While the user scrolls, visible messages are marked as read at this interval. */
 const markIntervalMs = 500
 
 /**
- * Starts with the first unread message, loads older messages, and marks visible ones as read. The
- * scroll position counts from the newest message (`column-reverse` in the style sheet), so it
- * remains when older messages are added above.
+ * Starts with the first unread message, loads more messages, and marks visible ones as read. The
+ * scroll position counts from the bottom (`column-reverse` in the style sheet), so the view follows
+ * new messages while it is at the end.
  */
 export function useScrolling(chat: Chat, timeline: Timeline, rows: ReadonlySignal<Row[]>) {
   const scroller = useRef<HTMLDivElement>(null)
+  /** The newest message of the conversation is visible. */
   const atEnd = useSignal(true)
   /** Until then, the view does not show what the user is going to read. */
   const isPlaced = useSignal(false)
@@ -25,12 +26,15 @@ export function useScrolling(chat: Chat, timeline: Timeline, rows: ReadonlySigna
   const markSeen = (): void => {
     if (!isPlaced.peek() || !isAttentive.peek()) return
     if (atEnd.peek()) chat.markSeen()
-    else chat.markSeen(newestVisible(scroller.current!))
+    else chat.markSeen(Number(newestVisible(scroller.current!)?.dataset.msgid ?? 0))
   }
   const onScroll = (): void => {
     const { scrollTop, scrollHeight, clientHeight } = scroller.current!
-    atEnd.value = -scrollTop < atEndPx
-    if (scrollHeight - clientHeight + scrollTop < loadDistancePx) void timeline.loadOlder()
+    atEnd.value = -scrollTop < atEndPx && !timeline.hasNewer.peek()
+    if (!timeline.failed.peek()) {
+      if (-scrollTop < loadDistancePx) void timeline.loadNewer()
+      if (scrollHeight - clientHeight + scrollTop < loadDistancePx) void timeline.loadOlder()
+    }
     markTimer.current ??= setTimeout(() => {
       markTimer.current = undefined
       markSeen()
@@ -41,25 +45,50 @@ export function useScrolling(chat: Chat, timeline: Timeline, rows: ReadonlySigna
     const count = timeline.messages.value.length
     if (count > 0 && isPlaced.value && isAttentive.value && atEnd.value) untracked(markSeen)
   })
+  // Measured before the new rows are in the document. Safari has no scroll anchoring.
+  const anchor = useMemo(
+    () => (atEnd.peek() || !scroller.current ? undefined : anchorOf(scroller.current)),
+    [rows.value]
+  )
   useLayoutEffect(() => {
     if (!timeline.loaded.value) return
     const { current } = scroller
-    const firstUnread = current!.querySelector('.separator.unread')
-    const topPx = current!.getBoundingClientRect().top
-    if (firstUnread && firstUnread.getBoundingClientRect().top < topPx) firstUnread.scrollIntoView()
+    if (anchor?.element.isConnected) current!.scrollBy(0, topPx(anchor.element) - anchor.topPx)
+    if (!isPlaced.peek()) revealAbove(current!, current!.querySelector('.separator.unread'))
+    else if (atEnd.peek() && !isAttentive.peek()) {
+      // New messages do not scroll out of the view while the user looks elsewhere.
+      revealAbove(current!, current!.querySelector(`[data-msgid="${chat.firstUnread()}"]`))
+    }
     onScroll()
     isPlaced.value = true
-  }, [timeline.loaded.value])
+  }, [rows.value, timeline.loaded.value])
   // A short page does not fill the view, and then nothing scrolls.
-  useLayoutEffect(onScroll, [rows.value])
-  const toEnd = (): void => scroller.current!.scrollTo({ top: 0 })
+  useLayoutEffect(onScroll, [timeline.isReading.value, timeline.hasNewer.value])
+  const toEnd = async (): Promise<void> => {
+    if (timeline.hasNewer.peek()) await timeline.loadNewest()
+    if (!scroller.current || timeline.failed.peek()) return
+    scroller.current.scrollTo({ top: 0 })
+    onScroll()
+  }
   return { scroller, atEnd, onScroll, toEnd }
 }
 
-/** The msgid of the newest message that is visible to its end, or 0. */
-function newestVisible(scroller: HTMLElement): number {
+const topPx = (element: Element): number => element.getBoundingClientRect().top
+
+/** Scrolls back to an element that is above the view. */
+function revealAbove(scroller: Element, element: Element | null): void {
+  if (element && topPx(element) < topPx(scroller)) element.scrollIntoView()
+}
+
+/** A visible message, which keeps its place when the rows change. */
+function anchorOf(scroller: HTMLElement) {
+  const element = newestVisible(scroller)
+  return element && { element, topPx: topPx(element) }
+}
+
+/** The newest message that is visible to its end. */
+function newestVisible(scroller: HTMLElement): HTMLElement | undefined {
   const { bottom } = scroller.getBoundingClientRect()
   const messages = [...scroller.querySelectorAll<HTMLElement>('[data-msgid]')]
-  const newest = messages.findLast(message => message.getBoundingClientRect().bottom <= bottom)
-  return Number(newest?.dataset.msgid ?? 0)
+  return messages.findLast(message => message.getBoundingClientRect().bottom <= bottom)
 }

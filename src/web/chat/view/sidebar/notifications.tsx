@@ -3,8 +3,9 @@ import type { Chat } from '../../model/chat.ts'
 import { BellIcon } from '../icons.tsx'
 import { addressOf, isAttentive } from '../page-state.ts'
 
-/** Phones show notifications only for installed pages. */
-const isSupported = 'Notification' in window && matchMedia('(hover: hover)').matches
+/** Browsers refuse notifications of plain HTTP pages. Phones show those of installed pages only. */
+const isSupported =
+  isSecureContext && 'Notification' in window && matchMedia('(hover: hover)').matches
 const permission = signal(isSupported ? Notification.permission : 'denied')
 
 /** Asks for the permission to show new messages while the page is in the background. */

@@ -1,26 +1,37 @@
 import { useSignal } from '@preact/signals'
 import { useLayoutEffect, useRef } from 'preact/hooks'
+import type { Account } from '../../model/account.ts'
 import type { Chat } from '../../model/chat.ts'
+import { findConversations } from '../../model/finder.ts'
 import { Avatar } from '../avatar.tsx'
 import { Rings, SearchIcon, SignOutIcon } from '../icons.tsx'
-import { addressOf, hasKeyboard, peerInAddress } from '../page-state.ts'
+import { addressOf, hasKeyboard, peerInAddress, signInQuery } from '../page-state.ts'
 import { ConversationItem } from './conversation-item.tsx'
 import { NotificationButton } from './notifications.tsx'
 import { ThemeButton } from './theme-button.tsx'
 import { VisibilityButton } from './visibility-button.tsx'
 
 interface SidebarProps {
+  readonly account: Account
   readonly chat: Chat
-  readonly onSignOut: () => void
 }
 
-export function Sidebar({ chat, onSignOut }: SidebarProps) {
+export function Sidebar({ account, chat }: SidebarProps) {
   const { uid } = chat
   return (
     <aside class="sidebar">
       <header>
         <Rings />
         <h1>ringset</h1>
+        <a
+          class="text-button"
+          href={signInQuery}
+          target="_blank"
+          rel="noopener"
+          title="Sign in as another user in a new tab"
+        >
+          Add a user
+        </a>
       </header>
       <Conversations chat={chat} />
       <footer>
@@ -28,10 +39,15 @@ export function Sidebar({ chat, onSignOut }: SidebarProps) {
         <span class="own-name" dir="auto">
           {uid}
         </span>
-        <NotificationButton chat={chat} />
+        {!account.storesNothing && <NotificationButton chat={chat} />}
         <VisibilityButton contacts={chat.contacts} />
-        <ThemeButton />
-        <button type="button" class="icon-button" onClick={onSignOut} title="Sign out">
+        <ThemeButton isStored={!account.storesNothing} />
+        <button
+          type="button"
+          class="icon-button"
+          onClick={() => account.requestSignOut()}
+          title="Sign out"
+        >
           <SignOutIcon />
           <span class="for-screen-readers">Sign out</span>
         </button>
@@ -46,21 +62,18 @@ function Conversations({ chat }: { readonly chat: Chat }) {
   const typed = useSignal('')
   const isConnected = chat.connection.status.value.state === 'connected'
   const name = typed.value.trim().normalize()
-  const found = conversations.items.value.filter(({ peer }) =>
-    peer.toLowerCase().includes(name.toLowerCase())
-  )
-  const isNew = name !== '' && chat.canWriteTo(name) && !found.some(({ peer }) => peer === name)
+  const {
+    conversations: found,
+    newPeer,
+    chosenPeer
+  } = findConversations(conversations.items.value, name, peer => chat.canWriteTo(peer))
   const go = (peer: string): void => {
     typed.value = ''
     location.hash = addressOf(peer)
   }
   const onSubmit = (event: Event): void => {
     event.preventDefault()
-    if (name === '') return
-    const named = found.filter(({ peer }) => peer.toLowerCase() === name.toLowerCase())
-    const known = named.find(({ peer }) => peer === name) ?? named[0]
-    const chosen = known?.peer ?? (isNew ? name : found[0]?.peer)
-    if (chosen !== undefined) go(chosen)
+    if (chosenPeer !== undefined) go(chosenPeer)
   }
   const field = useRef<HTMLInputElement>(null)
   useLayoutEffect(() => {
@@ -73,6 +86,7 @@ function Conversations({ chat }: { readonly chat: Chat }) {
         <input
           ref={field}
           type="text"
+          dir="auto"
           value={typed.value}
           onInput={event => {
             typed.value = event.currentTarget.value
@@ -85,8 +99,11 @@ function Conversations({ chat }: { readonly chat: Chat }) {
         />
       </form>
       <nav aria-label="Conversations">
-        <ul>
-          {isNew && (
+        <ul class={name === '' ? undefined : 'found'}>
+          {found.map(conversation => (
+            <ConversationItem key={conversation.session} chat={chat} conversation={conversation} />
+          ))}
+          {newPeer !== undefined && (
             <li>
               <a class="new-conversation" href={addressOf(name)} onClick={() => go(name)}>
                 <Avatar name={name} />
@@ -96,9 +113,6 @@ function Conversations({ chat }: { readonly chat: Chat }) {
               </a>
             </li>
           )}
-          {found.map(conversation => (
-            <ConversationItem key={conversation.session} chat={chat} conversation={conversation} />
-          ))}
         </ul>
         {conversations.hasMore.value && (
           <button type="button" class="text-button" onClick={() => conversations.loadMore()}>
@@ -118,7 +132,7 @@ function Conversations({ chat }: { readonly chat: Chat }) {
             </button>
           </p>
         )}
-        {conversations.loaded.value && found.length === 0 && !isNew && (
+        {conversations.loaded.value && chosenPeer === undefined && found.length === 0 && (
           <p class="hint">
             {name === ''
               ? 'No conversations yet. Enter a name above to write to someone.'

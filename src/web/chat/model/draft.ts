@@ -1,0 +1,48 @@
+import { computed, signal } from '@preact/signals'
+
+/** Keeps the drafts of all conversations. */
+export interface DraftStore {
+  draftOf(session: string): string
+  saveDraft(session: string, text: string): void
+}
+
+/** Drafts that end with the page. */
+export function draftsInMemory(): DraftStore {
+  const drafts = new Map<string, string>()
+  return {
+    draftOf: session => drafts.get(session) ?? '',
+    saveDraft: (session, text) => drafts.set(session, text)
+  }
+}
+
+const encoder = new TextEncoder()
+
+/** The text that the user has written in a conversation, but not sent. */
+export class Draft {
+  /** The text as it is sent: without empty lines around it, but with its indentation. */
+  readonly message = computed(() =>
+    this.text
+      .trimEnd()
+      .replace(/^\s*\n/, '')
+      .toWellFormed()
+  )
+  readonly sizeBytes = computed(() => encoder.encode(this.message.value).length)
+  readonly #text = signal('')
+  readonly #store: DraftStore
+  readonly #session: string
+
+  constructor(store: DraftStore, session: string) {
+    this.#store = store
+    this.#session = session
+    this.#text.value = store.draftOf(session)
+  }
+
+  get text(): string {
+    return this.#text.value
+  }
+
+  set text(text: string) {
+    this.#text.value = text
+    this.#store.saveDraft(this.#session, text)
+  }
+}
