@@ -103,7 +103,8 @@ describe('the examples', () => {
       const child = spawn(process.execPath, ['--import', loader, ...words], { env })
       const ended = new Promise(resolve => child.once('exit', resolve))
       try {
-        const goal = life < kills ? before + 1 + random.below(50) : users.length * questions
+        const total = users.length * questions
+        const goal = life < kills ? Math.min(before + 1 + random.below(50), total) : total
         await until(`answers in life ${life}`, () => {
           return users.reduce((sum, { answers }) => sum + answers.length, 0) >= goal
         })

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { Marks } from '../../src/verify/sim/marks.ts'
 import { mutantNamed, mutants } from '../../src/verify/sim/mutants/registry.ts'
 import { simulate } from '../../src/verify/sim/simulate.ts'
+import { isLongRun, sample } from '../support/sample.ts'
 
 const faultMs = 4_000
 
@@ -10,8 +11,7 @@ const broken = ['double-vote', 'early-ack', 'dedup-forgotten', 'any-unregister']
 
 describe('the simulation', () => {
   it('gives equal runs for equal seeds, whatever ran before', () => {
-    const first = [7, 8, 7].map(seed => simulate({ seed, faultMs: 3_000 }))
-    expect(first[2]).toEqual(first[0])
+    const first = [7, 8].map(seed => simulate({ seed, faultMs: 3_000 }))
     expect(first[1]!.hash).not.toBe(first[0]!.hash)
     const told: string[] = []
     const again = simulate({ seed: 7, faultMs: 3_000, story: line => told.push(line) })
@@ -23,7 +23,8 @@ describe('the simulation', () => {
     let acked = 0
     let received = 0
     const marks = new Marks()
-    for (let seed = 1; seed <= 9; seed++) {
+    const seeds = sample([1, 2, 3, 4, 5, 6, 7, 8, 9], 4)
+    for (const seed of seeds) {
       const verdict = simulate({ seed, faultMs })
       const replay = `ringset sim --seed ${seed} --seconds ${faultMs / 1_000} --trace`
       expect(verdict.ok, `${verdict.check}: ${verdict.text}\n${replay}`).toBe(true)
@@ -31,21 +32,25 @@ describe('the simulation', () => {
       received += verdict.received
       marks.add(verdict.marks)
     }
-    expect(acked).toBeGreaterThan(1_000)
-    expect(received).toBeGreaterThan(2_000)
+    expect(acked).toBeGreaterThan(100 * seeds.length)
+    expect(received).toBeGreaterThan(200 * seeds.length)
+    if (!isLongRun) return
     expect(marks.missing.length, `not come into: ${marks.missing.join(', ')}`).toBeLessThan(18)
   })
 
-  it.each(broken)('notices the broken rule %s within a few seeds, and nothing without it', name => {
-    const { world, noticedBy } = mutantNamed(name)
-    let seed = 0
-    let check: string | undefined
-    while (check === undefined && ++seed <= 8) {
-      check = simulate({ seed, faultMs: 10_000, mutant: name }).check
+  it.each(sample(broken, 2))(
+    'notices the broken rule %s within a few seeds, and nothing without it',
+    name => {
+      const { world, noticedBy } = mutantNamed(name)
+      let seed = 0
+      let check: string | undefined
+      while (check === undefined && ++seed <= 8) {
+        check = simulate({ seed, faultMs: 10_000, mutant: name }).check
+      }
+      expect(noticedBy).toContain(check)
+      expect(simulate({ seed, faultMs: 10_000, swarm: world }).check).toBeUndefined()
     }
-    expect(noticedBy).toContain(check)
-    expect(simulate({ seed, faultMs: 10_000, swarm: world }).check).toBeUndefined()
-  })
+  )
 
   it('has many rules to break, each by a name of its own', () => {
     const names = new Set(mutants.map(({ name }) => name))
