@@ -1,28 +1,19 @@
 import { RingsetError } from './errors.ts'
+import { TokenBucket, TokenBuckets } from './token-bucket.ts'
 
 /** Limit of the keys with a bucket; the one that was used longest ago is forgotten. */
 const keysMax = 100_000
-const minuteMs = 60_000
-const roundingError = 1e-9
 
-interface Bucket {
-  tokens: number
-  atMs: number
-}
-
-/** Limits events per key and minute with a token bucket for each key. */
+/** Limits events per key and minute. Keys are kept in memory, so their length must be bounded. */
 export class RateLimit {
-  readonly #perMinute: number
-  readonly #burst: number
   readonly #nowMs: () => number
-  /** In the order of the last use. */
-  readonly #buckets = new Map<string, Bucket>()
+  readonly #buckets: TokenBuckets<TokenBucket>
 
   /** @param burst events that may follow a pause at once. */
   constructor(perMinute: number, nowMs: () => number, burst = perMinute) {
-    this.#perMinute = perMinute
-    this.#burst = burst
     this.#nowMs = nowMs
+    const rate = { perSecond: perMinute / 60, capacity: burst }
+    this.#buckets = new TokenBuckets(rate, TokenBucket, keysMax)
   }
 
   /** Counts one event. Throws RATE_LIMITED with `retryAfterMs` if there were too many. */
@@ -35,27 +26,13 @@ export class RateLimit {
   /** Counts one event and returns 0, or returns the milliseconds until the next one may happen. */
   tryTake(key: string): number {
     const nowMs = this.#nowMs()
-    const { tokens, atMs } = this.#buckets.get(key) ?? { tokens: this.#burst, atMs: nowMs }
-    const earned = ((nowMs - atMs) * this.#perMinute) / minuteMs
-    // After exactly the returned time, the sum may be just below 1.
-    const left = Math.min(tokens + earned + roundingError, this.#burst)
-    this.#buckets.delete(key)
-    this.#buckets.set(key, { tokens: left >= 1 ? left - 1 : left, atMs: nowMs })
-    if (this.#buckets.size > keysMax) this.#forgetOldest()
-    return left >= 1 ? 0 : Math.ceil(((1 - left) * minuteMs) / this.#perMinute)
+    const bucket = this.#buckets.of(key, nowMs)
+    return bucket.take(nowMs) > 0 ? 0 : bucket.waitMs
   }
 
   /** The last event of this key does not count. */
   giveBack(key: string): void {
-    const bucket = this.#buckets.get(key)
-    if (bucket !== undefined) bucket.tokens = Math.min(bucket.tokens + 1, this.#burst)
-  }
-
-  #forgetOldest(): void {
-    for (const key of this.#buckets.keys()) {
-      this.#buckets.delete(key)
-      return
-    }
+    this.#buckets.find(key)?.add(1)
   }
 }
 

@@ -1,5 +1,5 @@
 import type { Clock } from '../../base/ports.ts'
-import { Bucket, UserBuckets } from '../../base/user-buckets.ts'
+import { rateOf, TokenBucket, TokenBuckets } from '../../base/token-bucket.ts'
 import type { KindName } from '../../protocol/packets/kinds.ts'
 import type { PacketStream } from '../packet-stream.ts'
 
@@ -35,7 +35,7 @@ export interface PacedLink {
   readonly stream: PacketStream
 }
 
-class Pace extends Bucket {
+class Pace extends TokenBucket {
   turn = 0
   turnBytes = 0
   /** Connections that are not read. */
@@ -50,7 +50,7 @@ class Pace extends Bucket {
  */
 export class ClientPacer {
   readonly #clock: Clock
-  readonly #paces: UserBuckets<Pace>
+  readonly #paces: TokenBuckets<Pace>
   readonly #paused = new Set<Pace>()
   #turn = 0
   #scheduled = false
@@ -59,7 +59,7 @@ export class ClientPacer {
   /** @param bytesPerSecond of one user; 0 = only the limit per turn. */
   constructor(clock: Clock, bytesPerSecond: number) {
     this.#clock = clock
-    this.#paces = new UserBuckets(bytesPerSecond, burstMs, Pace)
+    this.#paces = new TokenBuckets(rateOf(bytesPerSecond, burstMs), Pace)
   }
 
   /**
@@ -70,7 +70,7 @@ export class ClientPacer {
     if (link.uid === undefined) return
     const pace = this.#paceOf(link.uid)
     const costBytes = sizeBytes + ((kind && costsBytes[kind]) ?? frameCostBytes)
-    pace.bytes -= costBytes
+    pace.tokens -= costBytes
     pace.turnBytes += costBytes
     if (!this.#scheduled) {
       this.#scheduled = true
@@ -102,7 +102,7 @@ export class ClientPacer {
   }
 
   #mayRead(pace: Pace): boolean {
-    return pace.turnBytes < turnCostBytes && this.#paces.isOpen(pace)
+    return pace.turnBytes < turnCostBytes && pace.tokens > 0
   }
 
   readonly #nextTurn = (): void => {
@@ -118,7 +118,7 @@ export class ClientPacer {
 
   #resume(pace: Pace): void {
     const links = pace.paused
-    this.#paces.refill(pace, this.#clock.nowMs())
+    pace.refill(this.#clock.nowMs())
     pace.turn = this.#turn
     pace.turnBytes = 0
     for (let left = links.length; left > 0 && this.#mayRead(pace); left--) {

@@ -1,4 +1,27 @@
-import { RetryBudget } from './retry-budget.ts'
+import { TokenBucket } from '../../base/token-bucket.ts'
+
+/**
+ * Limits blind retries to a share of the sends, so that a fault causes no retry storm. A small
+ * constant refill allows retries for a client that sends little.
+ */
+class RetryBudget {
+  readonly #share: number
+  readonly #bucket: TokenBucket
+
+  constructor({ retryShare, retryFloorPerSecond, retryBurst }: LaneOptions, nowMs: number) {
+    this.#share = retryShare
+    this.#bucket = new TokenBucket({ perSecond: retryFloorPerSecond, capacity: retryBurst }, nowMs)
+  }
+
+  sent(): void {
+    this.#bucket.add(this.#share)
+  }
+
+  /** False when the retry has to wait. */
+  take(nowMs: number): boolean {
+    return this.#bucket.take(nowMs) > 0
+  }
+}
 
 /** Limits of the requests to one set. */
 export interface SetQuota {
@@ -30,8 +53,7 @@ export class SetQuotas {
   of(setId: string, nowMs: number): SetQuota {
     let quota = this.#quotas.get(setId)
     if (quota === undefined) {
-      const { retryShare, retryFloorPerSecond, retryBurst } = this.#options
-      const budget = new RetryBudget(nowMs, retryShare, retryFloorPerSecond, retryBurst)
+      const budget = new RetryBudget(this.#options, nowMs)
       quota = { pending: 0, heldBytes: 0, budget }
       this.#quotas.set(setId, quota)
     }

@@ -1,4 +1,5 @@
 import { RingsetError } from '../../../base/errors.ts'
+import { TokenBucket } from '../../../base/token-bucket.ts'
 import { pinNames, pinnedSlots } from '../../../protocol/table/pins.ts'
 import { targetOwners } from '../../../protocol/table/ring.ts'
 import { ownersOf } from '../../../protocol/table/runs.ts'
@@ -6,7 +7,6 @@ import type { RoutingTable } from '../../../protocol/table/table.ts'
 import { ArbiterCalls, operatorTimeoutMs, type TableCluster } from '../arbiter-calls.ts'
 import type { Callable } from '../control-source.ts'
 import { MovePoller } from './move-poller.ts'
-import { TokenBucket } from './token-bucket.ts'
 
 /** The part of `ClusterControl` that moves of slots need. */
 export type SlotCluster = TableCluster<Callable<'moveSlots' | 'abortMoves'>>
@@ -116,17 +116,20 @@ export class SlotOperator {
    * have started then continue.
    */
   async carry(plan: readonly PlannedMove[], options: CarryOptions = {}): Promise<MoveReport> {
-    const { atOnce = slotsAtOnce, perSecond, wait = true, signal, onProgress } = options
+    const { atOnce = slotsAtOnce, wait = true, signal, onProgress } = options
+    const { perSecond = Number.POSITIVE_INFINITY } = options
     const startMs = performance.now()
     const waiting = [...plan]
     let underWay: PlannedMove[] = []
     let moved = 0
     const aborted: number[] = []
     const poller = new MovePoller(this.#arbiters, signal)
-    const bucket = new TokenBucket(perSecond, startMs)
+    // One move starts at once, and a pause is not followed by a burst.
+    const rate = { perSecond, capacity: Math.max(1, perSecond) }
+    const bucket = new TokenBucket(rate, startMs, Number.isFinite(perSecond) ? 1 : perSecond)
     for (;;) {
       const wanted = Math.min(slotsAtOnce, atOnce - underWay.length, waiting.length)
-      const room = bucket.pass(wanted, performance.now())
+      const room = bucket.take(performance.now(), wanted)
       const next = signal?.aborted ? [] : waiting.splice(0, room)
       if (next.length > 0) poller.began(await this.#begin(next))
       underWay.push(...next)

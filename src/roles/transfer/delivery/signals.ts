@@ -1,5 +1,5 @@
 import type { ErrorCode } from '../../../base/error-codes/error-codes.ts'
-import { Bucket, UserBuckets } from '../../../base/user-buckets.ts'
+import { rateOf, TokenBucket, TokenBuckets } from '../../../base/token-bucket.ts'
 import { type Packet, packet, priorities } from '../../../protocol/packets/packet.ts'
 import type { RoleEnv } from '../../../protocol/role.ts'
 import { peerOf, readSession } from '../../../protocol/session.ts'
@@ -17,8 +17,7 @@ const burstMs = 5_000
 export class Signals {
   readonly #env: RoleEnv
   readonly #caller: LogicCaller
-  /** One byte stands for one signal. */
-  readonly #rates = new UserBuckets(signalsPerSecond, burstMs, Bucket)
+  readonly #rates = new TokenBuckets(rateOf(signalsPerSecond, burstMs), TokenBucket)
 
   constructor(env: RoleEnv, caller: LogicCaller) {
     this.#env = env
@@ -36,9 +35,8 @@ export class Signals {
     const peer = peerOf(parts, uid)
     if (payload.uid !== uid || peer === undefined) return 'FORBIDDEN'
     if (payload.name === '') return 'BAD_PACKET'
-    const rate = this.#rates.of(uid, this.#env.nowMs())
-    const accepted = peer !== uid && rate.bytes >= 1
-    if (accepted) rate.bytes--
+    const nowMs = this.#env.nowMs()
+    const accepted = peer !== uid && this.#rates.of(uid, nowMs).take(nowMs) > 0
     const sent =
       accepted && this.#caller.post(packet('SIGNAL', payload, { priority: priorities.low }))
     this.#env.metrics.count(sent ? 'transfer_signals_total' : 'transfer_signals_dropped_total')

@@ -1,4 +1,4 @@
-import { Bucket, UserBuckets } from '../../../base/user-buckets.ts'
+import { rateOf, TokenBucket, TokenBuckets } from '../../../base/token-bucket.ts'
 import type { Page } from '../../../protocol/packets/layouts.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
 
@@ -54,7 +54,7 @@ interface Waiting<T> {
 }
 
 /** The remaining budget of one user, and the work that waits for more. */
-class Budget<T> extends Bucket {
+class Budget<T> extends TokenBucket {
   active = 0
   waiting: Waiting<T>[] = []
   waitingBytes = 0
@@ -74,13 +74,13 @@ class Budget<T> extends Bucket {
  */
 export class UserBudgets<T> {
   readonly #options: BudgetOptions<T>
-  readonly #budgets: UserBuckets<Budget<T>>
+  readonly #budgets: TokenBuckets<Budget<T>>
   /** Users with waiting work. */
   readonly #delayed = new Set<Budget<T>>()
 
   constructor(options: BudgetOptions<T>) {
     this.#options = options
-    this.#budgets = new UserBuckets(options.bytesPerSecond, burstMs, Budget<T>)
+    this.#budgets = new TokenBuckets(rateOf(options.bytesPerSecond, burstMs), Budget<T>)
   }
 
   /** Expected cost of a piece of work whose cost is known only afterwards. */
@@ -93,7 +93,7 @@ export class UserBudgets<T> {
     const { bytesPerSecond } = this.#options
     if (bytesPerSecond === 0) return 0
     const budget = this.#budgets.of(uid, nowMs)
-    const waitMs = ((budget.waitingBytes - budget.bytes) * 1_000) / bytesPerSecond
+    const waitMs = ((budget.waitingBytes - budget.tokens) * 1_000) / bytesPerSecond
     if (waitMs <= waitMaxMs) return 0
     // Each refused piece gets its own retry time: if all retried together, most would be refused
     // again.
@@ -119,7 +119,7 @@ export class UserBudgets<T> {
   finished(uid: string, expectedBytes: number, costBytes: number, nowMs: number): void {
     const budget = this.#budgets.of(uid, nowMs)
     budget.active--
-    budget.bytes += expectedBytes - costBytes
+    budget.tokens += expectedBytes - costBytes
     budget.sliceUsedBytes += costBytes - expectedBytes
     budget.meanBytes += smoothing * (costBytes - budget.meanBytes)
     this.#startDue(budget)
@@ -138,7 +138,7 @@ export class UserBudgets<T> {
 
   tick(nowMs: number): void {
     for (const budget of this.#delayed) {
-      this.#budgets.refill(budget, nowMs)
+      budget.refill(nowMs)
       this.#startDue(budget)
     }
     this.#budgets.sweep(nowMs, ({ active, waiting }) => active === 0 && waiting.length === 0)
@@ -154,11 +154,11 @@ export class UserBudgets<T> {
       if (next === undefined) break
       budget.waitingBytes -= next.costBytes
       budget.active++
-      budget.bytes -= next.costBytes
+      budget.tokens -= next.costBytes
       budget.sliceUsedBytes += next.costBytes
       if (start(next.work)) continue
       budget.active--
-      budget.bytes += next.costBytes
+      budget.tokens += next.costBytes
       budget.sliceUsedBytes -= next.costBytes
     }
     budget.starting = false
@@ -172,6 +172,6 @@ export class UserBudgets<T> {
       budget.sliceAtMs = budget.atMs
       budget.sliceUsedBytes = 0
     }
-    return budget.sliceUsedBytes < sliceBytes && this.#budgets.isOpen(budget)
+    return budget.sliceUsedBytes < sliceBytes && budget.tokens > 0
   }
 }
