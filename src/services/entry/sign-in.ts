@@ -3,8 +3,10 @@ import { RingsetError, reasonOf } from '../../base/errors.ts'
 import type { Clock, Log, Metrics } from '../../base/ports.ts'
 import { networkOf, RateLimit } from '../../base/rate-limit.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
-import { type Credentials, userVerifier, type VerifiedUser } from './user-verifier.ts'
+import { jwtVerifier } from './jwt-verifier.ts'
+import type { Credentials, VerifiedUser, VerifyUser } from './user-verifier.ts'
 import { isVisibleUid } from './visible-uid.ts'
+import { webhookVerifier } from './webhook-verifier.ts'
 
 /**
  * A refusal is sent after a multiple of this time: how long the check took could reveal whether the
@@ -28,7 +30,7 @@ export interface SignInOptions {
 /** Verifies credentials, and limits the refused attempts per client address and per user. */
 export class SignIn {
   readonly #options: SignInOptions
-  readonly #verify: (credentials: Credentials) => Promise<VerifiedUser>
+  readonly #verify: VerifyUser
   readonly #ofAddress: RateLimit
   readonly #ofUser: RateLimit
   /**
@@ -112,6 +114,23 @@ export class SignIn {
     // Without the name: some users type their password there.
     this.#options.log.info('sign_in_refused', { address, ...(reason === '' ? {} : { reason }) })
     await sleep(refusalStepMs - (tookMs % refusalStepMs))
+  }
+}
+
+/** Verifies users as configured. Throws CONFIG_INVALID when a key cannot be read. */
+export function userVerifier(settings: ClusterConfig['entry'], clock: Clock): VerifyUser {
+  switch (settings.signIn) {
+    case 'jwt':
+      return jwtVerifier(settings.jwt, clock)
+    case 'webhook':
+      return webhookVerifier(settings.webhook)
+    case 'demo':
+      return async ({ user = '' }) => ({ uid: user })
+    case 'none':
+      return async () => {
+        const text = 'sign-in is disabled: `entry.signIn` is `none`'
+        throw new RingsetError('UNSUPPORTED', text)
+      }
   }
 }
 
