@@ -38,3 +38,8 @@ it('an IPv6 network of 64 bits counts as one client', () => {
   expect(networkOf('fe80::')).toBe('fe80:0:0:0::/64')
   expect(networkOf('fe80::1%eth0')).toBe('fe80:0:0:0::/64')
 })
+
+it.each(['x'.repeat(16_000), '1:'.repeat(8_000), '1:1:1:1:1:1:1:1:1::1', ''])(
+  'a forged address has a short key (%#)',
+  address => expect(networkOf(address).length).toBeLessThan(50)
+)

@@ -5,8 +5,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { exportJWK, exportSPKI, generateKeyPair, type JWTPayload, SignJWT } from 'jose'
-import { afterAll, describe, expect, it } from 'vitest'
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { EntryHarness, post } from '../../../test/support/entry-harness.ts'
+import { RateLimit } from '../../base/rate-limit.ts'
 
 const test = new EntryHarness()
 const folder = mkdtempSync(join(tmpdir(), 'ringset-sign-in-'))
@@ -75,6 +76,19 @@ describe('a JWT', () => {
     const reason = 'the claim "user_id" is not a valid uid'
     expect(test.logged.filter(line => line.reason === reason)).toHaveLength(2)
     expect(await post(url, { credential: await jwt({ user_id: 'u-7' }) })).toMatchObject(refused)
+  })
+
+  it('is accepted after junk with the name of its user, also from the same address', async () => {
+    const settings = {
+      jwt: { secretFile: file('secret', secret) },
+      failuresPerMinutePerAddress: 10
+    }
+    const url = `${await test.start({ signIn: 'jwt', ...settings })}/v1/login`
+    const junk = Array.from({ length: 11 }, () => post(url, { user: 'ann', credential: 'junk' }))
+    const statuses = (await Promise.all(junk)).map(({ status }) => status)
+    expect(statuses.toSorted()).toEqual([...Array(10).fill(401), 429])
+    const credential = await jwt({}, Buffer.from(secret))
+    expect((await post(url, { user: 'ann', credential })).status).toBe(200)
   })
 
   it('may be checked with the published keys of a provider', async () => {
@@ -147,6 +161,17 @@ describe('a service of the operator', () => {
     expect(await guess('bob')).toMatchObject(refused)
     expect(await guess('eve')).toMatchObject(limited)
   })
+
+  it('has short keys for the limits of long names', async () => {
+    const url = await serve((_, answer) => answer.writeHead(401).end())
+    const webhook = { url, secretFile: file('hook', secret) }
+    const login = `${await test.start({ signIn: 'webhook', webhook })}/v1/login`
+    const take = vi.spyOn(RateLimit.prototype, 'take')
+    onTestFinished(() => take.mockRestore())
+    expect(await post(login, { user: '\ufdfa'.repeat(256) })).toMatchObject(refused)
+    expect(Math.max(...take.mock.calls.map(([key]) => key.length))).toBeLessThan(100)
+  })
+
   it('admits users to familiar networks while others guess their passwords', async () => {
     const url = await serve(async (request, answer) => {
       const { password } = (await json(request)) as Record<string, string>
@@ -160,6 +185,9 @@ describe('a service of the operator', () => {
       return answer.status
     }
     expect(await from('10.0.0.1', 'right')).toBe(200)
+    // The credential of another user does not make a network familiar.
+    const borrowed = { ...known, credential: 'of eve' }
+    expect((await post(login, borrowed, { 'x-forwarded-for': '10.0.0.3' })).status).toBe(200)
     expect(await from('10.0.0.2', 'guess')).toBe(401)
     expect(await from('10.0.0.3', 'right')).toBe(429)
     expect(await from('10.0.0.1', 'right')).toBe(200)

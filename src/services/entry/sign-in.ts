@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError, reasonOf } from '../../base/errors.ts'
 import type { Clock, Log, Metrics } from '../../base/ports.ts'
@@ -52,16 +53,19 @@ export class SignIn {
 
   /** Rejects as `VerifyUser`, and with RATE_LIMITED and BAD_UID. */
   async login(credentials: Credentials, address: string): Promise<VerifiedUser> {
-    const { clock, metrics } = this.#options
+    const { settings, clock, metrics } = this.#options
     const startMs = clock.nowMs()
     const network = networkOf(address)
-    const name = nameOf(credentials.user ?? '')
-    const attempts = this.#count(network, name)
+    const name = keyOf(credentials.user ?? '')
+    // A JWT cannot be guessed, so the refusals of others must not keep a valid one out.
+    const isGuessable = settings.signIn === 'webhook'
+    const attempt = isGuessable ? this.#count(network, name) : undefined
     try {
       const user = await this.#verify(credentials)
       if (!isVisibleUid(user.uid)) throw new RingsetError('BAD_UID')
-      attempts.forget()
-      this.#remember(`${network} ${name}`)
+      attempt?.forget()
+      // A credential may belong to another user than the named one.
+      if (isGuessable && credentials.credential === undefined) this.#remember(`${network} ${name}`)
       metrics.gauge(failingMetric, 0)
       metrics.count('entry_sign_ins_total')
       return user
@@ -70,8 +74,9 @@ export class SignIn {
       if (code === 'UNREACHABLE') metrics.gauge(failingMetric, 1)
       if (code === 'SIGN_IN_REFUSED') {
         metrics.gauge(failingMetric, 0)
+        if (!isGuessable) this.#ofAddress.take(network)
         await this.#refused(address, clock.nowMs() - startMs, (error as Error).cause)
-      } else attempts.forget()
+      } else attempt?.forget()
       throw error
     }
   }
@@ -134,7 +139,11 @@ export function userVerifier(settings: ClusterConfig['entry'], clock: Clock): Ve
   }
 }
 
-/** A service may accept a name in several forms, which must not have a budget each. */
-function nameOf(user: string): string {
-  return user.normalize('NFKC').trim().toLowerCase()
+/**
+ * A service may accept a name in several forms, which must not have a budget each. The key is a
+ * hash because normalisation can make a name 18 times as long. Empty without a name.
+ */
+function keyOf(user: string): string {
+  const name = user.normalize('NFKC').trim().toLowerCase()
+  return name && createHash('sha256').update(name).digest('base64')
 }
