@@ -29,11 +29,14 @@ export function dialFailure({ failure, remote, socket }: PeerLink): DialFailure 
     const text = `cannot connect to a node at ${remote}: ${cause}`
     return { error: new RingsetError('UNREACHABLE', text, facts, errored), final: false }
   }
-  if (failure === 'HANDSHAKE_TIMEOUT' || notPeerPort.has(failure)) {
+  // Other ports answer the ping that follows a silence. A paused or overloaded node does not.
+  if (failure === 'HANDSHAKE_TIMEOUT') {
+    const text = `${remote} accepts connections but does not respond`
+    return { error: new RingsetError('UNREACHABLE', text, facts), final: false }
+  }
+  if (notPeerPort.has(failure)) {
     const text = `${remote} is not the peer port of a node`
-    // A timeout is not final: a node without processor time does not respond, either.
-    const final = failure !== 'HANDSHAKE_TIMEOUT'
-    return { error: new RingsetError('WRONG_PORT', text, facts), final }
+    return { error: new RingsetError('WRONG_PORT', text, facts), final: true }
   }
   const { summary, retry } = errorCodes[failure]
   const text =

@@ -160,6 +160,12 @@ describe('a logic client without a table', () => {
     expect(await Promise.race([ready.catch(String), 'still waiting'])).toBe('still waiting')
   })
 
+  it('reports a paused node as unreachable, not as a wrong port', async () => {
+    const address = await server(socket => socket.on('error', () => {}).resume())
+    const error = await failure(address, { deadlineMs: 3_500 })
+    expect(error).toMatchObject({ code: 'UNREACHABLE', facts: { address } })
+  })
+
   it('reports an address where nothing listens at the deadline', async () => {
     const address = await server(() => {})
     await closers.pop()!()

@@ -11,7 +11,8 @@ export function notSent(error: RingsetError): RingsetError {
 
 /** The error of `connect` after its timeout. */
 export function connectTimeout(last: RingsetError | undefined): RingsetError {
-  if (last?.code === 'NO_ENTRY_POINT') return last
+  // Errors with a `url` come from the entry point: no gateway was tried.
+  if (last?.code === 'NO_ENTRY_POINT' || last?.facts.url !== undefined) return last
   const reason = last?.message ?? 'no response'
   return new RingsetError('NO_GATEWAY', `could not connect: ${reason}`, {}, last)
 }

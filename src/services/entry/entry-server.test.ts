@@ -44,9 +44,12 @@ describe('a sign-in', () => {
     expect(listed.body).toEqual({ gateways: body.gateways, fallbacks: body.fallbacks })
   })
 
-  it.each(['Ann Lee', 'José', '王芳', 'نگار', '😀'])('accepts the name %s', async user => {
-    expect((await post(`${base}/v1/login`, { user })).body.uid).toBe(user)
-  })
+  it.each(['Ann Lee', 'José', '王芳', 'نگار', 'علی\u200cرضا', 'ශ්\u200dරී', '😀'])(
+    'accepts the name %s',
+    async user => {
+      expect((await post(`${base}/v1/login`, { user })).body.uid).toBe(user)
+    }
+  )
 
   it('is renewed after the token has expired, and only until its own end', async () => {
     const { body } = await post(`${base}/v1/login`, { user: 'bob' })
@@ -78,6 +81,9 @@ describe('a hostile request gets a coded error', () => {
     ['no user', {}, 400, 'BAD_UID'],
     ['a control character', { user: 'a\u0000b' }, 400, 'BAD_UID'],
     ['an invisible character', { user: 'ann\u200d' }, 400, 'BAD_UID'],
+    ['a non-joiner between Latin letters', { user: 'an\u200cn' }, 400, 'BAD_UID'],
+    ['a non-joiner where letters do not join', { user: 'ر\u200cضا' }, 400, 'BAD_UID'],
+    ['two non-joiners', { user: 'علی\u200c\u200cرضا' }, 400, 'BAD_UID'],
     ['reversed text', { user: '\u202enna' }, 400, 'BAD_UID'],
     ['a second space', { user: 'ann  b' }, 400, 'BAD_UID'],
     ['a space at the end', { user: 'ann ' }, 400, 'BAD_UID'],

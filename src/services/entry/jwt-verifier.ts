@@ -5,7 +5,7 @@ import type { Clock } from '../../base/ports.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { readKeyFile, readSecretFile } from './secret-file.ts'
 import type { VerifyUser } from './user-verifier.ts'
-import { isVisibleUid } from './visible-uid.ts'
+import { checkVisibleUid } from './visible-uid.ts'
 
 type JwtSettings = ClusterConfig['entry']['jwt']
 
@@ -33,10 +33,7 @@ export function jwtVerifier(settings: JwtSettings, clock: Clock): VerifyUser {
       throw refusalOf(error, jwksUrl !== undefined)
     })
     const uid = claims[uidClaim]
-    if (!isVisibleUid(uid)) {
-      const cause = new Error(`the claim "${uidClaim}" is not a valid uid`)
-      throw new RingsetError('SIGN_IN_REFUSED', undefined, {}, cause)
-    }
+    checkVisibleUid(uid, `the claim "${uidClaim}" of the JWT`)
     return { uid, untilMs: claims.exp! * 1_000 }
   }
 }

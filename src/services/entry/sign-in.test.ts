@@ -71,10 +71,10 @@ describe('a JWT', () => {
     expect((await post(url, { credential })).body.uid).toBe('u-7')
     for (const uid of [7, 'a\nb']) {
       const invalid = await jwt({ user_id: uid }, Buffer.from(secret))
-      expect(await post(url, { credential: invalid })).toMatchObject(refused)
+      expect((await post(url, { credential: invalid })).body.code).toBe('BAD_UID')
     }
-    const reason = 'the claim "user_id" is not a valid uid'
-    expect(test.logged.filter(line => line.reason === reason)).toHaveLength(2)
+    const reason = 'the claim "user_id" of the JWT is not a string'
+    expect(test.logged).toContainEqual({ event: 'uid_refused', reason, count: 1 })
     expect(await post(url, { credential: await jwt({ user_id: 'u-7' }) })).toMatchObject(refused)
   })
 
@@ -125,19 +125,26 @@ describe('a service of the operator', () => {
       else if (user === 'large') answer.end('x'.repeat(20_000))
       else if (user === 'moved') answer.writeHead(302, { location: '/' }).end()
       else if (user === 'silent') answer.flushHeaders()
-      else if (user === 'invalid') answer.end('{"uid":"a\\nb"}')
+      else if (user === 'invalid') answer.end('{}')
       else if (password !== 'right') answer.writeHead(403).end()
       else answer.end(JSON.stringify({ uid: `id-of-${user}` }))
     })
     const webhook = { url, secretFile: file('hook', secret), timeoutMs: 300 }
     const login = `${await test.start({ signIn: 'webhook', webhook })}/v1/login`
     expect((await post(login, known)).body.uid).toBe('id-of-ann')
+    for (const [user, fault] of [
+      ['x'.repeat(59), 'has 65 bytes, and the limit is 64'],
+      ['a\u3000b', 'contains the character U+3000']
+    ]) {
+      const body = { code: 'BAD_UID', message: `the uid from the sign-in service ${fault}` }
+      expect(await post(login, { ...known, user })).toMatchObject({ status: 400, body })
+    }
     for (const user of ['invalid', 'large', 'moved', 'silent']) {
       const unavailable = { status: 503, body: { code: 'UNREACHABLE' } }
       expect(await post(login, { ...known, user }), user).toMatchObject(unavailable)
       expect(test.gauges.get('entry_sign_in_failing')).toBe(1)
     }
-    const reason = expect.stringMatching(/: it answered with status 200 without a valid uid$/)
+    const reason = expect.stringMatching(/: it answered with status 200 without a uid$/)
     expect(test.logged).toContainEqual(expect.objectContaining({ event: 'entry_failed', reason }))
     expect(await post(login, { ...known, password: 'wrong' })).toMatchObject(refused)
     expect(test.gauges.get('entry_sign_in_failing')).toBe(0)

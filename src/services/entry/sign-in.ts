@@ -4,9 +4,10 @@ import { RingsetError, reasonOf } from '../../base/errors.ts'
 import type { Clock, Log, Metrics } from '../../base/ports.ts'
 import { networkOf, RateLimit } from '../../base/rate-limit.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
+import { FailureLog } from '../../net/failure-log.ts'
 import { jwtVerifier } from './jwt-verifier.ts'
 import type { Credentials, VerifiedUser, VerifyUser } from './user-verifier.ts'
-import { isVisibleUid } from './visible-uid.ts'
+import { checkVisibleUid } from './visible-uid.ts'
 import { webhookVerifier } from './webhook-verifier.ts'
 
 /**
@@ -40,18 +41,20 @@ export class SignIn {
    */
   readonly #ofFamiliar: RateLimit
   readonly #familiar = new Set<string>()
+  readonly #badUids: FailureLog
 
   /** Throws CONFIG_INVALID. */
   constructor(options: SignInOptions) {
     const { settings, clock } = options
     this.#options = options
+    this.#badUids = new FailureLog(options.log, 'uid_refused')
     this.#verify = userVerifier(settings, clock)
     this.#ofAddress = new RateLimit(settings.failuresPerMinutePerAddress, clock.nowMs)
     this.#ofUser = new RateLimit(settings.failuresPerMinutePerUser, clock.nowMs)
     this.#ofFamiliar = new RateLimit(settings.failuresPerMinutePerUser, clock.nowMs)
   }
 
-  /** Rejects as `VerifyUser`, and with RATE_LIMITED and BAD_UID. */
+  /** Rejects as `VerifyUser`, and with RATE_LIMITED. */
   async login(credentials: Credentials, address: string): Promise<VerifiedUser> {
     const { settings, clock, metrics } = this.#options
     const startMs = clock.nowMs()
@@ -62,7 +65,6 @@ export class SignIn {
     const attempt = isGuessable ? this.#count(network, name) : undefined
     try {
       const user = await this.#verify(credentials)
-      if (!isVisibleUid(user.uid)) throw new RingsetError('BAD_UID')
       attempt?.forget()
       // A credential may belong to another user than the named one.
       if (isGuessable && credentials.credential === undefined) this.#remember(`${network} ${name}`)
@@ -71,6 +73,9 @@ export class SignIn {
       return user
     } catch (error) {
       const code = error instanceof RingsetError ? error.code : 'INTERNAL'
+      if (code === 'BAD_UID' && settings.signIn !== 'demo') {
+        this.#badUids.warn('', { reason: reasonOf(error) })
+      }
       if (code === 'UNREACHABLE') metrics.gauge(failingMetric, 1)
       if (code === 'SIGN_IN_REFUSED') {
         metrics.gauge(failingMetric, 0)
@@ -130,7 +135,10 @@ export function userVerifier(settings: ClusterConfig['entry'], clock: Clock): Ve
     case 'webhook':
       return webhookVerifier(settings.webhook)
     case 'demo':
-      return async ({ user = '' }) => ({ uid: user })
+      return async ({ user = '' }) => {
+        checkVisibleUid(user, 'the name')
+        return { uid: user }
+      }
     case 'none':
       return async () => {
         const text = 'sign-in is disabled: `entry.signIn` is `none`'

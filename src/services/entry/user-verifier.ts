@@ -12,7 +12,7 @@ export interface VerifiedUser {
 }
 
 /**
- * Rejects with SIGN_IN_REFUSED, TOKEN_EXPIRED (of a credential), UNSUPPORTED, or UNREACHABLE and
- * OVERLOADED when the credentials could not be verified.
+ * Rejects with SIGN_IN_REFUSED, TOKEN_EXPIRED (of a credential), BAD_UID, UNSUPPORTED, or
+ * UNREACHABLE and OVERLOADED when the credentials could not be verified.
  */
 export type VerifyUser = (credentials: Credentials) => Promise<VerifiedUser>

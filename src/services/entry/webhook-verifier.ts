@@ -2,7 +2,7 @@ import { RingsetError } from '../../base/errors.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { readSecretFile } from './secret-file.ts'
 import type { VerifyUser } from './user-verifier.ts'
-import { isVisibleUid } from './visible-uid.ts'
+import { checkVisibleUid } from './visible-uid.ts'
 
 const answerBytesMax = 16 * 1024
 /** Limit of the requests in progress. */
@@ -37,8 +37,11 @@ export function webhookVerifier(settings: ClusterConfig['entry']['webhook']): Ve
       .finally(() => requests--)
     if (status === 401 || status === 403) throw new RingsetError('SIGN_IN_REFUSED')
     const uid = status === 200 ? uidIn(text) : undefined
-    if (uid !== undefined) return { uid }
-    const wanted = status === 200 ? ' without a valid uid' : ''
+    if (uid !== undefined) {
+      checkVisibleUid(uid, 'the uid from the sign-in service')
+      return { uid }
+    }
+    const wanted = status === 200 ? ' without a uid' : ''
     return unavailable(new Error(`it answered with status ${status}${wanted}`))
   }
 }
@@ -48,10 +51,9 @@ function unavailable(cause: unknown): never {
   throw new RingsetError('UNREACHABLE', text, {}, cause)
 }
 
-function uidIn(text: string): string | undefined {
+function uidIn(text: string): unknown {
   try {
-    const { uid } = JSON.parse(text) as { readonly uid?: unknown }
-    return isVisibleUid(uid) ? uid : undefined
+    return (JSON.parse(text) as { readonly uid?: unknown }).uid
   } catch {
     return undefined
   }

@@ -56,7 +56,9 @@ export class EntryApi {
 
   /** Rejects with NO_ENTRY_POINT if there is no answer. */
   async ping(): Promise<void> {
-    await this.#fetch(`${this.#base}/v1/sign-in`, {}, pingTimeoutMs)
+    const url = `${this.#base}/v1/sign-in`
+    const { response, answer } = await this.#fetch(url, {}, pingTimeoutMs)
+    if (answer === undefined) throw refusal(url, response.status, answer)
   }
 
   #post<T>(path: string, body: object): Promise<T> {
@@ -70,7 +72,7 @@ export class EntryApi {
   async #call<T>(path: string, request: RequestInit): Promise<T> {
     const url = `${this.#base}/v1/${path}`
     const { response, answer } = await this.#fetch(url, request, timeoutMs)
-    if (response.ok) return answer as T
+    if (response.ok && answer !== undefined) return answer as T
     throw refusal(url, response.status, answer)
   }
 
@@ -81,11 +83,20 @@ export class EntryApi {
   ): Promise<{ response: Response; answer: unknown }> {
     try {
       const response = await fetch(url, { ...request, signal: AbortSignal.timeout(withinMs) })
-      return { response, answer: await response.json() }
+      return { response, answer: jsonOf(await response.text()) }
     } catch (cause) {
       const text = `no answer from ${url}: ${reasonOf(cause)}`
       throw new RingsetError('NO_ENTRY_POINT', text, { url }, cause)
     }
+  }
+}
+
+/** Undefined for other text, such as the error page of a proxy. */
+function jsonOf(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return undefined
   }
 }
 
@@ -98,10 +109,10 @@ function reasonOf(error: unknown): string {
 function refusal(url: string, status: number, answer: unknown): RingsetError {
   const { code, message, retryAfterMs } = (answer ?? {}) as Record<string, unknown>
   const facts = { url, status, retryAfterMs: Number(retryAfterMs ?? 0) }
-  if (status === 404) {
+  if ((status === 404 && code !== 'UNSUPPORTED') || status < 300) {
     return new RingsetError('NO_ENTRY_POINT', `there is no entry point at ${url}`, facts)
   }
-  if (status < 500 && typeof code === 'string' && Object.hasOwn(errorCodes, code)) {
+  if (typeof code === 'string' && Object.hasOwn(errorCodes, code)) {
     return new RingsetError(code as ErrorCode, String(message ?? ''), facts)
   }
   return new RingsetError('NO_ENTRY_POINT', `${url} answered with status ${status}`, facts)

@@ -11,6 +11,7 @@ const finalErrors = new Set<ErrorCode>([
   'SIGN_IN_REFUSED',
   'INVALID_ARGUMENT',
   'BAD_UID',
+  'BAD_REQUEST',
   'BAD_PACKET',
   'BAD_FRAME',
   'UNSUPPORTED',

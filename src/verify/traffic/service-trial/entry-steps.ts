@@ -59,7 +59,9 @@ export async function signIn(
     ])
   } catch (error) {
     // Also the code of a missing response.
-    const isLate = error instanceof RingsetError && error.code === 'NO_ENTRY_POINT'
+    const isLate =
+      error instanceof RingsetError &&
+      (error.code === 'NO_ENTRY_POINT' || Number(error.facts.status) >= 500)
     const results = isLate ? users.late : users.wrong
     results.push(`a user cannot sign in and renew the sign-in: ${String(error)}`)
   }

@@ -1,0 +1,18 @@
+import { afterEach, expect, it, vi } from 'vitest'
+import { connectTimeout } from '../client-ended.ts'
+import { EntryApi } from './entry-api.ts'
+
+afterEach(() => vi.unstubAllGlobals())
+
+it.each([
+  [400, '{"code":"BAD_UID","message":"too long"}', 'BAD_UID', 'too long'],
+  [404, '{"code":"UNSUPPORTED","message":"disabled"}', 'UNSUPPORTED', 'disabled'],
+  [503, '{"code":"UNREACHABLE","message":"no service"}', 'UNREACHABLE', 'no service'],
+  [404, '{"code":"BAD_REQUEST"}', 'NO_ENTRY_POINT', 'there is no entry point'],
+  [200, '<!doctype html>', 'NO_ENTRY_POINT', 'there is no entry point'],
+  [502, '<h1>Bad Gateway</h1>', 'NO_ENTRY_POINT', 'status 502']
+])('the answer %i %s reaches the application as %s', async (status, body, code, text) => {
+  vi.stubGlobal('fetch', async () => new Response(body, { status }))
+  const error = await new EntryApi('http://entry', ['ws']).renew('secret').catch(connectTimeout)
+  expect(error).toMatchObject({ code, message: expect.stringContaining(text) })
+})
