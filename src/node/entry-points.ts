@@ -2,6 +2,7 @@ import { version } from '../base/version.ts'
 import { shareDescriptors } from '../config/descriptors.ts'
 import { packagePath } from '../config/package-path.ts'
 import type { ClusterConfig } from '../config/schema/schema.ts'
+import type { AllowedPages } from '../net/clients/allowed-pages.ts'
 import { arbiterEndpoint } from '../protocol/endpoint.ts'
 import { ChoiceRules } from '../services/entry/choice-rules.ts'
 import type { EntryServer } from '../services/entry/entry-server.ts'
@@ -28,7 +29,7 @@ export class EntryPoints {
         limits,
         pageDirectory: packagePath('dist', 'page'),
         cluster: config.cluster.name,
-        origins: config.cluster.origins,
+        pages: allowedPages(config),
         settings: config.entry,
         rules: new ChoiceRules(config),
         loads,
@@ -45,6 +46,13 @@ export class EntryPoints {
   async close(): Promise<void> {
     await Promise.all(this.#servers.map(server => server.close()))
   }
+}
+
+export function allowedPages({ cluster, entry, nodes }: ClusterConfig): AllowedPages {
+  const entryPoints = nodes.flatMap(({ host, roles }) =>
+    roles.flatMap(role => (role.role === 'entry' ? [{ host, port: role.httpPort }] : []))
+  )
+  return { origins: cluster.origins, loopback: entry.signIn === 'demo', entryPoints }
 }
 
 /** Gateways on the same node always have the other descriptors for clients. */

@@ -5,7 +5,7 @@ import { version } from '../base/version.ts'
 import { shareDescriptors } from '../config/descriptors.ts'
 import { clientAddresses, clientPorts } from '../config/node-ports.ts'
 import { raftSettings } from '../config/raft-timing.ts'
-import type { NodeConfig, RoleConfigOf } from '../config/schema/schema.ts'
+import type { RoleConfigOf } from '../config/schema/schema.ts'
 import { ClientListener, type ClientPort } from '../net/clients/client-listener.ts'
 import { verifyToken } from '../net/clients/token.ts'
 import {
@@ -35,6 +35,7 @@ import { Transfer } from '../roles/transfer/transfer.ts'
 import { defaultTransferLimits, defaultTransferTimes } from '../roles/transfer/transfer-options.ts'
 import { GatewayLoads } from '../services/entry/gateway-loads.ts'
 import type { Database } from '../storage/database.ts'
+import { allowedPages } from './entry-points.ts'
 import { arbiterPeers, bootstrapPlan, initialMembers } from './founders.ts'
 import type { NodeParts } from './node-parts.ts'
 import { ProcessorWait } from './processor-wait.ts'
@@ -46,8 +47,6 @@ const trailingBytes = 64 * 1024 * 1024
 const trailingEntries = 10_000
 /** Limit of unauthenticated client connections. */
 const greetingsMax = 1_000
-
-const hasEntryPoint = ({ roles }: NodeConfig): boolean => roles.some(({ role }) => role === 'entry')
 
 /** The roles of one node by kind, for status and metrics. */
 export interface NodeRoles {
@@ -243,10 +242,7 @@ class RoleBuilder implements NodeRoles {
       log,
       metrics,
       clock,
-      pages: {
-        origins: cluster.origins,
-        hosts: nodes.filter(hasEntryPoint).map(({ host }) => host)
-      },
+      pages: allowedPages(this.#parts.config),
       faults: faults?.links,
       limits: {
         frameBytes: limits.frameBytes,

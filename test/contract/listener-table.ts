@@ -94,6 +94,7 @@ const tcpRequests: Listener['requests'] = {
 const webSocketRequests: Listener['requests'] = {
   ...httpRequests,
   'an upgrade behind another request': [http('GET /') + upgrade()],
+  'a refusal in a frame': [upgrade('origin: https://evil.example').replace('/', '/?refusal=frame')],
   'a text message': [upgrade(), webSocketFrame(1, Buffer.from('text'))],
   'an invalid frame': [upgrade(), garbage],
   'a closing handshake': [upgrade(), webSocketFrame(9), webSocketFrame(8)],

@@ -47,7 +47,7 @@ export class EntryHarness {
     const server = await startEntryServer({
       at: { host: '127.0.0.1', port: 0 },
       certificate,
-      origins,
+      pages: { origins, loopback: parsed.signIn === 'demo', entryPoints: [] },
       version: '1',
       limits: this.limits,
       pageDirectory,

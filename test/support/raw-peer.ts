@@ -29,6 +29,8 @@ export function frameOf(
 export interface RawPeerOptions extends ClientOptions {
   /** Asks for compressed messages. */
   readonly compress?: boolean
+  /** Of the URL, without `compress`. */
+  readonly query?: string
 }
 
 /** A connection without protocol logic: sends any bytes, and records all received frames. */
@@ -56,7 +58,7 @@ export class RawPeer {
     if (scheme === 'tcp' || scheme === 'tls') socket.on('data', read)
     else {
       const own = { createConnection: () => socket }
-      const path = options.compress ? '?compress=zlib' : ''
+      const path = options.compress ? '?compress=zlib' : (options.query ?? '')
       this.webSocket = new WebSocket(`ws://127.0.0.1:${port}/${path}`, { ...options, ...own })
       this.webSocket.on('message', (message: Buffer) => {
         const isCompressed = message[0] === 0x78

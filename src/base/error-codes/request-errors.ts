@@ -185,6 +185,13 @@ export const requestErrors = {
     'The user has signed out, in this tab of the browser or in another one.',
     'Ask the user to sign in again.'
   ),
+  ORIGIN_REFUSED: entry(
+    59,
+    'not-done',
+    false,
+    'The web page has an origin that may not use the cluster.',
+    'Add the origin of the page to `cluster.origins`.'
+  ),
   NOT_LEADER: entry(
     60,
     'not-done',

@@ -20,8 +20,9 @@ import { WriteTurn } from '../packet-stream.ts'
 import { Periodic } from '../periodic.ts'
 import { SocketTransport } from '../transports/socket-transport.ts'
 import type { Transport } from '../transports/transport.ts'
-import { type AllowedPages, WebSocketAcceptor } from '../transports/web-socket-acceptor.ts'
+import { WebSocketAcceptor } from '../transports/web-socket-acceptor.ts'
 import { turnEnd } from '../turn-end.ts'
+import type { AllowedPages } from './allowed-pages.ts'
 import { ClientBacklogs } from './client-backlogs.ts'
 import { type ClientLimits, defaultClientLimits } from './client-limits.ts'
 import { ClientLink, type ClientLinkHost } from './client-link.ts'
@@ -89,7 +90,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     this.#webSockets = new WebSocketAcceptor({
       messageBytes: this.#limits.frameBytes,
       unauthenticatedBytes: this.#limits.greetingBytes,
-      pages: options.pages ?? { origins: [], hosts: [] },
+      pages: options.pages ?? { origins: [], loopback: false, entryPoints: [] },
       log: options.log,
       metrics: options.metrics
     })

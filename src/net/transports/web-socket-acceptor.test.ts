@@ -12,7 +12,7 @@ import { frameOf, RawPeer, type RawPeerOptions } from '../../../test/support/raw
 import { until } from '../../../test/support/until.ts'
 import { errorCodes } from '../../base/error-codes/error-codes.ts'
 import { type Packet, packet } from '../../protocol/packets/packet.ts'
-import { isAllowedOrigin } from './web-socket-acceptor.ts'
+import { isAllowedAtGateway } from '../clients/allowed-pages.ts'
 
 const started: ListenerUnderTest[] = []
 const peers: RawPeer[] = []
@@ -76,14 +76,31 @@ describe('a web page', () => {
     ['null', [], false],
     ['https://other.example.com', ['https://other.example.com'], true],
     ['https://chat.example.com', ['https://other.example.com'], false],
-    ['https://entry.example.com', ['https://other.example.com'], false]
+    ['https://entry.example.com', ['https://other.example.com'], false],
+    ['https://entry.example.com:7080', ['https://other.example.com'], true],
+    ['https://chat.example.com:7080', ['https://other.example.com'], true],
+    ['https://chat.example.com:7131', ['https://other.example.com'], true],
+    ['https://evil.example.com:7080', ['https://other.example.com'], false],
+    ['http://localhost:5173', ['https://other.example.com'], false]
   ])('of origin %s may connect if the allowed ones are %j: %s', (origin, origins, expected) => {
-    const pages = { origins, hosts: ['entry.example.com'] }
-    expect(isAllowedOrigin(origin, host, pages)).toBe(expected)
+    const pages = { origins, loopback: false, entryPoints: [{ host: 'entry.example.com', port: 7080 }] }
+    expect(isAllowedAtGateway(origin, host, pages)).toBe(expected)
+  })
+
+  const pages = { origins: ['https://chat.example.com'], loopback: false, entryPoints: [] }
+
+  it('of another origin can ask for the reason, and its packets are ignored', async () => {
+    const under = await start({ pages })
+    const origin = 'https://other.example.com'
+    const page = new RawPeer(under.ports.ws, 'ws', { origin, query: '?refusal=frame' })
+    page.write(frameOf(connectPacket))
+    expect((await page.first('ERROR')).payload.text).toContain(`${origin} is not in`)
+    await page.gone()
+    expect(under.received).toEqual([])
   })
 
   it('of another origin gets 403', async () => {
-    const under = await start({ pages: { origins: ['https://chat.example.com'], hosts: [] } })
+    const under = await start({ pages })
     const allowed = dial(under, { origin: 'https://chat.example.com' })
     allowed.write(frameOf(connectPacket))
     await until('connected', () => under.received.length === 1)

@@ -1,8 +1,8 @@
 import { createServer, type IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { WebSocketServer } from 'ws'
-import { isLoopback } from '../../base/host-port.ts'
 import type { Log, Metrics } from '../../base/ports.ts'
+import { type AllowedPages, isAllowedAtGateway, originRefusal } from '../clients/allowed-pages.ts'
 import { FailureLog } from '../failure-log.ts'
 import { MessageCompressor } from './message-compressor.ts'
 import { WebSocketTransport } from './web-socket-transport.ts'
@@ -10,8 +10,6 @@ import { WebSocketTransport } from './web-socket-transport.ts'
 /** Limit of the frames of one message: as many as it has pieces of this size, and some more. */
 const fragmentBytes = 16 * 1024
 const fragmentsMin = 16
-
-const loggedOriginMax = 300
 
 export interface WebSocketOptions {
   /** Largest message from a client. */
@@ -21,14 +19,6 @@ export interface WebSocketOptions {
   readonly pages: AllowedPages
   readonly log: Log
   readonly metrics: Metrics
-}
-
-/** The web pages that may connect. Programs that are not browsers have no origin and always may. */
-export interface AllowedPages {
-  /** Without any, pages from `hosts`, loopback and the host of the gateway may connect. */
-  readonly origins: readonly string[]
-  /** Hosts of the entry points, which serve the chat page. */
-  readonly hosts: readonly string[]
 }
 
 /** Answers the HTTP requests by which clients open a WebSocket. Has no port of its own. */
@@ -69,39 +59,23 @@ export class WebSocketAcceptor {
 
   #upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
     const { origin, host } = request.headers
-    if (origin !== undefined && !isAllowedOrigin(origin, host, this.#options.pages)) {
+    const query = new URLSearchParams(request.url!.split('?')[1])
+    const transport = WebSocketTransport.of(socket)
+    if (origin !== undefined && !isAllowedAtGateway(origin, host, this.#options.pages)) {
+      const error = originRefusal(origin)
       this.#options.metrics.count('client_origins_refused_total')
-      this.#refused.warn('', { origin: origin.slice(0, loggedOriginMax) })
-      socket.end('HTTP/1.1 403 Forbidden\r\nConnection: close\r\nContent-Length: 0\r\n\r\n')
-      socket.destroySoon()
-      return
+      this.#refused.warn('', error.facts)
+      if (query.get('refusal') !== 'frame') {
+        socket.end('HTTP/1.1 403 Forbidden\r\nConnection: close\r\nContent-Length: 0\r\n\r\n')
+        socket.destroySoon()
+        return
+      }
+      // Browsers hide the status from a page. The WebSocket opens only to carry the error.
+      transport.owner.failed(error)
     }
-    const compressor = acceptsZlib(request.url!) ? this.#compressor : undefined
+    const compressor = query.get('compress') === 'zlib' ? this.#compressor : undefined
     this.#webSockets.handleUpgrade(request, socket, head, webSocket =>
-      WebSocketTransport.of(socket).open(webSocket, head.length, compressor)
+      transport.open(webSocket, head.length, compressor)
     )
   }
-}
-
-/** Whether a client has asked for compressed messages. */
-function acceptsZlib(url: string): boolean {
-  return new URLSearchParams(url.split('?')[1]).get('compress') === 'zlib'
-}
-
-/** @param host the `Host` header. */
-export function isAllowedOrigin(
-  origin: string,
-  host: string | undefined,
-  { origins, hosts }: AllowedPages
-): boolean {
-  if (origins.length > 0) return origins.includes(origin)
-  const page = hostNameOf(origin)
-  if (page === undefined) return false
-  return isLoopback(page) || page === hostNameOf(`http://${host}`) || hosts.includes(page)
-}
-
-function hostNameOf(url: string): string | undefined {
-  if (!URL.canParse(url)) return undefined
-  // An IPv6 address comes in brackets.
-  return new URL(url).hostname.replace(/^\[|\]$/g, '')
 }

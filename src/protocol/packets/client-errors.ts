@@ -23,6 +23,7 @@ export const clientErrorCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'TOKEN_EXPIRED',
   'BLOCKED',
   'FORBIDDEN',
+  'ORIGIN_REFUSED',
   'WRONG_CLUSTER',
   'SET_UNAVAILABLE',
   'NO_TABLE',

@@ -128,7 +128,7 @@ describe('a hostile request gets a coded error', () => {
     expect(await raw(`${request}evil.example:${port}\r\n\r\n`)).toMatch(/^HTTP\/1.1 400 /)
     expect(await raw(`${request}127.0.0.1\r\nvia: 1.1 proxy\r\n\r\n`)).toMatch(/^HTTP\/1.1 400 /)
     const from = (origin: string) => raw(`${request}127.0.0.1\r\norigin: ${origin}\r\n\r\n`)
-    expect(await from('https://chat.example')).toMatch(/^HTTP\/1.1 400 /)
+    expect(await from('https://chat.example')).toMatch(/^HTTP\/1.1 403 /)
     expect(await from('http://localhost:5173')).toMatch(/^HTTP\/1.1 200 /)
     expect(await raw(`${request}[::1]:${port}\r\n\r\n`)).toMatch(/^HTTP\/1.1 200 /)
   })
@@ -208,15 +208,30 @@ describe('requests of one address', () => {
 })
 
 describe('pages of other sites', () => {
+  const signIn = async (url: string, origin: string) => {
+    const headers = { origin, 'access-control-request-method': 'POST' }
+    const preflight = await fetch(`${url}/v1/login`, { method: 'OPTIONS', headers })
+    const answer = await post(`${url}/v1/login`, { user: 'ann' }, { origin })
+    // The page can read each answer.
+    expect(preflight.ok).toBe(true)
+    for (const { headers } of [preflight, answer]) {
+      expect(headers.get('access-control-allow-origin')).toBe(origin)
+    }
+    return answer.body.code ?? 'OK'
+  }
+
   it('may use the entry point only if their origin is configured', async () => {
     const url = await test.start({}, undefined, undefined, ['https://chat.example'])
-    const allowed = async (origin: string) => {
-      const headers = { origin, 'access-control-request-method': 'POST' }
-      const answer = await fetch(`${url}/v1/login`, { method: 'OPTIONS', headers })
-      return answer.headers.get('access-control-allow-origin')
+    expect(await signIn(url, 'https://chat.example')).toBe('UNSUPPORTED')
+    expect(await signIn(url, url)).toBe('UNSUPPORTED')
+    for (const origin of ['https://chat.example.evil', 'http://localhost:5173', 'null']) {
+      expect(await signIn(url, origin)).toBe('ORIGIN_REFUSED')
     }
-    expect(await allowed('https://chat.example')).toBe('https://chat.example')
-    expect(await allowed('https://chat.example.evil')).toBe(null)
+  })
+
+  it('may sign in demo users if they are from loopback', async () => {
+    expect(await signIn(base, 'http://localhost:5173')).toBe('OK')
+    expect(await signIn(base, 'https://localhost.example')).toBe('ORIGIN_REFUSED')
   })
 })
 

@@ -1,25 +1,24 @@
 import type { AddressInfo } from 'node:net'
-import cors from '@fastify/cors'
 import swagger from '@fastify/swagger'
 import Fastify, { type FastifyInstance, type FastifyReply } from 'fastify'
 import { RingsetError, reasonOf } from '../../base/errors.ts'
 import type { Log, Metrics } from '../../base/ports.ts'
 import { type HostPort, listenFailure } from '../../net/address.ts'
 import type { Certificate } from '../../net/certificate.ts'
+import type { AllowedPages } from '../../net/clients/allowed-pages.ts'
 import { type HttpLimits, HttpServer } from '../../net/clients/http-server.ts'
 import { FailureLog } from '../../net/failure-log.ts'
 import { type ApiOptions, addApiRoutes } from './api-routes.ts'
 import { readForwardedFor } from './forwarded-for.ts'
 import { codedError, failureOf } from './http-errors.ts'
-import { refuseForeignHosts } from './known-hosts.ts'
+import { refuseForeignHosts, refuseForeignPages } from './known-hosts.ts'
 import { addPage } from './page-files.ts'
 
 export interface EntryServerOptions extends ApiOptions {
   /** Without it, the server speaks plain HTTP. */
   readonly certificate?: Certificate | undefined
   readonly at: HostPort
-  /** Web sites whose pages may send requests. */
-  readonly origins: readonly string[]
+  readonly pages: AllowedPages
   /** Version of the program. */
   readonly version: string
   readonly limits: HttpLimits
@@ -39,7 +38,7 @@ const closeGraceMs = 1_000
 
 /** Starts the HTTP server of an entry point. Rejects with a `listenFailure`. */
 export async function startEntryServer(options: EntryServerOptions): Promise<EntryServer> {
-  const { at, log, metrics, origins, settings } = options
+  const { at, log, metrics, settings } = options
   const onRefused = () => metrics.count('entry_connections_refused_total')
   const http = new HttpServer({ ...options, onRefused }, (request, response) =>
     app.routing(request, response)
@@ -66,7 +65,6 @@ export async function startEntryServer(options: EntryServerOptions): Promise<Ent
   app.removeContentTypeParser('text/plain')
   handleErrors(app, log, metrics)
   readForwardedFor(app, log, metrics)
-  if (settings.signIn === 'demo') refuseForeignHosts(app)
   await app.register(swagger, {
     openapi: {
       openapi: '3.1.0',
@@ -76,12 +74,16 @@ export async function startEntryServer(options: EntryServerOptions): Promise<Ent
   })
   await app.register(
     async api => {
-      if (origins.length > 0) await api.register(cors, corsOptions(origins))
+      await refuseForeignPages(api, options)
+      if (settings.signIn === 'demo') refuseForeignHosts(api)
       addApiRoutes(api, options)
     },
     { prefix: '/v1' }
   )
-  await addPage(app, options)
+  await app.register(async page => {
+    if (settings.signIn === 'demo') refuseForeignHosts(page)
+    await addPage(page, options)
+  })
   try {
     await app.listen({ host: at.host, port: at.port })
   } catch (cause) {
@@ -109,13 +111,6 @@ const malformedAnswer = [
   '',
   malformedText
 ].join('\r\n')
-
-const corsOptions = (origins: readonly string[]) => ({
-  origin: [...origins],
-  methods: ['GET', 'POST'],
-  allowedHeaders: ['authorization', 'content-type'],
-  maxAge: 600
-})
 
 function handleErrors(app: FastifyInstance, log: Log, metrics: Metrics): void {
   app.addHook('onSend', async (_, reply) => {

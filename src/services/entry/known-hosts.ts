@@ -1,6 +1,37 @@
+import cors from '@fastify/cors'
 import type { FastifyInstance } from 'fastify'
 import { RingsetError } from '../../base/errors.ts'
 import { isLoopback } from '../../base/host-port.ts'
+import type { Log, Metrics } from '../../base/ports.ts'
+import { type AllowedPages, isAllowedPage, originRefusal } from '../../net/clients/allowed-pages.ts'
+import { FailureLog } from '../../net/failure-log.ts'
+
+/**
+ * Refuses the requests of pages that are not allowed, before they have any effect. All pages may
+ * read the answer: otherwise a browser would report the refusal as a network error.
+ */
+export async function refuseForeignPages(
+  app: FastifyInstance,
+  { pages, log, metrics }: { pages: AllowedPages; log: Log; metrics: Metrics }
+): Promise<void> {
+  await app.register(cors, {
+    origin: true,
+    methods: ['GET', 'POST'],
+    allowedHeaders: ['authorization', 'content-type'],
+    maxAge: 600
+  })
+  const refused = new FailureLog(log, 'origin_refused')
+  app.addHook('onRequest', async ({ headers, host }) => {
+    const { origin } = headers
+    // The browser knows that the page is from here, also if a proxy has replaced the host.
+    if (origin === undefined || headers['sec-fetch-site'] === 'same-origin') return
+    if (isAllowedPage(origin, host, pages)) return
+    const error = originRefusal(origin)
+    metrics.count('client_origins_refused_total')
+    refused.warn('', error.facts)
+    throw error
+  })
+}
 
 /** A proxy adds at least one of these. It may make the entry point public. */
 const proxyHeaders = ['forwarded', 'via', 'x-forwarded-for', 'x-forwarded-host']

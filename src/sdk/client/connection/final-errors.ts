@@ -10,6 +10,7 @@ const finalErrors = new Set<ErrorCode>([
   'DEVICE_REPLACED',
   'SIGN_IN_REFUSED',
   'INVALID_ARGUMENT',
+  'ORIGIN_REFUSED',
   'BAD_UID',
   'BAD_REQUEST',
   'BAD_PACKET',

@@ -32,7 +32,7 @@ export function openWebSocket(create: CreateWebSocket, address: string): Promise
   return new Promise((resolve, reject) => {
     let socket: StandardWebSocket
     try {
-      socket = create(withCompression(address))
+      socket = create(withOptions(address))
     } catch (cause) {
       throw new RingsetError('CONFIG_INVALID', `${cause}`, { address }, cause)
     }
@@ -53,10 +53,11 @@ export function openWebSocket(create: CreateWebSocket, address: string): Promise
   })
 }
 
-/** Asks the gateway to compress large messages. */
-function withCompression(address: string): string {
+/** Asks the gateway to compress large messages, and to tell a page why it is refused. */
+function withOptions(address: string): string {
   const url = new URL(address)
   if ('DecompressionStream' in globalThis) url.searchParams.set('compress', 'zlib')
+  if ('location' in globalThis) url.searchParams.set('refusal', 'frame')
   return url.href
 }
 

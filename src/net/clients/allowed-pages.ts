@@ -1,0 +1,71 @@
+import { RingsetError } from '../../base/errors.ts'
+import { isLoopback } from '../../base/host-port.ts'
+import type { HostPort } from '../address.ts'
+
+const shownOriginMax = 120
+
+/** The web pages that may use a port. Other programs have no origin and always may. */
+export interface AllowedPages {
+  /** Those of the configuration. */
+  readonly origins: readonly string[]
+  /** All pages from loopback, for the development servers of demo users. */
+  readonly loopback: boolean
+  /** The chat page that they serve is always allowed. */
+  readonly entryPoints: readonly HostPort[]
+}
+
+/**
+ * Whether the page is listed, or has come from the cluster.
+ *
+ * @param host the `Host` header of the request.
+ */
+export function isAllowedPage(
+  origin: string,
+  host: string | undefined,
+  { origins, loopback, entryPoints }: AllowedPages
+): boolean {
+  if (origins.includes(origin)) return true
+  const page = placeOf(origin)
+  if (page === undefined) return false
+  if (loopback && isLoopback(page.host)) return true
+  const asked = placeOf(`${origin.split(':')[0]}://${host}`)
+  if (page.host === asked?.host && page.port === asked.port) return true
+  return entryPoints.some(
+    entry => entry.port === page.port && (page.host === asked?.host || isSameHost(page, entry))
+  )
+}
+
+/**
+ * Like `isAllowedPage`. Without listed origins, a gateway also accepts other ports of the hosts of
+ * the cluster, because a proxy may serve the page. A client needs a token in any case.
+ */
+export function isAllowedAtGateway(
+  origin: string,
+  host: string | undefined,
+  pages: AllowedPages
+): boolean {
+  if (isAllowedPage(origin, host, pages)) return true
+  const page = placeOf(origin)
+  if (page === undefined || pages.origins.length > 0) return false
+  if (isLoopback(page.host) || page.host === placeOf(`http://${host}`)?.host) return true
+  return pages.entryPoints.some(entry => isSameHost(page, entry))
+}
+
+/** ORIGIN_REFUSED, with the shortened origin as a fact. */
+export function originRefusal(origin: string): RingsetError {
+  const shown = origin.slice(0, shownOriginMax)
+  const text = `the origin ${shown} is not in \`cluster.origins\``
+  return new RingsetError('ORIGIN_REFUSED', text, { origin: shown })
+}
+
+function isSameHost(a: HostPort, b: HostPort): boolean {
+  return a.host === b.host.toLowerCase() || (isLoopback(a.host) && isLoopback(b.host))
+}
+
+function placeOf(url: string): HostPort | undefined {
+  if (!URL.canParse(url)) return undefined
+  const { hostname, port, protocol } = new URL(url)
+  const usualPort = protocol === 'https:' ? 443 : 80
+  // An IPv6 address comes in brackets.
+  return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || usualPort) }
+}
