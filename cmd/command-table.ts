@@ -91,7 +91,7 @@ export const commandTable: readonly CommandEntry[] = [
   },
   {
     name: 'user',
-    summary: 'disconnect a user, or block and unblock one',
+    summary: 'disconnect, sign out, block or unblock a user',
     load: async () => (await import('./commands/users/user.ts')).configureUser
   },
   {

@@ -7,13 +7,17 @@ import { arbiterEndpoint } from '../protocol/endpoint.ts'
 import { ChoiceRules } from '../services/entry/choice-rules.ts'
 import type { EntryServer } from '../services/entry/entry-server.ts'
 import type { GatewayLoads } from '../services/entry/gateway-loads.ts'
+import type { RouteHandler } from './control/route-handler.ts'
 import type { NodeParts } from './node-parts.ts'
+
+/** A renewal waits this long for the set of its user. */
+const lookupMs = 1_000
 
 /** The HTTP entry points of one node. */
 export class EntryPoints {
   readonly #servers: EntryServer[] = []
 
-  async start(parts: NodeParts, loads: GatewayLoads): Promise<void> {
+  async start(parts: NodeParts, loads: GatewayLoads, routes: RouteHandler): Promise<void> {
     const { certificate, config, node, secret, clock, keeper, log, metrics } = parts
     const roles = node.roles.filter(role => role.role === 'entry')
     if (roles.length === 0) return
@@ -37,6 +41,7 @@ export class EntryPoints {
         clock,
         log,
         metrics,
+        notBeforeMs: async uid => (await routes.lookup(uid, lookupMs)).notBeforeMs,
         table: () => keeper.view()
       })
       this.#servers.push(server)

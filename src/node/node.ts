@@ -21,6 +21,7 @@ import type { TableView } from '../protocol/table/table-view.ts'
 import { type Database, openDatabase } from '../storage/database.ts'
 import { AddressBook } from './address-book.ts'
 import { nodeControlSource } from './control/node-control-source.ts'
+import { RouteHandler } from './control/route-handler.ts'
 import { EntryPoints } from './entry-points.ts'
 import { createNodeFaults } from './faults/node-faults.ts'
 import { DiskGuard } from './guards/disk-guard.ts'
@@ -242,8 +243,9 @@ export class Node implements RunningNode {
       await this.#network.listen()
       this.#runner.start()
       await this.#roles.listen()
-      await this.#entryPoints.start(this.#parts, this.#roles.loads)
-      this.#control = await this.#startControl()
+      const routes = new RouteHandler(this.#parts)
+      await this.#entryPoints.start(this.#parts, this.#roles.loads, routes)
+      this.#control = await this.#startControl(routes)
       log.info('node_started', { version, bootId: this.#parts.bootId })
     } catch (error) {
       await this.close()
@@ -251,7 +253,7 @@ export class Node implements RunningNode {
     }
   }
 
-  #startControl(): Promise<ControlServer> {
+  #startControl(routes: RouteHandler): Promise<ControlServer> {
     const { config, node, log } = this.#parts
     const { dataDirectory } = this.#options
     return startControlServer({
@@ -261,7 +263,7 @@ export class Node implements RunningNode {
       unauthenticatedConnections: shareDescriptors(config.nodes.length).unauthenticated,
       credential: ensureSecrets(dataDirectory).credential,
       log,
-      source: nodeControlSource(this.#parts, this.#roles!, this.#meter, {
+      source: nodeControlSource(this.#parts, this.#roles!, routes, this.#meter, {
         state: () => (this.#stopping === undefined ? 'running' : 'stopping'),
         stop: graceful => void this.stop(graceful)
       })

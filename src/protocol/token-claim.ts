@@ -2,8 +2,8 @@ import { platformBytes } from '../base/platform-bytes.ts'
 import { isUid } from './session.ts'
 
 /**
- * First part of each token in this format: `rs1.<uid>.<expiry in ms>.<mac>`, with uid and mac in
- * base64url.
+ * First part of each token in this format: `rs1.<uid>.<issued>.<expiry>.<mac>`, with uid and mac in
+ * base64url, and times in ms.
  */
 export const tokenLayout = 'rs1'
 

@@ -47,6 +47,21 @@ it('selects gateways for a user with a token of the own service', async () => {
   expect(test.gateways(await test.setOf('dora'))).toContain(dora.gateway)
 })
 
+it('an operator signs out devices, and revokes their tokens and renewal secrets', async () => {
+  const logic = test.logicClient()
+  const stolen = (await post(`${entry}/v1/login`, { user: 'gus' })).body
+  await using online = await connect({ entry, user: 'gus' })
+  const ended = new Promise(resolve => online.on('state', ({ error }) => resolve(error?.code)))
+  expect(await logic.signOut('gus')).toBe(1)
+  expect(await ended).toBe('SIGNED_OUT')
+  const renewed = await post(`${entry}/v1/token`, { renewal: stolen.renewal })
+  expect(renewed).toMatchObject({ status: 401, body: { code: 'TOKEN_REVOKED' } })
+  const thief = connect({ entry, uid: 'gus', token: stolen.token })
+  await expect(thief).rejects.toMatchObject({ code: 'TOKEN_REVOKED' })
+  await using again = await connect({ entry, user: 'gus' })
+  expect(again.uid).toBe('gus')
+})
+
 it('refuses an invalid name', async () => {
   const refused = connect({ entry, user: 'a\u0000b' })
   await expect(refused).rejects.toMatchObject({ code: 'BAD_UID' })

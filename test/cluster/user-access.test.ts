@@ -105,5 +105,7 @@ describe('access control by an operator', () => {
     await back.connect()
     await eventually('what was written meanwhile', 10_000, () => received.includes('for later'))
     expect(await logic.kick(ann)).toBe(1)
+    expect((await ringset.run('user', 'sign-out', ann)).stdout).toContain(' is signed out: 0 conn')
+    expect((await ringset.json('user', 'show', ann)).signedOutAt).toMatch(/^20/)
   })
 })

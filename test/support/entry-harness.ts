@@ -25,6 +25,7 @@ export class EntryHarness {
     connectionsPerSecondPerAddress: 10_000,
     exemptNetworks: ['127.0.0.1']
   }
+  notBeforeMs = (_uid: string): Promise<number> => Promise.resolve(0)
   readonly logged: LogFacts[] = []
   readonly gauges = new Map<string, number>()
   readonly #table: TableView
@@ -59,6 +60,7 @@ export class EntryHarness {
       clock: { nowMs: () => 0, wallMs: () => this.wallMs },
       log: { ...silentLog, info: this.#record, warn: this.#record },
       metrics: { ...noMetrics, gauge: (name, value) => this.gauges.set(name, value) },
+      notBeforeMs: uid => this.notBeforeMs(uid),
       table: () => this.#table
     })
     this.#servers.push(server)

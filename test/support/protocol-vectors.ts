@@ -118,7 +118,9 @@ function handshakeVector(): object {
 
 function tokenVector(uid: string): object {
   const expiresAtMs = 1_900_000_000_000
-  return { uid, expiresAtMs, token: createToken(exampleSecret, uid, expiresAtMs) }
+  const issuedAtMs = 1_800_000_000_000
+  const token = createToken(exampleSecret, uid, expiresAtMs, issuedAtMs)
+  return { uid, issuedAtMs, expiresAtMs, token }
 }
 
 function sessionVector(a: string, b: string): object {

@@ -98,6 +98,7 @@ export const register =
       slotEpoch,
       uid,
       route: one,
+      issuedAtMs: 2 ** 48,
       devicesMax
     })
 

@@ -215,8 +215,13 @@ export class RouterWorld {
     )
   }
 
-  register(to: EndpointId, uid: string, route: PayloadOf<'REGISTER'>['route']): Packet {
-    return this.ask(to, 'REGISTER', { uid, route }, this.routedBy(uid))
+  register(
+    to: EndpointId,
+    uid: string,
+    route: PayloadOf<'REGISTER'>['route'],
+    issuedAtMs = 2 ** 48
+  ): Packet {
+    return this.ask(to, 'REGISTER', { uid, route, issuedAtMs }, this.routedBy(uid))
   }
 
   /** Returns the packets of one kind to other roles and removes them. */

@@ -54,7 +54,7 @@ export class TransferBench {
     if (uid === 'bad') return 'BAD_TOKEN'
     return this.env.now >= Number(expiry)
       ? 'TOKEN_EXPIRED'
-      : { uid, expiresAtMs: Number(expiry) + this.env.wallMs() - this.env.now }
+      : { uid, issuedAtMs: 1, expiresAtMs: Number(expiry) + this.env.wallMs() - this.env.now }
   }
 
   open(scheme: ClientScheme = 'tcp'): number {

@@ -33,7 +33,7 @@ function frameOf(sent: Packet, clusterTag: number, epoch: number): Buffer {
   return writer.copy()
 }
 
-const token = createToken(exampleSecret, 'ann', 1_900_000_000_000)
+const token = createToken(exampleSecret, 'ann', 1_900_000_000_000, 1_800_000_000_000)
 const ids = { bootId: 0x0123456789ab, sequence: 1 }
 const session = p2pSession('bob', 'ann')
 
@@ -77,7 +77,7 @@ describe('docs/protocol.md', () => {
   })
 
   it('shows a token, a session and slots as they are', () => {
-    expect(text).toContain(token.split('.')[3])
+    expect(text).toContain(token.split('.')[4])
     expect(text).toContain(`| \`bob\`, \`ann\` | \`${session}\` |`)
     expect(text).toContain(`| \`a/b\`, \`50%\` | \`${p2pSession('a/b', '50%')}\` |`)
     for (const uid of ['ann', 'bob']) {

@@ -7,7 +7,8 @@ import { withControl } from '../../target.ts'
 
 const changes: readonly { readonly change: UserChange; readonly about: string }[] = [
   { change: 'kick', about: 'close all connections of a user; the user may reconnect' },
-  { change: 'block', about: 'close all connections of a user and reject new ones' },
+  { change: 'sign-out', about: 'close all connections of a user and revoke earlier tokens' },
+  { change: 'block', about: 'sign a user out and reject new connections' },
   { change: 'unblock', about: 'allow a blocked user to connect again' }
 ]
 
@@ -45,6 +46,7 @@ function changeText(
   if (change === 'unblock') return changed ? `${uid} may connect again` : `${uid} was not blocked`
   const ended = `${connections} ${connections === 1 ? 'connection' : 'connections'} closed`
   if (change === 'kick') return `${uid}: ${ended}`
+  if (change === 'sign-out') return `${uid} is signed out: ${ended}`
   return `${uid} is blocked${changed ? '' : ' already'}: ${ended}`
 }
 
@@ -52,11 +54,13 @@ async function showUser(uid: string, options: ClusterOptions): Promise<void> {
   const route = await withControl(options, control =>
     control.any(({ calls }) => calls.route({ uid }))
   )
-  const { set, online, blockedSinceMs } = route
+  const { set, online, blockedSinceMs, notBeforeMs } = route
   const blocked = blockedSinceMs > 0
   const blockedSince = blocked ? new Date(blockedSinceMs).toISOString() : null
-  if (options.json) printJson({ uid, set, blocked, blockedSince, online })
+  const signedOutAt = notBeforeMs > 0 ? new Date(notBeforeMs).toISOString() : null
+  if (options.json) printJson({ uid, set, blocked, blockedSince, signedOutAt, online })
   else print(`${uid}: ${blocked ? `blocked since ${blockedSince}` : onlineText(route)}`)
+  if (!options.json && signedOutAt) print(`tokens from before ${signedOutAt} are revoked`)
 }
 
 function onlineText({ online }: RouteResponse): string {

@@ -182,8 +182,15 @@ export const requestErrors = {
     57,
     'not-done',
     false,
-    'The user has signed out, in this tab of the browser or in another one.',
+    'The user has signed out, in this tab of the browser or in another one, or an operator has signed the user out.',
     'Ask the user to sign in again.'
+  ),
+  TOKEN_REVOKED: entry(
+    58,
+    'not-done',
+    false,
+    'The token or renewal secret was issued before the user was signed out or blocked.',
+    'Sign in again, or get a new token.'
   ),
   ORIGIN_REFUSED: entry(
     59,

@@ -7,9 +7,10 @@ const secret = Buffer.alloc(32, 7)
 
 describe('connect tokens', () => {
   it('contain the uid until they expire', () => {
-    const token = createToken(secret, 'zoë/1', 5_000)
+    const token = createToken(secret, 'zoë/1', 5_000, 1_000)
     expect(verifyToken(secret, token, 4_999)).toEqual({
       uid: 'zoë/1',
+      issuedAtMs: 1_000,
       expiresAtMs: 5_000
     })
     expect(verifyToken(secret, token, 5_000)).toBe('TOKEN_EXPIRED')
@@ -25,7 +26,7 @@ describe('connect tokens', () => {
   })
 
   it('are rejected when the uid is not valid UTF-8', () => {
-    const claim = `rs1.${Buffer.from('zoë', 'latin1').toString('base64url')}.5000`
+    const claim = `rs1.${Buffer.from('zoë', 'latin1').toString('base64url')}.1000.5000`
     const mac = createHmac('sha256', secret).update(`ringset token ${claim}`).digest('base64url')
     expect(verifyToken(secret, `${claim}.${mac}`, 0)).toBe('BAD_TOKEN')
   })

@@ -3,35 +3,45 @@ import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import { checkUid } from '../../protocol/session.ts'
 import { readUid, tokenLayout } from '../../protocol/token-claim.ts'
 
-/** A connect token for `uid`, valid until `expiresAtMs` (wall clock). Throws BAD_UID. */
-export function createToken(secret: Buffer | string, uid: string, expiresAtMs: number): string {
+/**
+ * A connect token for `uid`, valid until `expiresAtMs` (wall clock). Throws BAD_UID.
+ *
+ * @param issuedAtMs when the user was authenticated. A later sign-out revokes the token.
+ */
+export function createToken(
+  secret: Buffer | string,
+  uid: string,
+  expiresAtMs: number,
+  issuedAtMs = Date.now()
+): string {
   checkUid(uid)
-  const claim = `${tokenLayout}.${Buffer.from(uid, 'utf8').toString('base64url')}.${Math.floor(expiresAtMs)}`
+  const uidPart = Buffer.from(uid, 'utf8').toString('base64url')
+  const claim = [tokenLayout, uidPart, Math.floor(issuedAtMs), Math.floor(expiresAtMs)].join('.')
   return `${claim}.${mac(secret, claim)}`
 }
 
 /**
- * The uid and expiry of a token, or BAD_TOKEN / TOKEN_EXPIRED. Accepts malicious input and compares
- * in constant time.
+ * The content of a token, or BAD_TOKEN / TOKEN_EXPIRED. Accepts malicious input and compares in
+ * constant time. Only the set of the user knows whether the token is revoked.
  */
 export function verifyToken(
   secret: Buffer | string,
   token: string,
   nowMs: number
-): { readonly uid: string; readonly expiresAtMs: number } | ErrorCode {
+): { readonly uid: string; readonly issuedAtMs: number; readonly expiresAtMs: number } | ErrorCode {
   if (token.length > 1_024) return 'BAD_TOKEN'
   const parts = token.split('.')
-  const [word, uidPart, expiryPart, macPart] = parts
-  if (parts.length !== 4 || word !== tokenLayout || !/^\d{1,16}$/.test(expiryPart!))
-    return 'BAD_TOKEN'
+  if (parts.length !== 5 || parts[0] !== tokenLayout) return 'BAD_TOKEN'
+  const [, uidPart = '', issuedPart = '', expiryPart = '', macPart = ''] = parts
+  if (!/^\d{1,15}$/.test(issuedPart) || !/^\d{1,16}$/.test(expiryPart)) return 'BAD_TOKEN'
   // As text: several texts decode to the same bytes, and only one of them is valid.
-  const given = Buffer.from(macPart!)
-  const wanted = Buffer.from(mac(secret, `${tokenLayout}.${uidPart}.${expiryPart}`))
+  const given = Buffer.from(macPart)
+  const wanted = Buffer.from(mac(secret, parts.slice(0, -1).join('.')))
   if (given.length !== wanted.length || !timingSafeEqual(given, wanted)) return 'BAD_TOKEN'
-  const uid = readUid(uidPart!)
+  const uid = readUid(uidPart)
   if (uid === undefined) return 'BAD_TOKEN'
-  const expiresAtMs = Number(expiryPart)
-  return nowMs >= expiresAtMs ? 'TOKEN_EXPIRED' : { uid, expiresAtMs }
+  const [issuedAtMs, expiresAtMs] = [Number(issuedPart), Number(expiryPart)]
+  return nowMs >= expiresAtMs ? 'TOKEN_EXPIRED' : { uid, issuedAtMs, expiresAtMs }
 }
 
 function mac(secret: Buffer | string, claim: string): string {

@@ -83,7 +83,11 @@ describe('a web page', () => {
     ['https://evil.example.com:7080', ['https://other.example.com'], false],
     ['http://localhost:5173', ['https://other.example.com'], false]
   ])('of origin %s may connect if the allowed ones are %j: %s', (origin, origins, expected) => {
-    const pages = { origins, loopback: false, entryPoints: [{ host: 'entry.example.com', port: 7080 }] }
+    const pages = {
+      origins,
+      loopback: false,
+      entryPoints: [{ host: 'entry.example.com', port: 7080 }]
+    }
     expect(isAllowedAtGateway(origin, host, pages)).toBe(expected)
   })
 

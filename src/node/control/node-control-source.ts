@@ -17,7 +17,7 @@ import { explainGateways } from './explain-gateways.ts'
 import { GroupOperator } from './group-operator.ts'
 import { KeptTables } from './kept-tables.ts'
 import { NodeReport } from './node-report.ts'
-import { RouteHandler } from './route-handler.ts'
+import type { RouteHandler } from './route-handler.ts'
 import { TableHandler } from './table-handler.ts'
 
 /** Poll interval of operations in progress. */
@@ -32,12 +32,12 @@ interface Steering {
 export function nodeControlSource(
   parts: NodeParts,
   roles: NodeRoles,
+  routes: RouteHandler,
   meter: ProcessMeter,
   steering: Steering
 ): ControlSource {
   const report = new NodeReport(parts, roles, meter, steering.state)
   const tables = new KeptTables(parts.keeper)
-  const routes = new RouteHandler(parts)
   const drains = new DrainHandler(parts, roles.transfers)
   const faults = new FaultHandler(parts.faults, parts.log)
   const changes = new TableHandler(parts, roles.arbiters[0]?.role)
@@ -104,7 +104,7 @@ async function routeOf(parts: NodeParts, handler: RouteHandler, uid: string) {
   const view = parts.keeper.view()
   const route = explainRoute(view, uid)
   const { setId } = route
-  const { routes, blockedSinceMs } = await handler.lookup(uid)
+  const { routes, blockedSinceMs, notBeforeMs } = await handler.lookup(uid)
   const leader = view
     .set(setId)
     ?.routers.find(({ replicaId }) => replicaId === handler.leaderOf(setId))
@@ -127,6 +127,7 @@ async function routeOf(parts: NodeParts, handler: RouteHandler, uid: string) {
     leader: leader?.nodeId ?? '',
     epoch: view.epoch,
     blockedSinceMs,
+    notBeforeMs,
     online: routes.map(({ deviceId, class: deviceClass, transferId, connId, sinceMs }) => ({
       deviceId,
       class: deviceClass,

@@ -13,8 +13,8 @@ const changeMs = 4_000
 export type UserSight = PayloadOf<'LOOKUP_OK'>['users'][number]
 
 /**
- * Lets the control interface send requests to routers, like a logic service: an endpoint with a
- * route client.
+ * Lets the control interface and the entry points send requests to routers, like a logic service:
+ * an endpoint with a route client.
  */
 export class RouteHandler extends RouteRole {
   readonly #parts: NodeParts
@@ -41,9 +41,9 @@ export class RouteHandler extends RouteRole {
   /**
    * The connections of a user, and whether the user is blocked. Rejects with the code of the error.
    */
-  async lookup(uid: string): Promise<UserSight> {
+  async lookup(uid: string, deadlineMs = lookupMs): Promise<UserSight> {
     const slot = this.#parts.keeper.view().slotOf(uid)
-    const answer = await this.#ask<'LOOKUP'>(lookupMs, options =>
+    const answer = await this.#ask<'LOOKUP'>(deadlineMs, options =>
       this.route.request({ slot }, 'LOOKUP', { uids: [uid] }, options)
     )
     return answer.payload.users[0]!

@@ -149,7 +149,9 @@ describe('control', () => {
     const change = { set: 's1', replica: 256, change: 'add' }
     expect(await codeOf(calls.changeReplica(change))).toBe('USAGE')
     expect(server.calls).toHaveLength(2)
-    expect(() => changeOf(userChanges, 'ban')).toThrow('the changes are kick, block, unblock')
+    expect(() => changeOf(userChanges, 'ban')).toThrow(
+      'the changes are kick, block, unblock, sign-out'
+    )
   })
 
   it('rejects calls without the right credential before they reach the source', async () => {

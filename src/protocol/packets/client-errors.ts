@@ -21,6 +21,8 @@ export const clientErrorCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'TOO_MANY_CONNECTIONS',
   'BAD_TOKEN',
   'TOKEN_EXPIRED',
+  'TOKEN_REVOKED',
+  'SIGNED_OUT',
   'BLOCKED',
   'FORBIDDEN',
   'ORIGIN_REFUSED',

@@ -177,10 +177,16 @@ export type Device = ValueOf<typeof device>
 
 /**
  * Why a router ends a connection. `same-device`: the device has a newer one · `device-limit`: newer
- * devices of its class are connected, and their number is limited · `kicked`, `blocked`: by an
- * operator.
+ * devices of its class are connected, and their number is limited · `kicked`, `blocked`,
+ * `signed-out`: by an operator.
  */
-export const evictionReasons = ['same-device', 'device-limit', 'kicked', 'blocked'] as const
+export const evictionReasons = [
+  'same-device',
+  'device-limit',
+  'kicked',
+  'blocked',
+  'signed-out'
+] as const
 export type EvictionReason = (typeof evictionReasons)[number]
 
 /**
@@ -189,8 +195,11 @@ export type EvictionReason = (typeof evictionReasons)[number]
 export const visibility = record({ visible: bool(), changes: uint() }, 'visibility')
 export type Visibility = ValueOf<typeof visibility>
 
-/** `kick`: ends all connections · `block`: ends them and refuses new ones · `unblock`. */
-export const userChanges = ['kick', 'block', 'unblock'] as const
+/**
+ * `kick`: ends all connections · `sign-out`: also revokes the tokens issued so far · `block`: also
+ * refuses later ones · `unblock`.
+ */
+export const userChanges = ['kick', 'block', 'unblock', 'sign-out'] as const
 export type UserChange = (typeof userChanges)[number]
 
 /**

@@ -38,10 +38,18 @@ const fromUsers = { ...fromGateways, users: true } as const
 /** A time and a session. */
 const place = text(hardLimits.sessionBytes + 20)
 const users = list(
-  record({ uid, routes: list(route, 1_000), blockedSinceMs: uint(), changes: uint() }),
+  record({
+    uid,
+    routes: list(route, 1_000),
+    blockedSinceMs: uint(),
+    notBeforeMs: uint(),
+    changes: uint()
+  }),
   1_000
 )
 const connection = struct({ uid, route })
+/** `issuedAtMs`: of the connect token. */
+const registration = struct({ uid, route, issuedAtMs: uint() })
 const cursors = list(cursor, hardLimits.listItems)
 const watched = list(uid, hardLimits.watchedUsers)
 const append = struct(
@@ -115,7 +123,7 @@ export const requestKinds = {
 
   // Gateway → logic → router. Logic clients send the same to routers.
   ...request('APPEND', 64, append, appended, fromGateways),
-  ...request('REGISTER', 66, connection, registered, fromGateways),
+  ...request('REGISTER', 66, registration, registered, fromGateways),
   ...request('UNREGISTER', 68, connection, struct({ removed: bool() }), fromGateways),
   /**
    * `blockedSinceMs`: wall clock; 0 for a user who may connect. `changes`: how often operators have

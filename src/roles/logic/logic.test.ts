@@ -161,7 +161,7 @@ describe('presence', () => {
 
   it("is registered and unregistered in the user's set", () => {
     const bench = new Bench()
-    bench.ask('REGISTER', { uid: bench.ann, route })
+    bench.ask('REGISTER', { uid: bench.ann, route, issuedAtMs: 1 })
     const [register] = bench.take('REGISTER')
     expect(register!.packet).toMatchObject({
       slot: bench.view.slotOf(bench.ann),
@@ -181,7 +181,9 @@ describe('presence', () => {
 
   it('of a user of another set is refused', () => {
     const bench = new Bench()
-    expect(bench.refusal(bench.ask('REGISTER', { uid: bench.bob, route }))).toBe('MOVED')
+    expect(bench.refusal(bench.ask('REGISTER', { uid: bench.bob, route, issuedAtMs: 1 }))).toBe(
+      'MOVED'
+    )
   })
 })
 

@@ -4,8 +4,8 @@ import type { RouteClient } from './route-client.ts'
 import type { RequestOptions, RouteEnv } from './route-types.ts'
 
 /**
- * Kicks, blocks and unblocks users. Each change names the number of earlier changes, which is read
- * first. So a delayed request cannot undo a later change.
+ * Kicks, signs out, blocks and unblocks users. Each change names the number of earlier changes,
+ * which is read first. So a delayed request cannot undo a later change.
  */
 export class UserChanges {
   readonly #env: RouteEnv

@@ -52,7 +52,7 @@ describe('presence', () => {
     world.register(leader, 'ann', route({ connId: 1, connSeq: 1 }))
     const group = world.groups.get('s1')!
     group.stuck = true
-    const next = { uid: 'ann', route: route({ connId: 2, connSeq: 2 }) }
+    const next = { uid: 'ann', route: route({ connId: 2, connSeq: 2 }), issuedAtMs: 1 }
     world.post(leader, 'REGISTER', next, world.routedBy('ann'))
     world.settle()
     group.committed = group.log.length

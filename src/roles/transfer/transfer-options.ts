@@ -4,7 +4,8 @@ import type { EndpointId } from '../../protocol/endpoint.ts'
 /** The user and the expiry of a valid connect token. */
 export interface TokenClaim {
   readonly uid: string
-  /** Wall clock. */
+  /** Wall clock, like the expiry. */
+  readonly issuedAtMs: number
   readonly expiresAtMs: number
 }
 

@@ -256,14 +256,14 @@ export class Transfer implements TransferRole {
     }
     this.#connections.opening(connection)
     if (current) this.#kick(current, 'same-device', connection.route)
-    this.#open(connection)
+    this.#open(connection, admission.issuedAtMs)
   }
 
-  #open(connection: Connection): void {
+  #open(connection: Connection, issuedAtMs: number): void {
     // From here on the deadline of REGISTER limits the wait, not the handshake timeout.
     this.#watch(connection, this.#env.nowMs() + connection.idleMs)
     this.#watchToken(connection)
-    this.#closer.open(connection, result => {
+    this.#closer.open(connection, issuedAtMs, result => {
       if (result instanceof RingsetError) {
         if (connection.phase === 'opening') this.#openFailed(connection, result)
         else if (result.outcome === 'unknown') this.#closer.close(connection)
@@ -346,7 +346,8 @@ export class Transfer implements TransferRole {
     if (connection && reason === 'blocked') {
       this.#end(connection, 'BLOCKED')
       this.#caller.giveUpMessages(connection.uid)
-    } else if (connection) this.#kick(connection, reason, by)
+    } else if (connection && reason === 'signed-out') this.#end(connection, 'SIGNED_OUT')
+    else if (connection) this.#kick(connection, reason, by)
   }
 
   /** The lease has expired: all routes are invalid, and all clients have to reconnect. */

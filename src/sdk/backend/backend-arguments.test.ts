@@ -11,8 +11,9 @@ describe('createToken', () => {
 
   it('accepts all forms of the secret', () => {
     const token = createToken(Buffer.from(hex, 'hex'), 'ann', laterMs)
-    expect(createToken(hex, 'ann', laterMs)).toBe(token)
-    expect(verifyToken(Buffer.from(hex, 'hex'), token, Date.now())).toMatchObject({ uid: 'ann' })
+    for (const one of [token, createToken(hex, 'ann', laterMs)]) {
+      expect(verifyToken(Buffer.from(hex, 'hex'), one, Date.now())).toMatchObject({ uid: 'ann' })
+    }
   })
 
   it.each([

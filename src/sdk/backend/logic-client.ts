@@ -229,9 +229,16 @@ export class LogicClient {
   }
 
   /**
-   * Closes all connections of a user and rejects new ones with BLOCKED until `unblock`. Returns
-   * false when the user was already blocked. `append` and `history` on behalf of the user still
-   * work.
+   * Closes all connections of a user with SIGNED_OUT, and revokes the tokens and renewal secrets
+   * issued so far. The user can sign in again. Returns the number of connections.
+   */
+  async signOut(uid: string): Promise<number> {
+    return (await this.#changeUser(uid, 'sign-out')).connections
+  }
+
+  /**
+   * Like `signOut`, and rejects new connections with BLOCKED until `unblock`. Returns false when
+   * the user was already blocked. `append` and `history` on behalf of the user still work.
    */
   async block(uid: string): Promise<boolean> {
     return (await this.#changeUser(uid, 'block')).changed

@@ -26,6 +26,8 @@ export interface ApiOptions extends SignInOptions {
   readonly rules: ChoiceRules
   readonly loads: Pick<GatewayLoads, 'of' | 'refresh'>
   table(): TableView
+  /** Time of the last sign-out of the user. Rejects if the set of the user does not respond. */
+  notBeforeMs(uid: string): Promise<number>
 }
 
 type Addresses = Pick<SignedIn, 'gateways' | 'fallbacks'>
@@ -36,7 +38,10 @@ const methods = { none: 'none', demo: 'demo', jwt: 'token', webhook: 'password' 
 /** The calls of clients, described in docs/entry-point.md. */
 export function addApiRoutes(app: FastifyInstance, options: ApiOptions): void {
   const { cluster, settings, secret, clock } = options
-  const renewalSecret = createHmac('sha256', secret).update('ringset renewal').digest()
+  // A renewal secret ends with the sign-in method: any visitor can get one of a demo user.
+  const renewalSecret = createHmac('sha256', secret)
+    .update(`ringset renewal ${settings.signIn}`)
+    .digest()
   const signIn = new SignIn(options)
   const requests = new RateLimit(settings.requestsPerMinutePerAddress, clock.nowMs)
 
@@ -48,14 +53,13 @@ export function addApiRoutes(app: FastifyInstance, options: ApiOptions): void {
   }
 
   const signedIn = async (
-    uid: string,
     renewal: string,
     { body, ip }: { readonly body: ClientFacts; readonly ip: string }
   ): Promise<SignedIn> => {
     const nowMs = clock.wallMs()
-    const untilMs = claimOf(renewalSecret, renewal, nowMs).expiresAtMs
+    const { uid, issuedAtMs, expiresAtMs: untilMs } = claimOf(renewalSecret, renewal, nowMs)
     const expiresInMs = Math.min(settings.tokenMs, untilMs - nowMs)
-    const token = createToken(secret, uid, nowMs + expiresInMs)
+    const token = createToken(secret, uid, nowMs + expiresInMs, issuedAtMs)
     const choice = await choose(uid, body, ip)
     return { uid, token, expiresInMs, renewal, renewableForMs: untilMs - nowMs, ...choice }
   }
@@ -70,14 +74,17 @@ export function addApiRoutes(app: FastifyInstance, options: ApiOptions): void {
     return { cluster, method: methods[settings.signIn], uidClaim }
   })
   app.post<{ Body: LoginBody }>('/login', { schema: routeSchemas.login }, async request => {
-    const { uid, untilMs = Number.POSITIVE_INFINITY } = await signIn.login(request.body, request.ip)
-    const endMs = Math.min(clock.wallMs() + settings.renewalMs, untilMs)
-    const renewal = createToken(renewalSecret, uid, endMs)
-    return signedIn(uid, renewal, request)
+    const user = await signIn.login(request.body, request.ip)
+    const nowMs = clock.wallMs()
+    const { uid, issuedAtMs = nowMs, untilMs = Number.POSITIVE_INFINITY } = user
+    if (issuedAtMs < nowMs) await refuseRevoked(options, { uid, issuedAtMs })
+    const endMs = Math.min(nowMs + settings.renewalMs, untilMs)
+    return signedIn(createToken(renewalSecret, uid, endMs, Math.min(issuedAtMs, nowMs)), request)
   })
   app.post<{ Body: RenewalBody }>('/token', { schema: routeSchemas.token }, async request => {
     const { renewal } = request.body
-    return signedIn(claimOf(renewalSecret, renewal, clock.wallMs()).uid, renewal, request)
+    await refuseRevoked(options, claimOf(renewalSecret, renewal, clock.wallMs()))
+    return signedIn(renewal, request)
   })
   app.get<{ Querystring: ClientFacts }>(
     '/gateways',
@@ -87,6 +94,18 @@ export function addApiRoutes(app: FastifyInstance, options: ApiOptions): void {
       return choose(uid, request.query, request.ip)
     }
   )
+}
+
+/**
+ * Continues if the set does not respond. That is safe: the new connect token has the time of the
+ * sign-in, and the set checks it for each connection.
+ */
+async function refuseRevoked(
+  options: ApiOptions,
+  { uid, issuedAtMs }: { readonly uid: string; readonly issuedAtMs: number }
+): Promise<void> {
+  const notBeforeMs = await options.notBeforeMs(uid).catch(() => 0)
+  if (issuedAtMs < notBeforeMs) throw new RingsetError('TOKEN_REVOKED')
 }
 
 function addressesOf(gateways: readonly RankedGateway[]): string[] {

@@ -6,7 +6,7 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { certificateFiles, testAuthorities } from '../../../test/support/certificates.ts'
 import { EntryHarness, get, post } from '../../../test/support/entry-harness.ts'
 import { silentLog } from '../../base/ports.ts'
@@ -32,7 +32,11 @@ describe('a sign-in', () => {
       'tcp://127.0.0.1:7150'
     ])
     const expiresAtMs = test.wallMs + 3_600_000
-    expect(verifyToken(test.secret, body.token, test.wallMs)).toEqual({ uid: 'ann', expiresAtMs })
+    expect(verifyToken(test.secret, body.token, test.wallMs)).toEqual({
+      uid: 'ann',
+      issuedAtMs: test.wallMs,
+      expiresAtMs
+    })
 
     // The gateways accept only the token.
     expect(verifyToken(test.secret, body.renewal, test.wallMs)).toBe('BAD_TOKEN')
@@ -68,6 +72,27 @@ describe('a sign-in', () => {
     } finally {
       test.wallMs = beforeMs
     }
+  })
+
+  it('is not renewed after a change of the sign-in method', async () => {
+    const { renewal } = (await post(`${base}/v1/login`, { user: 'ann' })).body
+    const refused = await post(`${await test.start({})}/v1/token`, { renewal })
+    expect(refused).toMatchObject({ status: 401, body: { code: 'BAD_TOKEN' } })
+  })
+
+  it('is not renewed after a sign-out, or only with a token that the set refuses', async () => {
+    const own = new EntryHarness()
+    onTestFinished(() => own.close())
+    const url = await own.start({ signIn: 'demo' })
+    const issuedAtMs = own.wallMs
+    const { renewal } = (await post(`${url}/v1/login`, { user: 'ann' })).body
+    own.wallMs += 1_000
+    own.notBeforeMs = async () => issuedAtMs + 1
+    const refused = await post(`${url}/v1/token`, { renewal })
+    expect(refused).toMatchObject({ status: 401, body: { code: 'TOKEN_REVOKED' } })
+    own.notBeforeMs = () => Promise.reject(new Error('the set is down'))
+    const { token } = (await post(`${url}/v1/token`, { renewal })).body
+    expect(verifyToken(own.secret, token, own.wallMs)).toMatchObject({ issuedAtMs })
   })
 
   it('is impossible at an entry point that only serves tokens of others', async () => {

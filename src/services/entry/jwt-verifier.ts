@@ -34,7 +34,8 @@ export function jwtVerifier(settings: JwtSettings, clock: Clock): VerifyUser {
     })
     const uid = claims[uidClaim]
     checkVisibleUid(uid, `the claim "${uidClaim}" of the JWT`)
-    return { uid, untilMs: claims.exp! * 1_000 }
+    const issuedAtMs = claims.iat === undefined ? undefined : Math.max(0, claims.iat * 1_000)
+    return { uid, issuedAtMs, untilMs: claims.exp! * 1_000 }
   }
 }
 

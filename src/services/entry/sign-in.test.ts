@@ -91,6 +91,16 @@ describe('a JWT', () => {
     expect((await post(url, { user: 'ann', credential })).status).toBe(200)
   })
 
+  it('from before a sign-out is refused', async () => {
+    const settings = { secretFile: file('secret', secret) }
+    const url = `${await test.start({ signIn: 'jwt', jwt: settings })}/v1/login`
+    test.notBeforeMs = async uid => (uid === 'eve' ? test.wallMs - 5_000 : 0)
+    const signIn = async (iat: number) =>
+      (await post(url, { credential: await jwt({ sub: 'eve', iat }, Buffer.from(secret)) })).body
+    expect((await signIn(atSeconds - 6)).code).toBe('TOKEN_REVOKED')
+    expect((await signIn(atSeconds - 4)).uid).toBe('eve')
+  })
+
   it('may be checked with the published keys of a provider', async () => {
     let status = 503
     const jwk = { ...(await exportJWK((await keys).publicKey)), kid: 'k1', alg: 'ES256' }

@@ -7,6 +7,8 @@ export interface Credentials {
 
 export interface VerifiedUser {
   readonly uid: string
+  /** Wall clock: when another party issued the credentials. Undefined: they count as new. */
+  readonly issuedAtMs?: number | undefined
   /** Wall clock: the user must sign in again then. Undefined: the credentials do not expire. */
   readonly untilMs?: number | undefined
 }

@@ -41,10 +41,16 @@ export class RouteCloser {
     this.#deadlineMs = deadlineMs
   }
 
-  open(connection: Connection, onDone: (result: LogicResult<'REGISTER'>) => void): void {
+  /** @param issuedAtMs of the connect token. */
+  open(
+    connection: Connection,
+    issuedAtMs: number,
+    onDone: (result: LogicResult<'REGISTER'>) => void
+  ): void {
     const { uid, route } = connection
     const sinceMs = this.#nowMs()
-    this.#caller.request('REGISTER', { uid, route: route! }, this.#deadlineMs, result => {
+    const payload = { uid, route: route!, issuedAtMs }
+    this.#caller.request('REGISTER', payload, this.#deadlineMs, result => {
       const nowMs = this.#nowMs()
       if (nowMs - sinceMs >= doubtMs) this.#copies.set(connection, nowMs + copyMs)
       onDone(result)

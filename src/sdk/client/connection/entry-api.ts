@@ -44,7 +44,7 @@ export class EntryApi {
     return this.#post('login', proof)
   }
 
-  /** Rejects with BAD_TOKEN or TOKEN_EXPIRED if the user must sign in again. */
+  /** Rejects with BAD_TOKEN, TOKEN_EXPIRED or TOKEN_REVOKED if the user must sign in again. */
   renew(renewal: string): Promise<SignedIn> {
     return this.#post('token', { renewal })
   }

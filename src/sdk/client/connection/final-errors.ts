@@ -6,6 +6,7 @@ import type { ConnectionStatus, DeviceClass } from '../api.ts'
 const finalErrors = new Set<ErrorCode>([
   'FORBIDDEN',
   'BLOCKED',
+  'SIGNED_OUT',
   'KICKED',
   'DEVICE_REPLACED',
   'SIGN_IN_REFUSED',
@@ -21,7 +22,7 @@ const finalErrors = new Set<ErrorCode>([
 ])
 
 /** Final unless another token can be fetched. */
-export const refusedTokens = new Set<ErrorCode>(['BAD_TOKEN', 'TOKEN_EXPIRED'])
+export const refusedTokens = new Set<ErrorCode>(['BAD_TOKEN', 'TOKEN_EXPIRED', 'TOKEN_REVOKED'])
 
 /** Whether another attempt with the same credentials cannot avoid the error. */
 export function isFinal({ code }: RingsetError): boolean {

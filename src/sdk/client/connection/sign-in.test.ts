@@ -95,3 +95,12 @@ it('asks again for gateways when all have failed, and tries the old ones meanwhi
   expect(answers).toHaveLength(1)
   expect(book.next()).toBe('ws://c')
 })
+
+it('after a sign-out by an operator, only a function can sign in again', async () => {
+  const [fixed, fresh] = [signInWith(await jwt(600_000)), signInWith(() => jwt(600_000))]
+  await Promise.all([fixed.token(false), fresh.token(false)])
+  const signedOutMs = ++test.wallMs
+  test.notBeforeMs = async () => signedOutMs
+  await expect(fixed.token(true)).rejects.toMatchObject({ code: 'SIGNED_OUT' })
+  expect(await fresh.token(true)).toContain(`.${signedOutMs}.`)
+})

@@ -6,6 +6,7 @@ import type { SavedState } from '../store/saved-state.ts'
 import type { StoredValues } from '../store/store.ts'
 import type { AddressBook } from './address-book.ts'
 import type { EntryApi, SignedIn } from './entry-api.ts'
+import { refusedTokens } from './final-errors.ts'
 
 export interface SignInOptions {
   readonly user?: string | undefined
@@ -31,7 +32,6 @@ interface Session extends SignedIn {
 export const signInKey = 'signIn'
 /** A token that expires earlier is replaced before it is used. */
 const usableMs = 10_000
-const expiredSessionCodes = new Set(['BAD_TOKEN', 'TOKEN_EXPIRED'])
 
 /**
  * Provides connect tokens and the addresses of gateways: from the entry point, from the last run,
@@ -57,6 +57,11 @@ export class SignIn {
     return typeof this.#options.token !== 'string'
   }
 
+  get #isProofGiven(): boolean {
+    const { password, credential } = this.#options
+    return password !== undefined || typeof credential === 'string'
+  }
+
   /**
    * Continues the session of an earlier run of the same user. A given password or credential must
    * be verified, so it begins a new session. A function provides credentials only when they are
@@ -66,10 +71,9 @@ export class SignIn {
     this.#saved = saved
     const session = storedSession(values)
     if (session === undefined) return
-    const { user, password, credential, book } = this.#options
+    const { user, book } = this.#options
     book.assigned(session.gateways, session.fallbacks)
-    const isGiven = password !== undefined || typeof credential === 'string'
-    if (user !== undefined && user === session.user && !isGiven) this.#session = session
+    if (user !== undefined && user === session.user && !this.#isProofGiven) this.#session = session
   }
 
   /**
@@ -151,6 +155,8 @@ export class SignIn {
       return await entry.renew(renewal)
     } catch (error) {
       if (!mustSignInAgain(error)) throw error
+      // A password that is still in memory must not undo the sign-out by an operator.
+      if (error.code === 'TOKEN_REVOKED' && this.#isProofGiven) throw new RingsetError('SIGNED_OUT')
       return await this.#login(entry)
     }
   }
@@ -163,13 +169,14 @@ export class SignIn {
     } catch (error) {
       // Another attempt would present the same credential.
       if (typeof source !== 'string' || !mustSignInAgain(error)) throw error
-      throw new RingsetError('SIGN_IN_REFUSED', 'the credential has expired', {}, error)
+      const what = error.code === 'TOKEN_REVOKED' ? 'was revoked' : 'has expired'
+      throw new RingsetError('SIGN_IN_REFUSED', `the credential ${what}`, {}, error)
     }
   }
 }
 
-function mustSignInAgain(error: unknown): boolean {
-  return error instanceof RingsetError && expiredSessionCodes.has(error.code)
+function mustSignInAgain(error: unknown): error is RingsetError {
+  return error instanceof RingsetError && refusedTokens.has(error.code)
 }
 
 /** Undefined if there is none, or if it is damaged: the user then signs in again. */

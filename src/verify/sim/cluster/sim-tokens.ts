@@ -14,6 +14,8 @@ export function verifierOf(process: SimProcess): VerifyToken {
   return token => {
     const leftMs = tokenExpiryMs(token) - process.world.kernel.nowMs()
     if (leftMs <= 0) return 'TOKEN_EXPIRED'
-    return { uid: token.split(' ')[0]!, expiresAtMs: process.wallMs() + leftMs }
+    // For the same reason, a token counts as newer than every block.
+    const issuedAtMs = 2 ** 48
+    return { uid: token.split(' ')[0]!, issuedAtMs, expiresAtMs: process.wallMs() + leftMs }
   }
 }

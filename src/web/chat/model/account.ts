@@ -48,6 +48,7 @@ interface AccountOptions {
 /** After these errors the user has to sign in again. */
 const sessionErrors = new Set([
   'TOKEN_EXPIRED',
+  'TOKEN_REVOKED',
   'BAD_TOKEN',
   'TOKEN_REVOKED',
   'SIGN_IN_REFUSED',

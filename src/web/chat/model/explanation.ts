@@ -10,6 +10,7 @@ const explanations: Partial<Record<ErrorCode, string>> = {
   KICKED: 'You are connected in another window, or an administrator has disconnected you.',
   DEVICE_REPLACED: 'You are now connected on another device.',
   BLOCKED: 'An administrator has blocked this account.',
+  SIGNED_OUT: 'You were signed out.',
   RATE_LIMITED: 'Too many attempts. Try again in a minute.',
   UNREACHABLE: 'The server does not respond.',
   TIMEOUT: 'The server does not respond.',

@@ -356,6 +356,7 @@ export class Reads {
         uid,
         routes: [...machine.presence.routes(rows, slot, uid)],
         blockedSinceMs: machine.access.blockedSinceMs(rows, slot, uid),
+        notBeforeMs: machine.access.notBeforeMs(rows, slot, uid),
         changes: machine.access.changes(rows, slot, uid)
       }
     })

@@ -200,7 +200,7 @@ export class Requests {
     this.#propose(from, request, writer => {
       if (request.kind === 'REGISTER') {
         const devicesMax = this.#with.limits.devices[route.class]
-        writeCommand(writer, 'register', { slot, slotEpoch, ...payload, devicesMax })
+        writeCommand(writer, 'register', { slot, slotEpoch, ...request.payload, devicesMax })
       } else writeCommand(writer, 'unregister', { slot, slotEpoch, ...payload })
     })
   }

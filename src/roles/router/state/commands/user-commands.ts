@@ -7,9 +7,11 @@ export const userCommands = {
   register: ownerCommand({
     number: 2,
     level: 1,
-    layout: struct({ ...owned, uid, route, devicesMax: u8() }),
-    apply({ access, presence, listener }, { slot, uid, route, devicesMax }, { rows }) {
+    layout: struct({ ...owned, uid, route, issuedAtMs: uint(), devicesMax: u8() }),
+    apply({ access, presence, listener }, registered, { rows }) {
+      const { slot, uid, route, issuedAtMs, devicesMax } = registered
       if (access.blockedSinceMs(rows, slot, uid) > 0) return commandError('BLOCKED')
+      if (issuedAtMs < access.notBeforeMs(rows, slot, uid)) return commandError('TOKEN_REVOKED')
       const registration = presence.register(rows, slot, uid, route, devicesMax)
       if ('replaced' in registration) listener.registered(route, registration.replaced)
       return registration
@@ -35,7 +37,7 @@ export const userCommands = {
     })
   }),
 
-  /** Ends all connections of a user, forbids new ones, or allows them again. */
+  /** Ends all connections of a user, revokes tokens, or blocks and unblocks the user. */
   userChange: ownerCommand({
     number: 18,
     level: 1,
@@ -43,7 +45,10 @@ export const userCommands = {
     apply({ access, presence, listener }, { slot, uid, change, after }, { rows, wallMs }) {
       const disconnect = (): number => {
         const ended = presence.clear(rows, slot, uid)
-        listener.ended(ended, change === 'block' ? 'blocked' : 'kicked')
+        listener.ended(
+          ended,
+          change === 'block' ? 'blocked' : change === 'kick' ? 'kicked' : 'signed-out'
+        )
         return ended.length
       }
       const answer = access.change(rows, slot, uid, { change, after, wallMs }, disconnect)

@@ -39,6 +39,21 @@ describe('the access of a user', () => {
     expect(codeOf(world.register(leader, 'ann', route({ connId: 5, connSeq: 10 })))).toBe('OK')
   })
 
+  it.each([
+    [['sign-out'], 'signed-out'],
+    [['block', 'unblock'], 'blocked']
+  ] as const)('needs a newer token after %j', (changes, reason) => {
+    const world = start()
+    world.register(leader, 'ann', route({ connId: 1 }), 1)
+    for (const what of changes) expect(change(world, what)).toMatchObject({ changed: true })
+    expect(world.take('EVICT')).toMatchObject([{ payload: { connId: 1, reason } }])
+    const { notBeforeMs } = lookup(world)
+    const connect = (issuedAtMs: number) =>
+      codeOf(world.register(leader, 'ann', route({ connId: 2, connSeq: 2 }), issuedAtMs))
+    expect(connect(notBeforeMs - 1)).toBe('TOKEN_REVOKED')
+    expect(connect(notBeforeMs)).toBe('OK')
+  })
+
   it('is not changed by a late repetition of an earlier request', () => {
     const world = start()
     world.register(leader, 'ann', route({ connId: 1 }))

@@ -14,6 +14,8 @@ type Answer = PayloadOf<'USER_CHANGE_OK'>
 interface AccessRow extends Row {
   /** 0 = not blocked. */
   sinceMs: number
+  /** Tokens and renewal secrets that were issued earlier are revoked. Never decreases. */
+  notBeforeMs: number
   /** Number of changes so far: a request names the number that it is based on. */
   changes: number
   /** The latest change, and its answer, for repeated requests. */
@@ -26,6 +28,7 @@ interface AccessRow extends Row {
 const answer = struct({ changed: bool(), connections: uint() })
 const stored = struct({
   sinceMs: uint(),
+  notBeforeMs: uint(),
   changes: uint(),
   change: oneOf(userChanges),
   answer,
@@ -35,8 +38,8 @@ const stored = struct({
 const initialVisibility: Visibility = { visible: true, changes: 0 }
 
 /**
- * Which users may not connect, and which are not shown as online. One row per user for whom this
- * was ever changed. It is in the user's slot, so that it moves with the slot.
+ * Which users may not connect or need new tokens, and which are not shown as online. One row per
+ * user for whom this was ever changed. It is in the user's slot, so that it moves with the slot.
  */
 export class Access extends SlotTable<AccessRow> {
   constructor(catalog: RowCatalog) {
@@ -49,6 +52,7 @@ export class Access extends SlotTable<AccessRow> {
         key,
         dirty: false,
         sinceMs: 0,
+        notBeforeMs: 0,
         changes: 0,
         change: 'unblock',
         answer: { changed: false, connections: 0 },
@@ -61,6 +65,11 @@ export class Access extends SlotTable<AccessRow> {
   /** Time at which the leader accepted the block; 0 for a user who may connect. */
   blockedSinceMs(rows: RowReader, slot: number, uid: string): number {
     return this.ofSlot(rows, slot, uid).sinceMs
+  }
+
+  /** Time of the last sign-out or block; 0 if there was none. */
+  notBeforeMs(rows: RowReader, slot: number, uid: string): number {
+    return this.ofSlot(rows, slot, uid).notBeforeMs
   }
 
   /** Number of changes so far. */
@@ -108,8 +117,12 @@ export class Access extends SlotTable<AccessRow> {
     const before = row.sinceMs
     if (change === 'unblock') row.sinceMs = 0
     else if (change === 'block') row.sinceMs ||= wallMs
+    if (change === 'block' || change === 'sign-out') {
+      row.notBeforeMs = Math.max(row.notBeforeMs, wallMs)
+    }
     const connections = change === 'unblock' ? 0 : disconnect()
-    const changed = change === 'kick' ? connections > 0 : row.sinceMs !== before
+    const changed =
+      change === 'kick' ? connections > 0 : change === 'sign-out' || row.sinceMs !== before
     row.answer = { changed, connections }
     row.changes++
     row.change = change

@@ -434,13 +434,18 @@ export interface RouteResponse {
   tenantPinned: boolean;
   /** When the user was blocked, in ms since 1970; 0: not blocked. */
   blockedSinceMs: number;
+  /** Tokens issued before this time, in ms since 1970, are revoked; 0: none. */
+  notBeforeMs: number;
 }
 
 /** Changes the access of a user. */
 export interface ChangeUserRequest {
   /** The user. */
   uid: string;
-  /** `kick`: close all connections. `block`: also reject new ones. `unblock`. */
+  /**
+   * `kick`: close all connections. `sign-out`: also revoke the tokens issued so far.
+   * `block`: also reject later ones. `unblock`.
+   */
   change: string;
 }
 
@@ -3488,6 +3493,7 @@ function createBaseRouteResponse(): RouteResponse {
     tenant: "",
     tenantPinned: false,
     blockedSinceMs: 0,
+    notBeforeMs: 0,
   };
 }
 
@@ -3549,6 +3555,9 @@ export const RouteResponse: MessageFns<RouteResponse> = {
     }
     if (message.blockedSinceMs !== 0) {
       writer.uint32(152).uint64(message.blockedSinceMs);
+    }
+    if (message.notBeforeMs !== 0) {
+      writer.uint32(160).uint64(message.notBeforeMs);
     }
     return writer;
   },
@@ -3718,6 +3727,14 @@ export const RouteResponse: MessageFns<RouteResponse> = {
             message.blockedSinceMs = longToNumber(reader.uint64());
             continue;
           }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.notBeforeMs = longToNumber(reader.uint64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3754,6 +3771,7 @@ export const RouteResponse: MessageFns<RouteResponse> = {
     message.tenant = object.tenant ?? "";
     message.tenantPinned = object.tenantPinned ?? false;
     message.blockedSinceMs = object.blockedSinceMs ?? 0;
+    message.notBeforeMs = object.notBeforeMs ?? 0;
     return message;
   },
 };
