@@ -31,7 +31,7 @@ interface Manifest {
 }
 
 const manifestName = 'build.json'
-/** A sibling of `dist`: on the same file system, and with the same relative paths to the sources. */
+/** A sibling of `dist`: on the same file system, with the same relative paths to the sources. */
 const stagingPrefix = '.ringset-build-'
 /** They name the other files, so they are replaced last. */
 const entryFile = /(^|\/)(ringset\.js|index\.html)$/
