@@ -62,8 +62,8 @@ export interface TableLabel {
 }
 
 /**
- * The lists of a table. A later feature level may add fields after the last one. It writes them only
- * in tables of that level, because all arbiters must create the same bytes.
+ * The lists of a table. A later feature level may add fields after the last one. It writes them
+ * only in tables of that level, because all arbiters must create the same bytes.
  */
 function layoutOf(pool: StringPool) {
   const id = pool.text(tableLimits.idBytes)
@@ -137,7 +137,7 @@ export function encodeTable(table: RoutingTable): Buffer {
 
 /**
  * Throws BAD_PACKET unless `encoded` is the canonical form of a valid table. Keeps no reference to
- * `encoded`. The fields of unknown feature levels are skipped, so always forward the received bytes.
+ * `encoded`. The fields of unknown feature levels are skipped: forward the received bytes.
  */
 export function decodeTable(encoded: Buffer): RoutingTable {
   const label = peekTable(encoded)
