@@ -148,12 +148,12 @@ const tests = '\\.test\\.ts$'
 
 module.exports = {
   forbidden: [
-    // The layers exclude all cycles between folders. Within a folder, type imports may be circular.
+    // This includes imports of types.
     {
       name: 'no-cycles',
       severity: 'error',
       from: {},
-      to: { circular: true, viaOnly: { dependencyTypesNot: ['type-only'] } }
+      to: { circular: true }
     },
     ...Object.entries(layers).map(([folder, allowed]) => ({
       name: `layer-${folder}`,

@@ -6,7 +6,6 @@ import { answerTo, type PayloadOf, type RequestKind } from '../../protocol/packe
 import type { LeaderHint } from '../../protocol/packets/layouts.ts'
 import { noSlot, type Packet } from '../../protocol/packets/packet.ts'
 import { refusal } from './message-refusal.ts'
-import { Pending } from './pending.ts'
 import {
   defaultRouteOptions,
   type RequestOptions,
@@ -16,7 +15,7 @@ import {
   type RouteResult,
   type RouteTarget
 } from './route-types.ts'
-import { type SetFlow, SetFlows } from './set-flow.ts'
+import { Pending, type SetFlow, SetFlows } from './set-flow.ts'
 import { SetQuotas } from './set-quotas.ts'
 
 /** Failures that a new leader resolves, so it wakes the requests that wait after them. */
