@@ -45,12 +45,13 @@ export function delaysAcknowledgements(): Tampering {
   }
 }
 
-/** Messages that a client sends at once, as after an outage, are processed in reverse order. */
+/** Messages that a client sends at once, as after an outage, lose their order and are reversed. */
 export function reversesBacklog(): Tampering {
   const backlogs = new Map<number, (() => void)[]>()
   return {
-    transfer: receiving((connId, { kind }, pass) => {
+    transfer: receiving((connId, { kind, payload }, pass) => {
       if (kind !== 'SEND') return pass()
+      payload.order = undefined
       const backlog = backlogs.get(connId)
       if (backlog !== undefined) return void backlog.push(pass)
       backlogs.set(connId, [pass])

@@ -36,7 +36,7 @@ export class ClientBench {
       this.got.push(msgid)
       return 'done'
     })
-    this.outbox = new Outbox(this.now, 1, 1_000_000, defaultOutboxOptions)
+    this.outbox = new Outbox(this.now, 1, 1, 1_000_000, defaultOutboxOptions)
     const options = { deviceId: 'd', class: 'desktop' as const, connSeq: 0, freshTokens }
     const book = new AddressBook(['tcp://one:1', 'tcp://two:1'], random)
     const env = {

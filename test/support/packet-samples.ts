@@ -47,6 +47,7 @@ const route: Route = {
 }
 const connection = { uid, route }
 const append = { session, uid, deviceId, clientMsgId: 7, type: 0, body: Buffer.from('héllo') }
+const order = { stream: 0xa1b2c3d4e5f6, position: 12, after: 10, window: 4 }
 const appended = { msgid: 300, duplicate: false, atMs }
 const cursors = [{ session, msgid: 299 }]
 const sync = {
@@ -118,7 +119,7 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
     reconnectMs: 2_000
   },
   REDIRECT: { addresses },
-  SEND: { clientMsgId: 7, session, type: 0, body: Buffer.from('héllo') },
+  SEND: { clientMsgId: 7, session, type: 0, body: Buffer.from('héllo'), order },
   ACK: { clientMsgId: 7, session, ...appended },
   PUSH: { pages: [pageWithBreak] },
   PUSH_ACK: { cursors },
@@ -154,7 +155,7 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
     next: `${atMs}/${session}`,
     total: 80
   },
-  APPEND: append,
+  APPEND: { ...append, order: { ...order, connSeq: 5 } },
   APPEND_OK: appended,
   REGISTER: { ...connection, issuedAtMs: 1_700_000_000_000 },
   REGISTER_OK: { newerConnSeq: 0, index: 9_000 },

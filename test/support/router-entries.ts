@@ -1,4 +1,5 @@
 import { ByteWriter } from '../../src/base/bytes.ts'
+import type { AppendOrder } from '../../src/protocol/message-order.ts'
 import type { Message, Route } from '../../src/protocol/packets/layouts.ts'
 import type { MessageHeader } from '../../src/protocol/packets/message-header.ts'
 import { p2pSession, parseSession } from '../../src/protocol/session.ts'
@@ -47,6 +48,7 @@ export interface AppendSpec {
   readonly localMembers?: number
   readonly targetSets?: readonly string[]
   readonly slotEpoch?: number
+  readonly order?: AppendOrder
 }
 
 /** Home slot of the session of two users. */
@@ -70,7 +72,8 @@ export const append =
         clientMsgId: spec.clientMsgId,
         type: spec.type ?? 0,
         header: spec.header,
-        body: Buffer.from(spec.body ?? `${spec.from} ${spec.clientMsgId}`)
+        body: Buffer.from(spec.body ?? `${spec.from} ${spec.clientMsgId}`),
+        order: spec.order
       }
     )
 

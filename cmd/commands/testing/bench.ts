@@ -2,6 +2,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { grouped } from '../../../src/base/counted.ts'
 import type { BenchOptions, BenchReport, BenchRun } from '../../../src/verify/bench/bench.ts'
 import { closeBenchClusters } from '../../../src/verify/bench/bench-cluster.ts'
+import { benchBurst } from '../../../src/verify/bench/burst-bench.ts'
 import { benchIdle } from '../../../src/verify/bench/idle-bench.ts'
 import {
   benchMessages,
@@ -38,6 +39,12 @@ export function configureBench(command: Command): void {
     .option('--users <count>', 'number of users', wholeNumber(3, onlineMax), 500)
     .option('--cached', '5,000 conversations, which fit into the caches, instead of 125,000', false)
   withExample(messages, 'ringset bench messages', 'ringset bench messages --layout single --cached')
+  const burst = addSuite(command, 'burst', benchBurst)
+    .description(
+      'Measures 500 simultaneous messages of one sender, to one conversation and to 500.'
+    )
+    .addOption(layoutOption('local'))
+  withExample(burst, 'ringset bench burst')
   configurePopulation(addSuite(command, 'population', population))
   const idle = addSuite(command, 'idle', benchIdle)
     .description('Measures the memory of an idle connection.')

@@ -323,8 +323,8 @@ export const requestErrors = {
     84,
     'not-done',
     false,
-    'The message id is older than the deduplication window of its device. The message was either stored or abandoned before.',
-    'Do not repeat a message after the same device has sent 64 newer ones in the session.'
+    'The message id is older than the deduplication window of its device, or a later message of its stream is stored. The message was either stored or abandoned before.',
+    'Increase clientMsgId with each message, also across restarts. Do not repeat a message that has left the window: `order.window` messages, or 64 without an order.'
   ),
   MESSAGE_ID_REUSED: entry(
     85,
@@ -332,6 +332,13 @@ export const requestErrors = {
     false,
     'The message id or idempotency key was used before with different content.',
     'Use a new key for each message. Increase clientMsgId with each message and persist it across restarts, or use a new deviceId.'
+  ),
+  OUT_OF_ORDER: entry(
+    90,
+    'unknown',
+    true,
+    'The message arrived before its predecessor was stored, or a newer connection of its device has written to the session. An earlier attempt may still succeed.',
+    'Send the message again after its predecessor, with the present `order.after`. The SDK does this automatically.'
   ),
   NOT_CONTIGUOUS: entry(
     86,

@@ -36,6 +36,7 @@ export const clientErrorCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'BAD_SESSION',
   'DUPLICATE_EXPIRED',
   'MESSAGE_ID_REUSED',
+  'OUT_OF_ORDER',
   'RATE_LIMITED',
   'KICKED',
   'DEVICE_REPLACED'

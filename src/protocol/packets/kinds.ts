@@ -14,6 +14,7 @@ import {
   type ValueOf
 } from '../../base/fields.ts'
 import { deviceClasses } from '../device-class.ts'
+import { messageOrder } from '../message-order.ts'
 import { shareMax } from '../share.ts'
 import { type Kind, kind, type RequestRules } from './kind.ts'
 import {
@@ -53,7 +54,7 @@ const cursors = list(cursor, hardLimits.listItems)
 const watched = list(uid, hardLimits.watchedUsers)
 
 const send = struct(
-  { clientMsgId: uint(), session, type: u8(), header: messageHeader, body },
+  { clientMsgId: uint(), session, type: u8(), header: messageHeader, body, order: messageOrder },
   undefined,
   sendCodec(hardLimits, messageHeader)
 )

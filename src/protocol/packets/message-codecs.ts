@@ -1,4 +1,5 @@
 import type { Codec } from '../../base/fields.ts'
+import { type AppendOrder, appendOrder, type MessageOrder, messageOrder } from '../message-order.ts'
 import type { MessageHeader } from './message-header.ts'
 
 /*
@@ -90,12 +91,16 @@ export const pageCodec = <T>(limits: Limits, messages: Codec<T[]>): Codec<PageFi
   }
 })
 
-interface SendFields {
+interface ContentFields {
   clientMsgId: number
   session: string
   type: number
   header?: Header
   body: Buffer
+}
+
+interface SendFields extends ContentFields {
+  order?: MessageOrder | undefined
 }
 
 export const sendCodec = (limits: Limits, headers: Codec<Header>): Codec<SendFields> => ({
@@ -105,13 +110,15 @@ export const sendCodec = (limits: Limits, headers: Codec<Header>): Codec<SendFie
     w.u8(send.type)
     headers.write(w, send.header)
     w.bytes(send.body)
+    messageOrder.write(w, send.order)
   },
   read(r) {
     const clientMsgId = r.varint()
     const session = r.string(limits.sessionBytes)
     const type = r.u8()
     const header = headers.read(r)
-    return { clientMsgId, session, type, header, body: r.bytes(limits.bodyBytes) }
+    const body = r.bytes(limits.bodyBytes)
+    return { clientMsgId, session, type, header, body, order: messageOrder.read(r) }
   }
 })
 
@@ -140,9 +147,10 @@ export const ackCodec = (limits: Limits, bool: Codec<boolean>): Codec<AckFields>
   }
 })
 
-interface AppendFields extends SendFields {
+interface AppendFields extends ContentFields {
   uid: string
   deviceId: string
+  order?: AppendOrder | undefined
 }
 
 export const appendCodec = (limits: Limits, headers: Codec<Header>): Codec<AppendFields> => ({
@@ -154,6 +162,7 @@ export const appendCodec = (limits: Limits, headers: Codec<Header>): Codec<Appen
     w.u8(append.type)
     headers.write(w, append.header)
     w.bytes(append.body)
+    appendOrder.write(w, append.order)
   },
   read(r) {
     const session = r.string(limits.sessionBytes)
@@ -162,6 +171,7 @@ export const appendCodec = (limits: Limits, headers: Codec<Header>): Codec<Appen
     const clientMsgId = r.varint()
     const type = r.u8()
     const header = headers.read(r)
-    return { session, uid, deviceId, clientMsgId, type, header, body: r.bytes(limits.bodyBytes) }
+    const body = r.bytes(limits.bodyBytes)
+    return { session, uid, deviceId, clientMsgId, type, header, body, order: appendOrder.read(r) }
   }
 })

@@ -10,6 +10,7 @@ import {
   uint,
   uintTo
 } from '../../base/fields.ts'
+import { appendOrder } from '../message-order.ts'
 import { shareMax } from '../share.ts'
 import { request } from './kind.ts'
 import {
@@ -53,7 +54,16 @@ const registration = struct({ uid, route, issuedAtMs: uint() })
 const cursors = list(cursor, hardLimits.listItems)
 const watched = list(uid, hardLimits.watchedUsers)
 const append = struct(
-  { session, uid, deviceId, clientMsgId: uint(), type: u8(), header: messageHeader, body },
+  {
+    session,
+    uid,
+    deviceId,
+    clientMsgId: uint(),
+    type: u8(),
+    header: messageHeader,
+    body,
+    order: appendOrder
+  },
   undefined,
   appendCodec(hardLimits, messageHeader)
 )

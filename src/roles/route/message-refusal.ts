@@ -1,4 +1,13 @@
+import { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
+
+/**
+ * Whether a process that forwards a request repeats it after this error. After OUT_OF_ORDER only
+ * the sender of the message can: it knows whether the predecessor is still open.
+ */
+export function isRetriedInTransit(code: ErrorCode): boolean {
+  return errorCodes[code].retry && code !== 'OUT_OF_ORDER'
+}
 
 /**
  * The final error of a message.

@@ -5,7 +5,7 @@ import type { EndpointId } from '../../protocol/endpoint.ts'
 import { answerTo, type PayloadOf, type RequestKind } from '../../protocol/packets/kinds.ts'
 import type { LeaderHint } from '../../protocol/packets/layouts.ts'
 import { noSlot, type Packet } from '../../protocol/packets/packet.ts'
-import { refusal } from './message-refusal.ts'
+import { isRetriedInTransit, refusal } from './message-refusal.ts'
 import {
   defaultRouteOptions,
   type RequestOptions,
@@ -293,22 +293,25 @@ export class RouteClient {
   }
 
   #onAnswer(pending: Pending, from: EndpointId, received: Packet): void {
-    if (pending.phase === 'sent' && from === pending.sentTo) {
-      const { sentReplica: replicaId, sentAtMs } = pending
-      const flow = pending.flow!
-      // Only leaders answer, also to reads.
-      if (flow.leader === replicaId) flow.term = Math.max(flow.term, received.term)
-      else this.learn({ setId: flow.setId, replicaId, term: received.term || flow.term })
-      flow.answered(this.#env.nowMs(), sentAtMs)
-    }
+    this.#noteLeader(pending, from, received)
     this.#finish(pending, received as RouteResult<RequestKind>)
+  }
+
+  /** Only leaders answer, also to reads. */
+  #noteLeader(pending: Pending, from: EndpointId, received: Packet): void {
+    if (pending.phase !== 'sent' || from !== pending.sentTo) return
+    const { sentReplica: replicaId, sentAtMs } = pending
+    const flow = pending.flow!
+    if (flow.leader === replicaId) flow.term = Math.max(flow.term, received.term)
+    else this.learn({ setId: flow.setId, replicaId, term: received.term || flow.term })
+    flow.answered(this.#env.nowMs(), sentAtMs)
   }
 
   #onError(pending: Pending, from: EndpointId, received: Packet<'ERROR'>): void {
     const { code: number, text, retryAfterMs, hint } = received.payload
     const code = errorCodeOf(number)
-    const { retry, outcome } = errorCodes[code]
-    if (!retry) {
+    if (!isRetriedInTransit(code)) {
+      if (code === 'OUT_OF_ORDER') this.#noteLeader(pending, from, received)
       const doubtful = pending.kind === 'APPEND' && pending.maybeDone
       this.#finish(pending, refusal(new RingsetError(code, text, { retryAfterMs }), doubtful))
       return
@@ -319,7 +322,7 @@ export class RouteClient {
       return
     }
     const flow = pending.flow!
-    if (outcome === 'unknown') pending.maybeDone = true
+    if (errorCodes[code].outcome === 'unknown') pending.maybeDone = true
     if (code === 'OVERLOADED') flow.overloaded(this.#env.nowMs(), pending.sentAtMs)
     if (code === 'NOT_LEADER' || code === 'NO_LEADER') {
       flow.forget(pending.sentReplica)

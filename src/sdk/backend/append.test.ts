@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { AppendIdentity, type AppendOptions, AppendSpans } from './append.ts'
+import { AppendIdentity, type AppendOptions } from './append.ts'
 
 describe('the identity of an appended message', () => {
   const options = { uid: 'shop', to: 'ann', body: 'on its way' }
@@ -37,44 +37,5 @@ describe('the identity of an appended message', () => {
     expect(() => new AppendIdentity().message(wrong as AppendOptions)).toThrow(
       expect.objectContaining({ code: 'INVALID_ARGUMENT' })
     )
-  })
-})
-
-describe('appends of one device in one session', () => {
-  const message = new AppendIdentity().message({ uid: 'a', to: 'b', body: '' })
-
-  it('start in order, each after the end of the 64th one before it', async () => {
-    const spans = new AppendSpans()
-    const started: number[] = []
-    const finish = new Map<number, () => void>()
-    const calls = Array.from({ length: 200 }, (_, i) =>
-      spans.run(message, () => {
-        started.push(i)
-        return new Promise<void>(resolve => finish.set(i, resolve))
-      })
-    )
-    expect(started).toHaveLength(64)
-    for (let i = 1; i < 64; i++) finish.get(i)!()
-    await Promise.all(calls.slice(1, 64))
-    expect(started).toHaveLength(64)
-    finish.get(0)!()
-    await calls[0]
-    expect(started).toHaveLength(128)
-    const other = { ...message, deviceId: 'other' }
-    await expect(spans.run(other, () => Promise.resolve('free'))).resolves.toBe('free')
-    for (let i = 64; i < 200; i++) {
-      finish.get(i)!()
-      await calls[i]
-    }
-    expect(started).toEqual([...Array(200).keys()])
-  })
-
-  it('continue after a failure', async () => {
-    const spans = new AppendSpans()
-    const fail = (): Promise<void> => Promise.reject(new Error('refused'))
-    const ends = await Promise.allSettled(
-      Array.from({ length: 300 }, () => spans.run(message, fail))
-    )
-    expect(ends.every(({ status }) => status === 'rejected')).toBe(true)
   })
 })

@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto'
-import type { PayloadOf } from '../../protocol/packets/kinds.ts'
+import { defaultWindow } from '../../protocol/message-order.ts'
 import { hardLimits } from '../../protocol/packets/layouts.ts'
 import { p2pSession } from '../../protocol/session.ts'
+import type { BackendMessage } from '../../roles/route/ordered-appends.ts'
 import * as rules from '../client/arguments.ts'
 import { sentTypes, typeOf } from '../client/message-types.ts'
 import { idOfKey } from '../client/sending/message-key.ts'
@@ -51,7 +52,7 @@ export class AppendIdentity {
   #lastId = 0
 
   /** Throws INVALID_ARGUMENT, BAD_UID, BAD_SESSION, BODY_TOO_LARGE. */
-  message(options: AppendOptions): PayloadOf<'APPEND'> {
+  message(options: AppendOptions): BackendMessage {
     const checked = appendFields(options, 'append')
     const { uid, to, session, body, key, deviceId, clientMsgId } = checked
     const type = typeOf(checked.type, options.body)
@@ -66,7 +67,8 @@ export class AppendIdentity {
       throw rules.invalid('append.key', 'given without `deviceId` and `clientMsgId`', key)
     }
     if (deviceId !== undefined && clientMsgId !== undefined) {
-      return { ...place, deviceId, clientMsgId }
+      // The application may repeat calls that have ended.
+      return { ...place, deviceId, clientMsgId, minWindow: defaultWindow }
     }
     if (deviceId === undefined && clientMsgId === undefined) {
       return { ...place, deviceId: this.#deviceId, clientMsgId: ++this.#lastId }
@@ -77,52 +79,5 @@ export class AppendIdentity {
       'given together with the other part of the pair',
       undefined
     )
-  }
-}
-
-/** Number of message ids that the router remembers per device and session. */
-const spanIds = 64
-
-interface Span {
-  /** Number of calls so far, and the number of the oldest unfinished one. */
-  started: number
-  oldest: number
-  readonly finished: Set<number>
-  readonly waiting: Set<(number: number) => void>
-}
-
-/**
- * Delays appends, so that the router still remembers the message ids of all unfinished ones: a call
- * starts when the 64th call before it, of the same device and session, has finished.
- */
-export class AppendSpans {
-  readonly #spans = new Map<string, Span>()
-
-  async run<T>(message: PayloadOf<'APPEND'>, call: () => Promise<T>): Promise<T> {
-    const key = `${message.session} ${message.uid} ${message.deviceId}`
-    let span = this.#spans.get(key)
-    if (span === undefined) {
-      span = { started: 0, oldest: 0, finished: new Set(), waiting: new Set() }
-      this.#spans.set(key, span)
-    }
-    const held = span.waiting.size > 0 || span.started - span.oldest >= spanIds
-    const { waiting } = span
-    const number = held ? await new Promise<number>(start => waiting.add(start)) : span.started++
-    try {
-      return await call()
-    } finally {
-      this.#finish(key, span, number)
-    }
-  }
-
-  #finish(key: string, span: Span, number: number): void {
-    span.finished.add(number)
-    while (span.finished.delete(span.oldest)) span.oldest++
-    for (const start of span.waiting) {
-      if (span.started - span.oldest >= spanIds) break
-      span.waiting.delete(start)
-      start(span.started++)
-    }
-    if (span.started === span.oldest) this.#spans.delete(key)
   }
 }

@@ -17,6 +17,7 @@ import { createTableKeeper } from '../../protocol/table/create-table-keeper.ts'
 import { SharedTables } from '../../protocol/table/shared-tables.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
 import { HistoryReads } from '../../roles/route/history-reads.ts'
+import { OrderedAppends } from '../../roles/route/ordered-appends.ts'
 import { RouteClient } from '../../roles/route/route-client.ts'
 import type { RequestOptions, RouteCounters, RouteEnv } from '../../roles/route/route-types.ts'
 import { UserChanges } from '../../roles/route/user-changes.ts'
@@ -25,7 +26,7 @@ import * as rules from '../client/arguments.ts'
 import { notSent } from '../client/client-ended.ts'
 import { historyOf } from '../client/receiving/received-message.ts'
 import { routeTicker } from '../client/ticker.ts'
-import { AppendIdentity, type AppendOptions, AppendSpans } from './append.ts'
+import { AppendIdentity, type AppendOptions } from './append.ts'
 import { nodeAddresses, secret as secretRule } from './backend-arguments.ts'
 import { FirstTable } from './first-table.ts'
 
@@ -62,9 +63,6 @@ export interface UserRoutes {
   /** Milliseconds since 1970; 0 if the user is not blocked. */
   readonly blockedSinceMs: number
 }
-
-/** Calls `send` when the request may start. */
-type Turn = <T>(send: () => Promise<T>) => Promise<T>
 
 interface Answer<K extends RequestKind> {
   readonly payload: PayloadOf<AnswerKind<K>>
@@ -109,7 +107,7 @@ export class LogicClient {
   #knownRouters = new Set<EndpointId>()
   readonly #firstTable: FirstTable
   readonly #identity = new AppendIdentity()
-  readonly #spans = new AppendSpans()
+  readonly #appends: OrderedAppends
   #calls = 0
   #closed = false
 
@@ -151,6 +149,7 @@ export class LogicClient {
     }
     this.#route = new RouteClient(env)
     this.#history = new HistoryReads(env, this.#route)
+    this.#appends = new OrderedAppends(env, this.#route)
     this.#users = new UserChanges(env, this.#route)
     this.#keeper.onAdopted(view => this.#onTable(view))
     this.#network.addLocal(this.#ownEndpoint)
@@ -182,15 +181,13 @@ export class LogicClient {
 
   /**
    * Adds a message to a session on behalf of a user. Each call sends a new message, unless it has
-   * an identity (`AppendOptions.key` or `clientMsgId`).
+   * an identity (`AppendOptions.key` or `clientMsgId`). The messages to one session are stored in
+   * the order of the calls, also if the calls are not awaited.
    */
   async append(options: AppendOptions): Promise<Sent> {
     const message = this.#identity.message(options)
     const { session } = message
-    const key = parseSession(session).routingKey
-    const { payload } = await this.#call(key, 'APPEND', message, send =>
-      this.#spans.run(message, send)
-    )
+    const { payload } = await this.#start<'APPEND'>(call => this.#appends.append(message, call))
     return { session, ...payload }
   }
 
@@ -275,6 +272,7 @@ export class LogicClient {
     this.#closed = true
     this.#firstTable.end(closedError())
     routeTicker.remove(this)
+    this.#appends.close()
     this.#route.cancelAll()
     await this.#network.close()
   }
@@ -299,20 +297,14 @@ export class LogicClient {
     if (this.#closed) throw closedError()
   }
 
-  #call<K extends RequestKind>(
-    key: string,
-    kind: K,
-    payload: PayloadOf<K>,
-    turn?: Turn
-  ): Promise<Answer<K>> {
+  #call<K extends RequestKind>(key: string, kind: K, payload: PayloadOf<K>): Promise<Answer<K>> {
     return this.#start(options => {
       this.#route.request({ slot: this.#keeper.view().slotOf(key) }, kind, payload, options)
-    }, turn)
+    })
   }
 
   async #start<K extends RequestKind>(
-    request: (options: RequestOptions<K>) => void,
-    turn: Turn = send => send()
+    request: (options: RequestOptions<K>) => void
   ): Promise<Answer<K>> {
     if (this.#calls >= maxCalls)
       throw new RingsetError('OVERLOADED', `${maxCalls} calls are in progress`)
@@ -320,7 +312,7 @@ export class LogicClient {
     this.#calls++
     try {
       await this.#waitForTable()
-      return await turn(() => this.#send(request, deadlineAtMs))
+      return await this.#send(request, deadlineAtMs)
     } finally {
       this.#calls--
     }

@@ -1,5 +1,6 @@
 import { errorCodeOf } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
+import type { MessageOrder } from '../../protocol/message-order.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
 import { type Packet, packet, priorities } from '../../protocol/packets/packet.ts'
 import { type CallKind, type CallResult, Calls } from './calls.ts'
@@ -212,7 +213,7 @@ export class ClientCore {
     this.#catchUp.packetReceived(now)
     switch (received.kind) {
       case 'ACK':
-        this.#outbox.acked(received.sequence, received.payload)
+        this.#outbox.acked(now, received.sequence, received.payload)
         this.pump()
         break
       case 'PUSH':
@@ -384,8 +385,9 @@ export class ClientCore {
 
   readonly #nextSequence = (): number => ++this.#sequence
 
-  readonly #sendOne = ({ clientMsgId, session, type, body, sequence }: Outgoing): boolean => {
-    const send = { clientMsgId, session, type, body }
+  readonly #sendOne = (item: Outgoing, order: MessageOrder): boolean => {
+    const { clientMsgId, session, type, body, sequence } = item
+    const send = { clientMsgId, session, type, body, order }
     this.#acknowledge()
     return this.#sendMonitoredRequest(packet('SEND', send, { bootId: this.#bootId, sequence }))
   }

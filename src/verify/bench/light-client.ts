@@ -9,6 +9,7 @@ import { AddressBook } from '../../sdk/client/connection/address-book.ts'
 import { connectFirst } from '../../sdk/client/connection/gateway-race.ts'
 import type { ClientLink, CoreEnv, DialEvents } from '../../sdk/client/core-env.ts'
 import { Inbox } from '../../sdk/client/receiving/inbox.ts'
+import { freshStream } from '../../sdk/client/sending/message-key.ts'
 import {
   defaultOutboxOptions,
   Outbox,
@@ -39,7 +40,13 @@ export interface ClientHost {
 export class LightClient {
   readonly #host: ClientHost
   readonly #core: ClientCore
-  readonly #outbox = new Outbox(performance.now(), 1, Number.MAX_SAFE_INTEGER, defaultOutboxOptions)
+  readonly #outbox = new Outbox(
+    performance.now(),
+    freshStream(),
+    1,
+    Number.MAX_SAFE_INTEGER,
+    defaultOutboxOptions
+  )
   readonly #cluster = { tag: 0 }
   #events: DialEvents | undefined
   #pings = 0

@@ -5,6 +5,7 @@ import type { Marks } from './marks.ts'
 import type { Swarm } from './swarm.ts'
 import type { Topology } from './topology.ts'
 import type { Trace } from './trace.ts'
+import type { SendingOrder } from './users/sending-order.ts'
 
 /**
  * What every part of a simulation may use. `World` implements it and creates the parts. A part that
@@ -26,6 +27,7 @@ export interface SimContext {
 export interface UserContext extends SimContext {
   readonly sessions: readonly string[]
   readonly sentMs: readonly number[]
+  readonly sendingOrder: SendingOrder
   members(session: string): readonly string[]
   nextMessage(session: string): number
   acked(session: string, msgid: number, message: number): void

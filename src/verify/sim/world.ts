@@ -23,6 +23,7 @@ import { defaultShape, drawSwarm, type Swarm } from './swarm.ts'
 import { Topology } from './topology.ts'
 import type { Trace } from './trace.ts'
 import { ContactWatch } from './users/presence-follower.ts'
+import { SendingOrder } from './users/sending-order.ts'
 import { SimBackend } from './users/sim-backend.ts'
 import { SimDevice } from './users/sim-device.ts'
 
@@ -41,6 +42,7 @@ export class World {
   readonly trafficWatch: TrafficWatch = new TrafficWatch(this)
   readonly slotWatch: SlotWatch = new SlotWatch(this)
   readonly accessWatch: AccessWatch
+  readonly sendingOrder = new SendingOrder()
   readonly contactWatch = new ContactWatch()
   readonly stepKiller: StepKiller | undefined
   readonly history: SimHistory

@@ -20,9 +20,9 @@ import {
 import { oneSetTable } from '../../../../test/support/router-table.ts'
 import type { DeviceClass } from '../../../protocol/device-class.ts'
 import { firstKeyId } from '../../../protocol/message-key.ts'
+import { defaultWindow } from '../../../protocol/message-order.ts'
 import { p2pSession } from '../../../protocol/session.ts'
 import { RouterMachine } from './router-machine.ts'
-import { dedupWindow } from './sessions/dedup.ts'
 import { decodeMessage, getMessage } from './sessions/timelines.ts'
 
 const table = oneSetTable()
@@ -64,13 +64,15 @@ class NaiveRouter {
     const timeline = this.timelines.get(session) ?? []
     const keyed = one.id >= firstKeyId
     const key = `${session} ${one.from} ${keyed ? '' : one.device}`
-    const window = (this.accepted.get(key) ?? []).sort((a, b) => b.id - a.id).slice(0, dedupWindow)
+    const window = (this.accepted.get(key) ?? [])
+      .sort((a, b) => b.id - a.id)
+      .slice(0, defaultWindow)
     const before = window.find(({ id }) => id === one.id)
     if (before !== undefined) {
       if (timeline[before.msgid - 1]!.body !== one.body) return { error: 'MESSAGE_ID_REUSED' }
       return { msgid: before.msgid, duplicate: true }
     }
-    if (window.length === dedupWindow && one.id < window.at(-1)!.id) {
+    if (window.length === defaultWindow && one.id < window.at(-1)!.id) {
       return { error: 'DUPLICATE_EXPIRED' }
     }
     this.timelines.set(session, [...timeline, one])

@@ -20,11 +20,12 @@ import {
 import { oneSetTable, twoSetTable, uidsOf } from '../../../../test/support/router-table.ts'
 import { nextOrBreak } from '../../../protocol/eras.ts'
 import { firstKeyId } from '../../../protocol/message-key.ts'
+import { defaultWindow } from '../../../protocol/message-order.ts'
 import { p2pSession } from '../../../protocol/session.ts'
 import { slotOfKey } from '../../../protocol/table/slot-of.ts'
 import type { SlotRange } from '../../../protocol/table/table.ts'
 import { RouterMachine } from './router-machine.ts'
-import { dedupWindow, keyWindow } from './sessions/dedup.ts'
+import { keyWindow } from './sessions/dedup.ts'
 import {
   decodeMessage,
   encodeMessage,
@@ -145,21 +146,21 @@ describe('append', () => {
 
   it('accepts late ids inside the window and refuses those below a full one', () => {
     const bench = home()
-    for (let id = 1; id <= dedupWindow; id++) {
+    for (let id = 1; id <= defaultWindow; id++) {
       bench.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: id * 10 }))
     }
     expect(bench.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 5 }))).toEqual([
       { error: 'DUPLICATE_EXPIRED' }
     ])
     expect(bench.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 15 }))).toEqual([
-      { msgid: dedupWindow + 1, duplicate: false, atMs: entryWallMs }
+      { msgid: defaultWindow + 1, duplicate: false, atMs: entryWallMs }
     ])
     expect(bench.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 10 }))).toEqual([
       { error: 'DUPLICATE_EXPIRED' }
     ])
     bench.machine.reset()
     expect(bench.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 15 }))).toMatchObject([
-      { msgid: dedupWindow + 1, duplicate: true }
+      { msgid: defaultWindow + 1, duplicate: true }
     ])
   })
 
@@ -185,7 +186,7 @@ describe('append', () => {
     const bench = home()
     const send = (clientMsgId: number) =>
       bench.apply(append(table, { from: 'ann', to: 'bob', clientMsgId }))[0]
-    for (let i = 1; i <= dedupWindow + 1; i++) send(firstKeyId + i)
+    for (let i = 1; i <= defaultWindow + 1; i++) send(firstKeyId + i)
     expect(send(1)).toMatchObject({ duplicate: false })
     expect(send(firstKeyId + 1)).toMatchObject({ msgid: 1, duplicate: true })
   })

@@ -58,6 +58,8 @@ export class Connection implements WheelEntry {
   idleMs: number
   /** Number of unanswered requests. */
   inFlight = 0
+  /** Unanswered messages, by sequence. */
+  sends: Map<number, Packet<'SEND'>> | undefined
   pinging = false
   /** The device has the read states up to this index of the router's log. */
   readsIndex = 0

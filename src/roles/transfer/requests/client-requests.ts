@@ -145,9 +145,8 @@ export class ClientRequests {
       this.refuse(connection, request, 'BODY_TOO_LARGE', 0)
       return
     }
-    const { connId, inFlight } = connection
-    const { submitDeadlineMs } = this.#options.times
-    if (inFlight > 0 && this.#caller.renew(connId, request, submitDeadlineMs)) return
+    // The answer to the message in progress also answers its retry.
+    if (isRetryOf(connection.sends?.get(request.sequence), request)) return
     const costBytes = body.length + messageCostBytes
     const heldBytes = (this.#heldBytes.get(uid) ?? 0) + costBytes
     if (heldBytes > limits.heldBytesPerUser) {
@@ -161,11 +160,16 @@ export class ClientRequests {
 
   #submit(connection: Connection, request: Packet<'SEND'>, costBytes: number): void {
     const { connId, uid } = connection
-    const { deviceId } = connection.route!
+    const { deviceId, connSeq } = connection.route!
     const { clientMsgId, session, type, header, body } = request.payload
-    const submit = { session, uid, deviceId, clientMsgId, type, header, body }
-    const source = { connId, sequence: request.sequence }
+    // Routers take connSeq 0 for a back end.
+    const order = request.payload.order && { ...request.payload.order, connSeq: connSeq || 1 }
+    const submit = { session, uid, deviceId, clientMsgId, type, header, body, order }
+    connection.sends ??= new Map()
+    const { sends } = connection
+    sends.set(request.sequence, request)
     const done = (result: LogicResult<'APPEND'>): void => {
+      if (sends.get(request.sequence) === request) sends.delete(request.sequence)
       connection.inFlight--
       this.#release(uid, costBytes)
       if (connection.phase !== 'open') return
@@ -179,7 +183,7 @@ export class ClientRequests {
       this.#links.send(connId, answer(request, 'ACK', ack))
     }
     this.#env.metrics.count('transfer_sends_total')
-    this.#caller.request('APPEND', submit, this.#options.times.submitDeadlineMs, done, source)
+    this.#caller.request('APPEND', submit, this.#options.times.submitDeadlineMs, done)
   }
 
   #release(uid: string, costBytes: number): void {
@@ -378,4 +382,21 @@ export class ClientRequests {
     connection.inFlight++
     return true
   }
+}
+
+/** A retry with another predecessor is a new request: it may succeed where the first one fails. */
+function isRetryOf(
+  first: Packet<'SEND'> | undefined,
+  { bootId, payload }: Packet<'SEND'>
+): boolean {
+  if (first?.bootId !== bootId) return false
+  const { clientMsgId, session, type, header, body, order } = first.payload
+  return (
+    clientMsgId === payload.clientMsgId &&
+    session === payload.session &&
+    type === payload.type &&
+    order?.after === payload.order?.after &&
+    JSON.stringify(header) === JSON.stringify(payload.header) &&
+    body.equals(payload.body)
+  )
 }

@@ -6,7 +6,7 @@ import { answerTo, type PayloadOf, type RequestWith } from '../../../protocol/pa
 import { type Packet, packet } from '../../../protocol/packets/packet.ts'
 import type { RoleEnv } from '../../../protocol/role.ts'
 import { parseSession } from '../../../protocol/session.ts'
-import { refusal } from '../../route/message-refusal.ts'
+import { isRetriedInTransit, refusal } from '../../route/message-refusal.ts'
 import { type SetQuota, SetQuotas } from '../../route/set-quotas.ts'
 import { LogicPicker } from './logic-picker.ts'
 
@@ -27,12 +27,6 @@ export interface LogicCallerOptions {
   readonly attemptMs: number
 }
 
-/** Identifies the SEND that a message came with. */
-export interface MessageSource {
-  readonly connId: number
-  readonly sequence: number
-}
-
 const minBackoffMs = 20
 const maxBackoffMs = 1_000
 
@@ -44,11 +38,8 @@ class Call implements PendingEntry {
   readonly quota: SetQuota
   readonly kind: LogicRequest
   readonly payload: Packet['payload']
-  deadlineAtMs: number
+  readonly deadlineAtMs: number
   readonly onDone: (result: LogicResult<LogicRequest>) => void
-  /** Undefined unless the order matters. */
-  queue: MessageQueue | undefined
-  clientSequence = 0
   /** Empty during a backoff. */
   sentTo: EndpointId = ''
   avoid: EndpointId = ''
@@ -73,19 +64,10 @@ class Call implements PendingEntry {
   }
 }
 
-/** Unfinished messages of one client connection to one session, oldest first. */
-interface MessageQueue {
-  readonly key: string
-  readonly calls: Call[]
-}
-
 /**
  * The gateway's bounded retry queue for requests to logic. Each request is repeated with the same
  * idempotency id and payload, at another logic if there is one, until an answer, a final error or
  * its deadline.
- *
- * A message waits until the earlier ones of its connection and session are stored or refused.
- * Retries, new leaders and slot moves therefore cannot change their order.
  */
 export class LogicCaller {
   readonly #env: RoleEnv
@@ -93,7 +75,6 @@ export class LogicCaller {
   readonly #picker: LogicPicker
   readonly #calls: PendingTable<Call>
   readonly #quotas = new SetQuotas({ retryShare: 0.1, retryFloorPerSecond: 50, retryBurst: 2_000 })
-  readonly #queues = new Map<string, MessageQueue>()
   /** Size of unanswered messages. */
   #heldBytes = 0
   #sequence = 0
@@ -109,16 +90,12 @@ export class LogicCaller {
     return this.#calls.size
   }
 
-  /**
-   * @param onDone runs exactly once; inside this call only when the queue is full (OVERLOADED).
-   * @param source of a message that must keep its order.
-   */
+  /** @param onDone runs exactly once; inside this call only when the queue is full (OVERLOADED). */
   request<K extends LogicRequest>(
     kind: K,
     payload: PayloadOf<K>,
     deadlineMs: number,
-    onDone: (result: LogicResult<K>) => void,
-    source?: MessageSource
+    onDone: (result: LogicResult<K>) => void
   ): void {
     const nowMs = this.#env.nowMs()
     const quota = this.#quotas.of(this.#homeSet(kind, payload), nowMs)
@@ -139,36 +116,7 @@ export class LogicCaller {
     quota.pending++
     this.#hold(quota, bytes)
     quota.budget.sent()
-    if (source !== undefined) this.#enqueue(call, source)
-    if (isFirst(call)) this.#attempt(call)
-    else this.#wake(call, call.deadlineAtMs)
-  }
-
-  /**
-   * Handles a SEND that the client repeats on the same connection. False when the message is not in
-   * progress.
-   */
-  renew(connId: number, { sequence, payload }: Packet<'SEND'>, deadlineMs: number): boolean {
-    const queue = this.#queues.get(queueKey(connId, payload.session))
-    const call = queue?.calls.find(one => {
-      const { clientMsgId, type, body } = one.payload as PayloadOf<'APPEND'>
-      const isSame = one.clientSequence === sequence && clientMsgId === payload.clientMsgId
-      return isSame && type === payload.type && body.equals(payload.body)
-    })
-    if (call === undefined) return false
-    call.deadlineAtMs = this.#env.nowMs() + deadlineMs
-    return true
-  }
-
-  #enqueue(call: Call, { connId, sequence }: MessageSource): void {
-    const key = queueKey(connId, (call.payload as PayloadOf<'APPEND'>).session)
-    call.clientSequence = sequence
-    call.queue = this.#queues.get(key)
-    if (call.queue === undefined) {
-      call.queue = { key, calls: [] }
-      this.#queues.set(key, call.queue)
-    }
-    call.queue.calls.push(call)
+    this.#attempt(call)
   }
 
   /** Sends a packet to the logic of its user once. False: it was dropped. */
@@ -199,10 +147,6 @@ export class LogicCaller {
     const calls = this.#calls.values().filter(({ kind, payload }) => {
       return kind === 'APPEND' && (payload as PayloadOf<'APPEND'>).uid === uid
     })
-    for (const call of calls) {
-      if (call.queue !== undefined) this.#queues.delete(call.queue.key)
-      call.queue = undefined
-    }
     for (const call of calls) this.#finish(call, new RingsetError('CANCELLED'))
   }
 
@@ -241,11 +185,6 @@ export class LogicCaller {
 
   readonly #due = (call: Call): void => {
     const now = this.#env.nowMs()
-    if (!isFirst(call)) {
-      // It ends with the first message of its queue, or is sent after that.
-      this.#calls.wake(call, now + this.#options.attemptMs)
-      return
-    }
     if (call.sentTo !== '') {
       call.maybeDone = true
       call.code = 'TIMEOUT'
@@ -293,7 +232,7 @@ export class LogicCaller {
     const { code: number, text, retryAfterMs } = received.payload
     const code = errorCodeOf(number)
     this.#picker.answered(from)
-    if (!errorCodes[code].retry) {
+    if (!isRetriedInTransit(code)) {
       const doubtful = call.kind === 'APPEND' && call.maybeDone
       this.#finish(call, refusal(new RingsetError(code, text, { retryAfterMs }), doubtful))
       return
@@ -320,23 +259,7 @@ export class LogicCaller {
     if (!this.#calls.delete(call)) return
     call.quota.pending--
     this.#hold(call.quota, -messageBytes(call.kind, call.payload))
-    const { queue } = call
-    if (queue === undefined) {
-      call.onDone(result)
-      return
-    }
-    // The client repeats a message after such an error. The later ones must come after it.
-    const isRepeated = result instanceof RingsetError && errorCodes[result.code].retry
-    const at = queue.calls.indexOf(call)
-    const ended = queue.calls.splice(at, isRepeated ? queue.calls.length : 1)
-    if (queue.calls.length === 0) this.#queues.delete(queue.key)
     call.onDone(result)
-    for (const later of ended.slice(1)) {
-      later.queue = undefined
-      this.#finish(later, new RingsetError(later.code))
-    }
-    const next = queue.calls[0]
-    if (at === 0 && next !== undefined) this.#attempt(next)
   }
 
   /**
@@ -356,14 +279,6 @@ export class LogicCaller {
       throw error
     }
   }
-}
-
-function queueKey(connId: number, session: string): string {
-  return `${connId} ${session}`
-}
-
-function isFirst(call: Call): boolean {
-  return call.queue === undefined || call.queue.calls[0] === call
 }
 
 function messageBytes(kind: LogicRequest, payload: Packet['payload']): number {

@@ -12,6 +12,11 @@ export function freshKeyId(): number {
   return idOf(crypto.getRandomValues(new Uint8Array(8)))
 }
 
+/** A random `MessageOrder.stream`. */
+export function freshStream(): number {
+  return freshKeyId() % 2 ** 48
+}
+
 /** The first 52 bits. */
 function idOf(bytes: Uint8Array): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset)

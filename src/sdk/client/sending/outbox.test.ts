@@ -19,12 +19,14 @@ class Bench {
   full = false
   sequence = 0
   readonly sent: { clientMsgId: number; session: string; sequence: number; name: string }[] = []
+  /** `position/after/window` of each transmission. */
+  readonly orders: string[] = []
   readonly ends: { name: string; msgid: number; code: string | undefined }[] = []
   readonly errors: RingsetError[] = []
   readonly outbox: Outbox
 
   constructor(options: Partial<OutboxOptions> = {}, firstId = 1, ceiling = 1_000_000) {
-    this.outbox = new Outbox(0, firstId, ceiling, { ...defaultOutboxOptions, ...options })
+    this.outbox = new Outbox(0, 7, firstId, ceiling, { ...defaultOutboxOptions, ...options })
   }
 
   add(name: string, session = 's', deadlineMs = 60_000, keyId = 0): void {
@@ -44,8 +46,9 @@ class Bench {
     this.outbox.pump(
       this.now,
       () => ++this.sequence,
-      ({ clientMsgId, session, sequence, body }) => {
+      ({ clientMsgId, session, sequence, body }, { position, after, window }) => {
         if (this.full) return false
+        this.orders.push(`${position}/${after}/${window}`)
         this.sent.push({ clientMsgId, session, sequence, name: body.toString() })
         return true
       }
@@ -61,7 +64,13 @@ class Bench {
 
   ack(at: number, msgid = 1): void {
     const { sequence, clientMsgId, session } = this.sent[at]!
-    this.outbox.acked(sequence, { clientMsgId, session, msgid, duplicate: false, atMs: 0 })
+    this.outbox.acked(this.now, sequence, {
+      clientMsgId,
+      session,
+      msgid,
+      duplicate: false,
+      atMs: 0
+    })
     this.pump()
   }
 
@@ -84,13 +93,16 @@ describe('an outbox', () => {
     expect(bench.outbox.idsLeft).toBe(1_000_000 - 7)
   })
 
-  it('limits keyed messages after an unacknowledged one like others', () => {
-    for (const keyOf of [() => 0, (i: number) => firstKeyId + i]) {
-      const bench = new Bench()
-      for (let i = 0; i < 100; i++) bench.add(`${i}`, 's', 60_000, keyOf(i))
-      for (let at = 1; at < bench.sent.length; at++) bench.ack(at)
-      expect(bench.sent).toHaveLength(48)
-    }
+  it.each([
+    [512, () => 0],
+    [128, (i: number) => firstKeyId + i]
+  ])('sends %i messages from the oldest unacknowledged one', (limit, keyOf) => {
+    const bench = new Bench()
+    for (let i = 0; i < 600; i++) bench.add(`${i}`, 's', 60_000, keyOf(i))
+    for (let at = 1; at < bench.sent.length; at++) bench.ack(at)
+    expect(bench.sent).toHaveLength(limit)
+    bench.ack(0)
+    expect(bench.sent).toHaveLength(Math.min(2 * limit, 600))
   })
 
   it('increases ids within a session, and ends with ACK', () => {
@@ -155,22 +167,50 @@ describe('an outbox', () => {
     expect(bench.sent.slice(4).map(({ name }) => name)).toEqual(['b', 'c', 'e'])
   })
 
-  it('has at most 32 unacknowledged messages per session, and queues the others', () => {
+  it('leaves room for other sessions', () => {
     const bench = new Bench()
-    for (let i = 0; i < 40; i++) bench.add(`${i}`)
-    bench.add('other', 't')
-    expect(bench.sent).toHaveLength(33)
-    bench.ack(3)
-    expect(bench.sent.at(-1)).toMatchObject({ name: '32', clientMsgId: 33 })
+    for (const session of ['s', 't']) for (let i = 0; i < 600; i++) bench.add('m', session)
+    expect(bench.sent).toHaveLength(500 + 250)
   })
 
-  it('keeps ids in the window that the router remembers', () => {
+  it('repeats early messages when their predecessor has ended, and then skips it', () => {
     const bench = new Bench()
-    for (let i = 0; i < 200; i++) bench.add(`${i}`)
-    for (let at = 1; at < bench.sent.length; at++) bench.ack(at)
-    expect(bench.sent.length).toBeLessThan(64)
+    for (const name of ['a', 'b', 'c', 'd']) bench.add(name)
     bench.ack(0)
-    expect(bench.sent.length).toBeGreaterThan(64)
+    bench.refuse(2, 'OUT_OF_ORDER')
+    bench.refuse(3, 'OUT_OF_ORDER')
+    bench.pass(1_000)
+    expect(bench.orders).toEqual(['1/0/1', '2/1/2', '3/2/3', '4/3/4'])
+    bench.refuse(1, 'FORBIDDEN')
+    expect(bench.orders.slice(4)).toEqual(['3/0/1', '4/3/2'])
+  })
+
+  it('pauses before it repeats a message that was out of order without a predecessor', () => {
+    const bench = new Bench()
+    bench.add('a')
+    bench.refuse(0, 'OUT_OF_ORDER')
+    expect(bench.sent).toHaveLength(1)
+    bench.pass(200)
+    expect(bench.sent).toHaveLength(2)
+  })
+
+  it('repeats a few messages of a silent session, and two more for each ACK', () => {
+    const bench = new Bench()
+    for (let i = 0; i < 100; i++) bench.add(`${i}`)
+    bench.pass(8_100)
+    expect(bench.sent).toHaveLength(108)
+    bench.ack(0)
+    expect(bench.sent).toHaveLength(110)
+  })
+
+  it('does not repeat messages while earlier ones are acknowledged', () => {
+    const bench = new Bench()
+    for (let i = 0; i < 5; i++) bench.add(`${i}`)
+    for (let i = 0; i < 5; i++) {
+      bench.pass(5_000)
+      bench.ack(i)
+    }
+    expect(bench.sent).toHaveLength(5)
   })
 
   it('limits unacknowledged and waiting messages of all sessions together', () => {
@@ -304,8 +344,8 @@ describe('an outbox', () => {
     end(bench)
     const calls = splice.mock.calls.length
     splice.mockRestore()
-    expect(calls).toBeLessThan(100)
-    expect(bench.ends.map(({ name }) => Number(name))).toEqual(
+    expect(calls).toBeLessThan(1_000)
+    expect(bench.ends.map(({ name }) => Number(name)).sort((a, b) => a - b)).toEqual(
       Array.from({ length: 20_000 }, (_, i) => i)
     )
   })
@@ -365,7 +405,7 @@ describe('an outbox', () => {
     )
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), steps => {
-        const bench = new Bench({ perSession: 3, total: 4, queued: 10 })
+        const bench = new Bench({ total: 4, queued: 10 })
         let added = 0
         for (const one of steps) {
           if (one.op === 'add') bench.add(`${added++}`, one.session, 20_000)

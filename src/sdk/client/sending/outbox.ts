@@ -1,9 +1,11 @@
 import { type ErrorCode, errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { TimerWheel, type WheelEntry } from '../../../base/timer-wheel.ts'
+import type { MessageOrder } from '../../../protocol/message-order.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import { hardLimits } from '../../../protocol/packets/layouts.ts'
 import { refusal } from '../../../roles/route/message-refusal.ts'
+import { OrderedMessage, SendWindow } from '../../../roles/route/send-window.ts'
 import { notSent } from '../client-ended.ts'
 
 /** The result of a message: its permanent position in its session, or an error. */
@@ -11,11 +13,9 @@ export type SendResult = PayloadOf<'ACK'> | RingsetError
 
 export interface OutboxOptions {
   /**
-   * Limit of unacknowledged messages per session. The router remembers 64 ids per device and
-   * session.
+   * Limit of all unacknowledged messages. A session may have as many as remain for the others, so
+   * that a set that is down does not stop the sessions of other sets.
    */
-  readonly perSession: number
-  /** Limit of all unacknowledged messages. */
   readonly total: number
   /** No further message is sent while the unacknowledged bodies have at least this size. */
   readonly totalBytes: number
@@ -26,22 +26,16 @@ export interface OutboxOptions {
 }
 
 export const defaultOutboxOptions: OutboxOptions = {
-  perSession: 32,
   total: 1_000,
   totalBytes: 1024 * 1024,
   queued: 100_000,
   repeatMs: 8_000
 }
 
-/**
- * Limit of messages of a session from the oldest unacknowledged one. Below the windows of the
- * router, which are 64 ids and 255 keys.
- */
-const sendWindow = 48
 const minBackoffMs = 100
 const maxBackoffMs = 5_000
 
-export class Outgoing implements WheelEntry {
+export class Outgoing extends OrderedMessage implements WheelEntry {
   wakeAtMs = 0
   wakeTick = -1
   readonly session: string
@@ -54,18 +48,11 @@ export class Outgoing implements WheelEntry {
   readonly onDone: (result: SendResult) => void
   /** Assigned at the first transmission unless the message has a key. Retries keep it. */
   clientMsgId: number
-  /** Number of messages of its session that were sent before it. */
-  place = 0
+  /** 0 while it waits for its first transmission. */
   sequence = 0
-  /**
-   * `waiting`: for its first transmission. `due`: must be sent now. `sent`: waits for its ACK.
-   * `backoff`: is sent again later.
-   */
-  phase: 'waiting' | 'due' | 'sent' | 'backoff' = 'waiting'
   failures = 0
   /** The last error after which the message is sent again. */
   refusedWith: ErrorCode | undefined
-  everSent = false
   /**
    * Number of transmissions that may have taken effect. While it is above 0, the message must not
    * end with an error that rules this out.
@@ -81,6 +68,7 @@ export class Outgoing implements WheelEntry {
     keyId = 0,
     { atMs = 0, key }: { readonly atMs?: number; readonly key?: string | undefined } = {}
   ) {
+    super()
     this.clientMsgId = keyId
     this.session = session
     this.type = type
@@ -92,30 +80,35 @@ export class Outgoing implements WheelEntry {
   }
 }
 
+/** Returns false when the connection accepts no more data. */
+type Send = (item: Outgoing, order: MessageOrder) => boolean
+
 interface SessionQueue {
   readonly waiting: Outgoing[]
   /** Index of the first remaining message in `waiting`. */
   head: number
-  readonly unacked: Outgoing[]
+  readonly window: SendWindow<Outgoing>
   nextId: number
-  /** Number of messages sent so far. */
-  sent: number
+  /** When the oldest unacknowledged message was last acknowledged. */
+  progressAtMs: number
 }
 
 /**
  * The messages to send. Each is sent again with the same id, over any number of connections, until
- * it is acknowledged, rejected permanently, or past its deadline. The ids of a session have no gaps
- * and stay in the window that the router remembers. While a message waits for its retry, the later
- * ones of its session wait too, so that they keep their order.
+ * it is acknowledged, rejected permanently, or past its deadline. The messages of a session are
+ * stored in the order of `add`: see `SendWindow`.
  */
 export class Outbox {
   readonly #options: OutboxOptions
+  readonly #stream: number
   readonly #wheel: TimerWheel<Outgoing>
   readonly #queues = new Map<string, SessionQueue>()
   readonly #bySequence = new Map<number, Outgoing>()
   /** Queues that may have a message for its first transmission. */
   readonly #ready = new Set<SessionQueue>()
-  #due: Outgoing[] = []
+  /** Queues that may have a message to send again. */
+  readonly #due = new Set<SessionQueue>()
+  #highestPosition = 0
   #queued = 0
   #unackedBytes = 0
   /** First id of a new queue. */
@@ -127,10 +120,18 @@ export class Outbox {
   #bodyLimitBytes: number = hardLimits.bodyBytes
 
   /**
+   * @param stream see `MessageOrder`.
    * @param firstId the first id to use.
    * @param idCeiling the first id that must not be used until `raiseCeiling`.
    */
-  constructor(nowMs: number, firstId: number, idCeiling: number, options: OutboxOptions) {
+  constructor(
+    nowMs: number,
+    stream: number,
+    firstId: number,
+    idCeiling: number,
+    options: OutboxOptions
+  ) {
+    this.#stream = stream
     this.#options = options
     this.#wheel = new TimerWheel<Outgoing>(nowMs, 50, 64)
     this.#baseId = firstId
@@ -183,7 +184,9 @@ export class Outbox {
     }
     let queue = this.#queues.get(item.session)
     if (!queue) {
-      queue = { waiting: [], head: 0, unacked: [], nextId: this.#baseId, sent: 0 }
+      const window = new SendWindow<Outgoing>(this.#stream, this.#highestPosition)
+      const progressAtMs = Number.NEGATIVE_INFINITY
+      queue = { waiting: [], head: 0, window, nextId: this.#baseId, progressAtMs }
       this.#queues.set(item.session, queue)
     }
     queue.waiting.push(item)
@@ -192,18 +195,14 @@ export class Outbox {
     this.#wheel.schedule(item, item.deadlineAtMs)
   }
 
-  /**
-   * Sends all messages that may be sent now.
-   * @param send returns false when the connection accepts no more data. All messages then wait, to
-   * keep their order.
-   */
-  pump(nowMs: number, newSequence: () => number, send: (item: Outgoing) => boolean): void {
-    const due = this.#due
-    this.#due = []
-    for (const [i, item] of due.entries()) {
-      if (item.phase !== 'due' || this.#transmit(item, nowMs, send)) continue
-      this.#due = due.slice(i)
-      return
+  /** Sends all messages that may be sent now, retries first. */
+  pump(nowMs: number, newSequence: () => number, send: Send): void {
+    for (const queue of this.#due) {
+      for (let item = queue.window.nextDue(); item; item = queue.window.nextDue()) {
+        if (!this.#transmit(queue, item, nowMs, send)) return
+      }
+      this.#due.delete(queue)
+      if (queue.head < queue.waiting.length) this.#ready.add(queue)
     }
     for (const queue of this.#ready) {
       while (!this.#isFull() && this.#isReady(queue)) {
@@ -213,25 +212,28 @@ export class Outbox {
           item.clientMsgId = queue.nextId++
           this.#highestId = Math.max(this.#highestId, item.clientMsgId)
         }
-        item.place = queue.sent++
         item.sequence = newSequence()
-        queue.unacked.push(item)
+        queue.window.add(item)
+        this.#highestPosition = Math.max(this.#highestPosition, item.position)
         this.#bySequence.set(item.sequence, item)
         this.#unackedBytes += item.body.length
-        if (this.#transmit(item, nowMs, send)) continue
-        this.#due.push(item)
+        if (this.#transmit(queue, item, nowMs, send)) continue
+        this.#due.add(queue)
         return
       }
+      if (this.#isFull()) return
       // The queue becomes ready again when one of its messages ends or the ceiling rises.
-      if (!this.#isReady(queue)) this.#ready.delete(queue)
+      this.#ready.delete(queue)
       this.#tidy(queue)
-      if (this.#isFull()) break
     }
   }
 
-  acked(sequence: number, ack: PayloadOf<'ACK'>): void {
+  acked(nowMs: number, sequence: number, ack: PayloadOf<'ACK'>): void {
     const item = this.#bySequence.get(sequence)
-    if (item && ack.clientMsgId === item.clientMsgId) this.#finish(item, ack)
+    if (item?.clientMsgId !== ack.clientMsgId) return
+    const queue = this.#queues.get(item.session)!
+    if (queue.window.messages[0] === item) queue.progressAtMs = nowMs
+    this.#finish(item, ack)
   }
 
   /** An ERROR with the sequence of a message. Returns false when the sequence is unknown. */
@@ -251,49 +253,50 @@ export class Outbox {
       this.#giveUp(item, new RingsetError(code, text))
       return true
     }
+    // It is sent again as soon as its predecessor is ahead of it, or has ended.
+    if (code === 'OUT_OF_ORDER' && item.after > 0) {
+      this.#makeDue(item)
+      return true
+    }
     const backoffMs = Math.min(minBackoffMs * 2 ** Math.min(item.failures++, 10), maxBackoffMs)
-    item.phase = 'backoff'
+    this.#queues.get(item.session)!.window.failed(item, 'backoff')
     item.refusedWith = code
     const atMs = nowMs + Math.max(backoffMs, retryAfterMs)
     this.#wheel.schedule(item, Math.min(atMs, item.deadlineAtMs))
     return true
   }
 
-  /** After a reconnect, all unacknowledged messages are sent again in the order of their ids. */
+  /** After a reconnect, all unacknowledged messages are sent again. */
   reconnected(bodyLimitBytes: number): void {
     this.#bodyLimitBytes = bodyLimitBytes
-    this.#due = [...this.#bySequence.values()]
-    for (const item of this.#due) item.phase = 'due'
+    for (const queue of this.#queues.values()) {
+      queue.window.restart()
+      this.#due.add(queue)
+    }
   }
 
   /** Handles deadlines and retries. Returns true when `pump` must be called. */
   tick(nowMs: number): boolean {
     this.#wheel.advance(nowMs, item => {
       if (nowMs >= item.deadlineAtMs) {
-        const code = item.everSent ? 'TIMEOUT' : 'UNREACHABLE'
+        const code = item.transmission > 0 ? 'TIMEOUT' : 'UNREACHABLE'
         const { refusedWith: reason } = item
         const facts = reason === undefined ? {} : { reason }
         this.#finish(item, new RingsetError(code, 'not acknowledged before its deadline', facts))
-      } else {
-        const { unacked } = this.#queues.get(item.session)!
-        const next = unacked.find(one => one === item || one.phase === 'backoff')!
-        if (next !== item) {
-          this.#wheel.schedule(item, Math.min(next.wakeAtMs, item.deadlineAtMs))
-          return
-        }
-        item.phase = 'due'
-        this.#due.push(item)
-        // The deadline must also end a message that finds no connection.
-        this.#wheel.schedule(item, item.deadlineAtMs)
+        return
       }
+      // While earlier messages are acknowledged, this one is probably in a queue behind them.
+      const repeatAtMs = this.#queues.get(item.session)!.progressAtMs + this.#options.repeatMs
+      if (item.phase !== 'sent' || nowMs >= repeatAtMs) this.#makeDue(item)
+      else this.#wheel.schedule(item, Math.min(repeatAtMs, item.deadlineAtMs))
     })
-    return this.#due.length > 0 || this.#ready.size > 0
+    return this.#due.size > 0 || this.#ready.size > 0
   }
 
   /** All messages without an acknowledgement, in the order of `add` within a session. */
   *items(): Iterable<Outgoing> {
-    for (const { unacked, waiting, head } of this.#queues.values()) {
-      yield* unacked
+    for (const { window, waiting, head } of this.#queues.values()) {
+      yield* window.messages
       yield* waiting.slice(head)
     }
   }
@@ -306,6 +309,14 @@ export class Outbox {
   /** Ends all messages with `error`. */
   cancelAll(error: RingsetError): void {
     for (const item of [...this.items()]) this.#giveUp(item, error)
+  }
+
+  #makeDue(item: Outgoing): void {
+    const queue = this.#queues.get(item.session)!
+    queue.window.failed(item, 'due')
+    this.#due.add(queue)
+    // The deadline must also end a message that finds no connection.
+    this.#wheel.schedule(item, item.deadlineAtMs)
   }
 
   #giveUp(item: Outgoing, error: RingsetError): void {
@@ -321,26 +332,24 @@ export class Outbox {
     const next = queue.waiting[queue.head]
     if (next === undefined) return false
     if (next.clientMsgId === 0 && queue.nextId >= this.#idCeiling) return false
-    if (queue.unacked.length >= this.#options.perSession) return false
-    if (queue.unacked.some(({ phase }) => phase === 'backoff')) return false
-    const oldest = queue.unacked[0]
-    return !oldest || queue.sent < oldest.place + sendWindow
+    const { window, nextId } = queue
+    if (window.messages.length >= this.#options.total - this.#bySequence.size) return false
+    return window.admits(next.clientMsgId || nextId)
   }
 
   /** False when the connection accepts no more data. The message stays `due`. */
-  #transmit(item: Outgoing, nowMs: number, send: (item: Outgoing) => boolean): boolean {
+  #transmit({ window }: SessionQueue, item: Outgoing, nowMs: number, send: Send): boolean {
     if (item.body.length > this.#bodyLimitBytes) {
       // The gateway would close the connection after each attempt.
       this.#giveUp(item, new RingsetError('BODY_TOO_LARGE'))
       return true
     }
-    if (!send(item)) {
-      item.phase = 'due'
+    const order = window.orderOf(item)
+    if (!send(item, order)) {
       this.#wheel.schedule(item, item.deadlineAtMs)
       return false
     }
-    item.phase = 'sent'
-    item.everSent = true
+    window.sent(item, order)
     item.inDoubt++
     this.#wheel.schedule(item, Math.min(nowMs + this.#options.repeatMs, item.deadlineAtMs))
     return true
@@ -359,10 +368,10 @@ export class Outbox {
     } else if (queue) {
       if (!this.#bySequence.delete(item.sequence)) return
       this.#unackedBytes -= item.body.length
-      queue.unacked.splice(queue.unacked.indexOf(item), 1)
+      queue.window.remove(item, !(result instanceof RingsetError))
+      if (queue.window.messages.length > 0) this.#due.add(queue)
     }
     item.sequence = 0
-    item.phase = 'sent'
     if (queue) {
       if (queue.head < queue.waiting.length) this.#ready.add(queue)
       this.#tidy(queue, item.session)
@@ -383,7 +392,8 @@ export class Outbox {
       queue.waiting.splice(0, queue.head)
       queue.head = 0
     }
-    if (session === undefined || queue.waiting.length > 0 || queue.unacked.length > 0) return
+    if (session === undefined || queue.waiting.length > 0 || queue.window.messages.length > 0)
+      return
     if (this.#queues.size <= this.#options.total) return
     this.#queues.delete(session)
     this.#baseId = Math.max(this.#baseId, queue.nextId)

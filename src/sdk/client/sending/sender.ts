@@ -18,11 +18,11 @@ import { aborted, notSent } from '../client-ended.ts'
 import { textOf, typeName } from '../message-types.ts'
 import type { SavedState } from '../store/saved-state.ts'
 import type { StoredValues } from '../store/store.ts'
-import { freshKeyId, idOfKey } from './message-key.ts'
+import { freshKeyId, freshStream, idOfKey } from './message-key.ts'
 import { defaultOutboxOptions, Outbox, Outgoing, type SendResult } from './outbox.ts'
 import { type Unsent, UnsentMessages } from './unsent.ts'
 
-/** Limit of messages without a result. Sessions send up to 32 of them at the same time. */
+/** Limit of messages without a result. */
 const openMax = 1_000
 
 type Drafts = Iterable<Draft> | AsyncIterable<Draft>
@@ -100,7 +100,7 @@ export class Sender {
     this.#options = options
     this.#unsent = options.saved && new UnsentMessages(options.saved)
     // Has no message ids until the device has started.
-    this.outbox = new Outbox(options.clock.nowMs(), 1, 1, defaultOutboxOptions)
+    this.outbox = new Outbox(options.clock.nowMs(), freshStream(), 1, 1, defaultOutboxOptions)
   }
 
   get outgoing(): OutgoingMessage[] {

@@ -86,20 +86,20 @@ describe('the order of sending', () => {
     return samples
   }
 
-  it('may differ for a few messages that were retried', () => {
-    const check = named('sending-order', { samples: swapped(30) })
+  it('is checked for messages that were in flight together', () => {
+    const check = named('sending-order', { samples: swapped(0) })
     expect(check).toMatchObject({
       ok: true,
-      detail: expect.stringMatching(/^30 of 1,099 messages/)
+      detail: expect.stringMatching(/^0 of 1,099 messages/)
     })
   })
 
-  it('must not differ for many', () => {
-    const check = named('sending-order', { samples: swapped(300) })
+  it('must not differ for any', () => {
+    const check = named('sending-order', { samples: swapped(1) })
     expect(check?.ok).toBe(false)
     expect(check?.examples[0]).toBe(
       'a sent message 1 of p2p/a/b before message 2, but their msgids are 2 and 1'
     )
-    expect(buildReport(facts({ samples: swapped(300) })).messages.reversed).toBe(300)
+    expect(buildReport(facts({ samples: swapped(1) })).messages.reversed).toBe(1)
   })
 })

@@ -127,10 +127,6 @@ export interface SendingOrder {
   readonly examples: readonly string[]
 }
 
-/** An overloaded gateway may refuse a message and accept the next one, which reverses a few. */
-const reversedShare = 0.05
-const reversedLeast = 10
-
 export function sendingOrder(samples: readonly MessageSample[]): SendingOrder {
   const before = new Map<string, MessageSample>()
   const examples: string[] = []
@@ -155,12 +151,10 @@ export function sendingOrder(samples: readonly MessageSample[]): SendingOrder {
 }
 
 function ordered({ pending, reversed, examples }: SendingOrder): ReportCheck {
-  const ok = reversed < reversedLeast || reversed <= reversedShare * pending
-  const percent = Math.round(reversedShare * 100)
   return {
     name: 'sending-order',
-    ok,
-    detail: `${grouped(reversed)} of ${counted(pending, 'message')} that users sent in quick succession were stored in reverse order; limit: ${percent} %`,
-    examples: ok ? [] : examples
+    ok: reversed === 0,
+    detail: `${grouped(reversed)} of ${counted(pending, 'message')} that users sent in quick succession were stored in reverse order`,
+    examples
   }
 }

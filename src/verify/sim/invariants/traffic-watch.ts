@@ -204,10 +204,10 @@ export class TrafficWatch {
   #dedup({ dedup }: RouterMachine, api: () => ReplicaApi): void {
     const add = dedup.add.bind(dedup)
     const find = dedup.find.bind(dedup)
-    dedup.add = (row, clientMsgId, msgid) => {
+    dedup.add = (row, clientMsgId, msgid, window) => {
       const id = `${row.key} ${clientMsgId}`
       if (!this.#used.has(id)) this.#used.set(id, api().term())
-      add(row, clientMsgId, msgid)
+      add(row, clientMsgId, msgid, window)
     }
     dedup.find = (row, clientMsgId) => {
       const msgid = find(row, clientMsgId)

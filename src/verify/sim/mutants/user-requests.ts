@@ -123,13 +123,13 @@ export const requestMutants: readonly Mutant[] = [
   },
   {
     name: 'later-ones-first',
-    breaks: 'A gateway refuses every tenth message as overloaded, and accepts the ones after it.',
+    breaks: 'Routers do not learn the predecessor of a message, and store it when it arrives.',
     noticedBy: ['sending-order'],
-    world: { ...calm, faults: [{ kind: 'burst', everyMs: 300 }] },
-    tamper: () => {
-      let sends = 0
-      return refusing('OVERLOADED', () => ++sends % 10 === 0)
-    }
+    world: { ...failovers, faults: [...failovers.faults, { kind: 'burst', everyMs: 300 }] },
+    tamper: () => ({
+      packet: sent =>
+        sent.kind === 'APPEND' ? { ...sent, payload: { ...sent.payload, order: undefined } } : sent
+    })
   },
   {
     name: 'drain-drops',

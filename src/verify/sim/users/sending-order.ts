@@ -1,34 +1,36 @@
+import { eraMessages } from '../../../protocol/eras.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 
+interface Stored {
+  /** Ascending in the order of the calls. */
+  readonly number: number
+  readonly msgid: number
+}
+
 /**
- * Checks that the messages of one device to one session are stored in the order in which they were
- * sent.
+ * Checks that the messages of one device or back end to one session are stored in the order of the
+ * calls. This includes messages that were given up, and those of earlier runs of a device.
  */
 export class SendingOrder {
-  readonly #device: string
-  /** Session → msgids in the order of sending; 0 = not acknowledged. */
-  readonly #msgids = new Map<string, number[]>()
+  /** By sender, session and era; ascending. */
+  readonly #stored = new Map<string, Stored[]>()
 
-  constructor(device: string) {
-    this.#device = device
-  }
-
-  /** Returns the place of a new message for `stored`. */
-  sent(session: string): number {
-    const msgids = this.#msgids.get(session)
-    if (msgids === undefined) this.#msgids.set(session, [0])
-    return msgids === undefined ? 0 : msgids.push(0) - 1
-  }
-
-  stored(session: string, place: number, msgid: number): void {
-    const msgids = this.#msgids.get(session)!
-    msgids[place] = msgid
-    const before = msgids.findLast((one, at) => at < place && one > 0) ?? 0
-    const after = msgids.find((one, at) => at > place && one > 0) ?? Number.POSITIVE_INFINITY
-    if (before < msgid && msgid < after) return
+  /** A message was acknowledged or received. */
+  stored(sender: string, session: string, number: number, msgid: number): void {
+    // A message that was lost with its set may be stored again in the next era.
+    const key = `${sender} ${session} ${Math.floor(msgid / eraMessages)}`
+    const known = this.#stored.get(key) ?? []
+    this.#stored.set(key, known)
+    const at = known.findLastIndex(one => one.number <= number)
+    if (known[at]?.number === number) return
+    known.splice(at + 1, 0, { number, msgid })
+    const before = known[at]?.msgid ?? 0
+    const after = known[at + 2]?.msgid ?? Number.POSITIVE_INFINITY
+    // Other checks report a msgid that two messages have.
+    if (before <= msgid && msgid <= after) return
     throw new SimFailure(
       'sending-order',
-      `${this.#device} sent the messages ${before}, ${msgid} and ${after} of ${session} in this order`
+      `${sender} sent the messages ${before}, ${msgid} and ${after} of ${session} in this order`
     )
   }
 }

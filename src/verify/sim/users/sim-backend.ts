@@ -4,6 +4,7 @@ import type { AnswerKind, PayloadOf, RequestKind } from '../../../protocol/packe
 import type { RoleEnv } from '../../../protocol/role.ts'
 import { parseSession } from '../../../protocol/session.ts'
 import { HistoryReads } from '../../../roles/route/history-reads.ts'
+import { OrderedAppends } from '../../../roles/route/ordered-appends.ts'
 import { RouteRole } from '../../../roles/route/route-role.ts'
 import type { RequestOptions } from '../../../roles/route/route-types.ts'
 import { contentOf } from '../../check/message-content.ts'
@@ -15,10 +16,11 @@ import { exponential } from '../swarm.ts'
 
 const deadlineMs = 8_000
 const thinkMs = 30
+const burstMax = 12
 
 /**
- * A backend that sends requests directly to routers, one at a time: appends, latest msgids, history
- * pages and sequences.
+ * A backend that sends requests directly to routers, one at a time: appends, also several at once,
+ * latest msgids, history pages and sequences.
  */
 export class SimBackend extends RouteRole {
   readonly #world: UserContext
@@ -26,7 +28,8 @@ export class SimBackend extends RouteRole {
   readonly #reads: HistoryReads
   readonly #name: string
   readonly #sessions: readonly string[]
-  #busy = false
+  readonly #appends: OrderedAppends
+  #openCalls = 0
   #nextAtMs = 0
   #clientMsgId = 0
   working = true
@@ -38,22 +41,23 @@ export class SimBackend extends RouteRole {
     this.#env = env
     this.#name = env.self
     this.#sessions = sessions
+    this.#appends = new OrderedAppends(env, this.route)
     this.#reads = new HistoryReads(env, this.route)
   }
 
   get busy(): boolean {
-    return this.#busy
+    return this.#openCalls > 0
   }
 
   override tick(): void {
     super.tick()
     const nowMs = this.#env.nowMs()
-    if (this.#busy || !this.working || nowMs < this.#nextAtMs) return
+    if (this.busy || !this.working || nowMs < this.#nextAtMs) return
     this.#nextAtMs = nowMs + exponential(this.#env.random, thinkMs)
     if (this.#env.table().epoch === 0) return
-    this.#busy = true
     const choice = this.#env.random.below(10)
-    if (choice < 4) this.#append(this.#pick(this.#sessions))
+    if (choice < 1) this.#burst(this.#pick(this.#sessions))
+    else if (choice < 4) this.#append(this.#pick(this.#sessions))
     else if (choice < 6) this.#latest(this.#pick(this.#sessions))
     else if (choice < 7) this.#history(this.#pick(this.#world.sessions))
     else if (choice < 8) this.#latest(this.#pick(this.#world.sessions))
@@ -64,6 +68,11 @@ export class SimBackend extends RouteRole {
     return sessions[this.#env.random.below(sessions.length)]!
   }
 
+  #burst(session: string): void {
+    for (let left = 2 + this.#env.random.below(burstMax - 1); left > 0; left--)
+      this.#append(session)
+  }
+
   #append(session: string): void {
     const clientMsgId = this.#world.nextMessage(session)
     const counted = ++this.#clientMsgId
@@ -72,16 +81,13 @@ export class SimBackend extends RouteRole {
     const identity = { uid: 'bot', deviceId: this.#name, clientMsgId: id }
     const { type, body } = bodyOf(clientMsgId)
     const sent = { ...identity, clientMsgId, ...contentOf(type, body) }
-    this.#operate(
-      'send',
-      session,
-      sent,
-      'APPEND',
-      { session, ...identity, type, body },
-      ({ msgid, duplicate }) => {
-        this.#world.acked(session, msgid, clientMsgId)
-        return { msgid, duplicate }
-      }
+    const stored = ({ msgid, duplicate }: PayloadOf<'APPEND_OK'>): unknown => {
+      this.#world.acked(session, msgid, clientMsgId)
+      this.#world.sendingOrder.stored(`bot/${this.#name}`, session, clientMsgId, msgid)
+      return { msgid, duplicate }
+    }
+    this.#run<'APPEND'>('send', session, sent, stored, options =>
+      this.#appends.append({ session, ...identity, type, body }, options)
     )
   }
 
@@ -144,16 +150,19 @@ export class SimBackend extends RouteRole {
     start: (options: RequestOptions<K>) => void
   ): void {
     const { history } = this.#world
-    history.add(this.#name, 'invoke', f, key, request)
+    // A process of a history has one operation at a time.
+    const process = this.#openCalls === 0 ? this.#name : `${this.#name}#${this.#openCalls}`
+    this.#openCalls++
+    history.add(process, 'invoke', f, key, request)
     start({
       deadlineMs,
       onDone: result => {
-        this.#busy = false
+        this.#openCalls--
         const answered: unknown = result
-        if (isFailure(answered)) history.failed(this.#name, f, key, answered as RingsetError)
+        if (isFailure(answered)) history.failed(process, f, key, answered as RingsetError)
         else {
           const ok = answered as { readonly payload: PayloadOf<AnswerKind<K>> }
-          history.add(this.#name, 'ok', f, key, answerOf(ok.payload))
+          history.add(process, 'ok', f, key, answerOf(ok.payload))
         }
       }
     })

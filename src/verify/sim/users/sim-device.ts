@@ -1,15 +1,21 @@
-import type { RingsetError } from '../../../base/errors.ts'
+import { RingsetError } from '../../../base/errors.ts'
 import type { Random } from '../../../base/ports.ts'
 import { Prng } from '../../../base/prng.ts'
 import type { DeviceClass } from '../../../protocol/device-class.ts'
 import { isBreak } from '../../../protocol/eras.ts'
+import { firstKeyId } from '../../../protocol/message-key.ts'
 import type { Cursor, Message } from '../../../protocol/packets/layouts.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
 import { ClientCore } from '../../../sdk/client/client-core.ts'
 import { AddressBook } from '../../../sdk/client/connection/address-book.ts'
 import type { ClientLink } from '../../../sdk/client/core-env.ts'
 import { Inbox } from '../../../sdk/client/receiving/inbox.ts'
-import { defaultOutboxOptions, Outbox, Outgoing } from '../../../sdk/client/sending/outbox.ts'
+import {
+  defaultOutboxOptions,
+  Outbox,
+  Outgoing,
+  type SendResult
+} from '../../../sdk/client/sending/outbox.ts'
 import { contentOf, numberIn } from '../../check/message-content.ts'
 import type { ClientEnd, SimGates } from '../cluster/sim-gates.ts'
 import { issueToken } from '../cluster/sim-tokens.ts'
@@ -24,7 +30,6 @@ import type { PresenceContext } from './presence-follower.ts'
 import { PresenceFollower } from './presence-follower.ts'
 import type { ReaderContext } from './read-follower.ts'
 import { ReadFollower } from './read-follower.ts'
-import { SendingOrder } from './sending-order.ts'
 import { SignalFollower } from './signal-follower.ts'
 
 type DeviceContext = ReaderContext &
@@ -33,6 +38,8 @@ type DeviceContext = ReaderContext &
 const tickMs = 100
 const idBlock = 1_000
 const sendDeadlineMs = 3_600_000
+/** Some messages have this deadline, so that a fault makes the device give them up. */
+const shortDeadlineMs = 700
 /** Maximum clock error of nodes, with some margin. */
 const clockErrorMs = 250
 /** Limit for unfinished sends of a device. */
@@ -63,7 +70,6 @@ export class SimDevice implements ClientEnd {
   readonly #signals: SignalFollower
   #inbox = new Inbox(() => 'done')
   #outbox: Outbox | undefined
-  #order: SendingOrder
   #life = 0
   // Cursors on its disk.
   #cursors = new Map<string, number>()
@@ -94,17 +100,11 @@ export class SimDevice implements ClientEnd {
     this.#addresses = addresses
     this.#sessions = sessions
     this.#random = new Prng(world.seed, `device ${this.name}`)
-    this.#order = new SendingOrder(this.name)
     this.#repeats = new LateRepeats(world)
     this.#reads = new DeviceReads(world, this.uid, this.name, sessions)
     this.reader = new ReadFollower(world, this.name, this.uid)
     this.presence = new PresenceFollower(world, this.name, this.uid, who.class !== 'desktop')
     this.#signals = new SignalFollower(world, this.name, this.uid)
-  }
-
-  /** A muted connection may continue without the packets that it has lost, unlike TCP. */
-  get #losesPackets(): boolean {
-    return this.#world.swarm.faults.some(({ kind }) => kind === 'clientMute')
   }
 
   get unfinished(): number {
@@ -124,9 +124,8 @@ export class SimDevice implements ClientEnd {
     this.#idCeiling += idBlock
     const cursors: Cursor[] = [...this.#cursors].map(([session, msgid]) => ({ session, msgid }))
     this.#unfinished = 0
-    this.#order = new SendingOrder(this.name)
     this.#inbox = new Inbox((session, message) => this.#deliver(session, message), cursors)
-    this.#outbox = new Outbox(kernel.nowMs(), firstId, this.#idCeiling, {
+    this.#outbox = new Outbox(kernel.nowMs(), random.id48(), firstId, this.#idCeiling, {
       ...defaultOutboxOptions,
       repeatMs: 4_000
     })
@@ -261,12 +260,13 @@ export class SimDevice implements ClientEnd {
     })
   }
 
-  /** Sends `count` messages to one session at the same time. */
+  /** Sends `count` messages to one session at the same time, and discards a few. */
   burst(count: number, random: Random): void {
     if (this.#core === undefined) return
     const session = pick(random, this.#sessions)
     for (let i = 0; i < count && this.#unfinished < unfinishedMax; i++) {
-      this.#send(this.#life, session)
+      const item = this.#send(this.#life, session)
+      if (i % 16 === 15) this.#outbox!.cancel(item, new RingsetError('CANCELLED'))
     }
   }
 
@@ -280,7 +280,7 @@ export class SimDevice implements ClientEnd {
     if (this.state === 'connected') this.#repeats.send(this.#link!, random)
   }
 
-  #send(life: number, session = pick(this.#random, this.#sessions)): void {
+  #send(life: number, session = pick(this.#random, this.#sessions)): Outgoing {
     const { history, kernel } = this.#world
     const { uid, deviceId } = this
     const clientMsgId = this.#world.nextMessage(session)
@@ -289,25 +289,29 @@ export class SimDevice implements ClientEnd {
     const sent = { uid, deviceId, clientMsgId, ...contentOf(type, body) }
     history.add(process, 'invoke', 'send', session, sent)
     this.#unfinished++
-    const place = this.#order.sent(session)
     this.#world.contactWatch.sends(uid, session)
-    const deadlineAtMs = kernel.nowMs() + sendDeadlineMs
-    const item = new Outgoing(session, type, body, deadlineAtMs, result => {
+    const deadlineAtMs =
+      kernel.nowMs() + (clientMsgId % 16 === 0 ? shortDeadlineMs : sendDeadlineMs)
+    const keyId = clientMsgId % 5 === 0 ? firstKeyId + clientMsgId : 0
+    const onDone = (result: SendResult): void => {
       if (this.#life !== life) return
       this.#unfinished--
       if (isFailure(result)) history.failed(process, 'send', session, result)
       else {
         const { msgid, duplicate } = result
         history.add(process, 'ok', 'send', session, { msgid, duplicate })
-        if (!this.#losesPackets) this.#order.stored(session, place, msgid)
+        this.#world.sendingOrder.stored(this.name, session, clientMsgId, msgid)
         this.#world.acked(session, msgid, clientMsgId)
         this.#world.contactWatch.stored(uid, session)
-        this.#repeats.acknowledged(item, msgid)
+        // A key that has left its window counts as new.
+        if (keyId === 0) this.#repeats.acknowledged(item, msgid)
         this.#reads.acknowledged(this.#core!, session)
       }
-    })
+    }
+    const item = new Outgoing(session, type, body, deadlineAtMs, onDone, keyId)
     this.#outbox!.add(item)
     this.#core!.pump()
+    return item
   }
 
   #deliver(session: string, message: Message): 'done' {
@@ -323,6 +327,7 @@ export class SimDevice implements ClientEnd {
     if (isBreak(message)) return 'done'
     this.#judgeTime(session, message)
     const identity = { msgid, clientMsgId: numberIn(body), sender, senderDevice }
+    this.#world.sendingOrder.stored(`${sender}/${senderDevice}`, session, numberIn(body), msgid)
     const value = { uid, device: deviceId, session, ...identity, ...contentOf(type, body) }
     this.#world.history.add(name, 'ok', 'receive', session, value)
     return 'done'

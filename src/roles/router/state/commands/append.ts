@@ -1,12 +1,14 @@
 import type { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
 import { breakMessage, eraMessages, ordinalOf } from '../../../../protocol/eras.ts'
 import { firstKeyId } from '../../../../protocol/message-key.ts'
+import { appendOrder, defaultWindow } from '../../../../protocol/message-order.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { hardLimits, messageHeader } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import type { Rows } from '../../../../raft/replica/state-machine.ts'
 import type { RouterState } from '../router-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
+import { orderRefusal } from '../sessions/streams.ts'
 import {
   decodeMessage,
   encodeMessage,
@@ -53,6 +55,7 @@ export function writeAppend(
   writer.u8(payload.type)
   messageHeader.write(writer, payload.header)
   writer.bytes(payload.body)
+  appendOrder.write(writer, payload.order)
 }
 
 function executeAppend(
@@ -85,18 +88,27 @@ function executeAppend(
   reader.skip(headerEnd - kindStart)
   reader.skip(reader.varint())
   const sent = { data, fromStart, typeEnd, kindStart, headerEnd, bodyEnd: reader.position }
+  const order = appendOrder.read(reader)
 
   const refusal = state.ownership.refusal(rows, slot, slotEpoch)
   if (refusal !== undefined) return commandError(refusal)
 
-  const sender =
-    clientMsgId < firstKeyId
-      ? data.toString('latin1', senderStart, deviceEnd)
-      : `${data.toString('latin1', senderStart, uidEnd)}\0`
+  const device = data.toString('latin1', senderStart, deviceEnd)
+  const sender = clientMsgId < firstKeyId ? device : `${device.slice(0, uidEnd - senderStart)}\0`
   const seen = state.dedup.get(rows, slot, sender)
   const before = state.dedup.find(seen, clientMsgId)
   if (before < 0) return commandError('DUPLICATE_EXPIRED')
-  if (before > 0) return duplicateResult(rows, slot, session, before, sent)
+  // A back end writes for both members, and has one order for them.
+  const streamOwner =
+    order?.connSeq === 0 ? `${device.slice(0, fromStart - senderStart)}\0${order.stream}` : device
+  const streams = order && streamOwner !== sender ? state.dedup.get(rows, slot, streamOwner) : seen
+  const outOfTurn = order && orderRefusal(streams, order, wallMs)
+  if (before > 0) {
+    // Another stream may have stored it. The next message of this one must be able to follow.
+    if (order && !outOfTurn) state.dedup.advance(streams, order, wallMs)
+    return duplicateResult(rows, slot, session, before, sent)
+  }
+  if (outOfTurn) return commandError(outOfTurn)
 
   const row = state.sessions.get(rows, slot, session)
   if (state.members.leaving(rows, row, localMembers, entry.space)) {
@@ -107,7 +119,8 @@ function executeAppend(
   const isContent = kindStart === headerEnd || data[kindStart] === messageKinds.content
   const stored = layTimelineRow(msgid, wallMs, row.state.ordinal + (isContent ? 1 : 0), sent)
   const message = applyMessage(state, entry, row, localMembers, msgid, stored)
-  state.dedup.add(seen, clientMsgId, msgid)
+  state.dedup.add(seen, clientMsgId, msgid, order?.window ?? defaultWindow)
+  if (order) state.dedup.advance(streams, order, wallMs)
   state.queue(rows, row, msgid, message, targetSets)
   return { msgid, duplicate: false, atMs: wallMs }
 }

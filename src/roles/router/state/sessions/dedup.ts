@@ -1,21 +1,24 @@
 import type { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
 import { firstKeyId } from '../../../../protocol/message-key.ts'
+import type { AppendOrder } from '../../../../protocol/message-order.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 import { putVarint, varintBytesMax } from '../rows/varint.ts'
+import { advanceStream, readStreams, type Streams, writeStreams } from './streams.ts'
 
-/** Number of message ids of one device in one session that are remembered. */
-export const dedupWindow = 64
 /** Number of idempotency keys of one user in one session that are remembered. */
 export const keyWindow = 255
 
 /**
  * The newest message ids of one device in one session, or idempotency keys of one user in one
- * session. Ascending, each with its msgid.
+ * session. Ascending, each with its msgid. The row of a device also has its streams; that of a
+ * back end's stream has nothing else.
  */
-export interface DedupRow extends Row {
+export interface DedupRow extends Row, Streams {
   clientMsgIds: number[]
   msgids: number[]
+  /** The window has been full, so lower ids may have left it. */
+  wasFull: boolean
 }
 
 /**
@@ -30,7 +33,16 @@ export class Dedup extends SlotTable<DedupRow> {
       version: 1,
       move: 'copied',
       cacheRows: 16_384,
-      blank: key => ({ key, dirty: false, clientMsgIds: [], msgids: [] }),
+      blank: key => ({
+        key,
+        dirty: false,
+        clientMsgIds: [],
+        msgids: [],
+        wasFull: false,
+        streams: [],
+        connSeq: 0,
+        connSinceMs: 0
+      }),
       read: readDedup,
       write: writeDedup
     })
@@ -38,7 +50,8 @@ export class Dedup extends SlotTable<DedupRow> {
 
   /**
    * @param sender the encoded (session, uid, deviceId) as latin1 text: unambiguous, and cheaper
-   * than three decoded strings. For keys the deviceId is empty, which no device can have.
+   * than three decoded strings. For keys the deviceId is empty, which no device can have. For the
+   * stream of a back end the uid is empty, and the id of the stream follows.
    */
   get(rows: RowReader, slot: number, sender: string): DedupRow {
     return this.ofSlot(rows, slot, sender)
@@ -51,11 +64,11 @@ export class Dedup extends SlotTable<DedupRow> {
     if (count === 0 || clientMsgId > ids[count - 1]!) return 0
     const at = position(ids, clientMsgId)
     if (ids[at] === clientMsgId) return row.msgids[at]!
-    return at === 0 && count === dedupWindow && clientMsgId < firstKeyId ? -1 : 0
+    return at === 0 && row.wasFull && clientMsgId < firstKeyId ? -1 : 0
   }
 
-  /** Stores a new id. */
-  add(row: DedupRow, clientMsgId: number, msgid: number): void {
+  /** Stores a new id. @param window number of counted ids to keep. */
+  add(row: DedupRow, clientMsgId: number, msgid: number, window: number): void {
     const ids = row.clientMsgIds
     const count = ids.length
     if (count === 0 || clientMsgId > ids[count - 1]!) {
@@ -67,11 +80,19 @@ export class Dedup extends SlotTable<DedupRow> {
       row.msgids.splice(at, 0, msgid)
     }
     const keyed = clientMsgId >= firstKeyId
-    if (count === (keyed ? keyWindow : dedupWindow)) {
+    const excess = ids.length - (keyed ? keyWindow : Math.max(window, 1))
+    if (excess >= 0) row.wasFull = true
+    if (excess > 0) {
       const leaves = keyed ? lowest(row.msgids) : 0
-      ids.splice(leaves, 1)
-      row.msgids.splice(leaves, 1)
+      ids.splice(leaves, excess)
+      row.msgids.splice(leaves, excess)
     }
+    this.touch(row)
+  }
+
+  /** See `advanceStream`. */
+  advance(row: DedupRow, order: AppendOrder, wallMs: number): void {
+    advanceStream(row, order, wallMs)
     this.touch(row)
   }
 }
@@ -95,7 +116,9 @@ function lowest(msgids: readonly number[]): number {
 }
 
 function readDedup(row: DedupRow, reader: ByteReader): void {
-  const count = reader.u8()
+  readStreams(row, reader)
+  row.wasFull = reader.u8() === 1
+  const count = reader.varint()
   let clientMsgId = 0
   let msgid = 0
   for (let i = 0; i < count; i++) {
@@ -114,10 +137,12 @@ function readDedup(row: DedupRow, reader: ByteReader): void {
 function writeDedup(row: DedupRow, writer: ByteWriter): void {
   const { clientMsgIds, msgids } = row
   const count = clientMsgIds.length
-  const start = writer.claim(1 + count * 2 * varintBytesMax)
+  writeStreams(row, writer)
+  writer.u8(row.wasFull ? 1 : 0)
+  writer.varint(count)
+  const start = writer.claim(count * 2 * varintBytesMax)
   const { target } = writer
   let at = start
-  target[at++] = count
   let clientMsgId = 0
   let msgid = 0
   for (let i = 0; i < count; i++) {
