@@ -29,10 +29,16 @@ const onlineMax = 25_000
 
 export function configureBench(command: Command): void {
   command.description('Starts a temporary cluster on this machine and measures it.')
-  const router = addSuite(command, 'router', benchRouter).description(
-    'Measures committed appends to one group of three replicas, with 1, 8, 64 and 512 in flight.'
+  const router = addSuite(command, 'router', benchRouter)
+    .description('Measures committed appends to one group of three replicas.')
+    .option('--in-flight <list>', 'numbers of unfinished appends', numberList, [1, 8, 64, 512])
+    .option('--rounds <count>', 'measurements for each of them', wholeNumber(1, 100), 1)
+    .option('--etcd <program>', 'name or path of etcd: measure three members of it alternately')
+  withExample(
+    router,
+    'ringset bench router',
+    'ringset bench router --in-flight 1 --etcd etcd --rounds 5 --seconds 2'
   )
-  withExample(router, 'ringset bench router')
   const messages = addSuite(command, 'messages', benchMessages)
     .description('Measures messages between users: throughput, and latency at a fixed rate.')
     .addOption(layoutOption('local'))
@@ -122,6 +128,10 @@ function layoutOption(initial: string): Option {
   return new Option('--layout <name>', about).default(initial)
 }
 
+function numberList(text: string): number[] {
+  return text.split(',').map(wholeNumber(1, 100_000))
+}
+
 function phaseList(text: string): Phase[] {
   return text.split(',').map(item => {
     const [given, duration] = item.split(':')
@@ -198,6 +208,7 @@ function printReport({ suite, acked, runs, environment }: BenchReport): void {
 }
 
 function printUsage({ name, usage, facts }: BenchRun): void {
+  if (Object.keys(facts).length === 0) return
   print()
   print(paint(name, 'bold'))
   for (const [fact, value] of Object.entries(facts)) {

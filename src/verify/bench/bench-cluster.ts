@@ -70,7 +70,12 @@ export async function routersOnly(): Promise<BenchCluster> {
  * CONFIG_INVALID, and WRONG_CLUSTER if the data folder belongs to a real cluster.
  */
 export async function startLayout(options: LayoutOptions): Promise<BenchCluster> {
-  const { layout, data, heartbeat } = options
+  return startBenchCluster(await layoutConfig(options), options.data)
+}
+
+/** The configuration of `startLayout`, on free ports. */
+export async function layoutConfig(options: LayoutOptions): Promise<ClusterConfigInput> {
+  const { layout, heartbeat } = options
   const included = packagePath('cluster-configs', `${layout}.yaml`)
   const {
     entry: _entry,
@@ -92,8 +97,7 @@ export async function startLayout(options: LayoutOptions): Promise<BenchCluster>
     presence.heartbeatMaxMs = presence.heartbeatMinMs
   }
   const cluster = { ...given.cluster, name: 'bench' }
-  const config = { ...given, cluster, presence, nodes: nodes.filter(node => node.roles.length > 0) }
-  return startBenchCluster(config, data)
+  return { ...given, cluster, presence, nodes: nodes.filter(node => node.roles.length > 0) }
 }
 
 /** @param deadlineMs of each call. */
@@ -111,18 +115,28 @@ export async function wholeCluster(setIds: readonly string[]): Promise<BenchClus
 }
 
 const interrupted = new AbortController()
-const started: Promise<BenchCluster>[] = []
+
+interface Closable {
+  close(): Promise<void>
+}
+
+const started: Promise<Closable>[] = []
 
 /** For interruptions: stops running clusters and those that are starting. */
 export async function closeBenchClusters(): Promise<void> {
   interrupted.abort()
-  await Promise.all(started.map(one => one.then(({ close }) => close()).catch(() => {})))
+  await Promise.all(started.map(one => one.then(cluster => cluster.close()).catch(() => {})))
+}
+
+/** Registers a cluster for `closeBenchClusters`. */
+export function closedOnInterrupt<T extends Closable>(starting: Promise<T>): Promise<T> {
+  started.push(starting)
+  return starting
 }
 
 function startBenchCluster(config: ClusterConfigInput, kept?: string): Promise<BenchCluster> {
-  const starting = start({ ...config, limits: { ...config.limits, ...generatorLimits } }, kept)
-  started.push(starting)
-  return starting
+  const limits = { ...config.limits, ...generatorLimits }
+  return closedOnInterrupt(start({ ...config, limits }, kept))
 }
 
 async function start(config: ClusterConfigInput, kept: string | undefined): Promise<BenchCluster> {

@@ -4,60 +4,83 @@ import {
   type BenchReport,
   type BenchRun,
   describeEnvironment,
-  measured
+  measured,
+  rounded
 } from './bench.ts'
-import { logicClientOf, routersOnly } from './bench-cluster.ts'
+import { closedOnInterrupt, logicClientOf, routersOnly } from './bench-cluster.ts'
+import { EtcdCluster } from './etcd-cluster.ts'
 import { closedLoop, type Operation } from './load.ts'
 
-const bodyBytes = 128
+const body = Buffer.alloc(128, 'x')
 const peersPerWorker = 16
 /** Time for the just-in-time compilers of all processes. */
-const warmUpSeconds = 6
+const warmUp = { inFlight: 64, warmupSeconds: 0, seconds: 6 }
+
+export interface RouterBenchOptions extends BenchOptions {
+  readonly inFlight: readonly number[]
+  /** Number of measurements for each number in flight. */
+  readonly rounds: number
+  /** Name or path of the program of etcd, which is then measured alternately. */
+  readonly etcd?: string | undefined
+}
 
 /**
  * Committed appends to one group of three replicas, sent by a logic client. Measures the replicated
  * log alone.
  */
-export async function benchRouter({ seconds, onProgress }: BenchOptions): Promise<BenchReport> {
+export async function benchRouter(options: RouterBenchOptions): Promise<BenchReport> {
+  const { seconds, rounds, onProgress } = options
   onProgress('starting three router processes')
   const own = await routersOnly()
-  const { cluster, close } = own
   const client = logicClientOf(own)
+  let etcd: EtcdCluster | undefined
   try {
+    if (options.etcd !== undefined) {
+      onProgress('starting three members of etcd')
+      etcd = await closedOnInterrupt(EtcdCluster.start(options.etcd))
+    }
+    let clientMsgId = 0
+    const append: Operation = (n, worker) => {
+      const uid = `bench-${worker}`
+      const session = p2pSession(uid, `peer-${n % peersPerWorker}`)
+      return client.append({ session, uid, deviceId: 'bench', clientMsgId: ++clientMsgId, body })
+    }
+    const put: Operation = (n, worker) => etcd!.put(`bench-${worker}/${n % peersPerWorker}`, body)
     await client.ready()
-    const body = Buffer.alloc(bodyBytes, 'x')
-    const runs: BenchRun[] = []
-    const appends =
-      (run: string): Operation =>
-      (n, worker) => {
-        const uid = `bench-${run}-${worker}`
-        const session = p2pSession(uid, `peer-${n % peersPerWorker}`)
-        const clientMsgId = n + 1
-        return client.append({ session, uid, deviceId: 'bench', clientMsgId, body })
-      }
     onProgress('warming up')
-    await closedLoop(appends('warm-up'), {
-      inFlight: 256,
-      warmupSeconds: 0,
-      seconds: warmUpSeconds
-    })
-    for (const inFlight of [1, 8, 64, 512]) {
-      onProgress(`${inFlight} in flight`)
-      runs.push(
-        await measured(`append ${bodyBytes} B, ${inFlight} in flight`, cluster.control, plan =>
-          closedLoop(appends(`${inFlight}`), { inFlight, warmupSeconds: 1, seconds, ...plan })
+    await closedLoop(append, warmUp)
+    if (etcd !== undefined) await closedLoop(put, { ...warmUp, seconds: 2 })
+    const runs: BenchRun[] = []
+    for (const inFlight of options.inFlight) {
+      const load = { inFlight, warmupSeconds: Math.min(1, seconds / 2), seconds }
+      const ratios: number[] = []
+      for (let round = 0; round < rounds; round++) {
+        onProgress(`${inFlight} in flight`)
+        const name = `append ${body.length} B, ${inFlight} in flight`
+        const run = await measured(name, own.cluster.control, plan =>
+          closedLoop(append, { ...load, ...plan })
         )
-      )
+        runs.push(run)
+        if (etcd === undefined) continue
+        const row = { ...(await closedLoop(put, load)), name: `etcd put, ${inFlight} in flight` }
+        runs.push({ name: row.name, rows: [row], facts: {} })
+        ratios.push(run.rows[0]!.p50Ms / row.p50Ms)
+      }
+      if (etcd !== undefined) runs.push(comparison(inFlight, ratios))
     }
-    return {
-      suite: 'router',
-      acked:
-        'applied by the leader after an fsync on a majority of three replicas, deduplicated, in the timeline',
-      runs,
-      environment: describeEnvironment()
-    }
+    const acked =
+      'applied by the leader after an fsync on a majority of three replicas, deduplicated, in the timeline'
+    return { suite: 'router', acked, runs, environment: describeEnvironment() }
   } finally {
     await client.close()
-    await close()
+    await etcd?.close()
+    await own.close()
   }
+}
+
+/** @param ratios of the median latencies, one for each round. */
+function comparison(inFlight: number, ratios: readonly number[]): BenchRun {
+  const sorted = ratios.map(rounded).sort((a, b) => a - b)
+  const facts = { median: sorted[sorted.length >> 1]!, lowest: sorted[0]!, highest: sorted.at(-1)! }
+  return { name: `p50 of ringset / p50 of etcd, ${inFlight} in flight`, rows: [], facts }
 }
