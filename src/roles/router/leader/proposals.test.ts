@@ -5,7 +5,7 @@ import { ByteReader } from '../../../base/bytes.ts'
 import { compileTable, emptyTableView } from '../../../protocol/table/compile-table.ts'
 import type { SlotRange } from '../../../protocol/table/table.ts'
 import type { Refusal } from '../../../raft/raft-api.ts'
-import type { ReplicaApi } from '../../../raft/replica/replica-api.ts'
+import type { ProposeOutcome, ReplicaApi } from '../../../raft/replica/replica-api.ts'
 import { defaultRouterLimits } from '../limits.ts'
 import { commands, readEntryHeader, writeCommand } from '../state/commands.ts'
 import { Proposals } from './proposals.ts'
@@ -22,12 +22,14 @@ function bench(
   env.view = () => view
   const left = [...refusals]
   const logged: Buffer[] = []
+  const outcomes: ((outcome: ProposeOutcome) => void)[] = []
   const replica = {
     appending: () => false,
     status: () => ({ membership: { voters } }),
-    propose: (data: Buffer) => {
+    propose: (data: Buffer, done: (outcome: ProposeOutcome) => void) => {
       const refusal = left.shift()
       if (refusal === undefined) logged.push(data)
+      outcomes.push(done)
       return refusal
     }
   } as unknown as ReplicaApi
@@ -45,7 +47,7 @@ function bench(
   }
   const headers = () => logged.map(data => readEntryHeader(new ByteReader(data)))
   return {
-    ...{ env, proposals, logged, results, propose, headers },
+    ...{ env, proposals, logged, results, outcomes, propose, headers },
     knowNoTable: () => {
       view = emptyTableView
     },
@@ -109,6 +111,18 @@ describe('the commands of a turn', () => {
     }
     expect([1_000, 1_002, 1_004, 1_006, 1_008].map(entriesAt)).toEqual(expected.entries)
     expect(env.flushesIn.map(Math.round)).toEqual(expected.flushesIn)
+  })
+
+  it.each([1, 8])('do not wait when all %i callers wait for them', callers => {
+    const { env, proposals, logged, outcomes, propose } = bench([], 99)
+    env.waitShare = 1
+    for (const round of [1, 2, 3]) {
+      env.now = 1_000 + round
+      for (let i = 0; i < callers; i++) propose(1)
+      proposals.submit()
+      expect(logged).toHaveLength(round)
+      outcomes.shift()!({ results: Array(callers).fill(undefined) })
+    }
   })
 
   it('use the slots and tenants of the table at the time of writing', () => {

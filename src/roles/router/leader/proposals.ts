@@ -15,6 +15,8 @@ import { beginEntry, finishEntry, handlerOf } from '../state/commands.ts'
 const shortestWaitMs = 0.5
 /** With this share of `processorWait` or more, entries wait for the full time. */
 const scarceShare = 0.5
+/** The highest number of pending commands is remembered for one to two times this period. */
+const peakPeriodMs = 100
 
 /** Receives the result of a command that this router proposed itself. */
 type Done = (result: unknown) => void
@@ -58,6 +60,10 @@ export class Proposals {
   #lastBatch = 0
   #proposedAtMs = Number.NEGATIVE_INFINITY
   #wakesAtMs = Number.NEGATIVE_INFINITY
+  /** Highest number of pending commands in the present period, and in the one before it. */
+  #peak = 0
+  #earlierPeak = 0
+  #peakPeriod = 0
 
   constructor(options: ProposalsOptions) {
     this.#options = options
@@ -167,12 +173,15 @@ export class Proposals {
   /**
    * Each entry costs processor time on all replicas. When that is scarce, fewer and larger entries
    * are faster. The value is squared, because short waits for a processor are normal even when
-   * there is enough processor time. Without followers an entry costs too little to wait.
+   * there is enough processor time. Without followers an entry costs too little to wait. Neither
+   * does an entry wait that has as many commands as were recently pending at once: all callers then
+   * wait for it, and no further command would arrive.
    */
   #gathers(): boolean {
     if (this.#open === undefined || this.#isFull(this.#open)) return false
     const { env, limits, replica } = this.#options
     const nowMs = env.nowMs()
+    if (this.#open.callers.length >= this.#recentPeak(nowMs)) return false
     const scarcity = Math.min(1, env.processorWait() / scarceShare)
     const waitMs = this.#proposedAtMs + limits.gatherMs * scarcity ** 2 - nowMs
     if (waitMs < shortestWaitMs || replica.status().membership.voters.length === 1) return false
@@ -181,6 +190,17 @@ export class Proposals {
       env.flushIn(waitMs)
     }
     return true
+  }
+
+  #recentPeak(nowMs: number): number {
+    const period = Math.floor(nowMs / peakPeriodMs)
+    if (period !== this.#peakPeriod) {
+      this.#earlierPeak = period === this.#peakPeriod + 1 ? this.#peak : 0
+      this.#peak = 0
+      this.#peakPeriod = period
+    }
+    this.#peak = Math.max(this.#peak, this.#pendingCommands)
+    return Math.max(this.#peak, this.#earlierPeak)
   }
 
   #add(caller: EndpointId, request: Packet | undefined, done: Done | undefined): void {
