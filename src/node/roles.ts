@@ -180,6 +180,7 @@ class RoleBuilder implements NodeRoles {
       announceMs: config.arbiter.announceMs,
       transferLeaseMs: config.presence.transferLeaseMs,
       limits: { bodyBytes: config.limits.bodyBytes, devices: config.devices },
+      balance: { afterMs: config.raft.balanceAfterMs, leaders: () => this.hints() },
       diskLow: () => disk.low,
       replica: (machine, send, onLeadership) => {
         replica = this.#replica(

@@ -175,6 +175,17 @@ export function fittest(status: RaftStatus): Successor | undefined {
   )
 }
 
+/**
+ * Whether a hand-over to this replica would succeed now without a delay: it is a healthy voter that
+ * accepts leadership, and no other change is in progress.
+ */
+export function canTakeOver(status: RaftStatus, id: ReplicaId): boolean {
+  const peer = status.progress.find(other => other.id === id)
+  if (peer === undefined || status.changing || status.transferringTo !== 0) return false
+  const isCurrent = peer.state === 'replicate' && status.lastIndex - peer.match <= behindEntriesMax
+  return isVoter(status, id) && isFit(status, id) && peer.willing && isCurrent
+}
+
 function nextBest(status: RaftStatus): ReplicaId {
   if (status.membership.voters.every(id => id === status.id)) {
     throw refusal('LAST_VOTER', `replica ${status.id} is the only voter of the group`, status.id)

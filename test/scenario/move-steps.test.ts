@@ -17,6 +17,7 @@ const world: Partial<Swarm> = {
   diskMeanMs: 1,
   diskSpikes: 0,
   lasting: false,
+  shared: false,
   faults: [
     { kind: 'moveSlots', everyMs: 250 },
     { kind: 'abortMove', everyMs: 2_500 }

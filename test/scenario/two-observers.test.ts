@@ -12,7 +12,14 @@ class Calm {
   readonly world: World
 
   constructor(seed: number) {
-    const calm = { faults: [], tiny: false, lasting: false, repeats: 0, diskMeanMs: 1 }
+    const calm = {
+      faults: [],
+      shared: false,
+      tiny: false,
+      lasting: false,
+      repeats: 0,
+      diskMeanMs: 1
+    }
     const shape = { sets: 1, routers: 3, arbiters: 3, spare: false, users: 3, sendEveryMs: 2_000 }
     const network = { latencyMinMs: 0.1, latencyMeanMs: 0.5, drift: 0 }
     this.world = new World(seed, new Trace(undefined), undefined, { ...calm, ...shape, ...network })

@@ -36,6 +36,7 @@ const calm: Partial<Swarm> = {
   lanes: false,
   mixed: false,
   spare: false,
+  shared: false,
   newcomers: 0,
   faults: []
 }

@@ -32,6 +32,15 @@ export const raft = z.strictObject({
       tradeOff:
         'Shorter replaces a disconnected leader sooner. It must be longer than two heartbeats.'
     }
+  ),
+  balanceAfterMs: milliseconds(
+    { initial: 10_000, min: 0, max: 3_600_000 },
+    {
+      about:
+        'If a node leads at least two sets more than a healthy node with the same sets for this time, it hands one over. 0 turns it off.',
+      tradeOff:
+        'Shorter uses a returning machine sooner, also one that fails again. It also undoes `ringset router transfer` sooner.'
+    }
   )
 })
 

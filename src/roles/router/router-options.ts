@@ -2,6 +2,7 @@ import type { EndpointId } from '../../protocol/endpoint.ts'
 import type { ReplicaApi } from '../../raft/replica/replica-api.ts'
 import type { StateMachine } from '../../raft/replica/state-machine.ts'
 import type { RaftMessage } from '../../raft/types.ts'
+import type { BalanceOptions } from './leader/leader-balancer.ts'
 import type { RouterLimits } from './limits.ts'
 
 /** What the process reports to the arbiters about this router. */
@@ -21,6 +22,8 @@ export interface RouterOptions {
   readonly announceMs: number
   /** A gateway that has not renewed its lease for this time is declared dead. */
   readonly transferLeaseMs: number
+  /** Default: leaders are not moved between nodes. */
+  readonly balance?: BalanceOptions
   readonly limits?: Partial<RouterLimits>
   /** Limits the cache of each kind of row below its declared size. */
   readonly cacheRowsMax?: number

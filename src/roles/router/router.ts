@@ -72,6 +72,7 @@ export class Router implements Role {
       limits: { ...defaultRouterLimits, ...options.limits },
       replies: this.#replies,
       transferLeaseMs: options.transferLeaseMs,
+      balance: options.balance,
       arbiterReachable: () => this.#announcer.heard,
       survives: () => this.#listing.survivor && replica.abandon()
     })

@@ -17,6 +17,7 @@ const simplifications: readonly Partial<Swarm>[] = [
   { secondDevices: 0 },
   { users: 4 },
   { users: 2 },
+  { shared: false },
   { wire: false },
   { carry: 'stamp' },
   { tiny: false },

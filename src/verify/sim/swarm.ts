@@ -162,6 +162,7 @@ export const defaultShape: ClusterShape & Pick<Swarm, 'tickMs'> = {
   sets: 2,
   routers: 3,
   arbiters: 3,
+  shared: false,
   tickMs: 20
 }
 
@@ -183,8 +184,10 @@ export function drawSwarm(seed: number): Swarm {
   const access = new Prng(seed, 'access')
   const administered = access.below(4) === 0
   const pressed = pressureKinds.filter(() => pressure.below(4) === 0)
+  const setCount = pick(shape, [1, 1, 1, 2, 2, 3])
   return {
-    sets: pick(shape, [1, 1, 1, 2, 2, 3]),
+    sets: setCount,
+    shared: setCount > 1 && new Prng(seed, 'shared').below(5) < 2,
     routers: pick(shape, [3, 3, 3, 3, 3, 5]),
     arbiters: pick(shape, [1, 3]),
     tickMs: pick(shape, [20, 50]),

@@ -30,6 +30,11 @@ export interface ClusterShape {
   readonly spare?: boolean
   /** Additional router replicas of each set, except the spare one, that run and can be added. */
   readonly newcomers?: number
+  /**
+   * As in cluster-configs/three-machines.yaml: each node has a router, a gateway and a logic of
+   * each of the first sets, and an arbiter.
+   */
+  readonly shared?: boolean
 }
 
 export const arbiterGroup = 'arbiter'
@@ -39,7 +44,7 @@ const gateways = 2
 /**
  * A cluster like that of cluster-configs/local.yaml, which has two sets, three routers per set and
  * three arbiters. Each router and each arbiter has its own node. The first two router nodes of each
- * set also have a gateway and a logic.
+ * set also have a gateway and a logic. See `shared` for the other layout.
  */
 export class Topology {
   /** Includes the spare set. */
@@ -52,14 +57,18 @@ export class Topology {
   readonly #places = new Map<string, readonly ReplicaPlace[]>()
   readonly #founders: number
 
-  constructor({ sets, routers, arbiters, spare = false, newcomers = 0 }: ClusterShape) {
+  constructor(shape: ClusterShape) {
+    const { sets, routers, arbiters, spare = false, newcomers = 0, shared = false } = shape
     this.#founders = routers
     this.setIds = upTo(spare ? sets + 1 : sets).map(number => `s${number}`)
     this.spare = spare ? this.setIds.at(-1) : undefined
     this.groups = [...this.setIds, arbiterGroup]
+    const separate = this.setIds.filter(set => !shared || set === this.spare)
     this.nodes = [
-      ...this.setIds.flatMap(set => upTo(routers).map(replica => routerNode(set, replica))),
-      ...upTo(arbiters).map(arbiterNode),
+      ...separate.flatMap(set => upTo(routers).map(replica => routerNode(set, replica))),
+      ...(shared
+        ? upTo(routers).map(replica => sharedNode(this.firstSets, replica, replica <= arbiters))
+        : upTo(arbiters).map(arbiterNode)),
       ...this.firstSets.flatMap(set =>
         upTo(newcomers).map(number => routerNode(set, routers + number))
       )
@@ -107,6 +116,17 @@ function routerNode(set: string, replica: number): NodePlan {
     roles.push({ role: 'transfer', set, id: `${set}-t${replica}` })
     roles.push({ role: 'logic', set, id: `${set}-l${replica}` })
   }
+  return { id, address: `${id}:7100`, roles }
+}
+
+function sharedNode(sets: readonly string[], replica: number, hasArbiter: boolean): NodePlan {
+  const id = `m${replica}`
+  const roles = sets.flatMap((set): RolePlan[] => [
+    { role: 'router', set, replica },
+    { role: 'transfer', set, id: `${set}-t${replica}` },
+    { role: 'logic', set, id: `${set}-l${replica}` }
+  ])
+  if (hasArbiter) roles.push({ role: 'arbiter', replica })
   return { id, address: `${id}:7100`, roles }
 }
 

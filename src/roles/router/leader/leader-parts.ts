@@ -9,6 +9,7 @@ import { Delivery } from './delivery/delivery.ts'
 import { Notices } from './delivery/notices.ts'
 import { Receipts } from './delivery/receipts.ts'
 import { InitialOwnership } from './initial-ownership.ts'
+import { type BalanceOptions, LeaderBalancer } from './leader-balancer.ts'
 import { Leases } from './leases.ts'
 import { Proposals } from './proposals.ts'
 import type { Replies } from './replies.ts'
@@ -45,6 +46,7 @@ export interface LeaderPorts {
   readonly admission: Admission
   readonly replies: Replies
   readonly transferLeaseMs: number
+  readonly balance: BalanceOptions | undefined
   arbiters(): readonly EndpointId[]
   arbiterReachable(): boolean
   /** The set is lost, and this replica provides its remaining data. */
@@ -94,6 +96,7 @@ export function createLeaderParts(ports: LeaderPorts) {
     receiver: new ChannelReceiver(parts, admission, routes, proposals, replies),
     puller,
     initialOwnership: new InitialOwnership(parts, proposals),
+    balancer: new LeaderBalancer(parts, ports.balance),
     mover: new SlotMover(moving, puller, ports.arbiters)
   } satisfies Record<string, LeaderPart>
 }

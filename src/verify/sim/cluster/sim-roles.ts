@@ -62,6 +62,8 @@ const raftBounds = {
 } as const
 const announceMs = 500
 const downAfterMs = 3_000
+/** Short, so that leaders also move between the faults of a run. */
+export const balanceAfterMs = 1_000
 const slotCount = 64
 const trailingBytes = 64 * 1024 * 1024
 /** A tenant for users who exist in every world. */
@@ -157,6 +159,13 @@ function addRouter(process: NodeProcess, plan: PlanOf<'router'>, identity: Ident
     replicaId,
     announceMs,
     transferLeaseMs: process.world.swarm.transferLeaseMs,
+    balance: {
+      afterMs: balanceAfterMs,
+      leaders: () =>
+        process.replicas.flatMap(({ group, api }) =>
+          group === arbiterGroup ? [] : [{ setId: group, replicaId: api.leader() }]
+        )
+    },
     ...(process.world.swarm.tiny && { limits: tinyLimits, cacheRowsMax: 1 }),
     replica: (machine, send, onLeadership) =>
       replica(process, set, replicaId, env.self, { machine, send, onLeadership })

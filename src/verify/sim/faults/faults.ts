@@ -1,7 +1,7 @@
 import type { Prng } from '../../../base/prng.ts'
 import { Transfer } from '../../../roles/transfer/transfer.ts'
 import type { MemoryDisk } from '../../../storage/memory/memory-store.ts'
-import type { SimProcess } from '../cluster/sim-process.ts'
+import type { HostedReplica, SimProcess } from '../cluster/sim-process.ts'
 import { isMember, isQuorum } from '../invariants/member-watch.ts'
 import { exponential, type FaultKind, pick } from '../swarm.ts'
 import { arbiterGroup } from '../topology.ts'
@@ -236,16 +236,19 @@ export class Fault {
    * change in progress.
    */
   #loseData(kind: FaultKind, node: SimProcess, forMs: number, copy?: MemoryDisk): void {
-    const lost = node.replicas[0]
-    if (lost === undefined || lost.group === arbiterGroup) return
-    const { group, replicaId } = lost
     const { memberWatch } = this.#world
-    const possible = memberWatch.possible(group)
-    const members = this.#replicas(group).filter(({ id }) => possible.some(it => isMember(it, id)))
-    const sound = members.every(({ node: { alive, drive } }) => alive && drive.sound)
-    const others = members.map(({ id }) => id).filter(id => id !== replicaId)
-    if (!sound || !possible.every(membership => isQuorum(membership, others))) return
-    if (copy !== undefined && !memberWatch.noticed(group, replicaId, copy)) return
+    const isRestorable = ({ group, replicaId }: HostedReplica): boolean => {
+      if (group === arbiterGroup) return false
+      const possible = memberWatch.possible(group)
+      const members = this.#replicas(group).filter(({ id }) =>
+        possible.some(it => isMember(it, id))
+      )
+      const sound = members.every(({ node: { alive, drive } }) => alive && drive.sound)
+      const others = members.map(({ id }) => id).filter(id => id !== replicaId)
+      if (!sound || !possible.every(membership => isQuorum(membership, others))) return false
+      return copy === undefined || memberWatch.noticed(group, replicaId, copy)
+    }
+    if (node.replicas.length === 0 || !node.replicas.every(isRestorable)) return
     node.crash('killed', 0)
     if (copy !== undefined) node.drive.restore(copy)
     else if (kind === 'newDisk') node.replaceDisk()

@@ -11,28 +11,27 @@ import type { World } from '../world.ts'
  */
 export function expendable(world: World, random: Random): SimProcess[] {
   const { memberWatch, topology } = world
-  return topology.groups.flatMap(group => {
+  const dead = new Set<string>()
+  const survivesWithout = (group: string, nodeId: string): boolean => {
+    const places = topology.replicasOf(group)
+    if (!places.some(place => place.nodeId === nodeId)) return true
+    const left = places.filter(place => place.nodeId !== nodeId && !dead.has(place.nodeId))
+    const sound = memberWatch.sound(group).filter(id => left.some(it => it.replicaId === id))
+    const served = group === arbiterGroup || left.some(it => hasGateway(world.node(it.nodeId)))
+    return served && memberWatch.possible(group).every(membership => isQuorum(membership, sound))
+  }
+  for (const group of topology.groups) {
     const places = topology.replicasOf(group)
     const most = (places.length - 1) >> 1
     // A group that has not had its first election needs all replicas.
-    if (most === 0 || group === topology.spare) return []
-    const possible = memberWatch.possible(group)
-    let left = memberWatch.sound(group)
-    let gateways = places.map(({ nodeId }) => nodeId).filter(id => hasGateway(world.node(id)))
-    const dead: SimProcess[] = []
+    if (most === 0 || group === topology.spare) continue
     const wanted = 1 + random.below(most)
-    for (const { replicaId, nodeId } of shuffled(places, random)) {
-      if (dead.length === wanted) break
-      const others = left.filter(id => id !== replicaId)
-      const open = gateways.filter(id => id !== nodeId)
-      const served = group === arbiterGroup || open.length > 0
-      if (!served || !possible.every(membership => isQuorum(membership, others))) continue
-      dead.push(world.node(nodeId))
-      left = others
-      gateways = open
+    for (const { nodeId } of shuffled(places, random)) {
+      if (places.filter(place => dead.has(place.nodeId)).length >= wanted) break
+      if (topology.groups.every(one => survivesWithout(one, nodeId))) dead.add(nodeId)
     }
-    return dead
-  })
+  }
+  return [...dead].map(nodeId => world.node(nodeId))
 }
 
 function hasGateway({ endpoints }: SimProcess): boolean {

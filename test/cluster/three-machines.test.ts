@@ -1,0 +1,30 @@
+import { expect, it, onTestFinished } from 'vitest'
+import { layoutConfig } from '../../src/verify/bench/bench-cluster.ts'
+import { eventually } from '../support/eventually.ts'
+import { TestCluster } from '../support/test-cluster.ts'
+
+it('three-machines.yaml survives a machine, and spreads its leaders when it returns', async () => {
+  const config = await layoutConfig({ layout: 'three-machines' })
+  const cluster = await TestCluster.start({ ...config, entry: {}, raft: { balanceAfterMs: 500 } })
+  onTestFinished(() => cluster.close())
+  const spread = () =>
+    eventually('each machine leads one set', 30_000, async () => {
+      const leaders = (await cluster.status()).sets.map(({ router }) => router.leader)
+      return leaders.toSorted().join() === 'm1,m2,m3' || undefined
+    })
+  await spread()
+  const [from, to] = [(await cluster.usersOf('s1', 1))[0]!, (await cluster.usersOf('s3', 1))[0]!]
+  const [sender, receiver] = [cluster.client(from), cluster.client(to)]
+  const received = receiver.messages()
+  await Promise.all([sender.connect(), receiver.connect()])
+  const exchange = async (text: string): Promise<void> => {
+    await sender.send({ to }, text)
+    expect((await received.next()).value).toMatchObject({ from, text })
+  }
+  await exchange('three machines')
+  await cluster.killLeader('s1')
+  await exchange('two machines')
+  await cluster.startAll()
+  await spread()
+  await exchange('three again')
+})

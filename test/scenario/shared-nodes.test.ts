@@ -1,0 +1,40 @@
+import { describe, expect, it } from 'vitest'
+import { balanceAfterMs } from '../../src/verify/sim/cluster/sim-roles.ts'
+import type { World } from '../../src/verify/sim/world.ts'
+import { play } from '../support/scripted-world.ts'
+
+const world = { sets: 3, routers: 3, arbiters: 3, shared: true, users: 4, sendEveryMs: 1_500 }
+
+/** The number of sets that each node leads, and the sum of the terms of the sets. */
+function leadership({ nodes }: World): { leads: number[]; terms: number } {
+  const led = nodes.map(({ replicas }) =>
+    replicas.filter(({ group, api }) => group !== 'arbiter' && api.leading())
+  )
+  const terms = led.flat().reduce((sum, { api }) => sum + api.term(), 0)
+  return { leads: led.map(own => own.length), terms }
+}
+
+describe('three nodes with three sets', () => {
+  it('lead one set each, also after a failure, but not while a node fails repeatedly', () => {
+    const seen: ReturnType<typeof leadership>[] = []
+    const verdict = play({ seed: 1, seconds: 22, world }, world => {
+      const at = (steps: number, event: () => void): void =>
+        void world.kernel.schedule(steps * balanceAfterMs, event)
+      const node = world.node('m1')
+      for (const steps of [5, 6.9, 11, 19, 21.9]) at(steps, () => seen.push(leadership(world)))
+      at(5.1, () => node.crash('killed', 0))
+      for (const steps of [7, 8, 9, 10]) {
+        at(steps, () => node.start())
+        at(steps + 0.9, () => node.crash('killed', 0))
+      }
+      at(11.1, () => node.start())
+    })
+    expect(verdict.ok, `${verdict.check}: ${verdict.text}`).toBe(true)
+    const [started, failed, unstable, returned, later] = seen
+    expect(started!.leads).toEqual([1, 1, 1])
+    expect(failed!.leads.toSorted()).toEqual([0, 1, 2])
+    expect(unstable).toEqual(failed)
+    expect(returned).toEqual({ leads: [1, 1, 1], terms: failed!.terms + 1 })
+    expect(later).toEqual(returned)
+  })
+})
