@@ -19,7 +19,9 @@ it('three-machines.yaml survives a machine, and spreads its leaders when it retu
   await Promise.all([sender.connect(), receiver.connect()])
   const exchange = async (text: string): Promise<void> => {
     await sender.send({ to }, text)
-    expect((await received.next()).value).toMatchObject({ from, text })
+    const { value: message } = await received.next()
+    expect(message).toMatchObject({ from, text })
+    message!.ack()
   }
   await exchange('three machines')
   await cluster.killLeader('s1')
