@@ -66,7 +66,7 @@ export class OrderedAppends {
     this.#pump(queue)
   }
 
-  /** Sends nothing more. All calls end with CANCELLED when the route client cancels its requests. */
+  /** Sends nothing more. All calls end when the route client cancels its requests. */
   close(): void {
     this.#closed = true
   }
