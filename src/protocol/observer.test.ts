@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { FakeRoleEnv } from '../../test/support/fake-role-env.ts'
+import { position } from '../../test/support/heartbeats.ts'
 import { errorCodeOf } from '../base/error-codes/error-codes.ts'
 import { Observer } from './observer.ts'
 import type { PayloadOf } from './packets/kinds.ts'
@@ -141,7 +142,7 @@ describe('observer', () => {
     harness.ask([life('x')], 'transfer/t1')
     harness.observer.onPacket(
       'logic/l1',
-      packet('REGISTER_OK', { newerConnSeq: 0, index: 5 }, { bootId: 1, sequence: 1 })
+      packet('REGISTER_OK', { newerConnSeq: 0, position }, { bootId: 1, sequence: 1 })
     )
     expect(harness.look()).toEqual({ probed: [], answers: ['FORBIDDEN', 'UNEXPECTED_PACKET'] })
     for (let i = 0; i < 20; i++) harness.ask([life('x')])

@@ -7,6 +7,7 @@ import { p2pSession, parseSession } from '../../src/protocol/session.ts'
 import { judgementText, onlyMessages } from '../../src/verify/traffic/history-recorder.ts'
 import { ChatWorkload } from '../support/chat-workload.ts'
 import { eventually } from '../support/eventually.ts'
+import { position } from '../support/heartbeats.ts'
 import { frameOf, RawPeer } from '../support/raw-peer.ts'
 import { ReplicaClient } from '../support/replica-client.ts'
 import { TestCluster } from '../support/test-cluster.ts'
@@ -127,7 +128,7 @@ describe('bad input', () => {
     const session = p2pSession('a', 'b')
     for (const early of [
       packet('SEND', { clientMsgId: 1, session, type: 0, body: Buffer.from('x') }),
-      packet('PING', { intervalMs: 30_000, share: 1, cursors: [], fromNewest: false }),
+      packet('PING', { intervalMs: 30_000, share: 1, cursors: [], fromNewest: false, position }),
       packet('RAFT', { data: Buffer.from('x') })
     ]) {
       const raw = gateway()
@@ -182,7 +183,7 @@ describe('bad input', () => {
     const raw = await connected(await someone('kind'))
     const ping = packet(
       'PING',
-      { intervalMs: 30_000, share: 1, cursors: [], fromNewest: false },
+      { intervalMs: 30_000, share: 1, cursors: [], fromNewest: false, position },
       { bootId: 9, sequence: 1 }
     )
     const strange = Buffer.from(frameOf(ping))

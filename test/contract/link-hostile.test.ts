@@ -4,6 +4,7 @@ import { logicClientSecret } from '../../src/net/peers/handshake.ts'
 import type { PayloadOf } from '../../src/protocol/packets/kinds.ts'
 import { packet } from '../../src/protocol/packets/packet.ts'
 import { fakeTable } from '../support/fake-table-keeper.ts'
+import { position } from '../support/heartbeats.ts'
 import {
   type NetworkTestOptions,
   type NetworkUnderTest,
@@ -349,7 +350,7 @@ describe('a guest', () => {
       under.network.send(
         'router/s/1',
         from,
-        packet('REGISTER_OK', { newerConnSeq: 0, index: 5 }, { sequence })
+        packet('REGISTER_OK', { newerConnSeq: 0, position }, { sequence })
       )
     }
     expect((await raw.first('REGISTER_OK')).sequence).toBe(1)

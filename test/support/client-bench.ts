@@ -9,6 +9,7 @@ import { AddressBook } from '../../src/sdk/client/connection/address-book.ts'
 import type { ClientState, DialEvents } from '../../src/sdk/client/core-env.ts'
 import { Inbox } from '../../src/sdk/client/receiving/inbox.ts'
 import { defaultOutboxOptions, Outbox } from '../../src/sdk/client/sending/outbox.ts'
+import { pongWith, position } from './heartbeats.ts'
 
 export interface Dialed {
   readonly address: string
@@ -30,8 +31,10 @@ export class ClientBench {
   readonly outbox: Outbox
   readonly core: ClientCore
 
+  /** @param seed 0: delays and intervals have no random part. */
   constructor(freshTokens = false, seed = 1) {
     const random = new Prng(seed)
+    if (seed === 0) random.float = () => 0
     this.inbox = new Inbox((_, { msgid }) => {
       this.got.push(msgid)
       return 'done'
@@ -85,6 +88,7 @@ export class ClientBench {
       serverTimeMs: 1,
       bodyLimitBytes: 99,
       clusterId: 7,
+      position,
       ...bounds
     }
     link.events.onPacket(packet('CONNECTED', welcome))
@@ -98,7 +102,7 @@ export class ClientBench {
   }
 
   pong(link: Dialed, ping: Packet, more = false): void {
-    link.events.onPacket(answer(ping, 'PONG', { serverTimeMs: 1, more }))
+    link.events.onPacket(answer(ping, 'PONG', pongWith({ more })))
   }
 
   push(link: Dialed, ...pages: Page[]): void {

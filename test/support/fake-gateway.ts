@@ -5,6 +5,7 @@ import type { Message } from '../../src/protocol/packets/layouts.ts'
 import { answer, type Packet, packet } from '../../src/protocol/packets/packet.ts'
 import { p2pSession } from '../../src/protocol/session.ts'
 import type { ClientEvents } from '../../src/roles/transfer/connections/client-links.ts'
+import { pongWith, position } from './heartbeats.ts'
 
 const session = p2pSession('ann', 'bob')
 
@@ -72,6 +73,7 @@ export class FakeGateway implements ClientEvents {
         serverTimeMs: 1,
         bodyLimitBytes: 100,
         clusterId: this.clusterId,
+        position,
         ...bounds
       }
       reply(packet('CONNECTED', welcome))
@@ -83,7 +85,7 @@ export class FakeGateway implements ClientEvents {
       const skips = received.payload.fromNewest && cursor === 0
       if (this.silentPings-- > 0) return
       reply(packet('PUSH', { pages: [skips ? start : page] }))
-      reply(answer(received, 'PONG', { serverTimeMs: 1, more: false }))
+      reply(answer(received, 'PONG', pongWith()))
     } else if (received.kind === 'HISTORY') {
       const { from, limit } = received.payload
       reply(answer(received, 'HISTORY_OK', { ...this.#page(from, limit), stale: false }))

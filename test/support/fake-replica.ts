@@ -103,7 +103,7 @@ export class FakeReplica implements ReplicaApi {
   }
 
   status(): RaftStatus {
-    throw new Error('the fake replica has no status')
+    return { applied: this.#disk.applied } as RaftStatus
   }
 
   getRow(key: string): Buffer | undefined {

@@ -10,6 +10,7 @@ import { ClientConnection } from '../../src/net/clients/client-connection.ts'
 import { gatewaySockets } from '../../src/net/clients/gateway-sockets.ts'
 import { packet } from '../../src/protocol/packets/packet.ts'
 import { startListener } from './client-listener-harness.ts'
+import { pongWith } from './heartbeats.ts'
 import { until } from './until.ts'
 
 const connections = Number(process.argv[2] ?? 10_000)
@@ -51,7 +52,7 @@ async function serve(): Promise<void> {
   await under.listener.stop()
 }
 
-const pong = { serverTimeMs: 1, more: false }
+const pong = pongWith()
 
 async function dial(address: string, count: number): Promise<void> {
   let answered = 0

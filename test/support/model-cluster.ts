@@ -18,6 +18,7 @@ interface Session {
   readonly messages: Message[]
   readTo: number
   peerReadTo: number
+  changedAt?: number
 }
 
 const failures = ['TIMEOUT', 'SET_UNAVAILABLE', 'OVERLOADED', 'RATE_LIMITED'] as const
@@ -37,8 +38,9 @@ export class ModelCluster {
   readonly #random: Prng
   #connection: DialEvents | undefined
   #watched: readonly string[] = []
-  /** Sessions whose read state has changed since the last PING of this connection. */
-  readonly #changed = new Set<Session>()
+  /** Number of changes so far, and of those that heartbeats no longer find. */
+  #index = 0
+  #forgotten = 0
   /** Packets to the client keep their order. */
   #deliveredAtMs = 0
 
@@ -61,6 +63,7 @@ export class ModelCluster {
   /** Ends the connection. Without `isReachable`, further ones are refused. */
   disconnect(isReachable: boolean): void {
     this.#isReachable = isReachable
+    if (this.#random.below(3) === 0) this.#forgotten = this.#index
     const connection = this.#connection
     this.#connection = undefined
     connection?.onClose(undefined)
@@ -69,12 +72,19 @@ export class ModelCluster {
   /** @param from the peer, or ann on another device. */
   write(peer: string, from = peer): void {
     const id = p2pSession('ann', peer)
-    const session = this.sessions.get(id) ?? { id, peer, messages: [], readTo: 0, peerReadTo: 0 }
+    const session: Session = this.sessions.get(id) ?? {
+      id,
+      peer,
+      messages: [],
+      readTo: 0,
+      peerReadTo: 0
+    }
     this.sessions.set(id, session)
     const msgid = session.messages.length + 1
     const body = Buffer.from('hi')
     const atMs = Date.now()
     session.messages.push({ msgid, from, deviceId: 'd', clientMsgId: msgid, type: 0, atMs, body })
+    session.changedAt = ++this.#index
     if (!this.#fails()) this.#send(packet('PUSH', { pages: [pageOf(session, msgid)] }))
   }
 
@@ -83,7 +93,7 @@ export class ModelCluster {
     const session = this.sessions.get(id)
     if (session === undefined || (msgid ?? 0) > session.messages.length) return
     session[cursor] = Math.max(session[cursor], msgid ?? session.messages.length)
-    this.#changed.add(session)
+    session.changedAt = ++this.#index
     if (!this.#fails()) this.#send(packet('NOTICE', { reads: [stateOf(session)], signals: [] }))
   }
 
@@ -103,7 +113,6 @@ export class ModelCluster {
     }
     this.#connection = events
     this.#watched = []
-    this.#changed.clear()
     const isOpen = (): boolean => this.#connection === events
     events.onOpen({
       send: request => {
@@ -127,7 +136,7 @@ export class ModelCluster {
     if (request.kind === 'CONNECT') {
       const times = { heartbeatMinMs: heartbeatMs, heartbeatMaxMs: heartbeatMs, reconnectMs: 1_000 }
       const welcome = { ...times, serverTimeMs: 1, bodyLimitBytes: 65_536, clusterId: 7 }
-      this.#send(packet('CONNECTED', welcome))
+      this.#send(packet('CONNECTED', { ...welcome, position: this.#position }))
       return
     }
     const fails = this.#fails()
@@ -149,8 +158,7 @@ export class ModelCluster {
   #execute(request: Packet): Packet | undefined {
     switch (request.kind) {
       case 'PING':
-        this.#synchronize(request.payload)
-        return answer(request, 'PONG', { serverTimeMs: 1, more: false })
+        return answer(request, 'PONG', this.#synchronize(request.payload))
       case 'CONVERSATIONS':
         return answer(request, 'CONVERSATIONS_OK', this.#list(request.payload))
       case 'READ': {
@@ -175,14 +183,33 @@ export class ModelCluster {
     }
   }
 
-  #synchronize({ share, cursors }: PayloadOf<'PING'>): void {
+  get #position() {
+    return { slotEpoch: 1, index: this.#index }
+  }
+
+  #synchronize({ share, cursors, position }: PayloadOf<'PING'>): PayloadOf<'PONG'> {
     const known = new Map(cursors.map(({ session, msgid }) => [session, msgid]))
     const pages = [...this.sessions.values()]
       .filter(({ id }) => known.has(id) || (share > 0 && isInShare(share, id)))
       .map(session => pageOf(session, (known.get(session.id) ?? 0) + 1))
     this.#send(packet('PUSH', { pages: pages.filter(({ messages }) => messages.length > 0) }))
-    this.#send(packet('NOTICE', { reads: [...this.#changed].map(stateOf), signals: [] }))
-    this.#changed.clear()
+    const since = position?.index ?? this.#index
+    const compare = since < this.#forgotten
+    const changed = [...this.sessions.values()].filter(
+      ({ changedAt = 0 }) => !compare && changedAt > since
+    )
+    const heads = [...changed.map(one => pageOf(one, 1)), ...pages]
+      .map(({ session, latest }) => ({ session, msgid: latest }))
+      .filter(({ session, msgid }) => msgid !== known.get(session))
+    const reads = changed.map(stateOf)
+    return {
+      serverTimeMs: 1,
+      more: false,
+      heads,
+      reads,
+      position: position && this.#position,
+      compare
+    }
   }
 
   #list({ limit, after }: PayloadOf<'CONVERSATIONS'>): PayloadOf<'CONVERSATIONS_OK'> {

@@ -50,13 +50,13 @@ const append = { session, uid, deviceId, clientMsgId: 7, type: 0, body: Buffer.f
 const order = { stream: 0xa1b2c3d4e5f6, position: 12, after: 10, window: 4 }
 const appended = { msgid: 300, duplicate: false, atMs }
 const cursors = [{ session, msgid: 299 }]
+const position = { slotEpoch: 3, index: 9_000 }
 const sync = {
   uid,
-  deviceId,
   share: wholeShare,
   cursors,
   fromNewest: false,
-  since: 8_000,
+  position,
   skip: 2_048
 }
 const range = { uid, session, from: 300, limit: 100, copy: false }
@@ -78,6 +78,8 @@ const addresses = ['tcp://127.0.0.1:7121', 'tcp://127.0.0.1:7122']
 const empty = {}
 
 /** One payload of every packet kind. */
+const changes = { heads: cursors, reads: [readState], position, compare: false }
+
 export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   CHALLENGE: { nonce },
   HELLO: {
@@ -111,6 +113,7 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
     connSeq: atMs
   },
   CONNECTED: {
+    position,
     heartbeatMinMs: 10_000,
     heartbeatMaxMs: 300_000,
     serverTimeMs: atMs,
@@ -123,8 +126,8 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   ACK: { clientMsgId: 7, session, ...appended },
   PUSH: { pages: [pageWithBreak] },
   PUSH_ACK: { cursors },
-  PING: { intervalMs: 30_000, share: wholeShare, cursors, fromNewest: false },
-  PONG: { serverTimeMs: atMs, more: false },
+  PING: { intervalMs: 30_000, share: wholeShare, cursors, fromNewest: false, position },
+  PONG: { serverTimeMs: atMs, more: false, ...changes },
   HISTORY: { session, from: 300, limit: 100 },
   HISTORY_OK: { ...pageWithBreak, stale: false },
   KICK: { reason: 'device-limit', by: { deviceId, class: 'web' }, connSeq: 0 },
@@ -158,7 +161,7 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   APPEND: { ...append, order: { ...order, connSeq: 5 } },
   APPEND_OK: appended,
   REGISTER: { ...connection, issuedAtMs: 1_700_000_000_000 },
-  REGISTER_OK: { newerConnSeq: 0, index: 9_000 },
+  REGISTER_OK: { newerConnSeq: 0, position },
   UNREGISTER: connection,
   UNREGISTER_OK: { removed: true },
   LOOKUP: { uids: [uid] },
@@ -171,8 +174,7 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   SYNC_OK: {
     pages: [page],
     more: false,
-    reads: [readState],
-    index: 9_000,
+    ...changes,
     next: 4_096,
     costBytes: 131_072
   },

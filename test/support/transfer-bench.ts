@@ -77,7 +77,7 @@ export class TransferBench {
     const connId = this.open(scheme)
     this.connect(connId, uid, deviceId, connSeq)
     for (const open of this.take('REGISTER'))
-      this.reply(open, 'REGISTER_OK', { newerConnSeq: 0, index: 5 })
+      this.reply(open, 'REGISTER_OK', { newerConnSeq: 0, position: { slotEpoch: 1, index: 5 } })
     expect(this.links.take(connId, 'CONNECTED')).toHaveLength(1)
     expect(this.links.take(connId, 'GATEWAYS')).toHaveLength(1)
     return connId

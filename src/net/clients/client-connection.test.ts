@@ -5,6 +5,7 @@ import {
   type ListenerUnderTest,
   startListener
 } from '../../../test/support/client-listener-harness.ts'
+import { pongWith, position } from '../../../test/support/heartbeats.ts'
 import { until } from '../../../test/support/until.ts'
 import { errorCodes } from '../../base/error-codes/error-codes.ts'
 import type { RingsetError } from '../../base/errors.ts'
@@ -20,7 +21,7 @@ async function start(options: ListenerTestOptions = {}): Promise<ListenerUnderTe
   const under = await startListener({
     onPacket: (listener, connId, got) => {
       if (got.kind === 'PING') {
-        listener.send(connId, answer(got, 'PONG', { serverTimeMs: 1, more: false }))
+        listener.send(connId, answer(got, 'PONG', pongWith()))
       }
     },
     ...options
@@ -58,7 +59,7 @@ afterEach(async () => {
 const ping = (sequence: number) =>
   packet(
     'PING',
-    { intervalMs: 1, share: 0, cursors: [], fromNewest: false },
+    { intervalMs: 1, share: 0, cursors: [], fromNewest: false, position },
     { bootId: 4, sequence }
   )
 const connectPacket = packet('CONNECT', {

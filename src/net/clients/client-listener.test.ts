@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
 import { fakeTable } from '../../../test/support/fake-table-keeper.ts'
+import { pongWith } from '../../../test/support/heartbeats.ts'
 import {
   bye,
   connectPacket,
@@ -42,7 +43,7 @@ overEach('ClientListener', () => {
     for (let i = 0; i < 20; i++) {
       for (const [, connId] of clients) {
         expect(under.listener.send(connId, shared)).toBe(true)
-        const page = { serverTimeMs: i, more: false }
+        const page = pongWith()
         expect(under.listener.send(connId, packet('PONG', page))).toBe(true)
       }
       for (const [, connId] of clients) under.listener.send(connId, shared)

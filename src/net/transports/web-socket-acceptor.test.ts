@@ -7,6 +7,7 @@ import {
   type ListenerUnderTest,
   startListener
 } from '../../../test/support/client-listener-harness.ts'
+import { pongWith } from '../../../test/support/heartbeats.ts'
 import { realClock } from '../../../test/support/peer-network-harness.ts'
 import { frameOf, RawPeer, type RawPeerOptions } from '../../../test/support/raw-peer.ts'
 import { until } from '../../../test/support/until.ts'
@@ -174,8 +175,7 @@ describe('a large message', () => {
     const messages = [{ ...text, body: Buffer.alloc(100_000, 'hello, ') }]
     return packet('HISTORY_OK', { ...payload, messages }, { bootId: 3, sequence })
   }
-  const small = (sequence: number) =>
-    packet('PONG', { serverTimeMs: 1, more: false }, { bootId: 3, sequence })
+  const small = (sequence: number) => packet('PONG', pongWith(), { bootId: 3, sequence })
 
   async function connected(options: RawPeerOptions): Promise<[ListenerUnderTest, RawPeer]> {
     const under = await start()

@@ -19,6 +19,7 @@ import { shareMax } from '../share.ts'
 import { type Kind, kind, type RequestRules } from './kind.ts'
 import {
   body,
+  changeFields,
   cursor,
   destination,
   device,
@@ -32,6 +33,7 @@ import {
   name,
   notice,
   page,
+  position,
   session,
   sessionRange,
   sessionState,
@@ -114,7 +116,10 @@ export const kinds = {
       connSeq: uint()
     })
   ),
-  /** `reconnectMs`: longest delay between attempts to connect, after the connection is lost. */
+  /**
+   * `reconnectMs`: longest delay between attempts to connect, after the connection is lost.
+   * `position`: for a device that has none.
+   */
   CONNECTED: kind(
     17,
     struct({
@@ -123,7 +128,8 @@ export const kinds = {
       serverTimeMs: uint(),
       bodyLimitBytes: uint(),
       clusterId: id48(),
-      reconnectMs: uint()
+      reconnectMs: uint(),
+      position
     })
   ),
   REDIRECT: kind(18, struct({ addresses })),
@@ -134,14 +140,17 @@ export const kinds = {
   /**
    * `intervalMs`: maximum time until the next PING. `share`: the sessions of which these are all
    * cursors. `fromNewest`: for sessions without a cursor, or with cursor 0, the device needs only
-   * future messages.
+   * future messages. `position`: the answer has the changes since.
    */
-  PING: kind(23, struct({ intervalMs: uint(), share, cursors, fromNewest: bool() })),
+  PING: kind(
+    23,
+    struct({ intervalMs: uint(), share, cursors, fromNewest: bool(), position: optional(position) })
+  ),
   /**
    * Ends the answer to PING; missing messages came before it as PUSH. `more`: ask again, there are
    * more messages than fit in one answer.
    */
-  PONG: kind(24, struct({ serverTimeMs: uint(), more: bool() })),
+  PONG: kind(24, struct({ serverTimeMs: uint(), more: bool(), ...changeFields })),
   HISTORY: kind(25, struct({ session, from: uint(), limit: uint() })),
   HISTORY_OK: kind(26, historyPage),
   /**

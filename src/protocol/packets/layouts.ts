@@ -5,6 +5,7 @@ import {
   id48,
   list,
   oneOf,
+  optional,
   record,
   struct,
   text,
@@ -91,6 +92,13 @@ export const cursor = record({ session, msgid: uint() }, 'cursor')
 export type Cursor = ValueOf<typeof cursor>
 
 /**
+ * A place in the log of a user's set: the ownership epoch of the user's slot, which identifies the
+ * log, and an index in it. Clients treat it as opaque.
+ */
+export const position = record({ slotEpoch: uint(), index: uint() }, 'position')
+export type Position = ValueOf<typeof position>
+
+/**
  * Consecutive messages of one session in ascending order; `first` is the oldest msgid that is still
  * stored, `latest` the newest.
  */
@@ -123,6 +131,22 @@ export const readState = record(
   'readState'
 )
 export type ReadState = ValueOf<typeof readState>
+
+/**
+ * What a heartbeat has found, apart from messages.
+ * - `heads`: the latest msgids of sessions that have changed or whose cursors differ. The device
+ *   sends its cursors in these sessions again.
+ * - `reads`: read states that have changed.
+ * - `position`: up to which the changes are included; none if the request had none.
+ * - `compare`: the changes before that position are unknown, so the device must compare all
+ *   sessions.
+ */
+export const changeFields = {
+  heads: list(cursor, hardLimits.listItems),
+  reads: list(readState, hardLimits.listItems),
+  position: optional(position),
+  compare: bool()
+}
 
 /** A short-lived notice of a member of a session, such as `typing`. */
 const signal = record({ session, from: uid, name: text(hardLimits.signalNameBytes) })

@@ -3,6 +3,7 @@ import {
   id48,
   list,
   oneOf,
+  optional,
   record,
   struct,
   text,
@@ -15,6 +16,7 @@ import { shareMax } from '../share.ts'
 import { request } from './kind.ts'
 import {
   body,
+  changeFields,
   conversation,
   cursor,
   deviceId,
@@ -23,6 +25,7 @@ import {
   messageHeader,
   name,
   page,
+  position,
   readState,
   route,
   session,
@@ -69,35 +72,30 @@ const append = struct(
 )
 /**
  * `newerConnSeq`: above 0 nothing was registered, because the device has a connection with this
- * higher connSeq. `index`: of the log entry; the device gets a notice of every later change.
+ * higher connSeq. `position`: of the log entry.
  */
-const registered = struct({ newerConnSeq: uint(), index: uint() })
+const registered = struct({ newerConnSeq: uint(), position })
 const appended = struct({ msgid: uint(), duplicate: bool(), atMs: uint() })
 /** `copy`: read the copy in the set of `uid`; otherwise the session's home. */
 const historyRange = struct({ uid, session, from: uint(), limit: uint(), copy: bool() })
-/**
- * `since`: the device knows the read states up to this log index; 0 = do not return any.
- * `skip`: the number of sessions that earlier parts have examined.
- */
+/** See PING. `skip`: the number of sessions that earlier parts have examined. */
 const syncRequest = struct({
   uid,
-  deviceId,
   share: uintTo(shareMax),
   cursors,
   fromNewest: bool(),
-  since: uint(),
+  position: optional(position),
   skip: uint()
 })
 /**
- * `reads`: the read states of the share that have changed since, up to `index`. `next`: `skip` of
- * the next part; 0 = all sessions were examined, or the pages are full. `costBytes`: the work of
- * this part, for the budget of the user.
+ * Only the first part has the changes since the position. `next`: `skip` of the next part; 0 = all
+ * sessions were examined, or the pages are full. `costBytes`: the work of this part, for the budget
+ * of the user.
  */
 const syncAnswer = struct({
   pages: list(page, hardLimits.listItems),
   more: bool(),
-  reads: list(readState, hardLimits.listItems),
-  index: uint(),
+  ...changeFields,
   next: uint(),
   costBytes: uint()
 })

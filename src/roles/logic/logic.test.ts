@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { imTable, uidIn } from '../../../test/support/fake-im-table.ts'
 import { FakeRoleEnv } from '../../../test/support/fake-role-env.ts'
+import { noChanges, position } from '../../../test/support/heartbeats.ts'
 import { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.ts'
 import type { KindName, PayloadOf } from '../../protocol/packets/kinds.ts'
 import { answer, type Packet, packet } from '../../protocol/packets/packet.ts'
@@ -169,7 +170,7 @@ describe('presence', () => {
     })
     bench.logic.onPacket(
       register!.to,
-      answer(register!.packet, 'REGISTER_OK', { newerConnSeq: 0, index: 5 })
+      answer(register!.packet, 'REGISTER_OK', { newerConnSeq: 0, position })
     )
     expect(bench.take('REGISTER_OK')).toHaveLength(1)
     bench.ask('UNREGISTER', { uid: bench.ann, route })
@@ -240,17 +241,16 @@ describe('a logic', () => {
     const cursors = [{ session: p2pSession(bench.ann, bench.bob), msgid: 3 }]
     bench.ask('SYNC', {
       uid: bench.ann,
-      deviceId: 'd',
       share: 1,
       cursors,
       fromNewest: false,
-      since: 0,
+      position: undefined,
       skip: 0
     })
     const [sync] = bench.take('SYNC')
     expect(sync!.to).toMatch(/^router\/s1\//)
     expect(sync!.packet.payload).toMatchObject({ share: 1, cursors, fromNewest: false })
-    const pages = { pages: [], more: false, reads: [], index: 0, next: 0, costBytes: 0 }
+    const pages = { pages: [], more: false, ...noChanges, next: 0, costBytes: 0 }
     bench.logic.onPacket(sync!.to, answer(sync!.packet, 'SYNC_OK', pages))
     expect(bench.take('SYNC_OK')).toHaveLength(1)
   })

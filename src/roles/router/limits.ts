@@ -28,6 +28,8 @@ export interface RouterLimits {
    */
   readonly pageBytes: number
   readonly pageMessages: number
+  /** Number of the newest changes of sessions that a heartbeat can find. */
+  readonly indexedChanges: number
   /** Items and bytes of one channel batch, and batches in flight per target set. */
   readonly channelItems: number
   readonly channelBytes: number
@@ -45,6 +47,7 @@ export const defaultRouterLimits: RouterLimits = {
   pendingReads: 8_192,
   pageBytes: 256 * 1024,
   pageMessages: 1_000,
+  indexedChanges: 512 * 1024,
   channelItems: 512,
   channelBytes: 512 * 1024,
   channelWindow: 4

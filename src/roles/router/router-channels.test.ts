@@ -52,7 +52,7 @@ describe('channels between sets', () => {
     const sync = world.ask(
       'router/s2/1',
       'SYNC',
-      { uid: bob, deviceId: 'd', share: 1, cursors: [], fromNewest: false, since: 0, skip: 0 },
+      { uid: bob, share: 1, cursors: [], fromNewest: false, position: undefined, skip: 0 },
       world.routedBy(bob)
     )
     expect(sync.payload).toMatchObject({ pages: [{ session, messages: [{ msgid: 1 }] }] })

@@ -4,7 +4,7 @@ import { homeSlot, route } from '../../../test/support/router-entries.ts'
 import { oneSetTable, twoSetTable, uidsOf } from '../../../test/support/router-table.ts'
 import { RouterWorld } from '../../../test/support/router-world.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
-import type { ReadState, Route } from '../../protocol/packets/layouts.ts'
+import type { Position, ReadState, Route } from '../../protocol/packets/layouts.ts'
 import type { Packet } from '../../protocol/packets/packet.ts'
 import { p2pSession } from '../../protocol/session.ts'
 import { examinedMax } from './state/sessions/read-cursors.ts'
@@ -110,30 +110,29 @@ describe('a changed read state', () => {
     expect(noticed(world, 3)).toEqual([])
   })
 
-  it('is in the answer to SYNC, if it is newer than the index that the device names', () => {
+  it('is in the answer to SYNC, if it has changed since the position of the device', () => {
     const world = new RouterWorld(oneSetTable(), ['s1'])
     world.append(leader, 'ann', 'bob', 1)
     world.append(leader, 'bob', 'ann', 1)
     world.append(leader, 'cid', 'ann', 1)
     const { payload } = world.register(leader, 'ann', device(3, 'tab')) as Packet<'REGISTER_OK'>
-    const sync = (since: number): PayloadOf<'SYNC_OK'> => {
+    const sync = (position: Position | undefined): PayloadOf<'SYNC_OK'> => {
       const from = {
         uid: 'ann',
-        deviceId: 'tab',
         share: 1,
         cursors: [],
         fromNewest: false,
-        since,
+        position,
         skip: 0
       }
       return (world.ask(leader, 'SYNC', from, world.routedBy('ann')) as Packet<'SYNC_OK'>).payload
     }
-    expect(sync(payload.index).reads).toEqual([])
+    expect(sync(payload.position).reads).toEqual([])
     read(world, 'bob', 1)
-    const { reads, index } = sync(payload.index)
+    const { reads, position } = sync(payload.position)
     expect(reads).toMatchObject([{ session, peerReadTo: 1 }])
-    expect(sync(index).reads).toEqual([])
-    expect(sync(0).reads).toEqual([])
+    expect(sync(position).reads).toEqual([])
+    expect(sync(undefined).reads).toEqual([])
   })
 
   it("goes to the other member's set, also after an outage and changes of leader", () => {

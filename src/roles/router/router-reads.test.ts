@@ -75,7 +75,7 @@ describe('reads', () => {
   })
 
   const sync = (share: number, cursors: Cursor[], fromNewest = false) => {
-    const payload = { uid: 'ann', deviceId: 'd', share, cursors, fromNewest, since: 0, skip: 0 }
+    const payload = { uid: 'ann', share, cursors, fromNewest, position: undefined, skip: 0 }
     const answer = world.ask(leader, 'SYNC', payload, world.routedBy('ann'))
     return answer.payload as Packet<'SYNC_OK'>['payload']
   }
@@ -108,7 +108,7 @@ describe('reads', () => {
     for (const peer of peers) world.append(leader, 'star', peer, 1)
     const cursors = peers.slice(1).map(peer => ({ session: p2pSession('star', peer), msgid: 1 }))
     const part = (skip: number) => {
-      const device = { uid: 'star', deviceId: 'd', share: 1, fromNewest: false, since: 0 }
+      const device = { uid: 'star', share: 1, fromNewest: false, position: undefined }
       const payload = { ...device, cursors, skip }
       return (world.ask(leader, 'SYNC', payload, world.routedBy('star')) as Packet<'SYNC_OK'>)
         .payload
@@ -150,11 +150,10 @@ describe('reads', () => {
     expect(sync(0, foreign)).toMatchObject({ pages: [], more: false })
     const eve = {
       uid: 'eve',
-      deviceId: 'd',
       share: 1,
       cursors: [{ session, msgid: 0 }],
       fromNewest: false,
-      since: 0,
+      position: undefined,
       skip: 0
     }
     const answer = world.ask(leader, 'SYNC', eve, world.routedBy('eve'))
@@ -200,11 +199,10 @@ function busy() {
     const cursors = [...invented, { session: p2pSession('ann', 'bob'), msgid: 2 }]
     const payload = {
       uid: 'ann',
-      deviceId: 'd',
       share: 1,
       cursors,
       fromNewest: false,
-      since: 0,
+      position: undefined,
       skip: 0
     }
     return world.post(leader, 'SYNC', payload, { ...world.routedBy('ann'), deadlineMs })

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { route } from '../../../test/support/router-entries.ts'
 import { oneSetTable, twoSetTable, uidsOf } from '../../../test/support/router-table.ts'
 import { RouterWorld } from '../../../test/support/router-world.ts'
+import type { PayloadOf } from '../../protocol/packets/kinds.ts'
 import type { ReadState } from '../../protocol/packets/layouts.ts'
 import type { Packet } from '../../protocol/packets/packet.ts'
 import { p2pSession } from '../../protocol/session.ts'
@@ -88,24 +89,24 @@ describe('a receipt', () => {
     world.append('router/s1/1', 'eve', 'bob', 1)
     const device = route({ connId: 4, deviceId: 'tab', class: 'web' })
     const { payload } = world.register('router/s1/1', 'eve', device) as Packet<'REGISTER_OK'>
-    const since = payload.index
-    const sync = (): ReadState[] => {
-      const of = { uid: 'eve', deviceId: 'tab', share: 1, cursors: [], fromNewest: false }
-      const asked = { ...of, since, skip: 0 }
+    const { position } = payload
+    const sync = (): PayloadOf<'SYNC_OK'> => {
+      const of = { uid: 'eve', share: 0, cursors: [], fromNewest: false }
+      const asked = { ...of, position, skip: 0 }
       const answer = world.ask('router/s1/1', 'SYNC', asked, world.routedBy('eve'))
-      return (answer as Packet<'SYNC_OK'>).payload.reads
+      return (answer as Packet<'SYNC_OK'>).payload
     }
     report(world, 1, 'bob', 's1', pair)
     const read = { uid: 'bob', session: pair, msgid: 1 }
     world.ask('router/s1/1', 'READ', read, world.routedBy('bob'))
     expect(noticed(world)).toEqual([])
-    expect(sync()).toEqual([])
+    expect(sync()).toMatchObject({ reads: [], heads: [] })
     expect(listed(world, 'eve')).toMatchObject({ peerDeliveredTo: 0, peerReadTo: 0 })
 
     world.append('router/s1/1', 'bob', 'eve', 1)
     const shown = { session: pair, peerDeliveredTo: 1, peerReadTo: 1 }
     expect(noticed(world)).toMatchObject([shown])
-    expect(sync()).toMatchObject([shown])
+    expect(sync().reads).toMatchObject([shown])
   })
 
   it('that was lost is replaced by the cursors of a PING', () => {
@@ -114,11 +115,10 @@ describe('a receipt', () => {
       const cursors = [{ session, msgid }]
       const of = {
         uid: 'bob',
-        deviceId: 'tab',
         share: 1,
         cursors,
         fromNewest: false,
-        since: 0,
+        position: undefined,
         skip: 0
       }
       world.ask('router/s1/1', 'SYNC', of, world.routedBy('bob'))

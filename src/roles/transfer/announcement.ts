@@ -38,7 +38,7 @@ export function welcomeOf(
   { times, limits }: TransferOptions,
   env: RoleEnv,
   connections: number
-): PayloadOf<'CONNECTED'> {
+): Omit<PayloadOf<'CONNECTED'>, 'position'> {
   const { heartbeatMinMs, heartbeatMaxMs } = times
   return {
     heartbeatMinMs,

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { position } from '../../../test/support/heartbeats.ts'
 import { otherAddress, PairBench } from '../../../test/support/transfer-bench.ts'
 import { packet } from '../../protocol/packets/packet.ts'
 
@@ -10,11 +11,11 @@ describe('the gateways of a set', () => {
     bench.connect(connId)
     expect(bench.links.take(connId, 'GATEWAYS')).toEqual([])
     for (const open of bench.take('REGISTER'))
-      bench.reply(open, 'REGISTER_OK', { newerConnSeq: 0, index: 5 })
+      bench.reply(open, 'REGISTER_OK', { newerConnSeq: 0, position })
     const reported = (): string[][] =>
       bench.links.take(connId, 'GATEWAYS').map(({ payload }) => payload.addresses)
     const ping = (sequence: number): void => {
-      const payload = { intervalMs: 1_000, share: 0, cursors: [], fromNewest: false }
+      const payload = { intervalMs: 1_000, share: 0, cursors: [], fromNewest: false, position }
       bench.client(connId, packet('PING', payload, { bootId: 9, sequence }))
     }
     expect(reported()).toEqual([[own, otherAddress]])
@@ -34,7 +35,7 @@ describe('the gateways of a set', () => {
     const connId = bench.open('ws')
     bench.connect(connId)
     for (const open of bench.take('REGISTER'))
-      bench.reply(open, 'REGISTER_OK', { newerConnSeq: 0, index: 0 })
+      bench.reply(open, 'REGISTER_OK', { newerConnSeq: 0, position })
     const [list] = bench.links.take(connId, 'GATEWAYS')
     expect(list!.payload.addresses).toEqual(['ws://127.0.0.1:7070'])
   })

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { position } from '../../../test/support/heartbeats.ts'
 import { page, TransferBench } from '../../../test/support/transfer-bench.ts'
 import { errorCodes } from '../../base/error-codes/error-codes.ts'
 import { packet } from '../../protocol/packets/packet.ts'
@@ -14,7 +15,7 @@ describe('a gateway', () => {
     bench.reply(bench.take('HISTORY_READ')[0]!, 'HISTORY_READ_OK', large)
     bench.client(second, history)
     const cursors = [{ session: 'p2p/a/b', msgid: 0 }]
-    const ping = { intervalMs: 10_000, share: 0, cursors, fromNewest: false }
+    const ping = { intervalMs: 10_000, share: 0, cursors, fromNewest: false, position }
     bench.client(second, packet('PING', ping, { bootId: 9, sequence: 7 }))
     expect([...bench.take('HISTORY_READ'), ...bench.take('SYNC')]).toEqual([])
     bench.pass(3_200)

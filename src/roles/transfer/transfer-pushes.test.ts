@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { noChanges, position } from '../../../test/support/heartbeats.ts'
 import { page, TransferBench } from '../../../test/support/transfer-bench.ts'
 import { errorCodes } from '../../base/error-codes/error-codes.ts'
 import { type Packet, packet } from '../../protocol/packets/packet.ts'
@@ -8,7 +9,7 @@ describe('heartbeats', () => {
     const cursors = [{ session: 'p2p/a/b', msgid: 2 }]
     return packet(
       'PING',
-      { intervalMs, share: 1, cursors, fromNewest: false },
+      { intervalMs, share: 1, cursors, fromNewest: false, position },
       { bootId: 9, sequence }
     )
   }
@@ -22,8 +23,7 @@ describe('heartbeats', () => {
     bench.reply(catchUp!, 'SYNC_OK', {
       pages: [page('p2p/a/b', 3, 4)],
       more: true,
-      reads: [],
-      index: 0,
+      ...noChanges,
       next: 0,
       costBytes: 0
     })
@@ -44,8 +44,7 @@ describe('heartbeats', () => {
     bench.reply(bench.take('SYNC')[0]!, 'SYNC_OK', {
       pages,
       more: false,
-      reads: [],
-      index: 0,
+      ...noChanges,
       next: 0,
       costBytes: 0
     })
@@ -56,10 +55,11 @@ describe('heartbeats', () => {
     const bench = new TransferBench({ readBytesPerSecond: 10_000 })
     const connId = bench.online()
     bench.client(connId, ping(30_000))
-    const found = { pages: [page('p2p/a/b', 3, 4)], more: false, reads: [], index: 0 }
+    const found = { pages: [page('p2p/a/b', 3, 4)], more: false, ...noChanges }
     const [first] = bench.take('SYNC')
     expect(first!.packet.payload).toMatchObject({ skip: 0 })
-    bench.reply(first!, 'SYNC_OK', { ...found, next: 500, costBytes: 30_000 })
+    const heads = [{ session: 'p2p/a/b', msgid: 4 }]
+    bench.reply(first!, 'SYNC_OK', { ...found, heads, next: 500, costBytes: 30_000 })
     expect(bench.links.take(connId, 'PUSH')).toHaveLength(1)
     bench.pass(900)
     expect(bench.take('SYNC')).toEqual([])
@@ -67,8 +67,10 @@ describe('heartbeats', () => {
     const [second] = bench.take('SYNC')
     expect(second!.packet.payload).toMatchObject({ skip: 500 })
     expect(bench.links.take(connId, 'PONG')).toEqual([])
-    bench.reply(second!, 'SYNC_OK', { ...found, pages: [], next: 0, costBytes: 64 })
-    expect(bench.links.take(connId, 'PONG')[0]!.payload.more).toBe(false)
+    const rest = { pages: [], heads: [{ session: 'p2p/a/c', msgid: 1 }], position: undefined }
+    bench.reply(second!, 'SYNC_OK', { ...found, ...rest, next: 0, costBytes: 64 })
+    const { payload } = bench.links.take(connId, 'PONG')[0]!
+    expect(payload).toMatchObject({ more: false, position, heads: [...heads, ...rest.heads] })
   })
 
   it('are served one at a time', () => {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { imTable, uidIn } from '../../../test/support/fake-im-table.ts'
+import { position } from '../../../test/support/heartbeats.ts'
 import { page, TransferBench } from '../../../test/support/transfer-bench.ts'
 import { errorCodes } from '../../base/error-codes/error-codes.ts'
 import type { Route } from '../../protocol/packets/layouts.ts'
@@ -22,7 +23,7 @@ describe('connecting', () => {
       transferBootId: bench.transfer.transferBootId,
       connId
     })
-    bench.reply(open!, 'REGISTER_OK', { newerConnSeq: 0, index: 5 })
+    bench.reply(open!, 'REGISTER_OK', { newerConnSeq: 0, position })
     const [connected] = bench.links.take(connId, 'CONNECTED')
     expect(connected!.payload).toMatchObject({ heartbeatMinMs: 1_000 })
   })
@@ -70,7 +71,7 @@ describe('connecting', () => {
     bench.transfer.onTable()
     expect(bench.links.take(connId, 'REDIRECT')).toHaveLength(1)
     expect(bench.links.closed.has(connId)).toBe(true)
-    bench.reply(open!, 'REGISTER_OK', { newerConnSeq: 0, index: 5 })
+    bench.reply(open!, 'REGISTER_OK', { newerConnSeq: 0, position })
     expect(bench.links.take(connId, 'CONNECTED')).toEqual([])
     expect(bench.take('UNREGISTER')[0]!.packet.payload).toEqual(open!.packet.payload)
   })
@@ -104,7 +105,7 @@ describe('connecting', () => {
     const [open] = gone.take('REGISTER')
     gone.transfer.onClientClosed(connId)
     expect(gone.take('UNREGISTER')).toEqual([])
-    gone.reply(open!, 'REGISTER_OK', { newerConnSeq: 0, index: 5 })
+    gone.reply(open!, 'REGISTER_OK', { newerConnSeq: 0, position })
     expect(gone.take('UNREGISTER')[0]!.packet.payload).toEqual(open!.packet.payload)
 
     const silent = new TransferBench()
@@ -148,7 +149,7 @@ describe('connecting', () => {
     const bench = new TransferBench()
     const connId = bench.open()
     bench.connect(connId, bench.uid, 'phone', 5)
-    bench.reply(bench.take('REGISTER')[0]!, 'REGISTER_OK', { newerConnSeq: 9, index: 5 })
+    bench.reply(bench.take('REGISTER')[0]!, 'REGISTER_OK', { newerConnSeq: 9, position })
     expect(bench.links.take(connId, 'KICK')[0]!.payload).toMatchObject({ connSeq: 9 })
     expect(bench.links.closed.has(connId)).toBe(true)
     expect(bench.take('UNREGISTER')).toEqual([])

@@ -273,7 +273,7 @@ export class Transfer implements TransferRole {
         this.#closer.close(connection)
         return
       }
-      const { newerConnSeq, index } = result.payload
+      const { newerConnSeq, position } = result.payload
       if (newerConnSeq > 0) {
         this.#refuseOlder(connection, newerConnSeq)
         return
@@ -284,10 +284,9 @@ export class Transfer implements TransferRole {
         this.#end(connection, 'TOKEN_EXPIRED')
         return
       }
-      connection.readsIndex = index
       this.departure.opened(connection)
       const welcome = welcomeOf(this.#options, this.#env, this.#connections.size)
-      this.#links.send(connection.connId, packet('CONNECTED', welcome))
+      this.#links.send(connection.connId, packet('CONNECTED', { ...welcome, position }))
       this.#gateways.tell(connection)
       this.#watchToken(connection)
     })

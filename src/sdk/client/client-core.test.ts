@@ -14,7 +14,7 @@ describe('staying connected', () => {
     const [connect] = bench.take(link, 'CONNECT')
     expect(connect!.payload).toMatchObject({ token: 'token', deviceId: 'd', connSeq: 5_000 })
     const [ping] = bench.take(link, 'PING')
-    expect(ping!.payload).toMatchObject({ share: 1, cursors: [], intervalMs: 30_000 })
+    expect(ping!.payload).toMatchObject({ share: 1, cursors: [] })
     link.events.onClose(new RingsetError('UNREACHABLE'))
     bench.pass(300)
     expect(bench.take(bench.open(), 'CONNECT')[0]!.payload.connSeq).toBe(5_001)

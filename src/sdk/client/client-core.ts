@@ -222,8 +222,7 @@ export class ClientCore {
         if (this.#ticksRarely) this.#acknowledge()
         break
       case 'PONG':
-        this.#catchUp.pong(now, received.sequence, received.payload.more)
-        if (this.#ticksRarely) this.#env.tickIn?.(this.#catchUp.untilHeartbeatMs(now))
+        this.#onPong(now, received)
         break
       case 'ERROR':
         this.#onError(now, received)
@@ -251,6 +250,13 @@ export class ClientCore {
           this.#calls.done(received.sequence, received.payload)
         } else this.#env.onNotice?.(received)
     }
+  }
+
+  #onPong(now: number, { sequence, payload }: Packet<'PONG'>): void {
+    const { reads } = payload
+    this.#catchUp.pong(now, sequence, payload)
+    if (reads.length > 0) this.#env.onNotice?.(packet('NOTICE', { reads, signals: [] }))
+    if (this.#ticksRarely) this.#env.tickIn?.(this.#catchUp.untilHeartbeatMs(now))
   }
 
   #onError(now: number, received: Packet<'ERROR'>): void {
@@ -296,9 +302,8 @@ export class ClientCore {
     this.#dueAtMs = Number.POSITIVE_INFINITY
     this.#book.connected()
     this.#enterState('connected', undefined)
-    const { heartbeatMinMs, heartbeatMaxMs, bodyLimitBytes } = welcome
-    this.#catchUp.connected(this.#env.nowMs(), heartbeatMinMs, heartbeatMaxMs, bodyLimitBytes)
-    this.#outbox.reconnected(bodyLimitBytes)
+    this.#catchUp.connected(this.#env.nowMs(), welcome)
+    this.#outbox.reconnected(welcome.bodyLimitBytes)
     this.pump()
     this.#calls.connected()
   }

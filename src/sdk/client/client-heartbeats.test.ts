@@ -5,7 +5,7 @@ import { Outgoing } from './sending/outbox.ts'
 
 describe('heartbeats', () => {
   it('have an interval that grows while the connection survives', () => {
-    const bench = new ClientBench()
+    const bench = new ClientBench(false, 0)
     const link = bench.online()
     bench.pong(link, bench.take(link, 'PING')[0]!)
     const intervals: number[] = []
@@ -22,8 +22,29 @@ describe('heartbeats', () => {
     expect(intervals).toEqual([30, 45, 60, 60])
   })
 
+  it('of devices that connect together are spread', () => {
+    const pingsByTens = new Map<number, number>()
+    for (let seed = 1; seed <= 100; seed++) {
+      const bench = new ClientBench(false, seed)
+      const link = bench.online(300_000)
+      for (let tens = 0; tens < 40; tens++) {
+        for (let second = 0; second < 10; second++) {
+          for (const ping of bench.take(link, 'PING')) {
+            bench.pong(link, ping)
+            pingsByTens.set(tens, (pingsByTens.get(tens) ?? 0) + 1)
+          }
+          bench.pass(1_000)
+        }
+      }
+    }
+    // From 100 to 400 s, the mean falls from 16 to 6 in ten seconds.
+    const counts = Array.from({ length: 30 }, (_, i) => pingsByTens.get(10 + i) ?? 0)
+    expect(Math.max(...counts)).toBeLessThan(30)
+    expect(counts.filter(count => count === 0).length).toBeLessThan(2)
+  })
+
   it('without a response end the connection and shorten the interval', () => {
-    const bench = new ClientBench()
+    const bench = new ClientBench(false, 0)
     const link = bench.online()
     bench.pong(link, bench.take(link, 'PING')[0]!)
     bench.pass(30_100)
@@ -40,7 +61,7 @@ describe('heartbeats', () => {
     { idleMs: 60_000, isHidden: true, closes: 2 },
     { idleMs: 20_000, isHidden: false, closes: 2 }
   ])('stay below the idle timeout of a proxy: %o', ({ idleMs, isHidden, closes }) => {
-    const bench = new ClientBench()
+    const bench = new ClientBench(false, 0)
     bench.core.ticksRarely(isHidden)
     let link = bench.online(300_000)
     let activeAtMs = bench.now
@@ -58,7 +79,7 @@ describe('heartbeats', () => {
   })
 
   it('keep their interval when a gateway restarts', () => {
-    const bench = new ClientBench()
+    const bench = new ClientBench(false, 0)
     const link = bench.online()
     bench.pong(link, bench.take(link, 'PING')[0]!)
     bench.pass(15_000)
@@ -68,7 +89,7 @@ describe('heartbeats', () => {
   })
 
   it('check a connection at once after a pause, also while an earlier one has no response', () => {
-    const bench = new ClientBench()
+    const bench = new ClientBench(false, 0)
     const link = bench.online()
     bench.pong(link, bench.take(link, 'PING')[0]!)
     bench.pass(30_100)
@@ -92,7 +113,7 @@ describe('heartbeats', () => {
     ['a message', send],
     ['a history call', ask]
   ])('are sent early when %s gets no response', (_, request) => {
-    const bench = new ClientBench()
+    const bench = new ClientBench(false, 0)
     const link = bench.online()
     bench.pong(link, bench.take(link, 'PING')[0]!)
     bench.pass(30_100)
@@ -114,7 +135,7 @@ describe('heartbeats', () => {
   })
 
   it('are not sent early while data arrives, and only once per timeout', () => {
-    const bench = new ClientBench()
+    const bench = new ClientBench(false, 0)
     const link = bench.online()
     bench.pong(link, bench.take(link, 'PING')[0]!)
     ask(bench)
@@ -126,16 +147,16 @@ describe('heartbeats', () => {
     bench.pass(5_600)
     const [ping] = bench.take(link, 'PING')
     bench.pong(link, ping!)
-    bench.pass(16_000)
+    bench.pass(29_000)
     expect(bench.take(link, 'PING')).toEqual([])
-    bench.pass(1_000)
-    expect(bench.take(link, 'PING')).toMatchObject([{ payload: { share: 1 } }])
+    bench.pass(1_100)
+    expect(bench.take(link, 'PING')).toHaveLength(1)
   })
 
   it.each([5_000, 9_000])(
     'end a full connection, too, that falls silent after an answer every %i ms',
     everyMs => {
-      const bench = new ClientBench()
+      const bench = new ClientBench(false, 0)
       const link = bench.online()
       bench.pong(link, bench.take(link, 'PING')[0]!)
       link.full = true
@@ -153,7 +174,7 @@ describe('heartbeats', () => {
   )
 
   it('continue immediately while there are more messages, and slowly without progress', () => {
-    const bench = new ClientBench()
+    const bench = new ClientBench(false, 0)
     const link = bench.online()
     const [first] = bench.take(link, 'PING')
     bench.push(link, page(1, 3))
@@ -167,7 +188,7 @@ describe('heartbeats', () => {
   })
 
   it('are sent immediately for a gap, and repeated after an error', () => {
-    const bench = new ClientBench()
+    const bench = new ClientBench(false, 0)
     const link = bench.online()
     bench.pong(link, bench.take(link, 'PING')[0]!)
     bench.push(link, page(3, 3))

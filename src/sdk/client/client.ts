@@ -421,9 +421,9 @@ export class MessengerClient implements api.BasicClient {
   async #connect(): Promise<void> {
     const values = (await this.#saved?.load()) ?? new Map<string, string>()
     if (this.#saved !== undefined) this.#signIn.restore(values, this.#saved)
-    const cursors = await this.#device.start(values, this.uid)
+    const progress = await this.#device.start(values, this.uid)
     if (this.#closeError) throw this.#closeError
-    this.#receiver.start(cursors)
+    this.#receiver.start(progress)
     this.#sender.restore(values)
     this.#conversations.restore(values)
     const core = this.#newCore()
@@ -460,6 +460,7 @@ export class MessengerClient implements api.BasicClient {
         clearTimeout(this.#heartbeatTimer)
         this.#heartbeatTimer = setTimeout(() => this.#closeError || this.tick(), delayMs)
       },
+      onChangesUnknown: () => this.#conversations.refresh(),
       onCluster: clusterId => this.#start.onCluster(clusterId),
       ...this.#start.begin()
     }

@@ -43,6 +43,11 @@ export interface CoreEnv extends Clock {
    * the handler of a received message has set.
    */
   tickIn?(delayMs: number): void
+  /**
+   * Read states may have changed without a notice, and must be read again: at the first connection,
+   * and when the set does not know the changes since the position of the device.
+   */
+  onChangesUnknown?(): void
   readonly onStarted?: Start['onStarted']
   /** Called for each connection. Returns a value if the device must start anew in this cluster. */
   onCluster?(clusterId: number): Start | undefined

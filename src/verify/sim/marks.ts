@@ -57,6 +57,7 @@ export const markNames = [
   'delivery for an earlier life of a transfer',
   // Devices and tables
   'device asked for a gap',
+  'position of a device was unknown',
   'push repeated',
   'history read from a copy',
   'signal received',

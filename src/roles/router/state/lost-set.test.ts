@@ -223,11 +223,10 @@ describe('a set that has lost its majority', () => {
     ])
     const sync = {
       uid: other,
-      deviceId: 'phone',
       share: 1,
       cursors: [],
       fromNewest: false,
-      since: 0,
+      position: undefined,
       skip: 0
     }
     const answer = world.ask(endpoint, 'SYNC', sync, world.routedBy(other))

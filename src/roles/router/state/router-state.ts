@@ -1,5 +1,6 @@
 import type { Route } from '../../../protocol/packets/layouts.ts'
 import type { Rows } from '../../../raft/replica/state-machine.ts'
+import { ChangeLog } from './change-log.ts'
 import { Channels } from './channels.ts'
 import { CountersTable } from './counters.ts'
 import { Eras } from './eras.ts'
@@ -9,6 +10,7 @@ import { Sequences } from './sequences.ts'
 import { Dedup } from './sessions/dedup.ts'
 import { Gaps } from './sessions/gaps.ts'
 import { Members } from './sessions/members.ts'
+import { isContact } from './sessions/read-cursors.ts'
 import { countMessage } from './sessions/session-state.ts'
 import { type SessionRow, Sessions } from './sessions/sessions.ts'
 import { timelineRows } from './sessions/timelines.ts'
@@ -16,6 +18,8 @@ import { Access } from './users/access.ts'
 import { Presence } from './users/presence.ts'
 import { Transfers } from './users/transfers.ts'
 import { UserIndex } from './users/user-index.ts'
+
+const bothMembers = 0b11
 
 /** Observes entries while they are applied. Must not change rows. */
 export interface MachineListener {
@@ -48,6 +52,7 @@ export class RouterState {
   readonly dedup: Dedup
   readonly gaps: Gaps
   readonly channels: Channels
+  readonly changes: ChangeLog
   readonly transfers: Transfers
   readonly presence: Presence
   readonly access: Access
@@ -70,6 +75,7 @@ export class RouterState {
     this.dedup = new Dedup(catalog)
     this.gaps = new Gaps(catalog)
     this.channels = new Channels(catalog)
+    this.changes = new ChangeLog(catalog)
     this.transfers = new Transfers(catalog)
     this.presence = new Presence(catalog, this.transfers)
     this.access = new Access(catalog)
@@ -83,9 +89,17 @@ export class RouterState {
    * @param members bit i = member i sees the change.
    */
   changed(row: SessionRow, members: number): void {
-    row.changedAt = this.index
     this.sessions.touch(row)
+    // A user who has only written to another one must not learn when that one is active.
+    const observers = members & (Number(isContact(row, 0)) | (Number(isContact(row, 1)) << 1))
+    if (observers !== 0) this.changes.add(this.index, row.session, observers)
     this.listener.changed(row, members)
+  }
+
+  /** A message was added to a timeline, or is the first for a member here. */
+  appended(row: SessionRow, msgid: number, message: Buffer): void {
+    this.changes.add(this.index, row.session, bothMembers)
+    this.listener.appended(row, msgid, message)
   }
 
   /** Counts a message that was added to the timeline. @param message in its stored form. */

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { position } from '../../../../test/support/heartbeats.ts'
 import { TransferBench } from '../../../../test/support/transfer-bench.ts'
 import { errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { packet } from '../../../protocol/packets/packet.ts'
@@ -34,7 +35,7 @@ describe('a gateway', () => {
   it('closes the connection of a blocked user even when the eviction was lost', () => {
     const bench = new TransferBench()
     const connId = bench.online()
-    const ping = { intervalMs: 1_000, share: 1, cursors: [], fromNewest: false }
+    const ping = { intervalMs: 1_000, share: 1, cursors: [], fromNewest: false, position }
     bench.client(connId, packet('PING', ping, { bootId: 9, sequence: 1 }))
     bench.refuse(bench.take('SYNC')[0]!, 'BLOCKED')
     const [error] = bench.links.take(connId, 'ERROR')

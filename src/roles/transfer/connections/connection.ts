@@ -61,10 +61,6 @@ export class Connection implements WheelEntry {
   /** Unanswered messages, by sequence. */
   sends: Map<number, Packet<'SEND'>> | undefined
   pinging = false
-  /** The device has the read states up to this index of the router's log. */
-  readsIndex = 0
-  /** The same for the shares of the present pass: see share.ts. */
-  passIndex = 0
   /**
    * Time at which the connection is closed after the client was asked to leave; 0 = it may stay.
    */

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { position } from '../../../../test/support/heartbeats.ts'
 import { otherAddress, PairBench } from '../../../../test/support/transfer-bench.ts'
 
 describe('a gateway that is drained', () => {
@@ -55,7 +56,7 @@ describe('a gateway that is drained', () => {
     expect(redirect!.payload).toEqual({ addresses: [otherAddress] })
     expect(bench.links.closed.has(late)).toBe(true)
     for (const open of bench.take('REGISTER'))
-      bench.reply(open, 'REGISTER_OK', { newerConnSeq: 0, index: 5 })
+      bench.reply(open, 'REGISTER_OK', { newerConnSeq: 0, position })
     bench.pass(100)
     expect(bench.asked([opening])).toEqual([opening])
   })

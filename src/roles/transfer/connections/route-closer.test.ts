@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { position } from '../../../../test/support/heartbeats.ts'
 import { TransferBench } from '../../../../test/support/transfer-bench.ts'
 import { packet } from '../../../protocol/packets/packet.ts'
 
@@ -9,7 +10,7 @@ it('a connection is unregistered again if a copy of its REGISTER may have arrive
     bench.connect(connId)
     const [register] = bench.take('REGISTER')
     bench.pass(registerMs)
-    bench.reply(register!, 'REGISTER_OK', { newerConnSeq: 0, index: 5 })
+    bench.reply(register!, 'REGISTER_OK', { newerConnSeq: 0, position })
     bench.client(connId, packet('BYE', {}))
     let requests = 0
     for (let passed = 0; passed < 20_000; passed += 500) {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { noChanges, position } from '../../../../test/support/heartbeats.ts'
 import { TransferBench } from '../../../../test/support/transfer-bench.ts'
 import { errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { packet } from '../../../protocol/packets/packet.ts'
@@ -14,7 +15,7 @@ class TokenBench extends TransferBench {
     const connId = this.open()
     this.connect(connId, this.token(ms))
     for (const open of this.take('REGISTER'))
-      this.reply(open, 'REGISTER_OK', { newerConnSeq: 0, index: 5 })
+      this.reply(open, 'REGISTER_OK', { newerConnSeq: 0, position })
     return connId
   }
 
@@ -25,14 +26,13 @@ class TokenBench extends TransferBench {
   live(connId: number, ms: number): void {
     for (let passed = 0; passed < ms; passed += 500) {
       this.pass(Math.min(500, ms - passed))
-      const payload = { intervalMs: 1_000, share: 0, cursors: [], fromNewest: false }
+      const payload = { intervalMs: 1_000, share: 0, cursors: [], fromNewest: false, position }
       this.client(connId, packet('PING', payload, { bootId: 9, sequence: ++this.#sequence }))
       for (const one of this.take('SYNC')) {
         this.reply(one, 'SYNC_OK', {
           pages: [],
           more: false,
-          reads: [],
-          index: 0,
+          ...noChanges,
           next: 0,
           costBytes: 0
         })
@@ -77,7 +77,7 @@ describe('a connection whose token expires', () => {
     const [register] = bench.take('REGISTER')
     // The answer arrives before the next tick.
     bench.env.now += 1_000
-    bench.reply(register!, 'REGISTER_OK', { newerConnSeq: 0, index: 5 })
+    bench.reply(register!, 'REGISTER_OK', { newerConnSeq: 0, position })
     expect(bench.links.closed.get(connId)).toBe('TOKEN_EXPIRED')
     expect(bench.links.take(connId, 'CONNECTED')).toEqual([])
     expect(bench.take('UNREGISTER')).toHaveLength(1)
@@ -135,7 +135,7 @@ describe('a connection whose token expires', () => {
     const [open] = bench.take('REGISTER')
     bench.pass(1_100)
     expect(bench.links.closed.get(connId)).toBe('TOKEN_EXPIRED')
-    bench.reply(open!, 'REGISTER_OK', { newerConnSeq: 0, index: 5 })
+    bench.reply(open!, 'REGISTER_OK', { newerConnSeq: 0, position })
     expect(bench.take('UNREGISTER')).toHaveLength(1)
   })
 

@@ -36,6 +36,8 @@ const historyMessages = 1_000
  * the set busy.
  */
 const readsAtOnce = 4
+/** No further part of a SYNC is read above this, so that the heads of all parts fit into PONG. */
+const headsMax = 5_000
 
 /** Requests that go to a logic as they are. */
 const forwarded = requestsWith('users')
@@ -46,6 +48,8 @@ interface Read {
   readonly costBytes: number
 }
 
+type Changes = Omit<PayloadOf<'PONG'>, 'serverTimeMs' | 'more'>
+
 /** The router compares many cursors in several parts, between which other work gets its turn. */
 interface SyncPart extends Read {
   readonly request: Packet<'PING'>
@@ -53,6 +57,8 @@ interface SyncPart extends Read {
   readonly skip: number
   /** Size of the messages that were found before. */
   readonly pagesBytes: number
+  /** The other results of the earlier parts. */
+  readonly found: Changes | undefined
 }
 
 /**
@@ -205,7 +211,7 @@ export class ClientRequests {
     // It also pays for the contacts that are watched until the next heartbeat.
     const costBytes =
       messageCostBytes + examinedCostBytes * (connection.watch?.contacts.length ?? 0)
-    this.#sync({ connection, request, costBytes, skip: 0, pagesBytes: 0 })
+    this.#sync({ connection, request, costBytes, skip: 0, pagesBytes: 0, found: undefined })
   }
 
   /** A heartbeat is answered before the history requests of the user's other devices. */
@@ -256,10 +262,8 @@ export class ClientRequests {
   #catchUp(part: SyncPart): void {
     const { connection, request, costBytes, skip } = part
     const { uid } = connection
-    const { deviceId } = connection.route!
-    const { share, cursors, fromNewest } = request.payload
-    const { readsIndex: since } = connection
-    const catchUp = { uid, deviceId, share, cursors, fromNewest, since, skip }
+    const { share, cursors, fromNewest, position } = request.payload
+    const catchUp = { uid, share, cursors, fromNewest, position, skip }
     this.#caller.request('SYNC', catchUp, this.#options.times.requestDeadlineMs, result => {
       const failed = result instanceof RingsetError
       const pages = failed ? [] : result.payload.pages
@@ -267,9 +271,9 @@ export class ClientRequests {
       const workBytes = failed ? 0 : result.payload.costBytes
       this.#reads.finished(uid, costBytes, costBytes + readBytes + workBytes, this.#env.nowMs())
       if (connection.phase === 'open' && !failed) {
-        const pagesBytes = part.pagesBytes + readBytes
-        if (this.#synced({ ...part, pagesBytes }, result.payload)) {
-          this.#sync({ ...part, skip: result.payload.next, pagesBytes })
+        const next = this.#synced(part, result.payload, part.pagesBytes + readBytes)
+        if (next !== undefined) {
+          this.#sync(next)
           return
         }
       }
@@ -279,28 +283,25 @@ export class ClientRequests {
     })
   }
 
-  /** Sends what one part has found. @returns whether another part follows. */
-  #synced(part: SyncPart, found: PayloadOf<'SYNC_OK'>): boolean {
-    const { connection, request, pagesBytes } = part
-    for (const page of found.pages) this.push(connection, page)
+  /** Sends the messages that one part has found. @returns the next part, if one follows. */
+  #synced(part: SyncPart, result: PayloadOf<'SYNC_OK'>, pagesBytes: number): SyncPart | undefined {
+    const { connection, request } = part
+    const { pages, next } = result
+    for (const page of pages) this.push(connection, page)
     // PONG ends the pages, so they are sent before it. If some were dropped, the client has to ask
     // again.
     const whole = this.pushes.flushOne(connection)
     const { pushBytes } = this.#options.limits
-    const goesOn = found.next > 0 && whole && pagesBytes < pushBytes
-    const index = goesOn || found.next === 0 ? found.index : 0
-    const { share } = request.payload
-    this.notices.synced(
-      connection,
-      { share, begins: part.skip === 0, ends: !goesOn },
-      found.reads,
-      index
-    )
-    if (goesOn) return true
-    const more = found.more || found.next > 0 || !whole
-    const pong = { serverTimeMs: this.#env.wallMs(), more }
+    const { reads, position, compare } = part.found ?? result
+    const heads = part.found?.heads.concat(result.heads) ?? result.heads
+    const found = { heads, reads, position, compare }
+    if (next > 0 && whole && pagesBytes < pushBytes && heads.length < headsMax) {
+      return { ...part, skip: next, pagesBytes, found }
+    }
+    const more = result.more || next > 0 || !whole
+    const pong = { serverTimeMs: this.#env.wallMs(), more, ...found }
     this.#links.send(connection.connId, answer(request, 'PONG', pong))
-    return false
+    return undefined
   }
 
   /**

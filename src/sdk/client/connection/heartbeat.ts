@@ -1,3 +1,5 @@
+import type { Random } from '../../../base/ports.ts'
+
 const startMs = 30_000
 const growth = 1.5
 const shrink = 0.8
@@ -14,7 +16,7 @@ const tolerance = 0.1
 export class Heartbeat {
   #minMs = startMs
   #maxMs = startMs
-  #intervalMs = startMs
+  #intervalMs: number
   #goodIntervalMs = 0
   /** A failed interval is not tried again. */
   #ceilingMs = Number.POSITIVE_INFINITY
@@ -24,6 +26,11 @@ export class Heartbeat {
 
   /** Set while timers run only once a minute, as in hidden tabs of browsers. */
   ticksRarely = false
+
+  constructor(random: Random) {
+    // With equal intervals, devices that connect together would send all heartbeats together.
+    this.#intervalMs = startMs * (1 - random.float() / 3)
+  }
 
   /** Time from one heartbeat to the next. */
   get intervalMs(): number {

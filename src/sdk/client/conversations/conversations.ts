@@ -72,9 +72,10 @@ const missesMax = 3
  * The conversations that the application shows, and their read states. The cluster counts unread
  * messages; only those that have arrived after the last known state are added here.
  *
- * An entry that may differ from the cluster's state is marked as outdated: after a new connection,
- * and when a message does not continue it. The list is then read from its beginning, and again
- * after errors, until no entry is outdated (ADR 64).
+ * An entry that may differ from the cluster's state is marked as outdated: when the set cannot
+ * report the changes since the last heartbeat, and when a message does not continue it. The list is
+ * then read from its beginning, and again after errors,
+ * until no entry is outdated (ADR 64).
  */
 export class Conversations {
   readonly #options: ConversationsOptions
@@ -118,7 +119,7 @@ export class Conversations {
     this.#marks.connected()
     this.#failures = 0
     this.#retryAtMs = 0
-    this.refresh()
+    this.#startDueRefresh()
   }
 
   /** Reads everything again that the application follows, because changes may have been missed. */

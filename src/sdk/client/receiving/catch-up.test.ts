@@ -1,11 +1,12 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { page } from '../../../../test/support/client-bench.ts'
+import { pongWith, position, welcomeWith } from '../../../../test/support/heartbeats.ts'
 import { Prng } from '../../../base/prng.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { Cursor } from '../../../protocol/packets/layouts.ts'
 import { isInShare } from '../../../protocol/share.ts'
 import { CatchUp } from './catch-up.ts'
-import { Inbox, type InboxOptions } from './inbox.ts'
+import { defaultInboxOptions, Inbox, type InboxOptions } from './inbox.ts'
 
 const stepMs = 50
 
@@ -34,7 +35,7 @@ class Bench {
       this.#open = ping
       return ++this.pings
     })
-    this.#catchUp.connected(0, 30_000, 300_000, 65_536)
+    this.#catchUp.connected(0, welcomeWith())
   }
 
   get cursor(): number {
@@ -61,7 +62,7 @@ class Bench {
       const fresh = this.#inbox.accept({ ...page(from, to), latest: this.#stored })
       this.#catchUp.pushed(this.now, fresh)
     }
-    this.#catchUp.pong(this.now, this.pings, served && to < this.#stored)
+    this.#catchUp.pong(this.now, this.pings, pongWith({ more: served && to < this.#stored }))
   }
 }
 
@@ -113,7 +114,7 @@ describe('a session whose listener fails', () => {
     })
     const pings: PayloadOf<'PING'>[] = []
     const catchUp = new CatchUp({ random: new Prng(1) }, inbox, ping => pings.push(ping))
-    catchUp.connected(0, 30_000, 300_000, 65_536)
+    catchUp.connected(0, welcomeWith())
     let answered = 0
     const push = (nowMs: number, session: string, from: number, to: number): void => {
       const latest = stored.get(session)!
@@ -131,7 +132,8 @@ describe('a session whose listener fails', () => {
         room -= Math.max(to - after, 0)
         more ||= to < stored.get(session)!
       }
-      catchUp.pong(nowMs, answered, more)
+      const heads = [...stored].map(([session, msgid]) => ({ session, msgid }))
+      catchUp.pong(nowMs, answered, pongWith({ more, heads }))
     }
     let now = 0
     const pass = (ms: number): void => {
@@ -182,7 +184,7 @@ function manySessions(names: readonly string[], bodyLimitBytes = 65_536) {
   const inbox = new Inbox(deliver, held)
   const pings: PayloadOf<'PING'>[] = []
   const catchUp = new CatchUp({ random: new Prng(1) }, inbox, ping => pings.push(ping))
-  catchUp.connected(0, 30_000, 300_000, bodyLimitBytes)
+  catchUp.connected(0, welcomeWith(bodyLimitBytes))
   const answer = ({ share, cursors }: PayloadOf<'PING'>): void => {
     const told = new Map(cursors.map(({ session, msgid }: Cursor) => [session, msgid]))
     for (const session of names) {
@@ -195,7 +197,7 @@ function manySessions(names: readonly string[], bodyLimitBytes = 65_536) {
     const first = answered
     for (; answered < pings.length && answered < 1_000; answered++) {
       answer(pings[answered]!)
-      catchUp.pong(nowMs, answered + 1, false)
+      catchUp.pong(nowMs, answered + 1, pongWith())
     }
     return pings.slice(first)
   }
@@ -224,42 +226,17 @@ describe('catching up on more sessions than fit into one PING', () => {
     }
   })
 
-  it('sends all cursors at a heartbeat, or in several heartbeats if there are too many', () => {
-    const name = (i: number): string => `p2p/a-customer-of-the-shop-${i}/shop`
-    const some = manySessions(
-      Array.from({ length: 1_000 }, (_, i) => name(i)),
-      8_192
-    )
-    expect(sessionsOf(some.heartbeat(300_000)).size).toBe(1_000)
-    const many = Array.from({ length: 4_000 }, (_, i) => name(i))
-    const { heartbeat } = manySessions(many, 8_192)
-    const first = heartbeat(300_000)
-    expect(first).toHaveLength(16)
-    const next = heartbeat(600_000)
-    expect(next[0]!.share).toBe(first.at(-1)!.share + 1)
-    const told = [first, next, heartbeat(900_000), heartbeat(1_200_000)].flat()
-    expect(sessionsOf(told).size).toBe(many.length)
-  })
-
-  it('requests a gap separately, also after an error, and still sends all cursors in time', () => {
+  it('then sends each cursor that has moved once, and nothing at later heartbeats', () => {
     const names = Array.from({ length: 1_000 }, (_, i) => `p2p/a-customer-of-the-shop-${i}/shop`)
-    const { pings, heartbeat, inbox, catchUp } = manySessions(names, 8_192)
-    const toldAllAtMs: number[] = []
-    for (let nowMs = 5_000; nowMs < 95_000; nowMs += 10_000) {
-      const session = names[nowMs / 5_000]!
-      catchUp.packetReceived(nowMs)
-      catchUp.pushed(nowMs, inbox.accept({ ...page(4, 4), session }))
-      catchUp.refused(nowMs, pings.length, 500)
-      catchUp.tick(nowMs + 600)
-      const gap = { share: 0, cursors: [{ session, msgid: 2 }] }
-      expect(pings.slice(-2)).toMatchObject([gap, gap])
-      inbox.accept({ ...page(3, 3), session })
-      expect(heartbeat(nowMs + 700)).toHaveLength(2)
-      const told = sessionsOf(heartbeat(nowMs + 5_000))
-      if (told.size === names.length) toldAllAtMs.push(nowMs + 5_000)
-      else expect(told.size).toBe(0)
-    }
-    expect(toldAllAtMs).toEqual([30_000, 60_000, 90_000])
+    const { heartbeat, inbox, catchUp, pings } = manySessions(names)
+    expect(sessionsOf([...pings, ...heartbeat(300_000)]).size).toBe(1_000)
+    const empty = [{ share: 0, cursors: [], position }]
+    expect(heartbeat(600_000)).toMatchObject(empty)
+    catchUp.disconnected()
+    catchUp.connected(700_000, welcomeWith())
+    expect(heartbeat(700_000)).toMatchObject(empty)
+    inbox.accept({ ...page(3, 3), session: names[5]! })
+    expect(heartbeat(1_000_000)).toMatchObject([{ cursors: [{ session: names[5], msgid: 3 }] }])
   })
 
   it('starts at the newest messages of all sessions, and at the first of later ones', () => {
@@ -275,10 +252,12 @@ describe('catching up on more sessions than fit into one PING', () => {
       startedAtPing = pings.length
     }
     const catchUp = new CatchUp({ random: new Prng(1), onStarted }, inbox, one => pings.push(one))
-    catchUp.connected(0, 30_000, 300_000, 8_192)
+    catchUp.connected(0, welcomeWith(8_192))
     // A pushed message leaves a gap until the session has a cursor.
     catchUp.pushed(0, inbox.accept({ ...page(7, 7), session: sessions[0]! }))
-    for (let i = 0; i < pings.length; i++) {
+    let answered = 0
+    for (let i = 0; startedAtPing === 0; i++) {
+      answered++
       const { share, cursors, fromNewest } = pings[i]!
       expect(fromNewest).toBe(true)
       const told = new Map(cursors.map(({ session, msgid }) => [session, msgid]))
@@ -289,10 +268,9 @@ describe('catching up on more sessions than fit into one PING', () => {
         inbox.accept({ session, first: 8, latest: 7, messages: [] })
         catchUp.pushed(0, true)
       }
-      expect(startedAtPing).toBe(0)
-      catchUp.pong(0, i + 1, lacked.length > 500)
+      catchUp.pong(0, i + 1, pongWith({ more: lacked.length > 500 }))
     }
-    expect(startedAtPing).toBe(pings.length)
+    expect(startedAtPing).toBe(answered)
     expect(inbox.takeChanged()).toHaveLength(sessions.length)
     for (const session of sessions) inbox.accept({ ...page(8, 8), session })
     inbox.accept({ ...page(1, 2), session: 'later' })
@@ -306,7 +284,50 @@ describe('catching up on more sessions than fit into one PING', () => {
     inbox.shareCursors = () => undefined
     const pings: PayloadOf<'PING'>[] = []
     const catchUp = new CatchUp({ random: new Prng(1) }, inbox, ping => pings.push(ping))
-    catchUp.connected(0, 30_000, 300_000, 65_536)
+    catchUp.connected(0, welcomeWith())
     expect(pings).toMatchObject([{ share: 0 }])
+  })
+})
+
+describe('a device with a stored position', () => {
+  function restarted() {
+    const pings: PayloadOf<'PING'>[] = []
+    const inbox = new Inbox(
+      () => 'pending',
+      [{ session: 's', msgid: 1 }],
+      defaultInboxOptions,
+      stored
+    )
+    const onChangesUnknown = vi.fn()
+    const env = { random: new Prng(1), onChangesUnknown }
+    const catchUp = new CatchUp(env, inbox, ping => pings.push(ping))
+    catchUp.connected(0, welcomeWith())
+    return { pings, inbox, catchUp, onChangesUnknown }
+  }
+  const stored = { slotEpoch: 1, index: 2 }
+
+  it('fetches what has changed, and stores the new position when that is processed', () => {
+    const { pings, inbox, catchUp, onChangesUnknown } = restarted()
+    expect(pings).toMatchObject([{ share: 0, cursors: [], position: stored }])
+    catchUp.pong(1, 1, pongWith({ heads: [{ session: 's', msgid: 2 }] }))
+    expect(pings[1]).toMatchObject({ share: 0, cursors: [{ session: 's', msgid: 1 }], position })
+    inbox.accept(page(2, 2))
+    expect(inbox.takePosition()).toBeUndefined()
+    inbox.settled('s')
+    // The receipt is not stored yet.
+    expect(inbox.takePosition()).toBeUndefined()
+    inbox.confirm([{ session: 's', msgid: 2 }], [])
+    expect(inbox.takePosition()).toEqual(position)
+    expect(onChangesUnknown).not.toHaveBeenCalled()
+  })
+
+  it('compares all sessions if the set does not know the changes, before it stores another', () => {
+    const { pings, inbox, catchUp, onChangesUnknown } = restarted()
+    catchUp.pong(1, 1, pongWith({ compare: true }))
+    expect(onChangesUnknown).toHaveBeenCalledOnce()
+    expect(pings[1]).toMatchObject({ share: 1, cursors: [{ session: 's', msgid: 1 }], position })
+    expect(inbox.takePosition()).toBeUndefined()
+    catchUp.pong(2, 2, pongWith())
+    expect([pings.length, inbox.takePosition()]).toEqual([2, position])
   })
 })

@@ -1,6 +1,6 @@
 import type { Random } from '../../../base/ports.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
-import type { Cursor } from '../../../protocol/packets/layouts.ts'
+import type { Cursor, Position } from '../../../protocol/packets/layouts.ts'
 import { shareAfter, wholeShare } from '../../../protocol/share.ts'
 import { Heartbeat } from '../connection/heartbeat.ts'
 import type { Inbox } from './inbox.ts'
@@ -15,32 +15,43 @@ const maxPauseMs = 10_000
 /** Shares are not halved beyond this one. */
 const smallestShare = 2 ** 20
 /**
- * Limit of shares per heartbeat; the next heartbeat continues. All shares of the largest accounts
- * together are megabytes.
+ * After this many messages a PING is sent early. A set reports at most 1,000 changed sessions, and
+ * asks for a comparison of all sessions above that.
  */
-const heartbeatShares = 16
+const messagesPerPing = 400
 /**
  * Size of the cursors in one PING. A gateway that accepts larger messages also accepts larger
  * PINGs.
  */
 const cursorBytes = { min: 8 * 1024, max: 64 * 1024 }
 
+interface CatchUpEnv {
+  readonly random: Random
+  /**
+   * If defined, sessions start at their newest message. It is called when all of them have a cursor.
+   */
+  readonly onStarted?: (() => void) | undefined
+  onChangesUnknown?(): void
+}
+
 /**
  * Decides when to send PING, and with which cursors. At most one PING is unanswered. It is sent
  * after connecting, at each heartbeat, when a message arrives before its predecessor, when requests
  * get no response, and again while the response reports more messages. Without progress the
  * interval grows, until the listener has processed messages.
+ *
+ * A PING has the position of the device and the cursors that have changed. All cursors are compared,
+ * share by share, only if the device has no position or the set does not know the changes since.
  */
 export class CatchUp {
-  readonly #random: Random
+  readonly #env: CatchUpEnv
   readonly #inbox: Inbox
   readonly #send: (ping: PayloadOf<'PING'>) => number
-  readonly #heartbeat = new Heartbeat()
-  /**
-   * When all cursors are sent again. Only this finds a lost last message of a session, so nothing
-   * else delays it.
-   */
+  readonly #heartbeat: Heartbeat
+  /** When the next PING is sent at the latest. Only a PING finds a lost last message. */
   #heartbeatAtMs = Number.POSITIVE_INFINITY
+  /** The part of the interval after which the first heartbeat of a connection is sent; then 1. */
+  #phase = 1
   /** End of the pause; infinite: no pause. */
   #pausedUntilMs = Number.POSITIVE_INFINITY
   #pauseMs = minPauseMs
@@ -57,47 +68,42 @@ export class CatchUp {
   #progress = 0
   #progressAtPing = 0
   #refillsAtPing = 0
+  #movesAtPing = 0
+  #hadGapsAtPing = false
   /** The last response reported more messages. */
   #hasMoreMessages = false
   #limitBytes = cursorBytes.min
-  /** The share of sessions whose cursors the next PING contains. */
+  /** While all sessions are compared: the share whose cursors the next PING contains. */
   #share = wholeShare
-  /** The share of the unanswered PING. 0: only sessions with gaps. */
-  #requestedShare = 0
-  /** Number of shares to send without a pause, including the unanswered one. */
-  #sharesLeft = 0
+  /** The cursors of the unanswered PING. */
+  #reported: readonly Cursor[] = []
   /** Set while the device skips messages from before its start. */
   #onStarted: (() => void) | undefined
 
-  /**
-   * @param env `onStarted`: if defined, sessions start at their newest message. It is called when
-   * all of them have a cursor.
-   * @param send returns the sequence of the PING, 0 when it was dropped.
-   */
-  constructor(
-    env: { readonly random: Random; readonly onStarted?: (() => void) | undefined },
-    inbox: Inbox,
-    send: (ping: PayloadOf<'PING'>) => number
-  ) {
-    this.#random = env.random
+  /** @param send returns the sequence of the PING, 0 when it was dropped. */
+  constructor(env: CatchUpEnv, inbox: Inbox, send: (ping: PayloadOf<'PING'>) => number) {
+    this.#env = env
+    this.#heartbeat = new Heartbeat(env.random)
     this.#onStarted = env.onStarted
     this.#inbox = inbox
     this.#send = send
   }
 
-  /** @param bodyLimitBytes the largest message that the gateway accepts. */
-  connected(nowMs: number, minMs: number, maxMs: number, bodyLimitBytes: number): void {
-    this.#heartbeat.bounds(minMs, maxMs)
+  connected(nowMs: number, welcome: PayloadOf<'CONNECTED'>): void {
+    const { heartbeatMinMs, heartbeatMaxMs, bodyLimitBytes, position } = welcome
+    this.#heartbeat.bounds(heartbeatMinMs, heartbeatMaxMs)
     this.#limitBytes = Math.max(cursorBytes.min, Math.min(bodyLimitBytes, cursorBytes.max))
-    this.#share = wholeShare
     this.#pauseMs = minPauseMs
     this.#receivedAtMs = nowMs
-    this.#sendAllCursors(nowMs, Number.POSITIVE_INFINITY)
+    // Spreads the heartbeats of devices that connect together.
+    this.#phase = 1 - 0.9 * this.#env.random.float()
     this.#wholeInterval = false
     this.#hasMoreMessages = false
+    if (this.#inbox.position.current === undefined) this.#compareAll(position)
+    this.#ping(nowMs)
   }
 
-  /** The device has lost its cursors. See `onStarted` of the constructor. */
+  /** The device has lost its cursors. See `CatchUpEnv.onStarted`. */
   restart(onStarted: (() => void) | undefined): void {
     this.#onStarted = onStarted
   }
@@ -140,12 +146,12 @@ export class CatchUp {
   pushed(nowMs: number, anythingNew: boolean): void {
     if (anythingNew) this.#progress++
     const paused = this.#pausedUntilMs < Number.POSITIVE_INFINITY
-    if (this.#inbox.hasGaps && this.#sequence === 0 && !paused) this.#ping(nowMs, false)
+    if (this.#inbox.hasGaps && this.#sequence === 0 && !paused) this.#ping(nowMs)
   }
 
   /** Checks at once whether the connection works, and requests missing messages. */
   probe(nowMs: number): void {
-    if (this.#sequence === 0) this.#sendAllCursors(nowMs, Number.POSITIVE_INFINITY)
+    if (this.#sequence === 0) this.#ping(nowMs)
     // What arrived after an earlier PING does not show that the connection still works.
     this.#sentAtMs = nowMs
     this.#answerByMs = Math.min(this.#answerByMs, nowMs + probeTimeoutMs)
@@ -157,27 +163,42 @@ export class CatchUp {
   ticksRarely(nowMs: number, rarely: boolean): void {
     this.#heartbeat.ticksRarely = rarely
     const connected = this.#heartbeatAtMs < Number.POSITIVE_INFINITY
-    if (rarely && connected && this.#sequence === 0) this.#sendAllCursors(nowMs, heartbeatShares)
+    if (rarely && connected && this.#sequence === 0) this.#ping(nowMs)
   }
 
-  pong(nowMs: number, sequence: number, more: boolean): void {
+  pong(nowMs: number, sequence: number, pong: PayloadOf<'PONG'>): void {
     if (sequence !== this.#sequence || sequence === 0) return
+    const inbox = this.#inbox
+    const { more, heads, position, compare } = pong
     this.#sequence = 0
     if (this.#wholeInterval) this.#heartbeat.survived()
     this.#wholeInterval = false
     this.#hasMoreMessages = more
-    const isSendingAllCursors = this.#sharesLeft > 0
-    if (!more && this.#requestedShare > 0) {
-      this.#share = shareAfter(this.#requestedShare)
-      this.#sharesLeft = this.#share === wholeShare ? 0 : Math.max(this.#sharesLeft - 1, 0)
-    }
-    const unfinished = more || this.#inbox.hasGaps
-    if (!unfinished && this.#sharesLeft === 0) this.#finishStart()
-    if (!unfinished || this.#progress > this.#progressAtPing) this.#pauseMs = minPauseMs
-    if (!unfinished && this.#sharesLeft > 0) this.#ping(nowMs, true)
-    else if (more && this.#progress > this.#progressAtPing) this.#ping(nowMs, true)
+    // An answer with `more` has not examined all cursors.
+    const { unconfirmed } = inbox
+    inbox.confirm(more ? [] : this.#reported, heads)
+    // The cursors did not fit into one PING. Without progress the others wait for the heartbeat.
+    const hasBacklog =
+      unconfirmed > this.#reported.length + messagesPerPing && inbox.unconfirmed < unconfirmed
+    this.#reported = []
+    const isRepeated = compare && !inbox.position.isComplete
+    if (!more && !inbox.position.isComplete) this.#endShare()
+    if (position !== undefined && compare) this.#compareAll(position)
+    else if (position !== undefined) inbox.advance(position)
+
+    const { isComplete } = inbox.position
+    const unfinished = more || inbox.hasGaps || isRepeated
+    const hasProgress = this.#progress > this.#progressAtPing
+    const hasNewGaps = inbox.hasGaps && !this.#hadGapsAtPing
+    if (!unfinished && isComplete) this.#finishStart()
+    if (!unfinished || hasProgress) this.#pauseMs = minPauseMs
+    if (unfinished ? (more && hasProgress) || hasNewGaps : !isComplete || hasBacklog)
+      this.#ping(nowMs)
     else if (unfinished) this.#pause(nowMs, 0)
-    else if (isSendingAllCursors) this.#heartbeatAtMs = nowMs + this.#heartbeat.intervalMs
+    else {
+      this.#movesAtPing = inbox.moves
+      this.#scheduleHeartbeat(nowMs)
+    }
   }
 
   /** An ERROR arrived. Returns true when it belongs to the unanswered PING. */
@@ -204,13 +225,14 @@ export class CatchUp {
       return false
     } else if (nowMs >= this.#heartbeatAtMs) {
       this.#wholeInterval = nowMs - this.#receivedAtMs >= this.#heartbeat.intervalMs * 0.9
-      this.#sendAllCursors(nowMs, this.#sharesLeft || heartbeatShares)
-    } else if (nowMs >= this.#pausedUntilMs || this.#hasRoomAgain()) {
-      this.#ping(nowMs, this.#hasMoreMessages || this.#sharesLeft > 0)
+      this.#phase = 1
+      this.#ping(nowMs)
+    } else if (nowMs >= this.#pausedUntilMs || this.#hasRoomAgain() || this.#isBusy()) {
+      this.#ping(nowMs)
     } else if (nowMs >= this.#requestedAtMs + probeAfterMs) {
       // A crashed machine closes no connection, and the next heartbeat may be minutes away.
       this.#wholeInterval = false
-      this.#ping(nowMs, false)
+      this.#ping(nowMs)
       this.#requestedAtMs = Number.POSITIVE_INFINITY
     }
     return true
@@ -222,10 +244,24 @@ export class CatchUp {
     onStarted?.()
   }
 
-  #sendAllCursors(nowMs: number, shares: number): void {
-    this.#heartbeatAtMs = nowMs + this.#heartbeat.intervalMs
-    this.#sharesLeft = shares
-    this.#ping(nowMs, true)
+  #compareAll(position: Position): void {
+    this.#inbox.position.restart(position)
+    this.#share = wholeShare
+    this.#env.onChangesUnknown?.()
+  }
+
+  #endShare(): void {
+    this.#share = shareAfter(this.#share)
+    if (this.#share === wholeShare) this.#inbox.position.compared()
+  }
+
+  #scheduleHeartbeat(nowMs: number): void {
+    this.#heartbeatAtMs = nowMs + this.#phase * this.#heartbeat.intervalMs
+  }
+
+  #isBusy(): boolean {
+    const isPaused = this.#pausedUntilMs < Number.POSITIVE_INFINITY
+    return !isPaused && this.#inbox.moves - this.#movesAtPing >= messagesPerPing
   }
 
   /** The listener has processed the buffered messages of a session that has more. */
@@ -235,25 +271,25 @@ export class CatchUp {
     )
   }
 
-  /**
-   * @param full send all cursors, or a share of them if they do not fit into one PING. The gateway
-   * then also finds sessions that the client does not know. Otherwise send only the cursors of
-   * sessions with gaps.
-   */
-  #ping(nowMs: number, full: boolean): void {
-    const cursors = full ? this.#shareCursors() : undefined
-    const intervalMs = this.#heartbeat.announcedMs
+  #ping(nowMs: number): void {
+    const inbox = this.#inbox
+    const all = inbox.position.isComplete ? undefined : this.#shareCursors()
+    const cursors = all ?? inbox.changedCursors(this.#limitBytes)
+    this.#reported = cursors
     this.#progressAtPing = this.#progress
-    this.#refillsAtPing = this.#inbox.refills
+    this.#refillsAtPing = inbox.refills
+    this.#movesAtPing = inbox.moves
+    this.#hadGapsAtPing = inbox.hasGaps
     this.#sentAtMs = nowMs
     this.#answerByMs = nowMs + answerTimeoutMs
     this.#pausedUntilMs = Number.POSITIVE_INFINITY
-    this.#requestedShare = full ? this.#share : 0
+    this.#scheduleHeartbeat(nowMs)
     this.#sequence = this.#send({
-      intervalMs,
-      share: cursors === undefined ? 0 : this.#share,
-      cursors: cursors ?? this.#inbox.gapCursors(this.#limitBytes),
-      fromNewest: this.#onStarted !== undefined
+      intervalMs: this.#heartbeat.announcedMs,
+      share: all === undefined ? 0 : this.#share,
+      cursors,
+      fromNewest: this.#onStarted !== undefined,
+      position: inbox.position.current
     })
     if (this.#sequence > 0) return
     this.#droppedAtMs = Math.min(this.#droppedAtMs, nowMs)
@@ -273,7 +309,7 @@ export class CatchUp {
   }
 
   #pause(nowMs: number, retryAfterMs: number): void {
-    const delayMs = Math.max(this.#pauseMs * (0.5 + this.#random.float()), retryAfterMs)
+    const delayMs = Math.max(this.#pauseMs * (0.5 + this.#env.random.float()), retryAfterMs)
     this.#pauseMs = Math.min(this.#pauseMs * 2, maxPauseMs)
     this.#pausedUntilMs = nowMs + delayMs
   }

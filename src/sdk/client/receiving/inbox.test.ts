@@ -48,7 +48,7 @@ describe('an inbox', () => {
     const inbox = new Inbox(listener.deliver)
     inbox.accept(page('s', 3, 4))
     expect(listener.of('s')).toEqual([])
-    expect(inbox.gapCursors(1_000)).toEqual([{ session: 's', msgid: 0 }])
+    expect(inbox.changedCursors(1_000)).toEqual([{ session: 's', msgid: 0 }])
     inbox.accept(page('s', 1, 3))
     expect(listener.of('s')).toEqual([1, 2, 3, 4])
     expect(inbox.hasGaps).toBe(false)
@@ -176,7 +176,7 @@ describe('an inbox', () => {
     inbox.accept(page('t', 2, 100))
     inbox.accept(page('s', 1, 1))
     expect(listener.of('s')).toEqual(upTo(6))
-    expect(inbox.gapCursors(1_000)).toEqual([
+    expect(inbox.changedCursors(1_000)).toEqual([
       { session: 's', msgid: 6 },
       { session: 't', msgid: 0 }
     ])
@@ -269,7 +269,7 @@ describe('an inbox with a session whose set was lost', () => {
     const inbox = new Inbox(listener.deliver, [{ session: 's', msgid: 2 }])
     inbox.accept(broken(4, 1))
     expect(listener.of('s')).toEqual([])
-    expect(inbox.gapCursors(1_000)).toEqual([{ session: 's', msgid: 2 }])
+    expect(inbox.changedCursors(1_000)).toEqual([{ session: 's', msgid: 2 }])
     inbox.accept(page('s', 3, 4))
     expect(listener.of('s')).toEqual([3, 4, eraMessages, eraMessages + 1])
   })

@@ -1,8 +1,9 @@
 import { platformBytes } from '../../../base/platform-bytes.ts'
 import { isNext, nextEra } from '../../../protocol/eras.ts'
-import type { Cursor, Message, Page } from '../../../protocol/packets/layouts.ts'
+import type { Cursor, Message, Page, Position } from '../../../protocol/packets/layouts.ts'
 import { isContent } from '../../../protocol/packets/message-header.ts'
 import { isInShare } from '../../../protocol/share.ts'
+import { DevicePosition } from './device-position.ts'
 
 /**
  * Delivers a message to the application. `done`: it is complete. `pending`: `settled` will be
@@ -47,6 +48,8 @@ class SessionState {
 
 /** Maximum size of a cursor without its session id, in bytes on the wire. */
 const cursorExtraBytes = 10
+/** Limit of the changed cursors in one PING. */
+const changedCursorsMax = 1_000
 
 class CursorList {
   readonly cursors: Cursor[] = []
@@ -75,20 +78,26 @@ class CursorList {
  * message is complete.
  */
 export class Inbox {
+  readonly position: DevicePosition
   readonly #deliver: Deliver
   readonly #options: InboxOptions
   readonly #sessions = new Map<string, SessionState>()
   readonly #gaps = new Set<SessionState>()
   #unreportedSessions = new Set<SessionState>()
   #changedSessions = new Set<SessionState>()
+  /** Sessions whose cursors the next PINGs contain, until a PONG has no head for them. */
+  readonly #unconfirmedSessions = new Set<SessionState>()
+  #moves = 0
   #aheadCount = 0
   #refills = 0
 
   constructor(
     deliver: Deliver,
     cursors: Iterable<Cursor> = [],
-    options: InboxOptions = defaultInboxOptions
+    options: InboxOptions = defaultInboxOptions,
+    position?: Position
   ) {
+    this.position = new DevicePosition(position)
     this.#deliver = deliver
     this.#options = options
     for (const { session, msgid } of cursors) {
@@ -109,6 +118,16 @@ export class Inbox {
     return this.#refills
   }
 
+  /** Number of times that a cursor has moved. */
+  get moves(): number {
+    return this.#moves
+  }
+
+  /** Number of sessions whose cursors the next PINGs have to contain. */
+  get unconfirmed(): number {
+    return this.#unconfirmedSessions.size
+  }
+
   /** Whether `takeAcks` has something to return. */
   get hasAcks(): boolean {
     return this.#unreportedSessions.size > 0
@@ -124,6 +143,8 @@ export class Inbox {
       this.#changedSessions
     ])
       known.clear()
+    this.#unconfirmedSessions.clear()
+    this.position.restart(undefined)
     this.#aheadCount = 0
     return sessions
   }
@@ -147,11 +168,7 @@ export class Inbox {
 
   /** False when all messages were duplicates or exceeded the buffer. */
   accept(page: Page): boolean {
-    let state = this.#sessions.get(page.session)
-    if (!state) {
-      state = new SessionState(page.session, 0)
-      this.#sessions.set(page.session, state)
-    }
+    const state = this.#state(page.session)
     const before = state.cursor
     state.latest = Math.max(state.latest, page.latest)
     // Messages before `first` are no longer stored anywhere.
@@ -162,6 +179,49 @@ export class Inbox {
     this.#drain(state)
     this.#unreportedSessions.add(state)
     return kept || state.cursor > before
+  }
+
+  /**
+   * A PING was answered.
+   * @param reported its cursors.
+   * @param heads the latest msgids of the answer.
+   */
+  confirm(reported: readonly Cursor[], heads: readonly Cursor[]): void {
+    const sessions = new Set<string>()
+    for (const { session, msgid } of reported) {
+      sessions.add(session)
+      const state = this.#sessions.get(session)
+      if (state?.cursor === msgid && state.latest <= msgid) this.#unconfirmedSessions.delete(state)
+    }
+    for (const { session, msgid } of heads) {
+      const state = this.#state(session)
+      state.latest = Math.max(state.latest, msgid)
+      state.seen = Math.max(state.seen, msgid)
+      this.#drain(state)
+      // To the end, so that all sessions have their turn if they do not fit into one PING.
+      this.#unconfirmedSessions.delete(state)
+      this.#unconfirmedSessions.add(state)
+      // An earlier run may have ended before it could acknowledge a message.
+      if (!sessions.has(session)) this.#unreportedSessions.add(state)
+    }
+  }
+
+  /** The device knows all changes up to this position, and has or will fetch their messages. */
+  advance(position: Position): void {
+    this.position.advance(position, () =>
+      [...this.#unconfirmedSessions].map(({ session, cursor, latest }) => {
+        return { session, msgid: Math.max(cursor, latest) }
+      })
+    )
+  }
+
+  /** A new position for the store. It must be saved with the results of `takeChanged`, or later. */
+  takePosition(): Position | undefined {
+    return this.position.takeStorable(({ session, msgid }) => {
+      const state = this.#state(session)
+      // After a later message, the next run finds the session among the changes since the position.
+      return state.cursor > msgid || !this.#unconfirmedSessions.has(state)
+    })
   }
 
   /** The message of a `pending` delivery is complete. */
@@ -200,10 +260,14 @@ export class Inbox {
     return cursors
   }
 
-  /** Cursors of the sessions with gaps, as many as fit. */
-  gapCursors(limitBytes: number): Cursor[] {
+  /** Cursors of the sessions with gaps, then those that are not confirmed, as many as fit. */
+  changedCursors(limitBytes: number): Cursor[] {
     const list = new CursorList(limitBytes)
-    for (const state of this.#gaps) if (!list.add(state)) break
+    for (const state of this.#gaps) if (!list.add(state)) return list.cursors
+    for (const state of this.#unconfirmedSessions) {
+      if (list.cursors.length >= changedCursorsMax) break
+      if (!this.#gaps.has(state) && !list.add(state)) break
+    }
     return list.cursors
   }
 
@@ -220,6 +284,15 @@ export class Inbox {
       if (!isInShare(share, state.session) && !list.add(state)) break
     }
     return list.cursors
+  }
+
+  #state(session: string): SessionState {
+    let state = this.#sessions.get(session)
+    if (state === undefined) {
+      state = new SessionState(session, 0)
+      this.#sessions.set(session, state)
+    }
+    return state
   }
 
   /** The listener is ready again. Includes messages that were not requested while it was busy. */
@@ -288,6 +361,8 @@ export class Inbox {
     if (state.seen < cursor) state.seen = cursor
     this.#unreportedSessions.add(state)
     this.#changedSessions.add(state)
+    this.#unconfirmedSessions.add(state)
+    this.#moves++
   }
 }
 

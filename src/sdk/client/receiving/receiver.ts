@@ -1,12 +1,11 @@
 import type { RingsetError } from '../../../base/errors.ts'
 import type { Clock, Log } from '../../../base/ports.ts'
-import type { Cursor } from '../../../protocol/packets/layouts.ts'
 import type { Delivery } from '../api.ts'
 import { withTimeout } from '../promises.ts'
-import { cursorKey } from '../store/device-state.ts'
+import { cursorKey, type Progress, positionKey, positionText } from '../store/device-state.ts'
 import type { SavedState } from '../store/saved-state.ts'
 import { type Consumer, Deliveries } from './deliveries.ts'
-import { Inbox } from './inbox.ts'
+import { type Deliver, defaultInboxOptions, Inbox } from './inbox.ts'
 import { MessageLoop } from './message-loop.ts'
 
 const listenerPatienceMs = 2_000
@@ -16,7 +15,7 @@ export class Receiver {
   readonly #deliveries: Deliveries
   readonly #saved: SavedState | undefined
   readonly #loops = new Set<MessageLoop>()
-  #inbox = this.#newInbox([])
+  #inbox = this.#newInbox({ cursors: [], position: undefined })
   #end: { readonly error: RingsetError | undefined } | undefined
 
   constructor(log: Log, clock: Clock, saved: SavedState | undefined) {
@@ -34,13 +33,14 @@ export class Receiver {
   }
 
   /** Continues after these positions. */
-  start(cursors: readonly Cursor[]): void {
-    this.#inbox = this.#newInbox(cursors)
+  start(progress: Progress): void {
+    this.#inbox = this.#newInbox(progress)
   }
 
   /** The positions belong to another cluster. */
   forget(): void {
     for (const session of this.#inbox.clear()) this.#saved?.set(cursorKey(session), undefined)
+    this.#saved?.set(positionKey, undefined)
   }
 
   /** Returns a function that removes the consumer. */
@@ -67,6 +67,8 @@ export class Receiver {
     for (const { session, msgid } of this.#inbox.takeChanged()) {
       this.#saved?.set(cursorKey(session), `${msgid}`)
     }
+    const position = this.#inbox.takePosition()
+    if (position !== undefined) this.#saved?.set(positionKey, positionText(position))
   }
 
   async flush(): Promise<void> {
@@ -86,7 +88,8 @@ export class Receiver {
     await withTimeout(this.#deliveries.close(), listenerPatienceMs).catch(() => {})
   }
 
-  #newInbox(cursors: readonly Cursor[]): Inbox {
-    return new Inbox((session, message) => this.#deliveries.offer(session, message), cursors)
+  #newInbox({ cursors, position }: Progress): Inbox {
+    const deliver: Deliver = (session, message) => this.#deliveries.offer(session, message)
+    return new Inbox(deliver, cursors, defaultInboxOptions, position)
   }
 }

@@ -1,9 +1,16 @@
 import { RingsetError } from '../../../base/errors.ts'
-import type { Cursor } from '../../../protocol/packets/layouts.ts'
+import type { Cursor, Position } from '../../../protocol/packets/layouts.ts'
 import type { StoredValues } from './store.ts'
 
-/** The stored identity and position of one device. */
-export interface DeviceState {
+/** What a device has received. */
+export interface Progress {
+  readonly cursors: readonly Cursor[]
+  /** The cursors include all messages up to this position; undefined: none is known. */
+  readonly position: Position | undefined
+}
+
+/** The stored identity and progress of one device. */
+export interface DeviceState extends Progress {
   /** The owner of the state: cursors and ids are only valid for one user. */
   readonly uid: string | undefined
   readonly deviceId: string | undefined
@@ -13,7 +20,6 @@ export interface DeviceState {
   readonly nextClientMsgId: number
   /** Sequence of the last connection; 0: the device has not started yet. */
   readonly connSeq: number
-  readonly cursors: readonly Cursor[]
 }
 
 /**
@@ -22,6 +28,18 @@ export interface DeviceState {
  */
 const storeFormat = 1
 const cursorPrefix = 'cursor/'
+
+export const positionKey = 'position'
+
+export function positionText({ slotEpoch, index }: Position): string {
+  return `${slotEpoch}/${index}`
+}
+
+/** A device without a valid position only has to compare its cursors. */
+function positionOf(text = ''): Position | undefined {
+  const [, slotEpoch, index] = /^(\d{1,15})\/(\d{1,15})$/.exec(text) ?? []
+  return index === undefined ? undefined : { slotEpoch: Number(slotEpoch), index: Number(index) }
+}
 
 export function cursorKey(session: string): string {
   return cursorPrefix + session
@@ -45,7 +63,8 @@ export function deviceState(values: StoredValues): DeviceState {
     cluster: values.get('cluster'),
     nextClientMsgId: count(values, 'nextClientMsgId', 1),
     connSeq: count(values, 'connSeq', 0),
-    cursors
+    cursors,
+    position: positionOf(values.get(positionKey))
   }
 }
 

@@ -1,6 +1,5 @@
 import { RingsetError } from '../../../base/errors.ts'
 import type { Log } from '../../../base/ports.ts'
-import type { Cursor } from '../../../protocol/packets/layouts.ts'
 import type { ClientEvents } from '../api.ts'
 import type { Conversations } from '../conversations/conversations.ts'
 import type { Start } from '../core-env.ts'
@@ -8,7 +7,7 @@ import type { Emitter } from '../emitter.ts'
 import type { Receiver } from '../receiving/receiver.ts'
 import { freshKeyId } from '../sending/message-key.ts'
 import type { Outbox } from '../sending/outbox.ts'
-import { deviceState } from './device-state.ts'
+import { deviceState, type Progress } from './device-state.ts'
 import type { SavedState } from './saved-state.ts'
 import type { StoredValues } from './store.ts'
 
@@ -139,7 +138,7 @@ export class Device {
    * Reserves message ids and returns the positions of the sessions.
    * @param uid of the user; empty if it is unknown before the sign-in.
    */
-  async start(values: StoredValues, uid: string): Promise<readonly Cursor[]> {
+  async start(values: StoredValues, uid: string): Promise<Progress> {
     const { deviceId, startAt } = this.#options
     const state = deviceState(values)
     this.#uid = state.uid ?? ''
@@ -160,7 +159,7 @@ export class Device {
       connSeq: `${connSeq}`
     })
     this.#outbox.startIds(firstId, idCeiling)
-    return this.starting ? [] : state.cursors
+    return this.starting ? { cursors: [], position: undefined } : state
   }
 
   /**

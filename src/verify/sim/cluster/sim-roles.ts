@@ -76,6 +76,7 @@ const tinyLimits = {
   pendingReads: 4,
   pageBytes: 100,
   pageMessages: 3,
+  indexedChanges: 128,
   channelItems: 2,
   channelWindow: 1
 }

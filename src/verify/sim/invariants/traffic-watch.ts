@@ -106,9 +106,9 @@ export class TrafficWatch {
       case 'CHANNEL_OK':
         this.#channelAcked(from, to, sent.payload.position)
         break
-      case 'SYNC':
-        if (sent.payload.share === 0 && from.startsWith('transfer/'))
-          marks.hit('device asked for a gap')
+      case 'SYNC_OK':
+        if (sent.payload.pages.length > 0) marks.hit('device asked for a gap')
+        if (sent.payload.compare) marks.hit('position of a device was unknown')
         break
       case 'HISTORY_READ':
         if (sent.payload.copy && from.startsWith('transfer/')) marks.hit('push repeated')

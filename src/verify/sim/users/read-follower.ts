@@ -46,13 +46,15 @@ export class ReadFollower {
   readonly #uid: string
   readonly #random: Prng
   readonly #asked = new Map<number, { readonly operation: Operation; readonly list?: List }>()
-  /** What the device knows since it has connected. */
+  /** What the device knows since its start. */
   readonly #states = new Map<string, ReadState>()
-  /** Sessions with messages since the device has connected. */
+  /** Sessions with messages since the device has started. */
   readonly #active = new Set<string>()
   #link: ClientLink | undefined
-  /** The whole list was read since the device has connected. */
+  /** The whole list was read since the last `changesUnknown`. Heartbeats report later changes. */
   #listed = false
+  /** Identifies the list that is being read. */
+  #listing = 0
   #count = 0
   #sequence = firstSequence
 
@@ -63,18 +65,27 @@ export class ReadFollower {
     this.#random = new Prng(world.seed, `read states ${name}`)
   }
 
-  connected(link: ClientLink): void {
-    this.#link = link
+  started(): void {
     this.#states.clear()
     this.#active.clear()
     this.#listed = false
-    this.#follow(link)
+  }
+
+  connected(link: ClientLink): void {
+    this.#link = link
+    if (this.#listed) this.#complete()
+    else this.#follow(++this.#listing)
+  }
+
+  changesUnknown(): void {
+    this.#listed = false
+    this.#follow(++this.#listing)
   }
 
   /** No answers arrive on a connection that has ended. */
   disconnected(): void {
     this.#link = undefined
-    this.#listed = false
+    this.#listing++
     const asked = [...this.#asked.values()]
     this.#asked.clear()
     for (const { operation } of asked) this.#fail(operation, new RingsetError('TIMEOUT'))
@@ -169,13 +180,13 @@ export class ReadFollower {
     })
   }
 
-  #follow(link: ClientLink): void {
+  #follow(listing: number): void {
+    const isCurrent = (): boolean => this.#listing === listing
     this.#list(false, done => {
-      if (this.#link !== link) return
+      if (!isCurrent()) return
       this.#listed = done
       if (done) this.#complete()
-      if (!done)
-        this.#world.kernel.schedule(retryMs, () => this.#link === link && this.#follow(link))
+      else this.#world.kernel.schedule(retryMs, () => isCurrent() && this.#follow(listing))
     })
   }
 

@@ -4,12 +4,12 @@ import { Prng } from '../../../base/prng.ts'
 import type { DeviceClass } from '../../../protocol/device-class.ts'
 import { isBreak } from '../../../protocol/eras.ts'
 import { firstKeyId } from '../../../protocol/message-key.ts'
-import type { Cursor, Message } from '../../../protocol/packets/layouts.ts'
+import type { Cursor, Message, Position } from '../../../protocol/packets/layouts.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
 import { ClientCore } from '../../../sdk/client/client-core.ts'
 import { AddressBook } from '../../../sdk/client/connection/address-book.ts'
 import type { ClientLink } from '../../../sdk/client/core-env.ts'
-import { Inbox } from '../../../sdk/client/receiving/inbox.ts'
+import { type Deliver, defaultInboxOptions, Inbox } from '../../../sdk/client/receiving/inbox.ts'
 import {
   defaultOutboxOptions,
   Outbox,
@@ -73,6 +73,7 @@ export class SimDevice implements ClientEnd {
   #life = 0
   // Cursors on its disk.
   #cursors = new Map<string, number>()
+  #position: Position | undefined
   #idCeiling = 1
   #connSeq = 0
   readonly #sessions: readonly string[]
@@ -124,7 +125,9 @@ export class SimDevice implements ClientEnd {
     this.#idCeiling += idBlock
     const cursors: Cursor[] = [...this.#cursors].map(([session, msgid]) => ({ session, msgid }))
     this.#unfinished = 0
-    this.#inbox = new Inbox((session, message) => this.#deliver(session, message), cursors)
+    const deliver: Deliver = (session, message) => this.#deliver(session, message)
+    this.#inbox = new Inbox(deliver, cursors, defaultInboxOptions, this.#position)
+    this.reader.started()
     this.#outbox = new Outbox(kernel.nowMs(), random.id48(), firstId, this.#idCeiling, {
       ...defaultOutboxOptions,
       repeatMs: 4_000
@@ -157,7 +160,9 @@ export class SimDevice implements ClientEnd {
         done(issueToken(this.#world, this.uid))
       },
       onState: (state: string, error: RingsetError | undefined) => this.#onState(state, error),
-      onNotice: (received: Packet) => this.presence.received(received)
+      onChangesUnknown: () => this.reader.changesUnknown(),
+      onNotice: (received: Packet) =>
+        this.reader.takes(received) || this.presence.received(received)
     }
     const options = {
       deviceId: this.deviceId,
@@ -242,6 +247,7 @@ export class SimDevice implements ClientEnd {
       this.#core?.tick()
       if (this.#core !== undefined) this.presence.tick(this.#core, this.sending)
       for (const { session, msgid } of this.#inbox.takeChanged()) this.#cursors.set(session, msgid)
+      this.#position = this.#inbox.takePosition() ?? this.#position
       const outbox = this.#outbox!
       if (outbox.idsLeft < idBlock / 2) {
         this.#idCeiling += idBlock

@@ -12,9 +12,10 @@ import type { Receipts } from '../delivery/receipts.ts'
 import { type Proposals, refusalCode } from '../proposals.ts'
 import type { Replies } from '../replies.ts'
 import type { SessionRoutes } from '../session-routes.ts'
+import { DeviceSync } from '../sync/device-sync.ts'
+import { MessagePages } from '../sync/message-pages.ts'
 import { Contacts } from './contacts.ts'
 import { ConversationList, placeOf } from './conversation-list.ts'
-import { MessagePages } from './message-pages.ts'
 
 const readKinds = [
   'LOOKUP',
@@ -72,6 +73,7 @@ export class Reads {
   readonly #proposals: Proposals
   readonly #receipts: Receipts
   readonly #pages: MessagePages
+  readonly #sync: DeviceSync
   readonly #conversations: ConversationList
   readonly #contacts: Contacts
   #batch: PendingRead[] = []
@@ -93,7 +95,8 @@ export class Reads {
     this.#limits = limits
     this.#proposals = proposals
     this.#receipts = receipts
-    this.#pages = new MessagePages(parts, routes, limits, receipts)
+    this.#pages = new MessagePages(parts, limits)
+    this.#sync = new DeviceSync(parts, routes, limits, receipts, this.#pages)
     this.#conversations = new ConversationList(parts, routes, limits)
     this.#contacts = new Contacts(parts, routes)
   }
@@ -160,7 +163,9 @@ export class Reads {
   }
 
   /** Reads need no reset: each has the term that confirmed it, and is refused in another. */
-  onLeadership(): void {}
+  onLeadership(): void {
+    this.#sync.onLeadership()
+  }
 
   submit(): void {
     if (this.#batch.length === 0) return
@@ -193,7 +198,7 @@ export class Reads {
     while (nowMs < untilMs) {
       const read = this.#due.take()
       if (read === undefined) break
-      if (nowMs >= read.lateMs || this.#goOn(read, untilMs)) this.#pending--
+      if (nowMs >= read.lateMs || this.#serve(read, untilMs)) this.#pending--
       else this.#addDue(read)
       nowMs = env.nowMs()
     }
@@ -213,7 +218,7 @@ export class Reads {
    * True once the read is answered. The rows only advance after the confirmation, so they may be
    * used while this replica still leads in the same term.
    */
-  #goOn(read: DueRead, untilMs: number): boolean {
+  #serve(read: DueRead, untilMs: number): boolean {
     const { from, request } = read
     const { replica } = this.#parts
     const { code, slot } = this.#check(request)
@@ -238,7 +243,7 @@ export class Reads {
   #continue(read: DueRead, request: LongRead, untilMs: number): boolean {
     read.rest ??=
       request.kind === 'SYNC'
-        ? this.#pages.sync(request.payload)
+        ? this.#sync.answer(request.payload)
         : this.#conversations.page(request.payload)
     do {
       const { done, value } = read.rest.next()

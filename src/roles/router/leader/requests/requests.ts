@@ -283,7 +283,8 @@ export class Requests {
     const { route } = request.payload
     const newerConnSeq = 'newerConnSeq' in result ? result.newerConnSeq : 0
     if (newerConnSeq === 0) leases.registered(route.transferId, route.transferBootId)
-    replies.ok(caller, request, 'REGISTER_OK', { newerConnSeq, index: parts.machine.index })
+    const position = { slotEpoch: request.slotEpoch, index: parts.machine.index }
+    replies.ok(caller, request, 'REGISTER_OK', { newerConnSeq, position })
   }
 
   /**

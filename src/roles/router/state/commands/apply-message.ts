@@ -57,7 +57,7 @@ export function publishMessage(
   advanceSession(state, entry, row, msgid)
   state.members.index(entry.rows, row, localMembers, entry.space)
   state.count(row, message)
-  if (row.localMembers !== 0) state.listener.appended(row, msgid, message)
+  if (row.localMembers !== 0) state.appended(row, msgid, message)
 }
 
 /** Makes the stored messages up to `latest` visible. The caller counts them. */
@@ -86,5 +86,5 @@ export function introduceSession(
   if (!state.members.index(rows, row, localMembers, space)) return
   const { slot, session, latest } = row
   const message = getMessage(rows, slot, session, latest)
-  if (message !== undefined) state.listener.appended(row, latest, message)
+  if (message !== undefined) state.appended(row, latest, message)
 }

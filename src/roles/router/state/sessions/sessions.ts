@@ -41,8 +41,6 @@ export interface SessionRow extends Row {
   /** Bit i = member i of the session id lives in this set and has the session in its index. */
   localMembers: number
   state: OwnState
-  /** Index of the last entry that changed what a member here sees of `state.members`. */
-  changedAt: number
 }
 
 const kindName = 'session'
@@ -55,8 +53,7 @@ const withoutMessages = () => ({
   latest: 0,
   first: 0,
   localMembers: 0,
-  state: newState(),
-  changedAt: 0
+  state: newState()
 })
 
 export class Sessions extends SlotTable<SessionRow> {
@@ -94,7 +91,6 @@ function readSession(row: SessionRow, reader: ByteReader): void {
   row.first = reader.varint()
   row.localMembers = reader.varint()
   row.state = sessionState.read(reader)
-  row.changedAt = reader.varint()
 }
 
 function writeSession(row: SessionRow, writer: ByteWriter): void {
@@ -104,5 +100,4 @@ function writeSession(row: SessionRow, writer: ByteWriter): void {
   writer.varint(row.first)
   writer.varint(row.localMembers)
   sessionState.write(writer, row.state)
-  writer.varint(row.changedAt)
 }

@@ -91,11 +91,10 @@ describe('the access of a user', () => {
     const world = start()
     const sync = {
       uid: 'ann',
-      deviceId: 'phone',
       share: 1,
       cursors: [],
       fromNewest: false,
-      since: 0,
+      position: undefined,
       skip: 0
     }
     const read = (from: string) =>

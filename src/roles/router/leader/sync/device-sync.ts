@@ -1,0 +1,191 @@
+import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
+import type { Cursor, Page, Position, ReadState } from '../../../../protocol/packets/layouts.ts'
+import { isInShare } from '../../../../protocol/share.ts'
+import type { RouterLimits } from '../../limits.ts'
+import { isContact, readStateOf } from '../../state/sessions/read-cursors.ts'
+import type { SessionRow } from '../../state/sessions/sessions.ts'
+import type { RouterParts } from '../admission.ts'
+import type { Receipts } from '../delivery/receipts.ts'
+import type { SessionRoute, SessionRoutes } from '../session-routes.ts'
+import { ChangeIndex } from './change-index.ts'
+import { type MessagePages, messageOverheadBytes } from './message-pages.ts'
+
+type Request = PayloadOf<'SYNC'>
+type Answer = PayloadOf<'SYNC_OK'>
+
+/** The answer to a SYNC in progress. */
+interface Found {
+  readonly pages: Page[]
+  readonly heads: Cursor[]
+  readonly reads: ReadState[]
+  position: Position | undefined
+  compare: boolean
+  more: boolean
+  costBytes: number
+  roomBytes: number
+}
+
+/**
+ * Work of one part of a SYNC, in the unit of the users' budgets. A session whose row is not read
+ * costs less.
+ */
+const partCostBytes = 128 * 1024
+const sessionCostBytes = 64
+const skippedCostBytes = 8
+/** With more changed sessions than this, the device compares all of its sessions. */
+const changedSessionsMax = 1_000
+
+/**
+ * Answers SYNC: finds what a device lacks. The work follows the number of sessions that have changed
+ * since the position of the device, and of its cursors. Only a request with a share examines all
+ * sessions of the user (ADR 75).
+ */
+export class DeviceSync {
+  readonly #parts: RouterParts
+  readonly #routes: SessionRoutes
+  readonly #limits: RouterLimits
+  readonly #receipts: Receipts
+  readonly #pages: MessagePages
+  readonly #index: ChangeIndex
+
+  constructor(
+    parts: RouterParts,
+    routes: SessionRoutes,
+    limits: RouterLimits,
+    receipts: Receipts,
+    pages: MessagePages
+  ) {
+    this.#parts = parts
+    this.#routes = routes
+    this.#limits = limits
+    this.#receipts = receipts
+    this.#pages = pages
+    this.#index = new ChangeIndex(parts, limits.indexedChanges)
+  }
+
+  onLeadership(): void {
+    this.#index.onLeadership()
+  }
+
+  /**
+   * Answers one part. Cursors in sessions of other users are ignored, so that one bad cursor does not
+   * prevent the device from syncing. The generator takes one step per session. Messages that arrive
+   * between two steps are pushed as usual, and are after the returned position.
+   */
+  *answer(request: Request): Generator<void, Answer> {
+    const { uid, position, skip } = request
+    const reported = new Map<string, number>()
+    for (const { session, msgid } of request.cursors) {
+      reported.set(session, Math.max(msgid, reported.get(session) ?? 0))
+    }
+    const found: Found = {
+      pages: [],
+      heads: [],
+      reads: [],
+      position: undefined,
+      compare: false,
+      more: false,
+      costBytes: 0,
+      roomBytes: this.#limits.pageBytes
+    }
+    if (position !== undefined && skip === 0)
+      yield* this.#addChanges(found, uid, position, reported)
+    let next = skip
+    for (const [session, cursor] of this.#sessions(request, reported)) {
+      if (found.costBytes >= partCostBytes) return answerOf(found, next)
+      yield
+      next++
+      found.costBytes += cursor === undefined ? skippedCostBytes : sessionCostBytes
+      if (cursor !== undefined) this.#compare(found, request, session, cursor)
+      if (found.more && found.roomBytes <= 0) break
+    }
+    return answerOf(found, 0)
+  }
+
+  *#addChanges(
+    found: Found,
+    uid: string,
+    since: Position,
+    reported: ReadonlyMap<string, number>
+  ): Generator<void, void> {
+    const { env, machine, rows } = this.#parts
+    const slotEpoch = machine.ownership.slotEpoch(rows, env.table().slotOf(uid))
+    // An index of another epoch belongs to the log of another set.
+    const sinceIndex = since.slotEpoch === slotEpoch ? since.index : Number.POSITIVE_INFINITY
+    const { index, sessions } = yield* this.#index.changesOf(uid, sinceIndex, changedSessionsMax)
+    found.position = { slotEpoch, index }
+    found.compare = sessions === undefined
+    if (found.compare) env.metrics.count('router_unknown_positions_total')
+    for (const session of sessions ?? []) {
+      yield
+      found.costBytes += sessionCostBytes
+      const route = this.#routes.route(session)
+      const row = machine.sessions.get(rows, route.slot, session)
+      const member = route.members.indexOf(uid)
+      if (isContact(row, member)) found.reads.push(readStateOf(row, member))
+      // Also for a reported session: this part may end before it is compared.
+      const { latest } = row
+      if (latest !== (reported.get(session) ?? 0)) found.heads.push({ session, msgid: latest })
+    }
+  }
+
+  /**
+   * The reported sessions, then all of the user, always in the same order: with the cursor of the
+   * device, or undefined if the session was reported already or belongs to another share.
+   */
+  *#sessions(
+    { uid, share, skip }: Request,
+    reported: ReadonlyMap<string, number>
+  ): Generator<readonly [string, number | undefined], void> {
+    let left = skip
+    for (const one of reported) {
+      if (left > 0) left--
+      else yield one
+    }
+    if (share === 0) return
+    const { env, machine, rows } = this.#parts
+    for (const session of machine.users.sessions(rows, env.table().slotOf(uid), uid, left)) {
+      const isListed = reported.has(session) || !isInShare(share, session)
+      yield [session, isListed ? undefined : 0]
+    }
+  }
+
+  /**
+   * Adds the messages after the cursor, one page at most. With `fromNewest`, a device without
+   * messages of the session gets an empty page, whose `first` moves its cursor to the latest message.
+   */
+  #compare(found: Found, { uid, fromNewest }: Request, session: string, cursor: number): void {
+    const { machine, rows } = this.#parts
+    const route = this.#routes.ofMember(session, uid)
+    if (route === undefined) return
+    this.#receipts.add({ uid, session, msgid: cursor })
+    const row = machine.sessions.get(rows, route.slot, session)
+    const { latest } = row
+    if (latest !== cursor || lacksReceipt(row, route, uid)) {
+      found.heads.push({ session, msgid: latest })
+    }
+    if (latest <= cursor) return
+    if (found.roomBytes <= 0) found.more = true
+    else if (fromNewest && cursor === 0) {
+      found.pages.push({ session, first: latest + 1, latest, messages: [] })
+      found.roomBytes -= messageOverheadBytes
+    } else {
+      const count = this.#limits.pageMessages
+      const read = this.#pages.page(route, session, cursor + 1, count, found.roomBytes)
+      found.pages.push(read.page)
+      found.roomBytes -= read.bytes
+      found.more ||= !read.whole
+    }
+  }
+}
+
+/** A receipt in the leader's memory may be lost, so the device repeats it until it is stored. */
+function lacksReceipt({ state }: SessionRow, { members }: SessionRoute, uid: string): boolean {
+  const member = members.indexOf(uid)
+  if (members[1 - member] === uid) return false
+  return state.members[1 - member]!.newest > state.members[member]!.deliveredTo
+}
+
+function answerOf({ roomBytes: _, ...found }: Found, next: number): Answer {
+  return { ...found, next: found.more ? 0 : next }
+}

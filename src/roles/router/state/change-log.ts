@@ -1,0 +1,120 @@
+import type { ByteReader, ByteWriter } from '../../../base/bytes.ts'
+import { struct, uint } from '../../../base/fields.ts'
+import { hardLimits } from '../../../protocol/packets/layouts.ts'
+import type { Rows } from '../../../raft/replica/state-machine.ts'
+import { type Row, type RowCache, type RowCatalog, storedAs } from './rows/row-kind.ts'
+import { GroupTable, type RowReader } from './rows/row-table.ts'
+
+/** Both numbers are part of the storage format. */
+export const changesPerBlock = 64
+export const changesKept = 8_192 * changesPerBlock
+
+/** A log entry has changed what members of a session see. */
+export interface SessionChange {
+  /** Of the Raft log. */
+  readonly index: number
+  readonly session: string
+  /** Bit i = member i sees the change. */
+  members: number
+}
+
+interface CountRow extends Row {
+  /** Number of all changes so far. */
+  count: number
+}
+
+interface BlockRow extends Row {
+  changes: SessionChange[]
+}
+
+/**
+ * The newest changes of sessions, in the order of the Raft log. A heartbeat finds what a device has
+ * missed here, without reading all sessions of its user (ADR 75). Changes are numbered from 0 and
+ * stored in a ring of blocks, so one row covers many messages and no row is deleted.
+ */
+export class ChangeLog implements RowCache {
+  readonly #count: GroupTable<CountRow>
+  readonly #blocks: GroupTable<BlockRow>
+  /** The changes of the entry that is being applied, by session. */
+  readonly #adding = new Map<string, SessionChange>()
+
+  constructor(catalog: RowCatalog) {
+    // Before the tables, so that they are flushed after `flush` has changed them.
+    catalog.addGroupRows({ name: 'change', version: 1 }, this)
+    this.#count = new GroupTable<CountRow>(catalog, {
+      name: 'change-count',
+      version: 1,
+      cacheRows: 2,
+      blank: key => ({ key, dirty: false, count: 0 }),
+      ...storedAs(struct({ count: uint() }))
+    })
+    this.#blocks = new GroupTable<BlockRow>(catalog, {
+      name: 'change-block',
+      version: 1,
+      cacheRows: 64,
+      blank: key => ({ key, dirty: false, changes: [] }),
+      read: readBlock,
+      write: writeBlock
+    })
+  }
+
+  add(index: number, session: string, members: number): void {
+    const known = this.#adding.get(session)
+    if (known === undefined) this.#adding.set(session, { index, session, members })
+    else known.members |= members
+  }
+
+  /** Number of all changes so far. */
+  count(rows: RowReader): number {
+    return this.#count.ofGroup(rows).count
+  }
+
+  /** The block with this change, which must be among the last `changesKept - changesPerBlock`. */
+  block(rows: RowReader, change: number): readonly SessionChange[] {
+    return this.#block(rows, change).changes
+  }
+
+  flush(rows: Rows): void {
+    if (this.#adding.size === 0) return
+    const counted = this.#count.ofGroup(rows)
+    let block: BlockRow | undefined
+    for (const change of this.#adding.values()) {
+      const isFirst = counted.count % changesPerBlock === 0
+      if (block === undefined || isFirst) {
+        block = this.#block(rows, counted.count)
+        this.#blocks.touch(block)
+      }
+      if (isFirst) block.changes = []
+      block.changes.push(change)
+      counted.count++
+    }
+    this.#count.touch(counted)
+    this.#adding.clear()
+  }
+
+  reset(): void {
+    this.#adding.clear()
+  }
+
+  #block(rows: RowReader, change: number): BlockRow {
+    return this.#blocks.ofGroup(rows, `${Math.floor((change % changesKept) / changesPerBlock)}`)
+  }
+}
+
+function readBlock({ changes }: BlockRow, reader: ByteReader): void {
+  let index = 0
+  while (reader.remaining > 0) {
+    index += reader.varint()
+    changes.push({ index, session: reader.string(hardLimits.sessionBytes), members: reader.u8() })
+  }
+}
+
+function writeBlock({ changes }: BlockRow, writer: ByteWriter): void {
+  let previous = 0
+  for (const { index, session, members } of changes) {
+    writer.varint(index - previous)
+    writer.string(session)
+    writer.u8(members)
+    previous = index
+  }
+}

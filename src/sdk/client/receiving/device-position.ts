@@ -1,0 +1,54 @@
+import type { Cursor, Position } from '../../../protocol/packets/layouts.ts'
+
+/**
+ * The position of a device in the log of its set. The set reports only the changes after it. See
+ * "Heartbeats" in docs/protocol.md.
+ */
+export class DevicePosition {
+  /** Undefined before the first connection. */
+  current: Position | undefined
+  /** The device knows the latest msgid of all its sessions at `current`. */
+  #isComplete: boolean
+  /** A position that can be stored when the device is done with these messages. */
+  #candidate: { readonly position: Position; openHeads: readonly Cursor[] } | undefined
+
+  /** @param stored a result of `takeStorable` in an earlier run. */
+  constructor(stored?: Position) {
+    this.current = stored
+    this.#isComplete = stored !== undefined
+  }
+
+  /** False: the device must compare all of its sessions, and then call `compared`. */
+  get isComplete(): boolean {
+    return this.#isComplete
+  }
+
+  /** The changes before this position are unknown; undefined: the position is of another cluster. */
+  restart(position: Position | undefined): void {
+    this.current = position
+    this.#isComplete = false
+    if (position === undefined) this.#candidate = undefined
+  }
+
+  compared(): void {
+    this.#isComplete = true
+  }
+
+  /** @param openHeads returns the latest msgids of the sessions that are not confirmed. */
+  advance(position: Position, openHeads: () => readonly Cursor[]): void {
+    this.current = position
+    // A newer candidate would replace the older one for ever on a device that is always busy.
+    if (this.#isComplete) this.#candidate ??= { position, openHeads: openHeads() }
+  }
+
+  /** A position that is valid together with the present cursors, if there is a new one. */
+  takeStorable(isDone: (head: Cursor) => boolean): Position | undefined {
+    const candidate = this.#candidate
+    if (candidate === undefined) return undefined
+    const waiting = candidate.openHeads.findIndex(head => !isDone(head))
+    if (waiting > 0) candidate.openHeads = candidate.openHeads.slice(waiting)
+    if (waiting >= 0) return undefined
+    this.#candidate = undefined
+    return candidate.position
+  }
+}
