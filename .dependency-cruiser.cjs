@@ -109,7 +109,7 @@ const homes = {
   level: ['storage'],
   msgpackr: ['storage'],
   '@grpc/grpc-js': ['operations/control', 'operations/control/gen'],
-  '@bufbuild/protobuf': ['operations/control/gen'],
+  '@bufbuild/protobuf': ['operations/control/gen', 'verify/bench'],
   zod: ['config', 'services/entry', 'verify/check', 'verify/chaos'],
   fastify: ['services/entry'],
   '@fastify': ['services/entry'],

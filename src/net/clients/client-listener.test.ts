@@ -43,7 +43,7 @@ overEach('ClientListener', () => {
     for (let i = 0; i < 20; i++) {
       for (const [, connId] of clients) {
         expect(under.listener.send(connId, shared)).toBe(true)
-        const page = pongWith()
+        const page = pongWith({ serverTimeMs: i })
         expect(under.listener.send(connId, packet('PONG', page))).toBe(true)
       }
       for (const [, connId] of clients) under.listener.send(connId, shared)

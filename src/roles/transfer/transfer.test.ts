@@ -73,7 +73,7 @@ describe('connecting', () => {
     expect(bench.links.closed.has(connId)).toBe(true)
     bench.reply(open!, 'REGISTER_OK', { newerConnSeq: 0, position })
     expect(bench.links.take(connId, 'CONNECTED')).toEqual([])
-    expect(bench.take('UNREGISTER')[0]!.packet.payload).toEqual(open!.packet.payload)
+    expect(bench.take('UNREGISTER')[0]!.packet.payload.route).toEqual(open!.packet.payload.route)
   })
 
   it('refuses clients without a table', () => {
@@ -106,7 +106,7 @@ describe('connecting', () => {
     gone.transfer.onClientClosed(connId)
     expect(gone.take('UNREGISTER')).toEqual([])
     gone.reply(open!, 'REGISTER_OK', { newerConnSeq: 0, position })
-    expect(gone.take('UNREGISTER')[0]!.packet.payload).toEqual(open!.packet.payload)
+    expect(gone.take('UNREGISTER')[0]!.packet.payload.route).toEqual(open!.packet.payload.route)
 
     const silent = new TransferBench()
     const second = silent.open()

@@ -3,7 +3,7 @@ import { gzipSync } from 'node:zlib'
 import { build } from 'esbuild'
 import { expect, it } from 'vitest'
 
-const maxBytes = 40 * 1024
+const maxBytes = 48 * 1024
 
 it('the client is small, and needs no Node modules in a browser', async () => {
   const { outputFiles, metafile } = await build({

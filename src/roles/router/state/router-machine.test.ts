@@ -199,7 +199,8 @@ describe('append', () => {
     bench.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 100 }))
     bench.rows.puts = 0
     bench.apply(...many)
-    expect(bench.rows.puts).toBe(20 + 2)
+    // The messages, the session, its sender, and the two rows of the change log.
+    expect(bench.rows.puts).toBe(20 + 4)
   })
 
   it('indexes a session once for each member of this set', () => {

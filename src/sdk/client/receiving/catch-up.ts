@@ -28,7 +28,8 @@ const cursorBytes = { min: 8 * 1024, max: 64 * 1024 }
 interface CatchUpEnv {
   readonly random: Random
   /**
-   * If defined, sessions start at their newest message. It is called when all of them have a cursor.
+   * If defined, sessions start at their newest message. It is called when all of them have a
+   * cursor.
    */
   readonly onStarted?: (() => void) | undefined
   onChangesUnknown?(): void
@@ -40,8 +41,9 @@ interface CatchUpEnv {
  * get no response, and again while the response reports more messages. Without progress the
  * interval grows, until the listener has processed messages.
  *
- * A PING has the position of the device and the cursors that have changed. All cursors are compared,
- * share by share, only if the device has no position or the set does not know the changes since.
+ * A PING has the position of the device and the cursors that have changed. All cursors are
+ * compared, share by share, only if the device has no position or the set does not know the changes
+ * since.
  */
 export class CatchUp {
   readonly #env: CatchUpEnv

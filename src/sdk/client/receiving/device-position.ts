@@ -23,7 +23,9 @@ export class DevicePosition {
     return this.#isComplete
   }
 
-  /** The changes before this position are unknown; undefined: the position is of another cluster. */
+  /**
+   * The changes before this position are unknown; undefined: the position is of another cluster.
+   */
   restart(position: Position | undefined): void {
     this.current = position
     this.#isComplete = false

@@ -36,9 +36,9 @@ const skippedCostBytes = 8
 const changedSessionsMax = 1_000
 
 /**
- * Answers SYNC: finds what a device lacks. The work follows the number of sessions that have changed
- * since the position of the device, and of its cursors. Only a request with a share examines all
- * sessions of the user (ADR 75).
+ * Answers SYNC: finds what a device lacks. The work follows the number of sessions that have
+ * changed since the position of the device, and of its cursors. Only a request with a share
+ * examines all sessions of the user (ADR 75).
  */
 export class DeviceSync {
   readonly #parts: RouterParts
@@ -68,9 +68,9 @@ export class DeviceSync {
   }
 
   /**
-   * Answers one part. Cursors in sessions of other users are ignored, so that one bad cursor does not
-   * prevent the device from syncing. The generator takes one step per session. Messages that arrive
-   * between two steps are pushed as usual, and are after the returned position.
+   * Answers one part. Cursors in sessions of other users are ignored, so that one bad cursor does
+   * not prevent the device from syncing. The generator takes one step per session. Messages that
+   * arrive between two steps are pushed as usual, and are after the returned position.
    */
   *answer(request: Request): Generator<void, Answer> {
     const { uid, position, skip } = request
@@ -152,7 +152,8 @@ export class DeviceSync {
 
   /**
    * Adds the messages after the cursor, one page at most. With `fromNewest`, a device without
-   * messages of the session gets an empty page, whose `first` moves its cursor to the latest message.
+   * messages of the session gets an empty page, whose `first` moves its cursor to the latest
+   * message.
    */
   #compare(found: Found, { uid, fromNewest }: Request, session: string, cursor: number): void {
     const { machine, rows } = this.#parts
