@@ -23,6 +23,8 @@ export interface Field<T> extends Codec<T> {
   readonly parts: readonly string[]
   /** The value is, or ends with, a field that may be missing: see `added`. */
   readonly openEnded?: boolean
+  /** For a struct with a handwritten codec: the derived one, which a test compares with it. */
+  readonly derived?: Codec<unknown> | undefined
 }
 
 const noParts: readonly string[] = []
@@ -200,7 +202,8 @@ export function optional<T>(item: Field<T>): Field<T | undefined> {
 
 /**
  * A field that was added to a released payload or record, after all its other fields. Older senders
- * omit it; the reader then gets `fallback`. Older readers ignore it.
+ * omit it; the reader then gets `fallback`. Older readers ignore it. Not for the layout of a
+ * command: it has no length, so the reader would take the next command for the field.
  */
 export function added<T>(field: Field<T>, fallback: T): Field<T> {
   return {
@@ -242,11 +245,7 @@ export function struct<const S extends Record<string, Field<never> | Field<unkno
     minBytes += field.minBytes
     openEnded = isAdded
   }
-  return {
-    minBytes,
-    openEnded,
-    type: name ?? `{ ${parts.join(', ')} }`,
-    parts,
+  const derived: Codec<StructOf<S>> = {
     write: (w, value) => {
       const source = value as Record<string, unknown>
       for (let i = 0; i < fields.length; i++) fields[i]!.write(w, source[names[i]!])
@@ -255,8 +254,15 @@ export function struct<const S extends Record<string, Field<never> | Field<unkno
       const value: Record<string, unknown> = {}
       for (let i = 0; i < fields.length; i++) value[names[i]!] = fields[i]!.read(r)
       return value as StructOf<S>
-    },
-    ...codec
+    }
+  }
+  return {
+    minBytes,
+    openEnded,
+    type: name ?? `{ ${parts.join(', ')} }`,
+    parts,
+    derived: codec && derived,
+    ...(codec ?? derived)
   }
 }
 
@@ -307,6 +313,7 @@ export function variant<const S extends Record<string, Field<never> | Field<unkn
   const fieldsOf = (type: string) => shapes[type] as Field<unknown>
   return {
     ...types,
+    openEnded: Object.values(shapes).some(shape => shape.openEnded),
     write: (w, value) => {
       const { type } = value as { readonly type: string }
       types.write(w, type)

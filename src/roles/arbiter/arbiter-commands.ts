@@ -64,7 +64,7 @@ const setChange = struct({
 })
 export type SetChange = ValueOf<typeof setChange>
 
-/** Commands in the arbiters' log. */
+/** Commands in the arbiters' log. A released layout never changes; new commands go to the end. */
 const commands = list(
   variant({
     /** The complete first table, encoded, with epoch 1. Has no effect if a table exists. */

@@ -40,7 +40,7 @@ export class ChangeLog implements RowCache {
 
   constructor(catalog: RowCatalog) {
     // Before the tables, so that they are flushed after `flush` has changed them.
-    catalog.addGroupRows({ name: 'change', version: 1 }, this)
+    catalog.addCache(this)
     this.#count = new GroupTable<CountRow>(catalog, {
       name: 'change-count',
       version: 1,

@@ -1,5 +1,6 @@
 import type { ByteReader } from '../../../../base/bytes.ts'
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
+import { assert } from '../../../../base/errors.ts'
 import { blob, type Field, list, u16, uint } from '../../../../base/fields.ts'
 import { hardLimits, name } from '../../../../protocol/packets/layouts.ts'
 import type { SlotSpace } from '../../../../protocol/table/slot-of.ts'
@@ -34,9 +35,10 @@ interface Declaration<T> extends Omit<Command<T>, 'execute'> {
   apply(state: RouterState, command: T, entry: Entry): object
 }
 
-/** Declares a command. */
+/** Declares a command. Its layout never changes after a release: logs keep the old bytes. */
 export function command<T>({ apply, ...declared }: Declaration<T>): Command<T> {
-  const { layout } = declared
+  const { layout, number } = declared
+  assert(!layout.openEnded, 'a command has no length, so it has no added fields', { number })
   return {
     ...declared,
     execute: (state, reader, entry) => apply(state, layout.read(reader), entry)

@@ -20,14 +20,19 @@ export interface Row {
  * - `session`, `message`: merged with the copy that the new set may have. The old set keeps them
  *   while one of its users is a member.
  */
-export type MoveRule = 'copied' | 'discarded' | 'session' | 'message'
+type Move =
+  | { readonly move: 'copied' | 'discarded' }
+  // Slot moves merge only these two kinds. They would not copy another kind with these rules.
+  | { readonly move: 'session'; readonly name: 'session' }
+  | { readonly move: 'message'; readonly name: 'timeline' }
+export type MoveRule = Move['move']
 
 /** A kind of row whose keys are `<slot>/<name>/<id>`. */
-export type SlotRowKind = RowFormat & {
-  readonly move: MoveRule
-  /** The counter that has the number of these rows. Slot moves keep it correct. */
-  readonly counter?: 'users'
-}
+export type SlotRowKind = RowFormat &
+  Move & {
+    /** The counter that has the number of these rows. Slot moves keep it correct. */
+    readonly counter?: 'users'
+  }
 
 /** A kind of row that is used in decoded form. Its `name` is its part of the keys. */
 export type CachedRowKind<T extends Row> = RowFormat & {
@@ -86,6 +91,11 @@ export class RowCatalog {
   addGroupRows({ name }: RowFormat, cache: RowCache): void {
     assert(!this.#groupNames.has(name), 'a kind of row is declared once', { name })
     this.#groupNames.add(name)
+    this.addCache(cache)
+  }
+
+  /** Adds a cache without rows of its own. Caches are flushed in the order of their addition. */
+  addCache(cache: RowCache): void {
     this.#caches.push(cache)
   }
 
@@ -101,6 +111,11 @@ export class RowCatalog {
     const declared = this.#slotRows.get(name)
     assert(declared !== undefined, 'a row of a slot is of a declared kind', { name })
     return declared
+  }
+
+  /** The names of all kinds. */
+  names(): string[] {
+    return [...this.#groupNames, ...this.#slotRows.keys()]
   }
 
   /** The names of the kinds with this rule, in the order of their keys. */

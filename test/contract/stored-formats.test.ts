@@ -1,0 +1,226 @@
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { describe, expect, it } from 'vitest'
+import { ByteWriter } from '../../src/base/bytes.ts'
+import { added, list, struct, uint, variant } from '../../src/base/fields.ts'
+import { encodeTable } from '../../src/protocol/table/table-codec.ts'
+import type { StateMachine } from '../../src/raft/replica/state-machine.ts'
+import {
+  type ArbiterCommand,
+  commandLevels,
+  encodeCommands
+} from '../../src/roles/arbiter/arbiter-commands.ts'
+import { ArbiterMachine } from '../../src/roles/arbiter/arbiter-machine.ts'
+import { writeAppend } from '../../src/roles/router/state/commands/append.ts'
+import { writeImport } from '../../src/roles/router/state/commands/channel-commands.ts'
+import { command } from '../../src/roles/router/state/commands/command.ts'
+import {
+  beginEntry,
+  commands,
+  finishEntry,
+  writeCommand
+} from '../../src/roles/router/state/commands.ts'
+import { encodeEra, eraKey } from '../../src/roles/router/state/eras.ts'
+import type { SlotStep } from '../../src/roles/router/state/ownership.ts'
+import { RouterMachine } from '../../src/roles/router/state/router-machine.ts'
+import { encodeMessage } from '../../src/roles/router/state/sessions/timelines.ts'
+import { MapRows } from '../support/map-rows.ts'
+import { type CommandWriter, entryWallMs, message, route } from '../support/router-entries.ts'
+import { twoSetTable } from '../support/router-table.ts'
+
+/*
+ * Logs and rows outlive the release that wrote them. These scripts fix their bytes: see "A change
+ * of a format" in docs/extending.md. Add steps at the end. Give neighbouring fields different
+ * values, so that a swap changes the bytes.
+ */
+
+type Step = readonly [name: keyof typeof commands, write: CommandWriter]
+const step = <K extends Parameters<typeof writeCommand>[1]>(
+  name: K,
+  command: Parameters<typeof writeCommand<K>>[2]
+): Step => [name, writer => writeCommand(writer, name, command)]
+
+const table = twoSetTable()
+const slotCount = 64
+const session = 'p2p/ann/bob'
+const home = { slot: 10, slotEpoch: 4 }
+const ann = { slot: table.slotOf('ann'), slotEpoch: 4, uid: 'ann' }
+const routing = { localMembers: 3, targetSets: ['s2'] }
+const cursor = { ...ann, ...routing, homeSlot: home.slot, session, position: 1 }
+const connection = { ...ann, route: route({ connId: 6, connSeq: 7 }) }
+const login = { ...connection, issuedAtMs: 2 ** 47, devicesMax: 4 }
+/** A session whose home is another set, and one whose home arrives. */
+const copy = { slot: 62, localMembers: 2, session: 'p2p/cat/dan' }
+const arriving = { slot: 63, move: 8 }
+const moved = { slot: arriving.slot, session: 'p2p/eve/fay' }
+const members = [
+  { sent: 6, newest: 9, readTo: 5, seen: 2, deliveredTo: 7 },
+  { sent: 2, newest: 3, readTo: 8, seen: 4, deliveredTo: 9 }
+]
+
+const stored = (msgid: number, from: string): Buffer =>
+  encodeMessage({ ...message(msgid, from), clientMsgId: 40 + msgid })
+
+function append(clientMsgId: number, isOrdered: boolean): Step {
+  const order = { stream: 0xa1b2c3d4e5f6, position: 1, after: 0, window: 4, connSeq: 7 }
+  const content = { type: 2, body: Buffer.from('hello'), ...(isOrdered && { order }) }
+  const payload = { session, uid: 'ann', deviceId: 'phone', clientMsgId, ...content }
+  return ['append', writer => writeAppend(writer, home.slot, home.slotEpoch, routing, payload)]
+}
+
+const importCopy = (position: number, msgid: number): Step => [
+  'import',
+  writer => writeImport(writer, 's2', position, [{ ...copy, message: stored(msgid, 'cat') }])
+]
+
+const slotStep = (name: SlotStep, move: number, epoch: number, slot = arriving.slot): Step =>
+  step('slotStep', { step: name, slot, move, epoch })
+
+const routerScript: readonly Step[] = [
+  step('own', { runs: [{ first: 0, count: 62, slotEpoch: 4 }] }),
+  step('routeEpoch', { epoch: 5 }),
+  step('register', login),
+  step('unregister', connection),
+  step('register', { ...login, route: route({ class: 'desktop', connId: 8, connSeq: 9 }) }),
+  step('expireTransfer', { transferId: 't1', transferBootId: 11 }),
+  ...[0, 1, 2].map(changes => step('visibility', { ...ann, visible: changes === 1, changes })),
+  ...(['block', 'sign-out', 'kick', 'unblock'] as const).map((change, after) =>
+    step('userChange', { ...ann, change, after })
+  ),
+  step('raiseSequence', { ...home, name: 'orders', step: 100 }),
+  append(21, false),
+  append(22, false),
+  append(23, true),
+  step('receipt', { ...cursor, msgid: 3 }),
+  step('read', { ...cursor, msgid: 2 }),
+  step('channelAcked', { targetSet: 's2', position: 2 }),
+  step('redirect', { slot: home.slot, session, msgid: 1, localMembers: 3, targetSets: ['s3'] }),
+  importCopy(1, 1),
+  importCopy(2, 4),
+  step('fill', { ...copy, messages: [stored(2, 'cat')] }),
+  slotStep('import', 8, 0),
+  step('importMessages', {
+    ...arriving,
+    messages: [{ ...moved, msgid: 9, message: stored(9, 'eve') }]
+  }),
+  step('importSessions', {
+    ...arriving,
+    sessions: [{ ...moved, latest: 9, state: { preview: 9, atMs: 77, ordinal: 8, members } }]
+  }),
+  step('importRows', { ...arriving, rows: [{ key: eraKey(arriving.slot), value: encodeEra(2) }] }),
+  step('breakSessions', { ...arriving, era: 2, sessions: [{ ...moved, targetSets: ['s2'] }] }),
+  slotStep('imported', 8, 0),
+  slotStep('take', 8, 9),
+  slotStep('settle', 0, 9),
+  slotStep('seal', 10, 0),
+  slotStep('unseal', 10, 0),
+  slotStep('seal', 11, 0),
+  slotStep('leave', 11, 12),
+  step('dropRows', { slot: arriving.slot, epoch: 12, keys: [eraKey(arriving.slot)] }),
+  slotStep('forget', 0, 12),
+  slotStep('rescue', 13, 0),
+  slotStep('drop', 13, 0)
+]
+
+const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
+const gateway = {
+  ...node,
+  role: 'transfer',
+  id: 't1',
+  setId: 's1',
+  clientAddresses: ['tcp://10.0.0.7:7100'] as string[],
+  version: '1.0.0',
+  stopping: false
+} as const
+const newSet = { setId: 's3', epoch: 20, zone: 'z', weight: 150 }
+const routers = [{ replicaId: 2, ...node }]
+
+const arbiterScript: readonly ArbiterCommand[] = [
+  { type: 'bootstrap', table: encodeTable({ ...table.table!, level: 1 }) },
+  { type: 'announce', process: { ...gateway, bootId: 11 } },
+  { type: 'announce', process: { ...gateway, bootId: 12 } },
+  { type: 'down', endpoint: 'transfer/t1', bootId: 12 },
+  { type: 'place', router: { setId: 's1', replicaId: 4, role: 'learner', ...node } },
+  { type: 'move', slot: 5, to: 's2' },
+  { type: 'endMove', slot: 5, epoch: 6, done: true },
+  ...(['add', 'drain', 'clean', 'remove'] as const).map(
+    step => ({ type: 'set', change: { step, ...newSet, routers } }) satisfies ArbiterCommand
+  ),
+  { type: 'order', order: { type: 'pin', match: 'uid', value: 'ann', setId: 's2' } },
+  { type: 'order', order: { type: 'unpin', match: 'uid', value: 'ann' } },
+  {
+    type: 'order',
+    order: { type: 'grey', rule: { version: '2.0.0', percent: 5, uids: ['ann'], prefixes: ['b'] } }
+  },
+  { type: 'order', order: { type: 'ungrey', version: '2.0.0' } },
+  { type: 'set', change: { step: 'lose', ...newSet, setId: 's2', routers } },
+  { type: 'level', level: 1 }
+]
+
+/**
+ * Applies the entries, and compares them and the rows that each has changed with a file.
+ * @returns the keys of all rows that have existed.
+ */
+function expectBytes(file: string, machine: StateMachine, entries: [string, Buffer][]): string[] {
+  const rows = new MapRows()
+  const keys = new Set<string>()
+  const lines: string[] = []
+  for (const [i, [name, entry]] of entries.entries()) {
+    const before = rows.copy()
+    machine.apply(i + 1, entry, rows)
+    lines.push(`${name} ${entry.toString('hex')}`)
+    const linesBefore = lines.length
+    for (const key of rows.map.keys()) keys.add(key)
+    for (const key of [...keys].sort()) {
+      const [was, is] = [before, rows].map(all => all.get(key)?.toString('hex') ?? 'deleted')
+      if (was !== is) lines.push(`  ${JSON.stringify(key)} ${is}`)
+    }
+    if (name !== 'level') expect(lines.length, `${i}: ${name} has effect`).not.toBe(linesBefore)
+  }
+  const path = new URL(`stored-formats/${file}`, import.meta.url)
+  const text = `${lines.join('\n')}\n`
+  if (process.env.UPDATE_STORED_FORMATS === '1') writeFileSync(path, text)
+  expect(text, 'released bytes never change').toBe(readFileSync(path, 'utf8'))
+  return [...keys]
+}
+
+describe('the bytes of all commands and rows are fixed', () => {
+  it('for routers', () => {
+    const ignore = () => {}
+    const machine = new RouterMachine({
+      appended: ignore,
+      changed: ignore,
+      queued: ignore,
+      registered: ignore,
+      ended: ignore,
+      unregistered: ignore
+    })
+    const entries = routerScript.map(([name, write], i): [string, Buffer] => {
+      const writer = new ByteWriter()
+      beginEntry(writer, slotCount)
+      write(writer)
+      return [name, finishEntry(writer, 1, entryWallMs + 1_000 * i)]
+    })
+    const keys = expectBytes('router.txt', machine, entries)
+    expect(new Set(entries.map(([name]) => name))).toEqual(new Set(Object.keys(commands)))
+    expect(new Set(keys.map(key => key.split('/')[1]))).toEqual(new Set(machine.catalog.names()))
+  })
+
+  it('for arbiters', () => {
+    const entries = arbiterScript.map((one): [string, Buffer] => [one.type, encodeCommands([one])])
+    const keys = expectBytes('arbiter.txt', new ArbiterMachine(), entries)
+    expect(new Set(entries.map(([name]) => name))).toEqual(new Set(Object.keys(commandLevels)))
+    // Arbiters have no catalog of rows, so the declarations of `RowFormat` are counted.
+    const folder = new URL('../../src/roles/arbiter/', import.meta.url)
+    const formats = readdirSync(folder, { recursive: true, encoding: 'utf8' })
+      .filter(name => /(?<!\.test)\.ts$/.test(name))
+      .flatMap(name => readFileSync(new URL(name, folder), 'utf8').match(/\bversion: \d/g) ?? [])
+    expect(new Set(keys.map(key => key.split('/')[0])).size).toBe(formats.length)
+  })
+})
+
+it('the layout of a command cannot have added fields', () => {
+  const layout = struct({ slot: uint(), untilMs: added(uint(), 0) })
+  expect(() => command({ number: 99, level: 2, layout, apply: () => ({}) })).toThrow(/added fields/)
+  // The form of an entry of the arbiters.
+  expect(() => list(variant({ later: layout }))).toThrow(/added fields/)
+})
