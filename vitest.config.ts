@@ -15,7 +15,9 @@ const ofProcesses = { testTimeout: 180_000, hookTimeout: 60_000 }
 /** Runs after all other projects, one file at a time. */
 const alone = { ...ofProcesses, fileParallelism: false }
 /** Cluster tests that fail if a recovery takes some hundred milliseconds longer. */
-const timed = ['test/cluster/chaos.test.ts', 'test/cluster/failover-time.test.ts']
+const timed = ['test/cluster/failover-time.test.ts']
+/** Cluster tests that take too long for `npm test`. The long run has all their cases. */
+const slow = 'test/integration/cluster/**/*.test.ts'
 
 function project(name: string, options: Options): TestProjectInlineConfiguration {
   return { test: { name, include: [`test/${name}/**/*.test.ts`], testTimeout, ...options } }
@@ -32,7 +34,11 @@ export default defineConfig({
       project('contract', {}),
       project('script', shared),
       // The simulation allocates many short-lived objects.
-      project('scenario', { testTimeout: 120_000, execArgv: ['--max-semi-space-size=64'] }),
+      project('scenario', {
+        ...shared,
+        testTimeout: 120_000,
+        execArgv: ['--max-semi-space-size=64']
+      }),
       project('tidy', shared),
       // A cluster has nine processes, so the number of workers does not grow with the processors.
       project('cluster', {
@@ -42,8 +48,10 @@ export default defineConfig({
         sequence: { groupOrder: 1 }
       }),
       project('timed', { ...alone, include: timed }),
-      project('integration', alone),
-      ...(isLongRun ? [project('long', alone)] : [])
+      project('integration', { ...alone, exclude: isLongRun ? [slow] : [] }),
+      ...(isLongRun
+        ? [project('long', { ...alone, include: ['test/long/**/*.test.ts', slow] })]
+        : [])
     ]
   }
 })

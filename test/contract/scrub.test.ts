@@ -6,6 +6,7 @@ import type { Metrics } from '../../src/base/ports.ts'
 import { noMetrics } from '../../src/base/ports.ts'
 import type { Database } from '../../src/storage/database.ts'
 import { eventually } from '../support/eventually.ts'
+import { sample } from '../support/sample.ts'
 import { damageRows, flipBit, levelFiles, newestLog, work } from './level-damage.ts'
 import { openAt, runAsync, TestFolder } from './level-harness.ts'
 import { rows } from './store-contract.ts'
@@ -54,7 +55,7 @@ describe('the scrub', () => {
   it('finds five flipped bits anywhere in any table of a running database', async () => {
     const original = await filled()
     for (const at of [0, -1]) {
-      for (const share of [0, 0.5, 0.97]) {
+      for (const share of sample([0.5, 0, 0.97], 1)) {
         const directory = folder.copy(original)
         const gauges = new Gauges()
         // The deletion of obsolete rows, which begins at the opening, may read the damage first.

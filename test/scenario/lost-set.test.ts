@@ -4,7 +4,7 @@ import type { SimProcess } from '../../src/verify/sim/cluster/sim-process.ts'
 import { atArbiter } from '../../src/verify/sim/faults/slot-operations.ts'
 import type { Swarm } from '../../src/verify/sim/swarm.ts'
 import type { World } from '../../src/verify/sim/world.ts'
-import { sample } from '../support/sample.ts'
+import { isLongRun, sample } from '../support/sample.ts'
 import { leaderOf, play, repeatedly } from '../support/scripted-world.ts'
 
 const atMs = 3_000
@@ -91,36 +91,38 @@ describe('a set that has lost its majority for good', () => {
     mustBeRecovered(seed)
   )
 
-  it('is recovered although that one dies again and again meanwhile', () => {
-    mustBeRecovered(4, world => {
-      repeatedly(world, { fromMs: atMs + 800, untilMs: atMs + 3_500, everyMs: 900 }, () => {
-        const survivor = survivorOf(world)
-        if (survivor.alive) restart(world, survivor)
-      })
-    })
-  })
-
-  it('is recovered although leaders of the sets that take its slots die meanwhile', () => {
-    mustBeRecovered(5, world => {
-      for (const [i, group] of ['s2', 's3', 's2', 's3'].entries()) {
-        world.kernel.schedule(atMs + 700 + 500 * i, () => {
-          const leader = leaderOf(world, group)
-          if (leader !== undefined) restart(world, leader)
+  if (isLongRun) {
+    it('is recovered although that one dies again and again meanwhile', () => {
+      mustBeRecovered(4, world => {
+        repeatedly(world, { fromMs: atMs + 800, untilMs: atMs + 3_500, everyMs: 900 }, () => {
+          const survivor = survivorOf(world)
+          if (survivor.alive) restart(world, survivor)
         })
-      }
-    })
-  })
-
-  it('is given up although its last replica has lost its folder, too', () => {
-    mustBeRecovered(6, world => {
-      world.kernel.schedule(atMs + 10, () => {
-        const survivor = survivorOf(world)
-        survivor.crash('killed', 0)
-        survivor.drive.replace()
-        // Earlier acknowledged messages are lost, and no device requests them.
-        world.acks.clear()
-        world.kernel.schedule(300, () => survivor.start())
       })
     })
-  })
+
+    it('is recovered although leaders of the sets that take its slots die meanwhile', () => {
+      mustBeRecovered(5, world => {
+        for (const [i, group] of ['s2', 's3', 's2', 's3'].entries()) {
+          world.kernel.schedule(atMs + 700 + 500 * i, () => {
+            const leader = leaderOf(world, group)
+            if (leader !== undefined) restart(world, leader)
+          })
+        }
+      })
+    })
+
+    it('is given up although its last replica has lost its folder, too', () => {
+      mustBeRecovered(6, world => {
+        world.kernel.schedule(atMs + 10, () => {
+          const survivor = survivorOf(world)
+          survivor.crash('killed', 0)
+          survivor.drive.replace()
+          // Earlier acknowledged messages are lost, and no device requests them.
+          world.acks.clear()
+          world.kernel.schedule(300, () => survivor.start())
+        })
+      })
+    })
+  }
 })

@@ -35,7 +35,7 @@ describe('a back end that starts with a table', () => {
   /** How many epochs old; undefined: none at all; 'corrupt': bytes that are no table. */
   const tables = [5, 1, 'corrupt', undefined] as const
 
-  it.each(sample(tables, 2))('of this age in epochs: %s', age => {
+  it.each(sample(tables, 1))('of this age in epochs: %s', age => {
     let startedWith = -1
     let newest = 0
     let wasted = 0
@@ -79,38 +79,40 @@ describe('a back end that starts with a table', () => {
     expect(verdict.acked).toBeGreaterThan(50)
   })
 
-  it('newer than that of the set that it asks tells it of the slot that it has got', () => {
-    const hears = (seed: number): SimVerdict =>
-      play({ seed, seconds: 6, world: { backends: 2 } }, world => {
-        const bots = world.sessions.filter(session => world.members(session).includes('bot'))
-        // Both sets hear the end of a move from back ends alone: the arbiters and the other set are
-        // silent to them from the seal on.
-        const routers = world.nodes.filter(({ nodeId }) => nodeId.startsWith('s'))
-        const silence = (cut: boolean): void => {
-          for (const to of routers) {
-            for (const from of world.nodes) {
-              if (from.nodeId[1] !== to.nodeId[1] || from.nodeId.startsWith('a')) {
-                world.network.setCut(from, to, cut)
+  if (isLongRun) {
+    it('newer than that of the set that it asks tells it of the slot that it has got', () => {
+      const hears = (seed: number): SimVerdict =>
+        play({ seed, seconds: 6, world: { backends: 2 } }, world => {
+          const bots = world.sessions.filter(session => world.members(session).includes('bot'))
+          // Both sets hear the end of a move from back ends alone: the arbiters and the other set
+          // are silent to them from the seal on.
+          const routers = world.nodes.filter(({ nodeId }) => nodeId.startsWith('s'))
+          const silence = (cut: boolean): void => {
+            for (const to of routers) {
+              for (const from of world.nodes) {
+                if (from.nodeId[1] !== to.nodeId[1] || from.nodeId.startsWith('a')) {
+                  world.network.setCut(from, to, cut)
+                }
               }
             }
           }
-        }
-        watchPackets(world, sent => {
-          if (sent.kind !== 'MOVE_REPORT' || sent.payload.outcome !== 'imported') return
-          silence(true)
-          world.kernel.schedule(700, () => silence(false))
+          watchPackets(world, sent => {
+            if (sent.kind !== 'MOVE_REPORT' || sent.payload.outcome !== 'imported') return
+            silence(true)
+            world.kernel.schedule(700, () => silence(false))
+          })
+          moveSessions(world, bots, 2_000)
+          moveSessions(world, bots, 4_000)
         })
-        moveSessions(world, bots, 2_000)
-        moveSessions(world, bots, 4_000)
-      })
-    let missing: Mark[] = ['slot moved', 'table adopted from a client', 'router behind its asker']
-    for (let seed = 1; seed <= 4 && (isLongRun || missing.length > 0); seed++) {
-      const verdict = hears(seed)
-      mustPass(verdict)
-      missing = missing.filter(mark => !verdict.marks[mark])
-    }
-    expect(missing).toEqual([])
-  })
+      let missing: Mark[] = ['slot moved', 'table adopted from a client', 'router behind its asker']
+      for (let seed = 1; seed <= 4; seed++) {
+        const verdict = hears(seed)
+        mustPass(verdict)
+        missing = missing.filter(mark => !verdict.marks[mark])
+      }
+      expect(missing).toEqual([])
+    })
+  }
 })
 
 describe('a message that was sent before its slot moved', () => {
@@ -135,59 +137,61 @@ describe('a message that was sent before its slot moved', () => {
   })
 })
 
-describe('an abort', () => {
-  it('that races completion either comes in time or does nothing', () => {
-    let raced = 0
-    const verdict = play({ seed: 8, seconds: 12 }, world => {
-      const random = new Prng(world.seed, 'race')
-      watchPackets(world, sent => {
-        if (sent.kind !== 'MOVE_REPORT' || sent.payload.outcome !== 'imported') return
-        const { slot } = sent.payload
-        world.kernel.schedule(random.float() * 2, () =>
-          atArbiter(world, ({ changes }, view) => {
-            if (view.move(slot) === undefined) return
-            raced++
-            changes.abort(slot, () => {})
-          })
-        )
+if (isLongRun) {
+  describe('an abort', () => {
+    it('that races completion either comes in time or does nothing', () => {
+      let raced = 0
+      const verdict = play({ seed: 8, seconds: 12 }, world => {
+        const random = new Prng(world.seed, 'race')
+        watchPackets(world, sent => {
+          if (sent.kind !== 'MOVE_REPORT' || sent.payload.outcome !== 'imported') return
+          const { slot } = sent.payload
+          world.kernel.schedule(random.float() * 2, () =>
+            atArbiter(world, ({ changes }, view) => {
+              if (view.move(slot) === undefined) return
+              raced++
+              changes.abort(slot, () => {})
+            })
+          )
+        })
+        const slots = world.sessions
+        let next = 0
+        repeatedly(world, { fromMs: 2_000, untilMs: 11_500, everyMs: 100 }, () => {
+          moveSlot(world, slotOfSession(world, slots[next++ % slots.length]!))
+        })
       })
-      const slots = world.sessions
-      let next = 0
-      repeatedly(world, { fromMs: 2_000, untilMs: 11_500, everyMs: 100 }, () => {
-        moveSlot(world, slotOfSession(world, slots[next++ % slots.length]!))
-      })
+      mustPass(verdict)
+      expect(raced).toBeGreaterThan(10)
+      expect(verdict.marks['slot moved']).toBeGreaterThan(5)
+      expect(verdict.marks['arrival of a slot called off']).toBeGreaterThan(5)
     })
-    mustPass(verdict)
-    expect(raced).toBeGreaterThan(10)
-    expect(verdict.marks['slot moved']).toBeGreaterThan(5)
-    expect(verdict.marks['arrival of a slot called off']).toBeGreaterThan(5)
   })
-})
 
-describe('a hot slot', () => {
-  it('moves while the one user in a hundred who lives there sends half of all messages', () => {
-    let hot = 0
-    const verdict = play(
-      { seed: 2, seconds: 9, world: { users: 100, sendEveryMs: 5_000 } },
-      world => {
-        const [device] = world.devices
-        const random = new Prng(world.seed, 'hot')
-        repeatedly(world, { fromMs: 1_500, untilMs: 9_000, everyMs: 15 }, () => {
-          hot++
-          device!.burst(1, random)
-        })
-        repeatedly(world, { fromMs: 2_000, untilMs: 8_500, everyMs: 500 }, () => {
-          moveSlot(world, world.nodes[0]!.keeper.view().slotOf(device!.uid))
-        })
-      }
-    )
-    mustPass(verdict)
-    const share = hot / verdict.acked
-    expect(share).toBeGreaterThan(0.45)
-    expect(share).toBeLessThan(0.75)
-    expect(verdict.marks['slot moved']).toBeGreaterThan(4)
+  describe('a hot slot', () => {
+    it('moves while the one user in a hundred who lives there sends half of all messages', () => {
+      let hot = 0
+      const verdict = play(
+        { seed: 2, seconds: 9, world: { users: 100, sendEveryMs: 5_000 } },
+        world => {
+          const [device] = world.devices
+          const random = new Prng(world.seed, 'hot')
+          repeatedly(world, { fromMs: 1_500, untilMs: 9_000, everyMs: 15 }, () => {
+            hot++
+            device!.burst(1, random)
+          })
+          repeatedly(world, { fromMs: 2_000, untilMs: 8_500, everyMs: 500 }, () => {
+            moveSlot(world, world.nodes[0]!.keeper.view().slotOf(device!.uid))
+          })
+        }
+      )
+      mustPass(verdict)
+      const share = hot / verdict.acked
+      expect(share).toBeGreaterThan(0.45)
+      expect(share).toBeLessThan(0.75)
+      expect(verdict.marks['slot moved']).toBeGreaterThan(4)
+    })
   })
-})
+}
 
 describe('many moves', () => {
   it('in a row, under load', () => {
@@ -283,39 +287,41 @@ describe('arbiters', () => {
     expect(verdict.elections).toBeGreaterThanOrEqual(5)
   })
 
-  it('of which the leader is left with a minority change nothing there, and go on with the others', () => {
-    const lonely: boolean[] = []
-    let turns = 0
-    const verdict = play({ seed: 9, seconds: 14 }, world => {
-      const { kernel, network, nodes } = world
-      const arbiters = nodes.filter(({ nodeId }) => nodeId.startsWith('a'))
-      const slot = (at: number): number => slotOfSession(world, world.sessions[at]!)
-      repeatedly(world, { fromMs: 2_000, untilMs: 12_000, everyMs: 2_500 }, () => {
-        const old = leaderOf(world, 'arbiter')
-        const others = arbiters.filter(node => node !== old)
-        const cut = (is: boolean): void => {
-          for (const other of others) {
-            network.setCut(old, other, is)
-            network.setCut(other, old, is)
+  if (isLongRun) {
+    it('of which the leader is left with a minority change nothing there, and go on with the others', () => {
+      const lonely: boolean[] = []
+      let turns = 0
+      const verdict = play({ seed: 9, seconds: 14 }, world => {
+        const { kernel, network, nodes } = world
+        const arbiters = nodes.filter(({ nodeId }) => nodeId.startsWith('a'))
+        const slot = (at: number): number => slotOfSession(world, world.sessions[at]!)
+        repeatedly(world, { fromMs: 2_000, untilMs: 12_000, everyMs: 2_500 }, () => {
+          const old = leaderOf(world, 'arbiter')
+          const others = arbiters.filter(node => node !== old)
+          const cut = (is: boolean): void => {
+            for (const other of others) {
+              network.setCut(old, other, is)
+              network.setCut(other, old, is)
+            }
           }
-        }
-        cut(true)
-        const { epoch } = old.keeper.view()
-        const asked = slot(turns)
-        // The request goes to the former leader first, because the link was cut just before.
-        moveSlot(world, asked)
-        kernel.schedule(300, () => lonely.push(old.keeper.view().epoch > epoch))
-        kernel.schedule(1_500, () => {
-          if (leaderOf(world, 'arbiter') !== old) turns++
-          moveSlot(world, slot(turns + 2))
+          cut(true)
+          const { epoch } = old.keeper.view()
+          const asked = slot(turns)
+          // The request goes to the former leader first, because the link was cut just before.
+          moveSlot(world, asked)
+          kernel.schedule(300, () => lonely.push(old.keeper.view().epoch > epoch))
+          kernel.schedule(1_500, () => {
+            if (leaderOf(world, 'arbiter') !== old) turns++
+            moveSlot(world, slot(turns + 2))
+          })
+          kernel.schedule(2_000, () => cut(false))
         })
-        kernel.schedule(2_000, () => cut(false))
       })
+      mustPass(verdict)
+      expect(turns).toBeGreaterThan(2)
+      expect(lonely).not.toContain(true)
+      expect(verdict.marks['slot moved']).toBeGreaterThan(2)
+      expect(verdict.marks['uncommitted tail overwritten']).toBeGreaterThan(0)
     })
-    mustPass(verdict)
-    expect(turns).toBeGreaterThan(2)
-    expect(lonely).not.toContain(true)
-    expect(verdict.marks['slot moved']).toBeGreaterThan(2)
-    expect(verdict.marks['uncommitted tail overwritten']).toBeGreaterThan(0)
-  })
+  }
 })

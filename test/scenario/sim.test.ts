@@ -11,10 +11,11 @@ const broken = ['double-vote', 'early-ack', 'dedup-forgotten', 'any-unregister']
 
 describe('the simulation', () => {
   it('gives equal runs for equal seeds, whatever ran before', () => {
-    const first = [7, 8].map(seed => simulate({ seed, faultMs: 3_000 }))
+    const options = { faultMs: 3_000, swarm: isLongRun ? {} : { sets: 2, routers: 3, users: 4 } }
+    const first = [7, 8].map(seed => simulate({ seed, ...options }))
     expect(first[1]!.hash).not.toBe(first[0]!.hash)
     const told: string[] = []
-    const again = simulate({ seed: 7, faultMs: 3_000, story: line => told.push(line) })
+    const again = simulate({ seed: 7, ...options, story: line => told.push(line) })
     expect(again).toEqual(first[0])
     expect(told.length).toBeGreaterThan(20)
   })
@@ -23,7 +24,7 @@ describe('the simulation', () => {
     let acked = 0
     let received = 0
     const marks = new Marks()
-    const seeds = sample([1, 2, 3, 4, 5, 6, 7, 8, 9], 4)
+    const seeds = sample([1, 2, 3, 4, 5, 6, 7, 8, 9], 3)
     for (const seed of seeds) {
       const verdict = simulate({ seed, faultMs })
       const replay = `ringset sim --seed ${seed} --seconds ${faultMs / 1_000} --trace`
@@ -38,7 +39,7 @@ describe('the simulation', () => {
     expect(marks.missing.length, `not come into: ${marks.missing.join(', ')}`).toBeLessThan(18)
   })
 
-  it.each(sample(broken, 2))(
+  it.each(sample(broken, 1))(
     'notices the broken rule %s within a few seeds, and nothing without it',
     name => {
       const { world, noticedBy } = mutantNamed(name)

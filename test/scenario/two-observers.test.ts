@@ -3,7 +3,7 @@ import type { RoutingTable } from '../../src/protocol/table/table.ts'
 import type { SimProcess } from '../../src/verify/sim/cluster/sim-process.ts'
 import { Trace } from '../../src/verify/sim/trace.ts'
 import { World } from '../../src/verify/sim/world.ts'
-import { sample } from '../support/sample.ts'
+import { isLongRun, sample } from '../support/sample.ts'
 
 const downAfterMs = 3_000
 
@@ -81,16 +81,18 @@ describe('a node that the leading arbiter does not hear', () => {
     }
   )
 
-  it.each(sample([1, 2], 1))('stays up while packets pass one way only, %i', seed => {
-    for (const there of [true, false]) {
-      const calm = new Calm(seed)
-      const { leader, world } = calm
-      const node = world.node('s1-b')
-      if (there) calm.cut(leader, node)
-      else calm.cut(node, leader)
-      expect(calm.watch('s1-b', 4 * downAfterMs)).toEqual(up)
-    }
-  })
+  if (isLongRun) {
+    it.each([1, 2])('stays up while packets pass one way only, %i', seed => {
+      for (const there of [true, false]) {
+        const calm = new Calm(seed)
+        const { leader, world } = calm
+        const node = world.node('s1-b')
+        if (there) calm.cut(leader, node)
+        else calm.cut(node, leader)
+        expect(calm.watch('s1-b', 4 * downAfterMs)).toEqual(up)
+      }
+    })
+  }
 
   it.each(sample([1, 2, 3], 1))('is down at once when it dies in front of everybody, %i', seed => {
     const calm = new Calm(seed)

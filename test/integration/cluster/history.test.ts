@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { p2pSession } from '../../src/protocol/session.ts'
-import { eventually } from '../support/eventually.ts'
-import { TestCluster } from '../support/test-cluster.ts'
+import { p2pSession } from '../../../src/protocol/session.ts'
+import { eventually } from '../../support/eventually.ts'
+import { TestCluster } from '../../support/test-cluster.ts'
 
 const reads = 150
 

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { BasicClient } from '../../src/sdk/client/api.ts'
-import { CommandLine } from '../support/command-line.ts'
-import { eventually } from '../support/eventually.ts'
-import { TestCluster } from '../support/test-cluster.ts'
+import type { BasicClient } from '../../../src/sdk/client/api.ts'
+import { CommandLine } from '../../support/command-line.ts'
+import { eventually } from '../../support/eventually.ts'
+import { TestCluster } from '../../support/test-cluster.ts'
 
 describe('access control by an operator', () => {
   let cluster: TestCluster

@@ -4,14 +4,14 @@ import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { Prng } from '../../src/base/prng.ts'
-import { dataFolder } from '../../src/config/data-folder.ts'
-import { p2pSession } from '../../src/protocol/session.ts'
-import { isLongRun } from '../support/sample.ts'
-import { TestCluster } from '../support/test-cluster.ts'
-import { until } from '../support/until.ts'
+import { Prng } from '../../../src/base/prng.ts'
+import { dataFolder } from '../../../src/config/data-folder.ts'
+import { p2pSession } from '../../../src/protocol/session.ts'
+import { isLongRun } from '../../support/sample.ts'
+import { TestCluster } from '../../support/test-cluster.ts'
+import { until } from '../../support/until.ts'
 
-const folder = fileURLToPath(new URL('../../docs/examples/', import.meta.url))
+const folder = fileURLToPath(new URL('../../../docs/examples/', import.meta.url))
 const loader = pathToFileURL(createRequire(import.meta.url).resolve('tsx')).href
 
 /** Runs one example to its end. Rejects with its output unless the exit code is 0. */

@@ -2,11 +2,11 @@ import { readdirSync, readFileSync, rmSync } from 'node:fs'
 import { getPriority } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
-import { judge } from '../../src/verify/check/check.ts'
-import { parseHistory } from '../../src/verify/check/history.ts'
-import type { Receive } from '../../src/verify/check/values.ts'
-import { Drill, taken } from '../support/drill.ts'
-import { sample } from '../support/sample.ts'
+import { judge } from '../../../src/verify/check/check.ts'
+import { parseHistory } from '../../../src/verify/check/history.ts'
+import type { Receive } from '../../../src/verify/check/values.ts'
+import { Drill, taken } from '../../support/drill.ts'
+import { sample } from '../../support/sample.ts'
 
 const scenario = `name: short
 proves: The drill itself works from its first process to its last.
