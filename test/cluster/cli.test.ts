@@ -43,7 +43,7 @@ const ringset = (...words: string[]): Promise<Result> => start(words).ended
 /** Runs a command that must succeed. Returns its JSON. */
 async function json(...words: string[]) {
   const { code, out, err } = await ringset(...words, '--data', data, '--json')
-  expect({ code, err: code === 0 ? '' : err }).toEqual({ code: 0, err: '' })
+  expect(code, `${words.join(' ')}: ${out}${err}`).toBe(0)
   return JSON.parse(out)
 }
 
