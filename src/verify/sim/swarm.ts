@@ -151,6 +151,8 @@ export interface Swarm extends ClusterShape {
   readonly tenants: boolean
   /** Lifetime of a token; 0: unlimited. */
   readonly tokenMs: number
+  /** Never random: share of the pushes and notices that devices lose until the faults end. */
+  readonly pushLoss: number
   /** Never random: a leader dies when a slot has reached this step of its move. */
   readonly stepKill?: StepKill
   /** Faults of this seed, each with the mean time between two. */
@@ -231,6 +233,7 @@ export function drawSwarm(seed: number): Swarm {
     newcomers,
     mixed: late.below(5) === 0,
     tenants: late.below(4) === 0,
+    pushLoss: 0,
     tokenMs: pick(access, [0, 0, 0, 3_000, 6_000])
   }
 }

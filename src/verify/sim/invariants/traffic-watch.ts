@@ -14,6 +14,7 @@ import { Transfer } from '../../../roles/transfer/transfer.ts'
 import type { SimNetwork } from '../cluster/sim-network.ts'
 import type { ClusterContext, SimProcess } from '../cluster/sim-process.ts'
 import type { Site } from '../mutants/mutant.ts'
+import type { SetProgress } from '../users/heartbeat-check.ts'
 import { SimFailure } from './invariants.ts'
 import type { SlotWatch } from './slot-watch.ts'
 
@@ -80,6 +81,25 @@ export class TrafficWatch {
   /** The newest message that the user has sent in a session, according to the user's set. */
   newestOf(session: string, uid: string): number {
     return this.#rowOf(session, uid)?.state.members[positionOf(session, uid)]?.newest ?? 0
+  }
+
+  /** What the set of a user has applied; undefined while no leader owns the user's slot. */
+  progressOf(uid: string, sessions: readonly string[]): SetProgress | undefined {
+    const view = this.#world.nodes.find(({ retired }) => !retired)!.keeper.view()
+    if (view.epoch === 0) return undefined
+    const slot = view.slotOf(uid)
+    const [leader] = this.#world.leadersOf(view.owner(slot)?.setId ?? '')
+    if (leader === undefined) return undefined
+    const { ownership } = this.#machines.get(`${leader.group}/${leader.replicaId}`)!
+    const rows = { get: (key: string) => leader.api.getRow(key) }
+    if (ownership.state(rows, slot) !== 'owned') return undefined
+    const latest = new Map<string, number>()
+    for (const session of sessions) {
+      const row = this.#rowOf(session, uid)!
+      if ((row.localMembers & (1 << positionOf(session, uid))) !== 0)
+        latest.set(session, row.latest)
+    }
+    return { slotEpoch: ownership.slotEpoch(rows, slot), latest }
   }
 
   #rowOf(session: string, uid: string): SessionRow | undefined {

@@ -36,6 +36,16 @@ export const readStateMutants: readonly Mutant[] = [
     })
   },
   {
+    name: 'changes-unreported',
+    breaks: 'The answer to a PING lacks the sessions that have changed since its position.',
+    noticedBy: ['heartbeat'],
+    world: { ...busy, pushLoss: 0.5, heartbeatMaxMs: 2_000 },
+    tamper: () => ({
+      packet: sent =>
+        sent.kind === 'SYNC_OK' ? { ...sent, payload: { ...sent.payload, heads: [] } } : sent
+    })
+  },
+  {
     name: 'lost-notices',
     breaks: 'A lost notice is not repeated with the answer to the next PING.',
     noticedBy: ['read-state'],

@@ -25,6 +25,7 @@ import { SimFailure } from '../invariants/invariants.ts'
 import { bodyOf } from '../message-body.ts'
 import { exponential, pick } from '../swarm.ts'
 import { DeviceReads } from './device-reads.ts'
+import { HeartbeatCheck } from './heartbeat-check.ts'
 import { LateRepeats } from './late-repeats.ts'
 import type { PresenceContext } from './presence-follower.ts'
 import { PresenceFollower } from './presence-follower.ts'
@@ -68,6 +69,7 @@ export class SimDevice implements ClientEnd {
   readonly reader: ReadFollower
   readonly presence: PresenceFollower
   readonly #signals: SignalFollower
+  readonly #heartbeats: HeartbeatCheck
   #inbox = new Inbox(() => 'done')
   #outbox: Outbox | undefined
   #life = 0
@@ -105,6 +107,9 @@ export class SimDevice implements ClientEnd {
     this.#reads = new DeviceReads(world, this.uid, this.name, sessions)
     this.reader = new ReadFollower(world, this.name, this.uid)
     this.presence = new PresenceFollower(world, this.name, this.uid, who.class !== 'desktop')
+    this.#heartbeats = new HeartbeatCheck(this.name, () =>
+      world.trafficWatch.progressOf(this.uid, sessions)
+    )
     this.#signals = new SignalFollower(world, this.name, this.uid)
   }
 
@@ -143,15 +148,15 @@ export class SimDevice implements ClientEnd {
             if (!current()) link.close()
             else {
               this.#link = link
-              events.onOpen(link)
+              const send = (sent: Packet): boolean => {
+                this.#heartbeats.sent(sent)
+                return link.send(sent)
+              }
+              events.onOpen({ send, close: () => link.close() })
             }
           },
           onPacket: received => {
-            if (!current() || this.#repeats.takes(received)) return
-            if (received.kind === 'NOTICE') this.#signals.received(received.payload.signals)
-            if (this.reader.takes(received)) return
-            this.#judge(received)
-            events.onPacket(received)
+            if (current()) this.#receive(received, () => events.onPacket(received))
           },
           onClose: error => current() && events.onClose(error)
         }),
@@ -194,6 +199,21 @@ export class SimDevice implements ClientEnd {
     this.#world.kernel.schedule(offMs, () => {
       if (this.#life === life) this.start()
     })
+  }
+
+  /** @param handle gives the packet to the client. */
+  #receive(received: Packet, handle: () => void): void {
+    if (this.#repeats.takes(received) || this.#loses(received)) return
+    if (received.kind === 'NOTICE') this.#signals.received(received.payload.signals)
+    if (this.reader.takes(received)) return
+    this.#judge(received)
+    this.#heartbeats.receive(received, this.#inbox, handle)
+  }
+
+  #loses({ kind }: Packet): boolean {
+    const { pushLoss } = this.#world.swarm
+    const isPush = kind === 'PUSH' || kind === 'NOTICE'
+    return pushLoss > 0 && isPush && this.sending && this.#random.float() < pushLoss
   }
 
   #judge(received: Packet): void {

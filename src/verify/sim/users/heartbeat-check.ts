@@ -1,0 +1,46 @@
+import type { Packet } from '../../../protocol/packets/packet.ts'
+import type { Inbox } from '../../../sdk/client/receiving/inbox.ts'
+import { SimFailure } from '../invariants/invariants.ts'
+
+/** What the set of a user has applied. */
+export interface SetProgress {
+  /** Of the user's slot. */
+  readonly slotEpoch: number
+  /** Session → its latest msgid. */
+  readonly latest: ReadonlyMap<string, number>
+}
+
+/**
+ * One heartbeat finds every lost push: after a PONG, a device knows of all messages that its set had
+ * when the PING was sent, or is comparing all of its sessions.
+ */
+export class HeartbeatCheck {
+  readonly #name: string
+  readonly #progress: () => SetProgress | undefined
+  #ping: { readonly sequence: number; readonly progress: SetProgress | undefined } | undefined
+
+  constructor(name: string, progress: () => SetProgress | undefined) {
+    this.#name = name
+    this.#progress = progress
+  }
+
+  sent({ kind, sequence }: Packet): void {
+    if (kind === 'PING') this.#ping = { sequence, progress: this.#progress() }
+  }
+
+  /** @param handle gives the packet to the client, which may send its next PING. */
+  receive(received: Packet, inbox: Inbox, handle: () => void): void {
+    const ping = this.#ping
+    handle()
+    if (received.kind !== 'PONG' || received.sequence !== ping?.sequence) return
+    const { progress } = ping
+    const isSameLog = progress?.slotEpoch === received.payload.position?.slotEpoch
+    if (progress === undefined || !isSameLog || !inbox.position.isComplete) return
+    for (const [session, latest] of progress.latest) {
+      const known = inbox.newestMsgid(session)
+      if (known >= latest) continue
+      const text = `knows ${known} of ${latest} messages of ${session} after a heartbeat`
+      throw new SimFailure('heartbeat', `${this.#name} ${text}`)
+    }
+  }
+}
