@@ -15,9 +15,11 @@ interface Held {
 export class FailureLog {
   readonly #log: Log
   readonly #event: string
+  readonly #level: 'warn' | 'error'
   readonly #held = new Map<string, Held>()
 
-  constructor(log: Log, event: string) {
+  constructor(log: Log, event: string, level: 'warn' | 'error' = 'warn') {
+    this.#level = level
     this.#log = log
     this.#event = event
   }
@@ -34,7 +36,7 @@ export class FailureLog {
   }
 
   #write(source: string, { count, facts }: Held): void {
-    this.#log.warn(this.#event, { ...facts, count })
+    this.#log[this.#level](this.#event, { ...facts, count })
     const held = { count: 0, facts }
     this.#held.set(source, held)
     setTimeout(() => {

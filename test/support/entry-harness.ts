@@ -58,7 +58,7 @@ export class EntryHarness {
       loads: { of: () => undefined, refresh: () => Promise.resolve() },
       secret: this.secret,
       clock: { nowMs: () => 0, wallMs: () => this.wallMs },
-      log: { ...silentLog, info: this.#record, warn: this.#record },
+      log: { ...silentLog, info: this.#record, warn: this.#record, error: this.#record },
       metrics: { ...noMetrics, gauge: (name, value) => this.gauges.set(name, value) },
       notBeforeMs: uid => this.notBeforeMs(uid),
       table: () => this.#table

@@ -7,7 +7,8 @@ import type { ClientLinks } from '../../src/roles/transfer/connections/client-li
 export class FakeClientLinks implements ClientLinks {
   readonly sent: { connId: number; packet: Packet }[] = []
   readonly closed = new Map<number, ErrorCode | undefined>()
-  readonly trusted = new Set<number>()
+  /** The account of each authenticated connection. */
+  readonly trusted = new Map<number, string>()
   /** Pushes to these are dropped, as above the soft limit. */
   readonly stuffed = new Set<number>()
 
@@ -18,8 +19,8 @@ export class FakeClientLinks implements ClientLinks {
     return true
   }
 
-  authenticated(connId: number): void {
-    this.trusted.add(connId)
+  authenticated(connId: number, account: string): void {
+    this.trusted.set(connId, account)
   }
 
   close(connId: number, code?: ErrorCode): void {

@@ -167,11 +167,12 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     return fits && link.stream.sendEncoded(this.#repeatedFrame)
   }
 
-  authenticated(connId: number, uid: string): void {
+  authenticated(connId: number, account: string): void {
     const link = this.#links.get(connId)
-    if (link?.state !== 'greeting') return
-    link.uid = uid
+    if (link === undefined || link.state === 'closing') return
+    link.uid = account
     this.#pacer.charge(link, 'CONNECT', 0)
+    if (link.state !== 'greeting') return
     link.state = 'authenticated'
     link.stream.authenticated(this.#limits.frameBytes)
     this.#greeting.delete(link)

@@ -139,10 +139,24 @@ describe('connecting', () => {
     expect(bench.links.closed.has(first)).toBe(true)
     const late = bench.open()
     bench.connect(late, bench.uid, 'phone', 5)
+    bench.reply(bench.take('REGISTER')[0]!, 'REGISTER_OK', { newerConnSeq: 0, position })
     expect(bench.links.take(late, 'KICK')[0]!.payload).toMatchObject({ connSeq: 6 })
-    expect(bench.take('REGISTER')).toEqual([])
     bench.deliver([second], [page('p2p/a/b', 1, 1)])
     expect(bench.links.take(second, 'PUSH')).toHaveLength(1)
+  })
+
+  it('lets a revoked token neither end, refuse nor slow down a connection of its user', () => {
+    const bench = new TransferBench()
+    const first = bench.online(bench.uid, 'phone', 5)
+    const thief = bench.open()
+    bench.connect(thief, bench.uid, 'phone', Number.MAX_SAFE_INTEGER)
+    const [register] = bench.take('REGISTER')
+    expect(bench.links.closed.has(first)).toBe(false)
+    const second = bench.online(bench.uid, 'phone', 6)
+    bench.refuse(register!, 'TOKEN_REVOKED')
+    expect([thief, second].map(one => bench.links.closed.has(one))).toEqual([true, false])
+    expect(bench.links.trusted.get(second)).toBe(bench.uid)
+    expect(bench.links.trusted.get(thief)).not.toBe(bench.uid)
   })
 
   it('names the connSeq to exceed when the router knows a higher one', () => {

@@ -222,7 +222,7 @@ export class Transfer implements TransferRole {
       this.#end(connection, admission)
       return
     }
-    const { uid, expiresAtMs, deviceId, connSeq } = admission
+    const { uid, expiresAtMs, issuedAtMs } = admission
     const view = this.#env.table()
     if (view.epoch === 0) {
       this.#end(connection, 'NO_TABLE')
@@ -237,7 +237,9 @@ export class Transfer implements TransferRole {
       connId: connection.connId,
       sinceMs: this.#env.wallMs()
     })
-    this.#links.authenticated(connection.connId, uid)
+    // Only the set knows whether the token is revoked. Until it has answered, the connection must
+    // neither use the budget of the user nor affect the user's other connections.
+    this.#links.authenticated(connection.connId, `${uid}\n${issuedAtMs}`)
     const owner = view.owner(connection.slot)
     if (owner && owner.setId !== this.#options.setId) {
       this.#redirect(connection, owner.setId)
@@ -248,15 +250,8 @@ export class Transfer implements TransferRole {
       this.#redirect(connection, this.#options.setId, elsewhere)
       return
     }
-    const current = this.#connections.ofDevice(uid, deviceId)
-    const newest = current?.route?.connSeq ?? 0
-    if (newest > connSeq) {
-      this.#refuseOlder(connection, newest)
-      return
-    }
-    this.#connections.opening(connection)
-    if (current) this.#kick(current, 'same-device', connection.route)
-    this.#open(connection, admission.issuedAtMs)
+    connection.phase = 'opening'
+    this.#open(connection, issuedAtMs)
   }
 
   #open(connection: Connection, issuedAtMs: number): void {
@@ -273,12 +268,20 @@ export class Transfer implements TransferRole {
         this.#closer.close(connection)
         return
       }
-      const { newerConnSeq, position } = result.payload
-      if (newerConnSeq > 0) {
+      const { uid, connId } = connection
+      const { deviceId, connSeq } = connection.route!
+      const { position } = result.payload
+      const current = this.#connections.ofDevice(uid, deviceId)
+      const newerConnSeq = Math.max(result.payload.newerConnSeq, current?.route?.connSeq ?? 0)
+      if (result.payload.newerConnSeq > 0 || newerConnSeq > connSeq) {
         this.#refuseOlder(connection, newerConnSeq)
+        // The answers for two connections have overtaken each other.
+        if (result.payload.newerConnSeq === 0) this.#closer.close(connection)
         return
       }
-      connection.phase = 'open'
+      if (current) this.#kick(current, 'same-device', connection.route)
+      this.#connections.open(connection)
+      this.#links.authenticated(connId, uid)
       // The set may have had no leader for a long time.
       if (this.#tokens.isExpired(connection)) {
         this.#end(connection, 'TOKEN_EXPIRED')

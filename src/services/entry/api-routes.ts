@@ -64,7 +64,11 @@ export function addApiRoutes(app: FastifyInstance, options: ApiOptions): void {
     return { uid, token, expiresInMs, renewal, renewableForMs: untilMs - nowMs, ...choice }
   }
 
-  app.addHook('onRequest', async ({ ip }) => requests.take(networkOf(ip)))
+  app.addHook('onRequest', async ({ ip }) => {
+    // A socket that was reset before this has no address.
+    if (ip === undefined) throw new RingsetError('BAD_REQUEST', 'the connection has ended')
+    requests.take(networkOf(ip))
+  })
   app.addHook('onSend', async (_, reply) => {
     reply.header('cache-control', 'no-store')
   })

@@ -20,6 +20,18 @@ beforeAll(async () => {
 })
 afterAll(() => test.close())
 
+it('requests on a connection that was reset are not logged as failures', async () => {
+  const request = 'GET /v1/sign-in HTTP/1.1\r\nhost: localhost\r\n\r\n'
+  for (let i = 0; i < 20; i++) {
+    const socket = connect(Number(new URL(base).port), '127.0.0.1')
+    await once(socket, 'connect')
+    socket.write(request.repeat(10))
+    socket.resetAndDestroy()
+  }
+  expect((await get(`${base}/v1/sign-in`)).status).toBe(200)
+  expect(test.logged.filter(({ event }) => event === 'entry_failed')).toEqual([])
+})
+
 describe('a sign-in', () => {
   it('returns a token, gateways of the wanted scheme, and a way to get the next token', async () => {
     const method = await get(`${base}/v1/sign-in`)

@@ -121,12 +121,13 @@ function handleErrors(app: FastifyInstance, log: Log, metrics: Metrics): void {
     metrics.observe('entry_request_ms', reply.elapsedTime)
   })
   const failures = new FailureLog(log, 'entry_failed')
+  const bugs = new FailureLog(log, 'entry_failed', 'error')
   app.setErrorHandler((thrown, request, reply) => {
     const { error, status } = codedError(thrown)
     const { code } = error
     metrics.count(status < 500 ? 'entry_refused_total' : 'entry_failed_total')
     const path = request.routeOptions.url ?? ''
-    if (code === 'INTERNAL') log.error('entry_failed', { path, error })
+    if (code === 'INTERNAL') bugs.warn(path, { path, error })
     else if (status >= 500) failures.warn(code, { path, code, reason: reasonOf(error) })
     else log.debug('entry_refused', { path, code })
     const { retryAfterMs } = error.facts

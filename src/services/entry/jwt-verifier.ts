@@ -34,7 +34,11 @@ export function jwtVerifier(settings: JwtSettings, clock: Clock): VerifyUser {
     })
     const uid = claims[uidClaim]
     checkVisibleUid(uid, `the claim "${uidClaim}" of the JWT`)
-    const issuedAtMs = claims.iat === undefined ? undefined : Math.max(0, claims.iat * 1_000)
+    // A JWT without a time of issue, or with one in the future, would survive a sign-out.
+    const issuedAtMs = Math.max(0, (claims.iat ?? 0) * 1_000)
+    if (issuedAtMs > clock.wallMs() + clockToleranceSeconds * 1_000) {
+      throw new RingsetError('SIGN_IN_REFUSED', undefined, {}, new Error('"iat" is in the future'))
+    }
     return { uid, issuedAtMs, untilMs: claims.exp! * 1_000 }
   }
 }

@@ -95,10 +95,16 @@ describe('a JWT', () => {
     const settings = { secretFile: file('secret', secret) }
     const url = `${await test.start({ signIn: 'jwt', jwt: settings })}/v1/login`
     test.notBeforeMs = async uid => (uid === 'eve' ? test.wallMs - 5_000 : 0)
-    const signIn = async (iat: number) =>
-      (await post(url, { credential: await jwt({ sub: 'eve', iat }, Buffer.from(secret)) })).body
+    const signIn = async (iat: number | undefined) =>
+      (
+        await post(url, {
+          credential: await jwt({ sub: 'eve', ...(iat && { iat }) }, Buffer.from(secret))
+        })
+      ).body
     expect((await signIn(atSeconds - 6)).code).toBe('TOKEN_REVOKED')
     expect((await signIn(atSeconds - 4)).uid).toBe('eve')
+    expect((await signIn(undefined)).code).toBe('TOKEN_REVOKED')
+    expect((await signIn(atSeconds + 120)).code).toBe('SIGN_IN_REFUSED')
   })
 
   it('may be checked with the published keys of a provider', async () => {

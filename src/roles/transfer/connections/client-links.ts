@@ -13,8 +13,11 @@ export interface ClientLinks {
    * limit. Over the hard limit the driver closes the connection.
    */
   send(connId: number, packet: Packet): boolean
-  /** Before this call the driver accepts only small frames and few bytes. */
-  authenticated(connId: number, uid: string): void
+  /**
+   * Before this call the driver accepts only small frames and few bytes. Each call charges one
+   * CONNECT to `account`, which then pays for the traffic of the connection.
+   */
+  authenticated(connId: number, account: string): void
   /**
    * Sends ERROR if a code is given, flushes the queue within a time limit, and closes the
    * connection. `onClientClosed` follows.

@@ -27,9 +27,9 @@ export class ConnectionTable {
     return this.#byDevice.get(deviceKey(uid, deviceId))
   }
 
-  /** `new` → `opening`; from now on it is the connection of its device. */
-  opening(connection: Connection): void {
-    connection.phase = 'opening'
+  /** `opening` → `open`; from now on it is the connection of its device. */
+  open(connection: Connection): void {
+    connection.phase = 'open'
     this.#byDevice.set(keyOf(connection), connection)
   }
 
