@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import type { IncomingMessage } from 'node:http'
@@ -21,13 +22,11 @@ beforeAll(async () => {
 afterAll(() => test.close())
 
 it('requests on a connection that was reset are not logged as failures', async () => {
-  const request = 'GET /v1/sign-in HTTP/1.1\r\nhost: localhost\r\n\r\n'
-  for (let i = 0; i < 20; i++) {
-    const socket = connect(Number(new URL(base).port), '127.0.0.1')
-    await once(socket, 'connect')
-    socket.write(request.repeat(10))
-    socket.resetAndDestroy()
-  }
+  // This process is blocked meanwhile, so it accepts the connection after the reset.
+  const client = `const socket = net.connect(${new URL(base).port}, '127.0.0.1', () => {
+    socket.write('GET /v1/sign-in HTTP/1.1\\r\\nhost: localhost\\r\\n\\r\\n', () => socket.resetAndDestroy())
+  })`
+  execFileSync(process.execPath, ['--eval', client])
   expect((await get(`${base}/v1/sign-in`)).status).toBe(200)
   expect(test.logged.filter(({ event }) => event === 'entry_failed')).toEqual([])
 })
