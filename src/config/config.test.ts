@@ -354,13 +354,6 @@ describe('the range of a field', () => {
     expect(withFrame(2 * pageBytes)).toEqual([])
     expect(withFrame(2 * pageBytes - 1)).toEqual(['too-small'])
   })
-
-  it('permits only cache sizes of 32 bits, as LevelDB requires', () => {
-    const withCache = (cacheBytes: number) =>
-      changed(c => Object.assign(c.storage!, { cacheBytes }))
-    expect(withCache(4095 * 1024 ** 2)).toEqual([])
-    expect(withCache(2 ** 32)).toEqual(['too-big'])
-  })
 })
 
 describe('explain', () => {

@@ -27,6 +27,7 @@ import { createNodeFaults } from './faults/node-faults.ts'
 import { DiskGuard } from './guards/disk-guard.ts'
 import { LagGuard, lagGuardOptions } from './guards/lag-guard.ts'
 import { RepairGuard } from './guards/repair-guard.ts'
+import { shareMemory } from './memory.ts'
 import type { NodeParts } from './node-parts.ts'
 import { createLog } from './observe/log.ts'
 import { createMetrics } from './observe/metrics.ts'
@@ -225,8 +226,7 @@ export class Node implements RunningNode {
         soleGroups: soleGroups(config, node.id),
         log,
         metrics: this.#metrics,
-        writeBufferBytes: config.storage.writeBufferBytes,
-        cacheBytes: config.storage.cacheBytes,
+        ...shareMemory(config, node).database,
         scrubMs: config.storage.scrubMs,
         faults: this.#parts.faults?.disk,
         onFatal: error => this.#fatal(error)

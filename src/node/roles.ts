@@ -37,6 +37,7 @@ import { GatewayLoads } from '../services/entry/gateway-loads.ts'
 import type { Database } from '../storage/database.ts'
 import { allowedPages } from './entry-points.ts'
 import { arbiterPeers, bootstrapPlan, initialMembers } from './founders.ts'
+import { shareMemory } from './memory.ts'
 import type { NodeParts } from './node-parts.ts'
 import { ProcessorWait } from './processor-wait.ts'
 import { RoleMetrics } from './role-metrics.ts'
@@ -181,6 +182,7 @@ class RoleBuilder implements NodeRoles {
       transferLeaseMs: config.presence.transferLeaseMs,
       limits: { bodyBytes: config.limits.bodyBytes, devices: config.devices },
       balance: { afterMs: config.raft.balanceAfterMs, leaders: () => this.hints() },
+      cacheBytes: shareMemory(config, this.#parts.node).rowCacheBytes,
       diskLow: () => disk.low,
       replica: (machine, send, onLeadership) => {
         replica = this.#replica(

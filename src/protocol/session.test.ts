@@ -2,6 +2,22 @@ import { describe, expect, it } from 'vitest'
 import { thrownBy } from '../../test/support/codes.ts'
 import { checkUid, p2pSession, parseSession } from './session.ts'
 
+describe('a session id', () => {
+  it('is accepted only in the form that p2pSession builds', () => {
+    const longest = 'z'.repeat(64)
+    for (const peer of ['b', 'b/c', 'b%2F', 'b ~', 'zoë', longest]) {
+      expect(parseSession(p2pSession(peer, 'a'))).toMatchObject({ members: ['a', peer] })
+    }
+    const malformed = ['b/a', 'a/', '/a', 'a/b/c', 'a/b%', 'a/b\n', 'a/b\x7f', `a/${longest}z`]
+    for (const pair of malformed) {
+      expect(
+        thrownBy(() => parseSession(`p2p/${pair}`)),
+        pair
+      ).toBe('BAD_SESSION')
+    }
+  })
+})
+
 describe('a uid', () => {
   it('is text that has a UTF-8 form', () => {
     for (const uid of ['ann', 'zoë', '😀', 'a\ufffdb']) expect(() => checkUid(uid)).not.toThrow()

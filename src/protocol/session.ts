@@ -35,9 +35,9 @@ export type SessionParts = { readonly routingKey: string } & (
   | { readonly type: 'group' }
 )
 
-const knownMax = 16_384
-/** Each role on the path of a message parses the same session id. */
-const known = new Map<string, SessionParts>()
+const p2pPrefix = 'p2p/'
+/** Two uids of printable ASCII without `%` and `/`. They need no further check of their content. */
+const plainPair = /^p2p\/[ -$&-.0-~]{1,64}\/[ -$&-.0-~]{1,64}$/
 
 /**
  * The id of the conversation of two users, in any order: `p2p/` + both uids, sorted by UTF-16 code
@@ -56,15 +56,14 @@ export function parseSession(session: string): SessionParts {
   throw new RingsetError('BAD_SESSION', undefined, { session: session.slice(0, 100) })
 }
 
-/** Like `parseSession`, but undefined for a malformed id: thousands of exceptions are slow. */
+/**
+ * Like `parseSession`, but undefined for a malformed id: thousands of exceptions are slow. The
+ * result is not cached, because a look-up in a large cache costs as much as parsing a plain id.
+ */
 export function readSession(session: string): SessionParts | undefined {
-  let parts = known.get(session)
-  if (parts !== undefined) return parts
-  parts = partsOf(session)
-  if (parts === undefined) return undefined
-  if (known.size >= knownMax) known.clear()
-  known.set(session, parts)
-  return parts
+  if (!plainPair.test(session)) return readEscapedSession(session)
+  const slash = session.indexOf('/', p2pPrefix.length)
+  return pairOf(session, session.slice(p2pPrefix.length, slash), session.slice(slash + 1))
 }
 
 /** The other member of a p2p session. Undefined if the user is not a member. */
@@ -73,14 +72,18 @@ export function peerOf(parts: SessionParts, uid: string): string | undefined {
   return parts.members[parts.members[0] === uid ? 1 : 0]
 }
 
-function partsOf(session: string): SessionParts | undefined {
+function readEscapedSession(session: string): SessionParts | undefined {
   const [type, first = '', second = '', ...others] = session.split('/')
   if (type !== 'p2p' || others.length > 0) return undefined
   const a = unescapeUid(first)
   const b = unescapeUid(second)
-  const sorted = a <= b && escapeUid(a) === first && escapeUid(b) === second
-  if (!sorted || !isUid(a) || !isUid(b)) return undefined
-  return { type, routingKey: crc32OfString(session) % 2 === 0 ? a : b, members: [a, b] }
+  const isCanonical = escapeUid(a) === first && escapeUid(b) === second
+  return isCanonical && isUid(a) && isUid(b) ? pairOf(session, a, b) : undefined
+}
+
+function pairOf(session: string, a: string, b: string): SessionParts | undefined {
+  if (a > b) return undefined
+  return { type: 'p2p', routingKey: crc32OfString(session) % 2 === 0 ? a : b, members: [a, b] }
 }
 
 function escapeUid(uid: string): string {

@@ -13,7 +13,7 @@ describe(`nodes that may open ${descriptors} files, with ${clientCount} clients`
   beforeAll(async () => {
     const { sets, nodes } = await wholeClusterConfig(['s1'])
     // LevelDB opens a new file for each mebibyte.
-    const storage = { writeBufferBytes: 2 ** 20 }
+    const storage = { cacheBytes: 8 * 2 ** 20 }
     const settings = { sets, nodes, storage, limits: { sendBytesPerSecondPerUser: 0 } }
     const enter = () => ['sh', '-c', `ulimit -n ${descriptors} && exec "$0" "$@"`]
     cluster = await TestCluster.start(settings, { enter })

@@ -90,6 +90,9 @@ const routerScript: readonly Step[] = [
   append(21, false),
   append(22, false),
   append(23, true),
+  // A sender with five ids gets a row of its own.
+  append(24, false),
+  append(25, false),
   step('receipt', { ...cursor, msgid: 3 }),
   step('read', { ...cursor, msgid: 2 }),
   step('channelAcked', { targetSet: 's2', position: 2 }),
@@ -104,7 +107,14 @@ const routerScript: readonly Step[] = [
   }),
   step('importSessions', {
     ...arriving,
-    sessions: [{ ...moved, latest: 9, state: { preview: 9, atMs: 77, ordinal: 8, members } }]
+    sessions: [
+      {
+        ...moved,
+        latest: 9,
+        state: { preview: 9, atMs: 77, ordinal: 8, members },
+        senders: Buffer.of(1)
+      }
+    ]
   }),
   step('importRows', { ...arriving, rows: [{ key: eraKey(arriving.slot), value: encodeEra(2) }] }),
   step('breakSessions', { ...arriving, era: 2, sessions: [{ ...moved, targetSets: ['s2'] }] }),

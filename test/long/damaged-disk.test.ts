@@ -15,7 +15,7 @@ describe('flipped bits on the disk of a running node', () => {
   beforeAll(async () => {
     const { sets, nodes } = await wholeClusterConfig(['s1'])
     // LevelDB writes table files early, and the scrubber reads all of them within seconds.
-    const storage = { scrubMs: 2_000, writeBufferBytes: mib }
+    const storage = { scrubMs: 2_000, cacheBytes: 8 * mib }
     cluster = await TestCluster.start({ sets, nodes, storage })
   })
   afterAll(() => cluster?.close())

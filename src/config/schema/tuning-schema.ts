@@ -192,20 +192,14 @@ export const arbiter = z.strictObject({
 })
 
 export const storage = z.strictObject({
-  writeBufferBytes: bytes(
-    { initial: 16 * mib, min: mib, max: 1024 * mib },
-    {
-      about: 'Size of the write buffer of LevelDB.',
-      tradeOff:
-        'More causes fewer and larger compactions, but needs more memory and a longer recovery.'
-    }
-  ),
   cacheBytes: bytes(
-    // The size is a 32-bit number in LevelDB.
-    { initial: 32 * mib, min: mib, max: 4095 * mib },
+    // The decoded rows are in the heap of Node, which has a limit of 2 to 4 GiB.
+    { initial: 128 * mib, min: 8 * mib, max: 2048 * mib },
     {
-      about: 'Size of the block cache of LevelDB.',
-      tradeOff: 'More makes reads of old messages faster, and costs memory.'
+      about:
+        'Memory of a node for all caches and write buffers of its data. Its routers share it. See [memory](limits.md#memory).',
+      tradeOff:
+        'More keeps more active conversations in memory, about 300 per MiB, and makes garbage collection longer.'
     }
   ),
   reserveBytes: bytes(

@@ -238,7 +238,15 @@ export const kinds = {
     struct({
       sealed: bool(),
       next: text(hardLimits.rowKeyBytes),
-      sessions: list(record({ session, msgid: uint(), state: sessionState }), hardLimits.listItems),
+      sessions: list(
+        record({
+          session,
+          msgid: uint(),
+          state: sessionState,
+          senders: blob(hardLimits.sendersBytes)
+        }),
+        hardLimits.listItems
+      ),
       messages: list(record({ session, message }), hardLimits.listItems),
       rows: list(
         record({ key: text(hardLimits.rowKeyBytes), value: blob(hardLimits.frameBytes) }),

@@ -27,6 +27,7 @@ export const hardLimits = {
   sessionBytes: 400,
   nameBytes: 128,
   signalNameBytes: 32,
+  sendersBytes: 1_024,
   rowKeyBytes: 2_048,
   listItems: 10_000,
   /** Users whose presence one connection may watch. */

@@ -25,8 +25,8 @@ export interface RouterOptions {
   /** Default: leaders are not moved between nodes. */
   readonly balance?: BalanceOptions
   readonly limits?: Partial<RouterLimits>
-  /** Limits the cache of each kind of row below its declared size. */
-  readonly cacheRowsMax?: number
+  /** Memory for decoded rows. */
+  readonly cacheBytes?: number
   /** The disk is nearly full: messages are refused with DISK_NEARLY_FULL. */
   diskLow?(): boolean
   /**

@@ -47,7 +47,7 @@ export class Router implements Role {
     this.#env = env
     this.#options = options
     const { setId, replicaId } = options
-    this.#machine = new RouterMachine(this.#listener(), options.cacheRowsMax)
+    this.#machine = new RouterMachine(this.#listener(), options.cacheBytes)
     this.#replica = options.replica(
       this.#machine,
       message => this.#sendRaft(message),

@@ -100,7 +100,9 @@ describe('copying a slot', () => {
     const stage = new Stage()
     const arrival = new SlotArrival({ slot, move: 3 }, { setId: 's1', lost: false }, stage.ports)
     arrival.tick()
-    stage.answer({ sessions: [{ session, msgid: latest, state: newState() }] })
+    stage.answer({
+      sessions: [{ session, msgid: latest, state: newState(), senders: Buffer.alloc(0) }]
+    })
     expect(stage.parts).toEqual(['sessions', 'messages'])
     stage.nowMs += 20
     stage.answer(pageOf(1))
@@ -121,7 +123,9 @@ describe('copying a slot', () => {
     const arrivals = [1, 2].map(move => new SlotArrival({ slot, move }, source, stage.ports))
     for (const arrival of arrivals) {
       arrival.tick()
-      stage.answer({ sessions: [{ session, msgid: latest, state: newState() }] })
+      stage.answer({
+        sessions: [{ session, msgid: latest, state: newState(), senders: Buffer.alloc(0) }]
+      })
     }
     expect(stage.parts.filter(part => part === 'messages')).toHaveLength(1)
   })
@@ -143,7 +147,7 @@ describe('copying a slot', () => {
     arrival.tick()
     stage.answer({
       sealed: true,
-      sessions: [{ session, msgid: latest, state: newState() }]
+      sessions: [{ session, msgid: latest, state: newState(), senders: Buffer.alloc(0) }]
     })
     for (let msgid = 1; msgid <= 4; msgid++) {
       expect(stage.parts.at(-1)).toBe('messages')
@@ -165,7 +169,7 @@ describe('copying a slot', () => {
     // A replica that led the old set earlier, and lacks the messages accepted since.
     stage.answer({
       sealed: false,
-      sessions: [{ session, msgid: latest - 5, state: newState() }]
+      sessions: [{ session, msgid: latest - 5, state: newState(), senders: Buffer.alloc(0) }]
     })
     expect(stage.parts.at(-1)).toBe('sessions')
     expect(stage.logged).toHaveLength(0)
@@ -174,7 +178,7 @@ describe('copying a slot', () => {
     expect(stage.parts.slice(-2)).toEqual(['sessions', 'sessions'])
     stage.answer({
       sealed: true,
-      sessions: [{ session, msgid: latest, state: newState() }]
+      sessions: [{ session, msgid: latest, state: newState(), senders: Buffer.alloc(0) }]
     })
     expect(stage.asked.at(-1)!.payload.ranges[0]).toMatchObject({ to: latest })
   })

@@ -126,9 +126,9 @@ export class SlotArrival {
 
   #sessions(task: Task, after: string): void {
     this.#ask(task, 'sessions', after, [], answer => {
-      const sessions = answer.sessions.map(({ session, msgid, state }) => {
+      const sessions = answer.sessions.map(({ session, msgid, state, senders }) => {
         const { slot } = this.#ports.routes.route(session)
-        return { slot, session, latest: msgid, state }
+        return { slot, session, latest: msgid, state, senders }
       })
       this.#runStep(task, () => this.#messages(task, sessions, answer.next))
     })

@@ -165,14 +165,14 @@ export class SlotSource {
   #copiesOf(slot: number, page: Buffer): Answer['sessions'] {
     return sessionsOfPage(page)
       .filter(session => this.#routes.route(session).slot !== slot)
-      .map(session => this.#stateOf(session))
+      .map(session => ({ ...this.#stateOf(session), senders: Buffer.alloc(0) }))
   }
 
   #stateOf(session: string): Answer['sessions'][number] {
     const { machine, rows } = this.#parts
     const { slot } = this.#routes.route(session)
-    const { latest, state } = machine.sessions.get(rows, slot, session)
-    return { session, msgid: latest, state: copyOf(state) }
+    const { latest, state, senders } = machine.sessions.get(rows, slot, session)
+    return { session, msgid: latest, state: copyOf(state), senders: Buffer.from(senders, 'latin1') }
   }
 
   #rows(from: EndpointId, request: SlotRead): void {

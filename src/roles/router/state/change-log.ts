@@ -44,14 +44,13 @@ export class ChangeLog implements RowCache {
     this.#count = new GroupTable<CountRow>(catalog, {
       name: 'change-count',
       version: 1,
-      cacheRows: 2,
       blank: key => ({ key, dirty: false, count: 0 }),
       ...storedAs(struct({ count: uint() }))
     })
     this.#blocks = new GroupTable<BlockRow>(catalog, {
       name: 'change-block',
       version: 1,
-      cacheRows: 64,
+      extraBytes: row => row.changes.reduce((sum, one) => sum + 90 + one.session.length, 0),
       blank: key => ({ key, dirty: false, changes: [] }),
       read: readBlock,
       write: writeBlock
@@ -71,7 +70,7 @@ export class ChangeLog implements RowCache {
 
   /** The block with this change, which must be among the last `changesKept - changesPerBlock`. */
   block(rows: RowReader, change: number): readonly SessionChange[] {
-    return this.#block(rows, change).changes
+    return this.#blocks.peek(rows, blockId(change)).changes
   }
 
   flush(rows: Rows): void {
@@ -81,7 +80,7 @@ export class ChangeLog implements RowCache {
     for (const change of this.#adding.values()) {
       const isFirst = counted.count % changesPerBlock === 0
       if (block === undefined || isFirst) {
-        block = this.#block(rows, counted.count)
+        block = this.#blocks.ofGroup(rows, blockId(counted.count))
         this.#blocks.touch(block)
       }
       if (isFirst) block.changes = []
@@ -95,10 +94,10 @@ export class ChangeLog implements RowCache {
   reset(): void {
     this.#adding.clear()
   }
+}
 
-  #block(rows: RowReader, change: number): BlockRow {
-    return this.#blocks.ofGroup(rows, `${Math.floor((change % changesKept) / changesPerBlock)}`)
-  }
+function blockId(change: number): string {
+  return `${Math.floor((change % changesKept) / changesPerBlock)}`
 }
 
 function readBlock({ changes }: BlockRow, reader: ByteReader): void {

@@ -60,7 +60,6 @@ export class Channels implements RowCache {
     this.#outboxes = new GroupTable<OutboxRow>(catalog, {
       name: 'outbox',
       version: 1,
-      cacheRows: 4_096,
       blank: key => ({
         key,
         dirty: false,
@@ -74,14 +73,12 @@ export class Channels implements RowCache {
     this.#inboxes = new GroupTable<InboxRow>(catalog, {
       name: 'inbox',
       version: 1,
-      cacheRows: 4_096,
       blank: key => ({ key, dirty: false, applied: 0 }),
       ...storedAs(struct({ applied: uint() }))
     })
     this.#targets = new GroupTable<NamesRow>(catalog, {
       name: 'targets',
       version: 1,
-      cacheRows: 2,
       blank: key => ({ key, dirty: false, names: [] }),
       ...storedAs(struct({ names: list(name) }))
     })

@@ -14,7 +14,6 @@ export class CountersTable extends GroupTable<Counters> {
     super(catalog, {
       name: 'counters',
       version: 1,
-      cacheRows: 2,
       blank: key => ({ key, dirty: false, users: 0, sessions: 0 }),
       ...storedAs(struct({ users: uint(), sessions: uint() }))
     })

@@ -19,7 +19,6 @@ export class Eras extends SlotTable<EraRow> {
     super(catalog, {
       ...format,
       move: 'copied',
-      cacheRows: 4_096,
       blank: key => ({ key, dirty: false, era: 0 }),
       ...storedAs(format.codec)
     })

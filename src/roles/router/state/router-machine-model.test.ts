@@ -27,10 +27,10 @@ import { decodeMessage, getMessage } from './sessions/timelines.ts'
 
 const table = oneSetTable()
 const tiny = 1
-const machineOf = (cacheRowsMax?: number): RouterMachine =>
+const machineOf = (cacheBytes?: number): RouterMachine =>
   new RouterMachine(
     { appended() {}, queued() {}, registered() {}, unregistered() {}, ended() {}, changed() {} },
-    cacheRowsMax
+    cacheBytes
   )
 
 interface Send {
@@ -45,7 +45,8 @@ const users = ['ann', 'bob', 'cid']
 const send: fc.Arbitrary<Send> = fc
   .record({
     pair: fc.constantFrom<[string, string]>(['ann', 'bob'], ['bob', 'ann'], ['ann', 'cid']),
-    device: fc.constantFrom('phone', 'web'),
+    // With the long ids, not all senders fit into the row of their session.
+    device: fc.constantFrom('phone', 'web', ...['a', 'b', 'c'].map(one => one.repeat(64))),
     id: fc.oneof(
       { weight: 3, arbitrary: fc.integer({ min: 0, max: 160 }) },
       { weight: 1, arbitrary: fc.integer({ min: firstKeyId, max: firstKeyId + 20 }) }

@@ -62,9 +62,9 @@ export class RouterState {
   /** Index of the entry that is being applied, or that was applied last; 0 after a start. */
   index = 0
 
-  /** @param cacheRowsMax limits the cache of each kind of row below its declared size. */
-  constructor(listener: MachineListener, cacheRowsMax?: number) {
-    const catalog = new RowCatalog(cacheRowsMax)
+  /** @param cacheBytes memory for the decoded rows of all kinds. */
+  constructor(listener: MachineListener, cacheBytes?: number) {
+    const catalog = new RowCatalog(cacheBytes)
     this.listener = listener
     this.catalog = catalog
     this.ownership = new Ownership(catalog)
@@ -72,7 +72,7 @@ export class RouterState {
     this.eras = new Eras(catalog)
     this.sessions = new Sessions(catalog)
     catalog.addSlotRows(timelineRows)
-    this.dedup = new Dedup(catalog)
+    this.dedup = new Dedup(catalog, this.sessions)
     this.gaps = new Gaps(catalog)
     this.channels = new Channels(catalog)
     this.changes = new ChangeLog(catalog)

@@ -25,7 +25,6 @@ export class Sequences extends SlotTable<SequenceRow> {
       name: 'sequence',
       version: 1,
       move: 'copied',
-      cacheRows: 8_192,
       blank: key => ({ key, dirty: false, ceiling: 0 }),
       ...storedAs(struct({ ceiling: uint() }))
     })

@@ -167,7 +167,7 @@ function addRouter(process: NodeProcess, plan: PlanOf<'router'>, identity: Ident
           group === arbiterGroup ? [] : [{ setId: group, replicaId: api.leader() }]
         )
     },
-    ...(process.world.swarm.tiny && { limits: tinyLimits, cacheRowsMax: 1 }),
+    ...(process.world.swarm.tiny && { limits: tinyLimits, cacheBytes: 1 }),
     replica: (machine, send, onLeadership) =>
       replica(process, set, replicaId, env.self, { machine, send, onLeadership })
   })

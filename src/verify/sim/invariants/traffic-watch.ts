@@ -225,13 +225,14 @@ export class TrafficWatch {
     const add = dedup.add.bind(dedup)
     const find = dedup.find.bind(dedup)
     dedup.add = (row, clientMsgId, msgid, window) => {
-      const id = `${row.key} ${clientMsgId}`
+      const id = `${row.session.key} ${row.sender} ${clientMsgId}`
       if (!this.#used.has(id)) this.#used.set(id, api().term())
       add(row, clientMsgId, msgid, window)
     }
     dedup.find = (row, clientMsgId) => {
       const msgid = find(row, clientMsgId)
-      const firstTerm = msgid > 0 ? this.#used.get(`${row.key} ${clientMsgId}`) : undefined
+      const firstTerm =
+        msgid > 0 ? this.#used.get(`${row.session.key} ${row.sender} ${clientMsgId}`) : undefined
       if (firstTerm !== undefined && api().leading() && api().term() > firstTerm) {
         this.#world.marks.hit('duplicate answered after a leader change')
       }

@@ -103,7 +103,7 @@ function forgetful(
   const { dedup } = machine
   const { get } = dedup
   let generation = 0
-  dedup.get = (rows, slot, sender) => get.call(dedup, rows, slot, `${generation} ${sender}`)
+  dedup.get = (rows, session, sender) => get.call(dedup, rows, session, `${generation} ${sender}`)
   return withMethods<StateMachine>(machine, {
     apply: (index, data, rows) => {
       generation = generationAt(index, data, rows)

@@ -85,7 +85,11 @@ export const moveMutants: readonly Mutant[] = [
       ]
     },
     tamper: () =>
-      ofReads(read => ({ ...read, rows: read.rows.filter(({ key }) => !isOf('dedup', key)) }))
+      ofReads(read => ({
+        ...read,
+        sessions: read.sessions.map(one => ({ ...one, senders: Buffer.alloc(0) })),
+        rows: read.rows.filter(({ key }) => !isOf('dedup', key))
+      }))
   },
   {
     name: 'index-left-behind',

@@ -93,12 +93,12 @@ export const storageMutants: readonly Mutant[] = [
   },
   {
     name: 'snapshot-forgets-rows',
-    breaks: 'A snapshot contains no deduplication data.',
+    breaks: 'A snapshot lacks the session lists of users.',
     noticedBy: ['rows', 'state-machine', 'duplicates'],
     world: snapshots,
     tamper: () => ({
       store: store =>
-        withMethods(store, { openSnapshot: () => withoutDedupRows(store.openSnapshot()) })
+        withMethods(store, { openSnapshot: () => withoutUserPages(store.openSnapshot()) })
     })
   },
   {
@@ -121,13 +121,13 @@ export const storageMutants: readonly Mutant[] = [
   }
 ]
 
-function withoutDedupRows(source: SnapshotSource): SnapshotSource {
+function withoutUserPages(source: SnapshotSource): SnapshotSource {
   return withMethods(source, {
     next: (maxBytes, done) =>
       source.next(maxBytes, ({ data, last }) => {
         const writer = new ChunkWriter(data.length)
         for (const [key, value] of readChunk(data)) {
-          if (!key.includes('/dedup/')) writer.add(Buffer.from(key), value)
+          if (!key.includes('/user-page/')) writer.add(Buffer.from(key), value)
         }
         done({ data: writer.finish(), last })
       })

@@ -8,7 +8,7 @@ import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import type { Rows } from '../../../../raft/replica/state-machine.ts'
 import type { RouterState } from '../router-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
-import { orderRefusal } from '../sessions/streams.ts'
+import { advanceStream, orderRefusal } from '../sessions/streams.ts'
 import {
   decodeMessage,
   encodeMessage,
@@ -70,7 +70,6 @@ function executeAppend(
   const targetCount = reader.u8()
   const targetSets: string[] = []
   for (let i = 0; i < targetCount; i++) targetSets.push(reader.string(hardLimits.nameBytes))
-  const senderStart = reader.position
   const session = reader.string(hardLimits.sessionBytes)
   const fromStart = reader.position
   reader.skip(reader.varint())
@@ -93,24 +92,26 @@ function executeAppend(
   const refusal = state.ownership.refusal(rows, slot, slotEpoch)
   if (refusal !== undefined) return commandError(refusal)
 
-  const device = data.toString('latin1', senderStart, deviceEnd)
-  const sender = clientMsgId < firstKeyId ? device : `${device.slice(0, uidEnd - senderStart)}\0`
-  const seen = state.dedup.get(rows, slot, sender)
+  const row = state.sessions.get(rows, slot, session)
+  const device = data.toString('latin1', fromStart, deviceEnd)
+  const sender = clientMsgId < firstKeyId ? device : `${device.slice(0, uidEnd - fromStart)}\0`
+  const seen = state.dedup.get(rows, row, sender)
   const before = state.dedup.find(seen, clientMsgId)
   if (before < 0) return commandError('DUPLICATE_EXPIRED')
   // A back end writes for both members, and has one order for them.
-  const streamOwner =
-    order?.connSeq === 0 ? `${device.slice(0, fromStart - senderStart)}\0${order.stream}` : device
-  const streams = order && streamOwner !== sender ? state.dedup.get(rows, slot, streamOwner) : seen
+  const streamOwner = order?.connSeq === 0 ? `\0${order.stream}` : device
+  const streams = order && streamOwner !== sender ? state.dedup.get(rows, row, streamOwner) : seen
   const outOfTurn = order && orderRefusal(streams, order, wallMs)
   if (before > 0) {
     // Another stream may have stored it. The next message of this one must be able to follow.
-    if (order && !outOfTurn) state.dedup.advance(streams, order, wallMs)
+    if (order && !outOfTurn) {
+      advanceStream(streams, order, wallMs)
+      state.dedup.save(streams)
+    }
     return duplicateResult(rows, slot, session, before, sent)
   }
   if (outOfTurn) return commandError(outOfTurn)
 
-  const row = state.sessions.get(rows, slot, session)
   if (state.members.leaving(rows, row, localMembers, entry.space)) {
     return commandError('SLOT_SEALED')
   }
@@ -120,7 +121,9 @@ function executeAppend(
   const stored = layTimelineRow(msgid, wallMs, row.state.ordinal + (isContent ? 1 : 0), sent)
   const message = applyMessage(state, entry, row, localMembers, msgid, stored)
   state.dedup.add(seen, clientMsgId, msgid, order?.window ?? defaultWindow)
-  if (order) state.dedup.advance(streams, order, wallMs)
+  if (order) advanceStream(streams, order, wallMs)
+  state.dedup.save(seen)
+  if (streams !== seen) state.dedup.save(streams)
   state.queue(rows, row, msgid, message, targetSets)
   return { msgid, duplicate: false, atMs: wallMs }
 }

@@ -55,7 +55,7 @@ const sessions =
   writer =>
     writeCommand(writer, 'importSessions', {
       ...head,
-      sessions: [{ slot, session, latest, state }]
+      sessions: [{ slot, session, latest, state, senders: Buffer.alloc(0) }]
     })
 
 /** An empty group. */

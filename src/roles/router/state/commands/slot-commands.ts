@@ -31,7 +31,13 @@ export interface ArrivingSlot {
 const arriving = { slot: u16(), move: uint() }
 const rowKey = text(hardLimits.rowKeyBytes)
 /** `slot`: the home of the session. */
-const movedSession = struct({ slot: u16(), session, latest: uint(), state: sessionState })
+const movedSession = struct({
+  slot: u16(),
+  session,
+  latest: uint(),
+  state: sessionState,
+  senders: blob(hardLimits.sendersBytes)
+})
 /** A session as known to the set that a slot leaves. */
 export type MovedSession = ValueOf<typeof movedSession>
 
@@ -174,6 +180,7 @@ function importSession(state: RouterState, entry: Entry, slot: number, moved: Mo
   const row = state.sessions.get(rows, moved.slot, moved.session)
   const home = state.ownership.state(rows, moved.slot)
   if (home !== 'owned' && home !== 'sealed') publishImported(state, entry, row, moved)
+  if (moved.slot === slot) row.senders = moved.senders.toString('latin1')
   const arrivingMembers = membersIn(row.session, slot, space)
   const { localMembers } = row
   row.localMembers |= arrivingMembers
@@ -253,6 +260,7 @@ function dropSession(
 ): void {
   const home = state.ownership.state(rows, row.slot)
   row.localMembers &= ~membersIn(row.session, slot, space)
+  if (row.slot === slot) row.senders = ''
   if (row.localMembers !== 0 || home === 'owned' || home === 'sealed') {
     state.sessions.touch(row)
     return

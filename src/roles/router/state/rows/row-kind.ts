@@ -4,13 +4,19 @@ import type { Codec } from '../../../../base/fields.ts'
 import type { RowFormat } from '../../../../raft/replica/row-format.ts'
 import type { LiveRow, Rows } from '../../../../raft/replica/state-machine.ts'
 
+/** What a table keeps about a row in its cache. */
+export interface CachedRow extends LiveRow {
+  /** Estimated memory of the row, as of its last change. */
+  sizeBytes: number
+}
+
 /** A decoded row. It is mutable: code that changes it calls `touch` in the same entry. */
 export interface Row {
   readonly key: string
   /** Changed by the entry that is being applied. */
   dirty: boolean
   /** Set by the table. */
-  live?: LiveRow
+  live?: CachedRow
 }
 
 /**
@@ -36,8 +42,11 @@ export type SlotRowKind = RowFormat &
 
 /** A kind of row that is used in decoded form. Its `name` is its part of the keys. */
 export type CachedRowKind<T extends Row> = RowFormat & {
-  /** Number of rows in one of the two generations of the cache. */
-  readonly cacheRows: number
+  /**
+   * Estimated memory of the objects, lists and strings that the row refers to. A kind whose rows
+   * have only a few numbers needs none.
+   */
+  extraBytes?(row: T): number
   /** The value of a row that is not stored. */
   blank(key: string): T
   read(row: T, reader: ByteReader): void
@@ -59,8 +68,8 @@ export function storedAs<T extends object>(
 export interface RowCache {
   /** Puts the rows that the entry has changed. */
   flush(rows: Rows): void
-  /** Between entries: drops rows above the size of the cache. */
-  trim?(): void
+  /** Between entries: drops the rows that were not used since the previous call. */
+  rotate?(): void
   /** Drops everything, because all rows were replaced. */
   reset(): void
 }
@@ -72,19 +81,30 @@ export interface DeclaredSlotRows {
   evict(id: string): void
 }
 
+const defaultCacheBytes = 64 * 1024 * 1024
+
 /**
  * All kinds of rows of a router. A table adds itself when it is constructed. Flushes, resets and
  * slot moves use this catalog, so they cannot miss a kind.
+ *
+ * All tables share one budget of memory. Each has two generations of rows. When the younger
+ * generations together reach half of the budget, all tables drop their older one (ADR 76).
  */
 export class RowCatalog {
-  /** Upper limit for `cacheRows` of all kinds. */
-  readonly cacheRowsMax: number
+  readonly #cacheBytes: number
+  #youngBytes = 0
   readonly #caches: RowCache[] = []
   readonly #groupNames = new Set<string>()
   readonly #slotRows = new Map<string, DeclaredSlotRows>()
 
-  constructor(cacheRowsMax = Number.POSITIVE_INFINITY) {
-    this.cacheRowsMax = cacheRowsMax
+  /** @param cacheBytes memory for the decoded rows of all kinds. */
+  constructor(cacheBytes = defaultCacheBytes) {
+    this.#cacheBytes = cacheBytes
+  }
+
+  /** The younger generation of a table has grown, or shrunk if the number is negative. */
+  charge(sizeBytes: number): void {
+    this.#youngBytes += sizeBytes
   }
 
   /** Declares rows that belong to the whole group and stay in it when slots move. */
@@ -131,11 +151,15 @@ export class RowCatalog {
     this.trim()
   }
 
+  /** Between entries: keeps the caches within their budget. */
   trim(): void {
-    for (const cache of this.#caches) cache.trim?.()
+    if (this.#youngBytes < this.#cacheBytes / 2) return
+    this.#youngBytes = 0
+    for (const cache of this.#caches) cache.rotate?.()
   }
 
   reset(): void {
+    this.#youngBytes = 0
     for (const cache of this.#caches) cache.reset()
   }
 }

@@ -1,10 +1,20 @@
 import { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
 import { rowContent } from '../../../../raft/replica/row-format.ts'
-import type { LiveRow, Rows } from '../../../../raft/replica/state-machine.ts'
+import type { Rows } from '../../../../raft/replica/state-machine.ts'
 import { groupPrefix, slotRowKey } from './row-keys.ts'
-import type { CachedRowKind, Row, RowCache, RowCatalog, SlotRowKind } from './row-kind.ts'
+import type {
+  CachedRow,
+  CachedRowKind,
+  Row,
+  RowCache,
+  RowCatalog,
+  SlotRowKind
+} from './row-kind.ts'
 
 export type RowReader = Pick<Rows, 'get'>
+
+/** Memory of a row with a few numbers: its objects, its strings without text, and a map entry. */
+const baseRowBytes = 320
 
 /**
  * One kind of rows, with a cache of decoded rows. At the end of an entry `flush` puts the changed
@@ -14,29 +24,39 @@ export type RowReader = Pick<Rows, 'get'>
  */
 abstract class RowTable<T extends Row> implements RowCache {
   protected readonly kind: CachedRowKind<T>
-  readonly #cacheRows: number
+  readonly #catalog: RowCatalog
   #young = new Map<string, T>()
   #old = new Map<string, T>()
   #dirty: T[] = []
 
   constructor(catalog: RowCatalog, kind: CachedRowKind<T>) {
     this.kind = kind
-    this.#cacheRows = Math.min(kind.cacheRows, catalog.cacheRowsMax)
+    this.#catalog = catalog
   }
 
   protected cached(id: string): T | undefined {
     const young = this.#young.get(id)
     if (young !== undefined) return young
     const old = this.#old.get(id)
-    if (old !== undefined) this.#young.set(id, old)
+    if (old === undefined) return undefined
+    this.#young.set(id, old)
+    this.#catalog.charge(old.live!.sizeBytes)
     return old
   }
 
   /** Decodes the row at `key`, or creates a blank one, which is stored only after `touch`. */
-  protected load(rows: RowReader, id: string, key: string): T {
+  protected decode(rows: RowReader, key: string): T {
     const row = this.kind.blank(key)
     const bytes = rows.get(key)
     if (bytes !== undefined) this.kind.read(row, new ByteReader(rowContent(this.kind, bytes)))
+    return row
+  }
+
+  /** Decodes a row and adds it to the cache. */
+  protected load(rows: RowReader, id: string, key: string): T {
+    const row = this.decode(rows, key)
+    row.live = new TableRow(this.kind, row)
+    this.#measure(row)
     this.#young.set(id, row)
     return row
   }
@@ -63,15 +83,13 @@ abstract class RowTable<T extends Row> implements RowCache {
     for (let i = 0; i < dirty.length; i++) {
       const row = dirty[i]!
       row.dirty = false
-      row.live ??= new TableRow(this.kind, row)
-      rows.put(row.key, row.live)
+      this.#measure(row)
+      rows.put(row.key, row.live!)
     }
     dirty.length = 0
   }
 
-  /** Between entries: drops the older generation when the younger one is full. */
-  trim(): void {
-    if (this.#young.size < this.#cacheRows) return
+  rotate(): void {
     this.#old = this.#young
     this.#young = new Map()
   }
@@ -80,6 +98,14 @@ abstract class RowTable<T extends Row> implements RowCache {
     this.#young = new Map()
     this.#old = new Map()
     this.#dirty = []
+  }
+
+  #measure(row: T): void {
+    const live = row.live!
+    // The text of the id is in memory twice: by itself and in the key.
+    const sizeBytes = baseRowBytes + 2 * row.key.length + (this.kind.extraBytes?.(row) ?? 0)
+    this.#catalog.charge(sizeBytes - live.sizeBytes)
+    live.sizeBytes = sizeBytes
   }
 }
 
@@ -94,6 +120,11 @@ export class SlotTable<T extends Row> extends RowTable<T> {
   ofSlot(rows: RowReader, slot: number, id: string): T {
     return this.cached(id) ?? this.load(rows, id, slotRowKey(slot, this.kind.name, id))
   }
+
+  /** For scans: does not add the row to the cache. */
+  peek(rows: RowReader, slot: number, id: string): Readonly<T> {
+    return this.cached(id) ?? this.decode(rows, slotRowKey(slot, this.kind.name, id))
+  }
 }
 
 /** Rows that belong to the whole group. They stay in it when slots move. */
@@ -105,14 +136,23 @@ export class GroupTable<T extends Row> extends RowTable<T> {
 
   /** @param id none for the only row of the table. */
   ofGroup(rows: RowReader, id = ''): T {
-    const { name } = this.kind
-    return this.cached(id) ?? this.load(rows, id, `${groupPrefix}/${name}${id && `/${id}`}`)
+    return this.cached(id) ?? this.load(rows, id, this.#keyOf(id))
+  }
+
+  /** For scans: does not add the row to the cache. */
+  peek(rows: RowReader, id: string): Readonly<T> {
+    return this.cached(id) ?? this.decode(rows, this.#keyOf(id))
+  }
+
+  #keyOf(id: string): string {
+    return `${groupPrefix}/${this.kind.name}${id && `/${id}`}`
   }
 }
 
 const writer = new ByteWriter(4_096)
 
-class TableRow<T extends Row> implements LiveRow {
+class TableRow<T extends Row> implements CachedRow {
+  sizeBytes = 0
   readonly #kind: CachedRowKind<T>
   readonly #row: T
 

@@ -1,64 +1,96 @@
-import type { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
+import { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
 import { firstKeyId } from '../../../../protocol/message-key.ts'
-import type { AppendOrder } from '../../../../protocol/message-order.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 import { putVarint, varintBytesMax } from '../rows/varint.ts'
-import { advanceStream, readStreams, type Streams, writeStreams } from './streams.ts'
+import { findSender, hasSenderRows, type SenderEntry, withSender } from './recent-senders.ts'
+import type { SessionRow, Sessions } from './sessions.ts'
+import { readStreams, type Streams, writeStreams } from './streams.ts'
 
 /** Number of idempotency keys of one user in one session that are remembered. */
 export const keyWindow = 255
+/** A sender with more ids or streams than this has a row of its own. */
+const recentIdsMax = 4
+const recentStreamsMax = 2
 
 /**
  * The newest message ids of one device in one session, or idempotency keys of one user in one
- * session. Ascending, each with its msgid. The row of a device also has its streams; that of a
- * back end's stream has nothing else.
+ * session. Ascending, each with its msgid. The state of a device also has its streams; that of
+ * a back end's stream has nothing else.
  */
-export interface DedupRow extends Row, Streams {
+interface SenderState extends Streams {
   clientMsgIds: number[]
   msgids: number[]
   /** The window has been full, so lower ids may have left it. */
   wasFull: boolean
 }
 
+type DedupRow = Row & SenderState
+
+/** The state of a sender while a command uses it. After a change it must be saved. */
+export interface SenderRecord extends SenderState {
+  readonly session: SessionRow
+  readonly sender: string
+  readonly hasOwnRow: boolean
+}
+
+const noRows: RowReader = { get: () => undefined }
+const scratch = new ByteWriter()
+
 /**
  * Like the anti-replay window of IPsec, but it also stores the msgid of each id. A device counts
  * its clientMsgIds, so it used or gave up an id below a full window long ago. Keys have no order: a
  * full window drops the key that was used first, which would count as new if it came again.
+ *
+ * The state of a sender is in the row of its session while it is small and recent, so that most
+ * messages change only that row. Otherwise it has a row in this table (ADR 77).
  */
 export class Dedup extends SlotTable<DedupRow> {
-  constructor(catalog: RowCatalog) {
+  readonly #sessions: Sessions
+
+  constructor(catalog: RowCatalog, sessions: Sessions) {
     super(catalog, {
       name: 'dedup',
       version: 1,
       move: 'copied',
-      cacheRows: 16_384,
-      blank: key => ({
-        key,
-        dirty: false,
-        clientMsgIds: [],
-        msgids: [],
-        wasFull: false,
-        streams: [],
-        connSeq: 0,
-        connSinceMs: 0
-      }),
+      extraBytes: row => 700 + 24 * row.msgids.length,
+      blank: key => ({ key, dirty: false, ...blankState() }),
       read: readDedup,
       write: writeDedup
     })
+    this.#sessions = sessions
   }
 
   /**
-   * @param sender the encoded (session, uid, deviceId) as latin1 text: unambiguous, and cheaper
-   * than three decoded strings. For keys the deviceId is empty, which no device can have. For the
+   * @param sender the encoded (uid, deviceId) as latin1 text: unambiguous, and cheaper
+   * than two decoded strings. For keys the deviceId is empty, which no device can have. For the
    * stream of a back end the uid is empty, and the id of the stream follows.
    */
-  get(rows: RowReader, slot: number, sender: string): DedupRow {
-    return this.ofSlot(rows, slot, sender)
+  get(rows: RowReader, session: SessionRow, sender: string): SenderRecord {
+    const recent = findSender(session.senders, sender)
+    if (recent !== undefined) return recordOf(session, sender, decodeState(recent), false)
+    if (!hasSenderRows(session.senders)) return recordOf(session, sender, blankState(), false)
+    const row = this.#row(rows, session, sender)
+    if (isBlank(row)) return recordOf(session, sender, blankState(), false)
+    return recordOf(session, sender, row, true)
+  }
+
+  /** Stores a changed record. */
+  save(record: SenderRecord): void {
+    const { session, sender, msgids, streams } = record
+    const isSmall = msgids.length <= recentIdsMax && streams.length <= recentStreamsMax
+    if (!isSmall) this.#overwrite(session, sender, record)
+    else if (record.hasOwnRow) this.#overwrite(session, sender, blankState())
+    if (!isSmall && record.hasOwnRow) return
+    const evict = (entry: SenderEntry): void =>
+      this.#overwrite(session, entry.sender, decodeState(entry.state))
+    const state = isSmall ? encodeState(record) : undefined
+    session.senders = withSender(session.senders, sender, state, evict)
+    this.#sessions.touch(session)
   }
 
   /** The msgid of the id · 0 = new · −1 = below the window. */
-  find(row: DedupRow, clientMsgId: number): number {
+  find(row: SenderRecord, clientMsgId: number): number {
     const ids = row.clientMsgIds
     const count = ids.length
     if (count === 0 || clientMsgId > ids[count - 1]!) return 0
@@ -68,7 +100,7 @@ export class Dedup extends SlotTable<DedupRow> {
   }
 
   /** Stores a new id. @param window number of counted ids to keep. */
-  add(row: DedupRow, clientMsgId: number, msgid: number, window: number): void {
+  add(row: SenderRecord, clientMsgId: number, msgid: number, window: number): void {
     const ids = row.clientMsgIds
     const count = ids.length
     if (count === 0 || clientMsgId > ids[count - 1]!) {
@@ -87,14 +119,59 @@ export class Dedup extends SlotTable<DedupRow> {
       ids.splice(leaves, excess)
       row.msgids.splice(leaves, excess)
     }
-    this.touch(row)
   }
 
-  /** See `advanceStream`. */
-  advance(row: DedupRow, order: AppendOrder, wallMs: number): void {
-    advanceStream(row, order, wallMs)
-    this.touch(row)
+  #row(rows: RowReader, { slot, session }: SessionRow, sender: string): DedupRow {
+    return this.ofSlot(rows, slot, `${session}/${sender}`)
   }
+
+  #overwrite(session: SessionRow, sender: string, state: SenderState): void {
+    const { clientMsgIds, msgids, wasFull, streams, connSeq, connSinceMs } = state
+    const row = this.#row(noRows, session, sender)
+    this.touch(Object.assign(row, { clientMsgIds, msgids, wasFull, streams, connSeq, connSinceMs }))
+  }
+}
+
+function blankState(): SenderState {
+  return { clientMsgIds: [], msgids: [], wasFull: false, streams: [], connSeq: 0, connSinceMs: 0 }
+}
+
+function isBlank({ msgids, streams }: SenderState): boolean {
+  return msgids.length === 0 && streams.length === 0
+}
+
+function recordOf(
+  session: SessionRow,
+  sender: string,
+  { clientMsgIds, msgids, wasFull, streams, connSeq, connSinceMs }: SenderState,
+  hasOwnRow: boolean
+): SenderRecord {
+  return {
+    session,
+    sender,
+    hasOwnRow,
+    clientMsgIds,
+    msgids,
+    wasFull,
+    streams,
+    connSeq,
+    connSinceMs
+  }
+}
+
+function encodeState(state: SenderState): string {
+  scratch.reset()
+  writeDedup(state, scratch)
+  return scratch.target.toString('latin1', 0, scratch.length)
+}
+
+function decodeState(text: string): SenderState {
+  const state = blankState()
+  scratch.reset()
+  scratch.claim(text.length)
+  scratch.target.write(text, 'latin1')
+  readDedup(state, new ByteReader(scratch.target, 0, text.length))
+  return state
 }
 
 /** Index of the first id that is not below `clientMsgId`. */
@@ -115,7 +192,7 @@ function lowest(msgids: readonly number[]): number {
   return at
 }
 
-function readDedup(row: DedupRow, reader: ByteReader): void {
+function readDedup(row: SenderState, reader: ByteReader): void {
   readStreams(row, reader)
   row.wasFull = reader.u8() === 1
   const count = reader.varint()
@@ -134,7 +211,8 @@ function readDedup(row: DedupRow, reader: ByteReader): void {
  * Both columns as differences, msgids in zigzag encoding: an id that arrived late has the higher
  * msgid.
  */
-function writeDedup(row: DedupRow, writer: ByteWriter): void {
+function writeDedup(row: SenderState, writer: ByteWriter): void {
+  if (isBlank(row)) return
   const { clientMsgIds, msgids } = row
   const count = clientMsgIds.length
   writeStreams(row, writer)

@@ -28,7 +28,6 @@ export class Gaps extends GroupTable<GapsRow> {
     super(catalog, {
       name: 'gaps',
       version: 1,
-      cacheRows: 2,
       blank: key => ({ key, dirty: false, gaps: new Map() }),
       read: ({ gaps }, reader) => {
         for (const gap of stored.read(reader)) gaps.set(gap.session, gap)

@@ -1,5 +1,5 @@
 import type { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
-import { type SessionState, sessionState } from '../../../../protocol/packets/layouts.ts'
+import { hardLimits, type SessionState } from '../../../../protocol/packets/layouts.ts'
 import { slotRowKey } from '../rows/row-keys.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
@@ -41,20 +41,16 @@ export interface SessionRow extends Row {
   /** Bit i = member i of the session id lives in this set and has the session in its index. */
   localMembers: number
   state: OwnState
+  /** Deduplication data, only in the home set: see recent-senders.ts. */
+  senders: string
 }
 
 const kindName = 'session'
+/** Memory of an `OwnState`. */
+const stateBytes = 300
 
 export const sessionKey = (slot: number, session: string): string =>
   slotRowKey(slot, kindName, session)
-
-/** What a row has when it is not stored. */
-const withoutMessages = () => ({
-  latest: 0,
-  first: 0,
-  localMembers: 0,
-  state: newState()
-})
 
 export class Sessions extends SlotTable<SessionRow> {
   constructor(catalog: RowCatalog) {
@@ -62,13 +58,17 @@ export class Sessions extends SlotTable<SessionRow> {
       name: kindName,
       version: 1,
       move: 'session',
-      cacheRows: 32_768,
+      extraBytes: row => stateBytes + row.senders.length,
       blank: key => ({
         key,
         dirty: false,
         session: key.slice(key.indexOf('/', 5) + 1),
         slot: Number.parseInt(key.slice(0, 4), 16),
-        ...withoutMessages()
+        latest: 0,
+        first: 0,
+        localMembers: 0,
+        state: newState(),
+        senders: ''
       }),
       read: readSession,
       write: writeSession
@@ -81,7 +81,7 @@ export class Sessions extends SlotTable<SessionRow> {
 
   /** No member lives in this set any more. */
   clear(row: SessionRow): void {
-    Object.assign(row, withoutMessages())
+    Object.assign(row, { latest: 0, first: 0, localMembers: 0, state: newState(), senders: '' })
     this.touch(row)
   }
 }
@@ -90,7 +90,8 @@ function readSession(row: SessionRow, reader: ByteReader): void {
   row.latest = reader.varint()
   row.first = reader.varint()
   row.localMembers = reader.varint()
-  row.state = sessionState.read(reader)
+  readState(row.state, reader)
+  row.senders = reader.bytes(hardLimits.sendersBytes).toString('latin1')
 }
 
 function writeSession(row: SessionRow, writer: ByteWriter): void {
@@ -99,5 +100,49 @@ function writeSession(row: SessionRow, writer: ByteWriter): void {
   writer.varint(row.latest)
   writer.varint(row.first)
   writer.varint(row.localMembers)
-  sessionState.write(writer, row.state)
+  writeState(row.state, writer)
+  writer.varint(row.senders.length)
+  const at = writer.claim(row.senders.length)
+  writer.target.write(row.senders, at, 'latin1')
+}
+
+/**
+ * The layout of `sessionState`. The generic decoder would build objects of twice the size, and most
+ * of the cache consists of them.
+ */
+function readState(state: OwnState, reader: ByteReader): void {
+  const rowEnd = reader.beginSized()
+  state.preview = reader.varint()
+  state.atMs = reader.varint()
+  state.ordinal = reader.varint()
+  const count = reader.varint()
+  for (let i = 0; i < count; i++) {
+    const member = state.members[i]!
+    const stateEnd = reader.beginSized()
+    member.sent = reader.varint()
+    member.newest = reader.varint()
+    member.readTo = reader.varint()
+    member.seen = reader.varint()
+    member.deliveredTo = reader.varint()
+    reader.endSized(stateEnd)
+  }
+  reader.endSized(rowEnd)
+}
+
+function writeState(state: OwnState, writer: ByteWriter): void {
+  const stateStart = writer.beginSized()
+  writer.varint(state.preview)
+  writer.varint(state.atMs)
+  writer.varint(state.ordinal)
+  writer.varint(state.members.length)
+  for (const member of state.members) {
+    const memberStart = writer.beginSized()
+    writer.varint(member.sent)
+    writer.varint(member.newest)
+    writer.varint(member.readTo)
+    writer.varint(member.seen)
+    writer.varint(member.deliveredTo)
+    writer.endSized(memberStart)
+  }
+  writer.endSized(stateStart)
 }

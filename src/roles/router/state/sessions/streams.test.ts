@@ -5,6 +5,7 @@ import {
   append,
   entryOf,
   entryWallMs,
+  homeSlot,
   ownAll
 } from '../../../../../test/support/router-entries.ts'
 import { oneSetTable } from '../../../../../test/support/router-table.ts'
@@ -12,14 +13,14 @@ import { firstKeyId } from '../../../../protocol/message-key.ts'
 import type { AppendOrder } from '../../../../protocol/message-order.ts'
 import { isCommandError } from '../commands/command.ts'
 import { RouterMachine } from '../router-machine.ts'
+import { slotPrefix } from '../rows/row-keys.ts'
 import { advanceStream, fenceMs, orderRefusal, streamsMax } from './streams.ts'
 
 /**
  * Returns a function that applies one message, and returns its msgid or error. Each call uses a new
  * machine, so that all state comes from the rows.
  */
-function sender() {
-  const rows = new MapRows()
+function sender(rows = new MapRows()) {
   const table = oneSetTable()
   const listener = {
     appended() {},
@@ -38,6 +39,34 @@ function sender() {
     return isCommandError(result) ? result.error : (result as { msgid: number }).msgid
   }
 }
+
+describe('the state of a sender', () => {
+  const hasOwnRow = (rows: MapRows) =>
+    rows.get(
+      `${slotPrefix(homeSlot(oneSetTable(), 'ann', 'bob'))}/dedup/p2p/ann/bob/\x03ann\x01d`
+    ) !== undefined
+
+  it('has its own row only while many messages are open', () => {
+    const rows = new MapRows()
+    const send = sender(rows)
+    send(1, 0, { deviceId: 'd' })
+    expect(hasOwnRow(rows)).toBe(false)
+    for (let position = 2; position <= 8; position++) send(position, 0, { deviceId: 'd' })
+    expect(hasOwnRow(rows)).toBe(true)
+    expect(send(2, 0, { deviceId: 'd' })).toBe(2)
+    expect(send(9, 0, { deviceId: 'd', window: 1 })).toBe(9)
+    expect(hasOwnRow(rows)).toBe(false)
+  })
+
+  it('is kept when other senders take its place in the row of the session', () => {
+    const rows = new MapRows()
+    const send = sender(rows)
+    send(1, 0, { deviceId: 'd' })
+    for (let i = 0; i < 20; i++) send(1, 0, { deviceId: `other-${i}` })
+    expect(hasOwnRow(rows)).toBe(true)
+    expect([send(1, 0, { deviceId: 'd' }), send(2, 1, { deviceId: 'd' })]).toEqual([1, 22])
+  })
+})
 
 describe('ordered messages', () => {
   it('are stored only after their predecessor', () => {

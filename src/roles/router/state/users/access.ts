@@ -47,7 +47,6 @@ export class Access extends SlotTable<AccessRow> {
       name: 'access',
       version: 1,
       move: 'copied',
-      cacheRows: 32_768,
       blank: key => ({
         key,
         dirty: false,

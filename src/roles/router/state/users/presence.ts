@@ -23,6 +23,8 @@ export type Registration =
   | { readonly newerConnSeq: number }
   | { readonly error: ErrorCode }
 
+/** Memory of a route with its strings. */
+const routeBytes = 320
 const noRoutes: readonly Route[] = []
 
 /** uid → connections of its devices. */
@@ -35,7 +37,7 @@ export class Presence extends SlotTable<PresenceRow> {
       version: 1,
       // Connections end with the move.
       move: 'discarded',
-      cacheRows: 32_768,
+      extraBytes: row => routeBytes * (row.routes.length + row.lastReplaced.length),
       blank: key => ({ key, dirty: false, routes: [], lastReplaced: noRoutes }),
       read: readPresence,
       write: writePresence

@@ -30,7 +30,6 @@ export class Transfers extends GroupTable<TransfersRow> {
     super(catalog, {
       name: 'transfers',
       version: 1,
-      cacheRows: 2,
       blank: key => ({ key, dirty: false, instances: new Map() }),
       read: ({ instances }, reader) => {
         for (const one of stored.read(reader)) {

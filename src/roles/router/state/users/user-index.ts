@@ -39,14 +39,13 @@ export class UserIndex {
       version: 1,
       move: 'copied',
       counter: 'users',
-      cacheRows: 8_192,
       blank: key => ({ key, dirty: false, sessionCount: 0 }),
       ...storedAs(struct({ sessionCount: uint() }))
     })
     this.#pages = new SlotTable<UserPageRow>(catalog, {
       ...userPage,
       move: 'copied',
-      cacheRows: 8_192,
+      extraBytes: row => row.sessions.reduce((sum, { length }) => sum + 40 + length, 0),
       blank: key => ({ key, dirty: false, sessions: [] }),
       ...storedAs(userPage.codec)
     })
