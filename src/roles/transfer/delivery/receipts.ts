@@ -8,18 +8,21 @@ interface Receipt {
   readonly uid: string
   readonly session: string
   msgid: number
+  dueAtMs: number
 }
 
 /**
- * Time between two packets. Each one causes a notice for each sender. With a notice for each
- * message, the throughput would be a fifth lower.
+ * A receipt waits for this time, so that it covers the messages that follow closely. With a notice
+ * for each message, the throughput would be a fifth lower.
  */
-const intervalMs = 300
+const delayMs = 200
+/** Under a higher load receipts wait longer, and each one then covers more messages. */
+const receiptsPerSecond = 1_000
 /**
- * Limit of one packet, which makes 1,000 receipts a second. Under a higher load they wait, and each
- * one then covers more messages.
+ * Limit of one packet. Each receipt causes a write to the connection of a sender, and messages
+ * wait for these writes.
  */
-const itemsMax = 300
+const itemsMax = 50
 /** Longer than a router needs to store a receipt. */
 const keptMs = 40_000
 /** Further receipts are dropped. The PINGs of the devices repeat them. */
@@ -41,7 +44,7 @@ export class Receipts {
   /** Not sent yet, oldest first. */
   #waiting = new Set<Receipt>()
   #leader = 0
-  #sentAtMs = 0
+  #tickedAtMs = 0
 
   constructor(env: RoleEnv, route: RouteClient, setId: string) {
     this.#env = env
@@ -54,19 +57,21 @@ export class Receipts {
     const key = `${uid} ${session}`
     let item = this.#recent.get(key)
     if (item === undefined) {
-      item = { uid, session, msgid }
+      item = { uid, session, msgid, dueAtMs: 0 }
       if (this.#recent.size >= receiptsMax) this.#beginPeriod()
       this.#recent.set(key, item)
     } else item.msgid = msgid
-    if (this.#waiting.size < receiptsMax) this.#waiting.add(item)
+    if (this.#waiting.size >= receiptsMax || this.#waiting.has(item)) return
+    item.dueAtMs = this.#env.nowMs() + delayMs
+    this.#waiting.add(item)
   }
 
   tick(): void {
     const nowMs = this.#env.nowMs()
-    if (nowMs - this.#sentAtMs < intervalMs) return
-    this.#sentAtMs = nowMs
+    const room = Math.min(((nowMs - this.#tickedAtMs) * receiptsPerSecond) / 1_000, itemsMax)
+    this.#tickedAtMs = nowMs
     if (nowMs - this.#periodAtMs >= keptMs) this.#beginPeriod()
-    this.#send()
+    this.#send(nowMs, room)
   }
 
   #beginPeriod(): void {
@@ -75,18 +80,19 @@ export class Receipts {
     this.#recent = new Map()
   }
 
-  #send(): void {
+  #send(nowMs: number, room: number): void {
     const leader = this.#route.leaderOf(this.#setId)
     if (leader !== this.#leader) {
       this.#leader = leader
       this.#waiting = new Set([...this.#older.values(), ...this.#recent.values()])
     }
     if (leader === 0 || this.#waiting.size === 0) return
-    const items: Receipt[] = []
-    for (const item of this.#waiting) {
-      if (items.length === itemsMax) break
-      items.push({ ...item })
+    const items: Omit<Receipt, 'dueAtMs'>[] = []
+    for (const { uid, session, msgid, dueAtMs } of this.#waiting) {
+      if (items.length >= room || dueAtMs > nowMs) break
+      items.push({ uid, session, msgid })
     }
+    if (items.length === 0) return
     const sent = packet('RECEIPTS', { items }, { priority: priorities.low })
     if (!this.#env.send(routerEndpoint(this.#setId, leader), sent)) return
     let left = items.length

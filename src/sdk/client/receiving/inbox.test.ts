@@ -295,3 +295,15 @@ describe('an inbox with a session whose set was lost', () => {
     expect(listener.of('s')).toEqual([])
   })
 })
+
+describe('a session that starts at its newest message', () => {
+  it('is reported only if the set has a head for it', () => {
+    const inbox = new Inbox(() => 'done')
+    inbox.acceptAll([page('a', 8, 7, 8), page('b', 4, 3, 4)])
+    const cursors = [{ session: 'b', msgid: 3 }]
+    inbox.confirm([], cursors)
+    expect(inbox.takeAcks(10)).toEqual(cursors)
+    expect(inbox.changedCursors(1_000)).toEqual(cursors)
+    expect(inbox.takeChanged()).toHaveLength(2)
+  })
+})

@@ -22,6 +22,8 @@ export interface InboxOptions {
 
 export const defaultInboxOptions: InboxOptions = { aheadPerSession: 512, ahead: 10_000 }
 
+const noMessages = new Map<number, Message>()
+
 class SessionState {
   readonly session: string
   /** All messages up to this msgid are complete. */
@@ -30,7 +32,8 @@ class SessionState {
   seen: number
   /** The highest msgid that the gateway has reported. */
   latest: number
-  readonly ahead = new Map<number, Message>()
+  /** Most sessions never buffer a message, and share one empty map. See `buffer`. */
+  ahead = noMessages
   /** The message that the listener is processing; undefined: none. */
   offered: number | undefined
 
@@ -39,6 +42,11 @@ class SessionState {
     this.cursor = cursor
     this.seen = cursor
     this.latest = cursor
+  }
+
+  buffer(message: Message): void {
+    if (this.ahead === noMessages) this.ahead = new Map()
+    this.ahead.set(message.msgid, message)
   }
 
   get waitsForListener(): boolean {
@@ -177,7 +185,11 @@ export class Inbox {
     let kept = false
     for (const message of page.messages) kept = this.#takeMessage(state, message) || kept
     this.#drain(state)
-    this.#unreportedSessions.add(state)
+    if (before === 0 && page.messages.length === 0 && state.cursor >= state.latest) {
+      // The session starts at its newest message. A head follows if the set needs a receipt.
+      this.#unreportedSessions.delete(state)
+      this.#unconfirmedSessions.delete(state)
+    } else this.#unreportedSessions.add(state)
     return kept || state.cursor > before
   }
 
@@ -318,7 +330,7 @@ export class Inbox {
     // The next message is always accepted, because all others wait for it.
     const full = state.ahead.size >= aheadPerSession || this.#aheadCount >= ahead
     if (full && !next) return false
-    state.ahead.set(msgid, message)
+    state.buffer(message)
     this.#aheadCount++
     return true
   }
@@ -343,7 +355,7 @@ export class Inbox {
     state.offered = message.msgid
     // Other kinds belong to features of a newer release: they only move the cursor.
     if (isContent(message) && this.#deliver(state.session, message) === 'pending') {
-      state.ahead.set(message.msgid, message)
+      state.buffer(message)
       this.#aheadCount++
       return
     }

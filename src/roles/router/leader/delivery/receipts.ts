@@ -3,6 +3,7 @@ import { type EndpointId, routerEndpoint } from '../../../../protocol/endpoint.t
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { type Packet, packet, priorities } from '../../../../protocol/packets/packet.ts'
 import { writeCommand } from '../../state/commands.ts'
+import type { SessionRow } from '../../state/sessions/sessions.ts'
 import type { RouterParts } from '../admission.ts'
 import type { Proposals } from '../proposals.ts'
 import type { SessionRoute, SessionRoutes } from '../session-routes.ts'
@@ -24,7 +25,12 @@ interface Receipt {
 
 /** A receipt is stored after this time, unless the user has read the messages by then. */
 export const storeAfterMs = 30_000
-const storesPerTick = 256
+const storesPerTick = 64
+/**
+ * Heartbeats may repeat hundreds of receipts at once, each for another connection. Beyond this
+ * number in a tick, the viewer gets a receipt when it is stored.
+ */
+const repeatedNoticesPerTick = 16
 /** Further receipts are dropped. The heartbeats of the devices repeat them. */
 const receiptsMax = 65_536
 /** Limit of one packet to another set. */
@@ -46,6 +52,7 @@ export class Receipts {
   readonly #queue = new Set<Receipt>()
   /** For the sets of the viewers. */
   #outgoing = new Map<string, Item[]>()
+  #repeatedNotices = 0
 
   constructor(parts: RouterParts, routes: SessionRoutes, proposals: Proposals, notices: Notices) {
     this.#parts = parts
@@ -66,31 +73,45 @@ export class Receipts {
     if (!isFromRouter && !from.startsWith('transfer/')) throw new RingsetError('FORBIDDEN')
     const { env, replica, setId } = this.#parts
     if (replica.leading()) {
-      for (const item of received.payload.items) this.add(item, isFromRouter)
+      for (const item of received.payload.items) this.#add(item, isFromRouter)
     } else if (isFromRouter && received.hop === 0 && replica.leader() !== 0) {
       // The other set may have sent this to a follower, because it does not know the leader.
       env.send(routerEndpoint(setId, replica.leader()), { ...received, hop: 1 })
     }
   }
 
-  /**
-   * A device of a user has all messages of a session up to `msgid`.
-   * @param checked by the set of the user. The copy here may have fewer messages.
-   */
-  add(item: Item, checked = false): void {
-    const { uid, session, msgid } = item
-    const route = this.#routes.ofMember(session, uid)
+  /** A cursor of a heartbeat. */
+  addFromHeartbeat(item: Item, route: SessionRoute, row: SessionRow): void {
+    if (!this.#raise(item, route, row, false)) return
+    if (this.#repeatedNotices++ < repeatedNoticesPerTick) this.#announce(item, route, row, false)
+  }
+
+  /** @param checked by the set of the user. The copy here may have fewer messages. */
+  #add(item: Item, checked: boolean): void {
+    const route = this.#routes.ofMember(item.session, item.uid)
     if (route === undefined) return
+    const { machine, rows } = this.#parts
+    const row = machine.sessions.get(rows, route.slot, item.session)
+    if (this.#raise(item, route, row, checked)) this.#announce(item, route, row, checked)
+  }
+
+  /** A device of a user has all messages of a session up to `msgid`. False if that is not news. */
+  #raise(item: Item, route: SessionRoute, row: SessionRow, checked: boolean): boolean {
+    const { uid, session, msgid } = item
     const member = route.members.indexOf(uid)
     const viewer = route.members[1 - member]!
-    const { machine, rows } = this.#parts
-    const row = machine.sessions.get(rows, route.slot, session)
     const { members } = row.state
-    const known = Math.max(members[member]!.deliveredTo, this.deliveredTo(viewer, session))
-    if (msgid <= known || viewer === uid) return
+    const stored = members[member]!.deliveredTo
+    if (msgid <= stored || viewer === uid) return false
+    const known = Math.max(stored, this.deliveredTo(viewer, session))
+    if (msgid <= known) return false
     // Own messages need no receipt, and a device cannot have more messages than its set.
-    if (!checked && (msgid > row.latest || members[1 - member]!.newest <= known)) return
-    if (!this.#keep(viewer, session, member, msgid, checked)) return
+    if (!checked && (msgid > row.latest || members[1 - member]!.newest <= known)) return false
+    return this.#keep(viewer, session, member, msgid, checked)
+  }
+
+  #announce(item: Item, route: SessionRoute, row: SessionRow, checked: boolean): void {
+    const member = route.members.indexOf(item.uid)
     const bit = 1 << (1 - member)
     if ((route.localMembers & bit) !== 0) this.#notices.changed(row, bit, true)
     else if (!checked) this.#send(route, member, item)
@@ -118,6 +139,7 @@ export class Receipts {
 
   tick(): void {
     const nowMs = this.#parts.env.nowMs()
+    this.#repeatedNotices = 0
     let room = storesPerTick
     for (const receipt of this.#queue) {
       if (receipt.dueAtMs > nowMs || room-- === 0) return

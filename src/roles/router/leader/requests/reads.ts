@@ -79,6 +79,8 @@ export class Reads {
   #batch: PendingRead[] = []
   /** Reads that are confirmed or refused but not answered yet, in fair order of users. */
   readonly #due = new FairQueue<DueRead>(1)
+  /** The long reads in `#due`, by `attemptKey`. */
+  readonly #longReads = new Set<string>()
   /** The route epoch that is being written to the log. */
   #raising = 0
   #pending = 0
@@ -177,6 +179,10 @@ export class Reads {
     const nowMs = env.nowMs()
     const refusal = replica.read(confirmed => {
       for (const read of batch) {
+        if (this.#isRepeated(read)) {
+          this.#pending--
+          continue
+        }
         const lateMs = nowMs + (read.request.deadlineMs || Number.POSITIVE_INFINITY)
         this.#addDue({ ...read, term: confirmed ? term : 0, lateMs, rest: undefined })
       }
@@ -186,6 +192,16 @@ export class Reads {
     for (const { from, request } of batch) {
       this.#refuse(from, request, refusalCode(refusal), request.slot)
     }
+  }
+
+  /**
+   * Callers repeat a read that takes long. The answer to the first attempt serves all of them. To
+   * execute each one would make a busy leader slower still.
+   */
+  #isRepeated(read: PendingRead): boolean {
+    if (!isLong(read.request)) return false
+    const { size } = this.#longReads
+    return this.#longReads.add(attemptKey(read)).size === size
   }
 
   /** Answers confirmed reads for one time slice; the rest follows later. */
@@ -198,8 +214,10 @@ export class Reads {
     while (nowMs < untilMs) {
       const read = this.#due.take()
       if (read === undefined) break
-      if (nowMs >= read.lateMs || this.#serve(read, untilMs)) this.#pending--
-      else this.#addDue(read)
+      if (nowMs >= read.lateMs || this.#serve(read, untilMs)) {
+        this.#pending--
+        if (isLong(read.request)) this.#longReads.delete(attemptKey(read))
+      } else this.#addDue(read)
       nowMs = env.nowMs()
     }
     this.#busyUntilMs = Math.max(this.#busyUntilMs, startMs) + 2 * (nowMs - startMs)
@@ -380,6 +398,11 @@ export class Reads {
   #slotOf(key: string): number {
     return this.#parts.env.table().slotOf(key)
   }
+}
+
+/** The same for all attempts of a request. */
+function attemptKey({ from, request }: PendingRead): string {
+  return `${from} ${request.bootId} ${request.sequence}`
 }
 
 function isLong(request: ReadPacket): request is LongRead {

@@ -23,12 +23,36 @@ function withDevice(conversations: number) {
 
 const session = p2pSession('ann', 'u1')
 
+describe('a comparison of all sessions', () => {
+  it('has heads only for skipped sessions that lack a receipt', () => {
+    const { world, leader, sync } = withDevice(2)
+    world.append(leader(), 'ann', 'bob', 1)
+    sync({ cursors: [{ session: p2pSession('ann', 'u0'), msgid: 1 }] })
+    world.pass(31_000)
+    const { pages, heads } = sync({ share: 1, fromNewest: true, position: undefined })
+    expect(pages).toHaveLength(3)
+    expect(heads).toEqual([{ session, msgid: 1 }])
+  })
+
+  it('is executed once if its caller repeats it meanwhile', () => {
+    const { world, leader } = withDevice(2)
+    const request = { uid: 'ann', share: 1, cursors: [], fromNewest: true, skip: 0 }
+    const header = { ...world.routedBy('ann'), sequence: 777 }
+    for (const attempts of [3, 1]) {
+      for (let i = 0; i < attempts; i++) world.post(leader(), 'SYNC', request, header)
+      world.settle()
+      expect(world.answer(777).kind).toBe('SYNC_OK')
+      expect(() => world.answer(777)).toThrow('no answer')
+    }
+  })
+})
+
 describe('a heartbeat with a position', () => {
   it('reads only the sessions that have changed, also at a new leader', () => {
     const { world, leader, sync } = withDevice(50)
     world.append(leader(), 'u1', 'ann', 2)
     world.lead('s1', 2)
-    const reads = vi.spyOn(Sessions.prototype, 'get')
+    const reads = vi.spyOn(Sessions.prototype, 'peek')
     const found = sync()
     expect(found).toMatchObject({ heads: [{ session, msgid: 2 }], pages: [], compare: false })
     expect(sync({ position: found.position })).toMatchObject({ heads: [], reads: [] })

@@ -120,7 +120,7 @@ export class DeviceSync {
       yield
       found.costBytes += sessionCostBytes
       const route = this.#routes.route(session)
-      const row = machine.sessions.get(rows, route.slot, session)
+      const row = machine.sessions.peek(rows, route.slot, session)
       const member = route.members.indexOf(uid)
       if (isContact(row, member)) found.reads.push(readStateOf(row, member))
       // Also for a reported session: this part may end before it is compared.
@@ -154,20 +154,22 @@ export class DeviceSync {
    * Adds the messages after the cursor, one page at most. With `fromNewest`, a device without
    * messages of the session gets an empty page, whose `first` moves its cursor to the latest
    * message.
+   * It reports that cursor only if the session also has a head.
    */
   #compare(found: Found, { uid, fromNewest }: Request, session: string, cursor: number): void {
     const { machine, rows } = this.#parts
     const route = this.#routes.ofMember(session, uid)
     if (route === undefined) return
-    this.#receipts.add({ uid, session, msgid: cursor })
-    const row = machine.sessions.get(rows, route.slot, session)
+    const row = machine.sessions.peek(rows, route.slot, session)
+    this.#receipts.addFromHeartbeat({ uid, session, msgid: cursor }, route, row)
     const { latest } = row
-    if (latest !== cursor || lacksReceipt(row, route, uid)) {
+    const skips = fromNewest && cursor === 0 && found.roomBytes > 0
+    if ((latest !== cursor && !skips) || lacksReceipt(row, route, uid)) {
       found.heads.push({ session, msgid: latest })
     }
     if (latest <= cursor) return
     if (found.roomBytes <= 0) found.more = true
-    else if (fromNewest && cursor === 0) {
+    else if (skips) {
       found.pages.push({ session, first: latest + 1, latest, messages: [] })
       found.roomBytes -= messageOverheadBytes
     } else {
