@@ -61,6 +61,7 @@ function hasUnappliedChange(state: RaftState): boolean {
 }
 
 function startRound(state: RaftState, type: 'preVote' | 'vote', force: boolean): void {
+  const termVotes = state.role === 'candidate' ? new Map(state.votes) : state.termVotes
   state.clearRole()
   state.leader = 0
   if (type === 'vote') state.elections++
@@ -68,15 +69,18 @@ function startRound(state: RaftState, type: 'preVote' | 'vote', force: boolean):
   let term = state.term + 1
   if (type === 'preVote') {
     state.role = 'preCandidate'
+    state.termVotes = termVotes
     state.votes.set(state.id, true)
   } else {
     state.role = 'candidate'
     state.enterTerm(term)
     state.answerTo = 0
+    // An unsent grant would wait for the disk, and then make a rival campaign in the same term.
+    state.outbox = state.outbox.filter(message => message.type !== 'preVoteAnswer')
     state.voteFor(state.id)
     term = state.term
     // Its own vote counts once it is on disk, with the write that the next Ready contains.
-    state.ownVoteSequence = state.log.sequence + 1
+    state.voteSequence = state.log.sequence + 1
   }
   for (const member of state.progress.values()) {
     if (member.id !== state.id && state.isVoter(member.id)) {
@@ -109,12 +113,13 @@ function askForVote(
   else state.send(request)
 }
 
-/** This candidate's term and vote are durable. */
-export function countOwnVote(state: RaftState, acknowledged: number): void {
-  if (state.ownVoteSequence === 0 || acknowledged < state.ownVoteSequence) return
-  state.ownVoteSequence = 0
-  // The votes of the others are requested only now, so the timeout starts now.
+/** The writes up to `acknowledged` are durable, perhaps with the vote of this replica. */
+export function voteStored(state: RaftState, acknowledged: number): void {
+  if (state.voteSequence === 0 || acknowledged < state.voteSequence) return
+  state.voteSequence = 0
+  // The vote, or the request for votes, is sent only now, so the timeout starts now.
   state.elapsed = 0
+  if (state.role !== 'candidate') return
   state.votes.set(state.id, true)
   decide(state)
 }
@@ -130,7 +135,7 @@ function decide(state: RaftState): void {
 
 function becomeLeader(state: RaftState): void {
   assert(
-    state.role === 'candidate' && state.vote === state.id,
+    state.role !== 'follower' && state.vote === state.id,
     'only an elected candidate becomes leader'
   )
   state.role = 'leader'
@@ -189,11 +194,16 @@ export function handleVoteRequest(state: RaftState, request: VoteRequest): boole
   const { commit } = state.log
   const commitTerm = state.log.term(commit) ?? 0
   if (isPreVote) {
-    state.send({ type: 'preVoteAnswer', from, to, term, granted, commit, commitTerm })
+    const answer = { type: 'preVoteAnswer', from, to, term, granted, commit, commitTerm } as const
+    // It must not overtake a vote that makes another term unnecessary.
+    if (state.voteSequence === 0) state.send(answer)
+    else state.sendDurable(answer)
+    if (granted) yieldPreVote(state, request)
     return granted
   }
   const answer: RaftMessage = { type: 'voteAnswer', from, to, term, granted, commit, commitTerm }
   if (granted) {
+    if (state.vote === 0) state.voteSequence = state.log.sequence + 1
     state.voteFor(to)
     state.restartElectionTimer()
     state.sendDurable(answer)
@@ -201,6 +211,17 @@ export function handleVoteRequest(state: RaftState, request: VoteRequest): boole
     state.send(answer)
   }
   return granted
+}
+
+/**
+ * Two pre-candidates that grant each other's request would split the vote, so the one with the
+ * higher id ends its round. It does so once per term: the other one may be unable to win.
+ */
+function yieldPreVote(state: RaftState, { from, term }: VoteRequest): void {
+  if (state.role !== 'preCandidate' || from > state.id || term <= state.yieldedTerm) return
+  state.yieldedTerm = term
+  state.becomeFollower(state.term, 0)
+  state.restartElectionTimer()
 }
 
 /**
@@ -225,9 +246,15 @@ export function handlePreVoteAnswer(state: RaftState, answer: VoteAnswer): void 
 
 export function handleVoteAnswer(state: RaftState, answer: VoteAnswer): void {
   learnCommit(state, answer)
-  if (state.role !== 'candidate') return
-  if (!state.votes.has(answer.from)) state.votes.set(answer.from, answer.granted)
-  decide(state)
+  const { termVotes, membership } = state
+  if (state.role === 'candidate') {
+    if (!state.votes.has(answer.from)) state.votes.set(answer.from, answer.granted)
+    decide(state)
+  } else if (termVotes !== undefined && answer.granted) {
+    // A pre-vote has changed neither the term nor the log, so a vote from a slow disk still counts.
+    termVotes.set(answer.from, true)
+    if (jointVote(membership.voters, membership.outgoing, termVotes) === 'won') becomeLeader(state)
+  }
 }
 
 /**

@@ -2,14 +2,14 @@ import { assert } from '../base/errors.ts'
 import type { Random } from '../base/ports.ts'
 import {
   campaign,
-  countOwnVote,
   forgetLeader,
   handlePreVoteAnswer,
   handleTimeoutNow,
   handleVoteAnswer,
   handleVoteRequest,
   ignoresCandidate,
-  resumeCampaign
+  resumeCampaign,
+  voteStored
 } from './election.ts'
 import { handleAppend, handleHeartbeat, sendRejection } from './following.ts'
 import { leaveHungDisk, startHandOver, stepDown, tickHandOver } from './hand-over.ts'
@@ -89,8 +89,8 @@ export class Raft implements RaftCore {
     state.elapsed++
     if (state.quarantine !== undefined) state.quarantine.ticks++
     if (state.role === 'leader') this.#tickLeader(state, heartbeatDue)
-    // A candidate whose own vote is not durable yet has not requested votes yet.
-    else if (state.elapsed >= state.timeoutTicks && state.ownVoteSequence === 0) campaign(state)
+    // Until its vote is durable, a replica has sent nothing that could be answered.
+    else if (state.elapsed >= state.timeoutTicks && state.voteSequence === 0) campaign(state)
   }
 
   #tickLeader(state: RaftState, heartbeatDue: boolean | undefined): void {
@@ -348,7 +348,7 @@ export class Raft implements RaftCore {
   appended(ack: AppendAck): void {
     const state = this.#state
     state.log.stableTo(ack)
-    countOwnVote(state, this.#readyBuilder.acknowledge(ack.sequence))
+    voteStored(state, this.#readyBuilder.acknowledge(ack.sequence))
     if (state.role === 'leader') countOwnDisk(state)
     leaveQuarantine(state)
   }

@@ -95,8 +95,12 @@ export class RaftState {
   votes = new Map<ReplicaId, boolean>()
   /** Terms in which this replica has requested votes since the last message from a leader. */
   elections = 0
-  /** The write that makes this candidate's own vote durable; 0 = none pending. */
-  ownVoteSequence = 0
+  /** Votes of this term's election, while a pre-vote for the next term is in progress. */
+  termVotes: Map<ReplicaId, boolean> | undefined
+  /** The last term for which this replica has left its pre-vote to another one. */
+  yieldedTerm = 0
+  /** The write that makes the vote of this replica durable; 0 = none pending. */
+  voteSequence = 0
   /**
    * A pre-vote request that was ignored because of a recent message from the leader, which has sent
    * nothing since.
@@ -258,7 +262,8 @@ export class RaftState {
   /** Clears the state of the previous role. */
   clearRole(): void {
     this.votes.clear()
-    this.ownVoteSequence = 0
+    this.termVotes = undefined
+    this.voteSequence = 0
     this.heldPreVote = undefined
     this.campaignWhenApplied = false
     this.mayRepair = false

@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { ReplicaGroup } from '../../../test/support/replica-group.ts'
+import { Prng } from '../../base/prng.ts'
+import { decodeRaftMessage } from '../codec.ts'
 
 const seeds = Array.from({ length: 20 }, (_, at) => at + 1)
 
@@ -24,30 +26,59 @@ function slowDown(group: ReplicaGroup, writeMs: number): void {
   }
 }
 
-/** @returns the time until another leader could serve. */
-function failOver(group: ReplicaGroup): number {
-  const { id } = group.leader()
-  const startMs = group.nowMs
-  group.crash(id)
-  group.leader()
-  return group.nowMs - startMs
+/**
+ * From now on messages wait for up to this time before their receiver reads them, as in a process
+ * whose event loop is late. Their order stays.
+ */
+function delayReads(group: ReplicaGroup, maxMs: number, seed: number): void {
+  const random = new Prng(seed, 'reads')
+  const readAtMs = [0, 0, 0, 0]
+  const settle = group.settle.bind(group)
+  let unread: ReplicaGroup['wires'] = []
+  group.deliver = () => void unread.push(group.wires.shift()!)
+  group.settle = () => {
+    for (const { id, replica } of group.nodes) {
+      if (group.nowMs < readAtMs[id]!) continue
+      readAtMs[id] = group.nowMs + random.below(maxMs + 1)
+      for (const { to, data } of unread) if (to === id) replica?.step(decodeRaftMessage(data))
+      unread = unread.filter(({ to }) => to !== id)
+    }
+    settle()
+  }
 }
 
 describe('an election', () => {
-  it.each([
-    [120, 2_000],
-    [300, 15_000]
-  ])(
-    'comes to an end although each write of a vote takes %i ms, within %i ms',
-    (writeMs, withinMs) => {
-      for (const seed of seeds) {
+  const starts = {
+    crash: (group: ReplicaGroup, id: number) => group.crash(id),
+    'refused connection': (group: ReplicaGroup, id: number) => {
+      group.crash(id)
+      for (const { replica } of group.nodes) replica?.peer(id, false, true)
+    },
+    'hand-over': (group: ReplicaGroup, id: number) => group.replica(id).transferLeadership()
+  }
+  const speeds = [
+    { writeMs: 0, readMs: 80 },
+    { writeMs: 120, readMs: 0 },
+    { writeMs: 120, readMs: 80 },
+    { writeMs: 300, readMs: 40 }
+  ]
+  describe.each(Object.entries(starts))('after a %s', (_name, start) => {
+    it.each(speeds)('needs one term: writes $writeMs ms, reads $readMs ms', speed => {
+      const terms = seeds.map(seed => {
         const group = new ReplicaGroup({ seed })
-        group.leader()
-        slowDown(group, writeMs)
-        expect(failOver(group)).toBeLessThan(withinMs)
-      }
-    }
-  )
+        const { id, replica } = group.leader()
+        group.pass(500)
+        const term = replica!.term()
+        slowDown(group, speed.writeMs)
+        delayReads(group, speed.readMs, seed)
+        start(group, id)
+        group.leader(id)
+        group.pass(1_000)
+        return group.leader().replica!.term() - term
+      })
+      expect(terms.join('')).toBe('1'.repeat(seeds.length))
+    })
+  })
 
   it('is not given up while the own vote is being written to the disk', () => {
     const group = new ReplicaGroup()
