@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
 import { LatencyRecorder, type LatencySummary } from './latency.ts'
 
@@ -18,7 +19,7 @@ export interface LoadResult extends LatencySummary {
 }
 
 /** An open loop that is behind its schedule reads its sockets after this number of operations. */
-const startsPerTurn = 2_000
+const startsPerTurn = 10_000
 
 export interface LoadPlan {
   readonly warmupSeconds: number
@@ -54,30 +55,52 @@ export async function closedLoop(
  * Open loop: `perSecond` operations are due at fixed times, and each latency counts from the due
  * time. A stall therefore delays every operation that is due during it (no coordinated omission).
  */
-export async function openLoop(
+export function openLoop(
   operation: Operation,
+  plan: LoadPlan & { readonly perSecond: number }
+): Promise<LoadResult> {
+  return lightOpenLoop((n, dueMs, onDone) => {
+    operation(n, 0, dueMs).then(
+      () => onDone(dueMs, undefined),
+      error => onDone(dueMs, codeOf(error))
+    )
+  }, plan)
+}
+
+/** Ends the operation that was due at `dueMs`, with the code of its error if it has failed. */
+export type OnDone = (dueMs: number, code: ErrorCode | undefined) => void
+
+/** An open loop without a promise per operation, for rates far above saturation. */
+export async function lightOpenLoop(
+  start: (n: number, dueMs: number, onDone: OnDone) => void,
   plan: LoadPlan & { readonly perSecond: number }
 ): Promise<LoadResult> {
   const window = new Window(plan)
   const startMs = performance.now()
   const intervalMs = 1_000 / plan.perSecond
   let next = 0
-  const running = new Set<Promise<void>>()
+  let ended = 0
+  const onDone: OnDone = (dueMs, code) => {
+    ended++
+    window.ended(dueMs, code)
+  }
   const pump = (): void => {
     if (window.over) return
     const due = Math.min((performance.now() - startMs) / intervalMs, next + startsPerTurn)
-    while (next <= due) {
-      const dueMs = startMs + next * intervalMs
-      const done = window.observe(operation(next++, 0, dueMs), dueMs)
-      running.add(done)
-      void done.then(() => running.delete(done))
+    for (; next <= due; next++) {
+      window.started()
+      start(next, startMs + next * intervalMs, onDone)
     }
     setTimeout(pump, 1)
   }
   pump()
   const result = await window.run()
-  await Promise.all(running)
+  while (ended < next) await pause(1)
   return result
+}
+
+function codeOf(error: unknown): ErrorCode {
+  return error instanceof RingsetError ? error.code : 'INTERNAL'
 }
 
 /** The measured period. Operations that end in it count. */
@@ -94,14 +117,23 @@ class Window {
   }
 
   async observe(done: Promise<unknown>, startedMs: number): Promise<void> {
-    if (this.#measuring) this.#started++
+    this.started()
     try {
       await done
-      if (this.#measuring) this.#latencies.record(performance.now() - startedMs)
+      this.ended(startedMs, undefined)
     } catch (error) {
-      const code = error instanceof RingsetError ? error.code : 'INTERNAL'
-      if (this.#measuring) this.#errors[code] = (this.#errors[code] ?? 0) + 1
+      this.ended(startedMs, codeOf(error))
     }
+  }
+
+  started(): void {
+    if (this.#measuring) this.#started++
+  }
+
+  ended(startedMs: number, code: ErrorCode | undefined): void {
+    if (!this.#measuring) return
+    if (code === undefined) this.#latencies.record(performance.now() - startedMs)
+    else this.#errors[code] = (this.#errors[code] ?? 0) + 1
   }
 
   async run(): Promise<LoadResult> {

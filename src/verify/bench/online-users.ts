@@ -6,11 +6,12 @@ import { gatewaySockets } from '../../net/clients/gateway-sockets.ts'
 import { createToken } from '../../net/clients/token.ts'
 import { p2pSession } from '../../protocol/session.ts'
 import { webSockets } from '../../sdk/client/node/web-client.ts'
+import type { SendResult } from '../../sdk/client/sending/outbox.ts'
 import type { BenchCluster } from './bench-cluster.ts'
 import { type ConversationGraph, uidOf } from './conversation-graph.ts'
 import { LatencyRecorder, type LatencySummary } from './latency.ts'
 import { type ClientHost, LightClient } from './light-client.ts'
-import { pause } from './load.ts'
+import { type OnDone, pause } from './load.ts'
 
 /** How the users connect. */
 export type BenchTransport = 'tcp' | 'ws'
@@ -18,6 +19,7 @@ export type BenchTransport = 'tcp' | 'ws'
 const bodyBytes = 128
 /** Each body begins with the number of its message, which identifies it on arrival. */
 const idBytes = 6
+const untrackedBody = Buffer.alloc(bodyBytes, 'x').fill(0, 0, idBytes)
 const signInsAtOnce = 100
 const oneDayMs = 86_400_000
 const messageTimeoutMs = 30_000
@@ -44,6 +46,8 @@ export class OnlineUsers {
   disconnections = 0
   readonly #graph: ConversationGraph
   readonly #conversations: readonly number[]
+  /** Their ids, each computed at its first use. */
+  readonly #sessions: string[]
   readonly #clients: LightClient[]
   /** Clients that have not caught up since their last connection ended. */
   readonly #behind: Set<LightClient>
@@ -59,6 +63,7 @@ export class OnlineUsers {
     const { config, secret } = own
     this.#graph = graph
     this.#conversations = graph.onlineConversations()
+    this.#sessions = this.#conversations.map(() => '')
     const host: ClientHost = {
       transports: transport === 'ws' ? webSockets() : gatewaySockets(),
       addresses: config.nodes
@@ -136,22 +141,25 @@ export class OnlineUsers {
         } else if (--missing === 0) resolve()
       }
       this.#undelivered.set(id, { startedMs, onDone })
-      this.#send(id, startedMs, messageTimeoutMs, onDone)
+      const body = Buffer.from(untrackedBody)
+      body.writeUIntBE(id, 0, idBytes)
+      this.#send(body, startedMs + messageTimeoutMs, result => {
+        if (result instanceof RingsetError) return onDone(result)
+        this.ackLatencies.record(performance.now() - startedMs)
+        onDone()
+      })
     })
   }
 
   /**
-   * Sends a message in a random conversation. Resolves when it is acknowledged. The client gives up
-   * `timeoutMs` after `startedMs`.
+   * Sends a message in a random conversation, and ends when it is acknowledged. The client gives up
+   * `timeoutMs` after `dueMs`.
    */
-  acknowledgedMessage(startedMs: number, timeoutMs: number): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#send(0, startedMs, timeoutMs, error => {
-        if (error !== undefined) reject(error)
-        // The client checks deadlines only in its ticks.
-        else if (performance.now() > startedMs + timeoutMs) reject(new RingsetError('TIMEOUT'))
-        else resolve()
-      })
+  acknowledgedMessage(dueMs: number, timeoutMs: number, onDone: OnDone): void {
+    this.#send(untrackedBody, dueMs + timeoutMs, result => {
+      if (result instanceof RingsetError) onDone(dueMs, result.code)
+      // The client checks deadlines only in its ticks.
+      else onDone(dueMs, performance.now() > dueMs + timeoutMs ? 'TIMEOUT' : undefined)
     })
   }
 
@@ -160,18 +168,14 @@ export class OnlineUsers {
     for (const client of this.#clients) client.close()
   }
 
-  #send(id: number, startedMs: number, timeoutMs: number, onDone: Undelivered['onDone']): void {
+  #send(body: Buffer, deadlineAtMs: number, onDone: (result: SendResult) => void): void {
     const { starters, partners } = this.#graph
-    const at = this.#conversations[this.#random.below(this.#conversations.length)]!
+    const chosen = this.#random.below(this.#conversations.length)
+    const at = this.#conversations[chosen]!
     const [starter, partner] = [starters[at]!, partners[at]!]
     const sender = this.#clients[this.#random.below(2) === 0 ? starter : partner]!
-    const body = Buffer.allocUnsafe(bodyBytes).fill('x')
-    body.writeUIntBE(id, 0, idBytes)
-    sender.send(p2pSession(uidOf(starter), uidOf(partner)), body, startedMs + timeoutMs, result => {
-      if (result instanceof RingsetError) return onDone(result)
-      this.ackLatencies.record(performance.now() - startedMs)
-      onDone()
-    })
+    this.#sessions[chosen] ||= p2pSession(uidOf(starter), uidOf(partner))
+    sender.send(this.#sessions[chosen], body, deadlineAtMs, onDone)
   }
 
   #delivered(id: number): void {

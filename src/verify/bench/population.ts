@@ -12,7 +12,7 @@ import {
 import { type BenchCluster, type LayoutOptions, startLayout } from './bench-cluster.ts'
 import { ConversationGraph, type PopulationShape } from './conversation-graph.ts'
 import type { LatencyRecorder, LatencySummary } from './latency.ts'
-import { closedLoop, type Operation, openLoop, pause } from './load.ts'
+import { closedLoop, lightOpenLoop, type OnDone, type Operation, openLoop, pause } from './load.ts'
 import { OnlineUsers } from './online-users.ts'
 import { StoredPopulation } from './populate.ts'
 import { UsageMeter } from './usage.ts'
@@ -132,14 +132,19 @@ export class Population {
     const { saturationPerSecond, factor, timeoutMs } = overload
     const perSecond = Math.max(1, Math.round(saturationPerSecond * factor))
     this.#onProgress(`overload: ${grouped(perSecond)} messages a second`)
-    const send: Operation = (_n, _worker, dueMs) =>
-      this.#users.acknowledgedMessage(dueMs, timeoutMs)
+    const send = (_n: number, dueMs: number, onDone: OnDone): void =>
+      this.#users.acknowledgedMessage(dueMs, timeoutMs, onDone)
     const { disconnections } = this.#users
     // The measurement begins when the queues are full.
     const times = { warmupSeconds: warmupSeconds + timeoutMs / 1_000, seconds }
+    // Most messages end with an error, and their stack traces would saturate the generator.
+    const { stackTraceLimit } = Error
+    Error.stackTraceLimit = 0
     const run = await measured('overload', this.#own.cluster.control, plan =>
-      openLoop(send, { perSecond, ...times, ...plan })
-    )
+      lightOpenLoop(send, { perSecond, ...times, ...plan })
+    ).finally(() => {
+      Error.stackTraceLimit = stackTraceLimit
+    })
     const facts = {
       shareOfSaturation: rounded(run.rows[0]!.perSecond / saturationPerSecond),
       offeredPerSecond: perSecond,
