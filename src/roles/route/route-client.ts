@@ -181,9 +181,13 @@ export class RouteClient {
 
   readonly #due = (pending: Pending): void => {
     const now = this.#env.nowMs()
-    if (pending.phase === 'sent' && now < pending.deadlineAtMs && this.#stays(pending, now)) {
-      this.#wake(pending, now + this.#options.firstAttemptMs)
-      return
+    if (pending.phase === 'sent' && now < pending.deadlineAtMs) {
+      // The round trip may have grown since the request was sent.
+      const overdueAtMs = pending.sentAtMs + pending.flow!.timeoutMs
+      if (now < overdueAtMs || this.#stays(pending, now)) {
+        this.#wake(pending, now < overdueAtMs ? overdueAtMs : now + this.#options.firstAttemptMs)
+        return
+      }
     }
     if (now < pending.deadlineAtMs && !pending.quota.budget.take(now)) {
       this.#wake(pending, now + this.#jitter(2_000 / this.#options.retryFloorPerSecond))
@@ -206,7 +210,7 @@ export class RouteClient {
   #stays(pending: Pending, now: number): boolean {
     const flow = pending.flow!
     if (flow.leader === pending.sentReplica) {
-      const answers = now - flow.lastAnswerMs < this.#options.firstAttemptMs
+      const answers = now - flow.lastAnswerMs < flow.timeoutMs
       if (answers) return flow.answeredSentMs <= pending.sentAtMs
       flow.forget(pending.sentReplica)
       flow.absence = 'TIMEOUT'
@@ -249,8 +253,24 @@ export class RouteClient {
     if (!flow.waiting) return
     const probes = this.#flows.probes(flow)
     for (let next = flow.next(probes); next !== undefined; next = flow.next(probes)) {
-      this.#dispatch(next, flow)
+      if (probes === undefined && this.#isTooLate(next, flow)) this.#shed(next, flow)
+      else this.#dispatch(next, flow)
     }
+  }
+
+  /**
+   * Under overload the oldest request of a queue is close to its deadline. If such requests were
+   * sent, the set would work only for callers that have given up.
+   */
+  #isTooLate(pending: Pending, flow: SetFlow): boolean {
+    const leftMs = pending.deadlineAtMs - this.#env.nowMs()
+    return pending.sends === 0 && flow.waiting && leftMs < 2 * flow.roundTrip.meanMs
+  }
+
+  #shed(pending: Pending, flow: SetFlow): void {
+    this.#env.metrics?.count('route_shed_total')
+    const retryAfterMs = Math.round(flow.timeoutMs)
+    this.#finish(pending, new RingsetError('OVERLOADED', undefined, { retryAfterMs }))
   }
 
   /** Sends to the known leader, else to the voters in turn, those that seem to be down last. */
@@ -300,11 +320,11 @@ export class RouteClient {
   /** Only leaders answer, also to reads. */
   #noteLeader(pending: Pending, from: EndpointId, received: Packet): void {
     if (pending.phase !== 'sent' || from !== pending.sentTo) return
-    const { sentReplica: replicaId, sentAtMs } = pending
+    const replicaId = pending.sentReplica
     const flow = pending.flow!
     if (flow.leader === replicaId) flow.term = Math.max(flow.term, received.term)
     else this.learn({ setId: flow.setId, replicaId, term: received.term || flow.term })
-    flow.answered(this.#env.nowMs(), sentAtMs)
+    flow.answered(this.#env.nowMs(), pending)
   }
 
   #onError(pending: Pending, from: EndpointId, received: Packet<'ERROR'>): void {

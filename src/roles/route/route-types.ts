@@ -46,7 +46,7 @@ export interface RouteOptions {
   readonly maxPending: number
   /** The same per set: a set that does not answer must leave room for the others. */
   readonly maxPendingPerSet: number
-  /** Timeout of the first attempt; doubles with each further one. */
+  /** Limits of the timeout of an attempt, which follows the round trip and doubles on failure. */
   readonly firstAttemptMs: number
   readonly maxAttemptMs: number
   readonly minBackoffMs: number

@@ -51,6 +51,38 @@ describe('a burst of requests', () => {
     expect(bench.client.counters.extraHops).toBe(0)
   })
 
+  it.each([400, 1_000])('repeats few requests when the leader answers every %i ms', periodMs => {
+    const bench = new RouteBench()
+    bench.client.learn(hint(2, 4))
+    burst(bench, 5_000, 60_000)
+    const waiting: Sent[] = []
+    while (bench.client.counters.pending > 0) {
+      for (const sent of bench.take()) {
+        if (sent.to === 'router/s1/2') waiting.push(sent)
+        else bench.error(sent, 'NOT_LEADER', { hint: hint(2, 4) })
+      }
+      if (bench.env.now % periodMs === 0) for (const sent of waiting.splice(0, 200)) bench.ok(sent)
+      bench.pass(10)
+    }
+    expect(succeeded(bench)).toBe(5_000)
+    expect(bench.client.counters.extraHops).toBeLessThan(100)
+  })
+
+  it('at five times the capacity spends the capacity on requests that end in time', () => {
+    const bench = new RouteBench()
+    bench.client.learn(hint(2, 4))
+    const waiting: Sent[] = []
+    for (let turn = 0; turn < 800; turn++) {
+      if (turn === 400) bench.results.length = 0
+      burst(bench, 100, 2_000)
+      waiting.push(...bench.take())
+      for (const sent of waiting.splice(0, 20)) bench.ok(sent)
+      bench.pass(10)
+    }
+    expect(succeeded(bench)).toBeGreaterThan(0.95 * 20 * 400)
+    expect(waiting.length).toBeLessThan(20 * 50)
+  })
+
   it('adapts to the capacity of the leader', () => {
     const bench = new RouteBench()
     bench.client.learn(hint(2, 4))

@@ -1,6 +1,7 @@
 import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import { FairQueue } from '../../base/fair-queue.ts'
 import type { PendingEntry } from '../../base/pending-table.ts'
+import { RoundTrip } from '../../base/round-trip.ts'
 import { type EndpointId, routerEndpoint } from '../../protocol/endpoint.ts'
 import type { PayloadOf, RequestKind } from '../../protocol/packets/kinds.ts'
 import type { LeaderHint } from '../../protocol/packets/layouts.ts'
@@ -84,6 +85,9 @@ export class Pending implements PendingEntry {
     this.sentTerm = term
   }
 }
+
+/** With a longer round trip, further requests in flight would only wait in the router. */
+const roundTripMaxMs = 200
 
 /** Limit of sets that are known only from leader hints; further hints are dropped. */
 const maxHintedSets = 1_000
@@ -170,6 +174,7 @@ export class SetFlows {
  * While no leader is known, only probes are in flight: one request per voter. With a leader, a
  * window that adapts as in TCP limits the number in flight. While requests wait it doubles per
  * round trip up to the first overload, which halves it, and then grows by one per round trip.
+ * While answers are slow, it returns to its first size.
  */
 export class SetFlow {
   readonly setId: string
@@ -187,6 +192,7 @@ export class SetFlow {
   inFlight = 0
   /** Why no leader is known. */
   absence: ErrorCode = 'NO_LEADER'
+  readonly roundTrip = new RoundTrip()
   readonly #options: RouteOptions
   #window: number
   #halvedAtMs = 0
@@ -277,12 +283,24 @@ export class SetFlow {
     return first
   }
 
-  /** The leader answered a request that was sent at `sentAtMs`. */
-  answered(nowMs: number, sentAtMs: number): void {
+  /** Timeout of a first attempt. */
+  get timeoutMs(): number {
+    return this.roundTrip.timeoutMs(this.#options.firstAttemptMs, this.#options.maxAttemptMs)
+  }
+
+  /** The leader answered a request. */
+  answered(nowMs: number, { sentAtMs, maybeDone }: Pending): void {
     this.lastAnswerMs = nowMs
+    // The answer may belong to an earlier attempt (Karn's algorithm).
+    if (maybeDone) return
+    this.roundTrip.sample(nowMs - sentAtMs)
     this.answeredSentMs = Math.max(this.answeredSentMs, sentAtMs)
-    if (!this.waiting || this.#window >= this.#options.maxWindow) return
-    this.#window += this.#halvedAtMs > 0 ? 1 / this.#window : 1
+    const { firstWindow, maxWindow } = this.#options
+    if (this.roundTrip.meanMs > roundTripMaxMs) {
+      if (this.#window > firstWindow) this.#window -= 1 / 2
+    } else if (this.waiting && this.#window < maxWindow) {
+      this.#window += this.#halvedAtMs > 0 ? 1 / this.#window : 1
+    }
   }
 
   /** The leader refused a request of `sentAtMs`. One overload halves the window once. */
