@@ -274,7 +274,11 @@ export class Node implements RunningNode {
   #onLate(lateMs: number): void {
     this.#meter.late(lateMs)
     const nowMs = performance.now()
-    if (!this.#lagGuard.turn(nowMs, lateMs)) return
+    let shedMessages = 0
+    for (const { counts } of this.#roles?.transfers ?? []) {
+      shedMessages += counts.value('transfer_shed_messages_total')
+    }
+    if (!this.#lagGuard.turn(nowMs, lateMs, shedMessages)) return
     const handed = this.#roles?.handOver() ?? []
     if (handed.length === 0) return
     this.#lagGuard.handedOver(nowMs)

@@ -5,13 +5,7 @@ import { assert, type RingsetError } from '../../base/errors.ts'
 import type { ClientScheme } from '../../base/host-port.ts'
 import type { Clock, Log, Metrics } from '../../base/ports.ts'
 import { encodeFrame, linkIndex } from '../../protocol/packets/frame.ts'
-import {
-  answer,
-  type Packet,
-  type PacketHeader,
-  packet,
-  priorities
-} from '../../protocol/packets/packet.ts'
+import { answer, type Packet, packet, priorities } from '../../protocol/packets/packet.ts'
 import type { ClientEvents, ClientLinks } from '../../roles/transfer/connections/client-links.ts'
 import { type HostPort, listenOn } from '../address.ts'
 import type { Certificate } from '../certificate.ts'
@@ -178,16 +172,16 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     this.#greeting.delete(link)
   }
 
-  close(connId: number, code?: ErrorCode, text?: string): void {
+  close(connId: number, code?: ErrorCode, text?: string, retryAfterMs?: number): void {
     const link = this.#links.get(connId)
-    if (link !== undefined) this.#close(link, code, text)
+    if (link !== undefined) this.#close(link, code, text, retryAfterMs)
   }
 
-  #close(link: ClientLink, code?: ErrorCode, text?: string): void {
+  #close(link: ClientLink, code?: ErrorCode, text?: string, retryAfterMs?: number): void {
     if (link.state === 'closing') return
     this.#greeting.delete(link)
     this.#backlogs.closing(link)
-    if (code !== undefined) this.#send(link, errorPacket(code, text))
+    if (code !== undefined) this.#send(link, errorPacket(code, text, { retryAfterMs }))
     link.state = 'closing'
     link.sinceMs = this.#options.clock.nowMs()
     this.#closing.add(link)
@@ -391,9 +385,9 @@ function encoded(sent: Packet, clusterTag: number): Buffer {
 function errorPacket(
   code: ErrorCode,
   text: string = errorCodes[code].summary,
-  request: Partial<PacketHeader> = {}
+  details: { bootId?: number; sequence?: number; retryAfterMs?: number | undefined } = {}
 ): Packet<'ERROR'> {
-  const { bootId = 0, sequence = 0 } = request
-  const payload = { code: errorCodes[code].number, text, retryAfterMs: 0, hint: undefined }
+  const { bootId = 0, sequence = 0, retryAfterMs = 0 } = details
+  const payload = { code: errorCodes[code].number, text, retryAfterMs, hint: undefined }
   return packet('ERROR', payload, { bootId, sequence })
 }

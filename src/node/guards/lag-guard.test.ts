@@ -48,3 +48,9 @@ describe('a delayed event loop', () => {
     expect(turns.filter(([nowMs, lateMs]) => guard.turn(nowMs, lateMs))).toHaveLength(8)
   })
 })
+
+it('a process that sheds messages keeps its leadership until five seconds later', () => {
+  const guard = new LagGuard(options)
+  const seconds = [1, 2, 3, 4, 5, 6, 7, 8, 9]
+  expect(seconds.find(second => guard.turn(second * 1_000, 200, Math.min(second, 4)))).toBe(9)
+})

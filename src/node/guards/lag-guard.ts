@@ -22,12 +22,13 @@ export function lagGuardOptions(electionMinMs: number): LagGuardOptions {
 /**
  * Monitors the delay of the event loop. One long stall causes an election. Repeated shorter stalls
  * do not, but they delay the group each time. The leader then hands its leadership over while it
- * can.
+ * can, unless it is overloaded: the load would follow the leadership.
  */
 export class LagGuard {
   readonly #options: LagGuardOptions
   readonly #lateAtMs: number[] = []
   #restUntilMs = Number.NEGATIVE_INFINITY
+  #shedMessages = 0
 
   constructor(options: LagGuardOptions) {
     this.#options = options
@@ -35,10 +36,15 @@ export class LagGuard {
 
   /**
    * The event loop was late by `lateMs`.
+   * @param shedMessages how many the gateways of this process have refused since its start.
    * @returns whether to hand leadership over now. The caller confirms it with `handedOver`.
    */
-  turn(nowMs: number, lateMs: number): boolean {
+  turn(nowMs: number, lateMs: number, shedMessages = 0): boolean {
     const { lateMs: limitMs, times, withinMs } = this.#options
+    if (shedMessages > this.#shedMessages) {
+      this.#shedMessages = shedMessages
+      this.#restUntilMs = Math.max(this.#restUntilMs, nowMs + withinMs)
+    }
     if (lateMs <= limitMs) return false
     this.#lateAtMs.push(nowMs)
     while (this.#lateAtMs[0]! < nowMs - withinMs) this.#lateAtMs.shift()

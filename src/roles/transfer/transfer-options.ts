@@ -43,7 +43,7 @@ export interface TransferTimes {
   readonly submitDeadlineMs: number
   /** Deadline of REGISTER, SYNC, HISTORY_READ, and of one attempt at UNREGISTER. */
   readonly requestDeadlineMs: number
-  /** Timeout of the first attempt at one logic; doubles up to four times that. */
+  /** Shortest timeout of an attempt at one logic; slow answers raise it up to four times. */
   readonly attemptMs: number
   readonly renewMs: number
   readonly announceMs: number

@@ -297,8 +297,8 @@ export class Transfer implements TransferRole {
 
   #openFailed(connection: Connection, error: RingsetError): void {
     const { transferBootId } = connection.route!
-    const { code, message } = clientError(error)
-    this.#end(connection, code, message)
+    const { code, message, facts } = clientError(error)
+    this.#end(connection, code, message, Number(facts.retryAfterMs ?? 0))
     if (error.outcome === 'unknown') this.#closer.close(connection)
     if (error.code === 'TRANSFER_EXPIRED') this.#instance.expired(transferBootId)
   }
@@ -405,9 +405,9 @@ export class Transfer implements TransferRole {
   }
 
   /** Closes the connection from this side. */
-  #end(connection: Connection, code?: ErrorCode, text?: string): void {
+  #end(connection: Connection, code?: ErrorCode, text?: string, retryAfterMs = 0): void {
     const shown = code === undefined ? undefined : (text ?? errorCodes[code].summary)
-    this.#links.close(connection.connId, code, shown)
+    this.#links.close(connection.connId, code, shown, retryAfterMs)
     this.#forget(connection)
   }
 

@@ -21,7 +21,7 @@ export type Call = <K extends CallKind>(
 interface OpenCall {
   readonly request: Packet
   readonly deadlineAtMs: number
-  /** Earliest time of the next attempt after RATE_LIMITED. */
+  /** Earliest time of the next attempt after a refusal. */
   retryAtMs: number
   readonly onDone: (result: never) => void
 }
@@ -32,7 +32,7 @@ export class Calls {
   readonly #calls = new Map<number, OpenCall>()
 
   /**
-   * @param ask sends a request. It is called again for each new connection and after RATE_LIMITED.
+   * @param ask sends a request. It is called again for each new connection and after a refusal.
    */
   constructor(ask: (request: Packet) => void) {
     this.#sendRequest = ask
@@ -62,8 +62,8 @@ export class Calls {
   refused(nowMs: number, sequence: number, error: RingsetError, retryAfterMs: number): void {
     const call = this.#calls.get(sequence)
     const retryAtMs = nowMs + retryAfterMs
-    const waits = error.code === 'RATE_LIMITED' && retryAtMs < (call?.deadlineAtMs ?? 0)
-    if (waits) call!.retryAtMs = retryAtMs
+    const isBusy = error.code === 'RATE_LIMITED' || error.code === 'OVERLOADED'
+    if (isBusy && retryAtMs < (call?.deadlineAtMs ?? 0)) call!.retryAtMs = retryAtMs
     else this.done(sequence, error)
   }
 

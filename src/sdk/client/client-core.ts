@@ -263,16 +263,16 @@ export class ClientCore {
     const { code: number, text, retryAfterMs } = received.payload
     const { sequence, bootId } = received
     const code = errorCodeOf(number)
+    const error = (): RingsetError => new RingsetError(code, text, { retryAfterMs })
     if (bootId !== this.#bootId) {
       // A connection error, not a response. A connected client then waits for the close.
-      if (this.#state === 'connecting') this.#onConnectionLost(new RingsetError(code, text))
+      if (this.#state === 'connecting') this.#onConnectionLost(error())
       return
     }
     if (this.#outbox.refused(now, sequence, code, text, retryAfterMs)) this.pump()
     else if (this.#renewal.refused(sequence, retryAfterMs)) return
     else if (!this.#catchUp.refused(now, sequence, retryAfterMs)) {
-      const error = new RingsetError(code, text, { retryAfterMs })
-      this.#calls.refused(now, sequence, error, retryAfterMs)
+      this.#calls.refused(now, sequence, error(), retryAfterMs)
     }
   }
 

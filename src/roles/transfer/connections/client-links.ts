@@ -22,7 +22,7 @@ export interface ClientLinks {
    * Sends ERROR if a code is given, flushes the queue within a time limit, and closes the
    * connection. `onClientClosed` follows.
    */
-  close(connId: number, code?: ErrorCode, text?: string): void
+  close(connId: number, code?: ErrorCode, text?: string, retryAfterMs?: number): void
 }
 
 /**

@@ -2,6 +2,7 @@ import type { ClientScheme } from '../../../base/host-port.ts'
 import type { WheelEntry } from '../../../base/timer-wheel.ts'
 import type { Page, Route } from '../../../protocol/packets/layouts.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
+import type { Pause } from '../requests/set-load.ts'
 
 /** A user whom connections of this gateway watch. */
 export interface Watched {
@@ -61,6 +62,7 @@ export class Connection implements WheelEntry {
   /** Unanswered messages, by sequence. */
   sends: Map<number, Packet<'SEND'>> | undefined
   pinging = false
+  pause: Pause | undefined
   /**
    * Time at which the connection is closed after the client was asked to leave; 0 = it may stay.
    */

@@ -153,6 +153,12 @@ export class ClientRequests {
     }
     // The answer to the message in progress also answers its retry.
     if (isRetryOf(connection.sends?.get(request.sequence), request)) return
+    const retryAfterMs = this.#caller.retryAfterMs(connection, request.payload.session)
+    if (retryAfterMs > 0) {
+      this.#env.metrics.count('transfer_shed_messages_total')
+      this.refuse(connection, request, 'OVERLOADED', retryAfterMs, '')
+      return
+    }
     const costBytes = body.length + messageCostBytes
     const heldBytes = (this.#heldBytes.get(uid) ?? 0) + costBytes
     if (heldBytes > limits.heldBytesPerUser) {

@@ -9,6 +9,7 @@ import { parseSession } from '../../../protocol/session.ts'
 import { isRetriedInTransit, refusal } from '../../route/message-refusal.ts'
 import { type SetQuota, SetQuotas } from '../../route/set-quotas.ts'
 import { LogicPicker } from './logic-picker.ts'
+import { type Sender, SetLoad } from './set-load.ts'
 
 /** Requests that concern one user; logic checks them and forwards them to a router. */
 export type LogicRequest = RequestWith<'gateways'>
@@ -23,25 +24,38 @@ export interface LogicCallerOptions {
    */
   readonly maxPending: number
   readonly maxHeldBytes: number
-  /** Timeout of the first attempt; doubles up to four times that. */
+  /** Shortest timeout of an attempt; slow answers and failures raise it up to four times. */
   readonly attemptMs: number
 }
 
 const minBackoffMs = 20
 const maxBackoffMs = 1_000
+/** A request that has waited this long for a shorter queue is refused. */
+const deferMaxMs = 2_000
+
+/** The requests to one set. */
+interface SetCalls {
+  readonly quota: SetQuota
+  readonly load: SetLoad
+  /** Sign-ins and reads that wait for a shorter queue, oldest first. */
+  readonly deferred: Set<Call>
+}
 
 /** One entry of the retry queue. */
 class Call implements PendingEntry {
   wakeAtMs = 0
   wakeTick = -1
   readonly sequence: number
-  readonly quota: SetQuota
+  readonly set: SetCalls
   readonly kind: LogicRequest
   readonly payload: Packet['payload']
   readonly deadlineAtMs: number
   readonly onDone: (result: LogicResult<LogicRequest>) => void
   /** Empty during a backoff. */
   sentTo: EndpointId = ''
+  sentAtMs = 0
+  /** It is in its first attempt, and counts in the load of its set. */
+  isFirst = false
   avoid: EndpointId = ''
   failures = 0
   maybeDone = false
@@ -49,14 +63,14 @@ class Call implements PendingEntry {
 
   constructor(
     sequence: number,
-    quota: SetQuota,
+    set: SetCalls,
     kind: LogicRequest,
     payload: Packet['payload'],
     deadlineAtMs: number,
     onDone: (result: LogicResult<LogicRequest>) => void
   ) {
     this.sequence = sequence
-    this.quota = quota
+    this.set = set
     this.kind = kind
     this.payload = payload
     this.deadlineAtMs = deadlineAtMs
@@ -67,7 +81,7 @@ class Call implements PendingEntry {
 /**
  * The gateway's bounded retry queue for requests to logic. Each request is repeated with the same
  * idempotency id and payload, at another logic if there is one, until an answer, a final error or
- * its deadline.
+ * its deadline. Under overload, messages and heartbeats go before other requests (`SetLoad`).
  */
 export class LogicCaller {
   readonly #env: RoleEnv
@@ -75,6 +89,7 @@ export class LogicCaller {
   readonly #picker: LogicPicker
   readonly #calls: PendingTable<Call>
   readonly #quotas = new SetQuotas({ retryShare: 0.1, retryFloorPerSecond: 50, retryBurst: 2_000 })
+  readonly #sets = new Map<string, SetCalls>()
   /** Size of unanswered messages. */
   #heldBytes = 0
   #sequence = 0
@@ -90,7 +105,13 @@ export class LogicCaller {
     return this.#calls.size
   }
 
-  /** @param onDone runs exactly once; inside this call only when the queue is full (OVERLOADED). */
+  /** 0 if the set of the session admits a message, otherwise when its sender may retry. */
+  retryAfterMs(sender: Sender, session: string): number {
+    const nowMs = this.#env.nowMs()
+    return this.#callsTo(this.#setOfSession(session), nowMs).load.retryAfterMs(sender, nowMs)
+  }
+
+  /** @param onDone runs exactly once; inside this call only when the queue is full. */
   request<K extends LogicRequest>(
     kind: K,
     payload: PayloadOf<K>,
@@ -98,15 +119,18 @@ export class LogicCaller {
     onDone: (result: LogicResult<K>) => void
   ): void {
     const nowMs = this.#env.nowMs()
-    const quota = this.#quotas.of(this.#homeSet(kind, payload), nowMs)
+    const set = this.#callsTo(this.#homeSet(kind, payload), nowMs)
+    const { quota, load, deferred } = set
     const bytes = messageBytes(kind, payload)
     if (!this.#hasRoom(quota, bytes)) {
-      onDone(new RingsetError('OVERLOADED', undefined, { retryAfterMs: 200 }))
+      // After OVERLOADED a client also pauses its messages to other sets (I-5).
+      const code = load.isSilent ? 'SET_UNAVAILABLE' : 'OVERLOADED'
+      onDone(new RingsetError(code, undefined, { retryAfterMs: 200 }))
       return
     }
     const call = new Call(
       ++this.#sequence,
-      quota,
+      set,
       kind,
       payload,
       nowMs + deadlineMs,
@@ -115,14 +139,48 @@ export class LogicCaller {
     this.#calls.add(call)
     quota.pending++
     this.#hold(quota, bytes)
-    quota.budget.sent()
+    const isDeferrable = kind !== 'APPEND' && kind !== 'SYNC'
+    if (isDeferrable && (deferred.size > 0 || !load.admitsDeferrable)) {
+      deferred.add(call)
+      this.#wake(call, nowMs + deferMaxMs)
+    } else this.#start(call)
+  }
+
+  #callsTo(setId: string, nowMs: number): SetCalls {
+    let set = this.#sets.get(setId)
+    if (set === undefined) {
+      set = { quota: this.#quotas.of(setId, nowMs), load: new SetLoad(nowMs), deferred: new Set() }
+      this.#sets.set(setId, set)
+    }
+    return set
+  }
+
+  #start(call: Call): void {
+    call.set.quota.budget.sent()
+    call.set.load.entered(uidOf(call))
+    call.isFirst = true
     this.#attempt(call)
+  }
+
+  #startDeferred({ deferred, load }: SetCalls): void {
+    if (deferred.size === 0) return
+    for (const call of deferred) {
+      if (!load.admitsDeferrable) return
+      deferred.delete(call)
+      this.#start(call)
+    }
+  }
+
+  /** The present attempt has ended. */
+  #settle(call: Call): void {
+    if (call.isFirst) call.set.load.left(uidOf(call))
+    call.isFirst = false
+    call.sentTo = ''
   }
 
   /** Sends a packet to the logic of its user once. False: it was dropped. */
   post(sent: Packet<'SIGNAL'>): boolean {
-    // Requests wait for an answer: everything else is less important.
-    if (this.#calls.size > this.#options.maxPending / 4) return false
+    if (!this.#callsTo(this.#options.setId, this.#env.nowMs()).load.admitsSignals) return false
     const to = this.#picker.pick(sent.payload.uid, '')
     return to !== undefined && this.#env.send(to, sent)
   }
@@ -158,8 +216,12 @@ export class LogicCaller {
     if (received.kind === 'ERROR') this.#onError(call, from, received)
     else if (received.kind === answerTo[call.kind]) {
       this.#picker.answered(from)
+      const { load } = call.set
+      load.answered()
+      if (call.isFirst) load.roundTrip.sample(this.#env.nowMs() - call.sentAtMs)
       this.#finish(call, received as LogicResult<LogicRequest>)
     } else return false
+    this.#startDeferred(call.set)
     return true
   }
 
@@ -171,6 +233,7 @@ export class LogicCaller {
       call.maybeDone = true
       call.code = 'TIMEOUT'
       call.avoid = peer
+      this.#settle(call)
       this.#attempt(call)
     }
   }
@@ -180,34 +243,49 @@ export class LogicCaller {
   }
 
   tick(): void {
-    this.#calls.advance(this.#env.nowMs(), this.#due)
+    const nowMs = this.#env.nowMs()
+    this.#calls.advance(nowMs, this.#due)
+    let delayMs = 0
+    for (const set of this.#sets.values()) {
+      set.load.tick(nowMs)
+      this.#startDeferred(set)
+      delayMs = Math.max(delayMs, set.load.delayMs)
+    }
+    this.#env.metrics.gauge('transfer_queue_delay_ms', Math.round(delayMs))
   }
 
   readonly #due = (call: Call): void => {
     const now = this.#env.nowMs()
+    if (call.set.deferred.has(call)) {
+      this.#env.metrics.count('transfer_shed_requests_total')
+      const retryAfterMs = Math.round(deferMaxMs * (0.5 + this.#env.random.float() / 2))
+      this.#finish(call, new RingsetError('OVERLOADED', undefined, { retryAfterMs }))
+      return
+    }
     if (call.sentTo !== '') {
       call.maybeDone = true
       call.code = 'TIMEOUT'
       call.failures++
       call.avoid = call.sentTo
       this.#picker.failed(call.sentTo)
-      call.sentTo = ''
+      this.#settle(call)
     }
-    if (now < call.deadlineAtMs && !call.quota.budget.take(now)) this.#wake(call, now + 50)
+    if (now < call.deadlineAtMs && !call.set.quota.budget.take(now)) this.#wake(call, now + 50)
     else this.#attempt(call)
   }
 
   #attempt(call: Call): void {
     const now = this.#env.nowMs()
-    call.sentTo = ''
     if (now >= call.deadlineAtMs) {
       this.#finish(call, new RingsetError(call.maybeDone ? 'TIMEOUT' : call.code))
       return
     }
-    const { uid } = call.payload as PayloadOf<LogicRequest>
+    const uid = uidOf(call)
     const to = this.#picker.pick(uid, call.avoid)
     const { attemptMs } = this.#options
-    const timeoutMs = Math.min(attemptMs * 2 ** Math.min(call.failures, 2), call.deadlineAtMs - now)
+    const leastMs = attemptMs * 2 ** Math.min(call.failures, 2)
+    const measuredMs = call.set.load.roundTrip.timeoutMs(leastMs, 4 * attemptMs)
+    const timeoutMs = Math.min(measuredMs, call.deadlineAtMs - now)
     const sent = packet(call.kind, call.payload as PayloadOf<LogicRequest>, {
       bootId: this.#env.bootId,
       sequence: call.sequence,
@@ -224,6 +302,7 @@ export class LogicCaller {
     if (call.failures > 0) this.#env.metrics.count('transfer_logic_retries_total')
     if (this.#picker.isStandIn(uid, to)) this.#env.metrics.count('transfer_grey_stand_ins_total')
     call.sentTo = to
+    call.sentAtMs = now
     if (timeoutMs === attemptMs) this.#calls.wakeFirst(call, now)
     else this.#wake(call, now + timeoutMs)
   }
@@ -245,7 +324,7 @@ export class LogicCaller {
   }
 
   #backOff(call: Call, retryAfterMs: number): void {
-    call.sentTo = ''
+    this.#settle(call)
     const exponential = minBackoffMs * 2 ** Math.min(call.failures++, 16)
     const delayMs = Math.max(Math.min(exponential, maxBackoffMs), retryAfterMs * 2)
     this.#wake(call, this.#env.nowMs() + delayMs * (0.5 + this.#env.random.float() / 2))
@@ -257,8 +336,11 @@ export class LogicCaller {
 
   #finish(call: Call, result: LogicResult<LogicRequest>): void {
     if (!this.#calls.delete(call)) return
-    call.quota.pending--
-    this.#hold(call.quota, -messageBytes(call.kind, call.payload))
+    this.#settle(call)
+    const { quota, deferred } = call.set
+    deferred.delete(call)
+    quota.pending--
+    this.#hold(quota, -messageBytes(call.kind, call.payload))
     call.onDone(result)
   }
 
@@ -270,7 +352,11 @@ export class LogicCaller {
     const view = this.#env.table()
     if (kind === 'ONLINE') return view.owner(view.slotOf(payload.uid))?.setId ?? ''
     if (kind !== 'APPEND') return this.#options.setId
-    const { session } = payload as PayloadOf<'APPEND'>
+    return this.#setOfSession((payload as PayloadOf<'APPEND'>).session)
+  }
+
+  #setOfSession(session: string): string {
+    const view = this.#env.table()
     try {
       return view.owner(view.slotOf(parseSession(session).routingKey))?.setId ?? ''
     } catch (error) {
@@ -279,6 +365,10 @@ export class LogicCaller {
       throw error
     }
   }
+}
+
+function uidOf({ payload }: Call): string {
+  return (payload as PayloadOf<LogicRequest>).uid
 }
 
 function messageBytes(kind: LogicRequest, payload: Packet['payload']): number {

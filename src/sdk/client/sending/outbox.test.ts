@@ -433,3 +433,30 @@ describe('an outbox', () => {
     )
   })
 })
+
+describe('after OVERLOADED', () => {
+  it('no session sends until the stated time, and then answers allow more and more', () => {
+    const bench = new Bench()
+    bench.add('first', 'a')
+    bench.add('earlier', 'b')
+    bench.outbox.refused(0, bench.sent[0]!.sequence, 'OVERLOADED', '', 500)
+    bench.ack(1)
+    for (let i = 0; i < 200; i++) bench.add('later', `s${i}`)
+    bench.add('brief', 'c', 100)
+    bench.pass(450)
+    expect(bench.sent).toHaveLength(2)
+    expect(bench.ends.at(-1)).toMatchObject({ name: 'brief', code: 'OVERLOADED' })
+    bench.pass(500)
+    expect(bench.sent.slice(2).map(({ name }) => name)).toEqual(['first'])
+    bench.pass(600)
+    expect(bench.sent, 'an unanswered message does not stop the others').toHaveLength(4)
+    bench.ack(3)
+    bench.pump()
+    expect(bench.sent).toHaveLength(8)
+    for (let at = 4; at < 60; at++) {
+      bench.ack(at)
+      bench.pump()
+    }
+    expect(bench.sent).toHaveLength(203)
+  })
+})

@@ -34,6 +34,11 @@ export const defaultOutboxOptions: OutboxOptions = {
 
 const minBackoffMs = 100
 const maxBackoffMs = 5_000
+/** After OVERLOADED: further transmissions that each answer allows, until this many are unused. */
+const creditsPerAnswer = 4
+const creditsMax = 64
+/** Without an answer, a further one is allowed after this time. */
+const probeMs = 1_000
 
 export class Outgoing extends OrderedMessage implements WheelEntry {
   wakeAtMs = 0
@@ -108,6 +113,12 @@ export class Outbox {
   readonly #ready = new Set<SessionQueue>()
   /** Queues that may have a message to send again. */
   readonly #due = new Set<SessionQueue>()
+  /** Allowed transmissions. After OVERLOADED they start at one, like the slow start of TCP. */
+  #credits = Number.POSITIVE_INFINITY
+  /** Without credits, one message may be sent at this time. */
+  #probeAtMs = 0
+  /** Nothing was sent since OVERLOADED, so answers do not show that the overload has ended. */
+  #isPaused = false
   #highestPosition = 0
   #queued = 0
   #unackedBytes = 0
@@ -197,6 +208,7 @@ export class Outbox {
 
   /** Sends all messages that may be sent now, retries first. */
   pump(nowMs: number, newSequence: () => number, send: Send): void {
+    if (this.#credits === 0 && nowMs < this.#probeAtMs) return
     for (const queue of this.#due) {
       for (let item = queue.window.nextDue(); item; item = queue.window.nextDue()) {
         if (!this.#transmit(queue, item, nowMs, send)) return
@@ -231,6 +243,7 @@ export class Outbox {
   acked(nowMs: number, sequence: number, ack: PayloadOf<'ACK'>): void {
     const item = this.#bySequence.get(sequence)
     if (item?.clientMsgId !== ack.clientMsgId) return
+    this.#addCredits()
     const queue = this.#queues.get(item.session)!
     if (queue.window.messages[0] === item) queue.progressAtMs = nowMs
     this.#finish(item, ack)
@@ -246,6 +259,8 @@ export class Outbox {
   ): boolean {
     const item = this.#bySequence.get(sequence)
     if (!item) return false
+    if (code === 'OVERLOADED') this.#pause(nowMs + retryAfterMs)
+    else if (!errorCodes[code].retry) this.#addCredits()
     const { outcome, retry } = errorCodes[code]
     // The error belongs to one transmission. The results of the others remain unknown.
     if (outcome === 'not-done' && item.inDoubt > 0) item.inDoubt--
@@ -269,6 +284,7 @@ export class Outbox {
   /** After a reconnect, all unacknowledged messages are sent again. */
   reconnected(bodyLimitBytes: number): void {
     this.#bodyLimitBytes = bodyLimitBytes
+    this.#credits = Number.POSITIVE_INFINITY
     for (const queue of this.#queues.values()) {
       queue.window.restart()
       this.#due.add(queue)
@@ -279,7 +295,8 @@ export class Outbox {
   tick(nowMs: number): boolean {
     this.#wheel.advance(nowMs, item => {
       if (nowMs >= item.deadlineAtMs) {
-        const code = item.transmission > 0 ? 'TIMEOUT' : 'UNREACHABLE'
+        const unsent = this.#credits === 0 ? 'OVERLOADED' : 'UNREACHABLE'
+        const code = item.transmission > 0 ? 'TIMEOUT' : unsent
         const { refusedWith: reason } = item
         const facts = reason === undefined ? {} : { reason }
         this.#finish(item, new RingsetError(code, 'not acknowledged before its deadline', facts))
@@ -311,6 +328,18 @@ export class Outbox {
     for (const item of [...this.items()]) this.#giveUp(item, error)
   }
 
+  #pause(untilMs: number): void {
+    this.#credits = 0
+    this.#probeAtMs = untilMs
+    this.#isPaused = true
+  }
+
+  #addCredits(): void {
+    if (this.#isPaused) return
+    this.#credits += creditsPerAnswer
+    if (this.#credits >= creditsMax) this.#credits = Number.POSITIVE_INFINITY
+  }
+
   #makeDue(item: Outgoing): void {
     const queue = this.#queues.get(item.session)!
     queue.window.failed(item, 'due')
@@ -337,7 +366,7 @@ export class Outbox {
     return window.admits(next.clientMsgId || nextId)
   }
 
-  /** False when the connection accepts no more data. The message stays `due`. */
+  /** False when nothing more may be sent. A message that the connection refuses stays `due`. */
   #transmit({ window }: SessionQueue, item: Outgoing, nowMs: number, send: Send): boolean {
     if (item.body.length > this.#bodyLimitBytes) {
       // The gateway would close the connection after each attempt.
@@ -352,7 +381,10 @@ export class Outbox {
     window.sent(item, order)
     item.inDoubt++
     this.#wheel.schedule(item, Math.min(nowMs + this.#options.repeatMs, item.deadlineAtMs))
-    return true
+    this.#credits = Math.max(this.#credits - 1, 0)
+    this.#probeAtMs = nowMs + probeMs
+    this.#isPaused = false
+    return this.#credits > 0
   }
 
   #finish(item: Outgoing, result: SendResult): void {
