@@ -170,7 +170,8 @@ function welcome(
       'listen --as bob',
       'send --as ann --to bob "hello"',
       'status',
-      `node kill ${first}`,
+      // The only process cannot be started again by `node start`.
+      ...(processes > 1 ? [`node kill ${first}`] : []),
       'down'
     ].map(words => `  ${program()} ${words}${where}`)
   ]
