@@ -505,6 +505,7 @@ export class MessengerClient implements api.BasicClient {
     if (state === 'kicked' || state === 'failed' || state === 'closed') {
       this.#closeError ??= error ?? new RingsetError('CANCELLED')
       this.#sender.end(this.#closeError)
+      if (error?.code === 'SIGNED_OUT') this.#signIn.signedOut()
       this.#receiver.saveCursors()
       // Another client of this page may connect now.
       this.#network.close()

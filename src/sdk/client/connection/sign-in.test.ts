@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { SignJWT } from 'jose'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { EntryHarness } from '../../../../test/support/entry-harness.ts'
+import { RingsetError } from '../../../base/errors.ts'
 import { silentLog } from '../../../base/ports.ts'
 import { Prng } from '../../../base/prng.ts'
 import type { TokenSource } from '../api.ts'
@@ -71,7 +72,7 @@ function signInFor(answers: string[][]) {
   const entry = { login: answer, renew: answer } as unknown as EntryApi
   const clock = { nowMs: () => 0, wallMs: () => 0 }
   const signIn = new SignIn({ user: 'ann', entry, book, log: silentLog, clock, claim: () => {} })
-  return { book, signIn }
+  return { book, entry, signIn }
 }
 
 it('asks again for gateways while there are none', async () => {
@@ -103,4 +104,11 @@ it('after a sign-out by an operator, only a function can sign in again', async (
   test.notBeforeMs = async () => signedOutMs
   await expect(fixed.token(true)).rejects.toMatchObject({ code: 'SIGNED_OUT' })
   expect(await fresh.token(true)).toContain(`.${signedOutMs}.`)
+})
+
+it('does not undo a sign-out by an operator where a name is enough to sign in', async () => {
+  const { entry, signIn } = signInFor([['ws://a'], ['ws://a']])
+  await signIn.token(false)
+  entry.renew = () => Promise.reject(new RingsetError('TOKEN_REVOKED'))
+  await expect(signIn.token(true)).rejects.toMatchObject({ code: 'SIGNED_OUT' })
 })

@@ -86,6 +86,12 @@ export class SignIn {
     throw new RingsetError('NO_GATEWAY', 'the entry point has no gateway for the user')
   }
 
+  /** The application has learned of a sign-out. The next client with this store signs in anew. */
+  signedOut(): void {
+    // If this fails, the next client reports the sign-out once more.
+    this.#saved?.remove(signInKey).catch(() => {})
+  }
+
   async #connectToken(newer: boolean): Promise<string> {
     const { token, uid, entry } = this.#options
     if (token === undefined) return await this.#sessionToken(newer)
@@ -155,8 +161,9 @@ export class SignIn {
       return await entry.renew(renewal)
     } catch (error) {
       if (!mustSignInAgain(error)) throw error
-      // A password that is still in memory must not undo the sign-out by an operator.
-      if (error.code === 'TOKEN_REVOKED' && this.#isProofGiven) throw new RingsetError('SIGNED_OUT')
+      // A name or a password that is still in memory must not undo the sign-out by an operator.
+      const hasNewProof = this.#options.credential !== undefined && !this.#isProofGiven
+      if (error.code === 'TOKEN_REVOKED' && !hasNewProof) throw new RingsetError('SIGNED_OUT')
       return await this.#login(entry)
     }
   }
