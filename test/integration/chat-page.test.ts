@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { SignJWT } from 'jose'
-import type { Browser, Locator, Page } from 'playwright-core'
+import type { Browser, Locator, Page, WebSocketRoute } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { compileTable } from '../../src/protocol/table/compile-table.ts'
 import { launchBrowser } from '../support/browser.ts'
@@ -40,8 +40,9 @@ describe('the chat page', () => {
     await cluster?.close()
   })
 
-  async function signIn(name: string): Promise<Page> {
+  async function signIn(name: string, prepare?: (page: Page) => Promise<unknown>): Promise<Page> {
     const page = await (await browser.newContext()).newPage()
+    await prepare?.(page)
     page.setDefaultTimeout(timeout)
     page.on('pageerror', error => problems.push(`${name}: ${error}`))
     page.on('console', line => {
@@ -251,6 +252,105 @@ describe('the chat page', () => {
     await left.click()
     await expect.poll(() => annPage.title(), { timeout }).toBe('ringset')
     expect(await isVisible('unread 300')).toBe(true)
+  }, 60_000)
+
+  /** A page whose connections can be interrupted. */
+  async function interruptible(name: string) {
+    const sockets: WebSocketRoute[] = []
+    let isCut = false
+    const page = await signIn(name, page =>
+      page.routeWebSocket(/./, socket => {
+        if (isCut) void socket.close()
+        else sockets.push(socket, socket.connectToServer())
+      })
+    )
+    const whileDisconnected = async (action: () => Promise<unknown>): Promise<void> => {
+      isCut = true
+      for (const socket of sockets.splice(0)) await socket.close()
+      await page.getByText('No connection').waitFor()
+      await action()
+      isCut = false
+    }
+    return { page, whileDisconnected }
+  }
+
+  it('marks only visible messages as read after a reconnect, a reply and a focus', async () => {
+    const { page, whileDisconnected } = await interruptible('dora')
+    const eve = cluster.client('eve')
+    await eve.connect()
+    const send = (count: number, text: string) =>
+      Promise.all(Array.from({ length: count }, (_, i) => eve.send({ to: 'dora' }, `${text} ${i}`)))
+    const isVisible = async (text: string): Promise<boolean> => {
+      const view = (await page.locator('.scroller').boundingBox())!
+      const { y } = (await bubbles(page).getByText(text, { exact: true }).boundingBox())!
+      return y >= view.y && y < view.y + view.height
+    }
+    const expectTitle = (title: RegExp) =>
+      expect.poll(() => page.title(), { timeout }).toMatch(title)
+    const skip = async (): Promise<void> => {
+      await page.getByRole('button', { name: /new$/ }).click()
+      await expectTitle(/^ringset/)
+    }
+    await send(1, 'first')
+    await page.getByRole('link', { name: /eve/ }).click()
+    await bubbles(page).getByText('first 0').waitFor()
+    await expectTitle(/^ringset/)
+
+    await whileDisconnected(() => send(40, 'few'))
+    await bubbles(page).getByText('few 39').waitFor()
+    await expectTitle(/^\([23]\d\)/)
+    expect(await isVisible('few 0')).toBe(true)
+    await skip()
+
+    await whileDisconnected(() => send(300, 'many'))
+    await expectTitle(/^\(2[89]\d\)/)
+    await write(page, 'a reply')
+    await page.getByText('Your message is below the unread ones').waitFor()
+    await page.getByRole('link', { name: /a reply/ }).waitFor()
+    expect(await isVisible('many 0')).toBe(true)
+    await expectTitle(/^\(2[89]\d\)/)
+    await skip()
+
+    await page.evaluate(`document.hasFocus = () => false; dispatchEvent(new Event('blur'))`)
+    await send(60, 'unfocused')
+    await expectTitle(/^\(60\)/)
+    // Without timers, only the focus can mark messages.
+    await page.evaluate(`for (let id = setTimeout(() => {}); id > 0; id--) clearTimeout(id)`)
+    await page.evaluate(`delete document.hasFocus; dispatchEvent(new Event('focus'))`)
+    await expectTitle(/^\([45]\d\)/)
+    await page.context().close()
+  }, 90_000)
+
+  it('asks for a sign-in after a sign-out by an operator, also if it was offline', async () => {
+    const { page, whileDisconnected } = await interruptible('cat')
+    const signInAgain = async (): Promise<void> => {
+      await page.getByText('You have been signed out').waitFor()
+      await page.getByLabel('Name').fill('cat')
+      await page.getByRole('button', { name: 'Sign in' }).click()
+      await page.getByText('No conversations yet').waitFor()
+    }
+    const logic = cluster.logicClient()
+    await whileDisconnected(() => logic.signOut('cat'))
+    await signInAgain()
+    await logic.signOut('cat')
+    await signInAgain()
+    await page.context().close()
+  }, 60_000)
+
+  it('moves through the list by arrow keys, and fits a small screen', async () => {
+    const page = await signIn('dora')
+    await page.setViewportSize({ width: 360, height: 380 })
+    await page.getByRole('link', { name: /eve/ }).waitFor()
+    await page.getByRole('textbox', { name: /conversation/ }).press('ArrowDown')
+    await page.keyboard.press('Enter')
+    await page.getByRole('button', { name: 'Insert an emoji' }).click()
+    expect((await page.locator('.emoji-picker').boundingBox())!.y).toBeGreaterThanOrEqual(0)
+    await page.keyboard.press('Escape')
+    await page.getByRole('button', { name: 'Conversations' }).click()
+    await field(page).waitFor({ state: 'detached' })
+    await page.goForward()
+    await field(page).waitFor()
+    await page.context().close()
   }, 60_000)
 
   it('finds a conversation by the beginning of its name', async () => {

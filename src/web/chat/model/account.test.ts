@@ -61,12 +61,34 @@ describe('the account of a tab', () => {
   })
 
   it('keeps the drafts of an expired session for the same user', async () => {
-    const { account, draft, client } = load(() => new FakeStorage())
+    const local = new FakeStorage()
+    const { account, draft, client } = load(() => local)
     await account.signIn({ user: 'ann' }, true)
     draft().text = 'later'
     client().end('TOKEN_EXPIRED')
     await account.signIn({ user: 'ann' }, true)
     expect(draft().text).toBe('later')
+  })
+
+  it('keeps the drafts of each user after the tab is closed, until the sign-out', async () => {
+    const local = new FakeStorage()
+    const [ann, bob] = [load(() => local), load(() => local)]
+    await ann.account.signIn({ user: 'ann' }, true)
+    await bob.account.signIn({ user: 'bob' }, true)
+    ann.draft().text = 'of ann'
+    bob.draft().text = 'of bob'
+    expect(load(() => local).draft().text).toBe('of bob')
+    await bob.account.signOut()
+    expect([...local.values()].join()).not.toContain('of bob')
+    expect(load(() => local).draft().text).toBe('of ann')
+  })
+
+  it('stores nothing on a shared computer', async () => {
+    const local = new FakeStorage()
+    const { account, tab, draft } = load(() => local)
+    await account.signIn({ user: 'ann' }, false)
+    draft().text = 'secret'
+    expect([...local, ...tab]).toEqual([])
   })
 
   it('asks before a sign-out deletes messages', async () => {

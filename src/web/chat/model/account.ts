@@ -50,7 +50,6 @@ const sessionErrors = new Set([
   'TOKEN_EXPIRED',
   'TOKEN_REVOKED',
   'BAD_TOKEN',
-  'TOKEN_REVOKED',
   'SIGN_IN_REFUSED',
   'SIGNED_OUT'
 ])
@@ -102,7 +101,8 @@ export class Account {
     const user = { name: proof.user, uid: client.uid }
     if (staysSignedIn) remembered.add(user)
     remembered.setTabUser(staysSignedIn ? user : undefined)
-    this.#show(client, { user, store, drafts: staysSignedIn ? remembered : draftsInMemory() })
+    const drafts = staysSignedIn ? remembered.draftsOf(user) : draftsInMemory()
+    this.#show(client, { user, store, drafts })
   }
 
   /**
@@ -114,7 +114,7 @@ export class Account {
     const { users, tabUser } = remembered
     const user = tabUser ? users.find(({ name }) => name === tabUser.name) : users[0]
     remembered.setTabUser(user)
-    if (user) this.#connect({ user, store: undefined, drafts: remembered })
+    if (user) this.#connect({ user, store: undefined, drafts: remembered.draftsOf(user) })
   }
 
   /** Connects again after the connection has ended permanently. */
@@ -139,7 +139,7 @@ export class Account {
   /** Signs out in all tabs, and deletes drafts and unsent messages. */
   async signOut(): Promise<void> {
     const client = this.#current?.chat.client
-    this.#options.remembered.setTabUser(undefined)
+    this.#forgetUser()
     this.#endSession({ kind: 'sign-in' })
     await client?.forget()
   }
@@ -172,13 +172,20 @@ export class Account {
       const code = status.error?.code ?? ''
       if (!sessionErrors.has(code)) this.screen.value = { kind: 'ended', uid, status }
       else if (code === 'SIGNED_OUT' || session.store) {
-        this.#options.remembered.setTabUser(undefined)
+        this.#forgetUser()
         this.#endSession({ kind: 'sign-in', isSignedOut: true })
       } else {
         // The drafts remain for the next sign-in of this user.
         this.#endSession({ kind: 'sign-in', isSignedOut: true, name })
       }
     })
+  }
+
+  #forgetUser(): void {
+    const { remembered } = this.#options
+    const session = this.#current?.session
+    if (session && !session.store) remembered.deleteDrafts(session.user)
+    remembered.setTabUser(undefined)
   }
 
   #endSession(screen: Screen): void {

@@ -35,6 +35,39 @@ describe('the chat of a user', () => {
     expect([timeline.unreadAfter.value, timeline.latest]).toEqual([0, 50])
   })
 
+  async function opened(unread: number) {
+    const scene = chatOfAnn()
+    scene.fake.setState('connected')
+    for (let i = 1; i <= unread; i++) scene.fake.receive('bob', `${i}`)
+    scene.chat.openWith('bob')
+    await scene.chat.open.value!.timeline.load()
+    return { ...scene, unread: () => scene.chat.conversations.unread.value }
+  }
+
+  it('keeps the first message of a burst visible, although it was marked as read', async () => {
+    vi.useFakeTimers()
+    onTestFinished(() => void vi.useRealTimers())
+    const { fake, chat } = await opened(3)
+    chat.markSeen(3)
+    expect(chat.firstToKeepVisible()).toBeUndefined()
+    for (let msgid = 4; msgid <= 40; msgid++) {
+      fake.receive('bob', 'burst')
+      if (msgid <= 10) chat.markSeen(msgid)
+    }
+    expect(chat.firstToKeepVisible()).toBe(4)
+    vi.advanceTimersByTime(1_000)
+    expect(chat.firstToKeepVisible()).toBe(11)
+  })
+
+  it('does not mark the messages between the loaded ones and a reply as read', async () => {
+    const { chat, write, unread } = await opened(400)
+    chat.markSeen(26)
+    write('reply')
+    expect([chat.hasUnloadedUnread(), unread()]).toEqual([true, 374])
+    chat.markSeen(401)
+    expect(unread()).toBe(350)
+  })
+
   it('sends a text with its indentation, without the empty lines around it', () => {
     const { chat, write, unsent } = chatOfAnn()
     chat.openWith('bob')

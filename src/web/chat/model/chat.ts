@@ -4,6 +4,7 @@ import { Connection } from './connection.ts'
 import { Contacts } from './contacts.ts'
 import { ConversationList } from './conversation-list.ts'
 import { Draft, type DraftStore } from './draft.ts'
+import { Finder } from './finder.ts'
 import { Outbox } from './outbox.ts'
 import type { ShownMessage } from './rows.ts'
 import { Timeline } from './timeline.ts'
@@ -28,6 +29,7 @@ export class Chat {
   readonly outbox: Outbox
   readonly connection: Connection
   readonly conversations: ConversationList
+  readonly finder: Finder
   readonly contacts: Contacts
   readonly open = signal<OpenConversation | undefined>(undefined)
   /** The newest message of another user, for screen readers. */
@@ -36,6 +38,8 @@ export class Chat {
   readonly bodyLimitBytes: ReadonlySignal<number>
   readonly #drafts: DraftStore
   readonly #effects: (() => void)[]
+  /** The newest msgid of the open conversation that this page has marked as read. */
+  #seenTo = 0
 
   /** The user's id. The client knows it only after its first sign-in. */
   readonly uid: string
@@ -47,6 +51,7 @@ export class Chat {
     this.outbox = new Outbox(client)
     this.connection = new Connection(client, this.outbox)
     this.conversations = new ConversationList(client)
+    this.finder = new Finder(this.conversations, name => this.canWriteTo(name))
     this.contacts = new Contacts(client, uid)
     this.bodyLimitBytes = computed(() => {
       // Each connection states the limit.
@@ -86,6 +91,7 @@ export class Chat {
     if (peer === this.open.peek()?.peer) return
     this.open.peek()?.timeline.close()
     this.contacts.stopTyping()
+    this.#seenTo = 0
     if (peer === undefined) {
       this.open.value = undefined
       return
@@ -122,28 +128,53 @@ export class Chat {
 
   /**
    * The user sees messages of the open conversation.
-   * @param msgid the newest visible one. Default: the newest one of the conversation
+   * @param msgid the newest visible one
    */
-  markSeen(msgid?: number): void {
+  markSeen(msgid: number): void {
     const open = this.open.peek()
     if (!open) return
-    const seenTo = msgid ?? open.timeline.latest
-    const readTo = this.conversations.of(open.session)?.readTo ?? 0
-    if (seenTo > readTo) this.client.markRead(open.session, seenTo)
-    if (msgid === undefined) open.timeline.trim()
+    const { session, timeline } = open
+    // An own message is shown after the range also if other messages lie between them.
+    const seenTo = Math.min(msgid, timeline.latest)
+    if (seenTo > this.#readTo(session)) {
+      this.#seenTo = seenTo
+      this.client.markRead(session, seenTo)
+    }
+    if (seenTo === timeline.latest && !timeline.hasNewer.peek()) timeline.trim()
   }
 
   /** The msgid of the first unread message that the open conversation shows. */
   firstUnread(): number | undefined {
     const open = this.open.peek()
-    const readTo = (open && this.conversations.of(open.session)?.readTo) ?? 0
-    return open?.timeline.messages.peek().find(({ own, msgid = 0 }) => !own && msgid > readTo)
-      ?.msgid
+    if (!open) return undefined
+    const readTo = this.#readTo(open.session)
+    return open.timeline.messages.peek().find(({ own, msgid = 0 }) => !own && msgid > readTo)?.msgid
+  }
+
+  /**
+   * The msgid of the message that newer ones must not push out of the view. It is unread, or has
+   * only just arrived: the first messages of a burst count as read while the others still arrive.
+   */
+  firstToKeepVisible(): number | undefined {
+    const msgids = [this.firstUnread(), this.open.peek()?.timeline.firstRecent]
+    const known = msgids.filter(msgid => msgid !== undefined)
+    return known.length > 0 ? Math.min(...known) : undefined
+  }
+
+  /** True if the open conversation may have unread messages after those that are loaded. */
+  hasUnloadedUnread(): boolean {
+    const open = this.open.peek()
+    if (!open?.timeline.hasNewer.peek()) return false
+    return this.conversations.of(open.session)?.unread !== 0
   }
 
   stop(): void {
     for (const stop of this.#effects) stop()
     this.open.peek()?.timeline.close()
+  }
+
+  #readTo(session: string): number {
+    return Math.max(this.#seenTo, this.conversations.of(session)?.readTo ?? 0)
   }
 
   /** Reads what has changed while the page was not connected. */

@@ -22,3 +22,15 @@ it('an interruption is shown after a second in which the page was not frozen', (
   expect(connection.interruption.value).toBeUndefined()
   connection.stop()
 })
+
+it('a browser that is offline counts as disconnected until the cluster answers', async () => {
+  const fake = new FakeClient({ user: 'ann' })
+  const connection = new Connection(fake.asClient(), new Outbox(fake.asClient()))
+  fake.setState('connected')
+  const probed = connection.probe()
+  vi.advanceTimersByTime(1_000)
+  expect(connection.interruption.value).toBe('disconnected')
+  await probed
+  expect(connection.interruption.value).toBeUndefined()
+  connection.stop()
+})

@@ -8,6 +8,8 @@ import type { Outbox } from './outbox.ts'
  */
 const graceTicks = 4
 const tickMs = 250
+/** Longer than the client needs to find out that its connection is lost. */
+const probeTimeoutMs = 60_000
 
 export type Interruption = 'disconnected' | 'sending' | undefined
 
@@ -17,14 +19,18 @@ export class Connection {
   /** `sending`: the connection is back, but not all messages are sent. */
   readonly interruption: ReadonlySignal<Interruption>
   readonly stop: () => void
+  readonly #client: BasicClient
+  readonly #isProbing = signal(false)
 
   constructor(client: BasicClient, outbox: Outbox) {
+    this.#client = client
     const status = signal(client.status)
     const interrupted = signal(false)
     client.on('state', value => {
       status.value = value
+      this.#isProbing.value = false
     })
-    const isConnected = computed(() => status.value.state === 'connected')
+    const isConnected = computed(() => status.value.state === 'connected' && !this.#isProbing.value)
     this.stop = effect(() => {
       if (isConnected.value) {
         if (outbox.waiting === 0) interrupted.value = false
@@ -42,5 +48,16 @@ export class Connection {
       if (!interrupted.value) return undefined
       return isConnected.value ? 'sending' : 'disconnected'
     })
+  }
+
+  /**
+   * The browser reports that it is offline. Loopback and local networks may still work, so the
+   * connection counts as interrupted only until a request is answered.
+   */
+  async probe(): Promise<void> {
+    if (this.#isProbing.peek()) return
+    this.#isProbing.value = true
+    await this.#client.conversations({ limit: 1 }, { timeoutMs: probeTimeoutMs }).catch(() => {})
+    this.#isProbing.value = false
   }
 }

@@ -1,5 +1,5 @@
 import fc from 'fast-check'
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { ModelCluster, stateOf } from '../../../../test/support/model-cluster.ts'
 import { isLongRun } from '../../../../test/support/sample.ts'
 import { p2pSession } from '../../../protocol/session.ts'
@@ -121,6 +121,41 @@ describe('what the page shows', () => {
     },
     isLongRun ? 600_000 : undefined
   )
+
+  it('counts the unread messages of conversations that are not shown', async () => {
+    const scene = new Scene(1, 66)
+    onTestFinished(() => scene.close())
+    await pass(2_000)
+    const { conversations, finder } = scene.chat
+    const counts = () => [finder.shown.value.length, finder.olderUnread.value]
+    expect([conversations.unread.value, ...counts()]).toEqual([66, 50, 16])
+    finder.showOlder()
+    expect([finder.hasOlder.value, ...counts()]).toEqual([false, 66, 0])
+  })
+
+  it('opens a name by the return key only after all conversations were searched', async () => {
+    const cluster = new ModelCluster(1)
+    cluster.write('Maria Rossi')
+    await pass(10)
+    for (let i = 0; i < 1_300; i++) cluster.write(`user${i}`)
+    const { client, conversations, finder } = new Chat(cluster.createClient(), 'ann')
+    onTestFinished(() => client.close())
+    void client.connect()
+    await pass(5_000)
+    expect(conversations.isComplete.value).toBe(false)
+    cluster.failureRate = 1
+    finder.text = 'Mari'
+    finder.submit()
+    await pass(1_000)
+    expect(finder.submittedPeer.value).toBeUndefined()
+    cluster.failureRate = 0
+    await pass(30_000)
+    expect(finder.submittedPeer.value).toBe('Maria Rossi')
+    finder.text = 'Marie'
+    expect(finder.submittedPeer.value).toBeUndefined()
+    finder.submit()
+    expect(finder.submittedPeer.value).toBe('Marie')
+  })
 
   it('has all conversations that began while the page was offline', async () => {
     const scene = new Scene(1, 2)

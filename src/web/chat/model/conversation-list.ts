@@ -1,7 +1,9 @@
-import { computed, signal } from '@preact/signals'
+import { batch, computed, signal } from '@preact/signals'
 import type { BasicClient, Conversation } from 'ringset/client'
 
-const pageSize = 50
+const pageSize = { first: 50, later: 200 }
+/** This number of conversations is read without a request of the user, to count unread messages. */
+const maxPreloaded = 1_000
 const retryMs = 3_000
 
 /**
@@ -15,12 +17,15 @@ export class ConversationList {
     [...this.#bySession.value.values()].sort((a, b) => newest(b) - newest(a))
   )
   /** Unread messages of all conversations that are loaded. */
-  readonly unread = computed(() => this.items.value.reduce((sum, { unread }) => sum + unread, 0))
+  readonly unread = computed(() => unreadOf(this.items.value))
   readonly hasMore = computed(() => this.#next.value !== undefined)
+  readonly isComplete = computed(() => this.loaded.value && !this.hasMore.value)
   readonly #client: BasicClient
   readonly #bySession = signal<ReadonlyMap<string, Conversation>>(new Map())
   /** Where the next page begins. */
   readonly #next = signal<string | undefined>(undefined)
+  #listedCount = 0
+  #isSearched = false
   #reading = false
   #retry: ReturnType<typeof setTimeout> | undefined
 
@@ -38,28 +43,28 @@ export class ConversationList {
     return this.#bySession.value.get(session)
   }
 
-  /** Reads the first page if it is missing, or the page that could not be read. */
+  /** Reads the first pages if they are missing, or continues after a failure. */
   async refresh(): Promise<void> {
-    if (!this.loaded.peek() || this.failed.peek()) await this.#readPage()
+    if (!this.loaded.peek() || this.failed.peek()) await this.#readPages()
   }
 
   async loadMore(): Promise<void> {
-    if (this.#next.peek() !== undefined) await this.#readPage()
+    if (this.#next.peek() !== undefined) await this.#readPages()
   }
 
-  async #readPage(): Promise<void> {
+  /** While the user searches, the list is read to its end. */
+  setSearched(isSearched: boolean): void {
+    this.#isSearched = isSearched
+    if (isSearched && !this.failed.peek()) void this.loadMore()
+  }
+
+  async #readPages(): Promise<void> {
     if (this.#reading) return
     this.#reading = true
     clearTimeout(this.#retry)
     try {
-      const range = { after: this.#next.peek(), limit: pageSize }
-      const { items, next } = await this.#client.conversations(range)
-      const listed = items.map(item => [item.session, item] as const)
-      // An event is never older than a page.
-      this.#bySession.value = new Map([...listed, ...this.#bySession.peek()])
-      this.#next.value = next
-      this.loaded.value = true
-      this.failed.value = false
+      do await this.#readPage()
+      while (this.hasMore.peek() && (this.#isSearched || this.#listedCount < maxPreloaded))
     } catch {
       this.failed.value = true
       if (this.#client.status.state !== 'closed') {
@@ -69,6 +74,24 @@ export class ConversationList {
       this.#reading = false
     }
   }
+
+  async #readPage(): Promise<void> {
+    const limit = this.loaded.peek() ? pageSize.later : pageSize.first
+    const { items, next } = await this.#client.conversations({ after: this.#next.peek(), limit })
+    const listed = items.map(item => [item.session, item] as const)
+    this.#listedCount += items.length
+    batch(() => {
+      // An event is never older than a page.
+      this.#bySession.value = new Map([...listed, ...this.#bySession.peek()])
+      this.#next.value = next
+      this.loaded.value = true
+      this.failed.value = false
+    })
+  }
+}
+
+export function unreadOf(conversations: readonly Conversation[]): number {
+  return conversations.reduce((sum, { unread }) => sum + unread, 0)
 }
 
 const newest = ({ latest }: Conversation): number => latest?.atMs ?? 0

@@ -11,6 +11,7 @@ const explanations: Partial<Record<ErrorCode, string>> = {
   DEVICE_REPLACED: 'You are now connected on another device.',
   BLOCKED: 'An administrator has blocked this account.',
   SIGNED_OUT: 'You were signed out.',
+  WRONG_CLUSTER: 'The server was replaced or reset. Reload the page.',
   RATE_LIMITED: 'Too many attempts. Try again in a minute.',
   UNREACHABLE: 'The server does not respond.',
   TIMEOUT: 'The server does not respond.',

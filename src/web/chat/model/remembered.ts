@@ -9,16 +9,16 @@ export interface User {
 }
 
 /**
- * What the browser keeps besides the client's own store: the users who stay signed in, the user of
- * this tab, and that user's drafts. Each tab has its own user, so that two people can chat in two
+ * What the browser keeps besides the client's own store: the users who stay signed in, their
+ * drafts, and the user of this tab. Each tab has its own user, so that two people can chat in two
  * windows of one browser.
  */
-export class Remembered implements DraftStore {
+export class Remembered {
   readonly #local: BrowserStorage
   readonly #tab: BrowserStorage
   readonly #usersKey: string
   readonly #userKey: string
-  readonly #draftsKey: string
+  readonly #draftsPrefix: string
 
   /** @param entry URL of the entry point. One origin may serve several clusters. */
   constructor(entry: string, local: BrowserStorage, tab: BrowserStorage) {
@@ -26,7 +26,7 @@ export class Remembered implements DraftStore {
     this.#tab = tab
     this.#usersKey = `ringset users ${entry}`
     this.#userKey = `ringset user ${entry}`
-    this.#draftsKey = `ringset drafts ${entry}`
+    this.#draftsPrefix = `ringset drafts ${entry} `
   }
 
   /** The user of this tab, also if the session has expired. */
@@ -50,23 +50,27 @@ export class Remembered implements DraftStore {
     this.#local.set(this.#usersKey, others.length > 0 ? others : undefined)
   }
 
-  /** Drafts remain only for the same user. */
   setTabUser(user: User | undefined): void {
-    if (!user || this.tabUser?.uid !== user.uid) this.#tab.set(this.#draftsKey, undefined)
     this.#tab.set(this.#userKey, user)
   }
 
-  draftOf(session: string): string {
-    const text = this.#drafts()[session]
-    return typeof text === 'string' ? text : ''
+  /** Shared by all tabs of the user. They remain until `deleteDrafts`. */
+  draftsOf({ uid }: User): DraftStore {
+    const key = this.#draftsPrefix + uid
+    const read = (): Record<string, unknown> => Object(this.#local.get(key))
+    return {
+      draftOf: session => {
+        const text = read()[session]
+        return typeof text === 'string' ? text : ''
+      },
+      saveDraft: (session, text) => {
+        this.#local.set(key, { ...read(), [session]: text || undefined })
+      }
+    }
   }
 
-  saveDraft(session: string, text: string): void {
-    this.#tab.set(this.#draftsKey, { ...this.#drafts(), [session]: text || undefined })
-  }
-
-  #drafts(): Record<string, unknown> {
-    return Object(this.#tab.get(this.#draftsKey))
+  deleteDrafts({ uid }: User): void {
+    this.#local.set(this.#draftsPrefix + uid, undefined)
   }
 
   #others(user: User): User[] {

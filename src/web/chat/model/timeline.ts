@@ -19,6 +19,8 @@ const pageSize = 50
 /** Above this number, messages far from the visible ones are dropped, and read again on request. */
 const maxKept = 1_000
 const retryDelayMs = 2_000
+/** A message counts as recent for this time after its arrival. */
+const recentMs = 1_000
 
 /**
  * The messages of the open conversation: a range without gaps. It begins around the first unread
@@ -40,6 +42,8 @@ export class Timeline {
   readonly #newestMsgid = signal(0)
   readonly #options: TimelineOptions
   readonly #closed = new AbortController()
+  /** Recent messages of the other user, the oldest first. */
+  #arrivals: { readonly msgid: number; readonly atMs: number }[] = []
   #reading: Promise<void> | undefined
   #failedRequest: Request | undefined
   #retryTimer: ReturnType<typeof setTimeout> | undefined
@@ -62,6 +66,16 @@ export class Timeline {
   /** The last msgid of the range, or 0. */
   get latest(): number {
     return this.#stored.value.at(-1)?.msgid ?? 0
+  }
+
+  /** The msgid of the oldest message of the other user that has only just arrived. */
+  get firstRecent(): number | undefined {
+    return this.#arrivals.find(isRecent)?.msgid
+  }
+
+  /** The user has skipped the recent messages. */
+  forgetRecent(): void {
+    this.#arrivals = []
   }
 
   /** Loads the messages around the first unread one, or else the newest ones. */
@@ -138,6 +152,10 @@ export class Timeline {
     const previous = message.type === 'break' ? Number(message.text) : message.msgid - 1
     const fits = this.#stored.value.length <= maxKept
     const isFirst = !this.loaded.value && this.latest === 0
+    if (fits && !hadNewer && message.msgid > this.latest && message.from !== this.#options.uid) {
+      const arrival = { msgid: message.msgid, atMs: performance.now() }
+      this.#arrivals = [...this.#arrivals.filter(isRecent), arrival].slice(0, maxKept)
+    }
     batch(() => {
       this.#newestMsgid.value = Math.max(this.#newestMsgid.value, message.msgid)
       if (fits && (isFirst || previous <= this.latest)) this.#append([message])
@@ -209,6 +227,10 @@ export class Timeline {
       return { key: `${deviceId} ${clientMsgId}`, own, type, text, atMs, msgid, error: undefined }
     })
   }
+}
+
+function isRecent({ atMs }: { readonly atMs: number }): boolean {
+  return performance.now() - atMs < recentMs
 }
 
 /** True if the session has messages before those of the page. */

@@ -48,7 +48,8 @@ function Messenger({ account, chat }: MessengerProps) {
   })
   useSignalEffect(() => {
     const unread = chat.conversations.unread.value
-    document.title = unread > 0 ? `(${unread}) ringset` : 'ringset'
+    const more = chat.conversations.isComplete.value ? '' : '+'
+    document.title = unread > 0 ? `(${unread}${more}) ringset` : 'ringset'
     return () => {
       document.title = 'ringset'
     }

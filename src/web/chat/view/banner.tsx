@@ -1,9 +1,15 @@
+import { useEffect } from 'preact/hooks'
 import type { Account } from '../model/account.ts'
 import type { Chat } from '../model/chat.ts'
 import { Rings } from './icons.tsx'
 
 /** Visible from an interruption of the connection until all messages are sent. */
 export function Banner({ account, chat }: { readonly account: Account; readonly chat: Chat }) {
+  useEffect(() => {
+    const probe = (): void => void chat.connection.probe()
+    window.addEventListener('offline', probe)
+    return () => window.removeEventListener('offline', probe)
+  }, [chat])
   const interruption = chat.connection.interruption.value
   const { waiting } = chat.outbox
   const messages = waiting === 1 ? 'one message' : `${waiting} messages`

@@ -24,9 +24,21 @@ let hiddenNames: Map<string, number> | undefined
 /** The name in the address `#/NAME` is the user whose conversation is open. */
 export const peerInAddress = signal(readPeer())
 
+/** True if the previous entry of the browser's history is the list of conversations. */
+let followsList = false
+
 window.addEventListener('hashchange', () => {
+  // Only a new entry has no state; see `claimAddress`.
+  followsList = peerInAddress.peek() === undefined && history.state === null
   peerInAddress.value = readPeer()
 })
+
+/** Shows the list of conversations without a new entry in the browser's history. */
+export function returnToList(): void {
+  if (followsList) history.back()
+  else location.replace('#/')
+  followsList = false
+}
 
 /** With this query, a tab shows the sign-in form although a user is signed in. */
 export const signInQuery = '?sign-in'

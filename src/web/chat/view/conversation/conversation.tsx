@@ -2,7 +2,7 @@ import { useLayoutEffect, useRef } from 'preact/hooks'
 import type { Chat, OpenConversation } from '../../model/chat.ts'
 import { Avatar } from '../avatar.tsx'
 import { BackIcon } from '../icons.tsx'
-import { hasKeyboard } from '../page-state.ts'
+import { hasKeyboard, returnToList } from '../page-state.ts'
 import { Composer } from './composer.tsx'
 import { MessageList } from './message-list.tsx'
 
@@ -23,10 +23,10 @@ export function Conversation({ chat, open }: ConversationProps) {
   return (
     <main class="conversation" aria-label={`Conversation with ${peer}`}>
       <header>
-        <a class="icon-button back" href="#/">
+        <button type="button" class="icon-button back" onClick={returnToList}>
           <BackIcon />
           <span class="for-screen-readers">Conversations</span>
-        </a>
+        </button>
         <Avatar name={peer} online={online} />
         <div>
           <h1 dir="auto" ref={heading} tabIndex={-1}>

@@ -28,6 +28,7 @@ export function EmojiPicker({ onPick }: { readonly onPick: (emoji: string) => vo
     const { left, top } = opener.current!.getBoundingClientRect()
     panel.current!.style.left = `${left}px`
     panel.current!.style.bottom = `${innerHeight - top}px`
+    panel.current!.style.maxHeight = `calc(${top}px - 2 * var(--space-3))`
     panel.current!.showPopover()
     panel.current!.querySelector('button')!.focus()
   }

@@ -23,7 +23,11 @@ export function MessageList({ chat, open }: MessageListProps) {
     const positions = { deliveredTo: deliveredTo.value, readTo: readTo.value }
     return rowsOf(timeline.messages.value, positions, timeline.unreadAfter.value)
   })
-  const { scroller, atEnd, onScroll, toEnd } = useScrolling(chat, timeline, rows)
+  const { scroller, atEnd, isReplyBelow, onScroll, toEnd, showReply } = useScrolling(
+    chat,
+    timeline,
+    rows
+  )
   const isLoaded = timeline.loaded.value
   const newestOwn = rows.value.findLast(row => row.kind === 'message' && row.message.own)
   const openedAtMs = useMemo(Date.now, [])
@@ -31,9 +35,8 @@ export function MessageList({ chat, open }: MessageListProps) {
     newestOwn?.kind === 'message' &&
     newestOwn.state === 'waiting' &&
     newestOwn.message.atMs >= openedAtMs
-  // Shows a new own message also while older ones are visible.
   useLayoutEffect(() => {
-    if (isSending) void toEnd()
+    if (isSending) showReply()
   }, [isSending && newestOwn.key])
   return (
     <div class="messages">
@@ -72,6 +75,7 @@ export function MessageList({ chat, open }: MessageListProps) {
           )}
         </ol>
       </section>
+      <ReplyBelow chat={chat} session={session} isShown={isReplyBelow} />
       <ToEnd chat={chat} session={session} isHidden={atEnd} onClick={toEnd} />
     </div>
   )
@@ -118,6 +122,19 @@ function Typing({ chat, session }: PartProps) {
       <span />
       <span />
     </li>
+  )
+}
+
+function ReplyBelow({ chat, session, isShown }: PartProps & { readonly isShown: Signal<boolean> }) {
+  const hasFailed = chat.outbox.of(session).some(({ error }) => error)
+  return (
+    <p class="reply-below" aria-live="polite">
+      {isShown.value && (
+        <span>
+          {hasFailed ? 'Your message was not sent. It' : 'Your message'} is below the unread ones.
+        </span>
+      )}
+    </p>
   )
 }
 

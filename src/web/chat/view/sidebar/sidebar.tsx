@@ -1,9 +1,8 @@
-import { useSignal } from '@preact/signals'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import type { Account } from '../../model/account.ts'
 import type { Chat } from '../../model/chat.ts'
-import { findConversations } from '../../model/finder.ts'
 import { Avatar } from '../avatar.tsx'
+import { countText } from '../format.ts'
 import { Rings, SearchIcon, SignOutIcon } from '../icons.tsx'
 import { addressOf, hasKeyboard, peerInAddress, signInQuery } from '../page-state.ts'
 import { ConversationItem } from './conversation-item.tsx'
@@ -56,26 +55,35 @@ export function Sidebar({ account, chat }: SidebarProps) {
   )
 }
 
+const arrowSteps: Record<string, number> = { ArrowUp: -1, ArrowDown: 1 }
+
 /** One field finds conversations and starts new ones. */
 function Conversations({ chat }: { readonly chat: Chat }) {
-  const { conversations } = chat
-  const typed = useSignal('')
-  const isConnected = chat.connection.status.value.state === 'connected'
-  const name = typed.value.trim().normalize()
-  const {
-    conversations: found,
-    newPeer,
-    chosenPeer
-  } = findConversations(conversations.items.value, name, peer => chat.canWriteTo(peer))
+  const { finder } = chat
+  const name = finder.name.value
+  const { newPeer } = finder.found.value
+  const olderUnread = finder.olderUnread.value
   const go = (peer: string): void => {
-    typed.value = ''
+    finder.text = ''
     location.hash = addressOf(peer)
   }
   const onSubmit = (event: Event): void => {
     event.preventDefault()
-    if (chosenPeer !== undefined) go(chosenPeer)
+    finder.submit()
   }
   const field = useRef<HTMLInputElement>(null)
+  const list = useRef<HTMLUListElement>(null)
+  const onKeyDown = (event: KeyboardEvent): void => {
+    const step = arrowSteps[event.key]
+    if (step === undefined) return
+    event.preventDefault()
+    const stops: HTMLElement[] = [field.current!, ...list.current!.querySelectorAll('a')]
+    stops[stops.indexOf(event.target as HTMLElement) + step]?.focus()
+  }
+  const submittedPeer = finder.submittedPeer.value
+  useLayoutEffect(() => {
+    if (submittedPeer !== undefined) go(submittedPeer)
+  }, [submittedPeer])
   useLayoutEffect(() => {
     if (hasKeyboard.matches && peerInAddress.peek() === undefined) field.current!.focus()
   }, [])
@@ -87,10 +95,12 @@ function Conversations({ chat }: { readonly chat: Chat }) {
           ref={field}
           type="text"
           dir="auto"
-          value={typed.value}
+          value={finder.text}
           onInput={event => {
-            typed.value = event.currentTarget.value
+            finder.text = event.currentTarget.value
           }}
+          onKeyDown={onKeyDown}
+          onBlur={() => finder.cancelSubmit()}
           aria-label="Find or start a conversation"
           placeholder="Find or write to a name"
           autocomplete="off"
@@ -99,8 +109,8 @@ function Conversations({ chat }: { readonly chat: Chat }) {
         />
       </form>
       <nav aria-label="Conversations">
-        <ul class={name === '' ? undefined : 'found'}>
-          {found.map(conversation => (
+        <ul ref={list} class={name === '' ? undefined : 'found'} onKeyDown={onKeyDown}>
+          {finder.shown.value.map(conversation => (
             <ConversationItem key={conversation.session} chat={chat} conversation={conversation} />
           ))}
           {newPeer !== undefined && (
@@ -114,34 +124,48 @@ function Conversations({ chat }: { readonly chat: Chat }) {
             </li>
           )}
         </ul>
-        {conversations.hasMore.value && (
-          <button type="button" class="text-button" onClick={() => conversations.loadMore()}>
-            Show older conversations
+        {finder.hasOlder.value && (
+          <button type="button" class="text-button" onClick={() => finder.showOlder()}>
+            Show older conversations{olderUnread > 0 && ` (${countText(olderUnread)} unread)`}
           </button>
         )}
-        {!conversations.loaded.value && !(conversations.failed.value && isConnected) && (
-          <p class="hint late">
-            {isConnected ? 'Loading…' : 'Your conversations are shown once you are connected.'}
-          </p>
-        )}
-        {conversations.failed.value && isConnected && (
-          <p class="hint">
-            The conversations could not be loaded.
-            <button type="button" class="text-button" onClick={() => conversations.refresh()}>
-              Try again
-            </button>
-          </p>
-        )}
-        {conversations.loaded.value && chosenPeer === undefined && found.length === 0 && (
-          <p class="hint">
-            {name === ''
-              ? 'No conversations yet. Enter a name above to write to someone.'
-              : name === chat.uid
-                ? 'This is your own name.'
-                : 'You cannot write to this name.'}
-          </p>
-        )}
+        <Hint chat={chat} />
       </nav>
     </>
+  )
+}
+
+/** Explains why the list is empty or incomplete. */
+function Hint({ chat }: { readonly chat: Chat }) {
+  const { conversations, finder } = chat
+  const isConnected = chat.connection.status.value.state === 'connected'
+  if (conversations.failed.value && isConnected) {
+    return (
+      <p class="hint">
+        The conversations could not be loaded.
+        <button type="button" class="text-button" onClick={() => conversations.refresh()}>
+          Try again
+        </button>
+      </p>
+    )
+  }
+  if (!conversations.loaded.value) {
+    const text = isConnected ? 'Loading…' : 'Your conversations are shown once you are connected.'
+    return <p class="hint late">{text}</p>
+  }
+  if (finder.isSearching.value) {
+    const text = isConnected ? 'Searching…' : 'Older ones are searched once you are connected.'
+    return <p class="hint late">{text}</p>
+  }
+  if (finder.shown.value.length > 0 || finder.found.value.newPeer !== undefined) return null
+  const name = finder.name.value
+  return (
+    <p class="hint">
+      {name === ''
+        ? 'No conversations yet. Enter a name above to write to someone.'
+        : name === chat.uid
+          ? 'This is your own name.'
+          : 'You cannot write to this name.'}
+    </p>
   )
 }
