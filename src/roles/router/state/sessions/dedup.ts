@@ -70,7 +70,7 @@ export class Dedup extends SlotTable<DedupRow> {
     const recent = findSender(session.senders, sender)
     if (recent !== undefined) return recordOf(session, sender, decodeState(recent), false)
     if (!hasSenderRows(session.senders)) return recordOf(session, sender, blankState(), false)
-    const row = this.#row(rows, session, sender)
+    const row = this.peek(rows, session.slot, rowId(session, sender))
     if (isBlank(row)) return recordOf(session, sender, blankState(), false)
     return recordOf(session, sender, row, true)
   }
@@ -121,15 +121,15 @@ export class Dedup extends SlotTable<DedupRow> {
     }
   }
 
-  #row(rows: RowReader, { slot, session }: SessionRow, sender: string): DedupRow {
-    return this.ofSlot(rows, slot, `${session}/${sender}`)
-  }
-
   #overwrite(session: SessionRow, sender: string, state: SenderState): void {
     const { clientMsgIds, msgids, wasFull, streams, connSeq, connSinceMs } = state
-    const row = this.#row(noRows, session, sender)
+    const row = this.ofSlot(noRows, session.slot, rowId(session, sender))
     this.touch(Object.assign(row, { clientMsgIds, msgids, wasFull, streams, connSeq, connSinceMs }))
   }
+}
+
+function rowId({ session }: SessionRow, sender: string): string {
+  return `${session}/${sender}`
 }
 
 function blankState(): SenderState {
