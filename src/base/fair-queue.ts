@@ -13,7 +13,7 @@ interface Flow<T> {
 export class FairQueue<T> {
   readonly #quantum: number
   /** In the order of their turns. */
-  readonly #flows = new Map<string, Flow<T>>()
+  #flows = new Map<string, Flow<T>>()
   #size = 0
   #cost = 0
 
@@ -62,6 +62,8 @@ export class FairQueue<T> {
     this.#cost -= cost
     this.#size--
     if (flow.waiting.size === 0) this.#flows.delete(key)
+    // A map that is used for long keeps deleted items from the garbage collector (ADR 78).
+    if (this.#size === 0) this.#flows = new Map()
     return true
   }
 

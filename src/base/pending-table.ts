@@ -1,5 +1,11 @@
 import { TimerWheel, type WheelEntry } from './timer-wheel.ts'
 
+/**
+ * A map of up to this size is replaced by a copy in each tick. Otherwise it would keep answered
+ * requests from the garbage collector (ADR 78).
+ */
+const copiedMax = 1_024
+
 export interface PendingEntry extends WheelEntry {
   readonly sequence: number
 }
@@ -12,7 +18,7 @@ export interface PendingEntry extends WheelEntry {
 export class PendingTable<T extends PendingEntry> {
   readonly #firstMs: number
   /** Entries with their first timeout; they were added, and time out, in this order. */
-  readonly #young = new Map<number, T>()
+  #young = new Map<number, T>()
   readonly #old = new Map<number, T>()
   readonly #wheel: TimerWheel<T>
 
@@ -65,6 +71,7 @@ export class PendingTable<T extends PendingEntry> {
 
   /** Calls `due` for each entry whose time has come; it stays in the table until it is deleted. */
   advance(nowMs: number, due: (entry: T) => void): void {
+    if (this.#young.size <= copiedMax) this.#young = new Map(this.#young)
     for (const entry of this.#young.values()) {
       if (entry.wakeAtMs > nowMs) break
       this.#age(entry)

@@ -1,3 +1,4 @@
+import { setFlagsFromString } from 'node:v8'
 import type { ClusterConfig, NodeConfig } from '../config/schema/schema.ts'
 
 /** How a node divides `storage.cacheBytes`. */
@@ -27,4 +28,12 @@ export function shareMemory({ storage }: ClusterConfig, { roles }: NodeConfig): 
     database: { writeBufferBytes, cacheBytes: sixteenthBytes, tailLimitBytes },
     rowCacheBytes: Math.floor((14 * sixteenthBytes - 2 * writeBufferBytes) / routers)
   }
+}
+
+/**
+ * Makes V8 collect garbage when the heap has doubled. On a machine with much memory it would wait
+ * for four times the live data, which includes the caches. This affects the whole process.
+ */
+export function limitHeapGrowth(): void {
+  setFlagsFromString('--heap-growing-percent=100')
 }

@@ -43,7 +43,7 @@ interface RunnerOptions {
 export class RoleRunner {
   readonly #options: RunnerOptions
   readonly #roles = new Map<EndpointId, Role>()
-  readonly #dirty = new Set<Role>()
+  #dirty = new Set<Role>()
   /** The scheduled end of the turn. */
   #end: NodeJS.Immediate | undefined
   #ending = false
@@ -173,7 +173,7 @@ export class RoleRunner {
   #flushRoles(): void {
     if (this.#dirty.size === 0) return
     const roles = [...this.#dirty]
-    this.#dirty.clear()
+    this.#dirty = new Set()
     for (const role of roles) {
       if (this.#stopped) return
       try {

@@ -96,6 +96,8 @@ async function runHere(id: string, options: DataOptions & { config: string }): P
       `${options.config} has no node ${id}; its nodes are ${known}`
     )
   }
+  const { limitHeapGrowth } = await import('../../../src/node/memory.ts')
+  limitHeapGrowth()
   const { runNode } = await import('../../../src/node/run-node.ts')
   const node = await runNode({ config, nodeId: id, dataDirectory: options.data })
   const { stop, hurry } = new StopSignals()

@@ -217,8 +217,9 @@ function printUsage({ name, usage, facts }: BenchRun): void {
   if (usage === undefined) return
   const line = (what: string, cpuPercent: number, rssMiB: number): void =>
     print(`  ${what}: ${cpuPercent.toFixed(1)} % of a core, ${grouped(rssMiB)} MiB`)
-  for (const { roles, processes, cpuPercent, rssMiB } of usage.roles) {
+  for (const { roles, processes, cpuPercent, rssMiB, anonymousMiB } of usage.roles) {
     line(`${processes} × ${roles}`, cpuPercent, rssMiB)
+    if (anonymousMiB > 0) print(`    without mapped files: ${grouped(anonymousMiB)} MiB`)
   }
   print(`  busiest second of the cluster: ${usage.busiestSecondCpuPercent.toFixed(1)} % of a core`)
   line('load generator', usage.generatorCpuPercent, usage.generatorRssMiB)

@@ -102,7 +102,7 @@ export class HeldRows implements Rows {
     this.#writtenApplied = applied
     const rows: Map<string, Buffer | undefined> = added
     for (const [key, value] of this.#changed) rows.set(key, encoded(value))
-    this.#changed.clear()
+    this.#changed = new Map()
     this.#writing = rows
     const readers = this.#readers
     this.#readers = []
@@ -114,7 +114,7 @@ export class HeldRows implements Rows {
   /** After a snapshot replaced all rows. */
   reset(applied: number): void {
     this.#added.clear()
-    this.#changed.clear()
+    this.#changed = new Map()
     this.#writtenApplied = applied
   }
 

@@ -62,7 +62,7 @@ interface PendingProposal {
 
 /** Proposals of this replica that are not applied yet, by index. */
 class PendingProposals {
-  readonly #proposals = new Map<number, PendingProposal>()
+  #proposals = new Map<number, PendingProposal>()
 
   add(index: number, term: number, done: (outcome: ProposeOutcome) => void): void {
     this.#proposals.set(index, { term, done })
@@ -72,6 +72,7 @@ class PendingProposals {
     const proposal = this.#proposals.get(index)
     if (proposal === undefined) return
     this.#proposals.delete(index)
+    if (this.#proposals.size === 0) this.#proposals = new Map()
     proposal.done(proposal.term === term ? { results } : 'lost')
   }
 

@@ -17,6 +17,13 @@ import {
   type SendResult
 } from '../../sdk/client/sending/outbox.ts'
 
+/**
+ * A client uses each of this many ticks after an event, and then only one in `idleTicks`. Otherwise
+ * the ticks of silent clients would be most of the generator's work.
+ */
+const busyTicks = 10
+const idleTicks = 5
+
 /** What the clients of a benchmark share. */
 export interface ClientHost {
   readonly transports: ClientTransports
@@ -50,6 +57,7 @@ export class LightClient {
   readonly #cluster = { tag: 0 }
   #events: DialEvents | undefined
   #pings = 0
+  #busyTicks = 0
   #connected = false
 
   constructor(host: ClientHost, uid: string) {
@@ -63,6 +71,7 @@ export class LightClient {
       token: done => done(host.token(uid)),
       onState: (state, error) => {
         if (this.#connected && state !== 'closed') host.onDisconnected(this)
+        this.#busyTicks = busyTicks
         this.#connected = state === 'connected'
         if (state === 'kicked' || state === 'failed') host.onFailed(error!)
       },
@@ -83,12 +92,13 @@ export class LightClient {
   }
 
   tick(): void {
-    this.#core.tick()
+    if (--this.#busyTicks >= 0 || this.#busyTicks % idleTicks === 0) this.#core.tick()
   }
 
   /** @param deadlineAtMs by `performance.now()`. */
   send(session: string, body: Buffer, deadlineAtMs: number, onDone: (r: SendResult) => void): void {
     this.#outbox.add(new Outgoing(session, messageTypes.bytes, body, deadlineAtMs, onDone))
+    this.#busyTicks = busyTicks
     this.#core.pump()
   }
 
@@ -108,6 +118,7 @@ export class LightClient {
       onClose: error => events.onClose(error),
       onPacket: received => {
         const pings = this.#pings
+        this.#busyTicks = busyTicks
         events.onPacket(received)
         const isLast = received.kind === 'PONG' && !received.payload.more && this.#pings === pings
         if (isLast) this.#host.onCaughtUp(this)

@@ -31,6 +31,7 @@ const stallTimeoutMs = 60_000
  */
 const tickMs = 100
 const tickGroups = 10
+const copiedMax = 1_024
 
 interface Undelivered {
   readonly startedMs: number
@@ -52,7 +53,7 @@ export class OnlineUsers {
   /** Clients that have not caught up since their last connection ended. */
   readonly #behind: Set<LightClient>
   readonly #random = new Prng(Date.now())
-  readonly #undelivered = new Map<number, Undelivered>()
+  #undelivered = new Map<number, Undelivered>()
   readonly #timer = setInterval(() => this.#tick(), tickMs / tickGroups)
   #ticks = Math.floor(performance.now() / (tickMs / tickGroups))
   #messages = 0
@@ -221,6 +222,8 @@ export class OnlineUsers {
       for (let i = turn % tickGroups; i < this.count; i += tickGroups) this.#clients[i]!.tick()
     }
     this.#ticks = due
+    // Pauses of the garbage collector would count as latency (ADR 78).
+    if (this.#undelivered.size <= copiedMax) this.#undelivered = new Map(this.#undelivered)
     for (const { startedMs, onDone } of this.#undelivered.values()) {
       if (nowMs < startedMs + messageTimeoutMs) break
       onDone(new RingsetError('TIMEOUT', 'the message was not delivered'))

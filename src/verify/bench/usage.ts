@@ -1,3 +1,4 @@
+import { textOf } from '../../config/text-of.ts'
 import type { ClusterControl, ClusterSample } from '../../operations/control/cluster-control.ts'
 import { clusterStatus } from '../../operations/control/cluster-status.ts'
 import type { NodeStatus } from '../../operations/control/control-source.ts'
@@ -11,6 +12,8 @@ export interface RoleUsage {
   readonly cpuPercent: number
   /** Sum of the highest resident memory of each process. */
   readonly rssMiB: number
+  /** The same without mapped files, which the system can take back. Only Linux reports it. */
+  readonly anonymousMiB: number
 }
 
 /** Resources that were used in a measured period. Percentages refer to one core. */
@@ -36,6 +39,7 @@ interface NodeUsage {
   cpuMicros: number
   syncs: number
   rssBytes: number
+  anonymousBytes: number
 }
 
 const sampleMs = 1_000
@@ -78,7 +82,8 @@ export class UsageMeter {
       const own = nodes.filter(node => rolesOf(node.last) === roles)
       const cpuPercent = sum(own, node => node.cpuMicros) / 10_000 / seconds
       const rssMiB = sum(own, node => node.rssBytes) / 2 ** 20
-      return { roles, processes: own.length, cpuPercent, rssMiB }
+      const anonymousMiB = sum(own, node => node.anonymousBytes) / 2 ** 20
+      return { roles, processes: own.length, cpuPercent, rssMiB, anonymousMiB }
     })
     const cpuPercent = sum(roles, one => one.cpuPercent)
     const growth = (field: 'commit' | 'term'): number => {
@@ -104,7 +109,14 @@ export class UsageMeter {
     let percent = 0
     for (const { id, status } of nodes) {
       if (status?.process === undefined) continue
-      const initial = { last: status, lastAtMs: atMs, cpuMicros: 0, syncs: 0, rssBytes: 0 }
+      const initial = {
+        last: status,
+        lastAtMs: atMs,
+        cpuMicros: 0,
+        syncs: 0,
+        rssBytes: 0,
+        anonymousBytes: 0
+      }
       const node = this.#nodes.get(id) ?? initial
       this.#nodes.set(id, node)
       // The counters of a restarted node begin at 0.
@@ -114,11 +126,17 @@ export class UsageMeter {
       node.cpuMicros += cpuMicros
       node.syncs += status.process.syncs - (before?.syncs ?? 0)
       node.rssBytes = Math.max(node.rssBytes, status.process.rssBytes)
+      node.anonymousBytes = Math.max(node.anonymousBytes, anonymousBytesOf(status.pid))
       node.last = status
       node.lastAtMs = atMs
     }
     this.#busiestPercent = Math.max(this.#busiestPercent, percent)
   }
+}
+
+function anonymousBytesOf(pid: number): number {
+  const line = /^RssAnon:\s+(\d+) kB/m.exec(textOf(`/proc/${pid}/status`) ?? '')
+  return Number(line?.[1] ?? 0) * 1_024
 }
 
 function sum<T>(items: readonly T[], amountOf: (item: T) => number): number {

@@ -36,7 +36,7 @@ export class ChangeLog implements RowCache {
   readonly #count: GroupTable<CountRow>
   readonly #blocks: GroupTable<BlockRow>
   /** The changes of the entry that is being applied, by session. */
-  readonly #adding = new Map<string, SessionChange>()
+  #adding = new Map<string, SessionChange>()
 
   constructor(catalog: RowCatalog) {
     // Before the tables, so that they are flushed after `flush` has changed them.
@@ -88,11 +88,11 @@ export class ChangeLog implements RowCache {
       counted.count++
     }
     this.#count.touch(counted)
-    this.#adding.clear()
+    this.#adding = new Map()
   }
 
   reset(): void {
-    this.#adding.clear()
+    this.#adding = new Map()
   }
 }
 

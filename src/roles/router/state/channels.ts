@@ -53,7 +53,7 @@ export class Channels implements RowCache {
   readonly #inboxes: GroupTable<InboxRow>
   readonly #targets: GroupTable<NamesRow>
   /** Items that the current entry adds, per target set. */
-  readonly #adding = new Map<string, OutboxItem[]>()
+  #adding = new Map<string, OutboxItem[]>()
 
   constructor(catalog: RowCatalog) {
     catalog.addGroupRows(blockRows, this)
@@ -154,11 +154,11 @@ export class Channels implements RowCache {
       const first = this.outbox(rows, targetSet).last - items.length + 1
       rows.put(blockKey(targetSet, first), encodeRow(blockRows, items))
     }
-    this.#adding.clear()
+    this.#adding = new Map()
   }
 
   reset(): void {
-    this.#adding.clear()
+    this.#adding = new Map()
   }
 }
 

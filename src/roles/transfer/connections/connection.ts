@@ -115,6 +115,7 @@ export class Connection implements WheelEntry {
       known.repeats = 0
       known.dueAtMs = dueAtMs
     }
+    if (this.unacked!.size === 0) this.unacked = undefined
     return !known.isOwn
   }
 }

@@ -16,7 +16,7 @@ export class Pushes {
   readonly #metrics: Metrics
   readonly #maxBytes: number
   #dirty: Connection[] = []
-  readonly #shared = new Map<Page, Packet<'PUSH'>>()
+  #shared = new Map<Page, Packet<'PUSH'>>()
 
   constructor(links: ClientLinks, metrics: Metrics, maxBytes: number) {
     this.#links = links
@@ -71,7 +71,7 @@ export class Pushes {
       if (connection.phase === 'open') this.flushOne(connection)
       else connection.turnPages.length = 0
     }
-    this.#shared.clear()
+    this.#shared = new Map()
   }
 
   #sendPage(connection: Connection, page: Page): boolean {

@@ -74,7 +74,7 @@ export class ClientRequests {
   readonly #caller: LogicCaller
   readonly #options: TransferOptions
   /** Size of the unanswered messages of each user, including the cost of each message. */
-  readonly #heldBytes = new Map<string, number>()
+  #heldBytes = new Map<string, number>()
   readonly #reads: UserBudgets<Read>
   readonly #signals: Signals
   readonly #watches: Watches
@@ -182,6 +182,7 @@ export class ClientRequests {
     sends.set(request.sequence, request)
     const done = (result: LogicResult<'APPEND'>): void => {
       if (sends.get(request.sequence) === request) sends.delete(request.sequence)
+      if (connection.sends?.size === 0) connection.sends = undefined
       connection.inFlight--
       this.#release(uid, costBytes)
       if (connection.phase !== 'open') return
@@ -201,6 +202,7 @@ export class ClientRequests {
   #release(uid: string, costBytes: number): void {
     const heldBytes = this.#heldBytes.get(uid)! - costBytes
     if (heldBytes > 0) this.#heldBytes.set(uid, heldBytes)
+    else if (this.#heldBytes.size === 1) this.#heldBytes = new Map()
     else this.#heldBytes.delete(uid)
   }
 

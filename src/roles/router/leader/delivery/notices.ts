@@ -41,7 +41,7 @@ export class Notices {
   readonly #routes: SessionRoutes
   readonly #deliveredTo: (viewer: string, session: string) => number
   /** The changes of this turn, by session. */
-  readonly #changes = new Map<string, Change>()
+  #changes = new Map<string, Change>()
   readonly #unsent: UnsentChanges<Change>
   #outgoing = new Map<string, Outgoing>()
   #signals = 0
@@ -95,7 +95,7 @@ export class Notices {
       for (const change of this.#unsent.takeDue()) this.#add(change)
       for (const change of this.#changes.values()) this.#addReadStates(change)
     } else for (const change of this.#changes.values()) this.#unsent.keep(change)
-    if (this.#changes.size > 0) this.#changes.clear()
+    if (this.#changes.size > 0) this.#changes = new Map()
     if (this.#outgoing.size === 0) return
     const outgoing = this.#outgoing
     this.#outgoing = new Map()
