@@ -15,6 +15,11 @@ const body = Buffer.alloc(128, 'x')
 const peersPerWorker = 16
 /** Time for the just-in-time compilers of all processes. */
 const warmUp = { inFlight: 64, warmupSeconds: 0, seconds: 6 }
+/**
+ * Before a comparison. Code that runs once per log entry is compiled only after thousands of
+ * entries, which the large entries of the first warm-up do not reach.
+ */
+const smallEntriesWarmUp = { inFlight: 1, warmupSeconds: 0, seconds: 20 }
 
 export interface RouterBenchOptions extends BenchOptions {
   readonly inFlight: readonly number[]
@@ -49,7 +54,10 @@ export async function benchRouter(options: RouterBenchOptions): Promise<BenchRep
     await client.ready()
     onProgress('warming up')
     await closedLoop(append, warmUp)
-    if (etcd !== undefined) await closedLoop(put, { ...warmUp, seconds: 2 })
+    if (etcd !== undefined) {
+      await closedLoop(append, smallEntriesWarmUp)
+      await closedLoop(put, { ...warmUp, seconds: 2 })
+    }
     const runs: BenchRun[] = []
     for (const inFlight of options.inFlight) {
       const load = { inFlight, warmupSeconds: Math.min(1, seconds / 2), seconds }
