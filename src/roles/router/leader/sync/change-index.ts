@@ -17,12 +17,15 @@ export interface UserChanges {
 
 /**
  * Finds the changes of one user in the change log. The index exists only in the leader's memory. It
- * is built by the first look-up, and each later one adds the changes since.
+ * is built by the first look-up that has changes after its position. Each later one adds the changes
+ * since.
  */
 export class ChangeIndex {
   readonly #parts: RouterParts
   readonly #capacity: number
   #chains: Chains | undefined
+  /** The number of changes at the last look-up, and the log index of the newest one. */
+  #newest = { count: 0, index: 0 }
 
   /** @param changesMax number of changes in the index. */
   constructor(parts: RouterParts, changesMax: number) {
@@ -33,6 +36,7 @@ export class ChangeIndex {
 
   onLeadership(): void {
     this.#chains = undefined
+    this.#newest = { count: 0, index: 0 }
   }
 
   /**
@@ -40,6 +44,10 @@ export class ChangeIndex {
    * takes one step for each block that it adds to the index.
    */
   *changesOf(uid: string, since: number, sessionsMax: number): Generator<void, UserChanges> {
+    if (this.#chains === undefined && since >= this.#newestIndex()) {
+      const index = this.#parts.replica.status().applied
+      return { index, sessions: since > index ? undefined : new Set() }
+    }
     let chains = this.#current()
     while (this.#addBlock(chains)) {
       yield
@@ -48,6 +56,15 @@ export class ChangeIndex {
     const index = this.#parts.replica.status().applied
     const sessions = since > index ? undefined : chains.sessionsOf(uid, since, sessionsMax)
     return { index, sessions }
+  }
+
+  #newestIndex(): number {
+    const { machine, rows } = this.#parts
+    const count = machine.changes.count(rows)
+    if (count !== this.#newest.count) {
+      this.#newest = { count, index: machine.changes.block(rows, count - 1).at(-1)!.index }
+    }
+    return this.#newest.index
   }
 
   /** The index begins anew if the changes that it needs next were overwritten. */
