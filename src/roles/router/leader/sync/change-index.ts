@@ -17,8 +17,8 @@ export interface UserChanges {
 
 /**
  * Finds the changes of one user in the change log. The index exists only in the leader's memory. It
- * is built by the first look-up that has changes after its position. Each later one adds the changes
- * since.
+ * is built by the first look-up that has changes after its position. Each later one adds the
+ * changes since.
  */
 export class ChangeIndex {
   readonly #parts: RouterParts
