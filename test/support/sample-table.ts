@@ -2,22 +2,20 @@ import { targetOwners } from '../../src/protocol/table/ring.ts'
 import { runsOf } from '../../src/protocol/table/runs.ts'
 import type { RoutingTable, SetEntry } from '../../src/protocol/table/table.ts'
 
-const slotCount = 1_024
-
 /**
  * A table with three gateways, three logics and three routers per set. The ring distributes the
  * slots.
  */
-export function sampleTable(setCount: number): RoutingTable {
-  const sets = Array.from({ length: setCount }, (_, i) => sampleSet(i))
+export function sampleTable(setCount: number, slotCount = 1_024): RoutingTable {
+  const sets = Array.from({ length: setCount }, (_, i) => sampleSet(i, setCount < 100 ? 2 : 3))
   const owners = targetOwners(slotCount, sets)
   const runs = runsOf(owners, new Array<number>(slotCount).fill(1))
   const rest = { level: 1, moves: [], grey: [], tenants: [], pins: [], arbiters: [] }
   return { clusterId: '0a0000000001', epoch: 1, slotCount, runs, sets, ...rest }
 }
 
-function sampleSet(number: number): SetEntry {
-  const id = `s${String(number + 1).padStart(2, '0')}`
+function sampleSet(number: number, digits: number): SetEntry {
+  const id = `s${String(number + 1).padStart(digits, '0')}`
   const places = [1, 2, 3].map(n => ({
     n,
     nodeId: `${id}-n${n}`,
