@@ -255,6 +255,13 @@ export const requestErrors = {
     'The set that owns the slot has no reachable router.',
     'Retry later. Other sets are not affected.'
   ),
+  SET_OVERLOADED: entry(
+    91,
+    'not-done',
+    true,
+    'The home set of the session is overloaded.',
+    'Retry after the time that the response gives. Other sets are not affected.'
+  ),
   NO_TABLE: entry(
     68,
     'not-done',

@@ -28,6 +28,7 @@ export const clientErrorCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'ORIGIN_REFUSED',
   'WRONG_CLUSTER',
   'SET_UNAVAILABLE',
+  'SET_OVERLOADED',
   'NO_TABLE',
   'DISK_NEARLY_FULL',
   'BODY_TOO_LARGE',

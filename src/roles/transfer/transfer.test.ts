@@ -266,7 +266,7 @@ describe('sending', () => {
     full.send(sender, 2)
     expect(full.links.take(sender, 'ERROR')[0]).toMatchObject({
       sequence: 2,
-      payload: { code: errorCodes.OVERLOADED.number }
+      payload: { code: errorCodes.SET_OVERLOADED.number }
     })
     full.reply(full.take('APPEND')[0]!, 'APPEND_OK', { msgid: 1, duplicate: false, atMs: 1 })
     full.send(sender, 3)
@@ -285,7 +285,7 @@ describe('sending', () => {
       }
       const errors = senders.flatMap(connId => bench.links.take(connId, 'ERROR'))
       expect(new Set(errors.map(({ payload }) => payload.code))).toEqual(
-        new Set([errorCodes.OVERLOADED.number])
+        new Set([errorCodes.SET_OVERLOADED.number])
       )
       return errors.map(({ sequence }) => sequence)
     }

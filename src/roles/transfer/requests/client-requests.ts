@@ -156,7 +156,7 @@ export class ClientRequests {
     const retryAfterMs = this.#caller.retryAfterMs(connection, request.payload.session)
     if (retryAfterMs > 0) {
       this.#env.metrics.count('transfer_shed_messages_total')
-      this.refuse(connection, request, 'OVERLOADED', retryAfterMs, '')
+      this.refuse(connection, request, this.#overloadCode(), retryAfterMs, '')
       return
     }
     const costBytes = body.length + messageCostBytes
@@ -187,7 +187,9 @@ export class ClientRequests {
       this.#release(uid, costBytes)
       if (connection.phase !== 'open') return
       if (result instanceof RingsetError) {
-        this.#fail(connection, request, result)
+        const isOverload = result.code === 'OVERLOADED'
+        const error = isOverload ? new RingsetError(this.#overloadCode(), '', result.facts) : result
+        this.#fail(connection, request, error)
         return
       }
       const { msgid, duplicate, atMs } = result.payload
@@ -197,6 +199,13 @@ export class ClientRequests {
     }
     this.#env.metrics.count('transfer_sends_total')
     this.#caller.request('APPEND', submit, this.#options.times.submitDeadlineMs, done)
+  }
+
+  /**
+   * After OVERLOADED a client pauses all its messages, which one of several sets must not cause.
+   */
+  #overloadCode(): ErrorCode {
+    return this.#env.table().table?.sets.length === 1 ? 'OVERLOADED' : 'SET_OVERLOADED'
   }
 
   #release(uid: string, costBytes: number): void {

@@ -82,7 +82,7 @@ describe('an overloaded gateway', () => {
     const refusals = gateway.links.sent.flatMap(({ packet: p }) => (p.kind === 'ERROR' ? p : []))
     expect(refusals.length).toBeGreaterThan(1_100)
     for (const { payload } of refusals) {
-      expect(payload.code).toBe(errorCodes.OVERLOADED.number)
+      expect(payload.code).toBe(errorCodes.SET_OVERLOADED.number)
       expect(payload.retryAfterMs).toBeGreaterThan(100)
     }
     gateway.answer(2_000)

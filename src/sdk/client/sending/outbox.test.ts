@@ -257,6 +257,20 @@ describe('an outbox', () => {
     expect(bench.sent[1]).toEqual(bench.sent[0])
   })
 
+  it('pauses only the sessions that an overloaded set has refused', () => {
+    const bench = new Bench()
+    bench.add('a')
+    bench.refuse(0, 'SET_OVERLOADED', 2_000)
+    bench.add('b')
+    for (const name of ['x', 'y']) bench.add(name, 't')
+    bench.pass(1_900)
+    expect(bench.sent.map(({ name }) => name)).toEqual(['a', 'x', 'y'])
+    bench.pass(200)
+    expect(bench.sent.slice(3).map(({ name }) => name)).toEqual(['a'])
+    bench.ack(3)
+    expect(bench.sent.slice(4).map(({ name }) => name)).toEqual(['b'])
+  })
+
   it('keeps the order of a session while a message waits for its retry', () => {
     const bench = new Bench()
     for (const name of ['a', 'b']) bench.add(name)

@@ -7,6 +7,7 @@ import { hardLimits } from '../../../protocol/packets/layouts.ts'
 import { refusal } from '../../../roles/route/message-refusal.ts'
 import { OrderedMessage, SendWindow } from '../../../roles/route/send-window.ts'
 import { notSent } from '../client-ended.ts'
+import { Throttle } from './throttle.ts'
 
 /** The result of a message: its permanent position in its session, or an error. */
 export type SendResult = PayloadOf<'ACK'> | RingsetError
@@ -34,11 +35,6 @@ export const defaultOutboxOptions: OutboxOptions = {
 
 const minBackoffMs = 100
 const maxBackoffMs = 5_000
-/** After OVERLOADED: further transmissions that each answer allows, until this many are unused. */
-const creditsPerAnswer = 4
-const creditsMax = 64
-/** Without an answer, a further one is allowed after this time. */
-const probeMs = 1_000
 
 export class Outgoing extends OrderedMessage implements WheelEntry {
   wakeAtMs = 0
@@ -113,12 +109,9 @@ export class Outbox {
   readonly #ready = new Set<SessionQueue>()
   /** Queues that may have a message to send again. */
   readonly #due = new Set<SessionQueue>()
-  /** Allowed transmissions. After OVERLOADED they start at one, like the slow start of TCP. */
-  #credits = Number.POSITIVE_INFINITY
-  /** Without credits, one message may be sent at this time. */
-  #probeAtMs = 0
-  /** Nothing was sent since OVERLOADED, so answers do not show that the overload has ended. */
-  #isPaused = false
+  readonly #throttle = new Throttle()
+  /** Queues that have a message to send when the throttle opens. */
+  readonly #throttled = new Set<SessionQueue>()
   #highestPosition = 0
   #queued = 0
   #unackedBytes = 0
@@ -208,9 +201,13 @@ export class Outbox {
 
   /** Sends all messages that may be sent now, retries first. */
   pump(nowMs: number, newSequence: () => number, send: Send): void {
-    if (this.#credits === 0 && nowMs < this.#probeAtMs) return
+    if (this.#throttled.size > 0 && !this.#throttle.isClosed(nowMs)) {
+      for (const queue of this.#throttled) this.#due.add(queue)
+      this.#throttled.clear()
+    }
     for (const queue of this.#due) {
       for (let item = queue.window.nextDue(); item; item = queue.window.nextDue()) {
+        if (this.#holdsBack(queue, item, nowMs)) break
         if (!this.#transmit(queue, item, nowMs, send)) return
       }
       this.#due.delete(queue)
@@ -218,6 +215,7 @@ export class Outbox {
     }
     for (const queue of this.#ready) {
       while (!this.#isFull() && this.#isReady(queue)) {
+        if (this.#holdsBack(queue, queue.waiting[queue.head]!, nowMs)) break
         const item = queue.waiting[queue.head++]!
         this.#queued--
         if (item.clientMsgId === 0) {
@@ -243,7 +241,7 @@ export class Outbox {
   acked(nowMs: number, sequence: number, ack: PayloadOf<'ACK'>): void {
     const item = this.#bySequence.get(sequence)
     if (item?.clientMsgId !== ack.clientMsgId) return
-    this.#addCredits()
+    this.#throttle.answered(item.session)
     const queue = this.#queues.get(item.session)!
     if (queue.window.messages[0] === item) queue.progressAtMs = nowMs
     this.#finish(item, ack)
@@ -259,8 +257,9 @@ export class Outbox {
   ): boolean {
     const item = this.#bySequence.get(sequence)
     if (!item) return false
-    if (code === 'OVERLOADED') this.#pause(nowMs + retryAfterMs)
-    else if (!errorCodes[code].retry) this.#addCredits()
+    if (code === 'OVERLOADED' || code === 'SET_OVERLOADED') {
+      this.#throttle.pause(nowMs + retryAfterMs, code === 'OVERLOADED' ? undefined : item.session)
+    } else if (!errorCodes[code].retry) this.#throttle.answered(item.session)
     const { outcome, retry } = errorCodes[code]
     // The error belongs to one transmission. The results of the others remain unknown.
     if (outcome === 'not-done' && item.inDoubt > 0) item.inDoubt--
@@ -284,7 +283,7 @@ export class Outbox {
   /** After a reconnect, all unacknowledged messages are sent again. */
   reconnected(bodyLimitBytes: number): void {
     this.#bodyLimitBytes = bodyLimitBytes
-    this.#credits = Number.POSITIVE_INFINITY
+    this.#throttle.end()
     for (const queue of this.#queues.values()) {
       queue.window.restart()
       this.#due.add(queue)
@@ -295,7 +294,7 @@ export class Outbox {
   tick(nowMs: number): boolean {
     this.#wheel.advance(nowMs, item => {
       if (nowMs >= item.deadlineAtMs) {
-        const unsent = this.#credits === 0 ? 'OVERLOADED' : 'UNREACHABLE'
+        const unsent = this.#throttle.covers(item.session) ? 'OVERLOADED' : 'UNREACHABLE'
         const code = item.transmission > 0 ? 'TIMEOUT' : unsent
         const { refusedWith: reason } = item
         const facts = reason === undefined ? {} : { reason }
@@ -307,7 +306,7 @@ export class Outbox {
       if (item.phase !== 'sent' || nowMs >= repeatAtMs) this.#makeDue(item)
       else this.#wheel.schedule(item, Math.min(repeatAtMs, item.deadlineAtMs))
     })
-    return this.#due.size > 0 || this.#ready.size > 0
+    return this.#due.size > 0 || this.#ready.size > 0 || this.#throttled.size > 0
   }
 
   /** All messages without an acknowledgement, in the order of `add` within a session. */
@@ -328,16 +327,10 @@ export class Outbox {
     for (const item of [...this.items()]) this.#giveUp(item, error)
   }
 
-  #pause(untilMs: number): void {
-    this.#credits = 0
-    this.#probeAtMs = untilMs
-    this.#isPaused = true
-  }
-
-  #addCredits(): void {
-    if (this.#isPaused) return
-    this.#credits += creditsPerAnswer
-    if (this.#credits >= creditsMax) this.#credits = Number.POSITIVE_INFINITY
+  #holdsBack(queue: SessionQueue, { session }: Outgoing, nowMs: number): boolean {
+    if (!this.#throttle.isClosed(nowMs) || !this.#throttle.covers(session)) return false
+    this.#throttled.add(queue)
+    return true
   }
 
   #makeDue(item: Outgoing): void {
@@ -366,7 +359,7 @@ export class Outbox {
     return window.admits(next.clientMsgId || nextId)
   }
 
-  /** False when nothing more may be sent. A message that the connection refuses stays `due`. */
+  /** False when the connection accepts no more data. The message stays `due`. */
   #transmit({ window }: SessionQueue, item: Outgoing, nowMs: number, send: Send): boolean {
     if (item.body.length > this.#bodyLimitBytes) {
       // The gateway would close the connection after each attempt.
@@ -381,10 +374,8 @@ export class Outbox {
     window.sent(item, order)
     item.inDoubt++
     this.#wheel.schedule(item, Math.min(nowMs + this.#options.repeatMs, item.deadlineAtMs))
-    this.#credits = Math.max(this.#credits - 1, 0)
-    this.#probeAtMs = nowMs + probeMs
-    this.#isPaused = false
-    return this.#credits > 0
+    this.#throttle.sent(item.session, nowMs)
+    return true
   }
 
   #finish(item: Outgoing, result: SendResult): void {

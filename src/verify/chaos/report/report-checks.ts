@@ -94,7 +94,8 @@ const lateCodes: readonly string[] = [
   'NO_LEADER',
   'SET_UNAVAILABLE',
   'UNREACHABLE',
-  'OVERLOADED'
+  'OVERLOADED',
+  'SET_OVERLOADED'
 ]
 /**
  * A busy machine delays acknowledgements as well. If delivery takes more than this many times their

@@ -1,0 +1,57 @@
+/** Further transmissions that each answer allows, until this many are unused. */
+const creditsPerAnswer = 4
+const creditsMax = 64
+/** Without an answer, a further one is allowed after this time. */
+const probeMs = 1_000
+/** Above this number of refused sessions, all are throttled. */
+const sessionsMax = 10_000
+
+/**
+ * Limits transmissions after an overload: none during the pause, then a slow start as in TCP. If one
+ * of several sets is overloaded, it applies only to the sessions that this set has refused (I-5).
+ */
+export class Throttle {
+  #sessions: Set<string> | 'all' | undefined
+  #credits = 0
+  /** Without credits, one message may be sent at this time. */
+  #probeAtMs = 0
+  /** Nothing was sent since the refusal, so answers do not show that the overload has ended. */
+  #isPaused = false
+
+  /** @param session undefined: all sessions. */
+  pause(untilMs: number, session: string | undefined): void {
+    const sessions = this.#sessions ?? new Set()
+    const isAll = session === undefined || sessions === 'all' || sessions.size >= sessionsMax
+    this.#sessions = isAll ? 'all' : sessions.add(session)
+    this.#credits = 0
+    this.#probeAtMs = untilMs
+    this.#isPaused = true
+  }
+
+  end(): void {
+    this.#sessions = undefined
+  }
+
+  covers(session: string): boolean {
+    return this.#sessions === 'all' || this.#sessions?.has(session) === true
+  }
+
+  /** Whether no message of a covered session may be sent now. */
+  isClosed(nowMs: number): boolean {
+    return this.#sessions !== undefined && this.#credits === 0 && nowMs < this.#probeAtMs
+  }
+
+  sent(session: string, nowMs: number): void {
+    if (!this.covers(session)) return
+    this.#credits = Math.max(this.#credits - 1, 0)
+    this.#probeAtMs = nowMs + probeMs
+    this.#isPaused = false
+  }
+
+  /** A message has its final answer. */
+  answered(session: string): void {
+    if (this.#isPaused || !this.covers(session)) return
+    this.#credits += creditsPerAnswer
+    if (this.#credits >= creditsMax) this.end()
+  }
+}
