@@ -274,28 +274,32 @@ describe('sending', () => {
   })
 
   it.each([
-    ['one user', { heldBytesPerUser: 3 * 522 }, [1, 2, 3]],
-    ['all connections to one set', { heldBytes: 4 * 45 }, [2, 3]]
-  ] as const)('bounds the bytes of messages without an answer of %s', (_whose, limits, refused) => {
-    const bench = new TransferBench(limits)
-    const senders = ['phone', 'tablet'].map(device => bench.online(bench.uid, device))
-    const sendAll = (): number[] => {
-      for (const connId of senders) {
-        for (const sequence of [1, 2, 3]) bench.send(connId, sequence, Buffer.alloc(10))
+    ['one user', { heldBytesPerUser: 3 * 522 }, [1, 2, 3], 'OVERLOADED'],
+    ['all connections to one set', { heldBytes: 4 * 45 }, [2, 3], 'SET_OVERLOADED']
+  ] as const)(
+    'bounds the bytes of messages without an answer of %s',
+    (_whose, limits, refused, code) => {
+      const bench = new TransferBench(limits)
+      const senders = ['phone', 'tablet'].map(device => bench.online(bench.uid, device))
+      const sendAll = (): number[] => {
+        for (const connId of senders) {
+          for (const sequence of [1, 2, 3]) bench.send(connId, sequence, Buffer.alloc(10))
+        }
+        const errors = senders.flatMap(connId => bench.links.take(connId, 'ERROR'))
+        expect(new Set(errors.map(({ payload }) => payload.code))).toEqual(
+          new Set([errorCodes[code].number])
+        )
+        return errors.map(({ sequence }) => sequence)
       }
-      const errors = senders.flatMap(connId => bench.links.take(connId, 'ERROR'))
-      expect(new Set(errors.map(({ payload }) => payload.code))).toEqual(
-        new Set([errorCodes.SET_OVERLOADED.number])
-      )
-      return errors.map(({ sequence }) => sequence)
+      const first = sendAll()
+      expect(first).toEqual(refused)
+      for (let sent = bench.take('APPEND'); sent.length > 0; sent = bench.take('APPEND')) {
+        for (const one of sent)
+          bench.reply(one, 'APPEND_OK', { msgid: 1, duplicate: false, atMs: 1 })
+      }
+      expect(sendAll(), 'answers make room').toEqual(refused)
     }
-    const first = sendAll()
-    expect(first).toEqual(refused)
-    for (let sent = bench.take('APPEND'); sent.length > 0; sent = bench.take('APPEND')) {
-      for (const one of sent) bench.reply(one, 'APPEND_OK', { msgid: 1, duplicate: false, atMs: 1 })
-    }
-    expect(sendAll(), 'answers make room').toEqual(refused)
-  })
+  )
 
   it('has room for messages to other sets while one does not answer, up to a total limit', () => {
     const bench = new TransferBench({ heldBytes: 40 })

@@ -6,7 +6,7 @@ import { SimFailure } from './invariants.ts'
  * Shorter than most heartbeat intervals. A heartbeat would hide messages that a gateway did not
  * push.
  */
-const promptMs = 3_500
+const usualMs = 3_500
 /** A device may try the address of a stopped machine more than once. */
 const withDeadMs = 30_000
 const pollMs = 50
@@ -17,7 +17,9 @@ const messagesEach = 2
  * cluster is idle. Throws `service` or `presence`.
  */
 export function checkService(world: World): void {
-  const { devices, gates, nodes } = world
+  const { devices, gates, nodes, swarm } = world
+  // The disks of some worlds stall at random, also after the faults.
+  const promptMs = usualMs + (swarm.diskSpikes > 0 ? swarm.diskSpikeMs : 0)
   const connectMs = nodes.some(({ powered }) => !powered) ? withDeadMs : promptMs
   const connections = devices.map(device => gates.connectionOf(device)?.connId)
   for (const device of devices) device.sendSome(messagesEach)
