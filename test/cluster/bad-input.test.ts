@@ -128,7 +128,14 @@ describe('bad input', () => {
     const session = p2pSession('a', 'b')
     for (const early of [
       packet('SEND', { clientMsgId: 1, session, type: 0, body: Buffer.from('x') }),
-      packet('PING', { intervalMs: 30_000, share: 1, cursors: [], fromNewest: false, position }),
+      packet('PING', {
+        intervalMs: 30_000,
+        share: 1,
+        cursors: [],
+        fromNewest: false,
+        position,
+        periodic: false
+      }),
       packet('RAFT', { data: Buffer.from('x') })
     ]) {
       const raw = gateway()
@@ -183,7 +190,7 @@ describe('bad input', () => {
     const raw = await connected(await someone('kind'))
     const ping = packet(
       'PING',
-      { intervalMs: 30_000, share: 1, cursors: [], fromNewest: false, position },
+      { intervalMs: 30_000, share: 1, cursors: [], fromNewest: false, position, periodic: false },
       { bootId: 9, sequence: 1 }
     )
     const strange = Buffer.from(frameOf(ping))

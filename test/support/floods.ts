@@ -70,7 +70,14 @@ export function floodsOf({ sender, reader, popular }: Flooders): Record<string, 
     // A small share: the router examines all conversations and returns a few.
     next: n => {
       const share = 2 ** 14 + (n % 1_000)
-      const ping = { intervalMs: 30_000, share, cursors: [], fromNewest: true, position: undefined }
+      const ping = {
+        intervalMs: 30_000,
+        share,
+        cursors: [],
+        fromNewest: true,
+        position: undefined,
+        periodic: false
+      }
       return frameOf(packet('PING', ping, ids(n)))
     }
   }

@@ -126,7 +126,14 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   ACK: { clientMsgId: 7, session, ...appended },
   PUSH: { pages: [pageWithBreak] },
   PUSH_ACK: { cursors },
-  PING: { intervalMs: 30_000, share: wholeShare, cursors, fromNewest: false, position },
+  PING: {
+    intervalMs: 30_000,
+    share: wholeShare,
+    cursors,
+    fromNewest: false,
+    position,
+    periodic: false
+  },
   PONG: { serverTimeMs: atMs, more: false, ...changes },
   HISTORY: { session, from: 300, limit: 100 },
   HISTORY_OK: { ...pageWithBreak, stale: false },

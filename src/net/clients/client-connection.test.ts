@@ -59,7 +59,7 @@ afterEach(async () => {
 const ping = (sequence: number) =>
   packet(
     'PING',
-    { intervalMs: 1, share: 0, cursors: [], fromNewest: false, position },
+    { intervalMs: 1, share: 0, cursors: [], fromNewest: false, position, periodic: false },
     { bootId: 4, sequence }
   )
 const connectPacket = packet('CONNECT', {

@@ -140,11 +140,19 @@ export const kinds = {
   /**
    * `intervalMs`: maximum time until the next PING. `share`: the sessions of which these are all
    * cursors. `fromNewest`: for sessions without a cursor, or with cursor 0, the device needs only
-   * future messages. `position`: the answer has the changes since.
+   * future messages. `position`: the answer has the changes since. `periodic`: only the interval
+   * has caused this PING, so its answer may be delayed.
    */
   PING: kind(
     23,
-    struct({ intervalMs: uint(), share, cursors, fromNewest: bool(), position: optional(position) })
+    struct({
+      intervalMs: uint(),
+      share,
+      cursors,
+      fromNewest: bool(),
+      position: optional(position),
+      periodic: bool()
+    })
   ),
   /**
    * Ends the answer to PING; missing messages came before it as PUSH. `more`: ask again, there are

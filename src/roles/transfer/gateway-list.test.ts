@@ -15,7 +15,14 @@ describe('the gateways of a set', () => {
     const reported = (): string[][] =>
       bench.links.take(connId, 'GATEWAYS').map(({ payload }) => payload.addresses)
     const ping = (sequence: number): void => {
-      const payload = { intervalMs: 1_000, share: 0, cursors: [], fromNewest: false, position }
+      const payload = {
+        intervalMs: 1_000,
+        share: 0,
+        cursors: [],
+        fromNewest: false,
+        position,
+        periodic: false
+      }
       bench.client(connId, packet('PING', payload, { bootId: 9, sequence }))
     }
     expect(reported()).toEqual([[own, otherAddress]])

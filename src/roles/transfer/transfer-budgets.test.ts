@@ -15,7 +15,14 @@ describe('a gateway', () => {
     bench.reply(bench.take('HISTORY_READ')[0]!, 'HISTORY_READ_OK', large)
     bench.client(second, history)
     const cursors = [{ session: 'p2p/a/b', msgid: 0 }]
-    const ping = { intervalMs: 10_000, share: 0, cursors, fromNewest: false, position }
+    const ping = {
+      intervalMs: 10_000,
+      share: 0,
+      cursors,
+      fromNewest: false,
+      position,
+      periodic: false
+    }
     bench.client(second, packet('PING', ping, { bootId: 9, sequence: 7 }))
     expect([...bench.take('HISTORY_READ'), ...bench.take('SYNC')]).toEqual([])
     bench.pass(3_200)

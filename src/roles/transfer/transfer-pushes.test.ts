@@ -9,7 +9,7 @@ describe('heartbeats', () => {
     const cursors = [{ session: 'p2p/a/b', msgid: 2 }]
     return packet(
       'PING',
-      { intervalMs, share: 1, cursors, fromNewest: false, position },
+      { intervalMs, share: 1, cursors, fromNewest: false, position, periodic: false },
       { bootId: 9, sequence }
     )
   }
@@ -71,6 +71,17 @@ describe('heartbeats', () => {
     bench.reply(second!, 'SYNC_OK', { ...found, ...rest, next: 0, costBytes: 64 })
     const { payload } = bench.links.take(connId, 'PONG')[0]!
     expect(payload).toMatchObject({ more: false, position, heads: [...heads, ...rest.heads] })
+  })
+
+  it('that are periodic wait for each other', () => {
+    const bench = new TransferBench()
+    const { payload, ...header } = ping(30_000)
+    const periodic = { ...header, payload: { ...payload, periodic: true } }
+    for (const device of ['phone', 'tablet'])
+      bench.client(bench.online(bench.uid, device), periodic)
+    expect(bench.take('SYNC')).toEqual([])
+    bench.pass(220)
+    expect(bench.take('SYNC')).toHaveLength(2)
   })
 
   it('are served one at a time', () => {

@@ -35,7 +35,14 @@ describe('a gateway', () => {
   it('closes the connection of a blocked user even when the eviction was lost', () => {
     const bench = new TransferBench()
     const connId = bench.online()
-    const ping = { intervalMs: 1_000, share: 1, cursors: [], fromNewest: false, position }
+    const ping = {
+      intervalMs: 1_000,
+      share: 1,
+      cursors: [],
+      fromNewest: false,
+      position,
+      periodic: false
+    }
     bench.client(connId, packet('PING', ping, { bootId: 9, sequence: 1 }))
     bench.refuse(bench.take('SYNC')[0]!, 'BLOCKED')
     const [error] = bench.links.take(connId, 'ERROR')

@@ -26,7 +26,14 @@ class TokenBench extends TransferBench {
   live(connId: number, ms: number): void {
     for (let passed = 0; passed < ms; passed += 500) {
       this.pass(Math.min(500, ms - passed))
-      const payload = { intervalMs: 1_000, share: 0, cursors: [], fromNewest: false, position }
+      const payload = {
+        intervalMs: 1_000,
+        share: 0,
+        cursors: [],
+        fromNewest: false,
+        position,
+        periodic: false
+      }
       this.client(connId, packet('PING', payload, { bootId: 9, sequence: ++this.#sequence }))
       for (const one of this.take('SYNC')) {
         this.reply(one, 'SYNC_OK', {

@@ -39,6 +39,13 @@ const readsAtOnce = 4
 /** No further part of a SYNC is read above this, so that the heads of all parts fit into PONG. */
 const headsMax = 5_000
 
+/**
+ * Periodic heartbeats wait this long for others, up to this number. Together they share the turns
+ * of each process on the way, and one round of ReadIndex.
+ */
+const heartbeatDelayMs = 200
+const heartbeatsAtOnce = 32
+
 /** Requests that go to a logic as they are. */
 const forwarded = requestsWith('users')
 
@@ -79,6 +86,8 @@ export class ClientRequests {
   readonly #signals: Signals
   readonly #watches: Watches
   readonly #receipts: Receipts
+  #heartbeats: SyncPart[] = []
+  #heartbeatsDueAtMs = Number.POSITIVE_INFINITY
 
   constructor(
     env: RoleEnv,
@@ -107,6 +116,7 @@ export class ClientRequests {
   /** Starts requests that waited for their user's budget. */
   tick(): void {
     this.#reads.tick(this.#env.nowMs())
+    if (this.#env.nowMs() >= this.#heartbeatsDueAtMs) this.#startHeartbeats()
     this.#signals.tick()
     this.#watches.tick()
     this.#receipts.tick()
@@ -228,7 +238,19 @@ export class ClientRequests {
     // It also pays for the contacts that are watched until the next heartbeat.
     const costBytes =
       messageCostBytes + examinedCostBytes * (connection.watch?.contacts.length ?? 0)
-    this.#sync({ connection, request, costBytes, skip: 0, pagesBytes: 0, found: undefined })
+    const part = { connection, request, costBytes, skip: 0, pagesBytes: 0, found: undefined }
+    if (!request.payload.periodic) this.#sync(part)
+    else if (this.#heartbeats.push(part) >= heartbeatsAtOnce) this.#startHeartbeats()
+    else if (this.#heartbeats.length === 1) {
+      this.#heartbeatsDueAtMs = this.#env.nowMs() + heartbeatDelayMs
+    }
+  }
+
+  #startHeartbeats(): void {
+    const heartbeats = this.#heartbeats
+    this.#heartbeats = []
+    this.#heartbeatsDueAtMs = Number.POSITIVE_INFINITY
+    for (const part of heartbeats) this.#sync(part)
   }
 
   /** A heartbeat is answered before the history requests of the user's other devices. */

@@ -55,7 +55,14 @@ class LoadedGateway extends TransferBench {
   others(): string[] {
     const { connId, uid, session } = this.users[++this.#sequence % this.users.length]!
     const ids = { bootId: 9, sequence: this.#sequence }
-    const ping = { intervalMs: 10_000, share: 0, cursors: [], fromNewest: false, position }
+    const ping = {
+      intervalMs: 10_000,
+      share: 0,
+      cursors: [],
+      fromNewest: false,
+      position,
+      periodic: false
+    }
     this.client(connId, packet('SIGNAL', { uid, session, name: 'typing' }))
     this.client(connId, packet('HISTORY', { session, from: 1, limit: 4 }, ids))
     this.client(connId, packet('PING', ping, ids))

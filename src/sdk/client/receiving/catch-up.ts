@@ -228,7 +228,7 @@ export class CatchUp {
     } else if (nowMs >= this.#heartbeatAtMs) {
       this.#wholeInterval = nowMs - this.#receivedAtMs >= this.#heartbeat.intervalMs * 0.9
       this.#phase = 1
-      this.#ping(nowMs)
+      this.#ping(nowMs, true)
     } else if (nowMs >= this.#pausedUntilMs || this.#hasRoomAgain() || this.#isBusy()) {
       this.#ping(nowMs)
     } else if (nowMs >= this.#requestedAtMs + probeAfterMs) {
@@ -273,7 +273,7 @@ export class CatchUp {
     )
   }
 
-  #ping(nowMs: number): void {
+  #ping(nowMs: number, periodic = false): void {
     const inbox = this.#inbox
     const all = inbox.position.isComplete ? undefined : this.#shareCursors()
     const cursors = all ?? inbox.changedCursors(this.#limitBytes)
@@ -291,7 +291,8 @@ export class CatchUp {
       share: all === undefined ? 0 : this.#share,
       cursors,
       fromNewest: this.#onStarted !== undefined,
-      position: inbox.position.current
+      position: inbox.position.current,
+      periodic
     })
     if (this.#sequence > 0) return
     this.#droppedAtMs = Math.min(this.#droppedAtMs, nowMs)

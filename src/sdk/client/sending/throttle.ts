@@ -7,8 +7,9 @@ const probeMs = 1_000
 const sessionsMax = 10_000
 
 /**
- * Limits transmissions after an overload: none during the pause, then a slow start as in TCP. If one
- * of several sets is overloaded, it applies only to the sessions that this set has refused (I-5).
+ * Limits transmissions after an overload: none during the pause, then a slow start as in TCP. If
+ * one of several sets is overloaded, it applies only to the sessions that this set has refused
+ * (I-5).
  */
 export class Throttle {
   #sessions: Set<string> | 'all' | undefined
