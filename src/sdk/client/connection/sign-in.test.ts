@@ -27,7 +27,7 @@ afterAll(async () => {
 })
 
 const jwt = (lifetimeMs: number): Promise<string> =>
-  new SignJWT({ sub: 'ann', exp: (test.wallMs + lifetimeMs) / 1_000 })
+  new SignJWT({ sub: 'ann', iat: test.wallMs / 1_000, exp: (test.wallMs + lifetimeMs) / 1_000 })
     .setProtectedHeader({ alg: 'HS256' })
     .sign(Buffer.from(secret))
 
