@@ -3,11 +3,14 @@ import { entry } from './entry-schema.ts'
 import { cluster, node, set, tls } from './topology-schema.ts'
 import { arbiter, devices, limits, log, presence, raft, storage } from './tuning-schema.ts'
 
+/** Each node has a link to the leader of the arbiters, which accepts this many. */
+const nodesMax = 4_096
+
 /** The schema of a configuration file: types, defaults, bounds and documentation. */
 export const configSchema = z.strictObject({
   cluster,
   sets: z.array(set).min(1).max(1000),
-  nodes: z.array(node).min(1).max(1000),
+  nodes: z.array(node).min(1).max(nodesMax),
   raft: raft.prefault({}),
   tls: tls.prefault({}),
   entry: entry.prefault({}),
