@@ -43,21 +43,20 @@ describe('a logic client', () => {
   })
 
   it('accepts 5,000 simultaneous calls without a table', async () => {
-    const client = cluster.logicClient()
-    const { session, uid } = sessions.s1!
-    const { session: other, uid: otherUid } = sessions.s2!
-    const calls = Array.from({ length: 5_000 }, (_, i) =>
-      client.append({
-        ...(i % 2 === 0 ? { session, uid } : { session: other, uid: otherUid }),
-        body: 'x'
-      })
-    )
-    const ends = await Promise.allSettled(calls)
-    expect(ends.filter(({ status }) => status === 'rejected')).toEqual([])
-    // The first requests reach one or two followers of each set.
-    expect(client.counters.extraHops).toBeLessThanOrEqual(10)
-    const msgids = ends.map(end => (end as PromiseFulfilledResult<{ msgid: number }>).value.msgid)
-    expect(new Set(msgids).size).toBeGreaterThanOrEqual(2_500)
+    const terms = async () => (await cluster.status()).sets.map(set => set.router.term).join()
+    // A new leader gets all requests in flight again, so such a round says nothing about the hops.
+    for (;;) {
+      const [client, before] = [cluster.logicClient(), await terms()]
+      const calls = Array.from({ length: 5_000 }, (_, i) =>
+        client.append({ ...sessions[i % 2 === 0 ? 's1' : 's2']!, body: 'x' })
+      )
+      const msgids = (await Promise.all(calls)).map(({ msgid }) => msgid)
+      expect(new Set(msgids).size).toBeGreaterThanOrEqual(2_500)
+      if (before !== (await terms())) continue
+      // A few requests search for the leader: at the start, and whenever it is slow.
+      expect(client.counters.extraHops).toBeLessThanOrEqual(100)
+      return
+    }
   })
 
   it('with a table from before a change of epoch needs at most one hop more', async () => {
