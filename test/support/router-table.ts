@@ -18,7 +18,7 @@ export function routerTable(
     moves: [],
     grey: [],
     tenants: [],
-    level: 2,
+    level: 3,
     pins: [],
     sets: setIds.map(id => ({
       id,

@@ -14,6 +14,7 @@ import {
 } from '../../base/fields.ts'
 import { apiKeyField, apiKeyLimits } from './api-keys.ts'
 import { highestLevel } from './feature-level.ts'
+import { lineageField } from './lineage.ts'
 import type { RoutingTable, SlotRun } from './table.ts'
 import { tableFault, tableLimits } from './table-rules.ts'
 
@@ -109,7 +110,9 @@ function layoutOf(pool: StringPool, level: number) {
     settings: optional(struct({ version: uint(), values: settingsField }))
   }
   const secondLevel = { apiKeys: optional(list(apiKeyField, apiKeyLimits.keys)) }
-  return struct({ ...firstLevel, ...(level >= 2 && secondLevel) } as typeof firstLevel)
+  const thirdLevel = { lineage: optional(lineageField) }
+  const fields = { ...firstLevel, ...(level >= 2 && secondLevel), ...(level >= 3 && thirdLevel) }
+  return struct(fields as typeof firstLevel)
 }
 
 const settingText = text(tableLimits.settingsBytes)

@@ -38,6 +38,23 @@ export interface RoutingTable {
   readonly settings?: Settings | undefined
   /** The keys of the server API, sorted by name. Missing if there are none. From level 2 on. */
   readonly apiKeys?: readonly ApiKey[] | undefined
+  /** Missing until the cluster is restored or replaced. From level 3 on. */
+  readonly lineage?: Lineage | undefined
+}
+
+/**
+ * What a cluster may do outside itself: see docs/backup.md.
+ * - `production`: it owns the archive and the file store, and calls sinks and push services.
+ * - `trial`: it was restored and has not taken over. It only reads the stores.
+ * - `replaced`: another cluster has taken over. It has the limits of a trial.
+ */
+export type ClusterMode = 'production' | 'trial' | 'replaced'
+
+/** How a cluster is related to the others that were made from its data, or it from theirs. */
+export interface Lineage {
+  readonly mode: ClusterMode
+  /** The ids of the clusters from which it descends by restores, the oldest first. */
+  readonly ancestors: readonly string[]
 }
 
 /** The backup from which a cluster was restored. */
