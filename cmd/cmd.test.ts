@@ -225,6 +225,7 @@ const nodeView = {
 const status: ClusterStatus = {
   level: 1,
   cluster: 'c',
+  mode: 'production',
   clusterId: '',
   epoch: 1,
   arbiter: group,

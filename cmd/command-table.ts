@@ -64,6 +64,11 @@ export const commandTable: readonly CommandEntry[] = [
     load: async () => (await import('./commands/cluster/backup.ts')).configureRestore
   },
   {
+    name: 'takeover',
+    summary: 'put a restored cluster into production',
+    load: async () => (await import('./commands/cluster/backup.ts')).configureTakeover
+  },
+  {
     name: 'deploy',
     summary: 'write the files for a cluster on several machines',
     load: async () => (await import('./commands/cluster/deploy.ts')).configureDeploy

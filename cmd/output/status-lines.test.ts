@@ -19,6 +19,7 @@ const pictureWith = (set: SetView) => {
   const arbiter = { ...group, leader: 'n9', replicas: [] }
   const empty = {
     cluster: 'c',
+    mode: 'production' as const,
     clusterId: '',
     epoch: 1,
     level: 1,

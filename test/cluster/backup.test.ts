@@ -159,6 +159,10 @@ it('restores on one spare machine, and devices receive every new message', async
   expect(await diagnose({ dataDirectory: data })).toContainEqual(
     expect.objectContaining({ check: 'origin', text: expect.stringContaining(created.clusterId) })
   )
+  expect([before.mode, after.mode]).toEqual(['production', 'trial'])
+  expect(await cli.json('takeover', '--data', data)).toMatchObject({ mode: 'trial', done: false })
+  expect(await cli.json('takeover', '--data', data, '--yes')).toMatchObject({ mode: 'trial' })
+  expect((await restored.status()).mode).toBe('production')
   expect(await say('undisturbed')).toMatchObject({ msgid: 3 })
   await sees(seenRunning, 'undisturbed')
 

@@ -371,7 +371,10 @@ const arbiterScript: readonly ArbiterCommand[] = [
       ...{ createdAtMs: 1_000, expiresAtMs: 2_000, callsPerSecond: 5 }
     }
   },
-  { type: 'revokeKey', hash: 'ab'.repeat(32) }
+  { type: 'revokeKey', hash: 'ab'.repeat(32) },
+  { type: 'level', level: 3 },
+  { type: 'replaced', knownEpoch: 7 },
+  { type: 'takeOver' }
 ]
 
 /**

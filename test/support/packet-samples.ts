@@ -408,6 +408,7 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   ANNOUNCE_OK: empty,
   MOVE_REPORT: { slot: 627, epoch: 12, outcome: 'imported' },
   MOVE_REPORT_OK: empty,
+  TAKEOVER_REPORT: { knownEpoch: 12 },
   OBSERVE: { suspects: [{ nodeId: 'n2', bootId }] },
   OBSERVE_OK: { heard: [true] },
   PROBE: empty,

@@ -4,6 +4,7 @@ import { RingsetError } from '../../../src/base/errors.ts'
 import type { Manifest } from '../../../src/operations/backup/backup-folder.ts'
 import { createBackup } from '../../../src/operations/backup/create-backup.ts'
 import { restoreBackup } from '../../../src/operations/backup/restore-backup.ts'
+import { planTakeover } from '../../../src/operations/backup/takeover.ts'
 import { verifyBackup } from '../../../src/operations/backup/verify-backup.ts'
 import { withProgram } from '../../invocation.ts'
 import {
@@ -16,7 +17,7 @@ import {
   withExample,
   withJson
 } from '../../options.ts'
-import { note, print, printJson, tableLines } from '../../output/terminal.ts'
+import { clean, note, print, printJson, printText, tableLines } from '../../output/terminal.ts'
 import { StopSignals } from '../../stop-signals.ts'
 import { withControl } from '../../target.ts'
 
@@ -30,6 +31,12 @@ interface RestoreOptions extends DataOptions, JsonOptions {
   readonly secrets?: string
   readonly node?: string[]
   readonly clusterId?: string
+}
+
+interface TakeoverOptions extends ClusterOptions {
+  readonly from?: string
+  readonly acceptLoss?: boolean
+  readonly yes?: boolean
 }
 
 const mebibyte = 1024 * 1024
@@ -68,6 +75,15 @@ export function configureRestore(command: Command): void {
     'ringset restore backups/monday -c new.yaml --data new --secrets old'
   )
   command.action((directory: string, options: RestoreOptions) => runRestore(directory, options))
+}
+
+export function configureTakeover(command: Command): void {
+  command
+    .option('--from <dir>', 'backup with the data that the stores may lack')
+    .option('--accept-loss', 'continue although data is missing')
+    .option('--yes', 'do it; without this, only show the plan')
+  withCluster(command, 'ringset takeover --from backups/monday --data new --yes')
+  command.action((options: TakeoverOptions) => runTakeover(options))
 }
 
 async function runCreate(directory: string, options: CreateOptions): Promise<void> {
@@ -123,9 +139,27 @@ async function runRestore(directory: string, options: RestoreOptions): Promise<v
   print(`restored ${counted(nodeIds.length, 'node')} into ${data}`)
   print(`from ${describe(manifest)}`)
   print(`The new cluster has the id ${clusterId}, and never joins the original.`)
+  print('It is a trial, which changes no other system. When it runs, put it into')
+  print(`production with: ${withProgram(`ringset takeover --from ${directory} --data ${data}`)}`)
   if (node !== undefined) return print('Restore the other nodes with the same id, then start all.')
   print(`Start it on this machine with: ${withProgram(`ringset up --data ${data}`)}`)
   print('For several machines, see docs/backup.md.')
+}
+
+function runTakeover(options: TakeoverOptions): Promise<void> {
+  const { from: backupDirectory, acceptLoss: acceptsLoss, yes = false, json } = options
+  return withControl(options, async control => {
+    const { run, ...plan } = await planTakeover(control, { backupDirectory, acceptsLoss })
+    if (!json) {
+      print(`Cluster ${plan.clusterId} (${plan.mode}). The takeover will:`)
+      for (const step of plan.steps) printText(`  - ${clean(step)}`)
+      for (const warning of plan.warnings) note(`warning: ${clean(warning)}`)
+    }
+    if (yes) await run()
+    if (json) printJson({ ...plan, done: yes })
+    else if (yes) print('The cluster is in production. Create a backup of it now.')
+    else print('Nothing was changed. Add --yes to take over.')
+  })
 }
 
 function printBackup(title: string, manifest: Manifest): void {

@@ -65,6 +65,13 @@ export const fileErrors = {
     'The cluster has no store for files.',
     'An operator can configure one in the section `files`.'
   ),
+  NOT_IN_PRODUCTION: entry(
+    600,
+    'not-done',
+    false,
+    'The cluster is a trial restore or was replaced, so it changes no other system.',
+    'Use the cluster that is in production. An operator can put this one into production with `ringset takeover`.'
+  ),
   FILE_STORE_FAILED: entry(
     558,
     'not-done',

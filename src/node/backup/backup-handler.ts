@@ -4,6 +4,7 @@ import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { textOf } from '../../config/text-of.ts'
 import { replaceFile } from '../../config/whole-file.ts'
 import type { ControlCalls, ResponseOf } from '../../operations/control/control-source.ts'
+import { isProduction } from '../../protocol/table/lineage.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { NodeRoles } from '../roles.ts'
 import { readFilePiece } from './file-reader.ts'
@@ -49,6 +50,8 @@ export class BackupHandler {
     },
     readFile: request => readFilePiece(this.#parts.filesFolder, request),
     recordBackup: async ({ atMs }) => {
+      // A copy has the name of its original, whose alert its backups must not end.
+      if (!isProduction(this.#parts.keeper.view().table)) return {}
       this.#showLastBackup(atMs)
       this.#parts.log.info('backup_completed', { atMs })
       replaceFile(this.#lastBackupFile, `${atMs}\n`)

@@ -98,6 +98,7 @@ export function nodeControlSource(
     changeSettings: request => changes.settings.change(request),
     addApiKey: async key => ({ epoch: await changes.addKey(key) }),
     revokeApiKey: async ({ hash }) => ({ epoch: await changes.revokeKey(hash) }),
+    takeOver: async () => ({ epoch: await changes.takeOver() }),
     setFaults: async order => {
       faults.set(order)
       return {}

@@ -156,6 +156,16 @@ export class TableHandler {
     return this.#parts.keeper.view().epoch
   }
 
+  /** Returns the epoch of a table in which the cluster is in production. */
+  async takeOver(): Promise<number> {
+    await this.#changed(
+      [this.#leading().changes],
+      (changes, done) => changes.takeOver(done),
+      () => undefined
+    )
+    return this.#parts.keeper.view().epoch
+  }
+
   #leading(): Arbiter {
     if (this.#arbiter !== undefined) return this.#arbiter
     throw new RingsetError('UNSUPPORTED', 'this node has no arbiter')

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { RingsetError } from '../../base/errors.ts'
 import type { SinkConfig } from '../../config/schema/events-schema.ts'
+import { isProduction, mustBeProduction } from '../../protocol/table/lineage.ts'
 import { type Attempt, Exporter, reasonOf } from '../../services/events/exporter.ts'
 import type { Sink } from '../../services/events/sink.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
@@ -32,7 +33,7 @@ export class EventExports {
   }
 
   async start(routes: RouteHandler): Promise<void> {
-    const { config, node, bootId, log } = this.#parts
+    const { config, node, bootId, log, keeper } = this.#parts
     const sets = new Set(node.roles.flatMap(role => (role.role === 'logic' ? [role.set] : [])))
     if (sets.size === 0) return
     for (const sinkConfig of config.events.sinks) {
@@ -48,7 +49,8 @@ export class EventExports {
           sink,
           log,
           call: routes.callSet,
-          isPaused: () => config.events.paused.includes(sinkConfig.id),
+          isPaused: () =>
+            !isProduction(keeper.view().table) || config.events.paused.includes(sinkConfig.id),
           onAttempt: attempt => addAttempt(record, attempt)
         })
         this.#exporters.push(exporter)
@@ -56,11 +58,12 @@ export class EventExports {
     }
   }
 
-  /** Sends `sink.test` over a new connection. Rejects with SINK_UNKNOWN or SINK_FAILED. */
+  /** Uses a new connection. Rejects with SINK_UNKNOWN, SINK_FAILED or NOT_IN_PRODUCTION. */
   async test(id: string): Promise<string> {
     const { config, node } = this.#parts
     const sinkConfig = config.events.sinks.find(sink => sink.id === id)
     if (sinkConfig === undefined) throw new RingsetError('SINK_UNKNOWN', undefined, { sink: id })
+    mustBeProduction(this.#parts.keeper.view().table)
     const timeoutMs = Math.min(sinkConfig.timeoutMs, testMs)
     const sink = await this.#open({ ...sinkConfig, timeoutMs })
     try {

@@ -1,5 +1,6 @@
 import { type EndpointId, pushEndpoint } from '../../protocol/endpoint.ts'
 import { answer, type Packet } from '../../protocol/packets/packet.ts'
+import { isProduction } from '../../protocol/table/lineage.ts'
 import type { EntryService } from '../../services/entry/service/service.ts'
 import { PushService } from '../../services/push/push.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
@@ -19,6 +20,7 @@ export function pushService(
       new PushService(
         {
           ...{ config, clock, log, metrics, nameOf },
+          isProduction: () => isProduction(parts.keeper.view().table),
           reread: async ref => (await routes.call(ref.uid, 'NOTIFICATION_READ', ref)).notification
         },
         context

@@ -4,6 +4,7 @@ import { RingsetError } from '../../base/errors.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { arbiterFounders, bootstrapPlan } from '../../node/founders.ts'
 import { clusterTagOf } from '../../protocol/table/compile-table.ts'
+import { familyOf, lineageLevel } from '../../protocol/table/lineage.ts'
 import type { RoutingTable } from '../../protocol/table/table.ts'
 import { firstTable } from '../../roles/arbiter/first-table.ts'
 import type { VerifiedBackup } from './verify-backup.ts'
@@ -30,6 +31,10 @@ export function restoredTable(
     const text = `the last four digits of the new cluster id must differ from ${table.clusterId}`
     throw new RingsetError('USAGE', text)
   }
+  const ancestors = familyOf(table)
+  if (ancestors.includes(clusterId)) {
+    throw new RingsetError('USAGE', `an earlier cluster had the id ${clusterId}: choose a new one`)
+  }
   const founding = withAllFounders(config)
   const fresh = firstTable({ ...bootstrapPlan(founding), clusterId }, arbiterFounders(founding))
   const setIds = ({ sets }: RoutingTable): string => sets.map(({ id }) => id).join(', ')
@@ -43,6 +48,8 @@ export function restoredTable(
     clusterId,
     epoch: table.epoch + 1,
     origin: { clusterId: table.clusterId, backupAtMs: reader.manifest.atMs, era: era + 1 },
+    level: Math.max(table.level, lineageLevel),
+    lineage: { mode: 'trial', ancestors },
     arbiters: fresh.arbiters,
     sets: fresh.sets.map((set, i) => {
       const { state, weight } = table.sets[i]!

@@ -39,6 +39,7 @@ export function clusterFacts(
     node => node.status?.metrics.backup_last_success_timestamp_seconds ?? 0
   )
   return {
+    mode: status.mode,
     verdict: verdictOf(sample),
     ring: sample.table && status.epoch !== knownEpoch ? ringOf(sample.table) : undefined,
     arbiters: arbitersOf(status),

@@ -24,6 +24,9 @@ export interface TableCluster<N> {
 
 export const operatorTimeoutMs = 5_000
 export const pollMs = 200
+/** Time that a change waits for responding nodes. */
+const spreadMs = 3_000
+const spreadPollMs = 50
 /**
  * Errors after which a request is repeated. Repeating a change that already took effect is
  * harmless.
@@ -94,6 +97,17 @@ export class ArbiterCalls<N> {
   async tableOfNewest(epoch: number, known = 0, waitMs = 0): Promise<RoutingTable | undefined> {
     const table = await this.#cluster.tableOfNewest(known, waitMs)
     return table !== undefined && table.epoch >= epoch ? table : undefined
+  }
+
+  /** Waits until the responding nodes have a table. Returns the nodes that may lack it. */
+  async spread(epoch: number): Promise<string[]> {
+    const endMs = performance.now() + spreadMs
+    for (; ; await sleep(spreadPollMs)) {
+      const { nodes } = await this.#cluster.sample()
+      const behind = nodes.filter(({ status }) => (status?.epoch ?? 0) < epoch)
+      const isSpreading = behind.some(({ status }) => status !== undefined)
+      if (!isSpreading || performance.now() > endMs) return behind.map(({ id }) => id)
+    }
   }
 
   /** Like `table`, with the status of all nodes at the same time. */

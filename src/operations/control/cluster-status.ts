@@ -1,5 +1,7 @@
+import { modeOf } from '../../protocol/table/lineage.ts'
 import { ownersOf } from '../../protocol/table/runs.ts'
 import type {
+  ClusterMode,
   ProcessEntry,
   ReplicaEntry,
   RouterEntry,
@@ -162,8 +164,11 @@ export interface NodeView {
 /** A sink of events, over all sets that have a leader. */
 export interface SinkView {
   readonly id: string
-  /** `scanning`: an archive gets the messages from before its first start. */
-  readonly state: 'ok' | 'paused' | 'failing' | 'behind' | 'scanning'
+  /**
+   * `held`: the cluster is not in production. `scanning`: an archive gets the messages from before
+   * its first start.
+   */
+  readonly state: 'ok' | 'held' | 'paused' | 'failing' | 'behind' | 'scanning'
   /** Events that it lacks, and the age of the oldest one. */
   readonly waiting: number
   readonly lagMs: number
@@ -179,6 +184,8 @@ export interface SinkView {
 export interface ClusterStatus {
   readonly cluster: string
   readonly clusterId: string
+  /** Only a cluster in production changes other systems. */
+  readonly mode: ClusterMode
   readonly epoch: number
   /** Feature level of the cluster; 0 without a table. */
   readonly level: number
@@ -202,6 +209,7 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
   const answered = sample.nodes.flatMap(node => node.status ?? [])
   const zones = zonesOf(sample)
   const relays = relayViews(sample)
+  const mode = modeOf(table ?? {})
   const listed = table && withoutRetired(table, sample)
   const setIds = new Set<string>(table?.sets.map(set => set.id))
   for (const status of answered) {
@@ -211,6 +219,7 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
   return {
     cluster: answered[0]?.cluster ?? '',
     clusterId: table?.clusterId ?? '',
+    mode,
     epoch: table?.epoch ?? 0,
     level: table?.level ?? 0,
     arbiter: groupView(
@@ -219,7 +228,7 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
     ),
     sets: [...setIds].sort().map(id => setView(id, answered, listed)),
     moves: table === undefined ? [] : moveViews(table),
-    sinks: sinkViews(answered),
+    sinks: sinkViews(answered, mode),
     ...(relays.length > 0 && { relays }),
     entries: answered.flatMap(({ nodeId: node, entries }) =>
       entries.map(({ id, url, console }) => ({ id, node, url, console }))
@@ -275,12 +284,13 @@ export function zonesOf(sample: ClusterSample): ReadonlyMap<string, string> {
   return new Map(answered.map(({ id, zone }) => [id, zone]))
 }
 
-function sinkViews(answered: readonly NodeStatus[]): SinkView[] {
+function sinkViews(answered: readonly NodeStatus[], mode: ClusterMode): SinkView[] {
   const all = answered.flatMap(({ routers }) => routers.flatMap(({ sinks }) => sinks))
   return [...new Set(all.map(({ sink }) => sink))].sort().map(id => {
     const sets = all.filter(({ sink }) => sink === id)
     const error = sets.find(set => set.error !== '')?.error ?? ''
     const states = [
+      ['held', mode !== 'production'],
       ['paused', sets.some(({ paused }) => paused)],
       ['failing', error !== ''],
       ['behind', sets.some(({ behind }) => behind)],

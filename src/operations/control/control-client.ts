@@ -47,6 +47,7 @@ const changes: ReadonlySet<CallName> = new Set([
   'undoGrey',
   'addApiKey',
   'revokeApiKey',
+  'takeOver',
   'changeSettings'
 ])
 const changeTimeoutMs = 8_000

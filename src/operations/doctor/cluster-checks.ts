@@ -12,6 +12,7 @@ import {
 import { foreignTables, type IssuedTable } from '../control/issued-tables.ts'
 import { behindEntriesMax, problemsOf } from '../control/problems.ts'
 import { clientPorts, relayChecks } from './client-checks.ts'
+import { modeChecks } from './copy-checks.ts'
 import { type Finding, fail, type Level, ok, orOk, warn } from './finding.ts'
 import { spaceFinding } from './machine-checks.ts'
 import { nodeKeys } from './security-checks.ts'
@@ -72,6 +73,7 @@ export function clusterChecks(
     ...sinkChecks(sample),
     clockSkew(clocks),
     eventLoops(sample),
+    ...modeChecks(sample),
     ...invariants(sample),
     ...versions(sample),
     featureLevel(sample)
@@ -84,6 +86,7 @@ export function clusterChecks(
  */
 export function attentionOf(sample: ClusterSample): Attention {
   const found = [
+    ...modeChecks(sample),
     ...invariants(sample),
     ...disks(sample, undefined),
     ...clientPorts(sample).filter(({ level }) => level === 'fail'),

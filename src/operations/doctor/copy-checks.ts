@@ -1,6 +1,7 @@
 import type { DataFolder } from '../../config/data-folder.ts'
 import { readPlacement } from '../../config/placement-file.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
+import { modeOf, modeTexts } from '../../protocol/table/lineage.ts'
 import type { ClusterSample } from '../control/cluster-control.ts'
 import { type Finding, fail, ok, warn } from './finding.ts'
 
@@ -36,4 +37,14 @@ export function refusedCopies({ nodes }: ClusterSample): Finding[] {
   const text = `${ids.join(', ')} refused a second process with the id of a running node`
   const remedy = 'a data folder was copied and started: `duplicate_node` in the log has its address'
   return [warn('copies', text, remedy)]
+}
+
+/** Empty for a cluster in production. */
+export function modeChecks({ table }: ClusterSample): Finding[] {
+  const mode = modeOf(table ?? {})
+  if (mode === 'production') return []
+  const text = `${modeTexts[mode]}: it calls no sink or push service, and changes neither the archive nor a shared file store`
+  if (mode === 'trial') return [warn('mode', text, 'to serve users, run `ringset takeover`')]
+  const remedy = 'send its users to the other cluster and stop it, or run `ringset takeover` here'
+  return [fail('mode', text, remedy)]
 }

@@ -7,8 +7,8 @@ const check = 'sinks'
 
 /** Only warnings: a sink that fails does not affect users. No finding without sinks. */
 export function sinkChecks(sample: ClusterSample): Finding[] {
-  const { sinks } = clusterStatus(sample)
-  if (sinks.length === 0) return []
+  const { sinks, mode } = clusterStatus(sample)
+  if (sinks.length === 0 || mode !== 'production') return []
   return orOk(sinks.flatMap(findingsOf), check, `${counted(sinks.length, 'sink')} up to date`)
 }
 

@@ -329,6 +329,8 @@ export const kinds = {
     struct({ slot: uint(), epoch: uint(), outcome: oneOf(['imported', 'stuck', 'clean']) })
   ),
   MOVE_REPORT_OK: kind(115, empty),
+  /** A related cluster owns a store. `knownEpoch`: of the table before the store was read. */
+  TAKEOVER_REPORT: kind(148, struct({ knownEpoch: uint() })),
 
   // Arbiter and observer, observer and observer
   /** Whether the receiver can reach these starts of nodes now. */

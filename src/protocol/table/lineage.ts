@@ -1,12 +1,16 @@
-import { list, oneOf, struct, text } from '../../base/fields.ts'
+import { RingsetError } from '../../base/errors.ts'
+import { list, oneOf, optional, struct, text, uint } from '../../base/fields.ts'
 import type { ClusterMode, RoutingTable } from './table.ts'
 
 /** More restores than the ids of events have eras for. */
-const ancestorsMax = 1_024
+export const ancestorsMax = 1_024
+/** The feature level from which a table can have a lineage. */
+export const lineageLevel = 3
 
 export const lineageField = struct({
   mode: oneOf(['production', 'trial', 'replaced']),
-  ancestors: list(text(12), ancestorsMax)
+  ancestors: list(text(12), ancestorsMax),
+  takeoverEpoch: optional(uint())
 })
 
 /** A cluster that version 1.0.0 has restored is in production, as it was before its upgrade. */
@@ -22,4 +26,22 @@ export function isProduction(table: Pick<RoutingTable, 'lineage'> | undefined): 
 /** The ids of the clusters from which this one descends by restores, the oldest first. */
 export function ancestorsOf(table: Pick<RoutingTable, 'lineage' | 'origin'>): readonly string[] {
   return table.lineage?.ancestors ?? (table.origin === undefined ? [] : [table.origin.clusterId])
+}
+
+/** What operators are told about a cluster that is not in production. */
+export const modeTexts = {
+  trial: 'this cluster is a trial restore',
+  replaced: 'another cluster has taken over from this one'
+} as const
+
+/** Throws NOT_IN_PRODUCTION or NO_TABLE unless the cluster may change other systems. */
+export function mustBeProduction(table: Pick<RoutingTable, 'lineage'> | undefined): void {
+  if (table === undefined) throw new RingsetError('NO_TABLE')
+  const mode = modeOf(table)
+  if (mode !== 'production') throw new RingsetError('NOT_IN_PRODUCTION', modeTexts[mode], { mode })
+}
+
+/** The ids of a cluster's ancestors, and its own. Clusters that share one of them are related. */
+export function familyOf(table: Pick<RoutingTable, 'lineage' | 'origin' | 'clusterId'>): string[] {
+  return [...ancestorsOf(table), table.clusterId]
 }

@@ -1,4 +1,5 @@
 import { apiKeyLimits, validApiKey } from './api-keys.ts'
+import { ancestorsMax, lineageLevel } from './lineage.ts'
 import { ownersOf } from './runs.ts'
 import type {
   GreyRule,
@@ -93,6 +94,7 @@ export function tableFault(table: RoutingTable): string | undefined {
     movesFault(table) ??
     settingsFault(table) ??
     apiKeysFault(table) ??
+    lineageFault(table) ??
     greyFault(table)
   )
 }
@@ -228,6 +230,17 @@ function greyFault({ grey }: RoutingTable): string | undefined {
   if (grey.length > tableLimits.greyRules) return 'too many rules of grey releases'
   if (!ascending(grey, rule => rule.version)) return 'rules are not sorted by version'
   return grey.every(validGreyRule) ? undefined : 'a rule of a grey release is malformed'
+}
+
+function lineageFault({ lineage, level, clusterId, epoch }: RoutingTable): string | undefined {
+  if (lineage === undefined) return undefined
+  const { ancestors, takeoverEpoch = 1 } = lineage
+  const isValid =
+    level >= lineageLevel &&
+    whole(takeoverEpoch, 1, epoch) &&
+    ancestors.length <= ancestorsMax &&
+    ancestors.every(id => clusterIdPattern.test(id) && id !== clusterId)
+  return isValid ? undefined : 'the lineage is malformed'
 }
 
 function apiKeysFault({ apiKeys, level }: RoutingTable): string | undefined {

@@ -55,6 +55,8 @@ export interface Lineage {
   readonly mode: ClusterMode
   /** The ids of the clusters from which it descends by restores, the oldest first. */
   readonly ancestors: readonly string[]
+  /** The epoch of the table with its last takeover. Missing before the first one. */
+  readonly takeoverEpoch?: number | undefined
 }
 
 /** The backup from which a cluster was restored. */

@@ -93,9 +93,12 @@ const commands = list(
       /** Has no effect unless it is the next version. */
       settings: struct({ revision: settingsRevision }),
       addKey: struct({ key: apiKeyField }),
-      revokeKey: struct({ hash: text(64) })
+      revokeKey: struct({ hash: text(64) }),
+      takeOver: struct({}),
+      /** Another cluster has taken over; see modes.ts. */
+      replaced: struct({ knownEpoch: uint() })
     },
-    { settings: 40, addKey: 41, revokeKey: 42 }
+    { settings: 40, addKey: 41, revokeKey: 42, takeOver: 50, replaced: 51 }
   )
 )
 export type ArbiterCommand = ValueOf<typeof commands>[number]
@@ -114,7 +117,9 @@ export const commandLevels: Readonly<Record<ArbiterCommand['type'], number>> = {
   recover: 1,
   settings: 1,
   addKey: 2,
-  revokeKey: 2
+  revokeKey: 2,
+  takeOver: 3,
+  replaced: 3
 }
 
 /** First byte of every entry. */

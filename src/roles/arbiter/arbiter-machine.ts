@@ -19,6 +19,7 @@ import {
   decodeCommands,
   type PlacedReplica
 } from './arbiter-commands.ts'
+import { withReplacement, withTakeover } from './modes.ts'
 import { type MoveRefusal, withMove, withMoveEnded } from './moves.ts'
 import { type OrderRefusal, withOrder } from './orders.ts'
 import { type AnnounceRefusal, bootIdOf, endpointOf, withAnnounced, withDown } from './processes.ts'
@@ -167,6 +168,8 @@ function applyCommand(
   if (command.type === 'settings') return applySettings(table, command.revision, rows)
   if (command.type === 'addKey') return withKey(table, command.key)
   if (command.type === 'revokeKey') return withoutKey(table, command.hash)
+  if (command.type === 'takeOver') return withTakeover(table, epoch)
+  if (command.type === 'replaced') return withReplacement(table, command.knownEpoch)
   if (command.type === 'level') {
     return command.level > table.level ? { ...table, level: command.level } : table
   }

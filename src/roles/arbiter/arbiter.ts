@@ -202,6 +202,9 @@ export class Arbiter implements Role {
       case 'MOVE_REPORT':
         this.changes.onReport(from, packet)
         break
+      case 'TAKEOVER_REPORT':
+        this.changes.onReplaced(from, packet.payload.knownEpoch)
+        break
       case 'OBSERVE_OK':
         this.#probes.onAnswer(from, packet)
         this.#checkedMs = Number.NEGATIVE_INFINITY

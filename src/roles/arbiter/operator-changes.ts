@@ -20,6 +20,7 @@ import {
   type Refused,
   refused
 } from './callers.ts'
+import { withReplacement } from './modes.ts'
 import { moveOf, withMove } from './moves.ts'
 import { type Order, subjectOf, withOrder } from './orders.ts'
 import { judgeSet } from './sets.ts'
@@ -90,6 +91,20 @@ export class OperatorChanges {
     const command = { type: 'revokeKey', hash } as const
     const change = { endpoint: `revoke-key/${hash}`, command, caller: done }
     this.#apply(change, table => withoutKey(table, hash))
+  }
+
+  /** Puts the cluster into production. Its stores must name it as their owner already. */
+  takeOver(done: Done): void {
+    const change = { endpoint: 'take-over', command: { type: 'takeOver' }, caller: done } as const
+    this.#request(done, () => change)
+  }
+
+  /** The node repeats its report until the table shows the result. */
+  onReplaced(from: EndpointId, knownEpoch: number): void {
+    if (!from.startsWith('control/')) return
+    const command = { type: 'replaced', knownEpoch } as const
+    const change = { endpoint: 'replaced', command, caller: () => {} }
+    this.#apply(change, table => withReplacement(table, knownEpoch))
   }
 
   /** The settings and their history, newest first; version 0 if there are none. Leader only. */

@@ -20,6 +20,8 @@ export interface SenderOptions {
   readonly subscriptions: Pick<Subscriptions, 'remove'>
   /** NOTIFICATION_READ. */
   reread(ref: NotificationRef): Promise<Notification | undefined>
+  /** Other clusters drop their notifications. */
+  isProduction(): boolean
   /** Never rejects. */
   nameOf(uid: string): Promise<string>
   readonly clock: Clock
@@ -82,7 +84,8 @@ export class PushSender {
   }
 
   async #attempt(queued: Notification, waitedMs: number): Promise<Outcome> {
-    const { reread, nameOf } = this.#options
+    const { reread, nameOf, isProduction } = this.#options
+    if (!isProduction()) return { isHostFault: false }
     const { uid, deviceId, session, msgid } = queued
     const notification =
       waitedMs > freshMs ? await reread({ uid, deviceId, session, msgid }) : queued

@@ -73,7 +73,7 @@ describe('the push service', () => {
     harness.services = [
       given => {
         context = given
-        service = new PushService({ config, clock, ...ports }, given)
+        service = new PushService({ config, clock, isProduction: () => true, ...ports }, given)
         service.serve(given)
       }
     ]

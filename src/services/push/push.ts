@@ -76,7 +76,7 @@ function describe({ deviceId, service, address, showsText, expiresAtMs }: Subscr
 }
 
 export interface PushOptions
-  extends Pick<SenderOptions, 'reread' | 'nameOf' | 'clock' | 'log' | 'metrics'> {
+  extends Pick<SenderOptions, 'reread' | 'isProduction' | 'nameOf' | 'clock' | 'log' | 'metrics'> {
   readonly config: Pick<ClusterConfig, 'push' | 'cluster' | 'outbound' | 'events'>
 }
 
@@ -202,6 +202,7 @@ export class PushService {
 
   async #test(uid: string): Promise<z.input<typeof tested>[]> {
     this.#checkEnabled()
+    if (!this.#options.isProduction()) throw new RingsetError('NOT_IN_PRODUCTION')
     this.#tests.take(uid)
     const atMs = Math.floor(this.#options.clock.wallMs())
     const payload = { type: 'test', uid, session: '', msgid: 0, atMs, unread: 0 } as const

@@ -37,6 +37,13 @@ export const backupErrors = {
     'A file of the backup does not match its checksum.',
     'Use another copy of the backup, or an older backup.'
   ),
+  TAKEOVER_REFUSED: entry(
+    601,
+    'not-done',
+    false,
+    'A store or the backup belongs to an unrelated cluster, or data would be missing.',
+    'Check the stores in the configuration, and name the backup with `--from`. See docs/backup.md.'
+  ),
   FOLDER_NOT_EMPTY: entry(
     380,
     'not-done',

@@ -225,6 +225,7 @@ export interface Overview {
   readonly atMs: number
   readonly servedBy: string
   readonly operator: Operator
+  readonly mode: 'production' | 'trial' | 'replaced'
   readonly verdict: Verdict
   /** Absent if the page has named this epoch. */
   readonly ring?: Ring | undefined

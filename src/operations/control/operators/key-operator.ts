@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError } from '../../../base/errors.ts'
 import { createApiKey, hashOfApiKey } from '../../../net/clients/token.ts'
 import type { ApiKey } from '../../../protocol/table/api-keys.ts'
@@ -12,17 +11,11 @@ export interface KeyChange {
   readonly pending: readonly string[]
 }
 
-/** Time that a change waits for responding nodes. */
-const spreadMs = 3_000
-const pollMs = 50
-
 /** Creates, lists and revokes the keys of the server API. */
 export class KeyOperator {
-  readonly #cluster: ClusterControl
   readonly #arbiters: ArbiterCalls<ControlClient>
 
   constructor(cluster: ClusterControl, timeoutMs = operatorTimeoutMs) {
-    this.#cluster = cluster
     this.#arbiters = new ArbiterCalls(cluster, timeoutMs)
   }
 
@@ -42,7 +35,7 @@ export class KeyOperator {
     const scopes = [...new Set(rights.scopes)].sort()
     const key = { ...rights, scopes, hash: hashOfApiKey(secret), createdAtMs: Date.now() }
     const { epoch } = await this.#arbiters.ask(({ calls }) => calls.addApiKey(key))
-    return { secret, key, pending: await this.#pending(epoch) }
+    return { secret, key, pending: await this.#arbiters.spread(epoch) }
   }
 
   /** Throws API_KEY_UNKNOWN. */
@@ -50,16 +43,6 @@ export class KeyOperator {
     const key = (await this.list()).find(one => one.name === name)
     if (key === undefined) throw new RingsetError('API_KEY_UNKNOWN', `there is no key ${name}`)
     const { epoch } = await this.#arbiters.ask(({ calls }) => calls.revokeApiKey(key))
-    return { key, pending: await this.#pending(epoch) }
-  }
-
-  async #pending(epoch: number): Promise<string[]> {
-    const endMs = performance.now() + spreadMs
-    for (; ; await sleep(pollMs)) {
-      const { nodes } = await this.#cluster.sample()
-      const behind = nodes.filter(({ status }) => (status?.epoch ?? 0) < epoch)
-      const isSpreading = behind.some(({ status }) => status !== undefined)
-      if (!isSpreading || performance.now() > endMs) return behind.map(({ id }) => id)
-    }
+    return { key, pending: await this.#arbiters.spread(epoch) }
   }
 }

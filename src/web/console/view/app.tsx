@@ -47,6 +47,7 @@ export function App() {
           </svg>
           <strong>ringset</strong>
           <span>{cluster}</span>
+          {now && now.mode !== 'production' && <Badge tone="bad">{now.mode}</Badge>}
         </p>
         {now && <Navigation now={now} current={page.id} />}
         <div class="tools">

@@ -286,6 +286,16 @@ export interface ReadFileResponse {
   last: boolean;
 }
 
+/** Requests the last step of a takeover. */
+export interface TakeOverRequest {
+}
+
+/** The cluster is in production. */
+export interface TakeOverResponse {
+  /** The epoch of a table that says so. */
+  epoch: number;
+}
+
 /** Requests that a snapshot is closed. */
 export interface CloseSnapshotRequest {
   /** Id of the snapshot. */
@@ -3416,6 +3426,104 @@ export const ReadFileResponse: MessageFns<ReadFileResponse> = {
     message.data = object.data ?? Buffer.alloc(0);
     message.found = object.found ?? false;
     message.last = object.last ?? false;
+    return message;
+  },
+};
+
+function createBaseTakeOverRequest(): TakeOverRequest {
+  return {};
+}
+
+export const TakeOverRequest: MessageFns<TakeOverRequest> = {
+  encode(_: TakeOverRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TakeOverRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTakeOverRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<TakeOverRequest>): TakeOverRequest {
+    return TakeOverRequest.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<TakeOverRequest>): TakeOverRequest {
+    const message = createBaseTakeOverRequest();
+    return message;
+  },
+};
+
+function createBaseTakeOverResponse(): TakeOverResponse {
+  return { epoch: 0 };
+}
+
+export const TakeOverResponse: MessageFns<TakeOverResponse> = {
+  encode(message: TakeOverResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.epoch !== 0) {
+      writer.uint32(8).uint64(message.epoch);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TakeOverResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTakeOverResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.epoch = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<TakeOverResponse>): TakeOverResponse {
+    return TakeOverResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<TakeOverResponse>): TakeOverResponse {
+    const message = createBaseTakeOverResponse();
+    message.epoch = object.epoch ?? 0;
     return message;
   },
 };
@@ -12154,6 +12262,19 @@ export const NodeControlService = {
       Buffer.from(RecordBackupResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RecordBackupResponse => RecordBackupResponse.decode(value),
   },
+  /**
+   * Puts the cluster into production. Its stores must name it as their owner already. Needs the
+   * leader of the arbiter group.
+   */
+  takeOver: {
+    path: "/ringset.control.v1.NodeControl/TakeOver" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: TakeOverRequest): Buffer => Buffer.from(TakeOverRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): TakeOverRequest => TakeOverRequest.decode(value),
+    responseSerialize: (value: TakeOverResponse): Buffer => Buffer.from(TakeOverResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): TakeOverResponse => TakeOverResponse.decode(value),
+  },
   /** Stops the node. Responds before it stops. */
   stop: {
     path: "/ringset.control.v1.NodeControl/Stop" as const,
@@ -12462,6 +12583,11 @@ export interface NodeControlServer extends UntypedServiceImplementation {
   readFile: handleUnaryCall<ReadFileRequest, ReadFileResponse>;
   /** Stores the time of a complete backup, for the metrics of this node. */
   recordBackup: handleUnaryCall<RecordBackupRequest, RecordBackupResponse>;
+  /**
+   * Puts the cluster into production. Its stores must name it as their owner already. Needs the
+   * leader of the arbiter group.
+   */
+  takeOver: handleUnaryCall<TakeOverRequest, TakeOverResponse>;
   /** Stops the node. Responds before it stops. */
   stop: handleUnaryCall<StopRequest, StopResponse>;
   /**
@@ -12936,6 +13062,25 @@ export interface NodeControlClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RecordBackupResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Puts the cluster into production. Its stores must name it as their owner already. Needs the
+   * leader of the arbiter group.
+   */
+  takeOver(
+    request: TakeOverRequest,
+    callback: (error: ServiceError | null, response: TakeOverResponse) => void,
+  ): ClientUnaryCall;
+  takeOver(
+    request: TakeOverRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: TakeOverResponse) => void,
+  ): ClientUnaryCall;
+  takeOver(
+    request: TakeOverRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: TakeOverResponse) => void,
   ): ClientUnaryCall;
   /** Stops the node. Responds before it stops. */
   stop(request: StopRequest, callback: (error: ServiceError | null, response: StopResponse) => void): ClientUnaryCall;

@@ -1,0 +1,22 @@
+import { arbitersOf } from '../../protocol/announcer.ts'
+import { packet } from '../../protocol/packets/packet.ts'
+import { hasLevel } from '../../protocol/table/feature-level.ts'
+import { isProduction, lineageLevel } from '../../protocol/table/lineage.ts'
+import type { NodeParts } from '../node-parts.ts'
+
+/**
+ * Tells the arbiters that a related cluster owns a store, so that this one becomes `replaced`. The
+ * report may be lost: call this each time that the store shows the other owner.
+ * @param knownEpoch of the table that the node had BEFORE it read the owner.
+ */
+export function reportTakeover(
+  { node, keeper, network, log }: Pick<NodeParts, 'node' | 'keeper' | 'network' | 'log'>,
+  knownEpoch: number
+): void {
+  const view = keeper.view()
+  if (!isProduction(view.table) || !hasLevel(view.table, lineageLevel)) return
+  log.warn('takeover_noticed', { knownEpoch })
+  for (const arbiter of arbitersOf(view, [])) {
+    network.send(`control/${node.id}`, arbiter, packet('TAKEOVER_REPORT', { knownEpoch }))
+  }
+}

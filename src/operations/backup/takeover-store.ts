@@ -1,0 +1,29 @@
+import type { RoutingTable } from '../../protocol/table/table.ts'
+import type { ClusterControl } from '../control/cluster-control.ts'
+import type { ClusterStatus } from '../control/cluster-status.ts'
+import type { VerifiedBackup } from './verify-backup.ts'
+
+/** The cluster that takes over. */
+export interface TakeoverContext {
+  readonly control: ClusterControl
+  readonly table: RoutingTable
+  readonly status: ClusterStatus
+  /** Of this cluster or of a related one. */
+  readonly backup: VerifiedBackup | undefined
+  /** The operator accepts that data is missing. Otherwise a plan throws TAKEOVER_REFUSED then. */
+  readonly acceptsLoss: boolean
+}
+
+/** What a takeover does with one store. Both functions can be repeated. */
+export interface StorePlan {
+  /** For the operator, in the imperative. */
+  readonly steps: readonly string[]
+  readonly warnings: readonly string[]
+  /** Makes the cluster the owner, which fences the former one. */
+  take(): Promise<void>
+  /** Puts back what the store lacks. Runs when all stores are taken. */
+  refill?(): Promise<void>
+}
+
+/** Checks a store and changes nothing. Undefined if the cluster has no such store. */
+export type PlanStore = (context: TakeoverContext) => Promise<StorePlan | undefined>

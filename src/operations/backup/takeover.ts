@@ -1,0 +1,84 @@
+import { counted } from '../../base/counted.ts'
+import { RingsetError } from '../../base/errors.ts'
+import { hasLevel } from '../../protocol/table/feature-level.ts'
+import { familyOf, lineageLevel } from '../../protocol/table/lineage.ts'
+import type { ClusterMode } from '../../protocol/table/table.ts'
+import { ArbiterCalls, operatorTimeoutMs } from '../control/arbiter-calls.ts'
+import type { ClusterControl } from '../control/cluster-control.ts'
+import type { ClusterStatus } from '../control/cluster-status.ts'
+import type { PlanStore, StorePlan } from './takeover-store.ts'
+import { verifyBackup } from './verify-backup.ts'
+
+/** The stores outside Raft that have an owner. */
+const stores: readonly PlanStore[] = []
+
+export interface TakeoverOptions {
+  /** Has the data that the stores may lack. */
+  readonly backupDirectory?: string | undefined
+  /** Takes over although data is missing. */
+  readonly acceptsLoss?: boolean | undefined
+}
+
+export interface Takeover {
+  readonly clusterId: string
+  /** Before the takeover. */
+  readonly mode: ClusterMode
+  readonly steps: readonly string[]
+  readonly warnings: readonly string[]
+  /** After a failure, plan and run the takeover again. */
+  run(): Promise<void>
+}
+
+/**
+ * Checks how a cluster can be put into production, and changes nothing. Throws TAKEOVER_REFUSED,
+ * FEATURE_DISABLED, NO_LEADER, and the errors of `verifyBackup` and of the stores.
+ */
+export async function planTakeover(
+  control: ClusterControl,
+  { backupDirectory, acceptsLoss = false }: TakeoverOptions = {}
+): Promise<Takeover> {
+  const backup = backupDirectory === undefined ? undefined : await verifyBackup(backupDirectory)
+  const arbiters = new ArbiterCalls(control, operatorTimeoutMs)
+  // Without a leader, the former owner would be fenced and have no successor.
+  await arbiters.ask(({ calls }) => calls.getSettingsHistory({}))
+  const { table, status } = await arbiters.look()
+  if (!hasLevel(table, lineageLevel)) throw new RingsetError('FEATURE_DISABLED')
+  if (backup !== undefined && !familyOf(backup.table).some(id => familyOf(table).includes(id))) {
+    const text = `${backupDirectory} is a backup of the unrelated cluster ${backup.table.clusterId}`
+    throw new RingsetError('TAKEOVER_REFUSED', text)
+  }
+  const plans: StorePlan[] = []
+  for (const planStore of stores) {
+    const plan = await planStore({ control, table, status, backup, acceptsLoss })
+    if (plan !== undefined) plans.push(plan)
+  }
+  const parts = [...plans, modePlan(status)]
+  return {
+    clusterId: table.clusterId,
+    mode: status.mode,
+    steps: parts.flatMap(({ steps }) => steps),
+    warnings: parts.flatMap(({ warnings }) => warnings),
+    run: async () => {
+      for (const plan of plans) await plan.take()
+      for (const plan of plans) await plan.refill?.()
+      const { epoch } = await arbiters.ask(({ calls }) => calls.takeOver({}))
+      await arbiters.spread(epoch)
+    }
+  }
+}
+
+function modePlan({ mode, sinks }: ClusterStatus): Pick<StorePlan, 'steps' | 'warnings'> {
+  if (mode === 'production') return { steps: ['keep the cluster in production'], warnings: [] }
+  return {
+    steps: [
+      ...sinks.map(
+        ({ id, waiting }) => `start sink ${id}, with ${counted(waiting, 'waiting event')}`
+      ),
+      'put the cluster into production, which starts push notifications and waiting deletions'
+    ],
+    warnings: [
+      'all changes in this cluster become final, also recalls and erasures that were only tests',
+      'stop the former cluster: it keeps serving its users, and their messages do not arrive here'
+    ]
+  }
+}
