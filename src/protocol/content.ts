@@ -32,9 +32,9 @@ export function checkMessage(message: Pick<Message, 'type' | 'header' | 'body'>)
   const { type, header, body } = message
   checkContent(type, body)
   if (header === undefined) return
-  const { kind, target, mentions, withheld, status, unknownFields } = header
+  const { kind, target, mentions, withheld, status, late, unknownFields } = header
   const isKnown = kind === messageKinds.content || isAmendment(kind)
-  if (!isKnown || withheld === true || status !== undefined || unknownFields !== undefined) {
+  if (!isKnown || withheld === true || (status ?? late ?? unknownFields) !== undefined) {
     throw new RingsetError('UNSUPPORTED_MESSAGE', undefined, { kind })
   }
   if (isAmendment(kind) !== target > 0) {

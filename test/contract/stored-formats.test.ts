@@ -26,7 +26,7 @@ import { blockItems } from '../../src/roles/router/state/journal/journal-rows.ts
 import type { SlotStep } from '../../src/roles/router/state/ownership.ts'
 import { RouterMachine } from '../../src/roles/router/state/router-machine.ts'
 import { emptyState } from '../../src/roles/router/state/sessions/session-state.ts'
-import { encodeMessage } from '../../src/roles/router/state/sessions/timelines.ts'
+import { decodeMessage, encodeMessage } from '../../src/roles/router/state/sessions/timelines.ts'
 import { MapRows } from '../support/map-rows.ts'
 import { type CommandWriter, entryWallMs, message, route } from '../support/router-entries.ts'
 import { twoSetTable } from '../support/router-table.ts'
@@ -315,6 +315,19 @@ routerScript.push(
   step('endSignIns', { ...ann, uid: 'sue', ids: [5] }),
   step('requestPushes', { notifications: [{ uid: 'bob', deviceId: 'phone', session, msgid: 3 }] })
 )
+
+routerScript.push([
+  'amendArchived',
+  writer => {
+    const header = { ...plainHeader, kind: messageKinds.recall, target: 2 }
+    const content = { type: 0, header, body: Buffer.alloc(0) }
+    const payload = { session, uid: 'ann', deviceId: 'tablet', clientMsgId: 1, ...content }
+    const target = decodeMessage(stored(2, 'ann'))
+    const archived = { asOf: 40, target, edits: [9], effect: 'changes' as const }
+    const rights = { isBackEnd: false, blocksPeer: false, editWindowMs: 0, archived }
+    writeAppend(writer, home.slot, home.slotEpoch, routing, payload, rights)
+  }
+])
 
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {

@@ -62,8 +62,8 @@ it('history continues into the archive, nothing leaves before it is there, and m
   await live.open()
 
   await cli.json('config', 'set', 'retention.maxAgeMs', '1000')
-  // Only a message on the routers can be amended.
-  await poll(() => ann.recall(to, recalled.msgid).catch(error => error.code)).toBe(
+  // Only a message on the routers has pins.
+  await poll(() => ann.unpin(to, recalled.msgid).catch(error => error.code)).toBe(
     'MESSAGE_NOT_FOUND'
   )
   expect(await histories()).toEqual(before)
@@ -99,19 +99,74 @@ it('history continues into the archive, nothing leaves before it is there, and m
   await poll(archived).toBe(0)
 })
 
-it('a file stays while its message is in the archive, and disappears with it', async () => {
+it('a file stays while its message is in the archive, until that is recalled or disappears', async () => {
   const entry = (await entryPointsOf(cluster.cluster.control))!
   const client = cluster.client('cid', { entry })
   await client.connect()
   const files = new Files(client)
   const file = await files.upload({ to: 'dan' }, new Blob(['bytes']))
-  const { session, msgid } = await client.send({ to: 'dan' }, { text: '', files: [file] })
+  const { session } = await client.send({ to: 'dan' }, { text: '', files: [file] })
+  const other = await files.upload(session, new Blob(['other']))
+  const recalled = await client.send(session, { text: 'regret', files: [other] })
   await client.send(session, 'newest')
   await cli.json('config', 'set', 'retention.maxAgeMs', '1000')
-  await poll(() => client.unpin(session, msgid).catch(error => error.code)).toBe(
+  await poll(() => client.unpin(session, recalled.msgid).catch(error => error.code)).toBe(
     'MESSAGE_NOT_FOUND'
   )
   expect(await (await files.download(session, file)).text()).toBe('bytes')
+  await client.recall(session, recalled.msgid)
+  await expect(files.download(session, other)).rejects.toMatchObject({ code: 'FILE_NOT_FOUND' })
+  await poll(() => filesIn(cluster.directory)).toHaveLength(1)
+  await poll(() => postgres.query("SELECT 1 FROM ringset.messages WHERE text = 'regret'")).toEqual(
+    []
+  )
   await client.setRetention(session, { maxAgeMs: 1_000 })
   await poll(() => filesIn(cluster.directory)).toEqual([])
+})
+
+it('amendments of archived messages count at once, also while the archive does not get them', async () => {
+  const [eve, fay] = [await connected('s1', 'eve'), await connected('s2', 'fay')]
+  const { session, msgid: edited } = await eve.send({ to: fay.uid }, 'helo')
+  const { msgid: recalled } = await eve.send(session, 'secret one')
+  await fay.react(session, edited, '+')
+  await eve.edit(session, recalled, 'secret two')
+  await eve.send(session, 'newest')
+  await eve.edit(session, recalled, 'secret three')
+  const codeOf = (call: Promise<unknown>) => call.catch(error => error.code)
+  const archived = (msgid: number) =>
+    poll(() => codeOf(eve.unpin(session, msgid))).toBe('MESSAGE_NOT_FOUND')
+  await archived(recalled)
+  await cli.json('events', 'pause', 'archive')
+
+  expect(await codeOf(fay.recall(session, recalled))).toBe('NOT_AUTHOR')
+  expect(await codeOf(fay.edit(session, edited, 'mine'))).toBe('NOT_AUTHOR')
+  await Promise.all([
+    eve.edit(session, recalled, 'secret four'),
+    eve.edit(session, edited, 'greetings'),
+    eve.react(session, edited, '+'),
+    fay.unreact(session, edited, '+')
+  ])
+  await eve.recall(session, recalled)
+  expect(await codeOf(fay.react(session, recalled, '+'))).toBe('MESSAGE_RECALLED')
+  const expectAmended = async () => {
+    for (const client of [eve, fay]) {
+      const page = await client.history(session, { from: 1, limit: 100 })
+      expect(page.messages.slice(0, 2)).toMatchObject([
+        { text: 'greetings', reactions: [{ emoji: '+', uids: [eve.uid] }] },
+        { text: '', recalled: true }
+      ])
+      const found = async (words: string) => (await client.search(words)).messages.length
+      await poll(() => Promise.all(['greetings', 'helo', 'secret'].map(found))).toEqual([1, 0, 0])
+      expect(await client.reactors(session, edited, '+')).toEqual([eve.uid])
+    }
+  }
+  await expectAmended()
+  const events = await cli.run('events', 'list', '--from', 'oldest', '--json')
+  expect(JSON.stringify(events)).not.toContain('secret')
+
+  await cli.json('events', 'resume', 'archive')
+  const { msgid } = await eve.send(session, 'after the amendments')
+  await eve.send(session, 'last')
+  await archived(msgid)
+  await expectAmended()
 })

@@ -57,8 +57,8 @@ it('search, export and erasure cover the messages that are only in the archive',
   await poll(() => found(bob, '上海')).toEqual(expected)
 
   await cli.json('config', 'set', 'retention.maxAgeMs', '1000')
-  // Only a message on the routers can be amended.
-  await poll(() => ann.recall(to, recalled.msgid).catch(error => error.code)).toBe(
+  // Only a message on the routers has pins.
+  await poll(() => ann.unpin(to, recalled.msgid).catch(error => error.code)).toBe(
     'MESSAGE_NOT_FOUND'
   )
   expect(await found(bob, '上海')).toEqual(expected)

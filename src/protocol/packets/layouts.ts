@@ -119,19 +119,25 @@ const historyFields = {
   readable: added(optional(list(msgidRange, groupLimits.intervals + 1)), undefined)
 }
 
+const archivedTo = added(optional(uint()), undefined)
+
 /**
  * The answer to a read. `stale`: it comes from a copy, which may lack the newest messages.
  * `readable`: for a member of a group, the messages that the member may read, in ascending order.
- * The page omits the others.
+ * The page omits the others. `archivedTo`: a read of the messages up to this one needs the archive.
  */
-export const historyPage = record(historyFields, 'historyPage')
+export const historyPage = record({ ...historyFields, archivedTo }, 'historyPage')
 export type HistoryPage = ValueOf<typeof historyPage>
 
 /** What a copy of a session needs in place of expired messages. Only routers read it. */
 export const base = blob(hardLimits.frameBytes)
 
 /** The answer of a router. Only another router gets a `base`. */
-export const routerPage = record({ ...historyFields, base: added(optional(base), undefined) })
+export const routerPage = record({
+  ...historyFields,
+  base: added(optional(base), undefined),
+  archivedTo
+})
 
 /** The leader of a set's router group, as far as the sender knows. The newest term wins. */
 export const leaderHint = record({ setId: name, replicaId: u8(), term: uint() }, 'leaderHint')

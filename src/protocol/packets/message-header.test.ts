@@ -23,7 +23,8 @@ it.each<[string, Partial<MessageHeader>]>([
   ['06000000010161', { mentions: ['a'] }],
   ['050000000001', { withheld: true }],
   ['0b0000000000000000010161', { files: ['a'] }],
-  ['0b000000000000000000beef', { unknownFields: Buffer.from('beef', 'hex') }]
+  ['0c000000000000000000010107', { late: [7] }],
+  ['0c00000000000000000000beef', { unknownFields: Buffer.from('beef', 'hex') }]
 ])('the header %s keeps its bytes', (hex, fields) => {
   expect(decoded(hex)).toEqual({ ...plainHeader, ...fields })
   expect(hexOf(decoded(hex))).toBe(hex)

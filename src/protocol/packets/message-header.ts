@@ -27,8 +27,8 @@ export const messageKinds = {
   retention: 11
 } as const
 
-/** Limits of the format: the bytes of a header, and the users that a message mentions. */
-export const headerLimits = { headerBytes: 16_384, mentions: 100 } as const
+/** Limits of the format: the bytes of a header, and the lengths of its lists. */
+export const headerLimits = { headerBytes: 16_384, mentions: 100, edits: 255 } as const
 
 /** The part of a message that servers read. The body stays opaque. */
 export interface MessageHeader {
@@ -53,6 +53,11 @@ export interface MessageHeader {
   readonly rewritten?: boolean | undefined
   /** The ids of the files and thumbnails of a content message. From level 2 on. */
   readonly files?: readonly string[] | undefined
+  /**
+   * Added by routers to an amendment of a message that only the archive has. A recall lists the
+   * msgids of the edits that it erases on the routers. From level 3 on.
+   */
+  readonly late?: readonly number[] | undefined
   /** The encoded fields of a newer release. They are kept when the message is encoded again. */
   readonly unknownFields?: Buffer
 }
@@ -70,6 +75,7 @@ export function headerField(uidBytes: number): Field<MessageHeader | undefined> 
   const status = optional(messageStatus)
   const flag = bool()
   const files = list(text(fileLimits.idBytes), 2 * fileLimits.filesPerMessage)
+  const late = optional(list(uint(), headerLimits.edits))
   const numbers = { ordinalOffset: uint(), kind: u8(), target: uint() }
   const { parts } = struct({
     ...numbers,
@@ -78,7 +84,8 @@ export function headerField(uidBytes: number): Field<MessageHeader | undefined> 
     status,
     notice: flag,
     rewritten: flag,
-    files
+    files,
+    late
   })
   return {
     minBytes: 1,
@@ -100,6 +107,7 @@ export function headerField(uidBytes: number): Field<MessageHeader | undefined> 
       if (count > 6) flag.write(writer, header.notice === true)
       if (count > 7) flag.write(writer, header.rewritten === true)
       if (count > 8) files.write(writer, [...(header.files ?? [])])
+      if (count > 9) late.write(writer, header.late && [...header.late])
       if (header.unknownFields !== undefined) writer.raw(header.unknownFields)
       writer.endSized(start)
     },
@@ -123,6 +131,8 @@ export function headerField(uidBytes: number): Field<MessageHeader | undefined> 
       if (reader.remaining > 0 && flag.read(reader)) header = { ...header, rewritten: true }
       const ids = reader.remaining > 0 ? files.read(reader) : plainHeader.mentions
       if (ids.length > 0) header = { ...header, files: ids }
+      const edits = reader.remaining > 0 ? late.read(reader) : undefined
+      if (edits !== undefined) header = { ...header, late: edits }
       if (reader.remaining === 0) return header
       return { ...header, unknownFields: reader.raw(reader.remaining) }
     }
@@ -131,7 +141,8 @@ export function headerField(uidBytes: number): Field<MessageHeader | undefined> 
 
 /** The number of known fields that must be written. */
 function fieldCountOf(header: MessageHeader): number {
-  if (header.unknownFields !== undefined || header.files?.length) return 9
+  if (header.unknownFields !== undefined || header.late !== undefined) return 10
+  if (header.files?.length) return 9
   if (header.rewritten === true) return 8
   if (header.notice === true) return 7
   if (header.status !== undefined) return 6
@@ -174,6 +185,7 @@ export function isErasure(message: {
 /** Upper bounds of the encoded sizes of a uid, and of a reaction without its users. */
 const uidBytesMax = 65
 const reactionBytesMax = 72
+const msgidBytesMax = 8
 
 /** The size of the body, plus an upper bound for the lists in the header. */
 export function messageBytes({
@@ -186,6 +198,7 @@ export function messageBytes({
   if (header === undefined) return body.length
   let bytes = body.length + uidBytesMax * header.mentions.length
   bytes += (fileLimits.idBytes + 1) * (header.files?.length ?? 0)
+  bytes += msgidBytesMax * (header.late?.length ?? 0)
   for (const { uids } of header.status?.reactions ?? []) {
     bytes += reactionBytesMax + uidBytesMax * uids.length
   }

@@ -1,7 +1,7 @@
 import type { ByteReader, ByteWriter } from '../../../base/bytes.ts'
 import { assert, RingsetError } from '../../../base/errors.ts'
 import type { SlotRange } from '../../../protocol/table/table.ts'
-import { append } from './commands/append.ts'
+import { amendArchived, append } from './commands/append.ts'
 import { channelCommands } from './commands/channel-commands.ts'
 import type { Command, Handler } from './commands/command.ts'
 import { cursorCommands } from './commands/cursor-commands.ts'
@@ -19,6 +19,7 @@ import { roomCommands } from './rooms/room-commands.ts'
 /** All commands of a router's log. Each is declared in the file of its subject, in `commands/`. */
 export const commands = {
   append,
+  amendArchived,
   ...channelCommands,
   ...cursorCommands,
   ...groupCommands,
@@ -46,7 +47,7 @@ export function handlerOf(number: number): Handler {
 }
 
 type Commands = typeof commands
-/** The commands that have a layout. `writeAppend` and `writeImport` write the other two. */
+/** The commands that have a layout. `writeAppend` and `writeImport` write the others. */
 type CommandName = {
   [K in keyof Commands]: Commands[K] extends { layout: unknown } ? K : never
 }[keyof Commands]

@@ -6,7 +6,7 @@ import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { isAmendment, messageKinds } from '../../../../protocol/packets/message-header.ts'
 import { isGroup } from '../../../../protocol/session.ts'
-import { judgeAmendment } from '../../state/conversations/amendment-rules.ts'
+import { type ArchivedTarget, judgeAmendment } from '../../state/conversations/amendment-rules.ts'
 import { isRecalled } from '../../state/conversations/amendments.ts'
 import { postRefusal } from '../../state/groups/group-rules.ts'
 import { readMessage } from '../../state/sessions/timelines.ts'
@@ -42,7 +42,8 @@ export function checkAppend(
   parts: RouterParts,
   route: SessionRoute,
   sent: Sent,
-  editWindowMs: number
+  editWindowMs: number,
+  archived?: ArchivedTarget
 ): Answer {
   const { machine, rows, env } = parts
   const { session, uid, clientMsgId, header } = sent
@@ -59,7 +60,14 @@ export function checkAppend(
   if (blocksAtHome(parts, route, sent)[0]) return 'USER_BLOCKED'
   if (!isAmendment(kind)) return {}
   const message = { ...sent, msgid: 0, from: uid, atMs }
-  const verdict = judgeAmendment(machine, rows, row, message, { isBackEnd: false, editWindowMs })
+  const verdict = judgeAmendment(
+    machine,
+    rows,
+    row,
+    message,
+    { isBackEnd: false, editWindowMs },
+    archived
+  )
   return typeof verdict === 'string' ? verdict : {}
 }
 

@@ -11,6 +11,7 @@ import { latestFor } from '../../state/groups/member.ts'
 import { positionOf } from '../../state/sessions/session-state.ts'
 import { readMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
+import { isInArchive, readOneArchived } from '../retention/archived-messages.ts'
 import { messageViewOf, sessionRowOf, userOf } from './user-views.ts'
 
 /* The answers to PINS, REACTIONS and MAY_ADD, from the set of their users. */
@@ -38,12 +39,20 @@ export function readPins(
   return { asOf: member ? latestFor(member, row.latest) : row.latest, msgids, messages }
 }
 
+/** @param done may be called at once. */
 export function readReactions(
   parts: RouterParts,
-  { uid, session, msgid, emoji }: PayloadOf<'REACTIONS'>
-): PayloadOf<'REACTIONS_OK'> | ErrorCode {
+  { uid, session, msgid, emoji }: PayloadOf<'REACTIONS'>,
+  done: (answer: PayloadOf<'REACTIONS_OK'> | ErrorCode) => void
+): void {
   const view = viewOfMember(parts, uid, session)
-  return typeof view === 'string' ? view : { uids: view.reactions(msgid, emoji) }
+  if (typeof view === 'string') done(view)
+  else if (isInArchive(parts, sessionRowOf(parts, session), msgid)) {
+    readOneArchived(parts, session, msgid, found => {
+      const uids = found?.viewOf(view.reader).reactions(msgid, emoji)
+      done(uids === undefined ? 'ARCHIVE_UNAVAILABLE' : { uids })
+    })
+  } else done({ uids: view.reactions(msgid, emoji) })
 }
 
 function viewOfMember(parts: RouterParts, uid: string, session: string): MessageView | ErrorCode {

@@ -3,7 +3,7 @@ import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { RowPage } from '../../../../raft/replica/store.ts'
 import { decodeRecord, recordRowPrefix, recordSeparator } from '../../state/records/records.ts'
 import type { RouterParts } from '../admission.ts'
-import type { Wait } from '../search/search.ts'
+import type { Wait } from '../search/searched-session.ts'
 
 /** A page reads about this much for each record that is asked for. */
 const typicalRecordBytes = 512

@@ -7,6 +7,7 @@ import { type Packet, packet } from '../../../../protocol/packets/packet.ts'
 import { checkUid, isGroup, parseSession } from '../../../../protocol/session.ts'
 import type { RouterLimits } from '../../limits.ts'
 import { writeCommand } from '../../state/commands.ts'
+import type { ArchivedTarget } from '../../state/conversations/amendment-rules.ts'
 import { latestFor, readableRanges } from '../../state/groups/member.ts'
 import { encodeBase } from '../../state/retention/bases.ts'
 import type { Admission, RouterParts } from '../admission.ts'
@@ -20,9 +21,11 @@ import { type Proposals, refusalCode } from '../proposals.ts'
 import { checkRecordNames, readRecords } from '../records/record-reads.ts'
 import type { Replies } from '../replies.ts'
 import { withArchive } from '../retention/archived-history.ts'
+import { ArchivedTargets } from '../retention/archived-targets.ts'
 import { checkRetention, retentionOf } from '../retention/policy-requests.ts'
 import { storageOf } from '../retention/storage-quota.ts'
-import { checkSearch, search, type Wait } from '../search/search.ts'
+import { checkSearch, search } from '../search/search.ts'
+import type { Wait } from '../search/searched-session.ts'
 import type { SessionRoutes } from '../session-routes.ts'
 import { DeviceSync } from '../sync/device-sync.ts'
 import { MessagePages } from '../sync/message-pages.ts'
@@ -105,6 +108,7 @@ export class Reads {
   readonly #conversations: ConversationList
   readonly #contacts: Contacts
   readonly #groups: GroupReads
+  readonly #targets: ArchivedTargets
   #batch: PendingRead[] = []
   /** Reads that are confirmed or refused but not answered yet, in fair order of users. */
   readonly #due = new FairQueue<DueRead>(1)
@@ -130,6 +134,7 @@ export class Reads {
     this.#sync = new DeviceSync(parts, routes, limits, receipts, this.#pages)
     this.#conversations = new ConversationList(parts, routes, limits)
     this.#contacts = new Contacts(parts, routes)
+    this.#targets = new ArchivedTargets(parts)
     this.#groups = new GroupReads(parts, routes)
   }
 
@@ -452,18 +457,14 @@ export class Reads {
         this.#answer(from, request, readPins(this.#parts, request.payload, this.#limits.pageBytes))
         return
       case 'REACTIONS':
-        this.#answer(from, request, readReactions(this.#parts, request.payload))
+        readReactions(this.#parts, request.payload, this.#answerLater(from, request))
         return
       case 'USER_DATA':
         this.#answer(from, request, userDataOf(this.#parts, request.payload))
         return
-      case 'APPEND_CHECK': {
-        const { payload } = request
-        const route = this.#routes.route(payload.session)
-        const { editWindowMs } = this.#limits
-        this.#answer(from, request, checkAppend(this.#parts, route, payload, editWindowMs))
+      case 'APPEND_CHECK':
+        this.#checkAppend(from, request)
         return
-      }
       case 'MAY_ADD':
         this.#answer(from, request, findAddRefusals(this.#parts, this.#limits, request.payload))
         return
@@ -486,6 +487,29 @@ export class Reads {
     else this.#replies.ok(from, request, answerTo[request.kind], result as PayloadOf<KindName>)
   }
 
+  /** The read stays pending until the result is called. */
+  #answerLater(from: EndpointId, request: ReadPacket): (result: object | ErrorCode) => void {
+    this.#pending++
+    return result => {
+      this.#pending--
+      this.#answer(from, request, result)
+    }
+  }
+
+  #checkAppend(from: EndpointId, request: Packet<'APPEND_CHECK'>): void {
+    const { payload } = request
+    const route = this.#routes.route(payload.session)
+    const check = (archived?: ArchivedTarget) =>
+      checkAppend(this.#parts, route, payload, this.#limits.editWindowMs, archived)
+    const answer = this.#answerLater(from, request)
+    const result = check()
+    if (result !== 'MESSAGE_NOT_FOUND' || !this.#targets.isNeededFor(payload)) answer(result)
+    else
+      this.#targets.fetch(payload, found =>
+        answer(typeof found === 'string' ? found : check(found))
+      )
+  }
+
   #answerHistory(from: EndpointId, request: Packet<'HISTORY_READ'>): void {
     const stored = this.#history(from, request.payload)
     if (typeof stored === 'string' || from.startsWith('router/')) {
@@ -494,11 +518,8 @@ export class Reads {
     }
     const limit = Math.min(request.payload.limit, this.#limits.pageMessages)
     const wanted = { ...request.payload, limit, limitBytes: this.#limits.pageBytes }
-    this.#pending++
-    withArchive(this.#parts, wanted, stored, page => {
-      this.#pending--
-      this.#answer(from, request, page ?? 'ARCHIVE_UNAVAILABLE')
-    })
+    const answer = this.#answerLater(from, request)
+    withArchive(this.#parts, wanted, stored, page => answer(page ?? 'ARCHIVE_UNAVAILABLE'))
   }
 
   /**

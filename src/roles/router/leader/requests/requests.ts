@@ -25,6 +25,7 @@ import type { RouterLimits } from '../../limits.ts'
 import { type AppendRouting, writeAppend } from '../../state/commands/append.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
+import type { ArchivedTarget } from '../../state/conversations/amendment-rules.ts'
 import { positionOf } from '../../state/sessions/session-state.ts'
 import type { Registration } from '../../state/users/presence.ts'
 import type { Admission, RouterParts } from '../admission.ts'
@@ -42,6 +43,7 @@ import { checkChange, type GroupRequests } from '../groups/group-requests.ts'
 import type { Leases } from '../leases.ts'
 import type { Proposals } from '../proposals.ts'
 import type { Replies } from '../replies.ts'
+import { ArchivedTargets } from '../retention/archived-targets.ts'
 import { checkRetention, retentionOf } from '../retention/policy-requests.ts'
 import type { StorageQuota } from '../retention/storage-quota.ts'
 import type { SessionRoute, SessionRoutes } from '../session-routes.ts'
@@ -85,8 +87,12 @@ export class Requests {
   readonly #with: RequestHandlers
   /** By sender. */
   readonly #appends = new FairQueue<Pending>(quantumBytes)
+  readonly #targets: ArchivedTargets
+  /** The requests that were proposed with a target from the archive. */
+  readonly #fetched = new WeakSet<Packet>()
 
   constructor(handlers: RequestHandlers) {
+    this.#targets = new ArchivedTargets(handlers.parts)
     this.#with = handlers
   }
 
@@ -216,7 +222,7 @@ export class Requests {
     }
   }
 
-  #append(from: EndpointId, request: Packet<'APPEND'>): void {
+  #append(from: EndpointId, request: Packet<'APPEND'>, archived?: ArchivedTarget): void {
     const { payload } = request
     const route = this.#with.routes.route(payload.session)
     // Leadership or the slot may have changed in the meantime.
@@ -239,12 +245,28 @@ export class Requests {
     const isFree = isBackEnd || payload.header?.kind === messageKinds.recall
     const isOverQuota = !isFree && this.#with.storage.isExceeded(payload.uid, payload.body.length)
     const { editWindowMs } = this.#with.limits
-    const rights = { isBackEnd, blocksPeer, isOverQuota, editWindowMs }
+    const rights = { isBackEnd, blocksPeer, isOverQuota, editWindowMs, archived }
     const header = withheld ? { ...(payload.header ?? plainHeader), withheld } : payload.header
     const message = withheld ? { ...payload, header } : payload
+    if (archived !== undefined) this.#fetched.add(request)
     this.#propose(from, request, writer =>
       writeAppend(writer, route.slot, request.slotEpoch, routing, message, rights)
     )
+  }
+
+  /**
+   * The routers lack the target of an amendment. It has passed all other checks and is no
+   * duplicate, so it is proposed again with the target from the archive. False if that is no use.
+   */
+  #amendsArchived(from: EndpointId, request: Packet): boolean {
+    if (request.kind !== 'APPEND' || this.#fetched.delete(request)) return false
+    if (!this.#targets.isNeededFor(request.payload)) return false
+    this.#targets.fetch(request.payload, found => {
+      if (typeof found === 'string') this.#refuse(from, request, request.slot, found)
+      else this.#append(from, request, found)
+      this.#with.parts.env.flushIn(0)
+    })
+    return true
   }
 
   /**
@@ -415,6 +437,7 @@ export class Requests {
   settle(caller: EndpointId, request: Packet, result: unknown): void {
     const { replies } = this.#with
     if (isCommandError(result)) {
+      if (result.error === 'MESSAGE_NOT_FOUND' && this.#amendsArchived(caller, request)) return
       this.#refuse(caller, request, request.slot, result.error)
       return
     }

@@ -1,23 +1,11 @@
 import type { MsgidRange } from '../../../../protocol/packets/group-layouts.ts'
-import type { HistoryPage, Message } from '../../../../protocol/packets/layouts.ts'
-import { messageBytes, messageKinds } from '../../../../protocol/packets/message-header.ts'
-import type { Rows } from '../../../../raft/replica/state-machine.ts'
-import { Amendments } from '../../state/conversations/amendments.ts'
-import { MessageView, type Reader } from '../../state/conversations/message-view.ts'
+import type { HistoryPage } from '../../../../protocol/packets/layouts.ts'
+import { messageBytes } from '../../../../protocol/packets/message-header.ts'
 import { endless } from '../../state/groups/member.ts'
-import { RowCatalog } from '../../state/rows/row-kind.ts'
-import type { SessionRow } from '../../state/sessions/sessions.ts'
-import {
-  decodeMessage,
-  kindOf,
-  putMessage,
-  readMessage,
-  timelineRow
-} from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 import { messageViewOf, sessionRowOf } from '../conversations/user-views.ts'
 import { messageOverheadBytes } from '../sync/message-pages.ts'
-import type { ArchivedPage } from './archive.ts'
+import { readArchived } from './archived-messages.ts'
 
 interface HistoryRequest {
   readonly uid: string
@@ -56,51 +44,23 @@ export function withArchive(
       to: Math.min(range.to, row.first - 1)
     }))
     .filter(range => range.from <= range.to && range.to >= readableFrom)
+  const extended = {
+    ...stored,
+    first,
+    ...(first < stored.first && { archivedTo: stored.first - 1 })
+  }
   if (ranges.length === 0 || limit === 0) {
-    done({ ...stored, first })
+    done(extended)
     return
   }
-  parts.env.metrics.count('router_archive_reads_total')
-  const asOf = { ...row }
-  archive.read({ session, ranges, limit, limitBytes }, page => {
+  readArchived(parts, { session, ranges, limit, limitBytes }, page => {
     if (page === undefined) return done(undefined)
-    const all = [...shownMessages(asOf, reader, page), ...(page.isComplete ? stored.messages : [])]
+    const all = [...page.shownTo(reader), ...(page.isComplete ? stored.messages : [])]
     let usedBytes = 0
     const messages = all.slice(0, limit).filter((message, i) => {
       usedBytes += messageBytes(message) + messageOverheadBytes
       return i === 0 || usedBytes <= limitBytes
     })
-    done({ ...stored, first, messages })
+    done({ ...extended, messages })
   })
-}
-
-/** Applies the amendments in rows of their own, and shows the result like stored messages. */
-export function shownMessages(
-  row: SessionRow,
-  reader: Reader,
-  page: Omit<ArchivedPage, 'isComplete'>
-): Message[] {
-  const values = new Map<string, Buffer>()
-  const rows: Rows = {
-    get: key => values.get(key),
-    // The tables keep their rows, and are never flushed.
-    put: (key, value) => values.set(key, value as Buffer),
-    add: (key, value) => values.set(key, value),
-    delete: key => values.delete(key)
-  }
-  const at = { slot: row.slot, session: row.session, first: 0 }
-  const store = (stored: Buffer): number => {
-    const { msgid } = decodeMessage(stored)
-    putMessage(rows, at.slot, at.session, msgid, timelineRow(stored))
-    return msgid
-  }
-  const msgids = page.messages.map(store)
-  for (const stored of page.amendments) store(stored)
-  const amendments = new Amendments(new RowCatalog())
-  for (const stored of page.amendments) {
-    // A pin ends when its message leaves the routers.
-    if (kindOf(stored) !== messageKinds.pin) amendments.apply(rows, at, stored)
-  }
-  const view = new MessageView(amendments, rows, row, reader)
-  return msgids.map(msgid => view.show(readMessage(rows, at, msgid)!))
 }

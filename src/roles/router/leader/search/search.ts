@@ -8,20 +8,19 @@ import {
 } from '../../../../protocol/packets/message-header.ts'
 import { SearchQuery, searchedText } from '../../../../protocol/search/words.ts'
 import { namesOfSession, parseSession } from '../../../../protocol/session.ts'
+import { unlessWithheld } from '../../state/conversations/message-view.ts'
 import type { RouterParts } from '../admission.ts'
 import { userOf } from '../conversations/user-views.ts'
 import type { Archive, Candidates, Place } from '../retention/archive.ts'
-import { shownMessages } from '../retention/archived-history.ts'
-import { compare, parsePlace, placeText, SearchedSession } from './searched-session.ts'
+import { compare, parsePlace, placeText, SearchedSession, type Wait } from './searched-session.ts'
 
 type Request = PayloadOf<'SEARCH'>
 type Answer = PayloadOf<'SEARCH_OK'>
 
-/** A step of a long read may wait for an event. It calls `resume` once, in a later turn. */
-export type Wait = (resume: () => void) => void
-
 /** If the archive lacks more of the user's messages, its index is not used. */
 const unarchivedMax = 2_000
+/** Queries of the archive for one page. */
+const queriesMax = 20
 /** Candidates in addition to the limit of a page, because some match only in an old version. */
 const spareCandidates = 5
 /** The work of a query, in bytes of the user's budget. */
@@ -46,6 +45,8 @@ class Results {
   readonly query: SearchQuery
   /** Of the archive. */
   queries = 0
+  /** An archived message could not be examined. */
+  isPartial = false
   readonly #limit: number
   readonly #limitBytes: number
   readonly #results: Answer['results'] = []
@@ -61,6 +62,15 @@ class Results {
   get isFull(): boolean {
     const isLarge = this.#sizeBytes >= this.#limitBytes || this.#workBytes >= pageWorkBytes
     return isLarge || this.#results.length >= this.#limit
+  }
+
+  *fetch(source: SearchedSession, msgid: number): Generator<Wait, Message[]> {
+    this.isPartial ||= this.queries >= queriesMax
+    if (this.isPartial) return []
+    this.queries++
+    const shown = yield* source.fetch(msgid)
+    this.isPartial = shown === undefined
+    return shown ?? []
   }
 
   examine({ row, view }: SearchedSession, message: Message): void {
@@ -103,7 +113,8 @@ export function* search(
   const after = parsePlace(request.after)
   const found = archive && (yield* askArchive(archive, request, sessions, results))
   if (found !== undefined && countUnarchived(sessions, found) <= unarchivedMax) {
-    return results.answer(sessions, yield* verify(sessions, after, found, results), false)
+    const next = yield* verify(sessions, after, found, results)
+    return results.answer(sessions, next, results.isPartial)
   }
   const isPartial = sessions.some(({ needsArchive }) => needsArchive)
   return results.answer(sessions, yield* scan(sessions, after, results), isPartial)
@@ -146,12 +157,13 @@ function* verify(
   after: Place | undefined,
   { archivedTo, candidates, isComplete }: Candidates,
   results: Results
-): Generator<undefined, Place | undefined> {
+): Generator<Wait | undefined, Place | undefined> {
   const end = isComplete ? undefined : candidates.at(-1)
-  const places = new Map<string, Place | Candidates['candidates'][number]>()
+  const places = new Map<string, Found>()
   for (const source of sessions) {
-    for (const place of unarchivedPlaces(source, archivedTo.get(source.row.session) ?? 0)) {
+    for (const message of unarchived(source, archivedTo.get(source.row.session) ?? 0)) {
       yield
+      const place = yield* placeFor(source, message, results)
       const isInPage = (!after || compare(after, place) < 0) && (!end || compare(place, end) < 0)
       if (isInPage) places.set(placeText(place), place)
     }
@@ -162,20 +174,44 @@ function* verify(
   for (const place of ordered) {
     yield
     const source = sources.get(place.session)!
-    const { row, view } = source
-    const stored = source.read(place.msgid)
-    const archived = 'messages' in place && stored === undefined ? place : undefined
-    const message = archived
-      ? shownMessages(row, view.reader, archived)[0]
-      : stored && view.show(stored)
+    const message = yield* messageAt(source, place, results)
     if (message !== undefined) results.examine(source, message)
     if (results.isFull && place !== ordered.at(-1)) return place
   }
   return end
 }
 
-/** The readable messages after `archivedTo`. An edit stands for its target. */
-function* unarchivedPlaces(source: SearchedSession, archivedTo: number): Generator<Place, void> {
+type Found = Place | Candidates['candidates'][number] | (Place & { readonly shown: Message })
+
+function* messageAt(
+  source: SearchedSession,
+  place: Found,
+  results: Results
+): Generator<Wait, Message | undefined> {
+  if ('shown' in place) return place.shown
+  const stored = source.read(place.msgid)
+  if (stored !== undefined || !('messages' in place)) return stored && source.view.show(stored)
+  return (source.showArchived(place) ?? (yield* results.fetch(source, place.msgid)))[0]
+}
+
+/** An edit stands for its target. */
+function* placeFor(
+  source: SearchedSession,
+  message: Message,
+  results: Results
+): Generator<Wait, Found> {
+  const { header } = unlessWithheld(message, source.view.reader.uid)
+  const target = header?.kind === messageKinds.edit ? header.target : 0
+  const isReadable = source.ranges.some(({ from, to }) => from <= target && target <= to)
+  const stored = isReadable ? source.read(target) : message
+  if (stored !== undefined) return source.placeOf(stored)
+  const matches = results.query.matches(searchedText(message))
+  const [shown] = matches ? yield* results.fetch(source, target) : []
+  return shown === undefined ? source.placeOf(message) : { ...source.placeOf(shown), shown }
+}
+
+/** The readable messages after `archivedTo`. */
+function* unarchived(source: SearchedSession, archivedTo: number): Generator<Message, void> {
   if (source.horizon <= archivedTo) return
   let message = source.following(undefined)
   for (
@@ -183,9 +219,7 @@ function* unarchivedPlaces(source: SearchedSession, archivedTo: number): Generat
     message && message.msgid > archivedTo;
     message = source.following(source.placeOf(message))
   ) {
-    const target = message.header?.kind === messageKinds.edit ? message.header.target : 0
-    const isReadable = source.ranges.some(({ from, to }) => from <= target && target <= to)
-    yield source.placeOf((isReadable && source.read(target)) || message)
+    yield message
   }
 }
 

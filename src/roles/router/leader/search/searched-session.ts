@@ -8,7 +8,15 @@ import type { SessionRow } from '../../state/sessions/sessions.ts'
 import { decodeMessage, firstMessage, readMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 import { messageViewOf, sessionRowOf } from '../conversations/user-views.ts'
-import type { Place } from '../retention/archive.ts'
+import type { ArchivedPage, Place } from '../retention/archive.ts'
+import {
+  ArchivedMessages,
+  mayLackAmendment,
+  readOneArchived
+} from '../retention/archived-messages.ts'
+
+/** A step of a long read may wait for an event. It calls `resume` once, in a later turn. */
+export type Wait = (resume: () => void) => void
 
 export function compare(a: Place, b: Place): number {
   if (a.atMs !== b.atMs) return b.atMs - a.atMs
@@ -34,10 +42,13 @@ export class SearchedSession {
   /** The number of messages that were read. */
   reads = 0
   readonly #parts: RouterParts
+  /** Of the session when the search began. */
+  readonly #first: number
 
   constructor(parts: RouterParts, uid: string, session: string) {
     this.#parts = parts
     this.row = sessionRowOf(parts, session)
+    this.#first = this.row.first
     this.view = messageViewOf(parts, this.row, uid)
     const { member, clearedTo } = this.view.reader
     const { retention } = parts.machine
@@ -71,6 +82,25 @@ export class SearchedSession {
   read(msgid: number): Message | undefined {
     this.reads++
     return readMessage(this.#parts.rows, this.row, msgid)
+  }
+
+  /** A candidate as the user sees it. Undefined if it must be fetched again. */
+  showArchived(candidate: Omit<ArchivedPage, 'isComplete'>): Message[] | undefined {
+    const row = sessionRowOf(this.#parts, this.row.session)
+    if (mayLackAmendment(this.#parts, row, this.#first)) return undefined
+    const page = { ...candidate, isComplete: true }
+    return new ArchivedMessages(this.#parts, row, page).shownTo(this.view.reader)
+  }
+
+  /** An archived message as the user sees it, if it exists. Undefined if the archive has failed. */
+  *fetch(msgid: number): Generator<Wait, Message[] | undefined> {
+    let shown: Message[] | undefined
+    yield resume =>
+      readOneArchived(this.#parts, this.row.session, msgid, found => {
+        shown = found?.shownTo(this.view.reader)
+        resume()
+      })
+    return shown
   }
 
   /** The newest stored and readable message that follows a place in the results. */

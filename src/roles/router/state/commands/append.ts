@@ -10,17 +10,21 @@ import { hardLimits, type Message, messageHeader } from '../../../../protocol/pa
 import {
   isAmendment,
   isContent,
+  type MessageHeader,
   messageKinds,
   plainHeader
 } from '../../../../protocol/packets/message-header.ts'
 import { isGroup } from '../../../../protocol/session.ts'
 import type { Rows } from '../../../../raft/replica/state-machine.ts'
 import {
+  type ArchivedTarget,
+  archivedTarget,
   judgeAmendment,
   type SenderRights,
   type Verdict
 } from '../conversations/amendment-rules.ts'
 import { isRecalled, voided } from '../conversations/amendments.ts'
+import { lateLevel } from '../conversations/late-amendments.ts'
 import { rosterParts } from '../groups/group-events.ts'
 import { postRefusal } from '../groups/group-rules.ts'
 import { MessageFiles, releaseFiles } from '../records/message-files.ts'
@@ -53,10 +57,19 @@ export interface AppendRouting {
 /** A new message for a session whose home is here. Most of the log, so it is not decoded. */
 export const append: Handler = { number: 1, level: 1, execute: executeAppend }
 
+/** An amendment of an archived message: an `archivedTarget`, and then the fields of `append`. */
+export const amendArchived: Handler = {
+  number: 170,
+  level: lateLevel,
+  execute: (state, reader, entry) =>
+    executeAppend(state, reader, entry, archivedTarget.read(reader))
+}
+
 /** `blocksPeer`: the sender has blocked the other member. `isOverQuota`: only from level 2 on. */
 const unrestricted: SenderRights & {
   readonly blocksPeer: boolean
   readonly isOverQuota?: boolean
+  readonly archived?: ArchivedTarget | undefined
 } = {
   isBackEnd: false,
   blocksPeer: false,
@@ -74,7 +87,9 @@ export function writeAppend(
   payload: PayloadOf<'APPEND'>,
   rights = unrestricted
 ): void {
-  writer.u8(append.number)
+  const { archived } = rights
+  writer.u8(archived === undefined ? append.number : amendArchived.number)
+  if (archived !== undefined) archivedTarget.write(writer, archived)
   writer.u16(slot)
   writer.varint(slotEpoch)
   writer.varint(localMembers)
@@ -165,7 +180,8 @@ function readAppend(reader: ByteReader, data: Buffer): Append {
 function executeAppend(
   state: RouterState,
   reader: ByteReader,
-  entry: Entry
+  entry: Entry,
+  archived?: ArchivedTarget
 ): AppendResult | CommandError {
   const { data, rows, wallMs } = entry
   const sent = readAppend(reader, data)
@@ -199,7 +215,7 @@ function executeAppend(
     if (refused !== undefined) return commandError(refused)
   }
   if (outOfTurn) return commandError(outOfTurn)
-  const verdict = judge(state, entry, row, sent)
+  const verdict = judge(state, entry, row, sent, archived)
   if (typeof verdict === 'string') return commandError(verdict)
   const attach = attachment(state, entry, row, sent)
   if (attach === false) return commandError('FILE_NOT_ATTACHABLE')
@@ -256,7 +272,8 @@ function judge(
   state: RouterState,
   { rows, wallMs }: Entry,
   row: SessionRow,
-  sent: Append
+  sent: Append,
+  archived: ArchivedTarget | undefined
 ): Verdict | ErrorCode | undefined {
   const { kind, flags, editWindowMs } = sent
   if ((flags & blocksPeerFlag) !== 0 && kind !== messageKinds.recall) return 'USER_BLOCKED'
@@ -264,16 +281,20 @@ function judge(
   if (!isAmendment(kind)) return undefined
   const message = decodeMessage(layTimelineRow(0, wallMs, 0, sent).subarray(1))
   const isBackEnd = (flags & backEndFlag) !== 0
-  return judgeAmendment(state, rows, row, message, { isBackEnd, editWindowMs })
+  return judgeAmendment(state, rows, row, message, { isBackEnd, editWindowMs }, archived)
 }
 
-function amendmentRow(sent: Buffer, { hasEffect, withheld }: Verdict): Buffer {
-  const message = withheldIf(decodeMessage(sent.subarray(1)), withheld)
+function amendmentRow(sent: Buffer, { hasEffect, ...marks }: Verdict): Buffer {
+  const message = marked(decodeMessage(sent.subarray(1)), marks)
   return timelineRow(encodeMessage(hasEffect ? message : voided(message)))
 }
 
-function withheldIf(message: Message, withheld: boolean | undefined): Message {
-  return { ...message, header: { ...(message.header ?? plainHeader), withheld } }
+/** Adds the fields of the header that the home decides. */
+function marked(
+  message: Message,
+  { withheld, late }: Pick<MessageHeader, 'withheld' | 'late'>
+): Message {
+  return { ...message, header: { ...(message.header ?? plainHeader), withheld, late } }
 }
 
 /** The same id again: returns the first result, unless the content differs. */
@@ -292,7 +313,7 @@ function duplicateResult(
   if (ordinal === undefined) return { msgid, duplicate: true, atMs: 0 }
   const again = decodeMessage(layTimelineRow(msgid, first.atMs, ordinal, sent).subarray(1))
   // Another device of the user may repeat an idempotency key.
-  const repeated = withheldIf({ ...again, deviceId: first.deviceId }, first.header?.withheld)
+  const repeated = marked({ ...again, deviceId: first.deviceId }, first.header ?? {})
   const isErased = isRecalled(first) || first.header?.kind === messageKinds.hidden
   const isComparable = !isErased && first.header?.rewritten !== true
   if (isComparable && !encodeMessage(repeated).equals(kept))
@@ -339,6 +360,7 @@ interface OwnMessage extends Pick<Message, 'from' | 'clientMsgId' | 'type' | 'bo
   readonly kind: number
   readonly target?: number
   readonly withheld?: boolean | undefined
+  readonly late?: readonly number[] | undefined
 }
 
 /** Appends a message that the router has made. It is not content. */
@@ -346,7 +368,7 @@ export function appendOwnMessage(
   state: RouterState,
   entry: Entry,
   row: SessionRow,
-  { kind, target = 0, withheld, ...fields }: OwnMessage,
+  { kind, target = 0, withheld, late, ...fields }: OwnMessage,
   targetSets: readonly string[]
 ): void {
   const msgid = row.latest + 1
@@ -355,6 +377,7 @@ export function appendOwnMessage(
     kind,
     target,
     withheld,
+    late,
     ordinalOffset: msgid - row.state.ordinal
   }
   const made = { ...fields, msgid, deviceId: '', atMs: entry.wallMs, header }

@@ -1,4 +1,4 @@
-import { messageKinds } from '../../../../protocol/packets/message-header.ts'
+import { type MessageHeader, messageKinds } from '../../../../protocol/packets/message-header.ts'
 import { expiryIn } from '../../../../protocol/packets/retention-kinds.ts'
 import { isGroup } from '../../../../protocol/session.ts'
 import { slotOfKey } from '../../../../protocol/table/slot-of.ts'
@@ -58,15 +58,20 @@ export function storeMessage(
   const message = stored.subarray(1)
   putMessage(rows, row.slot, row.session, msgid, stored)
   if (state.storedBytes.isCounting(rows) && kindOf(message) === messageKinds.recall) {
-    freeRecalled(state, entry, row, decodeMessage(message).header!.target)
+    freeRecalled(state, entry, row, decodeMessage(message).header!)
   }
   state.amendments.apply(rows, row, message)
 }
 
 /** The bodies of a message and of its edits are about to be erased. */
-function freeRecalled(state: RouterState, entry: Entry, row: SessionRow, target: number): void {
+function freeRecalled(
+  state: RouterState,
+  entry: Entry,
+  row: SessionRow,
+  { target, late = [] }: MessageHeader
+): void {
   const { edits } = state.amendments.ofMessage(entry.rows, row, target)
-  for (const msgid of [target, ...edits.map(edit => edit.msgid)]) {
+  for (const msgid of new Set([target, ...late, ...edits.map(edit => edit.msgid)])) {
     const message = readMessage(entry.rows, row, msgid)
     if (message !== undefined) state.storedBytes.free(entry, message, message.body.length)
   }

@@ -1,9 +1,14 @@
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
+import { list, oneOf, struct, uint, type ValueOf } from '../../../../base/fields.ts'
 import { platformBytes } from '../../../../base/platform-bytes.ts'
 import { isBreak } from '../../../../protocol/eras.ts'
 import { conversationLimits } from '../../../../protocol/packets/conversation-layouts.ts'
-import type { Message } from '../../../../protocol/packets/layouts.ts'
-import { isContent, messageKinds } from '../../../../protocol/packets/message-header.ts'
+import { type Message, message as messageField } from '../../../../protocol/packets/layouts.ts'
+import {
+  headerLimits,
+  isContent,
+  messageKinds
+} from '../../../../protocol/packets/message-header.ts'
 import { isGroup } from '../../../../protocol/session.ts'
 import type { Groups } from '../groups/groups.ts'
 import { mayRead } from '../groups/member.ts'
@@ -30,7 +35,23 @@ export interface Verdict {
   /** False: it changes nothing, and only its msgid is stored. */
   readonly hasEffect: boolean
   readonly withheld: boolean
+  /** See `MessageHeader`. */
+  readonly late?: readonly number[] | undefined
 }
+
+/**
+ * What the leader has found out about an amendment of an archived message.
+ * - `asOf`: the newest message of the session at that time.
+ * - `target`: without its body.
+ * - `edits`: those of the target that the routers store.
+ */
+export const archivedTarget = struct({
+  asOf: uint(),
+  target: messageField,
+  edits: list(uint(), headerLimits.edits),
+  effect: oneOf(['none', 'changes', 'TOO_MANY_EDITS', 'TOO_MANY_REACTIONS'])
+})
+export type ArchivedTarget = ValueOf<typeof archivedTarget>
 
 /** Decides at the home of a session whether a member may amend a message. */
 export function judgeAmendment(
@@ -38,13 +59,14 @@ export function judgeAmendment(
   rows: RowReader,
   row: SessionRow,
   message: Message,
-  rights: SenderRights
+  rights: SenderRights,
+  archived?: ArchivedTarget
 ): Verdict | ErrorCode {
   const { from, atMs } = message
   const { kind, target: msgid, withheld = false } = message.header!
   const member = isGroup(row.session) ? groups.member(rows, row, from) : undefined
   const isReadable = msgid <= row.latest && (member === undefined || mayRead(member, msgid))
-  const target = isReadable ? readMessage(rows, row, msgid) : undefined
+  const target = isReadable ? (archived?.target ?? readMessage(rows, row, msgid)) : undefined
   if (target === undefined || !isContent(target) || isBreak(target)) return 'MESSAGE_NOT_FOUND'
   const isTargetWithheld = target.header?.withheld === true
   if (isTargetWithheld && target.from !== from) return 'MESSAGE_NOT_FOUND'
@@ -62,10 +84,29 @@ export function judgeAmendment(
   let hasEffect: boolean | ErrorCode
   if (isRecalled(target)) hasEffect = removes ? false : 'MESSAGE_RECALLED'
   else if (needsAuthor && isLate(atMs - target.atMs, rights)) hasEffect = 'EDIT_WINDOW_OVER'
+  else if (archived !== undefined)
+    hasEffect = lateEffectOf(amendments, rows, row, message, archived)
   else hasEffect = isRecall || effectOf(amendments, rows, row, message)
   if (typeof hasEffect === 'string') return hasEffect
+  const late = archived && (isRecall ? archived.edits : [])
   // A recall erases the body for both members, also if its sender is blocked.
-  return { hasEffect, withheld: isTargetWithheld || (withheld && !(isRecall && hasEffect)) }
+  return { hasEffect, late, withheld: isTargetWithheld || (withheld && !(isRecall && hasEffect)) }
+}
+
+/** The request is repeated if an amendment since the leader's read may change the result. */
+function lateEffectOf(
+  amendments: Amendments,
+  rows: RowReader,
+  row: SessionRow,
+  { from, header }: Message,
+  { asOf, effect }: ArchivedTarget
+): boolean | ErrorCode {
+  for (const other of amendments.late.after(rows, row, header!.target, asOf)) {
+    const { kind } = other.header!
+    const changesBody = kind === messageKinds.edit || kind === messageKinds.recall
+    if (changesBody || other.from === from) return 'ROUTER_BEHIND'
+  }
+  return effect === 'none' ? false : effect === 'changes' || effect
 }
 
 function isLate(ageMs: number, { isBackEnd, editWindowMs }: SenderRights): boolean {
@@ -75,11 +116,11 @@ function isLate(ageMs: number, { isBackEnd, editWindowMs }: SenderRights): boole
 /**
  * Whether an edit, a reaction or a pin changes what its sender sees, or the limit that it exceeds.
  */
-function effectOf(
+export function effectOf(
   amendments: Amendments,
   rows: RowReader,
   row: SessionRow,
-  { from, header, body }: Message
+  { from, header, body }: Pick<Message, 'from' | 'header' | 'body'>
 ): boolean | ErrorCode {
   const { kind, target } = header!
   const viewer = viewerBit(row.session, from)

@@ -23,6 +23,7 @@ import {
   replaceMessage,
   type SessionRef
 } from '../sessions/timelines.ts'
+import { LateAmendments } from './late-amendments.ts'
 
 /**
  * `viewers`, here and below: bit i = member i of a session of two sees it. The members of a group
@@ -86,10 +87,12 @@ export const isRecalled = ({ header }: Message): boolean => header?.status !== u
  * newest amendment that it includes, and ignores older ones.
  */
 export class Amendments {
+  readonly late: LateAmendments
   readonly #targets: SlotTable<TargetRow>
   readonly #sessions: SlotTable<AmendedRow>
 
   constructor(catalog: RowCatalog) {
+    this.late = new LateAmendments(catalog)
     this.#targets = new SlotTable<TargetRow>(catalog, {
       name: 'amended-message',
       version: 1,
@@ -151,6 +154,8 @@ export class Amendments {
     const message = decodeMessage(stored)
     const { msgid, from } = message
     const { kind, target: targetId, withheld } = message.header!
+    this.late.add(rows, at, message)
+    this.#erase(rows, at, message.header!.late ?? [], message)
     if (targetId < at.first) return
     const viewers = withheld ? viewerBit(at.session, from) : allViewers
     const target = this.#targets.ofSlot(rows, at.slot, `${at.session}/${targetId}`)
@@ -159,7 +164,9 @@ export class Amendments {
     if (kind === messageKinds.edit && !target.edits.some(edit => edit.msgid === msgid)) {
       target.edits.push({ msgid, viewers })
     }
-    if (kind === messageKinds.recall) erase(rows, at, target, message)
+    if (kind === messageKinds.recall) {
+      this.#erase(rows, at, [targetId, ...target.edits.map(edit => edit.msgid)], message)
+    }
     if (msgid > target.asOf) applyToTarget(target, message, viewers)
     const amended = this.#sessions.ofSlot(rows, at.slot, at.session)
     this.#sessions.touch(amended)
@@ -169,8 +176,21 @@ export class Amendments {
     if (isErasure(message)) addErased(amended, at.session, readMessage(rows, at, targetId))
   }
 
-  /** A message is deleted with its copy. */
+  /** Replaces a recalled message and its edits in the timeline. */
+  #erase(rows: Rows, at: SessionRef, msgids: readonly number[], recall: Message): void {
+    for (const msgid of msgids) {
+      const stored = readMessage(rows, at, msgid)
+      const erased = stored && erasedBy(recall, stored)
+      if (erased === undefined) continue
+      this.late.remove(rows, at, stored!)
+      replaceMessage(rows, at, erased)
+    }
+  }
+
+  /** A message is about to be deleted with its copy. */
   drop(rows: RowReader, at: SessionRef, msgid: number): void {
+    const message = readMessage(rows, at, msgid)
+    if (message !== undefined) this.late.remove(rows, at, message)
     if (this.#dropTarget(rows, at, msgid)) this.dropSession(rows, at)
   }
 
@@ -235,15 +255,6 @@ function addErased(amended: AmendedRow, session: string, target: Message | undef
   if (target === undefined || !isRecalled(target) || target.header!.withheld === true) return
   const viewers = isGroup(session) ? allViewers : allViewers & ~viewerBit(session, target.from)
   amended.erased = withErased(amended.erased, target.msgid, viewers)
-}
-
-/** Replaces a recalled message and its edits in the timeline. */
-function erase(rows: Rows, at: SessionRef, { edits }: TargetRow, recall: Message): void {
-  for (const msgid of [recall.header!.target, ...edits.map(edit => edit.msgid)]) {
-    const stored = readMessage(rows, at, msgid)
-    const erased = stored && erasedBy(recall, stored)
-    if (erased !== undefined) replaceMessage(rows, at, erased)
-  }
 }
 
 /**

@@ -139,7 +139,9 @@ function withdrawalOf(
   { rows }: Entry,
   row: SessionRow,
   message: Message
-): { readonly kind: number; readonly target: number; readonly body: Buffer } | undefined {
+):
+  | { readonly kind: number; readonly target: number; readonly body: Buffer; readonly late?: [] }
+  | undefined {
   const { msgid, from, header, body } = message
   // The recall of a message erases its edits. This is an edit of a message that has expired.
   const isEdit = header?.kind === messageKinds.edit
@@ -147,6 +149,14 @@ function withdrawalOf(
     return { kind: messageKinds.recall, target: msgid, body: noBody }
   }
   if (header?.kind !== messageKinds.reaction) return undefined
+  if (header.late !== undefined) {
+    for (const later of amendments.late.after(rows, row, header.target, msgid)) {
+      const isRecall = later.header!.kind === messageKinds.recall
+      const isEdit = later.header!.kind === messageKinds.edit
+      if (isRecall || (!isEdit && later.from === from && later.body.equals(body))) return undefined
+    }
+    return { kind: messageKinds.unreaction, target: header.target, body, late: [] }
+  }
   const { reactions } = amendments.ofMessage(rows, row, header.target)
   const isShown = reactions.get(platformBytes.decode(body))?.has(from) === true
   return isShown ? { kind: messageKinds.unreaction, target: header.target, body } : undefined

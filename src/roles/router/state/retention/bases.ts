@@ -55,6 +55,7 @@ export function deleteExpired(
     if (group !== undefined) applyToGroup(group, message, space)
     state.storedBytes.free(entry, message)
     state.amendments.expire(rows, row, msgid)
+    state.amendments.late.remove(rows, row, message)
     rows.delete(timelineKey(slot, session, msgid))
     found = firstMessage(rows, slot, session, msgid + 1, last)
   }
@@ -146,5 +147,6 @@ export function dropBase(state: RouterState, rows: RowReader, row: SessionRow): 
   const base = state.retention.base(rows, row)
   state.retention.bases.touch(Object.assign(base, { first: 0, readableFrom: 1, state: newState() }))
   state.amendments.dropSession(rows, row)
+  state.amendments.late.dropSession(rows, row)
   if (isGroup(row.session)) state.groups.clear(rows, baseGroup(state, rows, row).group)
 }
