@@ -38,6 +38,7 @@ export class FakeConversation {
     settings: { muted: false, pinned: false, archived: false, markedUnread: false, clearedTo: 0 },
     isRequest: false,
     isBlocked: false,
+    timer: undefined,
     group: undefined,
     members: undefined
   }

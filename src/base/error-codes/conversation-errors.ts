@@ -71,6 +71,11 @@ export const conversationErrors = {
     'Recall large messages, or wait until old ones expire.'
   ),
   CONVERSATION_EMPTY: refusal(446, 'The conversation has no messages.', 'Send a message first.'),
+  TOO_MANY_TIMERS: refusal(
+    620,
+    'Messages of the conversation wait for 64 different timers.',
+    'Wait until earlier messages have disappeared. The timer can always be turned off.'
+  ),
   ARCHIVE_UNAVAILABLE: refusal(
     447,
     'These messages are in the archive, which does not answer.',

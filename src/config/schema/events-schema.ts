@@ -132,6 +132,7 @@ export const eventTypes = [
   'conversation.read',
   'conversation.interrupted',
   'conversation.expired',
+  'conversation.disappeared',
   'conversation.retention',
   'user.connected',
   'user.disconnected',

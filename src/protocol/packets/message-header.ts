@@ -11,6 +11,7 @@ import { type MessageStatus, messageStatus } from './conversation-layouts.ts'
  * - `roster`: restates a part of a group after a break. Only routers read it.
  * - `expiry`: older messages have left the routers; its body is an `expiry`.
  * - `retention`: its sender has set the `retentionPolicy` in its body for the conversation.
+ * - `disappearance`: the timer of some messages has ended; its body is a `disappearance`.
  */
 export const messageKinds = {
   content: 0,
@@ -24,7 +25,8 @@ export const messageKinds = {
   pin: 8,
   unpin: 9,
   expiry: 10,
-  retention: 11
+  retention: 11,
+  disappearance: 13
 } as const
 
 /** Limits of the format: the bytes of a header, and the lengths of its lists. */
@@ -47,7 +49,10 @@ export interface MessageHeader {
   readonly withheld?: boolean | undefined
   /** Added by routers to a content message that has amendments. */
   readonly status?: MessageStatus | undefined
-  /** A system notice. Only back ends can send, edit and recall it. From level 2 on. */
+  /**
+   * A system notice. Only back ends can send, edit and recall it. From level 2 on. In a recall,
+   * from level 3 on: it also erases a message that has no sender.
+   */
   readonly notice?: boolean | undefined
   /** A hook has changed the body that the user sent. From level 2 on. */
   readonly rewritten?: boolean | undefined

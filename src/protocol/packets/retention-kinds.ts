@@ -31,6 +31,28 @@ export function expiryIn({ header, body }: Message): Expiry | undefined {
   return header?.kind === messageKinds.expiry ? expiry.read(new ByteReader(body)) : undefined
 }
 
+/**
+ * The body of a message of the kind `disappearance`: the content messages from `first` to `last`
+ * have disappeared, with their edits. All notices of one timer have the same `first`, so the newest
+ * one includes the others (ADR 135).
+ * - `stepFirst`: earlier notices cover the messages before this one.
+ * - `emptyFrom`: from this msgid to `last` there is no event or break either. Readers may skip them.
+ */
+export const disappearance = record(
+  { first: uint(), last: uint(), stepFirst: uint(), emptyFrom: uint() },
+  'disappearance'
+)
+export type Disappearance = ValueOf<typeof disappearance>
+
+/** Undefined for a message of another kind. */
+export function disappearanceIn({ header, body }: Message): Disappearance | undefined {
+  const isNotice = header?.kind === messageKinds.disappearance
+  return isNotice ? disappearance.read(new ByteReader(body)) : undefined
+}
+
+/** Whether a stored message is the stub of one that has disappeared. No amendment has erased it. */
+export const hasDisappeared = ({ header }: Message): boolean => header?.status?.asOf === 0
+
 const fromAll = { clients: true, gateways: true, users: true, waits: true } as const
 
 /** Requests about retention: see docs/retention.md. */

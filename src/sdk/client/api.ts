@@ -11,6 +11,7 @@ import type {
   ConversationId,
   ConversationSettings,
   Delivery,
+  Disappearance,
   Expiry,
   Message,
   MessageUpdate,
@@ -106,6 +107,8 @@ export interface ClientEvents {
   membership: GroupEvent
   /** Messages have expired. An application that stores messages deletes them too. */
   expiry: Expiry
+  /** Messages have disappeared. An application that stores messages deletes them too. */
+  disappearance: Disappearance
   state: ConnectionStatus
   /**
    * The device is connected to another cluster than before. Read again what the application shows.

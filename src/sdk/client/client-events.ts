@@ -1,6 +1,6 @@
 import type { Message } from '../../protocol/packets/layouts.ts'
 import { isContent } from '../../protocol/packets/message-header.ts'
-import { expiryIn } from '../../protocol/packets/retention-kinds.ts'
+import { disappearanceIn, expiryIn } from '../../protocol/packets/retention-kinds.ts'
 import type { ClientEvents } from './api.ts'
 import { callable, oneOf } from './arguments.ts'
 import { updateOf } from './content/amendments.ts'
@@ -30,6 +30,7 @@ const names: Readonly<Record<keyof ClientEvents, true>> = {
   update: true,
   membership: true,
   expiry: true,
+  disappearance: true,
   state: true,
   reset: true,
   storage: true,
@@ -42,7 +43,14 @@ const names: Readonly<Record<keyof ClientEvents, true>> = {
   conversation: true
 }
 /** Their listeners get messages even if `message` has none. */
-const eventsOfMessages = ['notify', 'update', 'membership', 'expiry', 'conversation']
+const eventsOfMessages = [
+  'notify',
+  'update',
+  'membership',
+  'expiry',
+  'disappearance',
+  'conversation'
+]
 const eventName = oneOf(Object.keys(names))
 const listenerRule = callable<(value: never) => unknown>()
 
@@ -81,6 +89,8 @@ export function dispatch(sources: EventSources, session: string, message: Messag
     if (update) events.emit('update', update)
     const event = events.hasListener('membership') && groupEventOf(session, message)
     if (event) events.emit('membership', event)
+    const gone = disappearanceIn(message)
+    if (gone) events.emit('disappearance', { session, first: gone.first, last: gone.last })
     const expiry = expiryIn(message)
     if (expiry && expiry.outcome !== 'archived')
       events.emit('expiry', { session, first: expiry.first })

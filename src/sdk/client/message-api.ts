@@ -257,7 +257,7 @@ export interface RetentionPolicy {
   readonly maxCount: number
 }
 
-/** The policy of a conversation. It makes messages disappear for all members. */
+/** The policy of a conversation. It makes later messages disappear for all members. */
 export interface Retention extends RetentionPolicy {
   /**
    * The policy of the cluster or the tenant. If there is an archive, it only moves messages there.
@@ -269,6 +269,13 @@ export interface Retention extends RetentionPolicy {
 export interface Expiry {
   readonly session: string
   readonly first: number
+}
+
+/** The timer of the content messages from the msgid `first` to `last` has ended. */
+export interface Disappearance {
+  readonly session: string
+  readonly first: number
+  readonly last: number
 }
 
 /** The size of a user's messages on the routers. `quotaBytes` 0: there is no limit. */

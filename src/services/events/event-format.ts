@@ -5,7 +5,11 @@ import type { JournalEvent } from '../../protocol/packets/event-kinds.ts'
 import { decodeGroupEvent } from '../../protocol/packets/group-layouts.ts'
 import type { Message } from '../../protocol/packets/layouts.ts'
 import { messageKinds } from '../../protocol/packets/message-header.ts'
-import { expiryIn } from '../../protocol/packets/retention-kinds.ts'
+import {
+  disappearanceIn,
+  expiryIn,
+  hasDisappeared
+} from '../../protocol/packets/retention-kinds.ts'
 import type { Notification } from '../../protocol/push/notification-kinds.ts'
 import type { Subscription } from '../../protocol/push/subscription.ts'
 import { parseSession } from '../../protocol/session.ts'
@@ -116,6 +120,7 @@ function conversationOf(session: string): EventData {
 
 function describe(message: Message): readonly [EventType, object] | undefined {
   if (isBreak(message)) return ['conversation.interrupted', { after: lastBefore(message) }]
+  if (hasDisappeared(message)) return ['message.expired', {}]
   const { from, deviceId, header, body } = message
   const { kind = messageKinds.content, target = 0, withheld = false } = header ?? {}
   const sender = { from, deviceId }
@@ -138,6 +143,10 @@ function describe(message: Message): readonly [EventType, object] | undefined {
       return ['message.unpinned', { ...sender, target }]
     case messageKinds.expiry:
       return ['conversation.expired', expiryIn(message)!]
+    case messageKinds.disappearance: {
+      const { first, last } = disappearanceIn(message)!
+      return ['conversation.disappeared', { first, last }]
+    }
     case messageKinds.retention:
       return ['conversation.retention', { from, ...policyIn(message) }]
     case messageKinds.membership:

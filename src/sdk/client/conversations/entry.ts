@@ -1,13 +1,13 @@
 import { defaultConversationSettings } from '../../../protocol/packets/conversation-layouts.ts'
 import type { Message, ReadState } from '../../../protocol/packets/layouts.ts'
 import { isContent, isErasure, messageKinds } from '../../../protocol/packets/message-header.ts'
-import { expiryIn } from '../../../protocol/packets/retention-kinds.ts'
 import { isGroup, parseSession, peerOf } from '../../../protocol/session.ts'
 import type { Conversation } from '../api.ts'
 import { amended, statusOf } from '../content/amendments.ts'
 import type { GroupSummary } from '../groups/group-api.ts'
 import { changesMembership, groupEventOf, summaryAfter } from '../groups/group-state.ts'
 import { ReceivedMessage } from '../receiving/received-message.ts'
+import { removedBy } from './retention.ts'
 
 /** Above this number of messages that were counted here, the cluster's count is read again. */
 const newerMax = 1_000
@@ -70,9 +70,9 @@ export class Entry {
     this.latestMsgid = msgid
     const event = groupEventOf(session, message)
     if (event && this.group) this.group = summaryAfter(this.group, event, uid)
-    const expiry = expiryIn(message)
-    if (expiry !== undefined) {
-      const isGone = this.message !== undefined && this.message.msgid < expiry.first
+    const isRemoved = removedBy(message)
+    if (isRemoved !== undefined) {
+      const isGone = this.message !== undefined && isRemoved(this.message.msgid)
       // The notice keeps the place in the list, and is not shown.
       if (isGone)
         this.message = { ...message, msgid: this.message!.msgid, atMs: this.message!.atMs }

@@ -1,5 +1,6 @@
 import { isBreak, lastBefore } from '../../../protocol/eras.ts'
 import type { HistoryPage, Message } from '../../../protocol/packets/layouts.ts'
+import { type Disappearance, disappearanceIn } from '../../../protocol/packets/retention-kinds.ts'
 
 /** Reads one page from `from`. It may have fewer messages than `limit` when they are large. */
 export type ReadPage = (from: number, limit: number) => Promise<HistoryPage>
@@ -27,6 +28,7 @@ export async function pageBefore(
   let last = readableUpTo(end, endBefore(end.messages[0], Math.min(before - 1, end.latest)))
   let missing = limit
   let skipped = 0
+  const empty: Disappearance[] = []
   while (last >= Math.max(end.first, 1) && missing > 0) {
     const from = Math.max(last - Math.min(missing + skipped, maxReadMessages) + 1, 1)
     const found = await readRange(read, from, last)
@@ -45,7 +47,14 @@ export async function pageBefore(
     }
     range.messages.unshift(...found.messages.slice(start))
     const oldest = found.messages[start]
-    last = oldest ? readableUpTo(end, endBefore(oldest, oldest.msgid - 1)) : 0
+    for (const message of found.messages) {
+      const gone = disappearanceIn(message)
+      if (gone !== undefined) empty.push(gone)
+    }
+    const next = oldest ? endBefore(oldest, oldest.msgid - 1) : 0
+    // A timer can leave any number of placeholders.
+    const stubs = empty.find(one => one.emptyFrom <= next && next <= one.last)
+    last = readableUpTo(end, stubs ? stubs.emptyFrom - 1 : next)
   }
   return { ...range, hasOlder: last >= Math.max(end.first, 1) }
 }

@@ -2,7 +2,12 @@ import { ByteReader } from '../../../base/bytes.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
 import { messageKinds } from '../../../protocol/packets/message-header.ts'
-import { retentionLimits, retentionPolicy } from '../../../protocol/packets/retention-kinds.ts'
+import {
+  disappearanceIn,
+  expiryIn,
+  retentionLimits,
+  retentionPolicy
+} from '../../../protocol/packets/retention-kinds.ts'
 import { fields, integer, invalid, optional } from '../arguments.ts'
 import type { Patch, Retention, RetentionPolicy } from '../message-api.ts'
 
@@ -35,4 +40,12 @@ export function policyIn({ header, body }: Message): RetentionPolicy | undefined
   return header?.kind === messageKinds.retention
     ? retentionPolicy.read(new ByteReader(body))
     : undefined
+}
+
+/** Tells which content messages a notice has removed from the routers. Undefined for other kinds. */
+export function removedBy(message: Message): ((msgid: number) => boolean) | undefined {
+  const expiry = expiryIn(message)
+  if (expiry !== undefined) return msgid => msgid < expiry.first
+  const range = disappearanceIn(message)
+  return range && (msgid => range.first <= msgid && msgid <= range.last)
 }

@@ -122,6 +122,8 @@ export interface ConversationSnapshot {
   readonly isRequest: boolean
   /** This user has blocked the other one. */
   readonly isBlocked: boolean
+  /** When new messages disappear; both limits are 0 if they stay. Undefined until it is known. */
+  readonly timer: RetentionPolicy | undefined
   /** Undefined for two users, and while the group is unknown or not visible to this user. */
   readonly group: GroupInfo | undefined
   /** Sorted like `Group.members`. Undefined before `loadMembers`, and for a user who has left. */
@@ -267,7 +269,7 @@ export interface ConversationCalls {
   retention(to: ConversationId, options?: CallOptions): Promise<Retention>
 
   /**
-   * Makes the messages of a conversation disappear for all members, also the earlier ones. An
+   * Makes later messages of a conversation disappear for all members. Earlier ones stay. An
    * omitted limit is off. In groups only admins may. Returns the policy in force, which is another
    * one if a concurrent change came first. Rejects with CONVERSATION_EMPTY, and with FORBIDDEN if
    * the cluster does not allow it.

@@ -289,6 +289,7 @@ class Live implements LiveConversation {
       loadedTo: timeline.to,
       unreadAfter: timeline.unreadAfter,
       typing: typing?.uids.filter(uid => !blocked.has(uid)) ?? [],
+      timer: opened?.timer,
       group: group?.info,
       members: group?.members
     }

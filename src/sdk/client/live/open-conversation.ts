@@ -1,11 +1,13 @@
 import { RingsetError } from '../../../base/errors.ts'
+import { isBreak } from '../../../protocol/eras.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
 import { isContent } from '../../../protocol/packets/message-header.ts'
-import { expiryIn } from '../../../protocol/packets/retention-kinds.ts'
+import { expiryIn, type RetentionPolicy } from '../../../protocol/packets/retention-kinds.ts'
 import type { Call } from '../calls.ts'
 import { type Pins, pinsAfter } from '../content/amendments.ts'
 import type { Conversations } from '../conversations/conversations.ts'
 import { pageBefore, pageFrom, type ReadPage } from '../conversations/page-before.ts'
+import { policyIn, removedBy } from '../conversations/retention.ts'
 import type { Group } from '../groups/group-api.ts'
 import { changesMembership, groupEventOf } from '../groups/group-state.ts'
 import type { UnsentItems } from '../sending/unsent-items.ts'
@@ -38,6 +40,7 @@ export class OpenConversation {
   readonly group: LiveGroup | undefined
   readonly range: RepeatedRead
   pins: Pins = { asOf: 0, msgids: [] }
+  timer: RetentionPolicy | undefined
   readonly #session: string
   readonly #env: OpenEnv
   readonly #onChange: () => void
@@ -46,6 +49,7 @@ export class OpenConversation {
   readonly #stateRead: RepeatedRead
   readonly #pinsRead: RepeatedRead
   readonly #othersRead: RepeatedRead
+  readonly #timerRead: RepeatedRead
   /** For each read in progress, the messages that have arrived since it began. */
   readonly #arrivals = new Set<Message[]>()
   /** The messages that replies and pins name. */
@@ -63,6 +67,7 @@ export class OpenConversation {
     this.#stateRead = new RepeatedRead(signal, onChange)
     this.#pinsRead = new RepeatedRead(signal, onChange)
     this.#othersRead = new RepeatedRead(signal, onChange)
+    this.#timerRead = new RepeatedRead(signal, onChange)
     const unfollow = env.conversations.follow(session, isOutdated => {
       if (isOutdated) void this.#readState()
       onChange()
@@ -75,6 +80,7 @@ export class OpenConversation {
   async load(): Promise<void> {
     const { timeline } = this
     void this.#readState()
+    this.#readTimer()
     timeline.others.clear()
     const range = this.#readRange(async read => {
       const newest = await pageBefore(read, Number.MAX_SAFE_INTEGER, pageItems, isItem)
@@ -123,6 +129,7 @@ export class OpenConversation {
 
   /** Repeats the reads that have failed. */
   async retry(): Promise<void> {
+    void this.#timerRead.retry()
     const reads = [this.#stateRead, this.range, this.#pinsRead, this.#othersRead, this.group?.read]
     await Promise.all(reads.map(read => read?.retry()))
   }
@@ -158,8 +165,13 @@ export class OpenConversation {
     for (const arrivals of this.#arrivals)
       if (arrivals.length <= arrivalsMax) arrivals.push(message)
     if (isContent(message)) this.typing.remove(message.from)
+    const followsGap = this.timeline.loaded && message.msgid > this.timeline.newest + 1
     const isNew = message.msgid > this.timeline.newest
     this.#apply(message)
+    const policy = policyIn(message)
+    if (policy !== undefined && isNew) this.timer = policy
+    // The policy is lost with its set. After a gap, the notice of a change may have expired.
+    if (policy !== undefined || isBreak(message) || followsGap) this.#readTimer()
     const event = groupEventOf(this.#session, message)
     if (event === undefined) return
     const uid = this.#env.uid()
@@ -179,10 +191,12 @@ export class OpenConversation {
     const { timeline } = this
     const { readTo } = this.#env.conversations.of(this.#session)
     this.pins = pinsAfter(this.pins, message)
-    const expiry = expiryIn(message)
-    if (expiry !== undefined) {
-      this.pins = { ...this.pins, msgids: this.pins.msgids.filter(msgid => msgid >= expiry.first) }
-      if (expiry.outcome !== 'archived') timeline.expire(expiry.first)
+    const isRemoved = removedBy(message)
+    if (isRemoved !== undefined) {
+      this.pins = { ...this.pins, msgids: this.pins.msgids.filter(msgid => !isRemoved(msgid)) }
+      const expiry = expiryIn(message)
+      if (expiry === undefined) timeline.removeContent(isRemoved)
+      else if (expiry.outcome !== 'archived') timeline.expire(expiry.first)
     }
     // A user who has read everything probably looks at the newest messages.
     const mayDrop = readTo >= (timeline.entries.at(-1)?.message.msgid ?? 0)
@@ -213,6 +227,19 @@ export class OpenConversation {
         conversations.readState(this.#session),
         this.group && conversations.preferences.loadBlocked({})
       ])
+    })
+  }
+
+  /** Nothing waits for it, because only the home set can answer. */
+  #readTimer(): void {
+    void this.#timerRead.run(async () => {
+      const request = {
+        uid: this.#env.uid(),
+        session: this.#session,
+        version: 0,
+        policy: undefined
+      }
+      this.timer = (await this.#env.call('RETENTION', request, this.#callOptions)).policy
     })
   }
 

@@ -1,4 +1,4 @@
-import { isNext } from '../../../protocol/eras.ts'
+import { isBreak, isNext } from '../../../protocol/eras.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
 import { isContent, messageKinds } from '../../../protocol/packets/message-header.ts'
 import { amended } from '../content/amendments.ts'
@@ -82,6 +82,14 @@ export class Timeline {
     if ((this.entries[0]?.message.msgid ?? 0) <= first) this.hasOlder = false
     this.entries = this.entries.filter(({ message }) => message.msgid >= first)
     for (const msgid of this.others.keys()) if (msgid < first) this.others.set(msgid, undefined)
+  }
+
+  /** These messages have disappeared. Events and breaks among them stay. */
+  removeContent(isRemoved: (msgid: number) => boolean): void {
+    this.entries = this.entries.filter(
+      ({ message }) => !isRemoved(message.msgid) || !isContent(message) || isBreak(message)
+    )
+    for (const msgid of this.others.keys()) if (isRemoved(msgid)) this.others.set(msgid, undefined)
   }
 
   /** The user may read no message after the range. */

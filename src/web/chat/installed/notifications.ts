@@ -59,6 +59,9 @@ export class Notifications {
       client.on('update', ({ kind, session, target }) => {
         if (kind === 'recall') close(session, msgid => msgid === target)
       }),
+      client.on('disappearance', ({ session, first, last }) =>
+        close(session, msgid => first <= msgid && msgid <= last)
+      ),
       client.on('expiry', ({ session, first }) => close(session, msgid => msgid < first)),
       effect(() => {
         void conversations.unread.value

@@ -311,11 +311,12 @@ export const chinese: Texts = {
     label: '自动删除消息',
     never: '从不',
     after: lifetime => `${lifetime}后`,
-    hint: '将为所有成员删除消息，包括之前发送的消息。',
+    hint: '对所有成员的新消息生效，之前的消息不受影响。',
+    inForce: limits => `新消息将在 ${limits.join('或 ')}后自动删除`,
     server: '服务器',
     newerOnes: n => `${number(n)} 条新消息`,
     turnedOff: who => `${who} 关闭了消息自动删除`,
-    set: (who, limits) => `${who} 将消息设为在 ${limits.join('或 ')}后自动删除`
+    set: (who, limits) => `${who} 将新消息设为在 ${limits.join('或 ')}后自动删除`
   },
 
   group: {

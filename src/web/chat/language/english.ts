@@ -329,12 +329,13 @@ export const english = {
     label: 'Messages disappear',
     never: 'Never',
     after: (lifetime: string) => `After ${lifetime}`,
-    hint: 'This deletes them for all members, also those that were sent before.',
+    hint: 'This applies to new messages, for all members. Earlier messages do not change.',
+    inForce: (limits: readonly string[]) => `New messages disappear after ${limits.join(' or ')}`,
     server: 'The server',
     newerOnes: (n: number) => `${number(n)} newer ones`,
     turnedOff: (who: string) => `${who} turned disappearing messages off`,
     set: (who: string, limits: readonly string[]) =>
-      `${who} set messages to disappear after ${limits.join(' or ')}`
+      `${who} set new messages to disappear after ${limits.join(' or ')}`
   },
 
   group: {

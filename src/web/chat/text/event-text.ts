@@ -89,9 +89,14 @@ export function retentionText(
   labelOf: LabelOf
 ): string {
   const who = from === uid ? t.common.you : labelOf(from) || t.retention.server
-  const limits = [
-    policy.maxAgeMs > 0 && lifetimeText(policy.maxAgeMs),
-    policy.maxCount > 0 && t.retention.newerOnes(policy.maxCount)
-  ].filter(text => text !== false)
+  const limits = limitTexts(policy)
   return limits.length === 0 ? t.retention.turnedOff(who) : t.retention.set(who, limits)
+}
+
+/** Empty if messages stay. */
+export function limitTexts({ maxAgeMs, maxCount }: RetentionItem['policy']): string[] {
+  return [
+    maxAgeMs > 0 && lifetimeText(maxAgeMs),
+    maxCount > 0 && t.retention.newerOnes(maxCount)
+  ].filter(text => text !== false)
 }

@@ -4,8 +4,13 @@ import { isGroup, parseSession, peerOf } from '../../../../protocol/session.ts'
 import { isRecalled, viewerBit } from '../../state/conversations/amendments.ts'
 import { MessageView } from '../../state/conversations/message-view.ts'
 import type { UserRef } from '../../state/conversations/user-settings.ts'
-import { countErased } from '../../state/erasure/erased-runs.ts'
-import { groupReadState, memberView, unreadMentions } from '../../state/groups/member-view.ts'
+import { countErased, type ErasedRun } from '../../state/erasure/erased-runs.ts'
+import {
+  groupReadState,
+  memberView,
+  ordinalAt,
+  unreadMentions
+} from '../../state/groups/member-view.ts'
 import { readStateOf } from '../../state/sessions/read-cursors.ts'
 import { positionOf } from '../../state/sessions/session-state.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
@@ -53,7 +58,7 @@ export function readStateFor(
 
 /**
  * Adds the settings of a user of this set, and their effects, to a read state. Removes the messages
- * of erased users from its counts.
+ * of erased users, and those that have disappeared, from its counts.
  */
 export function withSettings(parts: RouterParts, uid: string, stored: ReadState): ReadState {
   const { machine, rows } = parts
@@ -79,9 +84,17 @@ export function withSettings(parts: RouterParts, uid: string, stored: ReadState)
 
 function withoutErased(parts: RouterParts, uid: string, state: ReadState): ReadState {
   const row = sessionRowOf(parts, state.session)
-  const { erased } = parts.machine.amendments.ofSession(parts.rows, row)
-  const runs = erased.filter(({ viewers }) => (viewers & viewerBit(row.session, uid)) !== 0)
-  const count = countErased(runs, Math.max(state.readTo + 1, row.first), state.latest)
+  const { machine, rows } = parts
+  const { readTo, latest } = state
+  const isOwn = ({ viewers }: ErasedRun): boolean => (viewers & viewerBit(row.session, uid)) !== 0
+  const erased = machine.amendments.ofSession(rows, row).erased.filter(isOwn)
+  let count = countErased(erased, Math.max(readTo + 1, row.first), latest)
+  // Each `disappearance` takes a msgid without an ordinal.
+  const stubs = row.latest > row.state.ordinal ? machine.retention.timers.stubs(rows, row) : []
+  if (stubs.length > 0) {
+    const [read, last] = [ordinalAt(rows, row, readTo), ordinalAt(rows, row, latest)]
+    count += countErased(stubs.filter(isOwn), read + 1, last)
+  }
   return count === 0 ? state : { ...state, unread: Math.max(state.unread - count, 0) }
 }
 
@@ -93,10 +106,11 @@ function countMentions(
   state: ReadState,
   blocked: readonly string[]
 ): number {
+  const hasStubs = machine.retention.timers.stubs(rows, row).length > 0
   const isAmended = (msgid: number): boolean =>
     machine.amendments.ofMessage(rows, row, msgid).asOf > 0
   return unreadMentions(machine, rows, row, uid, state).filter(msgid => {
-    const mayBeVoid = blocked.length > 0 || isAmended(msgid)
+    const mayBeVoid = hasStubs || blocked.length > 0 || isAmended(msgid)
     const message = mayBeVoid ? readMessage(rows, row, msgid) : undefined
     return message === undefined || !(isRecalled(message) || blocked.includes(message.from))
   }).length

@@ -81,7 +81,9 @@ export class GroupRequests {
       return false
     }
     const routing = { slot, slotEpoch, targetSets, ...this.#placement(slots) }
-    const name = hasLevel(env.table().table, 2) ? 'strictGroupChange' : 'groupChange'
+    const { table } = env.table()
+    const older = hasLevel(table, 2) ? 'strictGroupChange' : 'groupChange'
+    const name = hasLevel(table, 3) ? 'groupChangeKeepingFiles' : older
     writeCommand(writer, name, { ...routing, ...payload })
     this.#proposals.own(result => {
       this.#end(session, unapplied)

@@ -112,7 +112,10 @@ export class Notifier {
     const uids = isOfGroup ? [] : this.#subscribersOfTwo(row)
     if (isOfGroup ? this.groups.hasNoSubscriber(session) : uids.length === 0) return
     const kind = kindOf(message)
-    const withdraws = kind === messageKinds.recall || kind === messageKinds.expiry
+    const withdraws =
+      kind === messageKinds.recall ||
+      kind === messageKinds.expiry ||
+      kind === messageKinds.disappearance
     if (kind !== messageKinds.content && !withdraws) return
     const from = withdraws ? noMessage : msgid
     const { from: sender, header } = decodeMessage(message)

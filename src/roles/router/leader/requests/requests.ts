@@ -26,10 +26,12 @@ import { type AppendRouting, writeAppend } from '../../state/commands/append.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { ArchivedTarget } from '../../state/conversations/amendment-rules.ts'
+import { isLimited } from '../../state/retention/retention.ts'
 import { positionOf } from '../../state/sessions/session-state.ts'
 import type { Registration } from '../../state/users/presence.ts'
 import type { Admission, RouterParts } from '../admission.ts'
 import { blocksAtHome } from '../conversations/append-check.ts'
+import { withNoticeRecall } from '../conversations/notice-recall.ts'
 import type { Quotas } from '../conversations/quotas.ts'
 import {
   answerOf,
@@ -223,10 +225,14 @@ export class Requests {
   }
 
   #append(from: EndpointId, request: Packet<'APPEND'>, archived?: ArchivedTarget): void {
-    const { payload } = request
-    const route = this.#with.routes.route(payload.session)
+    const route = this.#with.routes.route(request.payload.session)
     // Leadership or the slot may have changed in the meantime.
     if (!this.#admitted(from, request, route.slot)) return
+    const payload = withNoticeRecall(this.#with.parts, route.slot, request.payload)
+    if (payload === undefined) {
+      this.#with.replies.error(from, request, 'FEATURE_DISABLED')
+      return
+    }
     const isBackEnd = !from.startsWith('logic/')
     const isBanned = this.#with.admission.isBanned(from, payload.uid)
     const refusal = isBanned ? 'BANNED' : isBackEnd ? undefined : this.#quotaRefusal(payload, route)
@@ -325,7 +331,10 @@ export class Requests {
     }
     const { targetSets } = groups.routing(routes, { slot, slotEpoch, session })
     const command = { slot, slotEpoch, targetSets, session, uid, version, ...policy }
-    this.#propose(from, request, writer => writeCommand(writer, 'sessionPolicy', command))
+    // Below level 3 a policy would delete earlier messages, so it can only be turned off.
+    const isTimer = isLimited(policy) || hasLevel(this.#with.parts.env.table().table, 3)
+    const name = isTimer ? 'sessionTimer' : 'sessionPolicy'
+    this.#propose(from, request, writer => writeCommand(writer, name, command))
   }
 
   #onGroupChange(from: EndpointId, request: Packet<'GROUP_CHANGE'>): void {

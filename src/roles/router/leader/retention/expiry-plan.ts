@@ -1,15 +1,12 @@
-import { ordinalOf } from '../../../../protocol/eras.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import type { Expiry } from '../../../../protocol/packets/retention-kinds.ts'
 import { isLimited } from '../../state/retention/retention.ts'
 import { isArchived, keptFrom, policyOf, retryMs } from '../../state/retention/schedule.ts'
+import { expiryStep, hasExpired, spentMessages } from '../../state/retention/timer-steps.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import { decodeMessage, firstMessage, readMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
-
-/** One step deletes at most this much of a session. Each copy does it in one entry. */
-export const expiryStep = { messages: 1_000, sizeBytes: 1024 * 1024 } as const
 
 const pauseMaxMs = 600_000
 
@@ -30,6 +27,11 @@ export function planExpiry(parts: RouterParts, row: SessionRow): ExpiryPlan {
   const withoutArchiveMs = archive === undefined || disappears ? Number.POSITIVE_INFINITY : 0
   const beforeMs = archives ? machine.journal.archivedBeforeMs(rows, row.slot) : withoutArchiveMs
   const { expired, sizeBytes } = findExpired(parts, row, beforeMs)
+  const spent = expired.length === 0 ? spentMessages(machine, rows, row) : []
+  if (spent.length > 0) {
+    const work = { messages: spent.length, sizeBytes: 0 }
+    return { first: spent.at(-1)!.msgid + 1, outcome: 'disappeared', pauseMs: retryMs, ...work }
+  }
   // While the archive is down, each session is examined less and less often. 0: it is being filled.
   const lagMs = beforeMs === 0 ? 20 * retryMs : env.wallMs() - beforeMs
   return {
@@ -56,9 +58,9 @@ function findExpired(
   beforeMs: number
 ): { expired: number[]; sizeBytes: number } {
   const { env, machine, rows } = parts
-  const { slot, session, state } = row
+  const { slot, session } = row
   const latest = keptFrom(machine, rows, row) - 1
-  const { maxAgeMs, maxCount } = policyOf(machine, rows, row)
+  const policy = policyOf(machine, rows, row)
   const wallMs = env.wallMs()
   const expired: number[] = []
   let sizeBytes = 0
@@ -69,9 +71,7 @@ function findExpired(
     const message = decodeMessage(found.row)
     // The notice of an earlier step is superseded by that of this one.
     const isNotice = message.header?.kind === messageKinds.expiry
-    const isOld = maxAgeMs > 0 && wallMs - message.atMs >= maxAgeMs
-    const isExcess = maxCount > 0 && state.ordinal - (ordinalOf(message) ?? 0) >= maxCount
-    if (!isNotice && !isOld && !isExcess) break
+    if (!isNotice && !hasExpired(policy, row, message, wallMs)) break
     if (beforeMs < Number.POSITIVE_INFINITY && changedAtMs(parts, row, message) >= beforeMs) break
     isWorthIt ||= !isNotice || expired.length > 0
     expired.push(found.msgid)

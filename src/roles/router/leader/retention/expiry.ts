@@ -3,12 +3,13 @@ import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
 import { readScheduleKey, scheduleKey, schedulePrefix } from '../../state/retention/retention.ts'
 import { retryMs } from '../../state/retention/schedule.ts'
+import { expiryStep, nextTimerStep } from '../../state/retention/timer-steps.ts'
 import { slotRowKey } from '../../state/rows/row-keys.ts'
 import { isBehind, type RouterParts } from '../admission.ts'
 import type { GroupRequests } from '../groups/group-requests.ts'
 import type { Proposals } from '../proposals.ts'
 import type { SessionRoutes } from '../session-routes.ts'
-import { type ExpiryPlan, expiryStep, planExpiry } from './expiry-plan.ts'
+import { type ExpiryPlan, planExpiry } from './expiry-plan.ts'
 
 /** A session in the schedule. */
 interface Due {
@@ -115,7 +116,29 @@ export class Expiry {
       const step = this.#plan(term.queue.pop()!)
       work += step.plan.messages / expiryStep.messages + step.plan.sizeBytes / expiryStep.sizeBytes
       this.#propose(term, step)
+      work += this.#advanceTimer(term, step)
     }
+  }
+
+  /** Returns the work, in full steps. After a failure the session is still in the schedule. */
+  #advanceTimer(term: Term, { slot, slotEpoch, session }: Step): number {
+    const { env, machine, rows } = this.#parts
+    if (machine.ownership.state(rows, slot) !== 'owned') return 0
+    const atMs = Math.floor(env.wallMs())
+    const step = nextTimerStep(machine, rows, machine.sessions.get(rows, slot, session), atMs)
+    if (step === undefined) return 0
+    const routing = this.#groups.routing(this.#routes, { slot, slotEpoch, session })
+    const writer = this.#proposals.open()
+    if (writer === undefined) return 0
+    writeCommand(writer, 'disappear', { slot, slotEpoch, session, atMs, ...routing })
+    term.open++
+    this.#proposals.own(result => {
+      term.open--
+      if (!isCommandError(result))
+        env.metrics.count('router_expired_messages_total', step.expired.length)
+    })
+    env.flushIn(0)
+    return step.messages / expiryStep.messages + step.sizeBytes / expiryStep.sizeBytes
   }
 
   #plan(due: Due): Step {

@@ -33,7 +33,7 @@ export function retentionOf(
   const at = { groups: machine.groups, rows, group: row }
   const refusal = isGroup(session) ? memberRefusal(at, uid) : undefined
   if (refusal !== undefined && refusal !== 'GROUP_DISSOLVED') return refusal
-  const { version, maxAgeMs, maxCount } = machine.retention.ofSession(rows, row)
+  const { version } = machine.retention.ofSession(rows, row)
   const inherited = inheritedPolicy(parts, limits, row.slot)
-  return { version, policy: { maxAgeMs, maxCount }, inherited }
+  return { version, policy: machine.retention.ownPolicy(rows, row), inherited }
 }

@@ -5,6 +5,7 @@ import { isContent } from '../../../../protocol/packets/message-header.ts'
 import type { RetentionPolicy } from '../../../../protocol/packets/retention-kinds.ts'
 import { groupSession } from '../../../../protocol/session.ts'
 import { defaultRouterLimits } from '../../limits.ts'
+import { timersMax } from '../../state/retention/timers.ts'
 
 function worldWith(settings: Partial<typeof defaultRouterLimits.retention>) {
   const retention = { ...defaultRouterLimits.retention, ...settings }
@@ -86,8 +87,49 @@ describe.each(['s1', 's2'])('a session of two with its home in %s', homeSet => {
     expect(world.send(ann, session, '', 'recall', 1)).toBe(3)
     expect(world.call('STORAGE', { uid: ann }).usedBytes).toBe(128)
     setPolicy(world, ann, session, { maxAgeMs: 1_000 })
+    const { usedBytes } = world.call('STORAGE', { uid: ann })
+    world.send(ann, session, 'timed')
     world.pass(3_000)
-    expect(world.call('STORAGE', { uid: ann }).usedBytes).toBe(0)
+    expect(world.call('STORAGE', { uid: ann }).usedBytes).toBe(usedBytes)
+  })
+
+  it('loses only the messages that follow its timer, also in a later copy', () => {
+    const { world } = worldWith({})
+    const { ann, bob, session } = world.pair(homeSet)
+    world.send(ann, session, 'past')
+    setPolicy(world, bob, session, { maxAgeMs: 2_000 })
+    const timed = world.message(ann, session, 'secret')
+    const { msgid } = world.call('APPEND', timed)
+    world.send(bob, session, 'secret answer')
+    world.send(ann, session, 'edited past', 'edit', 1)
+    for (const target of [1, msgid]) world.send(bob, session, '', 'pin', target)
+    setPolicy(world, bob, session, {})
+    world.send(ann, session, 'secret edit', 'edit', msgid)
+    world.pass(4_000)
+    expect(world.conversations(bob).map(({ message }) => brief(message))).toEqual(['[hidden]'])
+    world.send(ann, session, 'later')
+    for (const [uid, setId] of [
+      [bob, 's1'],
+      [ann, 's2'],
+      [bob, 's2']
+    ] as const) {
+      for (const copy of [false, true]) {
+        const bodies = world
+          .history(bob, session, copy)
+          .filter(isContent)
+          .map(({ body }) => `${body}`)
+        expect(bodies).toEqual(['edited past', 'later'])
+      }
+      expect(everywhere(world, 'secret')).toEqual([])
+      expect([ann, bob].map(one => world.state(one, session).unread)).toEqual([0, 2])
+      expect(world.call('PINS', { uid: bob, session }).msgids).toEqual([1])
+      world.move(uid, setId)
+    }
+    expect(world.state(bob, session, 1).unread).toBe(1)
+    expect(world.state(bob, session, msgid).unread).toBe(1)
+    expect(world.call('APPEND', timed)).toMatchObject({ msgid, duplicate: true })
+    expect(world.send(ann, session, 'again', 'edit', msgid)).toBe('MESSAGE_NOT_FOUND')
+    expect([...everywhere(world, '/timers/'), ...everywhere(world, '/expiry/')]).toEqual([])
   })
 })
 
@@ -149,4 +191,47 @@ it('forgets the ids of a sender some time after its messages', () => {
   expect(everywhere(world, '/dedup/')).toHaveLength(1)
   world.pass(15_000)
   expect([...everywhere(world, '/dedup/'), ...everywhere(world, '/expiry/')]).toEqual([])
+})
+
+it('each message keeps the timer under which it was sent, and the policy of the cluster', () => {
+  const { world } = worldWith({ maxAgeMs: 12_000 })
+  const { ann, bob, session } = world.pair('s1')
+  world.send(ann, session, 'past')
+  for (const maxAgeMs of [6_000, 1_000, 60_000]) {
+    setPolicy(world, bob, session, { maxAgeMs })
+    world.send(ann, session, `${maxAgeMs}`)
+  }
+  for (const left of [['past', '6000', '60000'], ['past', '60000'], []]) {
+    world.pass(5_000)
+    expect(texts(world, bob, session, true)).toEqual(left)
+    expect(world.state(bob, session).unread).toBe(left.length)
+  }
+})
+
+it('limits the timers of a conversation, but always turns them off', () => {
+  const { world } = worldWith({})
+  const { ann, session } = world.pair('s1')
+  for (let i = 0; i <= timersMax; i++) {
+    world.send(ann, session, 'text')
+    const result = setPolicy(world, ann, session, { maxCount: 1_000 + i })
+    expect(result === 'TOO_MANY_TIMERS').toBe(i === timersMax)
+  }
+  expect(setPolicy(world, ann, session, {})).toEqual({ maxAgeMs: 0, maxCount: 0 })
+})
+
+it.each([[[]], [['past']]])('deletes stubs only if no content precedes them: %j', past => {
+  const { world } = worldWith({})
+  const [ann = '', name = ''] = uidsOf(world.view, 's1', 2)
+  const [bob = ''] = uidsOf(world.view, 's2', 1)
+  const session = groupSession(name)
+  world.changeGroup(ann, session, { action: 'create', uids: [bob] })
+  for (const text of past) world.send(ann, session, text)
+  setPolicy(world, ann, session, { maxAgeMs: 1_000 })
+  for (const count of [300, 1]) {
+    for (let i = 0; i < count; i++) world.send(ann, session, 'timed')
+    world.pass(3_000)
+  }
+  expect(texts(world, bob, session, true)).toEqual(past)
+  expect(world.state(bob, session).unread).toBe(past.length)
+  expect(world.rowsWith('s2', '/timeline/').length > 300).toBe(past.length > 0)
 })

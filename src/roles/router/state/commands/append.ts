@@ -312,8 +312,11 @@ function duplicateResult(
   // Damage has destroyed the message, so its content is unknown.
   if (ordinal === undefined) return { msgid, duplicate: true, atMs: 0 }
   const again = decodeMessage(layTimelineRow(msgid, first.atMs, ordinal, sent).subarray(1))
+  // The leader marks a recall by what it knows of the target at that time.
+  const isRecall = again.header?.kind === messageKinds.recall
+  const header = isRecall ? { ...again.header!, notice: first.header?.notice } : again.header
   // Another device of the user may repeat an idempotency key.
-  const repeated = marked({ ...again, deviceId: first.deviceId }, first.header ?? {})
+  const repeated = marked({ ...again, header, deviceId: first.deviceId }, first.header ?? {})
   const isErased = isRecalled(first) || first.header?.kind === messageKinds.hidden
   const isComparable = !isErased && first.header?.rewritten !== true
   if (isComparable && !encodeMessage(repeated).equals(kept))

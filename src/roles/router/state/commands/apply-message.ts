@@ -1,10 +1,11 @@
 import { type MessageHeader, messageKinds } from '../../../../protocol/packets/message-header.ts'
-import { expiryIn } from '../../../../protocol/packets/retention-kinds.ts'
+import { expiryIn, disappearanceIn } from '../../../../protocol/packets/retention-kinds.ts'
 import { isGroup } from '../../../../protocol/session.ts'
 import { slotOfKey } from '../../../../protocol/table/slot-of.ts'
 import { applyToGroup } from '../groups/group-events.ts'
 import { latestFor } from '../groups/member.ts'
 import { deleteExpired } from '../retention/bases.ts'
+import { applyDisappearance } from '../retention/disappearance.ts'
 import { scheduleNewest } from '../retention/schedule.ts'
 import type { RouterState } from '../router-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
@@ -60,7 +61,15 @@ export function storeMessage(
   if (state.storedBytes.isCounting(rows) && kindOf(message) === messageKinds.recall) {
     freeRecalled(state, entry, row, decodeMessage(message).header!)
   }
-  state.amendments.apply(rows, row, message)
+  changeEarlier(state, entry, row, message)
+}
+
+/** The effect of a message on earlier ones. */
+function changeEarlier(state: RouterState, entry: Entry, row: SessionRow, message: Buffer): void {
+  const kind = kindOf(message)
+  if (kind === messageKinds.disappearance) {
+    applyDisappearance(state, entry, row, disappearanceIn(decodeMessage(message))!)
+  } else if (kind !== messageKinds.content) state.amendments.apply(entry.rows, row, message)
 }
 
 /** The bodies of a message and of its edits are about to be erased. */
@@ -112,7 +121,7 @@ export function publishStored(
     const next = firstMessage(entry.rows, row.slot, row.session, row.latest + 1, latest)
     if (next === undefined) return
     // Since the import, a channel may have written the original of a recalled message again.
-    state.amendments.apply(entry.rows, row, next.row)
+    changeEarlier(state, entry, row, next.row)
     publishMessage(state, entry, row, row.localMembers, next.msgid, next.row)
   }
 }

@@ -14,6 +14,7 @@ import type { GroupRows } from '../groups/group-events.ts'
 import { decide, updateOutsiders } from '../groups/group-rules.ts'
 import { mayRead } from '../groups/member.ts'
 import { groupReadState, memberView } from '../groups/member-view.ts'
+import { MessageFiles } from '../records/message-files.ts'
 import type { RouterState } from '../router-state.ts'
 import { keyWindow } from '../sessions/dedup.ts'
 import { emptyState } from '../sessions/session-state.ts'
@@ -77,6 +78,9 @@ const changeCommand = (number: number, level: number) =>
         const fields = { from: uid, clientMsgId, type: messageTypes.bytes }
         const message = { ...fields, kind: messageKinds.membership, body: encodeGroupEvent(event) }
         appendOwnMessage(state, entry, row, message, targetSets)
+        if (level < 3 && groups.info(rows, row).dissolved) {
+          new MessageFiles(state, entry, row).releaseBefore(row.latest)
+        }
       } else if (change.action === 'invite') changed = replaceInvitation(state, entry, row, change)
       // Also without a change: a late retry must not undo what has happened since.
       dedup.add(seen, clientMsgId, row.latest, keyWindow)
@@ -89,6 +93,8 @@ const changeCommand = (number: number, level: number) =>
 export const groupCommands = {
   groupChange: changeCommand(32, 1),
   strictGroupChange: changeCommand(36, 2),
+  /** A group that is dissolved keeps its files. */
+  groupChangeKeepingFiles: changeCommand(162, 3),
 
   /** Introduces the members of slots that have moved: their former set may have been lost. */
   introduceAgain: ownerCommand({

@@ -6,15 +6,20 @@ import { eraMessages } from '../../../../protocol/eras.ts'
 import { base, hardLimits, name, session, uid } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import {
+  disappearance,
   expiry,
   expiryOutcome,
+  type RetentionPolicy,
   retentionPolicy
 } from '../../../../protocol/packets/retention-kinds.ts'
 import { isGroup } from '../../../../protocol/session.ts'
 import { memberRefusal } from '../groups/group-rules.ts'
+import { MessageFiles } from '../records/message-files.ts'
 import { firstAfter, installBase } from '../retention/bases.ts'
-import { scheduleKey } from '../retention/retention.ts'
+import { isLimited, scheduleKey } from '../retention/retention.ts'
 import { reschedule, retryMs } from '../retention/schedule.ts'
+import { nextTimerStep } from '../retention/timer-steps.ts'
+import { newTimer, timersMax } from '../retention/timers.ts'
 import type { RouterState } from '../router-state.ts'
 import { hasSenderRows } from '../sessions/recent-senders.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
@@ -133,27 +138,56 @@ export const retentionCommands = {
     }
   }),
 
-  /** The policy of one conversation. `uid` is empty for a back end. */
-  sessionPolicy: ownerCommand({
-    number: 102,
-    level: 2,
-    layout: struct({ ...owned, targetSets: list(name), session, uid, version: uint(), ...limits }),
-    apply(state, { slot, session, uid, version, targetSets, maxAgeMs, maxCount }, entry) {
-      const { retention } = state
-      const { rows } = entry
+  /** A policy for all messages of a conversation, also the earlier ones. */
+  sessionPolicy: policyCommand(102, 2, ({ retention }, { rows }, row, policy, announce) => {
+    Object.assign(retention.ofSession(rows, row), policy)
+    announce()
+  }),
+
+  /** A policy for the later messages of a conversation. The earlier ones keep theirs. */
+  sessionTimer: policyCommand(160, 3, ({ retention }, { rows }, row, policy, announce) => {
+    const own = retention.ofSession(rows, row)
+    const earlier = isLimited(own)
+      ? [newTimer(own, row.first, retention.base(rows, row).state.ordinal)]
+      : retention.timers.of(rows, row)
+    const end = { last: row.latest, lastOrdinal: row.state.ordinal }
+    const timers = earlier.map(timer => (timer.last === 0 ? { ...timer, ...end } : timer))
+    Object.assign(own, { maxAgeMs: 0, maxCount: 0 })
+    announce()
+    if (isLimited(policy)) timers.push(newTimer(policy, row.latest + 1, row.state.ordinal))
+    retention.timers.put(rows, row, timers)
+  }),
+
+  /** One step of a timer, for the messages that have expired at `atMs`. */
+  disappear: ownerCommand({
+    number: 161,
+    level: 3,
+    layout: struct({ ...owned, ...routing, session, atMs: uint() }),
+    apply(state, { slot, session, atMs, localMembers, targetSets }, entry) {
+      const { timers } = state.retention
+      const { rows, space } = entry
       const row = state.sessions.get(rows, slot, session)
-      const refusal = policyRefusal(state, entry, row, uid)
-      if (refusal !== undefined) return commandError(refusal)
-      const own = retention.ofSession(rows, row)
-      if (version !== own.version) return done
-      const isSame = own.maxAgeMs === maxAgeMs && own.maxCount === maxCount
-      // Callers may know versions that were lost with an earlier era.
-      const next = Math.max(version, state.eras.get(rows, slot) * eraMessages) + 1
-      retention.sessions.touch(Object.assign(own, { maxAgeMs, maxCount, version: next }))
-      retention.slots.touch(Object.assign(retention.ofSlot(rows, slot), { hasOwnPolicies: true }))
-      if (isSame) return done
-      const body = encoded(retentionPolicy, { maxAgeMs, maxCount })
-      appendNotice(state, entry, row, { from: uid, kind: messageKinds.retention, body }, targetSets)
+      const step = nextTimerStep(state, rows, row, atMs)
+      if (step === undefined || state.members.leaving(rows, row, localMembers, space)) return done
+      const { before, after, expired } = step
+      const { first, next, emptyFrom } = after
+      timers.put(
+        rows,
+        row,
+        timers.of(rows, row).map(one => (one.first === first ? after : one))
+      )
+      const files = new MessageFiles(state, entry, row)
+      for (const { msgid, header } of expired) if (header?.files) files.release(msgid)
+      if (expired.length > 0) {
+        const body = encoded(disappearance, {
+          first,
+          last: next - 1,
+          stepFirst: before.next,
+          emptyFrom
+        })
+        const notice = { from: '', kind: messageKinds.disappearance, body }
+        appendNotice(state, entry, row, notice, targetSets)
+      }
       reschedule(state, entry, row)
       return done
     }
@@ -170,6 +204,56 @@ export const retentionCommands = {
       const isNeeded = isGroup(session) ? state.copies.isNeeded(rows, row) : localMembers !== 0
       if (!isNeeded || state.members.leaving(rows, row, localMembers, space)) return done
       if (takeBase(state, entry, row, base)) state.members.index(rows, row, localMembers, space)
+      return done
+    }
+  })
+}
+
+/** Declares a command that sets the policy of one conversation. `uid` is empty for a back end. */
+function policyCommand(
+  number: number,
+  level: number,
+  change: (
+    state: RouterState,
+    entry: Entry,
+    row: SessionRow,
+    policy: RetentionPolicy,
+    announce: () => void
+  ) => void
+) {
+  return ownerCommand({
+    number,
+    level,
+    layout: struct({ ...owned, targetSets: list(name), session, uid, version: uint(), ...limits }),
+    apply(state, { slot, session, uid, version, targetSets, maxAgeMs, maxCount }, entry) {
+      const { retention } = state
+      const { rows } = entry
+      const row = state.sessions.get(rows, slot, session)
+      const refusal = policyRefusal(state, entry, row, uid)
+      if (refusal !== undefined) return commandError(refusal)
+      const own = retention.ofSession(rows, row)
+      if (version !== own.version) return done
+      // A new leader may not have the table of level 3 yet.
+      if (level < 3 && retention.timers.of(rows, row).length > 0)
+        return commandError('ROUTER_BEHIND')
+      const policy = { maxAgeMs, maxCount }
+      const before = retention.ownPolicy(rows, row)
+      const isSame = before.maxAgeMs === maxAgeMs && before.maxCount === maxCount
+      if (!isSame && isLimited(policy) && retention.runningTimers(rows, row).length >= timersMax) {
+        return commandError('TOO_MANY_TIMERS')
+      }
+      // Callers may know versions that were lost with an earlier era.
+      const next = Math.max(version, state.eras.get(rows, slot) * eraMessages) + 1
+      retention.sessions.touch(Object.assign(own, { version: next }))
+      retention.slots.touch(Object.assign(retention.ofSlot(rows, slot), { hasOwnPolicies: true }))
+      if (isSame) return done
+      const notice = {
+        from: uid,
+        kind: messageKinds.retention,
+        body: encoded(retentionPolicy, policy)
+      }
+      change(state, entry, row, policy, () => appendNotice(state, entry, row, notice, targetSets))
+      reschedule(state, entry, row)
       return done
     }
   })

@@ -314,6 +314,7 @@ function dropRow(state: RouterState, entry: Entry, slot: number, name: SlotRowNa
       const slash = name.id.lastIndexOf('/')
       const row = state.sessions.get(entry.rows, name.slot, name.id.slice(0, slash))
       if (row.latest > 0) break
+      state.retention.timers.putStubs(entry.rows, row, [])
       state.amendments.drop(entry.rows, row, numberOf(name.id.slice(slash + 1)))
       replaceRow(state, entry, name, undefined)
       break

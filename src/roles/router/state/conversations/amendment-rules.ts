@@ -1,3 +1,4 @@
+import { hasDisappeared } from '../../../../protocol/packets/retention-kinds.ts'
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import { list, oneOf, struct, uint, type ValueOf } from '../../../../base/fields.ts'
 import { platformBytes } from '../../../../base/platform-bytes.ts'
@@ -68,6 +69,7 @@ export function judgeAmendment(
   const isReadable = msgid <= row.latest && (member === undefined || mayRead(member, msgid))
   const target = isReadable ? (archived?.target ?? readMessage(rows, row, msgid)) : undefined
   if (target === undefined || !isContent(target) || isBreak(target)) return 'MESSAGE_NOT_FOUND'
+  if (hasDisappeared(target)) return 'MESSAGE_NOT_FOUND'
   const isTargetWithheld = target.header?.withheld === true
   if (isTargetWithheld && target.from !== from) return 'MESSAGE_NOT_FOUND'
 

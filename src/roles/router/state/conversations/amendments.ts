@@ -1,6 +1,7 @@
 import { list, struct, u8, uint, type ValueOf } from '../../../../base/fields.ts'
 import { platformBytes } from '../../../../base/platform-bytes.ts'
 import { messageTypes } from '../../../../protocol/content.ts'
+import { isBreak } from '../../../../protocol/eras.ts'
 import { emoji, type MessageStatus } from '../../../../protocol/packets/conversation-layouts.ts'
 import { type Message, uid } from '../../../../protocol/packets/layouts.ts'
 import {
@@ -10,6 +11,7 @@ import {
   messageKinds,
   plainHeader
 } from '../../../../protocol/packets/message-header.ts'
+import { hasDisappeared } from '../../../../protocol/packets/retention-kinds.ts'
 import { isGroup } from '../../../../protocol/session.ts'
 import type { Rows } from '../../../../raft/replica/state-machine.ts'
 import { type ErasedRun, erasedRuns, withErased } from '../erasure/erased-runs.ts'
@@ -180,7 +182,9 @@ export class Amendments {
   #erase(rows: Rows, at: SessionRef, msgids: readonly number[], recall: Message): void {
     for (const msgid of msgids) {
       const stored = readMessage(rows, at, msgid)
-      const erased = stored && erasedBy(recall, stored)
+      // Replicas of 1.0.0 keep such a message, so only a recall of level 3 erases it.
+    if (stored?.from === '' && isContent(stored) && recall.header!.notice !== true) continue
+const erased = stored && erasedBy(recall, stored)
       if (erased === undefined) continue
       this.late.remove(rows, at, stored!)
       replaceMessage(rows, at, erased)
@@ -199,7 +203,7 @@ export class Amendments {
     this.#sessions.touch(Object.assign(amended, { asOf: 0, oldestTarget: 0, pins: [], erased: [] }))
   }
 
-  /** The oldest message of a session is deleted. */
+  /** A message has expired or disappeared. */
   expire(rows: RowReader, at: SessionRef, msgid: number): void {
     const amended = this.#sessions.ofSlot(rows, at.slot, at.session)
     if (amended.oldestTarget === 0 || !this.#dropTarget(rows, at, msgid)) return
@@ -253,8 +257,12 @@ function applyToPins(amended: AmendedRow, { msgid, header }: Message, viewers: n
 /** An erasure also recalls messages that were never unread: edits, and withheld ones. */
 function addErased(amended: AmendedRow, session: string, target: Message | undefined): void {
   if (target === undefined || !isRecalled(target) || target.header!.withheld === true) return
-  const viewers = isGroup(session) ? allViewers : allViewers & ~viewerBit(session, target.from)
-  amended.erased = withErased(amended.erased, target.msgid, viewers)
+  amended.erased = withErased(amended.erased, target.msgid, recipientsOf(session, target.from))
+}
+
+/** The `viewers` for which a message of this sender can be unread. */
+export function recipientsOf(session: string, from: string): number {
+  return isGroup(session) ? allViewers : allViewers & ~viewerBit(session, from)
 }
 
 /**
@@ -263,10 +271,15 @@ function addErased(amended: AmendedRow, session: string, target: Message | undef
  */
 export function erasedBy(recall: Message, stored: Message): Message | undefined {
   if (stored.header?.kind === messageKinds.edit) return voided(stored)
-  if (stored.from === '' || !isContent(stored)) return undefined
+  if (isBreak(stored) || !isContent(stored) || hasDisappeared(stored)) return undefined
   const recalled = { asOf: recall.msgid, recalledAtMs: recall.atMs, recalledBy: recall.from }
+  return withoutContent(stored, { ...blankStatus, ...recalled })
+}
+
+/** A content message without its body and its files. */
+export function withoutContent(stored: Message, status: MessageStatus): Message {
   const { files: _, ...kept } = stored.header ?? plainHeader
-  const header = { ...kept, status: { ...blankStatus, ...recalled } }
+  const header = { ...kept, status }
   return { ...stored, type: messageTypes.text, header, body: noBody }
 }
 

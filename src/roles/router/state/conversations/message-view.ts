@@ -8,6 +8,7 @@ import {
   messageKinds,
   plainHeader
 } from '../../../../protocol/packets/message-header.ts'
+import { hasDisappeared } from '../../../../protocol/packets/retention-kinds.ts'
 import { latestFor, type Member, mayRead, placeholderFor, shownTo } from '../groups/member.ts'
 import type { RowReader } from '../rows/row-table.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
@@ -35,10 +36,11 @@ const reactionCostBytes = 16
 
 /**
  * A withheld message as a member of a session of two gets it: unmarked for its sender, and as a
- * placeholder for the member who has blocked the sender.
+ * placeholder for the member who has blocked the sender. A stub is a placeholder for both.
  */
 export function unlessWithheld(message: Message, uid: string): Message {
   const { header } = message
+  if (hasDisappeared(message)) return placeholderFor(message)
   if (header?.withheld !== true) return message
   if (message.from !== uid) return placeholderFor(message)
   const { withheld: _, ...shown } = header

@@ -72,7 +72,7 @@ export function unreadMentions(
 }
 
 /** The number of content messages up to `msgid`. */
-function ordinalAt(rows: RowReader, row: SessionRow, msgid: number): number {
+export function ordinalAt(rows: RowReader, row: SessionRow, msgid: number): number {
   const { slot, session, latest } = row
   if (msgid >= latest) return row.state.ordinal
   for (let at = Math.max(msgid, row.first); ; ) {

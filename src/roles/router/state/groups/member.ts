@@ -7,6 +7,7 @@ import {
 } from '../../../../protocol/packets/group-layouts.ts'
 import { type Message, uid } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds, plainHeader } from '../../../../protocol/packets/message-header.ts'
+import { hasDisappeared } from '../../../../protocol/packets/retention-kinds.ts'
 
 /** The end of the interval of a present member. */
 export const endless = Number.MAX_SAFE_INTEGER
@@ -81,6 +82,7 @@ export function shownTo(member: Member, message: Message): Message {
   if (header === undefined) return message
   const isHidden =
     header.kind === messageKinds.roster ||
+    hasDisappeared(message) ||
     (header.kind !== messageKinds.content && header.target !== 0 && !mayRead(member, header.target))
   return isHidden ? placeholderFor(message) : message
 }

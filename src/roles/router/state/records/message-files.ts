@@ -90,13 +90,11 @@ export function releaseFiles(
   stored: Buffer
 ): void {
   const kind = kindOf(stored)
-  const { recall, expiry, membership } = messageKinds
-  if (kind !== recall && kind !== expiry && kind !== membership) return
+  const { recall, expiry } = messageKinds
+  if (kind !== recall && kind !== expiry) return
   const message = decodeMessage(stored)
   const files = new MessageFiles(state, entry, at)
   const expired = expiryIn(message)
   if (kind === recall) files.release(message.header!.target)
-  else if (expired !== undefined) {
-    if (expired.outcome !== 'archived') files.releaseBefore(expired.first)
-  } else if (state.groups.info(entry.rows, at).dissolved) files.releaseBefore(message.msgid)
+  else if (expired && expired.outcome !== 'archived') files.releaseBefore(expired.first)
 }

@@ -8,6 +8,7 @@ import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 import { newState, type OwnState, type SessionRow } from '../sessions/sessions.ts'
 import type { SessionRef } from '../sessions/timelines.ts'
+import { hasMessages, type Timer, Timers } from './timers.ts'
 
 type Policy = { -readonly [K in keyof RetentionPolicy]: RetentionPolicy[K] }
 
@@ -21,7 +22,10 @@ export interface SlotPolicyRow extends Row, Policy {
   scheduledIn: number
 }
 
-/** The retention of a session in its home. */
+/**
+ * The retention of a session in its home. Its policy was set below level 3, and applies to all
+ * messages. Later ones are `Timers`.
+ */
 export interface SessionPolicyRow extends Row, Policy {
   version: number
   /** The time of the session in the schedule; 0 = it is not there. */
@@ -62,6 +66,7 @@ export const lowerLimit = (a: number, b: number): number => Math.min(a || b, b |
 
 const policyFields = { maxAgeMs: uint(), maxCount: uint() }
 const noPolicy = { maxAgeMs: 0, maxCount: 0 }
+const noTimers: readonly Timer[] = []
 const slotFields = struct({
   ...policyFields,
   tableEpoch: uint(),
@@ -83,9 +88,11 @@ export class Retention {
   readonly slots: SlotTable<SlotPolicyRow>
   readonly sessions: SlotTable<SessionPolicyRow>
   readonly bases: SlotTable<BaseRow>
+  readonly timers: Timers
 
   constructor(catalog: RowCatalog) {
     catalog.addGroupRows(scheduleRows, { flush() {}, reset() {} })
+    this.timers = new Timers(catalog)
     this.slots = new SlotTable<SlotPolicyRow>(catalog, {
       name: 'slot-retention',
       version: 1,
@@ -159,6 +166,19 @@ export class Retention {
       maxAgeMs: lowerLimit(own.maxAgeMs, inherited.maxAgeMs),
       maxCount: lowerLimit(own.maxCount, inherited.maxCount)
     }
+  }
+
+  /** The policy of the conversation for its next message. */
+  ownPolicy(rows: RowReader, at: SessionRef): RetentionPolicy {
+    const open = this.timers.of(rows, at).find(({ last }) => last === 0)
+    const { maxAgeMs, maxCount } = open ?? this.ofSession(rows, at)
+    return { maxAgeMs, maxCount }
+  }
+
+  /** The timers for which messages wait, ascending. */
+  runningTimers(rows: RowReader, row: SessionRow): readonly Timer[] {
+    if (!this.ofSlot(rows, row.slot).hasOwnPolicies) return noTimers
+    return this.timers.of(rows, row).filter(timer => hasMessages(timer, row))
   }
 
   /** Moves a session in the schedule. @param dueMs 0 removes it. */

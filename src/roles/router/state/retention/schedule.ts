@@ -4,8 +4,9 @@ import type { Entry } from '../commands/command.ts'
 import type { RouterState } from '../router-state.ts'
 import type { RowReader } from '../rows/row-table.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
-import { decodeMessage, firstMessage, kindOf } from '../sessions/timelines.ts'
+import { decodeMessage, firstMessage, kindOf, messagesOf } from '../sessions/timelines.ts'
 import { isLimited, lowerLimit } from './retention.ts'
+import type { Timer } from './timers.ts'
 
 /*
  * Each session with messages that will expire has one row in the schedule of its home. Messages
@@ -24,10 +25,15 @@ export function isArchived(state: RouterState, rows: RowReader, row: SessionRow)
   return state.journal.hasArchive(rows) && !isLimited(state.retention.ofSession(rows, row))
 }
 
-/** The messages from this one on stay. The conversation list does not read the archive. */
+/**
+ * The messages from this one on stay. The conversation list does not read the archive, and neither
+ * do timers.
+ */
 export function keptFrom(state: RouterState, rows: RowReader, row: SessionRow): number {
   const { preview } = row.state
-  return preview >= row.first && isArchived(state, rows, row) ? preview : row.latest + 1
+  if (!isArchived(state, rows, row)) return row.latest + 1
+  const kept = preview >= row.first ? preview : row.latest + 1
+  return Math.min(kept, state.retention.runningTimers(rows, row)[0]?.next ?? kept)
 }
 
 /** When the leader should examine a session whose oldest message has this time; 0 = never. */
@@ -35,11 +41,11 @@ function dueOf(
   state: RouterState,
   { rows, wallMs }: Entry,
   row: SessionRow,
-  { maxAgeMs, maxCount }: RetentionPolicy,
+  { maxAgeMs, maxCount, ordinal }: RetentionPolicy & Partial<Timer>,
   oldestMs: number
 ): number {
   if (maxCount > 0) {
-    const count = row.state.ordinal - state.retention.base(rows, row).state.ordinal
+    const count = row.state.ordinal - (ordinal ?? state.retention.base(rows, row).state.ordinal)
     if (count > maxCount + Math.ceil(maxCount / 4)) return wallMs
   }
   return maxAgeMs && oldestMs + maxAgeMs + Math.min(Math.ceil(maxAgeMs / 10), expirySlackMaxMs)
@@ -54,9 +60,13 @@ function setDue(state: RouterState, { rows }: Entry, row: SessionRow, dueMs: num
 export function scheduleNewest(state: RouterState, entry: Entry, row: SessionRow): void {
   const { rows, wallMs } = entry
   const policy = policyOf(state, rows, row)
-  if (!isLimited(policy) || state.ownership.state(rows, row.slot) !== 'owned') return
+  const timers = state.retention.runningTimers(rows, row)
+  if (!isLimited(policy) && timers.length === 0) return
+  if (state.ownership.state(rows, row.slot) !== 'owned') return
   const { dueMs } = state.retention.ofSession(rows, row)
-  const earliestMs = lowerLimit(dueMs, dueOf(state, entry, row, policy, wallMs))
+  const earliestMs = [policy, ...timers]
+    .map(one => dueOf(state, entry, row, one, wallMs))
+    .reduce(lowerLimit, dueMs)
   // A session that waits for the archive keeps its time.
   if (earliestMs !== dueMs && (dueMs === 0 || dueMs > wallMs + retryMs)) {
     setDue(state, entry, row, earliestMs)
@@ -84,5 +94,11 @@ export function reschedule(
   }
   const messagesMs = oldest ? dueOf(state, entry, row, policy, decodeMessage(oldest.row).atMs) : 0
   const dueMs = lowerLimit(messagesMs, state.retention.ofSession(rows, row).sendersDueMs)
-  setDue(state, entry, row, dueMs && Math.max(dueMs, notBeforeMs))
+  const timersMs = state.retention.runningTimers(rows, row).map(timer => {
+    const [next] = messagesOf(rows, row, Math.max(timer.next, row.first), row.latest)
+    const timerMs = dueOf(state, entry, row, timer, next?.atMs ?? 0)
+    // A timer does not wait for the archive.
+    return timerMs && Math.max(timerMs, Math.min(notBeforeMs, entry.wallMs + retryMs))
+  })
+  setDue(state, entry, row, timersMs.reduce(lowerLimit, dueMs && Math.max(dueMs, notBeforeMs)))
 }

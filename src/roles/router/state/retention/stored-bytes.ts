@@ -1,5 +1,6 @@
 import { bool, struct, uint } from '../../../../base/fields.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
+import { hasDisappeared } from '../../../../protocol/packets/retention-kinds.ts'
 import { type SlotSpace, slotOfKey } from '../../../../protocol/table/slot-of.ts'
 import type { Ownership } from '../ownership.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
@@ -83,8 +84,9 @@ export class StoredBytes {
     this.#usage.touch(row)
   }
 
-  #rowOf({ rows, space }: Applying, { from }: Message): UsageRow | undefined {
-    if (from === '' || !this.isCounting(rows)) return undefined
+  #rowOf({ rows, space }: Applying, message: Message): UsageRow | undefined {
+    const { from } = message
+    if (from === '' || hasDisappeared(message) || !this.isCounting(rows)) return undefined
     const slot = slotOfKey(from, space)
     const isHere = this.#ownership.state(rows, slot) === 'owned'
     return isHere ? this.#usage.ofSlot(rows, slot, from) : undefined

@@ -54,7 +54,7 @@ export function readMessage(rows: RowReader, at: SessionRef, msgid: number): Mes
   return stored && decodeMessage(stored)
 }
 
-/** Overwrites a stored message. Only a recall does that (I-1). */
+/** Overwrites a stored message. Only a recall and a timer do that (I-1). */
 export function replaceMessage(rows: Rows, { slot, session }: SessionRef, message: Message): void {
   const key = timelineKey(slot, session, message.msgid)
   rows.delete(key)
@@ -91,6 +91,19 @@ export function firstMessage(
     if (row !== undefined) return { msgid: at, row }
   }
   return undefined
+}
+
+/** The stored messages from `first` to `last`, ascending. */
+export function* messagesOf(
+  rows: RowReader,
+  { slot, session }: SessionRef,
+  first: number,
+  last: number
+): Generator<Message> {
+  for (let found = firstMessage(rows, slot, session, first, last); found !== undefined; ) {
+    yield decodeMessage(found.row)
+    found = firstMessage(rows, slot, session, found.msgid + 1, last)
+  }
 }
 
 /** All msgids of a timeline, ascending. Reads rows only if it has more than one era. */

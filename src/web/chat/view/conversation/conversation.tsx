@@ -4,10 +4,10 @@ import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import type { OpenConversation } from '../../model/open-conversation.ts'
 import { nameOf, profileOf } from '../../model/people/names.ts'
-import { namesText } from '../../text/event-text.ts'
+import { limitTexts, namesText } from '../../text/event-text.ts'
 import { Avatar, Name } from '../avatar.tsx'
 import { IconButton } from '../icon-button.tsx'
-import { BackIcon, MoreIcon, PeopleIcon } from '../icons.tsx'
+import { BackIcon, ClockIcon, MoreIcon, PeopleIcon } from '../icons.tsx'
 import { lazyDialog } from '../lazy.tsx'
 import { showOverlay } from '../overlays/overlay.tsx'
 import { hasKeyboard, returnToList } from '../page-state.ts'
@@ -33,10 +33,23 @@ export function Conversation({ chat, open }: ConversationProps) {
       aria-label={open.live.group ? t.conversation.ofGroup(title) : t.conversation.withUser(title)}
     >
       <ConversationHeader chat={chat} open={open} />
+      <Timer open={open} />
       <PinnedMessages chat={chat} open={open} />
       <MessageList chat={chat} open={open} />
       <ConversationFooter chat={chat} open={open} />
     </main>
+  )
+}
+
+function Timer({ open }: Pick<ConversationProps, 'open'>) {
+  const { timer } = open.snapshot.value
+  const limits = timer ? limitTexts(timer) : []
+  if (limits.length === 0) return null
+  return (
+    <p class="message-timer">
+      <ClockIcon />
+      {t.retention.inForce(limits)}
+    </p>
   )
 }
 

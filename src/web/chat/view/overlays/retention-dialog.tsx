@@ -9,7 +9,7 @@ import { FormDialog } from './overlay.tsx'
 
 const lifetimesMs = [0, 60_000, 3_600_000, 86_400_000, 604_800_000, 7_776_000_000]
 
-/** After which time the messages of a conversation disappear for all members. */
+/** After which time new messages of a conversation disappear for all members. */
 export function RetentionDialog({
   chat,
   session
@@ -34,7 +34,7 @@ export function RetentionDialog({
     await client.setRetention(session, { maxAgeMs, maxCount: known.maxCount })
   }
   return (
-    <FormDialog title={t.retention.title} action={t.common.save} isDangerous onSubmit={save}>
+    <FormDialog title={t.retention.title} action={t.common.save} onSubmit={save}>
       {known && (
         <ChoiceField
           label={t.retention.label}
