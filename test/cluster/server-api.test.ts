@@ -140,6 +140,9 @@ describe('the server API', () => {
     const { conversations } = await call('list-conversations', { uid: 'nina' })
     expect(conversations[1]).toMatchObject({ unread: 1, latest: { text: 'hello', notice: true } })
     await call('recall-message', { group: 'news', msgid })
+    expect((await client.history('group/news')).messages).toMatchObject([
+      { recalled: true, text: '' }
+    ])
     expect(await codeOf('send-message', { group: 'news', text: 'no sender' })).toBe('BAD_UID')
   })
 

@@ -96,7 +96,7 @@ const owners = [{ slot: table.slotOf('bob'), setId: 's2' }]
 const changeGroup = (
   id: number,
   change: Partial<GroupChange> & Pick<GroupChange, 'action'>,
-  name: 'groupChange' | 'strictGroupChange' = 'groupChange',
+  name: 'groupChange' | 'strictGroupChange' | 'groupChangeKeepingFiles' = 'groupChange',
   uid = 'ann'
 ): Step =>
   step(name, {
@@ -314,6 +314,19 @@ routerScript.push(
   }),
   step('endSignIns', { ...ann, uid: 'sue', ids: [5] }),
   step('requestPushes', { notifications: [{ uid: 'bob', deviceId: 'phone', session, msgid: 3 }] })
+)
+routerScript.push(
+  append(90, false),
+  step('sessionTimer', {
+    ...expiring,
+    targetSets: ['s2'],
+    uid: 'bob',
+    version: 1,
+    maxAgeMs: 7_000,
+    maxCount: 50
+  }),
+  step('disappear', { ...expiring, ...routing, atMs: 2 * entryWallMs }),
+  changeGroup(27, { action: 'dissolve' }, 'groupChangeKeepingFiles', '')
 )
 
 routerScript.push([

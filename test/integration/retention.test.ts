@@ -57,7 +57,7 @@ it('history continues into the archive, nothing leaves before it is there, and m
   const histories = async () => [await historyOf(ann, session), await historyOf(bob, session)]
   const before = await histories()
   expect(before.map(({ lines }) => lines.length)).toEqual([4, 3])
-  const pair = (await ann.send({ to: bob.uid }, 'vanishes')).session
+  const pair = (await ann.send({ to: bob.uid }, 'past')).session
   const live = bob.conversation(pair)
   await live.open()
 
@@ -68,11 +68,11 @@ it('history continues into the archive, nothing leaves before it is there, and m
   )
   expect(await histories()).toEqual(before)
   expect((await bob.conversations()).items.map(({ latest }) => latest?.text)).toEqual([
-    'vanishes',
+    'past',
     'newest'
   ])
   const archived = async () =>
-    (await postgres.query("SELECT 1 FROM ringset.messages WHERE text = 'vanishes'")).length
+    (await postgres.query("SELECT 1 FROM ringset.messages WHERE text = 'past'")).length
   await poll(archived).toBe(1)
 
   await postgres.kill()
@@ -89,17 +89,21 @@ it('history continues into the archive, nothing leaves before it is there, and m
     '3s'
   )
   expect(set).toMatchObject({ maxAgeMs: 3_000, maxCount: 0 })
-  await poll(() => [live.snapshot.items, live.snapshot.unread]).toEqual([[], 0])
-  expect((await historyOf(bob, pair)).lines).toEqual([])
+  const timed = await ann.send(pair, 'vanishes')
+  await poll(() => live.snapshot.loadedTo).toBeGreaterThan(timed.msgid)
+  await poll(() => live.snapshot.items.map(({ kind }) => kind)).toEqual(['message', 'retention'])
+  expect(live.snapshot.timer).toEqual({ maxAgeMs: 3_000, maxCount: 0 })
   const read = (from: number) => ann.history(session, { from, limit: 1 })
   expect((await read(kept.msgid)).messages[0]!.text).toBe('not archived')
   await expect(read(2)).rejects.toMatchObject({ code: 'ARCHIVE_UNAVAILABLE' })
 
   await postgres.start()
-  await poll(archived).toBe(0)
+  const timedRow = `SELECT text FROM ringset.messages WHERE conversation = '${pair}' AND msgid = ${timed.msgid}`
+  await poll(() => postgres.query(timedRow)).toEqual([{ text: null }])
+  expect((await historyOf(bob, pair)).lines).toEqual([[1, 'past', false, []]])
 })
 
-it('a file stays while its message is in the archive, until that is recalled or disappears', async () => {
+it('a file stays while its message is in the archive, until that is recalled', async () => {
   const entry = (await entryPointsOf(cluster.cluster.control))!
   const client = cluster.client('cid', { entry })
   await client.connect()
@@ -121,7 +125,10 @@ it('a file stays while its message is in the archive, until that is recalled or 
     []
   )
   await client.setRetention(session, { maxAgeMs: 1_000 })
-  await poll(() => filesIn(cluster.directory)).toEqual([])
+  const timed = await files.upload(session, new Blob(['timed']))
+  await client.send(session, { text: '', files: [timed] })
+  await poll(() => filesIn(cluster.directory)).toHaveLength(1)
+  expect(await (await files.download(session, file)).text()).toBe('bytes')
 })
 
 it('amendments of archived messages count at once, also while the archive does not get them', async () => {

@@ -136,7 +136,13 @@ export function fileSuite(cluster: () => FileCluster, stored: () => Promise<stri
         await expect(address(user, session, id)).rejects.toEqual(notFound)
     }
     await ann.client.group(group).dissolve()
-    await untilDeleted([...early.ids, ...late.ids])
+    // A task that is due later has run.
+    const other = await sendPicture(ann, p2pSession(ann.client.uid, bob.client.uid))
+    await ann.client.recall({ to: bob.client.uid }, other.msgid)
+    await untilDeleted(other.ids)
+    for (const id of [...early.ids, ...late.ids]) await address(ann, session, id)
+    await ann.client.recall(session, late.msgid)
+    await untilDeleted(late.ids)
   })
 
   it.concurrent('an upload cannot be replaced, used twice, or attached or deleted by another user', async () => {
@@ -185,11 +191,12 @@ export function fileSuite(cluster: () => FileCluster, stored: () => Promise<stri
 
   it.concurrent('the files of expired messages are deleted', async () => {
     const { ann, session } = await users()
+    const past = await sendPicture(ann, session)
+    await ann.client.setRetention(session, { maxCount: 1 })
     const [first, second] = [await sendPicture(ann, session), await sendPicture(ann, session)]
     const third = await sendPicture(ann, session)
-    await ann.client.setRetention(session, { maxCount: 1 })
     await untilDeleted([...first.ids, ...second.ids])
-    expect(await left(third.ids)).toHaveLength(2)
+    expect(await left([...past.ids, ...third.ids])).toHaveLength(4)
   })
 
   it.concurrent('an erasure deletes the sent and the unsent files of the user, and no others', async () => {

@@ -51,7 +51,7 @@ export interface MessageHeader {
   readonly status?: MessageStatus | undefined
   /**
    * A system notice. Only back ends can send, edit and recall it. From level 2 on. In a recall,
-   * from level 3 on: it also erases a message that has no sender.
+   * from level 3 on: it also erases a message without a sender, or of a dissolved group.
    */
   readonly notice?: boolean | undefined
   /** A hook has changed the body that the user sent. From level 2 on. */

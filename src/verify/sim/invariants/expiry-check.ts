@@ -1,5 +1,5 @@
-import { isContent, messageKinds } from '../../../protocol/packets/message-header.ts'
-import type { RetentionPolicy } from '../../../protocol/packets/retention-kinds.ts'
+import { isContent } from '../../../protocol/packets/message-header.ts'
+import { hasDisappeared } from '../../../protocol/packets/retention-kinds.ts'
 import { isGroup, parseSession } from '../../../protocol/session.ts'
 import { RouterState } from '../../../roles/router/state/router-state.ts'
 import { readStateOf } from '../../../roles/router/state/sessions/read-cursors.ts'
@@ -27,12 +27,13 @@ const noListener = {
 export function expiryProblem(world: World): string | undefined {
   const view = world.nodes.find(({ retired }) => !retired)!.keeper.view()
   const setOf = (key: string): string => view.owner(view.slotOf(key))!.setId
-  for (const { session, policy } of world.amender?.expiring ?? []) {
+  for (const { session, overdue } of world.amender?.expiring ?? []) {
     const parts = parseSession(session)
     const slot = view.slotOf(parts.routingKey)
     const home = copyIn(world, setOf(parts.routingKey), slot, session)
     if (home === undefined) return `the home of ${session} has no leader`
-    if (isOverdue(home, policy)) return `${session} keeps expired messages`
+    const kept = home.content.find(one => !hasDisappeared(one) && overdue.includes(one.msgid))
+    if (kept !== undefined) return `${session} keeps the expired message ${kept.msgid}`
     const uids = parts.type === 'p2p' ? parts.members : home.roster.map(({ uid }) => uid)
     const needing = new Set([parts.routingKey, ...uids].map(setOf))
     for (const { id } of view.table!.sets) {
@@ -59,13 +60,6 @@ export function expiryProblem(world: World): string | undefined {
   return undefined
 }
 
-type Copy = NonNullable<ReturnType<typeof copyIn>>
-
-function isOverdue({ content, messages }: Copy, { maxCount }: RetentionPolicy): boolean {
-  if (maxCount > 0) return content.length > maxCount + Math.ceil(maxCount / 4)
-  return messages.some(({ header }) => header?.kind !== messageKinds.expiry)
-}
-
 function copyIn(world: World, setId: string, slot: number, session: string) {
   const [leader] = world.leadersOf(setId)
   if (leader === undefined) return undefined
@@ -85,6 +79,7 @@ function copyIn(world: World, setId: string, slot: number, session: string) {
     members.map(({ sent }) => sent)
   ])
   const members = roster.map(member => Object.entries(member).sort())
-  const derived = JSON.stringify([first, latest, messages.length, counts, members])
-  return { rows, row, messages, content: messages.filter(isContent), roster, derived }
+  const stubs = messages.filter(hasDisappeared).map(({ msgid }) => msgid)
+  const derived = JSON.stringify([first, latest, messages.length, stubs, counts, members])
+  return { rows, row, content: messages.filter(isContent), roster, derived }
 }

@@ -38,6 +38,8 @@ interface Sent {
   readonly shown: Map<string, Shown>
   readonly edits: number[]
   recalled: boolean
+  /** The policy of the conversation when it was sent. */
+  readonly timer: RetentionPolicy | undefined
 }
 
 interface Conversation {
@@ -48,6 +50,8 @@ interface Conversation {
   blocker: string | undefined
   /** The policy of the conversation, once it has one. */
   policy?: RetentionPolicy
+  /** The cluster keeps this many messages; 0: all. */
+  keptCount?: number
 }
 
 interface Running {
@@ -105,9 +109,11 @@ export class SimAmender implements Role {
     return [...users, ...visitors, 'amended']
   }
 
-  /** The conversations with a policy. */
-  get expiring(): { readonly session: string; readonly policy: RetentionPolicy }[] {
-    return this.#conversations.flatMap(({ session, policy }) => (policy ? { session, policy } : []))
+  /** The conversations with a policy, and their messages that must be gone. */
+  get expiring(): { readonly session: string; readonly overdue: readonly number[] }[] {
+    return this.#conversations
+      .filter(({ policy }) => policy !== undefined)
+      .map(one => ({ session: one.session, overdue: overdueIn(one) }))
   }
 
   /** The messages whose bodies no set may keep. */
@@ -187,6 +193,8 @@ export class SimAmender implements Role {
     if (this.#expires) yield* this.#setPolicy(conversation)
     while (this.working) {
       if (this.#expires && random.below(8) === 0) yield* this.#vary(conversation)
+      const maySet = this.#expires && conversation.blocker === undefined
+      if (maySet && random.below(25) === 0) yield* this.#setPolicy(conversation)
       const uid = pick(random, members)
       const choice = random.below(10)
       const targets = sent.slice(-recentMessages).filter(one => !one.recalled && one.shown.has(uid))
@@ -205,13 +213,15 @@ export class SimAmender implements Role {
     const { session, members } = conversation
     yield* this.#send(conversation, members[0]!)
     const policy = pick(random, [
+      { maxAgeMs: 0, maxCount: 0 },
       { maxAgeMs: 1_000, maxCount: 0 },
       { maxAgeMs: 0, maxCount: 1 + random.below(12) }
     ])
-    const { inherited } = yield* ask('RETENTION', { uid: members[0]!, session, version: 0, policy })
-    const maxCount =
-      policy.maxCount && Math.min(policy.maxCount, inherited.maxCount || policy.maxCount)
-    conversation.policy = { ...policy, maxCount }
+    const request = { uid: members[0]!, session }
+    const { version } = yield* ask('RETENTION', { ...request, version: 0, policy: undefined })
+    const { inherited } = yield* ask('RETENTION', { ...request, version, policy })
+    conversation.policy = policy
+    conversation.keptCount = inherited.maxCount
   }
 
   /** Moves a read cursor, or changes the roster. */
@@ -237,12 +247,12 @@ export class SimAmender implements Role {
     return (yield* ask('APPEND', message)).msgid
   }
 
-  *#send({ session, members, sent, blocker }: Conversation, from: string): Script {
+  *#send({ session, members, sent, blocker, policy }: Conversation, from: string): Script {
     const text = `text ${this.#clientMsgId}`
     const msgid = yield* this.#append(session, from, text, messageKinds.content)
     const viewers = members.filter(uid => uid !== blocker)
     const shown = new Map(viewers.map(uid => [uid, { text, reactions: new Set<string>() }]))
-    sent.push({ msgid, from, shown, edits: [], recalled: false })
+    sent.push({ msgid, from, shown, edits: [], recalled: false, timer: policy })
   }
 
   *#amend({ session, blocker }: Conversation, uid: string, target: Sent): Script {
@@ -282,9 +292,9 @@ export class SimAmender implements Role {
     const page = yield* ask('HISTORY_READ', { uid, session, from, limit: 20, copy: false })
     const wrong = page.stale ? undefined : mismatch(conversation, uid, page.messages)
     if (wrong !== undefined) fail(wrong)
-    const { maxAgeMs = 0, maxCount = 0 } = conversation.policy ?? {}
-    const kept = sent.slice(-maxCount)[0]?.msgid ?? page.first
-    if (maxAgeMs === 0 && page.first > kept) fail(`${session} ${kept} has expired too early`)
+    const { keptCount = 0 } = conversation
+    const kept = sent.slice(-keptCount).find(one => !mayBeGone(sent, one))?.msgid ?? page.first
+    if (page.first > kept) fail(`${session} ${kept} has expired too early`)
   }
 
   /** A copy becomes up to date. */
@@ -316,6 +326,21 @@ function* ask<K extends RequestWith<'gateways'>>(
   return (yield { kind, payload } as Request) as PayloadOf<AnswerKind<K>>
 }
 
+function mayBeGone(sent: readonly Sent[], one: Sent): boolean {
+  const { maxAgeMs = 0, maxCount = 0 } = one.timer ?? {}
+  return maxAgeMs > 0 || (maxCount > 0 && sent.length - sent.indexOf(one) > maxCount)
+}
+
+/** The messages that must be gone once the conversation is at rest. */
+function overdueIn({ sent, keptCount = 0 }: Conversation): number[] {
+  const isOverdue = ({ timer }: Sent, i: number): boolean =>
+    (timer?.maxAgeMs ?? 0) > 0 ||
+    [timer?.maxCount ?? 0, keptCount].some(
+      count => count > 0 && sent.length - i > count + Math.ceil(count / 4)
+    )
+  return sent.filter(isOverdue).map(({ msgid }) => msgid)
+}
+
 /** Describes the first message that differs from the model. */
 function mismatch(
   { session, sent }: Conversation,
@@ -325,6 +350,7 @@ function mismatch(
   for (const message of messages) {
     const { msgid, header, body } = message
     const model = sent.find(one => one.msgid === msgid)
+    if (model !== undefined && !isContent(message) && mayBeGone(sent, model)) continue
     const shown = model?.shown.get(uid)
     const wanted =
       shown && (model!.recalled ? 'recalled ' : `${shown.text} ${shown.reactions.size}`)

@@ -3,6 +3,7 @@ import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { Message, Page } from '../../../../protocol/packets/layouts.ts'
 import { hardLimits, type Route } from '../../../../protocol/packets/layouts.ts'
 import { packet } from '../../../../protocol/packets/packet.ts'
+import { hasDisappeared } from '../../../../protocol/packets/retention-kinds.ts'
 import { isGroup } from '../../../../protocol/session.ts'
 import type { RouterLimits } from '../../limits.ts'
 import { unlessWithheld } from '../../state/conversations/message-view.ts'
@@ -182,7 +183,7 @@ export class Delivery {
 
 /** Both members get the same page, unless one of them has blocked the other. */
 function pageFor(uid: string, page: Page): Page {
-  if (!page.messages.some(({ header }) => header?.withheld)) return page
+  if (!page.messages.some(one => one.header?.withheld || hasDisappeared(one))) return page
   return { ...page, messages: page.messages.map(message => unlessWithheld(message, uid)) }
 }
 

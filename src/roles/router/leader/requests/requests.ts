@@ -31,7 +31,7 @@ import { positionOf } from '../../state/sessions/session-state.ts'
 import type { Registration } from '../../state/users/presence.ts'
 import type { Admission, RouterParts } from '../admission.ts'
 import { blocksAtHome } from '../conversations/append-check.ts'
-import { withNoticeRecall } from '../conversations/notice-recall.ts'
+import { withMarkedRecall } from '../conversations/marked-recall.ts'
 import type { Quotas } from '../conversations/quotas.ts'
 import {
   answerOf,
@@ -228,7 +228,7 @@ export class Requests {
     const route = this.#with.routes.route(request.payload.session)
     // Leadership or the slot may have changed in the meantime.
     if (!this.#admitted(from, request, route.slot)) return
-    const payload = withNoticeRecall(this.#with.parts, route.slot, request.payload)
+    const payload = withMarkedRecall(this.#with.parts, route.slot, request.payload)
     if (payload === undefined) {
       this.#with.replies.error(from, request, 'FEATURE_DISABLED')
       return

@@ -212,7 +212,8 @@ function executeAppend(
     // The length of a uid has one byte.
     const uid = data.toString('utf8', fromStart + 1, uidEnd)
     const refused = postRefusal({ groups: state.groups, rows, group: row }, uid, kind, wallMs)
-    if (refused !== undefined) return commandError(refused)
+    const isAllowed = refused === 'GROUP_DISSOLVED' && isMarkedRecall(sent)
+    if (refused !== undefined && !isAllowed) return commandError(refused)
   }
   if (outOfTurn) return commandError(outOfTurn)
   const verdict = judge(state, entry, row, sent, archived)
@@ -236,6 +237,11 @@ function executeAppend(
   if (streams !== seen) state.dedup.save(streams)
   announce(state, entry, row, message, targetSets)
   return { msgid, duplicate: false, atMs: wallMs }
+}
+
+function isMarkedRecall(sent: Append): boolean {
+  const { header } = decodeMessage(layTimelineRow(0, 0, 0, sent).subarray(1))
+  return header?.kind === messageKinds.recall && header.notice === true
 }
 
 /** Binds the files of a message to its msgid. False if it may not have them; undefined for none. */

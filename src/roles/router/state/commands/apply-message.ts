@@ -1,5 +1,5 @@
 import { type MessageHeader, messageKinds } from '../../../../protocol/packets/message-header.ts'
-import { expiryIn, disappearanceIn } from '../../../../protocol/packets/retention-kinds.ts'
+import { disappearanceIn, expiryIn } from '../../../../protocol/packets/retention-kinds.ts'
 import { isGroup } from '../../../../protocol/session.ts'
 import { slotOfKey } from '../../../../protocol/table/slot-of.ts'
 import { applyToGroup } from '../groups/group-events.ts'

@@ -1,4 +1,3 @@
-import { hasDisappeared } from '../../../../protocol/packets/retention-kinds.ts'
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import { list, oneOf, struct, uint, type ValueOf } from '../../../../base/fields.ts'
 import { platformBytes } from '../../../../base/platform-bytes.ts'
@@ -10,6 +9,7 @@ import {
   isContent,
   messageKinds
 } from '../../../../protocol/packets/message-header.ts'
+import { hasDisappeared } from '../../../../protocol/packets/retention-kinds.ts'
 import { isGroup } from '../../../../protocol/session.ts'
 import type { Groups } from '../groups/groups.ts'
 import { mayRead } from '../groups/member.ts'

@@ -183,8 +183,8 @@ export class Amendments {
     for (const msgid of msgids) {
       const stored = readMessage(rows, at, msgid)
       // Replicas of 1.0.0 keep such a message, so only a recall of level 3 erases it.
-    if (stored?.from === '' && isContent(stored) && recall.header!.notice !== true) continue
-const erased = stored && erasedBy(recall, stored)
+      if (stored?.from === '' && isContent(stored) && recall.header!.notice !== true) continue
+      const erased = stored && erasedBy(recall, stored)
       if (erased === undefined) continue
       this.late.remove(rows, at, stored!)
       replaceMessage(rows, at, erased)

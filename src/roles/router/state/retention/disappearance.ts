@@ -50,9 +50,9 @@ export function applyDisappearance(
   }
   let runs = retention.timers.stubs(rows, row)
   for (const message of messagesOf(rows, row, Math.max(range.stepFirst, row.first), range.last)) {
+    replace(message)
     if (!isContent(message) || isBreak(message)) continue
     const { msgid, from, header } = message
-    replace(message)
     for (const edit of amendments.ofMessage(rows, row, msgid).edits) {
       replace(readMessage(rows, row, edit.msgid))
     }

@@ -118,12 +118,15 @@ export function isChangeable({ client }: Chat, { own, atMs }: MessageItem): bool
   return own && Date.now() - atMs < (client.editWindowMs ?? Number.POSITIVE_INFINITY)
 }
 
-function removalOf(chat: Chat, { live, isAdmin, isActive }: OpenConversation, item: MessageItem) {
+function removalOf(chat: Chat, { live }: OpenConversation, item: MessageItem) {
   const { msgid, key, recalled } = item
   const look = { icon: icons.DeleteIcon, isDangerous: true }
   if (msgid === undefined) return { ...look, label: t.common.delete, run: () => live.discard(key) }
-  if (recalled || !isActive.peek() || !(isChangeable(chat, item) || isAdmin.peek()))
-    return undefined
+  // Also in a dissolved group.
+  const { group } = live.snapshot
+  if (live.group && group?.state !== 'member') return undefined
+  const isAdmin = group !== undefined && group.role !== 'member'
+  if (recalled || !(isChangeable(chat, item) || isAdmin)) return undefined
   const run = () => confirmAction(t.messageMenu.recallQuestion, () => live.recall(msgid))
   return { ...look, label: t.messageMenu.recall, run }
 }

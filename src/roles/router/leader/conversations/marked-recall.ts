@@ -6,18 +6,20 @@ import { readMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 
 /**
- * Marks a recall whose target may have no sender, as a system notice in a group: copies erase such
- * a message only then. Undefined if the feature level does not allow that yet.
+ * Marks a recall that replicas of 1.0.0 would not apply: of a message without a sender, or in a
+ * dissolved group. Undefined if it would succeed without an effect at the present feature level.
  */
-export function withNoticeRecall(
-  { env, rows }: RouterParts,
+export function withMarkedRecall(
+  { env, machine, rows }: RouterParts,
   slot: number,
   sent: PayloadOf<'APPEND'>
 ): PayloadOf<'APPEND'> | undefined {
   const { session, header } = sent
   if (header?.kind !== messageKinds.recall || !isGroup(session)) return sent
   const target = readMessage(rows, { slot, session }, header.target)
-  if (target !== undefined && (target.from !== '' || !isContent(target))) return sent
-  if (hasLevel(env.table().table, 3)) return { ...sent, header: { ...header, notice: true } }
-  return target === undefined ? sent : undefined
+  const isNotice = target?.from === '' && isContent(target)
+  if (!hasLevel(env.table().table, 3)) return isNotice ? undefined : sent
+  const needsMark =
+    isNotice || target === undefined || machine.groups.info(rows, { slot, session }).dissolved
+  return needsMark ? { ...sent, header: { ...header, notice: true } } : sent
 }
