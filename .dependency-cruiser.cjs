@@ -30,7 +30,15 @@ const layers = {
     'services/entry'
   ],
   'services/accounts': ['base', 'protocol', 'net', 'config', 'services/records', 'services/entry'],
-  'services/files': ['base', 'protocol', 'net', 'config', 'services/records', 'services/entry'],
+  'services/files': [
+    'base',
+    'protocol/table',
+    'protocol',
+    'net',
+    'config',
+    'services/records',
+    'services/entry'
+  ],
   'services/api': [
     'base',
     'protocol/table',

@@ -9,6 +9,9 @@ export const fileLimits = {
   typeBytes: 127
 } as const
 
+/** One call of the control interface checks at most this many files. */
+export const checkedFilesMax = 32
+
 export const isFileId = (id: unknown): id is string =>
   typeof id === 'string' && fileIdPattern.test(id)
 
@@ -54,4 +57,10 @@ export interface FileRecord {
   readonly type: string
   /** The type with which browsers may show the file; empty if they must save it. */
   readonly inlineType: string
+  /** An operator has accepted that the store lacks the file, so backups succeed without it. */
+  readonly isLost?: boolean | undefined
 }
+
+/** Whether the store must have all bytes of the file. */
+export const isStored = ({ state }: Pick<FileRecord, 'state'>): boolean =>
+  state === 'ready' || state === 'attached'

@@ -10,11 +10,17 @@ import { readSecrets } from '../../src/config/secrets.ts'
 import { BackupReader } from '../../src/operations/backup/backup-folder.ts'
 import { createBackup } from '../../src/operations/backup/create-backup.ts'
 import { restoreBackup } from '../../src/operations/backup/restore-backup.ts'
+import { mustHaveFiles } from '../../src/operations/backup/verify-backup.ts'
+import { clusterStatus } from '../../src/operations/control/cluster-status.ts'
+import { problemsOf } from '../../src/operations/control/problems.ts'
 import { diagnose } from '../../src/operations/doctor/doctor.ts'
+import { stopFault, wholenessFault } from '../../src/operations/roll/fitness.ts'
 import { p2pSession } from '../../src/protocol/session.ts'
 import { Channels } from '../../src/roles/router/state/channels.ts'
+import { decodeRecord } from '../../src/roles/router/state/records/records.ts'
 import { RowCatalog } from '../../src/roles/router/state/rows/row-kind.ts'
 import { type BasicClient, MemoryStore } from '../../src/sdk/client/node/node.ts'
+import { Records } from '../../src/services/records/records.ts'
 import { readChunk } from '../../src/storage/rows/snapshot-chunk.ts'
 import { layoutConfig } from '../../src/verify/bench/bench-cluster.ts'
 import { CommandLine } from '../support/command-line.ts'
@@ -37,10 +43,11 @@ let users: string[]
 
 beforeAll(async () => {
   const config = await layoutConfig({ layout: 'three-machines' })
-  original = await TestCluster.start({ ...config, entry: {} })
+  const cluster = { ...config.cluster, slotCount: 64 }
+  original = await TestCluster.start({ ...config, cluster, entry: {} })
   cli = new CommandLine(folder, original.directory)
   const other = await layoutConfig({ layout: 'three-machines' })
-  spare = { ...other, nodes: other.nodes.slice(0, 1) }
+  spare = { ...other, cluster, nodes: other.nodes.slice(0, 1) }
   writeFileSync(spareFile, JSON.stringify(spare))
   users = await Promise.all(sets.map(async set => (await original.usersOf(set, 1))[0]!))
 })
@@ -72,6 +79,17 @@ it('takes one cut of all sets under traffic, also if one snapshot is late', asyn
     const to = users[(i + 1) % users.length]!
     while (!isOver) await logic.append({ uid, to, body: `${acked++}` })
   })
+  // Like a handle and its profile: each record is written only after the one in the set before.
+  const schema = { parse: Number }
+  const rounds = new Records(logic.recordPort).collection({ name: 'round', scope: 'user', schema })
+  const writeRound = async (round: number) => {
+    for (const uid of users) await rounds.put(uid, '', round)
+  }
+  await writeRound(0)
+  const writeRounds = async () => {
+    for (let round = 1; !isOver; round++) await writeRound(round)
+  }
+  traffic.push(writeRounds())
   const moreTraffic = () => {
     const wanted = acked + 15
     return eventually('messages are acknowledged', 20_000, async () => acked > wanted || undefined)
@@ -108,6 +126,26 @@ it('takes one cut of all sets under traffic, also if one snapshot is late', asyn
     }
   }
   expect(items).toBeGreaterThan(15)
+  const written = groups.map(({ rows }) => {
+    const row = [...rows].find(([key]) => key.includes('/round/'))!
+    return Number(decodeRecord(...row).value.toString())
+  })
+  expect(written).toEqual(written.toSorted((a, b) => b - a))
+  expect(written[0]! - written[2]!).toBeLessThanOrEqual(1)
+})
+
+it('is healthy and can be rolled while its nodes have the roles of a removed set', async () => {
+  const { config, control } = original.cluster
+  const configFile = join(folder, 'original.yaml')
+  cpSync(join(original.directory, 'config.yaml'), configFile)
+  await cli.json('set', 'remove', 's3', '-c', configFile)
+  const faults = async () => {
+    const sample = await control.sample()
+    const ofRoll = wholenessFault(config, sample) ?? stopFault(config, sample, 'm1')
+    return [...problemsOf(clusterStatus(sample)), ...(ofRoll ? [ofRoll.message] : [])]
+  }
+  await expect.poll(faults, { timeout: 20_000 }).toEqual([])
+  expect((await original.status()).sets[2]).toMatchObject({ state: 'unlisted' })
 })
 
 it('restores on one spare machine, and devices receive every new message', async () => {
@@ -219,6 +257,12 @@ it.each([
   const restoring = restoreBackup({ backupDirectory, configFile: spareFile, dataDirectory })
   await expect(restoring).rejects.toMatchObject({ code })
   expect(existsSync(dataDirectory)).toBe(false)
+})
+
+it('verify refuses a backup of 1.0.0 that has not found its files', () => {
+  const files = { count: 0, sizeBytes: 0, missing: 5, deleted: 0, lost: 0 }
+  const { manifest } = new BackupReader(join(folder, 'cut'))
+  expect(() => mustHaveFiles({ ...manifest, files })).toThrow('only 0 of 5 files')
 })
 
 it('never overwrites data', async () => {

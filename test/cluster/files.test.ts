@@ -2,12 +2,16 @@ import { randomBytes } from 'node:crypto'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { storedFilePath } from '../../src/config/data-folder.ts'
+import { type BackupOptions, createBackup } from '../../src/operations/backup/create-backup.ts'
+import { planTakeover } from '../../src/operations/backup/takeover.ts'
+import { exclusionsOf } from '../../src/operations/backup/verify-backup.ts'
 import type { Attachment } from '../../src/sdk/client/api.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { type FileCluster, filesIn, startFileCluster } from '../support/file-cluster.ts'
 import { fileSuite, picture, suiteSettings } from '../support/file-suite.ts'
+import { sendFile, takeoverStory } from '../support/takeover-story.ts'
 
 let cluster: FileCluster
 let cli: CommandLine
@@ -64,4 +68,38 @@ describe.concurrent('the command line', () => {
     const { findings } = JSON.parse((await cli.run('doctor', '--json')).stdout)
     expect(findings).toContainEqual(expect.objectContaining({ check: 'files', level: 'ok' }))
   })
+})
+
+it('a restored copy changes the folder only after its takeover', () =>
+  takeoverStory(cluster, { folder: join(cluster.test.directory, 'files') }, stored))
+
+it('a backup has all files, or fails, or says which it lacks', async () => {
+  const { control } = cluster.test.cluster
+  const folder = join(cluster.test.directory, 'files')
+  const backUp = async (name: string, options?: BackupOptions) =>
+    (await createBackup(control, join(work, name), options)).manifest
+  const user = await cluster.user('wes')
+  const [cut, recalled] = [await sendFile(user), await sendFile(user)]
+  const { calls } = control.node('n1')
+  const { readFile } = calls
+  vi.spyOn(calls, 'readFile').mockImplementationOnce(async request => {
+    await user.client.recall(recalled.session, recalled.msgid)
+    await expect.poll(stored, { timeout: 20_000 }).not.toContain(recalled.file.id)
+    return readFile(request)
+  })
+  const whole = await backUp('whole')
+  expect(exclusionsOf(whole)).toEqual(['1 file: deleted during the backup'])
+
+  rmSync(folder, { recursive: true })
+  const lacks = (missing: number) => ({ code: 'BACKUP_LACKS_FILES', facts: { missing } })
+  await expect(backUp('next')).rejects.toMatchObject(lacks(whole.files!.count))
+  const { metrics } = await control.node('n1').status()
+  expect(metrics.backup_last_success_timestamp_seconds).toBe(whole.atMs / 1_000)
+  await (await planTakeover(control, { backupDirectory: join(work, 'whole') })).run()
+  expect(await stored()).toHaveLength(whole.files!.count)
+
+  writeFileSync(storedFilePath(folder, cut.file.id), 'short')
+  await expect(backUp('next')).rejects.toMatchObject(lacks(1))
+  await backUp('next', { acceptsLoss: true })
+  expect(exclusionsOf(await backUp('later'))).toEqual(['1 file: lost before the backup'])
 })

@@ -12,6 +12,7 @@ import { Person } from '../support/page-person.ts'
 import { signInWithProvider, startProviderCluster } from '../support/provider-cluster.ts'
 import { allowLoopback, PushEndpoint } from '../support/push-endpoint.ts'
 import { type Seaweed, startSeaweed } from '../support/seaweed.ts'
+import { takeoverStory } from '../support/takeover-story.ts'
 import { withEntryPoint } from '../support/test-cluster.ts'
 
 let seaweed: Seaweed
@@ -56,6 +57,9 @@ it('Chromium uploads with progress, cancels, and shows a picture from the store'
   expect(outcome).toEqual({ sentBytes: 5e6, cancelled: 'CANCELLED', name: 'dot.png', width: 1 })
 })
 
+it('a restored copy changes the bucket only after its takeover', () =>
+  takeoverStory(cluster, { s3: seaweed.s3 }, seaweed.keys))
+
 it('100 MB pass with the defaults, although the entry point is killed during the upload', async () => {
   const own = await startFileCluster({})
   const folder = mkdtempSync(join(tmpdir(), 'ringset-large-'))
@@ -80,7 +84,7 @@ it('two people sign in, find each other, exchange files while a gateway dies, an
   const config = { ...(await withEntryPoint(['s1'])), ...allowLoopback }
   const [{ test, url, close }, endpoint, browser] = await Promise.all([
     startProviderCluster(
-      { ...config, files: { s3: seaweed.s3 } },
+      { ...config, files: { s3: { ...seaweed.s3, url: `${seaweed.s3.url}/team` } } },
       { ann: { name: 'Ann Lee' }, bob: { name: 'Bob Müller' } }
     ),
     PushEndpoint.start(),

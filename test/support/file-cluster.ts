@@ -1,7 +1,8 @@
-import { existsSync, mkdtempSync, readdirSync } from 'node:fs'
+import { existsSync, mkdtempSync, readdirSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import type { ClusterConfigInput } from '../../src/config/schema/schema.ts'
+import { restoreBackup } from '../../src/operations/backup/restore-backup.ts'
 import { freePorts } from '../../src/operations/launch/free-ports.ts'
 import { isFileId } from '../../src/protocol/files.ts'
 import type { BasicClient } from '../../src/sdk/client/api.ts'
@@ -31,12 +32,13 @@ export const pixel = Buffer.from(
 
 /** One set and an entry point in one process; another entry point and an API server in a second. */
 export async function startFileCluster(
-  settings: Partial<ClusterConfigInput>
+  settings: Partial<ClusterConfigInput>,
+  backupDirectory?: string
 ): Promise<FileCluster> {
   const ports = await freePorts(9)
   const [first, second, httpPort] = [ports.pop()!, ports.pop()!, ports.pop()!]
   const node = (id: string) => ({ id, peerPort: ports.pop()!, controlPort: ports.pop()! })
-  const test = await TestCluster.startIn(mkdtempSync(join(tmpdir(), 'ringset-files-')), {
+  const config: ClusterConfigInput = {
     cluster: { name: 'files' },
     sets: [{ id: 's1' }],
     nodes: [
@@ -59,7 +61,14 @@ export async function startFileCluster(
       }
     ],
     ...settings
-  })
+  }
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'ringset-files-'))
+  if (backupDirectory !== undefined) {
+    const configFile = join(dataDirectory, 'restored.yaml')
+    writeFileSync(configFile, JSON.stringify(config))
+    await restoreBackup({ backupDirectory, configFile, dataDirectory })
+  }
+  const test = await TestCluster.startIn(dataDirectory, config)
   const urlOf = (port: number): string => `http://127.0.0.1:${port}`
   return {
     test,

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { AwsClient } from 'aws4fetch'
 import { freePorts } from '../../src/operations/launch/free-ports.ts'
+import { isFileId } from '../../src/protocol/files.ts'
 import { eventually } from './eventually.ts'
 import { programPath } from './programs.ts'
 
@@ -72,7 +73,10 @@ export async function startSeaweed(): Promise<Seaweed> {
   }
   const keys = async (): Promise<string[]> => {
     const listing = await (await client.fetch(`${url}?list-type=2`)).text()
-    return [...listing.matchAll(/<Key>([^<]+)</g)].map(match => match[1]!).sort()
+    return [...listing.matchAll(/<Key>([^<]+)</g)]
+      .map(match => match[1]!)
+      .filter(isFileId)
+      .sort()
   }
   return { s3: { url, credentialsFile }, keys, close }
 }

@@ -5,7 +5,11 @@ import type { Manifest } from '../../../src/operations/backup/backup-folder.ts'
 import { createBackup } from '../../../src/operations/backup/create-backup.ts'
 import { restoreBackup } from '../../../src/operations/backup/restore-backup.ts'
 import { planTakeover } from '../../../src/operations/backup/takeover.ts'
-import { verifyBackup } from '../../../src/operations/backup/verify-backup.ts'
+import {
+  exclusionsOf,
+  mustHaveFiles,
+  verifyBackup
+} from '../../../src/operations/backup/verify-backup.ts'
 import { withProgram } from '../../invocation.ts'
 import {
   type ClusterOptions,
@@ -24,6 +28,7 @@ import { withControl } from '../../target.ts'
 interface CreateOptions extends ClusterOptions {
   readonly maxRate?: number
   readonly files: boolean
+  readonly acceptLoss?: boolean
 }
 
 interface RestoreOptions extends DataOptions, JsonOptions {
@@ -53,6 +58,7 @@ export function configureBackup(command: Command): void {
     .description('copy the running cluster into a folder, without a pause')
     .option('--max-rate <MiB/s>', 'limit for reading from each set', wholeNumber(1, 100_000))
     .option('--no-files', 'omit the files of messages')
+    .option('--accept-loss', 'record the files that the store lacks as lost')
   withCluster(create, 'ringset backup create backups/monday')
   create.action((directory: string, options: CreateOptions) => runCreate(directory, options))
   const verify = command
@@ -97,11 +103,12 @@ async function runCreate(directory: string, options: CreateOptions): Promise<voi
     createBackup(control, directory, {
       bytesPerSecond,
       withoutFiles: !options.files,
+      acceptsLoss: options.acceptLoss,
       signal: cancelled.signal
     })
   ).finally(() => signals.release())
   if (options.json) {
-    return printJson({ directory, ...manifest, keep: filesToKeep(manifest), heldMs, uninformed })
+    return printJson({ ...reportOf(directory, manifest), heldMs, uninformed })
   }
   printBackup(`wrote ${directory}`, manifest)
   if (uninformed.length > 0) note(`the metrics of ${uninformed.join(', ')} lack this backup`)
@@ -109,8 +116,10 @@ async function runCreate(directory: string, options: CreateOptions): Promise<voi
 
 async function runVerify(directory: string, { json }: JsonOptions): Promise<void> {
   const { manifest } = (await verifyBackup(directory)).reader
-  if (json) printJson({ directory, ...manifest, keep: filesToKeep(manifest) })
-  else printBackup(`${directory} is complete and undamaged`, manifest)
+  mustHaveFiles(manifest)
+  const verdict = exclusionsOf(manifest).length === 0 ? 'complete and undamaged' : 'undamaged'
+  if (json) printJson(reportOf(directory, manifest))
+  else printBackup(`${directory} is ${verdict}`, manifest)
 }
 
 async function runRestore(directory: string, options: RestoreOptions): Promise<void> {
@@ -119,7 +128,7 @@ async function runRestore(directory: string, options: RestoreOptions): Promise<v
     const text = '--node needs --cluster-id: 12 random hex digits, the same on each machine'
     throw new RingsetError('USAGE', text)
   }
-  const { manifest, clusterId, nodeIds, secrets, files } = await restoreBackup({
+  const { manifest, clusterId, nodeIds, secrets, warnings } = await restoreBackup({
     backupDirectory: directory,
     configFile: config,
     dataDirectory: data,
@@ -131,11 +140,9 @@ async function runRestore(directory: string, options: RestoreOptions): Promise<v
     note('warning: the secret differs from the one at the time of the backup, so users')
     note(`may have to sign in again. Copy the kept \`secret\` into ${data} to avoid that.`)
   }
-  if (files?.store !== undefined && files.store !== files.folder) {
-    note(`warning: move the files in ${files.folder} to ${files.store} before the start`)
-  }
+  for (const warning of warnings) note(`warning: ${warning}`)
   const origin = { clusterId: manifest.clusterId, backupAtMs: manifest.atMs }
-  if (json) return printJson({ clusterId, origin, nodes: nodeIds, secrets })
+  if (json) return printJson({ clusterId, origin, nodes: nodeIds, secrets, warnings })
   print(`restored ${counted(nodeIds.length, 'node')} into ${data}`)
   print(`from ${describe(manifest)}`)
   print(`The new cluster has the id ${clusterId}, and never joins the original.`)
@@ -162,6 +169,10 @@ function runTakeover(options: TakeoverOptions): Promise<void> {
   })
 }
 
+function reportOf(directory: string, manifest: Manifest): object {
+  return { directory, ...manifest, lacks: exclusionsOf(manifest), keep: filesToKeep(manifest) }
+}
+
 function printBackup(title: string, manifest: Manifest): void {
   print(title)
   print(describe(manifest))
@@ -171,13 +182,11 @@ function printBackup(title: string, manifest: Manifest): void {
     `${(sizeBytes / mebibyte).toFixed(2)} MiB`
   ])
   for (const line of tableLines(['group', 'rows', 'size'], rows)) print(line)
-  const { files, omittedFiles } = manifest
+  const { files } = manifest
   if (files)
     print(`\n${counted(files.count, 'file')}, ${(files.sizeBytes / mebibyte).toFixed(2)} MiB`)
-  if (files?.missing) print(`${counted(files.missing, 'other file')} had left the folder`)
-  if (omittedFiles)
-    print(`\nIt lacks ${counted(omittedFiles, 'file')}: back up their store yourself.`)
-  print('\nThe backup contains all messages unencrypted, and no secret. Keep with it:')
+  for (const text of exclusionsOf(manifest)) printText(`It lacks ${text}.`)
+  print('\nThe backup is not encrypted, and contains no secret. Keep with it:')
   const keep = filesToKeep(manifest).map(({ file, why }) => [file, why])
   for (const line of tableLines(['file', 'why'], keep)) print(line)
 }

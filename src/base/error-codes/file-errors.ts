@@ -72,6 +72,13 @@ export const fileErrors = {
     'The cluster is a trial restore or was replaced, so it changes no other system.',
     'Use the cluster that is in production. An operator can put this one into production with `ringset takeover`.'
   ),
+  FILE_STORE_NOT_OWNED: entry(
+    602,
+    'not-done',
+    false,
+    'The store for files does not name this cluster as its owner.',
+    'An operator must mount or configure the right store. `ringset takeover` shows how to use the present one.'
+  ),
   FILE_STORE_FAILED: entry(
     558,
     'not-done',

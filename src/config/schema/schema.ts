@@ -63,3 +63,12 @@ export function setOfRole(role: RoleConfig): string | undefined {
 }
 /** The settings of one kind of role. */
 export type RoleConfigOf<K extends RoleConfig['role']> = Extract<RoleConfig, { role: K }>
+
+/** A configuration without the roles of some sets. */
+export function withoutRolesOf(config: ClusterConfig, setIds: readonly string[]): ClusterConfig {
+  const nodes = config.nodes.map(node => {
+    const roles = node.roles.filter(role => !setIds.includes(setOfRole(role) ?? ''))
+    return { ...node, roles }
+  })
+  return { ...config, nodes, sets: config.sets.filter(({ id }) => !setIds.includes(id)) }
+}

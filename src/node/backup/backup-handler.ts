@@ -7,17 +7,11 @@ import type { ControlCalls, ResponseOf } from '../../operations/control/control-
 import { isProduction } from '../../protocol/table/lineage.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { NodeRoles } from '../roles.ts'
-import { readFilePiece } from './file-reader.ts'
 import { type ExportedGroup, SnapshotExport } from './snapshot-export.ts'
 
 type BackupCalls = Pick<
   ControlCalls,
-  | 'openSnapshot'
-  | 'confirmSnapshot'
-  | 'readSnapshot'
-  | 'closeSnapshot'
-  | 'readFile'
-  | 'recordBackup'
+  'openSnapshot' | 'confirmSnapshot' | 'readSnapshot' | 'closeSnapshot' | 'recordBackup'
 >
 
 /** For each replica of the node. */
@@ -48,7 +42,6 @@ export class BackupHandler {
       this.#snapshots.get(snapshot)?.close()
       return {}
     },
-    readFile: request => readFilePiece(this.#parts.filesFolder, request),
     recordBackup: async ({ atMs }) => {
       // A copy has the name of its original, whose alert its backups must not end.
       if (!isProduction(this.#parts.keeper.view().table)) return {}

@@ -6,11 +6,20 @@ type Send = (to: EndpointId, packet: Packet) => boolean
 /** After this time, or with this number of packets, a hold ends and its backup must start again. */
 const holdMaxMs = 2_000
 const heldPacketsMax = 10_000
+/** After one of these answers, a service may write a record in another set. */
+const serviceAnswers = [
+  'RECORDS_READ_OK',
+  'RECORDS_WRITE_OK',
+  'RECORDS_DUE_OK',
+  'END_SIGN_INS_OK',
+  'USER_CHANGE_OK'
+] as const
+const heldKinds: ReadonlySet<Packet['kind']> = new Set(['MOVE_REPORT', ...serviceAnswers])
 
 /**
  * The packets of a router. From its snapshot for a backup until all groups have theirs, it holds
  * those that can change the state of another group. No snapshot can then contain the effect of
- * something that another snapshot lacks (ADR 92). Clients and the router's own group do not wait.
+ * something that another snapshot lacks (ADR 92). Messages and the router's group do not wait.
  */
 export class OutputGate {
   readonly #ownGroup: string
@@ -45,7 +54,7 @@ export class OutputGate {
   }
 
   #leavesGroup(to: EndpointId, { kind }: Packet): boolean {
-    return kind === 'MOVE_REPORT' || (to.startsWith('router/') && !to.startsWith(this.#ownGroup))
+    return heldKinds.has(kind) || (to.startsWith('router/') && !to.startsWith(this.#ownGroup))
   }
 
   #release(): void {

@@ -15,6 +15,7 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
   replayEvents: ({ sink }) => `Replay the events of sink ${sink}`,
   openSnapshot: ({ set }) => `Read ${groupName(set)} for a backup`,
   takeOver: () => 'Put the cluster into production',
+  takeFileStore: () => 'Take over the store for files',
   setTrace: ({ uid, forMs }) => (forMs > 0 ? `Trace ${uid}` : `End the trace of ${uid}`),
   stop: ({ restart }) => (restart ? 'Restart the node' : 'Stop the node'),
   transferLeadership: ({ set }) => `Change the leader of ${groupName(set)}`,

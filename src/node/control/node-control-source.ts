@@ -9,6 +9,7 @@ import {
 import { checkUid } from '../../protocol/session.ts'
 import { explainRoute } from '../../protocol/table/explain-route.ts'
 import type { BackupHandler } from '../backup/backup-handler.ts'
+import { fileCalls } from '../backup/file-calls.ts'
 import { FaultHandler } from '../faults/fault-handler.ts'
 import type { History } from '../monitor/history.ts'
 import type { NodeParts } from '../node-parts.ts'
@@ -52,6 +53,7 @@ export function nodeControlSource(
   const changes = new TableHandler(parts, roles.arbiters[0]?.role)
   return {
     ...backups.calls,
+    ...fileCalls(parts, routes),
     status: async () => report.status(),
     sight: () => report.sight(),
     readHistory: async ({ afterMs }) => ({ points: history.after(afterMs) }),

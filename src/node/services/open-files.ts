@@ -1,5 +1,6 @@
 import { entriesOf } from '../../config/node-ports.ts'
 import { Files } from '../../services/files/files.ts'
+import { reportTakeover } from '../backup/report-takeover.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 
@@ -9,6 +10,8 @@ export function openFiles(parts: NodeParts, routes: RouteHandler): Files {
     ...parts,
     tokenKeys: parts.secrets.tokenKeys,
     records: routes.records,
+    table: () => parts.keeper.view().table,
+    onTakenOver: knownEpoch => reportTakeover(parts, knownEpoch),
     call: (key, kind, payload) => routes.call(key, kind, payload) as Promise<never>
   })
 }

@@ -2,54 +2,70 @@ import { type FileHandle, mkdir, open, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { storedFilePath } from '../../config/data-folder.ts'
 import { syncFolder } from '../../config/whole-file.ts'
-import { type FileRecord, fileCollections, fileLimits, isFileId } from '../../protocol/files.ts'
+import {
+  type FileRecord,
+  fileCollections,
+  fileLimits,
+  isFileId,
+  isStored
+} from '../../protocol/files.ts'
 import { recordKey } from '../../protocol/packets/record-kinds.ts'
+import { readSession } from '../../protocol/session.ts'
 import {
   decodeRecord,
   duePrefix,
   recordSeparator
 } from '../../roles/router/state/records/records.ts'
-import type { ControlCalls } from '../control/control-source.ts'
-import type { BackupReader, FilesEntry } from './backup-folder.ts'
+import type { BackupReader } from './backup-folder.ts'
 
 /*
  * The files of messages are one stream of chunks. A chunk is an id and the next bytes of that file.
  * The snapshots say which files belong to the backup, so a restored folder has no file without a
- * record.
+ * record. A further chunk without bytes withdraws a file: it was deleted, or is known to be lost.
  */
 export const filesName = 'files.gz'
 
 const keyPrefix = recordKey('shared', fileCollections.file, '')
 
-/** The id of a complete file, if this row of a set is its record. */
-export function fileOfRow(key: string, row: Buffer): string | undefined {
-  if (!key.includes(recordSeparator + keyPrefix) || key.startsWith(duePrefix)) return undefined
-  const record = decodeRecord(key, row)
-  const id = record.key.slice(keyPrefix.length)
-  if (!isFileId(id)) return undefined
-  const { state } = JSON.parse(record.value.toString()) as FileRecord
-  return state === 'ready' || state === 'attached' ? id : undefined
+export type NamedFile = Pick<FileRecord, 'session' | 'sizeBytes' | 'isLost'> & {
+  readonly id: string
 }
 
-/** Reads the files from a node, and counts them in `entry`. */
-export async function* fileChunks(
-  ids: Iterable<string>,
-  read: ControlCalls['readFile'],
-  entry: FilesEntry
-): AsyncGenerator<Buffer> {
-  for (const id of ids) {
-    for (let offset = 0; ; ) {
-      const { data, found, last } = await read({ id, offset })
-      // Its message was deleted after the snapshot. A chunk without bytes withdraws those before
-      // it.
-      if (!found) entry.missing++
-      else if (last) entry.count++
-      if (found || offset > 0) yield Buffer.concat([Buffer.from(id), data])
-      offset += data.length
-      if (found && last) entry.sizeBytes += offset
-      if (last) break
-    }
+/** The complete files that the rows of the sets name, by id. */
+export class NamedFiles extends Map<string, NamedFile> {
+  addRow(key: string, row: Buffer): void {
+    if (!key.includes(recordSeparator + keyPrefix) || key.startsWith(duePrefix)) return
+    const record = decodeRecord(key, row)
+    const id = record.key.slice(keyPrefix.length)
+    const file = parseFile(record.value)
+    if (!isFileId(id) || file === undefined || !isStored(file)) return
+    const { session, sizeBytes, isLost } = file
+    this.set(id, { id, session, sizeBytes, isLost })
   }
+}
+
+/** A back end can write any bytes into a record. They must not prevent backups. */
+function parseFile(value: Buffer): FileRecord | undefined {
+  try {
+    const file = JSON.parse(value.toString()) as FileRecord
+    return readSession(file.session) && file
+  } catch {
+    return undefined
+  }
+}
+
+/** By id, the size of each file in a backup. */
+export type FileSizes = ReadonlyMap<string, number | 'withdrawn'>
+
+/** Reads all files. Throws BACKUP_DAMAGED. */
+export async function readFileSizes(reader: BackupReader): Promise<FileSizes> {
+  const sizes = new Map<string, number | 'withdrawn'>()
+  await readFiles(reader, (id, { length }) => {
+    const before = sizes.get(id)
+    if (before === undefined) sizes.set(id, length)
+    else sizes.set(id, length === 0 || before === 'withdrawn' ? 'withdrawn' : before + length)
+  })
+  return sizes
 }
 
 /** Calls `onPiece` with the pieces of each file in their order. Throws BACKUP_DAMAGED. */

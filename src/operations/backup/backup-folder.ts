@@ -34,8 +34,16 @@ const groupSchema = z.object({
   /** Of the file. */
   sizeBytes: count
 })
-/** `missing`: files that the snapshots name, but the folder no longer had. */
-const filesSchema = z.object({ count, sizeBytes: count, missing: count })
+const filesSchema = z.object({
+  count,
+  sizeBytes: count,
+  /** Absent for an unknown reason. Only version 1.0.0 has written such backups. */
+  missing: count,
+  /** Absent because the cluster deleted them during the backup. */
+  deleted: count.default(0),
+  /** Absent from the store, which an operator has accepted. */
+  lost: count.default(0)
+})
 const manifestSchema = z.object({
   format: z.literal(backupFormat),
   /** Of the program that wrote the backup. */
@@ -50,7 +58,7 @@ const manifestSchema = z.object({
   groups: z.array(groupSchema),
   /** The files of messages. Undefined if the backup has none. */
   files: filesSchema.optional(),
-  /** The number of files that the backup lacks, because they are in a bucket or were not wanted. */
+  /** The number of files that the operator has excluded. Version 1.0.0 excluded all in S3. */
   omittedFiles: count.optional()
 })
 

@@ -1,12 +1,13 @@
 import { mkdirSync, renameSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { RingsetError } from '../../base/errors.ts'
 import { noMetrics, silentLog } from '../../base/ports.ts'
 import { readYaml } from '../../config/checked-yaml.ts'
 import { loadConfig } from '../../config/config.ts'
 import { type DataFolder, dataFolder } from '../../config/data-folder.ts'
 import { configuredPlacement, writePlacement } from '../../config/placement-file.ts'
-import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
+import { missingFileStore } from '../../config/rules/file-rules.ts'
+import { type ClusterConfig, type NodeConfig, withoutRolesOf } from '../../config/schema/schema.ts'
 import { replaceFile, syncFolder } from '../../config/whole-file.ts'
 import { arbiterGroup, routerGroup } from '../../node/sole-groups.ts'
 import { ownersOf } from '../../protocol/table/runs.ts'
@@ -21,7 +22,7 @@ import { extractFiles } from './backup-files.ts'
 import { type Manifest, mustBeEmpty } from './backup-folder.ts'
 import { type RestoredSecrets, restoreSecrets } from './restore-secrets.ts'
 import { newClusterId, restoredTable } from './restored-table.ts'
-import { rowsOf, type VerifiedBackup, verifyBackup } from './verify-backup.ts'
+import { exclusionsOf, rowsOf, type VerifiedBackup, verifyBackup } from './verify-backup.ts'
 
 export interface RestoreOptions {
   readonly backupDirectory: string
@@ -40,8 +41,8 @@ export interface RestoredCluster {
   readonly clusterId: string
   readonly nodeIds: readonly string[]
   readonly secrets: RestoredSecrets
-  /** Where the files of messages were written, and the store that the configuration names. */
-  readonly files: { readonly folder: string; readonly store: string | undefined } | undefined
+  /** What the operator must know or do before the cluster has all its data. */
+  readonly warnings: readonly string[]
 }
 
 interface Restore {
@@ -64,10 +65,14 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredCl
   const backup = await verifyBackup(options.backupDirectory)
   const { manifest } = backup.reader
   const hasEntry = nodes.some(({ roles }) => roles.some(({ role }) => role === 'entry'))
-  const hasFiles = hasEntry && manifest.files !== undefined
+  const store = config.files.s3.url ?? config.files.folder ?? folder.filesFolder
+  const isOwnStore = resolve(store) === resolve(folder.filesFolder)
+  const hasFiles = hasEntry && isOwnStore && manifest.files !== undefined
   if (hasFiles) mustBeEmpty(folder.filesFolder)
   const clusterId = options.clusterId ?? newClusterId(backup.table.clusterId)
-  const table = restoredTable(backup, config, clusterId)
+  // After `set remove`, the configuration of the original may still have the set.
+  const idle = config.sets.map(({ id }) => id).filter(id => !hasSet(backup.table, id))
+  const table = restoredTable(backup, withoutRolesOf(config, idle), clusterId)
   const secrets = await restoreSecrets(folder, config, manifest, options)
   const draft = dataFolder(join(folder.root, 'restoring'))
   rmSync(draft.root, { recursive: true, force: true })
@@ -84,9 +89,25 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredCl
     rmSync(draft.root, { recursive: true, force: true })
   }
   replaceFile(folder.configFile, readYaml(options.configFile))
-  const store = config.files.folder ?? config.files.s3.url
-  const files = hasFiles ? { folder: folder.filesFolder, store } : undefined
-  return { manifest, clusterId, nodeIds: nodes.map(({ id }) => id), secrets, files }
+  const warnings = [
+    ...exclusionsOf(manifest).map(text => `the backup lacks ${text}`),
+    ...idle.map(id => `the backup has no set ${id}, so its roles stay idle`),
+    ...(manifest.files === undefined ? [] : storeWarnings(config, isOwnStore ? undefined : store))
+  ]
+  return { manifest, clusterId, nodeIds: nodes.map(({ id }) => id), secrets, warnings }
+}
+
+const hasSet = ({ sets }: RoutingTable, setId: string): boolean =>
+  sets.some(({ id }) => id === setId)
+
+function storeWarnings(config: ClusterConfig, sharedStore: string | undefined): string[] {
+  if (sharedStore !== undefined) {
+    return [
+      `the files are not restored yet: the takeover puts back those that ${sharedStore} lacks`
+    ]
+  }
+  if (missingFileStore(config) === undefined) return []
+  return ['the files need a store that all entry points share: set `files.s3` or `files.folder`']
 }
 
 function selectNodes(config: ClusterConfig, ids: readonly string[] | undefined): NodeConfig[] {
@@ -115,7 +136,9 @@ async function writeNode(restore: Restore, node: NodeConfig, folder: DataFolder)
   const installAll = async (): Promise<void> => {
     for (const role of node.roles) {
       if (role.role === 'arbiter') await install(restore, database, '')
-      else if (role.role === 'router') await install(restore, database, role.set)
+      else if (role.role === 'router' && hasSet(table, role.set)) {
+        await install(restore, database, role.set)
+      }
     }
   }
   try {

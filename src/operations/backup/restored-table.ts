@@ -35,12 +35,16 @@ export function restoredTable(
   if (ancestors.includes(clusterId)) {
     throw new RingsetError('USAGE', `an earlier cluster had the id ${clusterId}: choose a new one`)
   }
+  const setIds = (sets: readonly { id: string }[]): string =>
+    sets
+      .map(({ id }) => id)
+      .sort()
+      .join(', ')
+  mustMatch('sets', setIds(config.sets), setIds(table.sets))
   const founding = withAllFounders(config)
   const fresh = firstTable({ ...bootstrapPlan(founding), clusterId }, arbiterFounders(founding))
-  const setIds = ({ sets }: RoutingTable): string => sets.map(({ id }) => id).join(', ')
   const tenantsOf = ({ tenants }: RoutingTable) =>
     tenants.map(({ id, prefix, count }) => ({ id, prefix, slots: count }))
-  mustMatch('sets', setIds(fresh), setIds(table))
   mustMatch('cluster.slotCount', fresh.slotCount, table.slotCount)
   mustMatch('cluster.tenants', tenantsOf(fresh), tenantsOf(table))
   return {

@@ -1,3 +1,4 @@
+import { counted } from '../../base/counted.ts'
 import { RingsetError } from '../../base/errors.ts'
 import { highestLevel, levelFault } from '../../protocol/table/feature-level.ts'
 import type { RoutingTable } from '../../protocol/table/table.ts'
@@ -5,14 +6,15 @@ import { decodeTable } from '../../protocol/table/table-codec.ts'
 import { storedTable } from '../../roles/arbiter/arbiter-machine.ts'
 import { decodeEra, isEraKey } from '../../roles/router/state/eras.ts'
 import { readChunk } from '../../storage/rows/snapshot-chunk.ts'
-import { readFiles } from './backup-files.ts'
-import { BackupReader, type GroupEntry, groupFileName } from './backup-folder.ts'
+import { type FileSizes, readFileSizes } from './backup-files.ts'
+import { BackupReader, type GroupEntry, groupFileName, type Manifest } from './backup-folder.ts'
 
 export interface VerifiedBackup {
   readonly reader: BackupReader
   readonly table: RoutingTable
   /** The highest era of any slot. */
   readonly era: number
+  readonly fileSizes: FileSizes
 }
 
 /**
@@ -30,14 +32,37 @@ export async function verifyBackup(directory: string): Promise<VerifiedBackup> {
       else if (isEraKey(key)) eraRows.push(Buffer.from(value))
     })
   }
-  await readFiles(reader, () => {})
+  const fileSizes = await readFileSizes(reader)
   const table = tableIn(arbiterRows)
   if (table === undefined || !hasAllSets(table, groups)) {
     throw new RingsetError('BACKUP_INCOMPLETE', `${directory} lacks a set or the routing table`)
   }
   const fault = levelFault(table.level, highestLevel)
   if (fault !== undefined) throw fault
-  return { reader, table, era: eraRows.reduce((era, row) => Math.max(era, decodeEra(row)), 0) }
+  return {
+    reader,
+    table,
+    fileSizes,
+    era: eraRows.reduce((era, row) => Math.max(era, decodeEra(row)), 0)
+  }
+}
+
+/** Throws BACKUP_LACKS_FILES for a backup that can be restored, but should not have succeeded. */
+export function mustHaveFiles({ files }: Manifest): void {
+  if (!files?.missing) return
+  const text = `the backup has only ${files.count} of ${files.count + files.missing} files; its other data can be restored`
+  throw new RingsetError('BACKUP_LACKS_FILES', text, { missing: files.missing })
+}
+
+/** What a backup does not have, for operators. Empty for a complete one. */
+export function exclusionsOf({ files, omittedFiles }: Manifest): string[] {
+  const counts = [
+    [omittedFiles, 'excluded from this backup; back up their store yourself'],
+    [files?.lost, 'lost before the backup'],
+    [files?.missing, 'not found in the store'],
+    [files?.deleted, 'deleted during the backup']
+  ] as const
+  return counts.flatMap(([count, why]) => (count ? `${counted(count, 'file')}: ${why}` : []))
 }
 
 export function tableIn(arbiterRows: ReadonlyMap<string, Buffer>): RoutingTable | undefined {

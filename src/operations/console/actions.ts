@@ -295,8 +295,11 @@ async function backUp({ place }: Scene): Preparation {
           })
         )
         .finally(() => clearInterval(timer))
-      const sizeBytes = manifest.groups.reduce((sum, group) => sum + group.sizeBytes, 0)
-      return `Wrote ${sizeText(sizeBytes)} to ${directory} on ${node.id}.`
+      const { exclusionsOf } = await import('../backup/verify-backup.ts')
+      const lacks = exclusionsOf(manifest).map(text => ` It lacks ${text}.`)
+      const parts = [...manifest.groups, manifest.files]
+      const sizeBytes = parts.reduce((sum, part) => sum + (part?.sizeBytes ?? 0), 0)
+      return `Wrote ${sizeText(sizeBytes)} to ${directory} on ${node.id}.${lacks.join('')}`
     }
   }
 }

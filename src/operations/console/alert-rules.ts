@@ -38,7 +38,7 @@ const perNode =
       .map(({ id }) => [id, `Node ${id} ${text}.`])
 
 function groupsOf({ status }: Observation) {
-  const sets = status.sets.filter(({ state }) => state !== 'lost')
+  const sets = status.sets.filter(({ state }) => state !== 'lost' && state !== 'unlisted')
   return [
     { name: 'the arbiter group', ...status.arbiter },
     ...sets.map(({ id, router }) => ({ name: `set ${id}`, ...router }))

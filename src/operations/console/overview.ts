@@ -6,6 +6,7 @@ import {
   type ClusterStatus,
   clusterStatus,
   type GroupView,
+  listedSets,
   type SetView
 } from '../control/cluster-status.ts'
 import { ackQuantileMs, type ClusterPoint, historyStepMs } from '../control/history.ts'
@@ -71,7 +72,7 @@ export function verdictOf(sample: ClusterSample): Verdict {
   const verdict = (level: Verdict['level'], title: string, detail: string): Verdict => {
     return { level, title, detail, ...texts }
   }
-  const sets = status.sets
+  const sets = listedSets(status)
     .filter(({ slots }) => slots > 0)
     .map(set => ({ ...set, ...redundancyOf(set.router, status) }))
     .sort((a, b) => a.spare - b.spare)

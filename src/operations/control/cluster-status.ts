@@ -98,7 +98,10 @@ export interface OutboxView {
 
 export interface SetView {
   readonly id: string
-  /** `active`, `draining`, `lost`, or `unavailable` while its router group has no leader. */
+  /**
+   * `active`, `draining`, `lost`, `unavailable` while its router group has no leader, or `unlisted`
+   * if nodes have its roles although it was removed or is not added yet.
+   */
   readonly state: string
   readonly slots: number
   readonly users: number
@@ -238,6 +241,11 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
   }
 }
 
+/** The sets of the routing table. The others have no leader and no data. */
+export function listedSets({ sets }: Pick<ClusterStatus, 'sets'>): SetView[] {
+  return sets.filter(({ state }) => state !== 'unlisted')
+}
+
 export function relayViews({ nodes }: ClusterSample): RelayView[] {
   const uses = nodes
     .flatMap(({ status }) => status?.transfers ?? [])
@@ -337,7 +345,7 @@ function setView(
   const runs = table?.runs.filter(run => run.setId === id) ?? []
   return {
     id,
-    state: stateOf(entry, router),
+    state: table !== undefined && entry === undefined ? 'unlisted' : stateOf(entry, router),
     slots: runs.reduce((sum, run) => sum + run.count, 0),
     users: leading?.own.users ?? 0,
     sessions: leading?.own.sessions ?? 0,

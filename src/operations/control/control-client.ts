@@ -51,6 +51,15 @@ const changes: ReadonlySet<CallName> = new Set([
   'changeSettings'
 ])
 const changeTimeoutMs = 8_000
+/** These calls wait for a store outside the cluster. */
+const storeCalls: ReadonlySet<CallName> = new Set([
+  'readFile',
+  'checkFiles',
+  'writeFile',
+  'getFileStore',
+  'takeFileStore'
+])
+const storeTimeoutMs = 30_000
 const maxAnswerBytes = 16 * 1024 * 1024
 /**
  * gRPC has no timeout for an attempt to connect. At the former address of a node, the attempt lasts
@@ -150,7 +159,11 @@ export class ControlClient {
   }
 
   async #call(name: CallName, request: unknown): Promise<unknown> {
-    const timeoutMs = Math.max(this.#timeoutMs, changes.has(name) ? changeTimeoutMs : 0)
+    const timeoutMs = Math.max(
+      this.#timeoutMs,
+      changes.has(name) ? changeTimeoutMs : 0,
+      storeCalls.has(name) ? storeTimeoutMs : 0
+    )
     const deadline = Date.now() + timeoutMs
     await this.#connected(deadline)
     return new Promise((resolve, reject) => {

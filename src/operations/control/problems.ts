@@ -1,4 +1,4 @@
-import type { ClusterStatus, GroupView, SetView } from './cluster-status.ts'
+import { type ClusterStatus, type GroupView, listedSets, type SetView } from './cluster-status.ts'
 
 /** A replica that lacks more entries than this is behind. */
 export const behindEntriesMax = 1_000
@@ -9,7 +9,7 @@ export const behindEntriesMax = 1_000
  * replicas that wait to be added, drains and moves.
  */
 export function problemsOf({ arbiter, sets, nodes }: ClusterStatus): string[] {
-  const living = sets.filter(({ state }) => state !== 'lost')
+  const living = listedSets({ sets }).filter(({ state }) => state !== 'lost')
   const groups = [
     { name: 'the arbiters', view: arbiter },
     ...living.map(({ id, router }) => ({ name: `set ${id}`, view: router }))

@@ -6,6 +6,7 @@ import {
   clusterStatus,
   diskShareOf,
   type GroupView,
+  listedSets,
   pendingLevel,
   scrubView
 } from '../control/cluster-status.ts'
@@ -139,7 +140,7 @@ export function nodeChecks({ nodes: all }: ClusterSample, living: ReadonlySet<st
 /** All groups except those of lost sets, which have no leader. */
 function groupsOf(sample: ClusterSample): { name: string; set?: string; view: GroupView }[] {
   const { arbiter, sets } = clusterStatus(sample)
-  const alive = sets.filter(({ state }) => state !== 'lost')
+  const alive = listedSets({ sets }).filter(({ state }) => state !== 'lost')
   return [
     { name: arbitersName, view: arbiter },
     ...alive.map(({ id, router }) => ({ name: `set ${id}`, set: id, view: router }))

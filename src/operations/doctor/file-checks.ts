@@ -87,6 +87,9 @@ function uploadFindings(url: string, { code, message, facts }: RingsetError): Fi
   if (code === 'FILE_STORE_FAILED') {
     return [fail(check, text, 'check the section files; `entry_failed` in the log has the reason')]
   }
+  if (code === 'FILE_STORE_NOT_OWNED') {
+    return [fail(check, text, 'mount or configure the right store, or see `ringset takeover`')]
+  }
   if (facts.status === 413) {
     return [fail(check, text, 'let the proxy pass large requests to /v1/files: see docs/files.md')]
   }

@@ -1,4 +1,4 @@
-import { type ClusterConfig, type NodeConfig, setOfRole } from '../../config/schema/schema.ts'
+import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
 import type { ClusterSample } from '../control/cluster-control.ts'
 import { type ClusterStatus, clusterStatus } from '../control/cluster-status.ts'
 import type { NodeStatus } from '../control/control-source.ts'
@@ -51,15 +51,6 @@ export function readiness(config: ClusterConfig, sample: ClusterSample): Readine
 export function unlistedSets({ sets }: ClusterConfig, { table }: ClusterSample): string[] {
   const known = table?.sets.map(({ id }) => id)
   return known === undefined ? [] : sets.map(({ id }) => id).filter(id => !known.includes(id))
-}
-
-/** A configuration without the roles of some sets. */
-export function withoutRolesOf(config: ClusterConfig, setIds: readonly string[]): ClusterConfig {
-  const nodes = config.nodes.map(node => {
-    const roles = node.roles.filter(role => !setIds.includes(setOfRole(role) ?? ''))
-    return { ...node, roles }
-  })
-  return { ...config, nodes, sets: config.sets.filter(({ id }) => !setIds.includes(id)) }
 }
 
 /**

@@ -5,7 +5,7 @@ import { hostPort } from '../../base/host-port.ts'
 import { readYaml } from '../../config/checked-yaml.ts'
 import { checkConfigText, loadConfig } from '../../config/config.ts'
 import { type DataFolder, dataFolder } from '../../config/data-folder.ts'
-import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
+import { type ClusterConfig, type NodeConfig, withoutRolesOf } from '../../config/schema/schema.ts'
 import { readCredential, readSecrets } from '../../config/secrets.ts'
 import { ClusterControl, type ClusterSample, type NodePlace } from '../control/cluster-control.ts'
 import { type ClusterStatus, clusterStatus } from '../control/cluster-status.ts'
@@ -24,7 +24,7 @@ import {
   spawnNode,
   waitGone
 } from './node-process.ts'
-import { nodeRuns, type Readiness, readiness, unlistedSets, withoutRolesOf } from './readiness.ts'
+import { nodeRuns, type Readiness, readiness, unlistedSets } from './readiness.ts'
 
 /** How a node ended. */
 export interface StopReport {

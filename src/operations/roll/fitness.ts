@@ -1,8 +1,13 @@
 import { RingsetError } from '../../base/errors.ts'
-import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
+import { type ClusterConfig, type NodeConfig, withoutRolesOf } from '../../config/schema/schema.ts'
 import type { ClusterSample } from '../control/cluster-control.ts'
-import { clusterStatus, type GroupView, type ReplicaView } from '../control/cluster-status.ts'
-import { readiness } from '../launch/readiness.ts'
+import {
+  clusterStatus,
+  type GroupView,
+  listedSets,
+  type ReplicaView
+} from '../control/cluster-status.ts'
+import { readiness, unlistedSets } from '../launch/readiness.ts'
 
 /** A follower with a larger lag is not up to date. */
 const behindEntriesMax = 200
@@ -47,7 +52,8 @@ export function wholenessFault(
     const state = silent.status?.state ?? 'does not respond'
     return new RingsetError('NODE_FAILED', `node ${silent.id}: ${state}`, { node: silent.id })
   }
-  const [missing] = readiness(config, sample).waitingFor
+  const listed = withoutRolesOf(config, unlistedSets(config, sample))
+  const [missing] = readiness(listed, sample).waitingFor
   if (missing !== undefined) return new RingsetError('CHANGE_PENDING', `waiting until ${missing}`)
   const epoch = sample.table?.epoch ?? 0
   const stale = sample.nodes.find(({ status }) => status?.epoch !== epoch)
@@ -80,6 +86,7 @@ export function stopFault(
   for (const role of node.roles) {
     if (role.role !== 'transfer' && role.role !== 'logic') continue
     const set = sample.table?.sets.find(({ id }) => id === role.set)
+    if (sample.table !== undefined && set === undefined) continue
     const list = role.role === 'transfer' ? set?.transfers : set?.logics
     if (list?.some(other => other.nodeId !== nodeId && other.state === 'up')) continue
     const what = role.role === 'transfer' ? 'gateway' : 'logic'
@@ -108,7 +115,7 @@ function groupsOf(sample: ClusterSample): NamedGroup[] {
   const { arbiter, sets } = clusterStatus(sample)
   return [
     { id: 'arbiter', name: 'the arbiters', view: arbiter },
-    ...sets.map(({ id, router }) => ({ id, name: `set ${id}`, view: router }))
+    ...listedSets({ sets }).map(({ id, router }) => ({ id, name: `set ${id}`, view: router }))
   ]
 }
 

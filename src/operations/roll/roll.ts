@@ -161,7 +161,9 @@ export class Roll {
   /** Resolves with the status of the new process. */
   async #restart(before: NodeStatus, startMs: number): Promise<NodeStatus> {
     const id = before.nodeId
-    const gateways = before.transfers.map(gateway => gateway.id)
+    const { table } = await this.#cluster.control.sample()
+    const isListed = ({ set }: { set: string }) => table?.sets.some(one => one.id === set) ?? true
+    const gateways = before.transfers.filter(isListed).map(gateway => gateway.id)
     const after = await this.#drain(id, gateways, startMs)
       .then(() => {
         this.#tell(id, 'stop', startMs)

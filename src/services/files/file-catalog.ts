@@ -36,7 +36,8 @@ const fileRecord = z.looseObject({
   name: z.string(),
   sizeBytes: z.int(),
   type: z.string(),
-  inlineType: z.string()
+  inlineType: z.string(),
+  isLost: z.boolean().optional()
 })
 
 const ownerOf = (session: string): string => parseSession(session).routingKey
@@ -75,7 +76,9 @@ export class FileCatalog {
     // The recalls of an erasure reach neither the archive nor the uploads without a message.
     records.onErase(async uid => {
       for await (const { key: id, value } of this.quota.ownFiles.all(uid)) {
-        await this.delete({ session: value.session, id })
+        // Each file becomes a task, so that the erasure does not wait for the store.
+        const ref = { session: value.session, id }
+        await this.#end(ref, file => this.change(file, { state: 'deleting' }, 0))
       }
     })
   }
@@ -122,7 +125,25 @@ export class FileCatalog {
    * is only marked: the transfer deletes the file when it ends, or else the due time does.
    * @param check throws if the file must stay.
    */
-  async delete(ref: FileRef, check?: (file: FileRecord) => void): Promise<void> {
+  delete(ref: FileRef, check?: (file: FileRecord) => void): Promise<void> {
+    return this.#end(ref, file => this.#purge(file), check)
+  }
+
+  /** Notes that the store lacks a file. It can be read again if its bytes return. */
+  async markLost(ref: FileRef): Promise<void> {
+    for (let file = await this.get(ref); file !== undefined; file = await this.get(ref)) {
+      const { owner, key, value, version, dueAtMs } = file
+      if (await this.#files.put(owner, key, { ...value, isLost: true }, { version, dueAtMs }))
+        return
+    }
+  }
+
+  /** @param purge returns false if the record has changed. */
+  async #end(
+    ref: FileRef,
+    purge: (file: Item<FileRecord>) => Promise<boolean>,
+    check?: (file: FileRecord) => void
+  ): Promise<void> {
     for (let file = await this.get(ref); file !== undefined; file = await this.get(ref)) {
       const { state } = file.value
       check?.(file.value)
@@ -131,7 +152,7 @@ export class FileCatalog {
       const isDone =
         state === 'uploading'
           ? await this.change(file, { state: 'cancelled' }, leftMs)
-          : await this.#purge(file)
+          : await purge(file)
       if (isDone) return
     }
   }

@@ -9,6 +9,7 @@ import { readSession } from '../../protocol/session.ts'
 import type { EntryService, ServiceContext } from '../entry/service/service.ts'
 import type { Files } from './files.ts'
 import type { FolderStore } from './folder-store.ts'
+import type { OwnedStore } from './owned-store.ts'
 import { paced } from './transfers.ts'
 
 const session = z
@@ -55,13 +56,23 @@ const address = z.object({
   expiresInMs: z.int()
 })
 
+/** A cluster without uploads and deletions notices a takeover of its store within this time. */
+const ownerPollMs = 10_000
+
 /** The routes of docs/files.md. The entry point also deletes the files whose time has come. */
 export function fileService(files: Files): EntryService {
   return context => {
     files.catalog.handleTasks()
+    if (files.store?.isShared) watchOwner(context, files.store)
     addUploads(context, files)
     addDownloads(context, files)
   }
+}
+
+function watchOwner({ routes }: ServiceContext, store: OwnedStore): void {
+  // Uploads, tasks and the doctor report a failure.
+  const timer = setInterval(() => store.check().catch(() => {}), ownerPollMs).unref()
+  routes.app.addHook('onClose', async () => clearInterval(timer))
 }
 
 function addUploads({ routes, extendDeadline }: ServiceContext, files: Files): void {

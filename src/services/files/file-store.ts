@@ -24,3 +24,19 @@ export interface FileStore {
   /** A signed URL, or a signed path at the entry points. */
   address(id: string, presentation: Presentation, lifetimeMs: number): Promise<string>
 }
+
+/** The name of the object that says which cluster owns a store. */
+export const markerName = 'ringset-owner.json'
+
+/** A store without the checks of its owner, and with the calls that backups need. */
+export interface RawStore extends FileStore {
+  /** Its path or URL, for operators. */
+  readonly location: string
+  /** Undefined if the file does not exist. */
+  sizeOf(id: string): Promise<number | undefined>
+  /** The range must be within the file, and not empty. Undefined if the file does not exist. */
+  read(id: string, offset: number, sizeBytes: number): Promise<Buffer | undefined>
+  readMarker(): Promise<string | undefined>
+  /** Replaces the marker atomically. */
+  writeMarker(text: string): Promise<void>
+}

@@ -14,10 +14,12 @@ import { noMetrics } from '../../base/ports.ts'
 import { files as schema } from '../../config/schema/files-schema.ts'
 import type { NodeConfig } from '../../config/schema/schema.ts'
 import { parseSession } from '../../protocol/session.ts'
+import type { RoutingTable } from '../../protocol/table/table.ts'
 import { Files as ClientFiles } from '../../sdk/client/files/files.ts'
 import { createClient } from '../../sdk/client/node/node.ts'
 import { Records, taskRetryMs } from '../records/records.ts'
 import { fileService } from './file-routes.ts'
+import { markerName } from './file-store.ts'
 import { Files, type FilesOptions } from './files.ts'
 import { paced } from './transfers.ts'
 
@@ -34,6 +36,7 @@ class FileWorld extends UserWorld {
   readonly users = this.pair('s1')
   readonly files: Files
   readonly #records: Records
+  identity: Partial<RoutingTable> = {}
 
   constructor(settings: object = {}, nodes: NodeConfig[] = []) {
     super()
@@ -47,6 +50,8 @@ class FileWorld extends UserWorld {
     this.files = new Files({
       ...{ call, records: this.#records, clock: { wallMs }, metrics: noMetrics },
       config: { files: schema.parse({ reserveBytes: 0, ...settings }), nodes },
+      table: () => ({ ...this.view.table!, ...this.identity }),
+      onTakenOver: () => {},
       filesFolder: join(this.directory, 'files'),
       tokenKeys: { value: [Buffer.alloc(32)], onChange() {} }
     })
@@ -95,10 +100,10 @@ class FileWorld extends UserWorld {
     }
   }
 
-  /** The records of both sets, except that of the newest message with files. */
+  /** The records of both sets, except those of the store and of the newest message with files. */
   get records(): string[] {
     const keys = ['s1', 's2'].flatMap(setId => this.rowsWith(setId, '/record/'))
-    return keys.filter(key => !key.includes('file-session'))
+    return keys.filter(key => !/file-(session|store)/.test(key))
   }
 }
 
@@ -169,6 +174,26 @@ it('a blocked user and one who has cleared the conversation get no address', asy
   }
 })
 
+it('an erasure in a trial ends, and its deletions wait for the takeover', async () => {
+  const world = new FileWorld({ folder: '/shared' })
+  const { ann } = world.users
+  const { id } = await world.upload()
+  world.identity = { lineage: { mode: 'trial', ancestors: [] } }
+  const erase = { uid: ann, session: '', from: 0, inArchive: false }
+  world.ask(world.leaderOf(ann), 'ERASE', erase, world.routedBy(ann), 'client/a')
+  world.pass(3_000)
+  await world.runDue()
+  await world.runDue()
+  expect([world.stored, world.records.filter(key => !key.includes(`s/file/${id}`))]).toEqual([
+    [id],
+    []
+  ])
+  world.identity = {}
+  world.pass(taskRetryMs + 1_000)
+  await world.runDue()
+  expect([world.stored, world.records]).toEqual([[], []])
+})
+
 it('an address expires', async () => {
   const world = new FileWorld({ addressMs: 2_000 })
   const ref = await world.upload()
@@ -235,7 +260,9 @@ it('an upload outlives the time limit of other requests, and gets a code at its 
 /** An S3 store that gives these answers in turn, and then succeeds. 0 resets the connection. */
 async function unreliableStore(statuses: number[]) {
   const requests: string[] = []
+  const marker = JSON.stringify({ family: [new UserWorld().view.table!.clusterId], term: 0 })
   const server = createServer((request, response) => {
+    if (request.url!.endsWith(markerName)) return void response.end(marker)
     const status = statuses.shift() ?? 200
     requests.push(`${request.headers['x-amz-copy-source'] ? 'COPY' : request.method} ${status}`)
     if (status === 0) request.socket.destroy()

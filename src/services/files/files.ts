@@ -7,9 +7,7 @@ import type { Current } from '../../net/reloaded.ts'
 import type { FileRecord } from '../../protocol/files.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
 import { parseSession } from '../../protocol/session.ts'
-import type { Records } from '../records/records.ts'
 import { FileCatalog, type FileRef } from './file-catalog.ts'
-import type { FileStore } from './file-store.ts'
 import {
   checkType,
   essenceOf,
@@ -19,15 +17,15 @@ import {
   safeName
 } from './file-types.ts'
 import { FolderStore } from './folder-store.ts'
+import { OwnedStore, type OwnerOptions } from './owned-store.ts'
 import { S3Store } from './s3-store.ts'
 import { paced, peek } from './transfers.ts'
 
-export interface FilesOptions {
+export interface FilesOptions extends OwnerOptions {
   /** Changes in place. */
   readonly config: Pick<ClusterConfig, 'files' | 'nodes'>
   /** Used unless the configuration has an S3 store. */
   readonly filesFolder: string
-  readonly records: Records
   readonly tokenKeys: Current<readonly Buffer[]>
   readonly clock: Pick<Clock, 'wallMs'>
   readonly metrics: Metrics
@@ -65,8 +63,8 @@ export class Files {
   readonly folder: FolderStore | undefined
   /** Changes in place. */
   readonly settings: ClusterConfig['files']
+  readonly store: OwnedStore | undefined
   readonly #options: FilesOptions
-  readonly #store: FileStore | undefined
   /** By uid. */
   readonly #transfers = new Map<string, number>()
   #transferCount = 0
@@ -76,17 +74,18 @@ export class Files {
     const settings = config.files
     this.#options = options
     this.settings = settings
-    if (settings.s3.url !== undefined) this.#store = new S3Store(settings.s3)
-    else if (missingFileStore(config) === undefined) {
+    if (settings.s3.url !== undefined) {
+      this.store = new OwnedStore(new S3Store(settings.s3), true, options)
+    } else if (missingFileStore(config) === undefined) {
       this.folder = new FolderStore({ ...options, settings, directory })
-      this.#store = this.folder
+      this.store = new OwnedStore(this.folder, settings.folder !== undefined, options)
     }
-    this.catalog = new FileCatalog({ ...options, store: () => this.#requireStore() })
+    this.catalog = new FileCatalog({ ...options, store: () => this.requireStore() })
   }
 
   async limits(uid: string) {
     const { maxBytes, types, bytesPerUser: quotaBytes } = this.settings
-    const enabled = this.settings.enabled && this.#store !== undefined
+    const enabled = this.settings.enabled && this.store !== undefined
     const usedBytes = await this.catalog.quota.usedBytes(uid)
     return { enabled, maxBytes, types, usedBytes, quotaBytes }
   }
@@ -98,7 +97,7 @@ export class Files {
   async reserve(uid: string, { session, name, type, sizeBytes }: NewFile): Promise<string> {
     const { enabled, maxBytes, types, bytesPerUser } = this.settings
     if (!enabled) throw new RingsetError('FILE_UPLOADS_OFF')
-    const store = this.#requireStore()
+    const store = this.requireStore()
     if (sizeBytes > maxBytes) {
       throw new RingsetError('FILE_TOO_LARGE', `a file may have at most ${maxBytes} bytes`)
     }
@@ -126,7 +125,7 @@ export class Files {
       try {
         const { head, content } = await peek(source, headBytes)
         const inlineType = await inlineTypeOf(head, file.type, types)
-        await this.#requireStore().put(ref.id, content, sizeBytes)
+        await this.requireStore().put(ref.id, content, sizeBytes)
         return inlineType
       } finally {
         source.destroy()
@@ -140,7 +139,7 @@ export class Files {
     const original = await this.#readable(uid, from)
     const id = await this.reserve(uid, { ...original, session: to })
     await this.#fill(uid, { session: to, id }, async () => {
-      await this.#requireStore().copy(from.id, id)
+      await this.requireStore().copy(from.id, id)
       return original.inlineType
     })
     return id
@@ -164,7 +163,7 @@ export class Files {
     const name = shownName === undefined ? uploadedName : safeName(shownName)
     const { addressMs } = this.settings
     const presentation = presentationOf(name, inlineType, download)
-    const url = await this.#requireStore().address(ref.id, presentation, addressMs)
+    const url = await this.requireStore().address(ref.id, presentation, addressMs)
     return { url, expiresInMs: addressMs }
   }
 
@@ -264,8 +263,9 @@ export class Files {
     }
   }
 
-  #requireStore(): FileStore {
-    if (this.#store !== undefined) return this.#store
+  /** Throws FILE_STORE_MISSING. */
+  requireStore(): OwnedStore {
+    if (this.store !== undefined) return this.store
     throw new RingsetError('FILE_STORE_MISSING', missingFileStore(this.#options.config))
   }
 }

@@ -1,14 +1,25 @@
-import { createHmac, timingSafeEqual } from 'node:crypto'
+import { createHmac, randomUUID, timingSafeEqual } from 'node:crypto'
 import { constants, createWriteStream } from 'node:fs'
-import { copyFile, link, mkdir, open, statfs, unlink } from 'node:fs/promises'
-import { dirname } from 'node:path'
+import {
+  copyFile,
+  link,
+  mkdir,
+  open,
+  readFile,
+  rename,
+  stat,
+  statfs,
+  unlink,
+  writeFile
+} from 'node:fs/promises'
+import { dirname, join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { RingsetError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import { storedFilePath } from '../../config/data-folder.ts'
 import type { Current } from '../../net/reloaded.ts'
-import type { FileStore, Presentation } from './file-store.ts'
+import { markerName, type Presentation, type RawStore } from './file-store.ts'
 
 export interface FolderOptions {
   readonly directory: string
@@ -28,7 +39,7 @@ export interface SignedQuery {
 }
 
 /** Files in a folder. Entry points serve them to the holders of a signed path. */
-export class FolderStore implements FileStore {
+export class FolderStore implements RawStore {
   readonly directory: string
   readonly #options: FolderOptions
   /** The sizes of the uploads of this process that are in progress. */
@@ -39,8 +50,11 @@ export class FolderStore implements FileStore {
     this.#options = options
   }
 
+  get location(): string {
+    return this.directory
+  }
+
   async checkRoom(sizeBytes: number): Promise<void> {
-    await mkdir(this.directory, { recursive: true, mode: 0o700 }).catch(throwFailure)
     const { bavail, bsize } = await statfs(this.directory).catch(throwFailure)
     const leftBytes = bavail * bsize - this.#arrivingBytes - sizeBytes
     if (leftBytes >= this.#options.settings.reserveBytes) return
@@ -80,7 +94,37 @@ export class FolderStore implements FileStore {
       await unlink(path)
       await sync(dirname(path))
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throwFailure(error)
+      unlessAbsent(error)
+    }
+  }
+
+  async sizeOf(id: string): Promise<number | undefined> {
+    return (await stat(storedFilePath(this.directory, id)).catch(unlessAbsent))?.size
+  }
+
+  async read(id: string, position: number, sizeBytes: number): Promise<Buffer | undefined> {
+    const handle = await open(storedFilePath(this.directory, id)).catch(unlessAbsent)
+    if (handle === undefined) return undefined
+    const reading = handle.read({ buffer: Buffer.allocUnsafe(sizeBytes), position })
+    const { buffer, bytesRead } = await reading.finally(() => handle.close()).catch(throwFailure)
+    return buffer.subarray(0, bytesRead)
+  }
+
+  readMarker(): Promise<string | undefined> {
+    return readFile(join(this.directory, markerName), 'utf8').catch(unlessAbsent)
+  }
+
+  async writeMarker(text: string): Promise<void> {
+    const path = join(this.directory, markerName)
+    const draft = `${path}.${randomUUID()}`
+    try {
+      await mkdir(this.directory, { recursive: true, mode: 0o700 })
+      await writeFile(draft, text, { flush: true })
+      await rename(draft, path)
+      await sync(this.directory)
+    } catch (error) {
+      await unlink(draft).catch(() => {})
+      throwFailure(error)
     }
   }
 
@@ -125,6 +169,10 @@ function signatureOf(key: Buffer, id: string, query: Omit<SignedQuery, 'signatur
 async function sync(path: string): Promise<void> {
   const handle = await open(path, 'r')
   await handle.sync().finally(() => handle.close())
+}
+
+function unlessAbsent(error: unknown): undefined {
+  return (error as NodeJS.ErrnoException).code === 'ENOENT' ? undefined : throwFailure(error)
 }
 
 /** Users get the text, so the path is only in the cause. */

@@ -6,7 +6,7 @@ import { AwsV4Signer } from 'aws4fetch'
 import { RingsetError } from '../../base/errors.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { readKeyFile } from '../../config/secrets.ts'
-import type { FileStore, Presentation } from './file-store.ts'
+import { markerName, type Presentation, type RawStore } from './file-store.ts'
 
 type S3Settings = ClusterConfig['files']['s3']
 
@@ -14,11 +14,20 @@ interface StoreRequest {
   readonly method: string
   readonly headers?: Record<string, string>
   readonly content?: Readable
+  /** A small content, which can be repeated. */
+  readonly text?: string
+}
+
+interface Answer {
+  readonly body: Buffer
+  /** Its Content-Length. */
+  readonly sizeBytes: number
 }
 
 /** A request ends if the store is silent for this time. */
 const silenceMs = 60_000
-const answerBytesMax = 4_096
+/** More than a piece of a file for a backup. */
+const answerBytesMax = 2 * 1024 * 1024
 /** Pauses before the repetitions of a request without content. */
 const retryDelaysMs = [100, 400, 1_600]
 /** Healthy stores also fail in these ways at times, and expect a repetition. */
@@ -33,15 +42,15 @@ const temporary = { retryAfterMs: 500 }
  * Files in a bucket of an S3-compatible store. Devices download from it directly. The content of an
  * upload is not kept, so after a temporary failure `retryAfterMs` asks its sender to repeat it.
  */
-export class S3Store implements FileStore {
+export class S3Store implements RawStore {
+  readonly location: string
   readonly #settings: S3Settings
-  readonly #bucketUrl: string
   /** The derived signing keys, one for each day. */
   readonly #keys = new Map<string, ArrayBuffer>()
 
   constructor(settings: S3Settings) {
     this.#settings = settings
-    this.#bucketUrl = settings.url!
+    this.location = settings.url!
   }
 
   async checkRoom(): Promise<void> {}
@@ -53,7 +62,7 @@ export class S3Store implements FileStore {
   }
 
   async copy(fromId: string, toId: string): Promise<void> {
-    const { hostname, pathname } = objectUrl(this.#bucketUrl, fromId)
+    const { hostname, pathname } = objectUrl(this.location, fromId)
     // In a virtual-hosted address, the bucket is the part of the host before `.s3.` or `.s3-`.
     const bucket = /^(.+?)\.s3[.-]/.exec(hostname)?.[1]
     const source = bucket === undefined ? pathname : `/${bucket}${pathname}`
@@ -64,13 +73,34 @@ export class S3Store implements FileStore {
   }
 
   async remove(id: string): Promise<void> {
-    await this.#requestWithRetries(id, { method: 'DELETE' }).catch(error => {
-      if (error.code !== 'FILE_NOT_FOUND') throw error
-    })
+    await this.#requestWithRetries(id, { method: 'DELETE' }).catch(unlessAbsent)
+  }
+
+  async sizeOf(id: string): Promise<number | undefined> {
+    return (await this.#requestWithRetries(id, { method: 'HEAD' }).catch(unlessAbsent))?.sizeBytes
+  }
+
+  async read(id: string, offset: number, sizeBytes: number): Promise<Buffer | undefined> {
+    const request = {
+      method: 'GET',
+      headers: { range: `bytes=${offset}-${offset + sizeBytes - 1}` }
+    }
+    const answer = await this.#requestWithRetries(id, request).catch(unlessAbsent)
+    if (answer === undefined || answer.body.length === sizeBytes) return answer?.body
+    throw new RingsetError('FILE_STORE_FAILED', 'the store has ignored the range of a request')
+  }
+
+  async readMarker(): Promise<string | undefined> {
+    const answer = await this.#requestWithRetries(markerName, { method: 'GET' }).catch(unlessAbsent)
+    return answer?.body.toString()
+  }
+
+  async writeMarker(text: string): Promise<void> {
+    await this.#requestWithRetries(markerName, { method: 'PUT', text })
   }
 
   async address(id: string, presentation: Presentation, lifetimeMs: number): Promise<string> {
-    const url = objectUrl(this.#settings.publicUrl ?? this.#bucketUrl, id)
+    const url = objectUrl(this.#settings.publicUrl ?? this.location, id)
     const seconds = Math.ceil(lifetimeMs / 1_000)
     url.searchParams.set('response-content-type', presentation.contentType)
     url.searchParams.set('response-content-disposition', presentation.disposition)
@@ -98,7 +128,7 @@ export class S3Store implements FileStore {
     }
   }
 
-  async #requestWithRetries(id: string, request: Omit<StoreRequest, 'content'>): Promise<void> {
+  async #requestWithRetries(id: string, request: Omit<StoreRequest, 'content'>): Promise<Answer> {
     for (const delayMs of retryDelaysMs) {
       try {
         return await this.#request(id, request)
@@ -107,11 +137,14 @@ export class S3Store implements FileStore {
       }
       await sleep(delayMs * (0.5 + Math.random()))
     }
-    await this.#request(id, request)
+    return await this.#request(id, request)
   }
 
-  async #request(id: string, { method, headers = {}, content }: StoreRequest): Promise<void> {
-    const signed = await this.#sign({ url: objectUrl(this.#bucketUrl, id).href, method, headers })
+  async #request(
+    id: string,
+    { method, headers = {}, content, text }: StoreRequest
+  ): Promise<Answer> {
+    const signed = await this.#sign({ url: objectUrl(this.location, id).href, method, headers })
     const send = signed.url.protocol === 'https:' ? httpsRequest : httpRequest
     const options = { method, headers: Object.fromEntries(signed.headers), timeout: silenceMs }
     if (content?.errored) throw content.errored
@@ -119,11 +152,11 @@ export class S3Store implements FileStore {
     const response = new Promise<IncomingMessage>((resolve, reject) => {
       request.on('response', resolve).on('error', reject)
       request.on('timeout', () => request.destroy(new Error('the store does not respond')))
-      if (content === undefined) request.end()
+      if (content === undefined) request.end(text)
       else content.on('error', error => request.destroy(error)).pipe(request)
     })
     try {
-      await checkAnswer(await response)
+      return await readAnswer(method, await response)
     } catch (error) {
       request.destroy()
       throw error instanceof RingsetError ? error : failure(error)
@@ -132,19 +165,34 @@ export class S3Store implements FileStore {
 }
 
 /** A copy that fails late has the status 200, and the error in its body. */
-async function checkAnswer(response: IncomingMessage): Promise<void> {
-  let text = ''
+async function readAnswer(method: string, response: IncomingMessage): Promise<Answer> {
+  const pieces: Buffer[] = []
+  let readBytes = 0
   for await (const piece of response) {
-    text += piece
-    if (text.length > answerBytesMax) break
+    pieces.push(piece)
+    readBytes += piece.length
+    if (readBytes > answerBytesMax) break
   }
+  const body = Buffer.concat(pieces)
   const status = response.statusCode!
+  const text = method === 'GET' && status < 300 ? '' : body.toString('utf8', 0, 4_096)
   const code = /<Error>.*?<Code>(\w+)</s.exec(text)?.[1] ?? ''
-  if (status < 300 && code === '') return
-  if (code === 'NoSuchKey') throw new RingsetError('FILE_NOT_FOUND')
+  const sizeBytes = Number(response.headers['content-length'])
+  if (status < 300 && code === '') return { body, sizeBytes }
+  // AWS denies the read of a missing object to a key that may not list the bucket.
+  const isAbsent =
+    code === 'NoSuchKey' ||
+    (method === 'GET' && code === 'AccessDenied') ||
+    (method === 'HEAD' && (status === 403 || status === 404))
+  if (isAbsent) throw new RingsetError('FILE_NOT_FOUND')
   const reason = `the store has answered with ${status} ${code}`.trim()
   const isTemporary = temporaryStatuses.includes(status) || temporaryCodes.includes(code)
   throw new RingsetError('FILE_STORE_FAILED', reason, isTemporary ? temporary : {})
+}
+
+function unlessAbsent(error: RingsetError): undefined {
+  if (error.code === 'FILE_NOT_FOUND') return undefined
+  throw error
 }
 
 const objectUrl = (bucketUrl: string, id: string): URL =>

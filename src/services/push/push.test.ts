@@ -1,5 +1,5 @@
 import fc from 'fast-check'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { EntryHarness } from '../../../test/support/entry-harness.ts'
 import { allowLoopback, PushEndpoint } from '../../../test/support/push-endpoint.ts'
 import { until } from '../../../test/support/until.ts'
@@ -54,6 +54,7 @@ describe('the push service', () => {
   let entry: string
   let reread: Notification | undefined
 
+  const isProduction = vi.fn(() => true)
   beforeEach(async () => {
     harness = new EntryHarness()
     endpoint = await PushEndpoint.start()
@@ -73,7 +74,7 @@ describe('the push service', () => {
     harness.services = [
       given => {
         context = given
-        service = new PushService({ config, clock, isProduction: () => true, ...ports }, given)
+        service = new PushService({ config, clock, isProduction, ...ports }, given)
         service.serve(given)
       }
     ]
@@ -114,6 +115,18 @@ describe('the push service', () => {
     expect([4_095, 4_096]).toContain(sizeBytes)
     expect(payload).toMatchObject({ fromName: 'Ann A.', text: expect.stringMatching(/^é+…$/) })
     expect(headers).toMatchObject({ ttl: '86400', topic: expect.stringMatching(/^[\w-]{32}$/) })
+  })
+
+  it('sends nothing while the cluster is not in production', async () => {
+    const push = pushOf('bob')
+    await push.subscribe(endpoint.subscription('phone'))
+    isProduction.mockClear().mockReturnValueOnce(false).mockReturnValueOnce(false)
+    await expect(push.test()).rejects.toMatchObject({ code: 'NOT_IN_PRODUCTION' })
+    notify('in the trial')
+    await until('the attempt', () => isProduction.mock.calls.length === 2)
+    notify('in production')
+    await until('the notification', () => endpoint.received.length > 0)
+    expect(endpoint.payloadsOf('phone')).toMatchObject([{ text: 'in production' }])
   })
 
   it('reads a notification again that has waited', async () => {

@@ -1,10 +1,11 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { codeOf } from '../../../test/support/codes.ts'
 import { MemoryRecords } from '../../../test/support/memory-records.ts'
 import { uidsOf } from '../../../test/support/router-table.ts'
 import { UserWorld } from '../../../test/support/user-world.ts'
+import { silentLog } from '../../base/ports.ts'
 import type { RecordPort } from './collection.ts'
-import { Records, taskRetryMs } from './records.ts'
+import { duePollMs, Records, taskRetryMs } from './records.ts'
 
 const schema = { parse: Number }
 
@@ -121,4 +122,31 @@ it('an erasure runs its handlers, and then deletes the records of the user', asy
   expect(seen).toEqual([7])
   expect((await own.list('ann')).items).toEqual([])
   expect(await shared.get('ann')).toBeDefined()
+})
+
+it('tasks that hang do not delay those of another collection', async () => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const { records, stored } = new MemoryRecords()
+  const runs: string[] = []
+  const tasksOf = (name: string, end: Promise<void>) => {
+    const tasks = records.collection({ name, scope: 'shared', schema, hasTasks: true })
+    records.onDue(tasks, async () => {
+      runs.push(name)
+      await end
+    })
+    return tasks
+  }
+  const [slow, quick] = [
+    tasksOf('slow', new Promise(() => {})),
+    tasksOf('quick', Promise.resolve())
+  ]
+  for (let i = 0; i < 20; i++) await slow.put('ann', `${i}`, i, { dueAtMs: 1 })
+  const due = () => [...stored.values()].filter(({ dueAtMs }) => dueAtMs <= Date.now())
+  const findDue = async () => ({ records: due(), next: '' })
+  onTestFinished(records.start({ log: silentLog, setIds: () => ['s1'], findDue }))
+  await vi.advanceTimersByTimeAsync(duePollMs)
+  await quick.put('ann', '', 0, { dueAtMs: 1 })
+  await vi.advanceTimersByTimeAsync(duePollMs)
+  expect(runs).toEqual([...Array(8).fill('slow'), 'quick'])
 })

@@ -18,6 +18,7 @@ import {
   type RecordPort,
   writeRecords
 } from './collection.ts'
+import { TaskLanes } from './task-lanes.ts'
 
 /** Where the due records are found. */
 export interface DueSource {
@@ -30,8 +31,10 @@ export interface DueSource {
 export const taskRetryMs = 30_000
 /** An entry point asks each set for due records at this interval. */
 export const duePollMs = 2_000
-/** Due records of one set that an entry point handles at once. */
-const dueConcurrency = 8
+/** On average a poll reads at most this many records: a larger backlog is read less often. */
+const duePerPoll = 10_000
+
+type FindDue = (after: string) => Promise<PayloadOf<'RECORDS_DUE_OK'>>
 
 /** The durable store of the services: see docs/records.md. */
 export class Records {
@@ -78,20 +81,30 @@ export class Records {
   /** Handles the due records of all sets, until the returned function is called. */
   start(source: DueSource): () => void {
     const failures = new FailureLog(source.log, 'task_failed')
-    const busy = new Set<string>()
+    const lanes = new TaskLanes()
+    /** For each set, the number of polls to skip. */
+    const pauses = new Map<string, number>()
     let isStopped = false
+    const handle = async (collection: string, record: StoredRecord): Promise<void> => {
+      if (isStopped) return
+      await this.#handle(collection, record).catch(error =>
+        failures.warn(collection, { collection, reason: reasonOf(error) })
+      )
+    }
     const poll = async (setId: string): Promise<void> => {
-      busy.add(setId)
+      pauses.set(setId, Number.POSITIVE_INFINITY)
       const find = async (after: string) =>
         isStopped ? { records: [], next: '' } : source.findDue(setId, after)
       // The health checks report a set that does not answer.
-      await this.runDue(find, (collection, error) =>
-        failures.warn(collection, { collection, reason: reasonOf(error) })
-      ).catch(() => undefined)
-      busy.delete(setId)
+      const found = await this.#queueDue(find, lanes, setId, handle).catch(() => 0)
+      pauses.set(setId, Math.floor(found / duePerPoll))
     }
     const timer = setInterval(() => {
-      for (const setId of source.setIds()) if (!busy.has(setId)) void poll(setId)
+      for (const setId of source.setIds()) {
+        const pause = pauses.get(setId) ?? 0
+        if (pause === 0) void poll(setId)
+        else pauses.set(setId, pause - 1)
+      }
     }, duePollMs).unref()
     return () => {
       isStopped = true
@@ -101,22 +114,38 @@ export class Records {
 
   /** Handles the records of one set that are due now. Rejects if `find` does. */
   async runDue(
-    find: (after: string) => Promise<PayloadOf<'RECORDS_DUE_OK'>>,
+    find: FindDue,
     onFailure: (collection: string, error: unknown) => void
   ): Promise<void> {
+    const lanes = new TaskLanes()
+    const failures: [string, unknown][] = []
+    await this.#queueDue(find, lanes, '', (collection, record) =>
+      this.#handle(collection, record).catch(error => void failures.push([collection, error]))
+    ).finally(() => lanes.ended())
+    for (const failure of failures) onFailure(...failure)
+  }
+
+  /** Each handler has a lane for each set. Returns the number of due records. */
+  async #queueDue(
+    find: FindDue,
+    lanes: TaskLanes,
+    setId: string,
+    handle: (collection: string, record: StoredRecord) => Promise<void>
+  ): Promise<number> {
+    let found = 0
     let after = ''
     do {
       const { records, next } = await find(after)
-      const queue = records.values()
-      const work = async (): Promise<void> => {
-        for (const record of queue) {
-          const { collection } = parseRecordKey(record.key)
-          await this.#handle(collection, record).catch(error => onFailure(collection, error))
-        }
+      for (const record of records) {
+        const { owner, key, version } = record
+        const { collection } = parseRecordKey(key)
+        const lane = `${setId}/${this.#handlers.has(collection) ? collection : ''}`
+        lanes.add(lane, JSON.stringify([owner, key, version]), () => handle(collection, record))
       }
-      await Promise.all(Array.from({ length: dueConcurrency }, work))
+      found += records.length
       after = next
     } while (after !== '')
+    return found
   }
 
   async #handle(collection: string, record: StoredRecord): Promise<void> {

@@ -69,6 +69,7 @@ install_all spare
   export RINGSET_DATA=spare RINGSET_CONNECT=x.example.com:7011
   export NODE_EXTRA_CA_CERTS=spare/public/trial-ca.pem
   healthy
+  ringset takeover --from backups/monday --yes
   ringset send --as ann --to bob 'on the spare machines'
   ringset history --as bob --with ann | tee restored.txt
 )

@@ -37,6 +37,13 @@ export const backupErrors = {
     'A file of the backup does not match its checksum.',
     'Use another copy of the backup, or an older backup.'
   ),
+  BACKUP_LACKS_FILES: entry(
+    603,
+    'not-done',
+    false,
+    'Files of messages were missing in their store when the backup was made.',
+    'Mount the store, or put the files back with `ringset takeover --from BACKUP`. If they are lost permanently, run `backup create` once with `--accept-loss`.'
+  ),
   TAKEOVER_REFUSED: entry(
     601,
     'not-done',

@@ -549,6 +549,8 @@ export const chinese: Texts = {
     FILE_NOT_FOUND: '此文件已不可用。',
     FILE_QUOTA_EXCEEDED: '你的文件已占满存储空间，请撤回一些文件。',
     FILE_STORE_FAILED: '服务器暂时无法存取文件。',
+    FILE_STORE_NOT_OWNED: '服务器暂时无法保存文件。',
+    NOT_IN_PRODUCTION: '此服务器只是副本，无法执行此操作。',
     FILE_TYPE_REFUSED: '此服务器不接受这种文件。',
     GROUP_CLOSED: '需要邀请才能加入此群组。',
     GROUP_EXISTS: '此名称已被使用。',

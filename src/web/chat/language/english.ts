@@ -578,6 +578,8 @@ export const english = {
     FILE_NOT_FOUND: 'This file is no longer available.',
     FILE_QUOTA_EXCEEDED: 'Your files use all of your storage. Recall some of them.',
     FILE_STORE_FAILED: 'The server cannot reach its files now.',
+    FILE_STORE_NOT_OWNED: 'The server cannot store files now.',
+    NOT_IN_PRODUCTION: 'This server is only a copy, and cannot do this.',
     FILE_TYPE_REFUSED: 'This server does not accept this type of file.',
     GROUP_CLOSED: 'You need an invitation to join this group.',
     GROUP_EXISTS: 'This name is taken.',

@@ -286,6 +286,68 @@ export interface ReadFileResponse {
   last: boolean;
 }
 
+/** Names a file. */
+export interface FileName {
+  /** Id of the file. */
+  id: string;
+  /** Its conversation. */
+  session: string;
+}
+
+/** Requests the states of files. */
+export interface CheckFilesRequest {
+  /** At most 32. */
+  files: FileName[];
+  /** Marks the missing ones as lost, so that later backups succeed without them. */
+  acceptLoss: boolean;
+}
+
+/** The states of files. */
+export interface CheckFilesResponse {
+  /** In the order of the request: `present`, `missing` (also for a wrong size) or `deleted`. */
+  states: string[];
+}
+
+/** A piece of a file from a backup. */
+export interface WriteFileRequest {
+  /** Id of the file. */
+  id: string;
+  /** Its conversation. */
+  session: string;
+  /** Position of the first byte. */
+  offset: number;
+  /** At most 192 KiB. */
+  data: Buffer;
+}
+
+/** The node has taken the piece. */
+export interface WriteFileResponse {
+  /** False if the file is complete and durable, or was deleted. */
+  more: boolean;
+}
+
+/** Requests the owner of the store for files. */
+export interface GetFileStoreRequest {
+}
+
+/** The store for files. */
+export interface GetFileStoreResponse {
+  /** Its path or URL; empty if the cluster has no store. */
+  location: string;
+  /** Of its owner to this cluster: `none`, `own`, `related` or `unrelated`. */
+  relation: string;
+  /** The cluster id of its owner; empty for `none`. */
+  owner: string;
+}
+
+/** Requests that the cluster owns its store for files. */
+export interface TakeFileStoreRequest {
+}
+
+/** The store names this cluster as its owner. */
+export interface TakeFileStoreResponse {
+}
+
 /** Requests the last step of a takeover. */
 export interface TakeOverRequest {
 }
@@ -3426,6 +3488,549 @@ export const ReadFileResponse: MessageFns<ReadFileResponse> = {
     message.data = object.data ?? Buffer.alloc(0);
     message.found = object.found ?? false;
     message.last = object.last ?? false;
+    return message;
+  },
+};
+
+function createBaseFileName(): FileName {
+  return { id: "", session: "" };
+}
+
+export const FileName: MessageFns<FileName> = {
+  encode(message: FileName, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message.session !== "") {
+      writer.uint32(18).string(message.session);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FileName {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFileName();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.session = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<FileName>): FileName {
+    return FileName.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<FileName>): FileName {
+    const message = createBaseFileName();
+    message.id = object.id ?? "";
+    message.session = object.session ?? "";
+    return message;
+  },
+};
+
+function createBaseCheckFilesRequest(): CheckFilesRequest {
+  return { files: [], acceptLoss: false };
+}
+
+export const CheckFilesRequest: MessageFns<CheckFilesRequest> = {
+  encode(message: CheckFilesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.files) {
+      FileName.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.acceptLoss !== false) {
+      writer.uint32(16).bool(message.acceptLoss);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CheckFilesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCheckFilesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.files.push(FileName.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.acceptLoss = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<CheckFilesRequest>): CheckFilesRequest {
+    return CheckFilesRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<CheckFilesRequest>): CheckFilesRequest {
+    const message = createBaseCheckFilesRequest();
+    message.files = object.files?.map((e) => FileName.fromPartial(e)) || [];
+    message.acceptLoss = object.acceptLoss ?? false;
+    return message;
+  },
+};
+
+function createBaseCheckFilesResponse(): CheckFilesResponse {
+  return { states: [] };
+}
+
+export const CheckFilesResponse: MessageFns<CheckFilesResponse> = {
+  encode(message: CheckFilesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.states) {
+      writer.uint32(10).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): CheckFilesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseCheckFilesResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.states.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<CheckFilesResponse>): CheckFilesResponse {
+    return CheckFilesResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<CheckFilesResponse>): CheckFilesResponse {
+    const message = createBaseCheckFilesResponse();
+    message.states = object.states?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBaseWriteFileRequest(): WriteFileRequest {
+  return { id: "", session: "", offset: 0, data: Buffer.alloc(0) };
+}
+
+export const WriteFileRequest: MessageFns<WriteFileRequest> = {
+  encode(message: WriteFileRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message.session !== "") {
+      writer.uint32(18).string(message.session);
+    }
+    if (message.offset !== 0) {
+      writer.uint32(24).uint64(message.offset);
+    }
+    if (message.data.length !== 0) {
+      writer.uint32(34).bytes(message.data);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WriteFileRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWriteFileRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.session = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.offset = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.data = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<WriteFileRequest>): WriteFileRequest {
+    return WriteFileRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<WriteFileRequest>): WriteFileRequest {
+    const message = createBaseWriteFileRequest();
+    message.id = object.id ?? "";
+    message.session = object.session ?? "";
+    message.offset = object.offset ?? 0;
+    message.data = object.data ?? Buffer.alloc(0);
+    return message;
+  },
+};
+
+function createBaseWriteFileResponse(): WriteFileResponse {
+  return { more: false };
+}
+
+export const WriteFileResponse: MessageFns<WriteFileResponse> = {
+  encode(message: WriteFileResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.more !== false) {
+      writer.uint32(8).bool(message.more);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): WriteFileResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseWriteFileResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.more = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<WriteFileResponse>): WriteFileResponse {
+    return WriteFileResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<WriteFileResponse>): WriteFileResponse {
+    const message = createBaseWriteFileResponse();
+    message.more = object.more ?? false;
+    return message;
+  },
+};
+
+function createBaseGetFileStoreRequest(): GetFileStoreRequest {
+  return {};
+}
+
+export const GetFileStoreRequest: MessageFns<GetFileStoreRequest> = {
+  encode(_: GetFileStoreRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetFileStoreRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetFileStoreRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<GetFileStoreRequest>): GetFileStoreRequest {
+    return GetFileStoreRequest.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<GetFileStoreRequest>): GetFileStoreRequest {
+    const message = createBaseGetFileStoreRequest();
+    return message;
+  },
+};
+
+function createBaseGetFileStoreResponse(): GetFileStoreResponse {
+  return { location: "", relation: "", owner: "" };
+}
+
+export const GetFileStoreResponse: MessageFns<GetFileStoreResponse> = {
+  encode(message: GetFileStoreResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.location !== "") {
+      writer.uint32(10).string(message.location);
+    }
+    if (message.relation !== "") {
+      writer.uint32(18).string(message.relation);
+    }
+    if (message.owner !== "") {
+      writer.uint32(26).string(message.owner);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetFileStoreResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetFileStoreResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.location = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.relation = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.owner = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<GetFileStoreResponse>): GetFileStoreResponse {
+    return GetFileStoreResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<GetFileStoreResponse>): GetFileStoreResponse {
+    const message = createBaseGetFileStoreResponse();
+    message.location = object.location ?? "";
+    message.relation = object.relation ?? "";
+    message.owner = object.owner ?? "";
+    return message;
+  },
+};
+
+function createBaseTakeFileStoreRequest(): TakeFileStoreRequest {
+  return {};
+}
+
+export const TakeFileStoreRequest: MessageFns<TakeFileStoreRequest> = {
+  encode(_: TakeFileStoreRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TakeFileStoreRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTakeFileStoreRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<TakeFileStoreRequest>): TakeFileStoreRequest {
+    return TakeFileStoreRequest.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<TakeFileStoreRequest>): TakeFileStoreRequest {
+    const message = createBaseTakeFileStoreRequest();
+    return message;
+  },
+};
+
+function createBaseTakeFileStoreResponse(): TakeFileStoreResponse {
+  return {};
+}
+
+export const TakeFileStoreResponse: MessageFns<TakeFileStoreResponse> = {
+  encode(_: TakeFileStoreResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TakeFileStoreResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTakeFileStoreResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<TakeFileStoreResponse>): TakeFileStoreResponse {
+    return TakeFileStoreResponse.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<TakeFileStoreResponse>): TakeFileStoreResponse {
+    const message = createBaseTakeFileStoreResponse();
     return message;
   },
 };
@@ -12241,7 +12846,10 @@ export const NodeControlService = {
       Buffer.from(CloseSnapshotResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): CloseSnapshotResponse => CloseSnapshotResponse.decode(value),
   },
-  /** Returns a piece of a file of a message from the folder of this node. */
+  /**
+   * Returns a piece of a file of a message from the store. The calls for files need a node with
+   * an entry point.
+   */
   readFile: {
     path: "/ringset.control.v1.NodeControl/ReadFile" as const,
     requestStream: false as const,
@@ -12250,6 +12858,51 @@ export const NodeControlService = {
     requestDeserialize: (value: Buffer): ReadFileRequest => ReadFileRequest.decode(value),
     responseSerialize: (value: ReadFileResponse): Buffer => Buffer.from(ReadFileResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ReadFileResponse => ReadFileResponse.decode(value),
+  },
+  /** Compares files in the store with their records. */
+  checkFiles: {
+    path: "/ringset.control.v1.NodeControl/CheckFiles" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: CheckFilesRequest): Buffer => Buffer.from(CheckFilesRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): CheckFilesRequest => CheckFilesRequest.decode(value),
+    responseSerialize: (value: CheckFilesResponse): Buffer => Buffer.from(CheckFilesResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): CheckFilesResponse => CheckFilesResponse.decode(value),
+  },
+  /**
+   * Puts back a piece of a file that the store lacks. The cluster must own the store. One file at
+   * a time, with its pieces in order.
+   */
+  writeFile: {
+    path: "/ringset.control.v1.NodeControl/WriteFile" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: WriteFileRequest): Buffer => Buffer.from(WriteFileRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): WriteFileRequest => WriteFileRequest.decode(value),
+    responseSerialize: (value: WriteFileResponse): Buffer => Buffer.from(WriteFileResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): WriteFileResponse => WriteFileResponse.decode(value),
+  },
+  /** Returns the store for files and its owner. */
+  getFileStore: {
+    path: "/ringset.control.v1.NodeControl/GetFileStore" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetFileStoreRequest): Buffer => Buffer.from(GetFileStoreRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetFileStoreRequest => GetFileStoreRequest.decode(value),
+    responseSerialize: (value: GetFileStoreResponse): Buffer =>
+      Buffer.from(GetFileStoreResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): GetFileStoreResponse => GetFileStoreResponse.decode(value),
+  },
+  /** Makes the cluster the owner of its store for files, unless an unrelated cluster owns it. */
+  takeFileStore: {
+    path: "/ringset.control.v1.NodeControl/TakeFileStore" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: TakeFileStoreRequest): Buffer => Buffer.from(TakeFileStoreRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): TakeFileStoreRequest => TakeFileStoreRequest.decode(value),
+    responseSerialize: (value: TakeFileStoreResponse): Buffer =>
+      Buffer.from(TakeFileStoreResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): TakeFileStoreResponse => TakeFileStoreResponse.decode(value),
   },
   /** Stores the time of a complete backup, for the metrics of this node. */
   recordBackup: {
@@ -12579,8 +13232,22 @@ export interface NodeControlServer extends UntypedServiceImplementation {
   readSnapshot: handleUnaryCall<ReadSnapshotRequest, ReadSnapshotResponse>;
   /** Closes a snapshot. The node does so itself after a minute without a read. */
   closeSnapshot: handleUnaryCall<CloseSnapshotRequest, CloseSnapshotResponse>;
-  /** Returns a piece of a file of a message from the folder of this node. */
+  /**
+   * Returns a piece of a file of a message from the store. The calls for files need a node with
+   * an entry point.
+   */
   readFile: handleUnaryCall<ReadFileRequest, ReadFileResponse>;
+  /** Compares files in the store with their records. */
+  checkFiles: handleUnaryCall<CheckFilesRequest, CheckFilesResponse>;
+  /**
+   * Puts back a piece of a file that the store lacks. The cluster must own the store. One file at
+   * a time, with its pieces in order.
+   */
+  writeFile: handleUnaryCall<WriteFileRequest, WriteFileResponse>;
+  /** Returns the store for files and its owner. */
+  getFileStore: handleUnaryCall<GetFileStoreRequest, GetFileStoreResponse>;
+  /** Makes the cluster the owner of its store for files, unless an unrelated cluster owns it. */
+  takeFileStore: handleUnaryCall<TakeFileStoreRequest, TakeFileStoreResponse>;
   /** Stores the time of a complete backup, for the metrics of this node. */
   recordBackup: handleUnaryCall<RecordBackupRequest, RecordBackupResponse>;
   /**
@@ -13031,7 +13698,10 @@ export interface NodeControlClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: CloseSnapshotResponse) => void,
   ): ClientUnaryCall;
-  /** Returns a piece of a file of a message from the folder of this node. */
+  /**
+   * Returns a piece of a file of a message from the store. The calls for files need a node with
+   * an entry point.
+   */
   readFile(
     request: ReadFileRequest,
     callback: (error: ServiceError | null, response: ReadFileResponse) => void,
@@ -13046,6 +13716,73 @@ export interface NodeControlClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ReadFileResponse) => void,
+  ): ClientUnaryCall;
+  /** Compares files in the store with their records. */
+  checkFiles(
+    request: CheckFilesRequest,
+    callback: (error: ServiceError | null, response: CheckFilesResponse) => void,
+  ): ClientUnaryCall;
+  checkFiles(
+    request: CheckFilesRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: CheckFilesResponse) => void,
+  ): ClientUnaryCall;
+  checkFiles(
+    request: CheckFilesRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: CheckFilesResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Puts back a piece of a file that the store lacks. The cluster must own the store. One file at
+   * a time, with its pieces in order.
+   */
+  writeFile(
+    request: WriteFileRequest,
+    callback: (error: ServiceError | null, response: WriteFileResponse) => void,
+  ): ClientUnaryCall;
+  writeFile(
+    request: WriteFileRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: WriteFileResponse) => void,
+  ): ClientUnaryCall;
+  writeFile(
+    request: WriteFileRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: WriteFileResponse) => void,
+  ): ClientUnaryCall;
+  /** Returns the store for files and its owner. */
+  getFileStore(
+    request: GetFileStoreRequest,
+    callback: (error: ServiceError | null, response: GetFileStoreResponse) => void,
+  ): ClientUnaryCall;
+  getFileStore(
+    request: GetFileStoreRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: GetFileStoreResponse) => void,
+  ): ClientUnaryCall;
+  getFileStore(
+    request: GetFileStoreRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: GetFileStoreResponse) => void,
+  ): ClientUnaryCall;
+  /** Makes the cluster the owner of its store for files, unless an unrelated cluster owns it. */
+  takeFileStore(
+    request: TakeFileStoreRequest,
+    callback: (error: ServiceError | null, response: TakeFileStoreResponse) => void,
+  ): ClientUnaryCall;
+  takeFileStore(
+    request: TakeFileStoreRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: TakeFileStoreResponse) => void,
+  ): ClientUnaryCall;
+  takeFileStore(
+    request: TakeFileStoreRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: TakeFileStoreResponse) => void,
   ): ClientUnaryCall;
   /** Stores the time of a complete backup, for the metrics of this node. */
   recordBackup(

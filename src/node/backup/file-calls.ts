@@ -1,0 +1,68 @@
+import { RingsetError, reasonOf } from '../../base/errors.ts'
+import { missingFileStore } from '../../config/rules/file-rules.ts'
+import type { NodeConfig } from '../../config/schema/schema.ts'
+import type { ControlCalls } from '../../operations/control/control-source.ts'
+import { checkedFilesMax } from '../../protocol/files.ts'
+import type { FileRecovery } from '../../services/files/file-recovery.ts'
+import type { RouteHandler } from '../control/route-handler.ts'
+import type { NodeParts } from '../node-parts.ts'
+
+type FileCalls = Pick<
+  ControlCalls,
+  'readFile' | 'checkFiles' | 'writeFile' | 'getFileStore' | 'takeFileStore'
+>
+
+const hasEntry = ({ roles }: NodeConfig): boolean => roles.some(({ role }) => role === 'entry')
+
+/** The calls of the control interface for the files of messages. */
+export function fileCalls(parts: NodeParts, routes: RouteHandler): FileCalls {
+  const { config, node } = parts
+  let opened: Promise<FileRecovery> | undefined
+  const use = async <T>(work: (recovery: FileRecovery) => Promise<T>): Promise<T> => {
+    if (!hasEntry(node) && config.nodes.some(hasEntry)) {
+      throw new RingsetError('UNSUPPORTED', 'the files need a running node with an entry point')
+    }
+    opened ??= openRecovery(parts, routes)
+    return await work(await opened).catch(throwWithCause)
+  }
+  return {
+    readFile: ({ id, offset }) => use(recovery => recovery.read(id, offset)),
+    writeFile: piece => use(async recovery => ({ more: await recovery.write(piece) })),
+    checkFiles: ({ files, acceptLoss }) =>
+      use(async recovery => {
+        if (files.length > checkedFilesMax) throw new RingsetError('USAGE', 'too many files')
+        const states = files.map(async file => {
+          const state = await recovery.stateOf(file)
+          if (state === 'missing' && acceptLoss) await recovery.files.catalog.markLost(file)
+          return state
+        })
+        return { states: await Promise.all(states) }
+      }),
+    getFileStore: async () => {
+      if (!config.nodes.some(hasEntry) || missingFileStore(config) !== undefined) {
+        return { location: '', relation: 'none', owner: '' }
+      }
+      return await use(async ({ files }) => {
+        const store = files.requireStore()
+        return { location: store.raw.location, ...(await store.ownership()) }
+      })
+    },
+    takeFileStore: async () => {
+      await use(({ files }) => files.requireStore().take())
+      return {}
+    }
+  }
+}
+
+/** A node without an entry point does not need these modules at its start. */
+async function openRecovery(parts: NodeParts, routes: RouteHandler): Promise<FileRecovery> {
+  const { openFiles } = await import('../services/open-files.ts')
+  const { FileRecovery } = await import('../../services/files/file-recovery.ts')
+  return new FileRecovery(openFiles(parts, routes))
+}
+
+/** The stores hide the reason from users, but operators need it. */
+function throwWithCause(error: RingsetError): never {
+  if (error.code !== 'FILE_STORE_FAILED' || error.cause === undefined) throw error
+  throw new RingsetError(error.code, `the store for files has failed: ${reasonOf(error.cause)}`)
+}

@@ -1,0 +1,104 @@
+import { counted } from '../../base/counted.ts'
+import { RingsetError } from '../../base/errors.ts'
+import { lineageLevel } from '../../protocol/table/lineage.ts'
+import type { ClusterControl } from '../control/cluster-control.ts'
+import type { ClusterStatus, NodeView } from '../control/cluster-status.ts'
+import type { ControlCalls } from '../control/control-source.ts'
+import { filesName, type NamedFile, type NamedFiles } from './backup-files.ts'
+import type { BackupWriter, FilesEntry, Manifest } from './backup-folder.ts'
+import { type Cut, pause, repeated, unanswered } from './cut.ts'
+
+export interface FileOptions {
+  /** Limit of the bytes read from each set, and of the files. Default: none. */
+  readonly bytesPerSecond?: number | undefined
+  /** Omits the files of messages. */
+  readonly withoutFiles?: boolean | undefined
+  /** Marks the files that the store lacks as lost, and does not fail. */
+  readonly acceptsLoss?: boolean | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
+interface FileCopy {
+  readonly control: ClusterControl
+  readonly cut: Cut
+  readonly writer: BackupWriter
+  readonly files: NamedFiles
+}
+
+/** The responding node with an entry point that has the newest version. */
+export function entryNodeOf({ nodes, entries }: ClusterStatus): NodeView | undefined {
+  const candidates = nodes.filter(({ id }) => entries.some(({ node }) => node === id))
+  return candidates.sort((a, b) => b.knownLevel - a.knownLevel)[0]
+}
+
+/** The number of files, and the first of them. */
+export function filesText(files: readonly NamedFile[]): string {
+  const shown = files.slice(0, 3).map(({ id }) => id)
+  const rest = files.length > shown.length ? ' and others' : ''
+  return `${counted(files.length, 'file')} (${shown.join(', ')}${rest})`
+}
+
+/** Copies the files that the snapshots name. Throws BACKUP_LACKS_FILES, BACKUP_INTERRUPTED. */
+export async function copyFiles(
+  { control, cut, writer, files }: FileCopy,
+  options: FileOptions
+): Promise<Pick<Manifest, 'files' | 'omittedFiles'>> {
+  const { withoutFiles, acceptsLoss: acceptLoss = false, signal } = options
+  if (files.size === 0) return {}
+  if (withoutFiles) return { omittedFiles: files.size }
+  const node = entryNodeOf(cut.status)
+  if (node === undefined) throw unreadable('no entry point responds')
+  const isOld = node.knownLevel < lineageLevel
+  if (isOld && cut.snapshots[0]!.filesInBucket) throw unreadable('the nodes are too old to read S3')
+  const { calls } = control.node(node.id)
+  const stateOf = async (file: NamedFile): Promise<string | undefined> => {
+    if (isOld) return 'missing'
+    const check = () => calls.checkFiles({ files: [file], acceptLoss })
+    return (await repeated(check, unanswered, signal)).states[0]
+  }
+  const entry: FilesEntry = { count: 0, sizeBytes: 0, missing: 0, deleted: 0, lost: 0 }
+  const missing: NamedFile[] = []
+  async function* chunks(): AsyncGenerator<Buffer> {
+    for (const file of files.values()) {
+      if (yield* chunksOf(file, calls, options)) {
+        entry.count++
+        entry.sizeBytes += file.sizeBytes
+        continue
+      }
+      const state = await stateOf(file)
+      if (state === 'deleted') entry.deleted++
+      else if (state === 'missing' && (acceptLoss || file.isLost)) entry.lost++
+      else missing.push(file)
+    }
+  }
+  await writer.writeChunks(filesName, chunks())
+  if (missing.length === 0) return { files: entry }
+  const text = `the store of node ${node.id} lacks ${filesText(missing)} of ${files.size}`
+  throw new RingsetError('BACKUP_LACKS_FILES', text, { missing: missing.length })
+}
+
+/** Returns false, and withdraws the file, if the store lacks it or has another size. */
+async function* chunksOf(
+  { id, sizeBytes }: NamedFile,
+  calls: ControlCalls,
+  { bytesPerSecond, signal }: FileOptions
+): AsyncGenerator<Buffer, boolean> {
+  const name = Buffer.from(id)
+  for (let offset = 0; ; ) {
+    signal?.throwIfAborted()
+    const read = () => calls.readFile({ id, offset })
+    const { data, found, last } = await repeated(read, unanswered, signal)
+    if (bytesPerSecond) await pause((1_000 * data.length) / bytesPerSecond, signal)
+    if (offset === 0 || data.length > 0) yield Buffer.concat([name, data])
+    offset += data.length
+    if (!last) continue
+    if (found && offset === sizeBytes) return true
+    yield name
+    return false
+  }
+}
+
+function unreadable(why: string): RingsetError {
+  const text = `${why}, so the files cannot be read; --no-files omits them`
+  return new RingsetError('BACKUP_INTERRUPTED', text)
+}

@@ -1,0 +1,129 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
+import { RingsetError } from '../../base/errors.ts'
+import type { ClusterControl } from '../control/cluster-control.ts'
+import { type ClusterStatus, clusterStatus, listedSets } from '../control/cluster-status.ts'
+import type { ControlCalls, ResponseOf } from '../control/control-source.ts'
+
+export interface Snapshot extends ResponseOf<'openSnapshot'> {
+  /** Empty for the arbiters. */
+  readonly set: string
+  readonly calls: ControlCalls
+}
+
+/** The snapshots of all groups at one logical time. The one of the arbiters is the first. */
+export interface Cut {
+  readonly status: ClusterStatus
+  readonly snapshots: readonly Snapshot[]
+  readonly heldMs: number
+}
+
+const attemptsMax = 8
+const pauseMs = 1_000
+export const unanswered: readonly ErrorCode[] = ['TIMEOUT', 'UNREACHABLE', 'CANCELLED']
+const temporary: readonly ErrorCode[] = [
+  ...unanswered,
+  'BACKUP_INTERRUPTED',
+  'NOT_LEADER',
+  'NO_LEADER'
+]
+
+const groupName = (set: string): string => (set === '' ? 'the arbiter group' : `set ${set}`)
+
+/** The caller must close the snapshots. Throws NO_LEADER, SET_UNAVAILABLE, BACKUP_INTERRUPTED. */
+export function openCut(control: ClusterControl, signal?: AbortSignal): Promise<Cut> {
+  return repeated(() => attemptCut(control), temporary, signal)
+}
+
+/**
+ * The arbiters come last, so that their table is at least as new as that of any set. Until then no
+ * set can inform them, or another set, of anything after its own snapshot.
+ */
+async function attemptCut(control: ClusterControl): Promise<Cut> {
+  const status = clusterStatus(await control.sample())
+  const lost = status.sets.find(({ state }) => state === 'lost')
+  if (lost !== undefined) {
+    const text = `set ${lost.id} is lost: complete \`ringset set recover\` first`
+    throw new RingsetError('SET_UNAVAILABLE', text, { set: lost.id })
+  }
+  const leaderOf = (set: string, leader: string | null) => {
+    if (leader !== null) return { set, calls: control.node(leader).calls }
+    throw new RingsetError('NO_LEADER', `${groupName(set)} has no leader`)
+  }
+  const arbiters = leaderOf('', status.arbiter.leader)
+  const sets = listedSets(status).map(({ id, router }) => leaderOf(id, router.leader))
+  const snapshots: Snapshot[] = []
+  const open = async ({ set, calls }: typeof arbiters): Promise<void> => {
+    snapshots.push({ set, calls, ...(await calls.openSnapshot({ set })) })
+  }
+  const startMs = performance.now()
+  try {
+    await allEnded(sets.map(open))
+    const held = [...snapshots]
+    await open(arbiters)
+    await allEnded(held.map(({ calls, snapshot }) => calls.confirmSnapshot({ snapshot })))
+  } catch (error) {
+    await close(snapshots)
+    throw error
+  }
+  snapshots.sort((a, b) => (a.set < b.set ? -1 : 1))
+  return { status, snapshots, heldMs: Math.ceil(performance.now() - startMs) }
+}
+
+export async function* download(
+  { set, calls, snapshot }: Snapshot,
+  bytesPerSecond: number | undefined,
+  signal: AbortSignal,
+  onChunk: (data: Buffer) => void
+): AsyncGenerator<Buffer> {
+  for (let chunk = 0; ; chunk++) {
+    signal.throwIfAborted()
+    const startMs = performance.now()
+    const read = () => calls.readSnapshot({ snapshot, chunk })
+    const { data, last } = await repeated(read, unanswered, signal).catch(error => {
+      if (signal.aborted || !unanswered.includes(error.code)) throw error
+      const text = `the leader of ${groupName(set)} has stopped responding`
+      throw new RingsetError('BACKUP_INTERRUPTED', text, { set }, error)
+    })
+    onChunk(data)
+    yield data
+    if (last) return
+    if (bytesPerSecond === undefined) continue
+    const dueMs = startMs + (1_000 * data.length) / bytesPerSecond
+    await pause(dueMs - performance.now(), signal)
+  }
+}
+
+/** A node closes a snapshot by itself if this fails. */
+export async function close(snapshots: readonly Snapshot[]): Promise<void> {
+  await Promise.allSettled(
+    snapshots.map(({ calls, snapshot }) => calls.closeSnapshot({ snapshot }))
+  )
+}
+
+export async function repeated<T>(
+  attempt: () => Promise<T>,
+  codes: readonly ErrorCode[],
+  signal: AbortSignal | undefined
+): Promise<T> {
+  for (let attempts = 1; ; attempts++) {
+    try {
+      return await attempt()
+    } catch (error) {
+      const isTemporary = error instanceof RingsetError && codes.includes(error.code)
+      if (!isTemporary || attempts === attemptsMax) throw error
+    }
+    // Random, so that two backups that have interrupted each other do not meet again.
+    await pause(pauseMs * (0.5 + Math.random()), signal)
+  }
+}
+
+export async function pause(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
+  await sleep(Math.max(delayMs, 0), undefined, { signal }).catch(() => signal?.throwIfAborted())
+}
+
+/** Like `Promise.all`, but rejects only after all have ended. */
+export async function allEnded<T>(promises: readonly Promise<T>[]): Promise<T[]> {
+  await Promise.allSettled(promises)
+  return Promise.all(promises)
+}

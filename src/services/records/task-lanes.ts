@@ -1,0 +1,38 @@
+/** Tasks of one lane that run at once. */
+const dueConcurrency = 8
+/** Running and waiting tasks of one lane. Further ones stay due, and are found again. */
+const laneTasksMax = 2_000
+
+interface Lane {
+  /** Of the running and the waiting tasks. */
+  readonly ids: Set<string>
+  readonly waiting: (() => Promise<void>)[]
+  readonly workers: Set<Promise<void>>
+}
+
+/** Runs tasks in independent queues, so that slow tasks delay only those of their own kind. */
+export class TaskLanes {
+  readonly #lanes = new Map<string, Lane>()
+
+  /** Has no effect if the lane has this id, or is full. @param task never rejects. */
+  add(name: string, id: string, task: () => Promise<void>): void {
+    const lane: Lane = this.#lanes.get(name) ?? { ids: new Set(), waiting: [], workers: new Set() }
+    const { ids, waiting, workers } = lane
+    this.#lanes.set(name, lane)
+    if (ids.has(id) || ids.size >= laneTasksMax) return
+    ids.add(id)
+    waiting.push(() => task().finally(() => ids.delete(id)))
+    if (workers.size === dueConcurrency) return
+    const work = async (): Promise<void> => {
+      while (waiting.length > 0) await waiting.shift()!()
+      workers.delete(worker)
+    }
+    const worker = work()
+    workers.add(worker)
+  }
+
+  /** Resolves when the tasks that were added so far have ended. */
+  async ended(): Promise<void> {
+    await Promise.all([...this.#lanes.values()].flatMap(({ workers }) => [...workers]))
+  }
+}
