@@ -96,8 +96,15 @@ it('history continues into the archive, nothing leaves before it is there, and m
   const read = (from: number) => ann.history(session, { from, limit: 1 })
   expect((await read(kept.msgid)).messages[0]!.text).toBe('not archived')
   await expect(read(2)).rejects.toMatchObject({ code: 'ARCHIVE_UNAVAILABLE' })
+  const opened = bob.conversation(session)
+  await opened.open()
+  const shown = () =>
+    opened.snapshot.items.flatMap(item => (item.kind === 'message' ? item.text : []))
+  expect(shown().slice(-2)).toEqual(['not archived', 'last'])
+  expect(opened.snapshot.error?.code).toBe('ARCHIVE_UNAVAILABLE')
 
   await postgres.start()
+  await poll(shown).toEqual(['hello', '', 'newest', 'not archived', 'last'])
   const timedRow = `SELECT text FROM ringset.messages WHERE conversation = '${pair}' AND msgid = ${timed.msgid}`
   await poll(() => postgres.query(timedRow)).toEqual([{ text: null }])
   expect((await historyOf(bob, pair)).lines).toEqual([[1, 'past', false, []]])

@@ -8,6 +8,7 @@ import { answer, type Packet, packet } from '../../src/protocol/packets/packet.t
 import { p2pSession } from '../../src/protocol/session.ts'
 import { isInShare } from '../../src/protocol/share.ts'
 import { MessengerClient } from '../../src/sdk/client/client.ts'
+import { amended } from '../../src/sdk/client/content/amendments.ts'
 import type { DialEvents } from '../../src/sdk/client/core-env.ts'
 import { nodePlatform } from '../../src/sdk/client/node/node-platform.ts'
 import type { ClientStore } from '../../src/sdk/client/store/store.ts'
@@ -19,6 +20,8 @@ interface Session {
   readTo: number
   peerReadTo: number
   changedAt?: number
+  /** The messages up to this one are not delivered. */
+  archivedTo?: number
 }
 
 const failures = ['TIMEOUT', 'SET_UNAVAILABLE', 'OVERLOADED', 'RATE_LIMITED'] as const
@@ -36,6 +39,7 @@ export class ModelCluster {
   failureRate = 0
   /** The answer to SEND. */
   refusal: ErrorCode | undefined
+  isArchiveDown = false
   #isReachable = true
   #deviceId = ''
   readonly #random: Prng
@@ -188,8 +192,14 @@ export class ModelCluster {
       }
       case 'HISTORY': {
         const { session, from, limit } = request.payload
-        const { messages, ...page } = pageOf(this.sessions.get(session)!, from)
-        const found = { ...page, messages: messages.slice(0, limit), stale: false }
+        const { messages: all, archivedTo } = this.sessions.get(session)!
+        if (this.isArchiveDown && from <= (archivedTo ?? 0))
+          return refused(request, 'ARCHIVE_UNAVAILABLE')
+        const amendments = all.filter(({ header }) => header?.target)
+        const messages = all
+          .slice(from - 1, from - 1 + limit)
+          .map(message => amendments.reduce((shown, one) => amended(shown, one, 'ann'), message))
+        const found = { session, first: 1, latest: all.length, messages, stale: false, archivedTo }
         return answer(request, 'HISTORY_OK', found)
       }
       case 'PINS':
@@ -210,10 +220,7 @@ export class ModelCluster {
   }
 
   #append(request: Packet<'SEND'>): Packet {
-    if (this.refusal !== undefined) {
-      const code = errorCodes[this.refusal].number
-      return answer(request, 'ERROR', { code, text: '', retryAfterMs: 0, hint: undefined })
-    }
+    if (this.refusal !== undefined) return refused(request, this.refusal)
     const { session, clientMsgId, type, body } = request.payload
     const { peer, messages } = this.sessions.get(session)!
     const known = messages.find(one => one.from === 'ann' && one.clientMsgId === clientMsgId)
@@ -276,6 +283,12 @@ export function stateOf({ id, peer, messages, readTo, peerReadTo }: Session): Re
   return { session: id, latest, unread, readTo, peerReadTo, peerDeliveredTo: peerReadTo }
 }
 
-function pageOf({ id, messages }: Session, from: number) {
-  return { session: id, first: 1, latest: messages.length, messages: messages.slice(from - 1) }
+function pageOf({ id, messages: all, archivedTo = 0 }: Session, from: number) {
+  const messages = all.slice(Math.max(from - 1, archivedTo))
+  return { session: id, first: archivedTo + 1, latest: all.length, messages }
+}
+
+function refused(request: Packet, name: ErrorCode): Packet {
+  const code = errorCodes[name].number
+  return answer(request, 'ERROR', { code, text: '', retryAfterMs: 0, hint: undefined })
 }

@@ -2,6 +2,7 @@ import { createInterface, type Interface } from 'node:readline'
 import type { Command } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
 import type { BasicClient, Message, MessageUpdate } from '../../../src/sdk/client/api.ts'
+import { isArchiveFailure } from '../../../src/sdk/client/conversations/page-before.ts'
 import type { GroupEvent } from '../../../src/sdk/client/groups/group-api.ts'
 import { asUser } from '../../im-session.ts'
 import { withExample, withTarget } from '../../options.ts'
@@ -37,7 +38,14 @@ async function chat(options: ConversationOptions): Promise<void> {
     listener: showMessage,
     onChange: showChange,
     work: async (client, lost) => {
-      const page = await client.history(session, { newest: shownAtStart })
+      const page = await client.history(session, { newest: shownAtStart }).catch(error => {
+        if (!isArchiveFailure(error) || error.facts.archivedTo === undefined) throw error
+        note(error.message)
+        return client.history(session, {
+          from: Number(error.facts.archivedTo) + 1,
+          limit: shownAtStart
+        })
+      })
       if (page.stale) note(staleNote)
       inOrder(page, showMessage, showChange)
       const place = options.group === undefined ? `with ${options.with}` : `in ${options.group}`

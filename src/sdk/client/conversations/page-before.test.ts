@@ -48,6 +48,14 @@ describe('the newest messages of a session', () => {
     }
   })
 
+  it('continue on both sides of a gap in the archive', async () => {
+    const gap = { ...breakMessage(1, 3, 1), msgid: 90 }
+    const read = session([...texts(1, 3), gap, ...texts(91, 92)], 2)
+    expect(await newest(read, 5)).toEqual([2, 3, 90, 91, 92])
+    for (const before of [90, 50]) expect(await newest(read, 2, before)).toEqual([2, 3])
+    expect((await pageFrom(read, 50, 2, isContent)).messages).toEqual([gap, text(91)])
+  })
+
   it('end before a given message, also if that is a break', async () => {
     const timeline = [...texts(1, 4), breakMessage(1, 4, 1), text(eraMessages + 1)]
     expect(await newest(session(timeline), 2, 4)).toEqual([2, 3])

@@ -1,3 +1,4 @@
+import { RingsetError } from '../../../base/errors.ts'
 import { isBreak, lastBefore } from '../../../protocol/eras.ts'
 import type { HistoryPage, Message } from '../../../protocol/packets/layouts.ts'
 import { type Disappearance, disappearanceIn } from '../../../protocol/packets/retention-kinds.ts'
@@ -15,7 +16,8 @@ const maxReadMessages = 1_000
 
 /**
  * The newest `limit` messages of a session before the msgid `before`. Handles breaks, where msgids
- * jump, and the parts of a group that the user may not read.
+ * jump, and the parts of a group that the user may not read. If only older messages cannot be read,
+ * ARCHIVE_UNAVAILABLE has the fact `archivedTo`.
  */
 export async function pageBefore(
   read: ReadPage,
@@ -25,13 +27,18 @@ export async function pageBefore(
 ): Promise<Range & { readonly hasOlder: boolean }> {
   const end = await read(before, 1)
   const range = emptyRange(end)
+  const { archivedTo = 0 } = end
   let last = readableUpTo(end, endBefore(end.messages[0], Math.min(before - 1, end.latest)))
   let missing = limit
   let skipped = 0
   const empty: Disappearance[] = []
   while (last >= Math.max(end.first, 1) && missing > 0) {
-    const from = Math.max(last - Math.min(missing + skipped, maxReadMessages) + 1, 1)
-    const found = await readRange(read, from, last)
+    // The routers may have enough, so the archive is read separately.
+    const lowest = last > archivedTo ? archivedTo + 1 : 1
+    const from = Math.max(last - Math.min(missing + skipped, maxReadMessages) + 1, lowest)
+    const found = await readRange(read, from, last).catch(error => {
+      throw withBoundary(error, archivedTo)
+    })
     range.stale ||= found.stale
     if (found.latest < last) {
       // A copy lacks the newest messages: end with those that it has.
@@ -51,12 +58,31 @@ export async function pageBefore(
       const gone = disappearanceIn(message)
       if (gone !== undefined) empty.push(gone)
     }
-    const next = oldest ? endBefore(oldest, oldest.msgid - 1) : 0
+    // An empty range may be a part of a gap, whose break follows it.
+    const following = oldest ?? found.breakAfter
+    const next = following ? endBefore(following, (oldest?.msgid ?? from) - 1) : 0
     // A timer can leave any number of placeholders.
     const stubs = empty.find(one => one.emptyFrom <= next && next <= one.last)
     last = readableUpTo(end, stubs ? stubs.emptyFrom - 1 : next)
   }
   return { ...range, hasOlder: last >= Math.max(end.first, 1) }
+}
+
+export const isArchiveFailure = (error: unknown): error is RingsetError =>
+  error instanceof RingsetError && error.code === 'ARCHIVE_UNAVAILABLE'
+
+function withBoundary(error: unknown, archivedTo: number): unknown {
+  if (!isArchiveFailure(error) || archivedTo === 0) return error
+  const text = `the messages up to #${archivedTo} are in the archive, which is unavailable`
+  return new RingsetError(error.code, text, { archivedTo })
+}
+
+/** Lets `pageBefore` end with the oldest message that the routers have. */
+export function withoutArchive(read: ReadPage): ReadPage {
+  return async (from, limit) => {
+    const page = await read(from, limit)
+    return { ...page, first: Math.max(page.first, (page.archivedTo ?? 0) + 1) }
+  }
 }
 
 /** The oldest `limit` messages from the msgid `from` on, or fewer if they are large. */
@@ -109,12 +135,14 @@ async function readRange(read: ReadPage, from: number, to: number) {
   const messages: Message[] = []
   let stale = false
   let latest = to
+  let breakAfter: Message | undefined
   for (let next = from; next <= to; ) {
     const page = await read(next, to - next + 1)
     stale ||= page.stale
     latest = page.latest
     messages.push(...page.messages.filter(({ msgid }) => msgid <= to))
+    breakAfter = page.messages.find(message => message.msgid > to && isBreak(message))
     next = (page.messages.at(-1)?.msgid ?? to) + 1
   }
-  return { messages, stale, latest }
+  return { messages, stale, latest, breakAfter }
 }

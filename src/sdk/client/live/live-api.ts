@@ -68,7 +68,7 @@ export interface EventItem {
   readonly event: GroupEvent
 }
 
-/** Messages before this position may have been lost with their set. */
+/** Messages before this position may have been lost, with their set or from the archive. */
 export interface BreakItem {
   readonly kind: 'break'
   readonly key: string
@@ -100,6 +100,7 @@ export interface ConversationSnapshot {
   /**
    * Why the last read has failed. It is repeated every 2 s and after a reconnect. A refusal, such
    * as that of a user who is not a member, is repeated only after the membership has changed.
+   * With ARCHIVE_UNAVAILABLE, `items` has the newer messages, and only older ones are missing.
    */
   readonly error: RingsetError | undefined
   /** The conversation has items before or after the range. */

@@ -133,3 +133,43 @@ describe('a live conversation', () => {
     expect(items().slice(1)).toMatchObject([{ text: 'first', msgid: 2, error: undefined }])
   })
 })
+
+describe('a live conversation with an archive', () => {
+  const archiveTo = (archivedTo: number) =>
+    Object.assign(cluster.sessions.get(session)!, { archivedTo })
+
+  it.each([40, 5])('shows the newer messages while that is down, if read to %i', async readTo => {
+    await start(40, readTo)
+    archiveTo(30)
+    cluster.isArchiveDown = true
+    await finish(chat.open())
+    cluster.write('bob')
+    await pass(5_000)
+    expect(ends()).toEqual([31, 41])
+    const error = { code: 'ARCHIVE_UNAVAILABLE', facts: { archivedTo: 30 } }
+    expect(chat.snapshot).toMatchObject({ loaded: true, hasOlder: true, error })
+    cluster.isArchiveDown = false
+    await pass(3_000)
+    expect(ends()).toEqual([1, 41])
+    expect(chat.snapshot).toMatchObject({ hasOlder: false, hasNewer: false, error: undefined })
+  })
+
+  it.each([false, true])('gets what was archived while offline; outage: %s', async isDown => {
+    await start(3)
+    await finish(chat.open())
+    cluster.disconnect(false)
+    cluster.write('bob', 'bob', encodeAmendment('recall', session, 1))
+    cluster.write('bob', 'bob', encodeAmendment('edit', session, 2, 'edited'))
+    for (let i = 0; i < (isDown ? 20 : 120); i++) cluster.write('bob')
+    const { msgid } = cluster.write('bob')
+    archiveTo(msgid - 2)
+    cluster.isArchiveDown = isDown
+    cluster.disconnect(true)
+    await pass(30_000)
+    expect(ends()).toEqual([isDown ? msgid - 1 : 1, msgid])
+    cluster.isArchiveDown = false
+    await pass(3_000)
+    expect(items().slice(0, 2)).toMatchObject([{ recalled: true }, { text: 'edited' }])
+    expect(items()).toHaveLength(msgid - 2)
+  })
+})

@@ -1,12 +1,18 @@
 import { RingsetError } from '../../../base/errors.ts'
-import { isBreak } from '../../../protocol/eras.ts'
+import { isBreak, lastBefore } from '../../../protocol/eras.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
 import { isContent } from '../../../protocol/packets/message-header.ts'
 import { expiryIn, type RetentionPolicy } from '../../../protocol/packets/retention-kinds.ts'
 import type { Call } from '../calls.ts'
 import { type Pins, pinsAfter } from '../content/amendments.ts'
 import type { Conversations } from '../conversations/conversations.ts'
-import { pageBefore, pageFrom, type ReadPage } from '../conversations/page-before.ts'
+import {
+  isArchiveFailure,
+  pageBefore,
+  pageFrom,
+  type ReadPage,
+  withoutArchive
+} from '../conversations/page-before.ts'
 import { policyIn, removedBy } from '../conversations/retention.ts'
 import type { Group } from '../groups/group-api.ts'
 import { changesMembership, groupEventOf } from '../groups/group-state.ts'
@@ -54,6 +60,14 @@ export class OpenConversation {
   readonly #arrivals = new Set<Message[]>()
   /** The messages that replies and pins name. */
   #named: ReadonlySet<number> = new Set()
+  /** The items include the effects of all messages up to this one. */
+  #appliedTo = 0
+  /**
+   * The range must be read again unless it is `current`.
+   * - `outdated`: the device has skipped messages, which may have changed or deleted items.
+   * - `partial`: it ends where the archive begins, because that is unavailable.
+   */
+  #state: 'current' | 'outdated' | 'partial' = 'current'
 
   constructor(session: string, group: Group | undefined, env: OpenEnv, onChange: () => void) {
     const { signal } = this.#ended
@@ -82,22 +96,94 @@ export class OpenConversation {
     void this.#readState()
     this.#readTimer()
     timeline.others.clear()
+    let needsRange = true
     const range = this.#readRange(async read => {
-      const newest = await pageBefore(read, Number.MAX_SAFE_INTEGER, pageItems, isItem)
-      await this.#stateRead.running
-      const { unread, readTo } = this.#env.conversations.of(this.#session)
-      const hasFirstUnread = !newest.hasOlder || (newest.messages[0]?.msgid ?? 0) <= readTo
-      if (unread === 0 || hasFirstUnread) timeline.replace(newest)
-      else await this.#replaceAround(read, readTo + 1)
-      timeline.unreadAfter = unread === 0 ? undefined : readTo
+      if (!needsRange) return
+      await this.#readFirstRange(read).catch(async error => {
+        if (!isArchiveFailure(error)) throw error
+        await this.#readUnarchived(read)
+        // A retry completes the range, and does not move it.
+        needsRange = false
+        if (this.#state === 'partial') throw error
+      })
     })
     await Promise.all([range, this.group?.refresh(), this.#readPins()])
+  }
+
+  async #readFirstRange(read: ReadPage): Promise<void> {
+    const { timeline } = this
+    const newest = await pageBefore(read, Number.MAX_SAFE_INTEGER, pageItems, isItem)
+    await this.#stateRead.running
+    const { unread, readTo } = this.#env.conversations.of(this.#session)
+    const hasFirstUnread = !newest.hasOlder || (newest.messages[0]?.msgid ?? 0) <= readTo
+    if (unread === 0 || hasFirstUnread) timeline.replace(newest)
+    else await this.#replaceAround(read, readTo + 1)
+    timeline.unreadAfter = unread === 0 ? undefined : readTo
+    this.#appliedTo = newest.latest
+    this.#state = 'current'
+  }
+
+  /** Shows the newest messages that need no archive, if possible with all unread ones. */
+  async #readUnarchived(read: ReadPage): Promise<void> {
+    const { timeline } = this
+    await this.#stateRead.running
+    const { unread, readTo } = this.#env.conversations.of(this.#session)
+    const count = Math.min(Math.max(timeline.entries.length, unread + pageItems), keptItems)
+    const page = await pageBefore(withoutArchive(read), Number.MAX_SAFE_INTEGER, count, isItem)
+    if (!timeline.loaded && unread > 0) timeline.unreadAfter = readTo
+    timeline.renew({ ...page, hasOlder: true })
+    this.#appliedTo = page.latest
+    this.#state = page.hasOlder ? 'current' : 'partial'
+  }
+
+  /** Reads the range again, and the messages that follow it as far as they fit. */
+  async #renew(read: ReadPage): Promise<void> {
+    const { timeline } = this
+    const { entries, to } = timeline
+    const wanted = entries.length + (this.#state === 'partial' ? pageItems : 0)
+    const count = Math.min(Math.max(wanted, pageItems), keptItems)
+    const older = await pageBefore(read, to + 1, count, isItem)
+    if (older.stale && older.latest < to) throw copyIsBehind()
+    const newer = { ...older, messages: [] as Message[] }
+    for (let last = to, room = Math.max(keptItems - count, pageItems); room > 0; ) {
+      if (last >= older.latest) break
+      const { messages } = await pageFrom(read, last + 1, room, isItem)
+      newer.messages.push(...messages)
+      room -= messages.filter(isItem).length
+      last = messages.at(-1)?.msgid ?? older.latest
+    }
+    timeline.renew(older, newer.messages.length > 0 ? newer : undefined)
+    this.#appliedTo = older.latest
+    this.#state = 'current'
+  }
+
+  async #makeCurrent(read: ReadPage): Promise<void> {
+    if (this.#state === 'outdated') void this.#readPins()
+    await this.#renew(read).catch(async error => {
+      if (!isArchiveFailure(error)) throw error
+      if (this.#state === 'outdated' || this.timeline.hasNewer) await this.#readUnarchived(read)
+      if (this.#state === 'partial') throw error
+    })
+  }
+
+  /** Messages are skipped if they expire before their delivery. A break may void earlier ones. */
+  #detectSkip(message: Message): void {
+    if (!this.timeline.loaded || message.msgid <= this.#appliedTo) return
+    const previous = isBreak(message) ? lastBefore(message) : message.msgid - 1
+    const isNext = previous === this.#appliedTo
+    this.#appliedTo = message.msgid
+    if (isNext) return
+    this.#state = 'outdated'
+    void Promise.resolve(this.range.running).then(async () => {
+      if (this.#state === 'outdated' && !this.range.running) await this.#readRange(async () => {})
+    })
   }
 
   async loadOlder(): Promise<void> {
     const { timeline, range } = this
     if (range.running || !timeline.hasOlder) return await range.running
     await this.#readRange(async read => {
+      if (!timeline.hasOlder) return
       const [oldest] = timeline.entries
       const before = oldest?.message.msgid ?? timeline.to + 1
       const page = await pageBefore(read, before, pageItems, isItem)
@@ -190,6 +276,7 @@ export class OpenConversation {
   #apply(message: Message): void {
     const { timeline } = this
     const { readTo } = this.#env.conversations.of(this.#session)
+    this.#detectSkip(message)
     this.pins = pinsAfter(this.pins, message)
     const isRemoved = removedBy(message)
     if (isRemoved !== undefined) {
@@ -197,6 +284,7 @@ export class OpenConversation {
       const expiry = expiryIn(message)
       if (expiry === undefined) timeline.removeContent(isRemoved)
       else if (expiry.outcome !== 'archived') timeline.expire(expiry.first)
+      else timeline.archive(expiry.first)
     }
     // A user who has read everything probably looks at the newest messages.
     const mayDrop = readTo >= (timeline.entries.at(-1)?.message.msgid ?? 0)
@@ -274,6 +362,7 @@ export class OpenConversation {
 
   #readRange(change: (read: ReadPage) => Promise<void>): Promise<void> {
     return this.range.run(async () => {
+      if (this.#state !== 'current') await this.#catchingUp(() => this.#makeCurrent(this.#readPage))
       await this.#catchingUp(() => change(this.#readPage))
       this.#env.unsent.removeSent(this.#session, this.timeline.to)
     })
@@ -283,10 +372,15 @@ export class OpenConversation {
   async #catchingUp(read: () => Promise<void>): Promise<void> {
     const arrivals: Message[] = []
     this.#arrivals.add(arrivals)
-    await read().finally(() => this.#arrivals.delete(arrivals))
-    for (const message of arrivals) this.#apply(message)
-    this.#onChange()
-    if (arrivals.length > arrivalsMax) void this.load()
+    try {
+      await read()
+    } finally {
+      // A read that has failed may have shown a part.
+      this.#arrivals.delete(arrivals)
+      for (const message of arrivals) this.#apply(message)
+      this.#onChange()
+      if (arrivals.length > arrivalsMax) void this.load()
+    }
   }
 
   readonly #readPage: ReadPage = (from, limit) => {

@@ -53,7 +53,10 @@ export class RepeatedRead {
     this.running = undefined
     if (this.#signal.aborted) return
     const code = this.error?.code
-    if (code && (errorCodes[code].retry || code === 'NOT_CONNECTED')) {
+    if (
+      code &&
+      (errorCodes[code].retry || code === 'NOT_CONNECTED' || code === 'ARCHIVE_UNAVAILABLE')
+    ) {
       this.#timer = setTimeout(() => this.retry(), retryDelayMs)
       this.#signal.addEventListener('abort', this.#stopTimer)
     }

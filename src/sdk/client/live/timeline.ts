@@ -62,6 +62,19 @@ export class Timeline {
     else if (older.messages.length === 0) this.to = older.latest
   }
 
+  /** Like `replace`, for messages that were read again. Their items keep their keys. */
+  renew(older: Range & { readonly hasOlder: boolean }, newer?: Range): void {
+    const keys = new Map(this.entries.map(({ key, message }) => [message.msgid, key]))
+    const { unreadAfter } = this
+    this.replace(older, newer)
+    this.unreadAfter = unreadAfter
+    this.entries = this.entries.map(one => ({
+      ...one,
+      key: keys.get(one.message.msgid) ?? one.key
+    }))
+    this.others.clear()
+  }
+
   prepend(range: Range & { readonly hasOlder: boolean }): void {
     const all = [...this.#entriesOf(range, 0), ...this.entries]
     this.entries = all.slice(0, timelineLimits.keptItems)
@@ -90,6 +103,16 @@ export class Timeline {
       ({ message }) => !isRemoved(message.msgid) || !isContent(message) || isBreak(message)
     )
     for (const msgid of this.others.keys()) if (isRemoved(msgid)) this.others.set(msgid, undefined)
+  }
+
+  /** The messages before `first` have moved to the archive, which ends their pins. */
+  archive(first: number): void {
+    for (const entry of [...this.entries, ...this.others.values()]) {
+      const header = entry?.message.header
+      if (entry === undefined || entry.message.msgid >= first || !header?.status?.pinned) continue
+      const status = { ...header.status, pinned: false }
+      entry.message = { ...entry.message, header: { ...header, status } }
+    }
   }
 
   /** The user may read no message after the range. */

@@ -536,7 +536,7 @@ export const chinese: Texts = {
 
   errors: {
     ADD_REFUSED: '其中有人不允许你添加。请发送邀请链接。',
-    ARCHIVE_UNAVAILABLE: '暂时无法加载更早的消息。',
+    ARCHIVE_UNAVAILABLE: '更早的消息暂时不可用。',
     BAD_PROFILE: '名称不能包含 @。用户名由同一种文字的字母和数字组成，中间可以有 . _ 或 -。',
     BAD_SEARCH: '请输入文字或数字。',
     BAD_SESSION: '名称为空、太长，或含有不允许的字符。',

@@ -564,7 +564,7 @@ export const english = {
   /** In alphabetical order. For people who do not know the terms of the server. */
   errors: {
     ADD_REFUSED: 'One of these people does not allow you to add them. Send an invitation link.',
-    ARCHIVE_UNAVAILABLE: 'Older messages cannot be loaded now.',
+    ARCHIVE_UNAVAILABLE: 'Older messages are not available at the moment.',
     BAD_PROFILE:
       'A name cannot contain @. A handle has letters of one script and digits, with . _ or - between them.',
     BAD_SEARCH: 'Enter a word or a number.',

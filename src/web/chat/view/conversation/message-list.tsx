@@ -154,10 +154,11 @@ function Loading({ chat, open }: PartProps) {
   if (chat.connection.status.value.state !== 'connected') {
     return <li class="separator late">{t.conversation.notConnected}</li>
   }
-  if (!open.snapshot.value.error) return <li class="separator late">{t.common.loading}</li>
+  const { error } = open.snapshot.value
+  if (!error) return <li class="separator late">{t.common.loading}</li>
   return (
     <li class="separator">
-      {t.conversation.notLoaded}
+      {error.code === 'ARCHIVE_UNAVAILABLE' ? t.errors[error.code] : t.conversation.notLoaded}
       <button type="button" class="text-button" onClick={() => open.live.reload()}>
         {t.common.tryAgain}
       </button>
