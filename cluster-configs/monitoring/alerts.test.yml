@@ -293,6 +293,21 @@ tests:
           - { value: 1, labels: '{cluster="c",node="n1",severity="warning"}' }
           - { value: 1, labels: '{cluster="c",node="n3",severity="warning"}' }
 
+  - name: SinkRefusesEvents
+    interval: 1m
+    input_series:
+      - series: ringset_sink_set_aside_events{cluster="c",sink="strict"}
+        values: 1x10
+      - series: ringset_sink_set_aside_events{cluster="c",sink="good"}
+        values: 0x10
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetSinkRefusesEvents",alertstate="firing"}
+        eval_time: 4m
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RingsetSinkRefusesEvents",alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - { value: 1, labels: '{cluster="c",severity="warning",sink="strict"}' }
+
   - name: SinkBehind
     interval: 1m
     input_series:

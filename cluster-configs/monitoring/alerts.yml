@@ -139,6 +139,14 @@ groups:
           summary: "{{ $labels.node }} has seen inconsistent routing."
           description: Keep the data and the logs, and run `ringset doctor`.
 
+      - alert: RingsetSinkRefusesEvents
+        expr: max by (cluster, sink) (ringset_sink_set_aside_events) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Sink {{ $labels.sink }} has refused events, which are set aside.
+          description: Run `ringset events refused SINK`.
+
       - alert: RingsetSinkBehind
         expr: |
           max by (cluster, sink) (ringset_sink_lag_seconds) > 300

@@ -97,8 +97,14 @@ export function sinkLines(sinks: readonly SinkView[]): string[] {
     ['state', ({ state }) => paint(state, state === 'ok' ? 'green' : 'yellow')],
     ['waiting', sink => sink.waiting],
     ['lag', sink => (sink.lagMs < 1_000 ? '' : durationText(sink.lagMs))],
+    ['missed', sink => sink.missed, sinks.some(({ missed }) => missed > 0)],
+    ['set aside', sink => sink.setAside, sinks.some(({ setAside }) => setAside > 0)],
     ['exporters', sink => sink.exporters.join(' ')],
-    ['error', sink => clean(sink.error), sinks.some(({ error }) => error !== '')]
+    [
+      'error',
+      sink => clean(sink.error || sink.warning),
+      sinks.some(one => one.error || one.warning)
+    ]
   ])
 }
 

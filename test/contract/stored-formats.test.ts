@@ -342,6 +342,20 @@ routerScript.push([
   }
 ])
 
+const hook = { sink: 'hook' }
+routerScript.push(
+  step('settleBatch', {
+    ...hook,
+    delivered: [{ ...home, generation: 0, position: 30 }],
+    outcomes: [
+      { slot: home.slot, position: 28, outcome: 'refused', reason: 'status 413' },
+      { slot: home.slot, position: 29, outcome: 'missed', reason: '' }
+    ]
+  }),
+  step('changeSetAside', { ...hook, action: 'resend', positions: [{ ...home, position: 28 }] }),
+  step('trimSetAside', { ...home, beforeMs: 2 * entryWallMs })
+)
+
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
   ...node,

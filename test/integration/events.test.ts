@@ -1,7 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { events as eventsSchema } from '../../src/config/schema/events-schema.ts'
 import { decodeMessage } from '../../src/roles/router/state/sessions/timelines.ts'
 import { Archive } from '../../src/services/archive/archive.ts'
 import type { PublicEvent } from '../../src/services/events/event-format.ts'
+import { NatsSink } from '../../src/services/events/nats-sink.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { eventually } from '../support/eventually.ts'
 import { startReceivers, withoutRepeats } from '../support/receivers.ts'
@@ -140,6 +142,95 @@ describe('the sinks of a cluster', () => {
     expect(new Set(webhook.events.map(({ id }) => id))).toEqual(ids)
     expect(await nats.events()).toHaveLength(published)
     expect(await count()).toBe(stored)
+  })
+
+  const sinkOf = async (sink: string) =>
+    (await cluster.status()).sinks.find(({ id }) => id === sink)
+  const poll = <T>(read: () => T) => expect.poll(read, { timeout: withinMs, interval: 200 })
+
+  it('get large events with their whole content, below the usual limit of a receiver', async () => {
+    const gus = await connected('gus')
+    const texts = ['\x01'.repeat(18_000), '\x01'.repeat(65_536), 'x'.repeat(45_000)]
+    for (const text of texts.slice(0, 2)) await gus.send({ to: 'hal' }, text)
+    await gus.send({ to: 'hal' }, { text: texts[2]!, replyTo: 1 })
+    await sinksAreUpToDate()
+    const hooked = inConversation(receivers.webhook.events, 'p2p/gus/hal')
+    const isWhole = hooked.map(
+      ({ data }, i) => data.truncated && Buffer.from(`${data.body}`, 'base64').includes(texts[i]!)
+    )
+    expect(isWhole).toEqual([true, true, true])
+  })
+
+  it('set an event aside only for its own content, and send it again', async () => {
+    const { webhook, nats } = receivers
+    const setLimit = (limitBytes: number) => {
+      webhook.limitBytes = limitBytes
+      return nats.withStreams(streams => streams.update('RINGSET', { max_msg_size: limitBytes }))
+    }
+    const received = async () =>
+      [webhook.events, await nats.events()].map(all =>
+        inConversation(all, 'p2p/ida/jon')
+          .map(({ data }) => data.msgid)
+          .join()
+      )
+    const ida = await connected('ida')
+    await setLimit(8_000)
+    webhook.status = 400
+    for (const size of [5_000, 20_000, 5_000]) await ida.send({ to: 'jon' }, 'x'.repeat(size))
+    await poll(() => sinkOf('hook')).toMatchObject({ error: 'status 400', setAside: 0 })
+    webhook.status = 204
+    await sinksAreUpToDate()
+    expect(await received()).toEqual(['1,3', '1,3'])
+    const [status, test, listed] = await Promise.all([
+      ringset.json<{ warnings: string[] }>('status'),
+      ringset.run('events', 'test', 'hook', '--json'),
+      ringset.json<{ events: { id: string }[] }>('events', 'refused', 'hook')
+    ])
+    expect(status.warnings.join()).toMatch(/hook has refused 1 event.*queue has refused 1 event/)
+    expect(test.stdout).toContain('status 413 for a request of 98304 bytes')
+    expect(listed.events).toMatchObject([{ subject: 'p2p/ida/jon #2', reason: 'status 413' }])
+
+    await setLimit(100 * 1024)
+    await Promise.all([
+      ringset.json('events', 'resend', 'hook', listed.events[0]!.id),
+      ringset.json('events', 'resend', 'queue')
+    ])
+    await poll(received).toEqual(['1,3,2', '1,3,2'])
+    for (const id of ['hook', 'queue']) await poll(() => sinkOf(id)).toMatchObject({ setAside: 0 })
+  })
+
+  it.each([
+    ['narrow', { subjects: ['narrow.sink.*'] }, /lacks the subject narrow.message.created/],
+    ['small', { max_msg_size: 1_000 }, /max_msg_size/],
+    ['full', { max_bytes: 1_000, discard: 'new' }, /is full/],
+    ['short', { duplicate_window: 1e9 }, /duplicate_window/],
+    ['volatile', { storage: 'memory' }, /memory/],
+    ['unread', { retention: 'interest' }, /drops all events/],
+    ['silent', { no_ack: true }, /no_ack/],
+    ['denied', {}, /Permissions Violation.*denied.user/]
+  ])('find out that a stream is %s', async (name, settings: object, problem) => {
+    const { nats } = receivers
+    await nats.withStreams(streams => streams.add({ name, subjects: [`${name}.>`], ...settings }))
+    const given = { id: name, type: 'nats', url: nats.url, stream: name, subject: name }
+    const sink = new NatsSink(eventsSchema.parse({ sinks: [given] }).sinks[0]!)
+    await expect(sink.check(90_000)).rejects.toThrow(problem)
+  })
+
+  it('count a message whose timer has ended before they got it', async () => {
+    const kim = await connected('kim')
+    const { session } = await kim.send({ to: 'lou' }, 'first')
+    await kim.setRetention(session, { maxAgeMs: 1_000 })
+    receivers.webhook.status = 503
+    await kim.send(session, 'fleeting')
+    const texts = async () => (await kim.history(session)).messages.map(({ text }) => text)
+    await poll(texts).not.toContain('fleeting')
+    receivers.webhook.status = 204
+    await sinksAreUpToDate()
+    const expired = inConversation(receivers.webhook.events, session).filter(
+      ({ type }) => type === 'message.expired'
+    )
+    expect(expired).not.toEqual([])
+    expect(await sinkOf('hook')).toMatchObject({ missed: expired.length })
   })
 
   it('can be tested, and the archive refuses another cluster', async () => {

@@ -394,6 +394,12 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   UNACKNOWLEDGED: { items: [notified] },
   EVENTS_REPLAY: { sink: 'crm', fromMs: atMs, from: [{ slot: 627, position: 0 }] },
   EVENTS_REPLAY_OK: { slots: [627] },
+  EVENTS_ASIDE: { sink: 'crm', action: 'resend', positions: [{ slot: 627, position: 0 }] },
+  EVENTS_ASIDE_OK: {
+    slots: [627],
+    count: 1,
+    events: [{ slot: 627, position: 2, item: events[0]!.item, reason: 'status 413', isDue: false }]
+  },
   ANNOUNCE: {
     role: 'transfer',
     id: 't1',

@@ -6,7 +6,7 @@ import { createServer, type Server } from 'node:http'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { jetstream, jetstreamManager } from '@nats-io/jetstream'
+import { jetstream, jetstreamManager, type StreamAPI } from '@nats-io/jetstream'
 import { connect } from '@nats-io/transport-node'
 import pg from 'pg'
 import { Webhook } from 'standardwebhooks'
@@ -95,10 +95,15 @@ export class Postgres extends ServerProcess {
   }
 }
 
-/** Debian's `nats-server`. */
+/** Debian's `nats-server`. Clients may not publish to `denied.user.>`. */
 export class Nats extends ServerProcess {
   get url(): string {
     return `nats://127.0.0.1:${this.port}`
+  }
+
+  async withStreams(work: (streams: StreamAPI) => Promise<unknown>): Promise<void> {
+    const connection = await connect({ servers: this.url })
+    await work((await jetstreamManager(connection)).streams).finally(() => connection.close())
   }
 
   /** The content of the stream, in its order. */
@@ -120,7 +125,10 @@ export class Nats extends ServerProcess {
 
   protected spawn(): ChildProcess {
     const options = ['-js', '-sd', this.directory, '-a', '127.0.0.1', '-p', `${this.port}`]
-    return spawn(programPath('NATS'), options, { stdio: 'ignore' })
+    const file = join(this.directory, 'nats.conf')
+    const user = '{ user: app, password: app, permissions: { publish: { deny: "denied.user.>" } } }'
+    writeFileSync(file, `no_auth_user: app\nauthorization { users: [${user}] }\n`)
+    return spawn(programPath('NATS'), [...options, '-c', file], { stdio: 'ignore' })
   }
 
   protected async probe(): Promise<unknown> {
@@ -132,12 +140,14 @@ export class Nats extends ServerProcess {
 export class WebhookReceiver {
   /** All events that were accepted, with repetitions. */
   readonly events: PublicEvent[] = []
-  /** The size of each accepted request. */
+  /** The size of each accepted request with events. */
   readonly requests: { readonly events: number; readonly bytes: number }[] = []
   readonly #directory = mkdtempSync(join(tmpdir(), 'ringset-receiver-'))
   readonly secretFile = join(this.#directory, 'secret')
   /** The answer to requests with a valid signature. */
   status = 204
+  /** A larger body gets status 413. */
+  limitBytes = 100 * 1024
   readonly #server: Server
   #port = 0
 
@@ -150,11 +160,12 @@ export class WebhookReceiver {
         const body = await text(request)
         const batch = verifier.verify(body, request.headers as Record<string, string>)
         const { data } = batch as { data: PublicEvent[] }
-        if (this.status < 300) {
+        const status = Buffer.byteLength(body) > this.limitBytes ? 413 : this.status
+        if (status < 300 && data.length > 0) {
           this.events.push(...data)
           this.requests.push({ events: data.length, bytes: Buffer.byteLength(body) })
         }
-        response.writeHead(this.status).end()
+        response.writeHead(status).end()
       } catch {
         response.writeHead(401).end()
       }

@@ -41,7 +41,7 @@ export function configureEvents(command: Command): void {
   withCluster(list, ...examples).action(listEvents)
   const sinks = sub('sinks', 'show the state and the lag of each sink')
   withCluster(sinks, 'ringset events sinks').action(showSinks)
-  const test = sub('test <sink>', 'send a test event from each node that can export')
+  const test = sub('test <sink>', 'check the receiver from each node that can export')
   withCluster(test, 'ringset events test crm').action(testSink)
   const attempts = sub('attempts [sink]', 'list recent deliveries and their results')
   attempts.option('--failed', 'only the failed ones')
@@ -57,6 +57,16 @@ export function configureEvents(command: Command): void {
   const replay = sub('replay <sink>', 'deliver events again, or skip them')
   replay.requiredOption('--from <start>', `${times}; or the id of an event, for its slot`, startOf)
   withCluster(replay, 'ringset events replay crm --from 2h').action(replayEvents)
+  const refused = sub('refused <sink>', 'list the events that are set aside after a refusal')
+  withCluster(refused, 'ringset events refused crm').action(listRefused)
+  const resend = sub('resend <sink> [ids...]', 'send refused events again; all without ids')
+  withCluster(resend, 'ringset events resend crm').action((sink, ids, options) =>
+    resolveRefused({ sink, ids, discard: false }, options)
+  )
+  const discard = sub('discard <sink> <ids...>', 'delete refused events; the sink never gets them')
+  withCluster(discard, 'ringset events discard crm 627-2').action((sink, ids, options) =>
+    resolveRefused({ sink, ids, discard: true }, options)
+  )
 }
 
 function timeMsOf(text: string): number {
@@ -179,8 +189,7 @@ async function listAttempts(
   if (options.json) return printJson({ attempts })
   if (attempts.length === 0) return print('no such attempts since the nodes have started')
   const rows = attempts.map(({ atMs, sink, set, node, events, durationMs, error }) => {
-    const time = `${new Date(atMs).toISOString().slice(0, 19)}Z`
-    return [time, sink, set, node, events, durationMs, clean(error) || 'ok']
+    return [secondText(atMs), sink, set, node, events, durationMs, clean(error) || 'ok']
   })
   const head = ['time', 'sink', 'set', 'node', 'events', 'ms', 'result']
   for (const line of tableLines(head, rows)) print(line)
@@ -210,3 +219,41 @@ async function replayEvents(
   if (options.json) printJson({ sink, slots })
   else print(`sink ${sink} continues from there in ${counted(slots, 'slot')}`)
 }
+
+async function listRefused(sink: string, options: ClusterOptions): Promise<void> {
+  const { count, events } = await withControl(options, control =>
+    control.any(({ calls }) => calls.listRefusedEvents({ sink }))
+  )
+  if (options.json) return printJson({ sink, count, events })
+  if (count === 0) return print(`no event of sink ${sink} is set aside`)
+  const rows = events.map(({ id, atMs, subject, reason, resending }) => [
+    id,
+    secondText(atMs),
+    clean(subject),
+    clean(resending ? `${reason}; being sent again` : reason)
+  ])
+  for (const line of tableLines(['id', 'time', 'subject', 'reason'], rows)) print(line)
+  if (count > events.length) note(`${events.length} of ${count} events are shown`)
+}
+
+async function resolveRefused(
+  request: { sink: string; ids: string[]; discard: boolean },
+  options: ClusterOptions
+): Promise<void> {
+  const { sink, ids, discard } = request
+  const { count } = await withControl(options, control =>
+    control.any(({ calls }) => calls.resolveRefusedEvents(request))
+  )
+  const result = `${counted(count, 'event')} ${discard ? 'discarded' : 'will be sent again'}`
+  const unknown = new Set(ids).size - count
+  if (unknown > 0) {
+    throw new RingsetError(
+      'USAGE',
+      `${result}; ${unknown} not found in \`ringset events refused ${sink}\``
+    )
+  }
+  if (options.json) printJson({ sink, count })
+  else print(result)
+}
+
+const secondText = (atMs: number): string => `${new Date(atMs).toISOString().slice(0, 19)}Z`

@@ -90,7 +90,8 @@ export const events = z.strictObject({
       {
         about:
           'How long the journal keeps an event that a sink lacks, if that is longer than `keepMs`. The sink then gets `journal.gap` instead.',
-        tradeOff: 'Longer survives longer outages of a receiver, and takes more disk space.'
+        tradeOff:
+          'Longer survives longer outages of a receiver, and takes more disk space: retention keeps the messages of these events.'
       }
     )
   ),

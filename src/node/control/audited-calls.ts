@@ -12,6 +12,8 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
       ? `Give ${user} the role ${role}`
       : `${capital(change)} ${user}${role && ` with the role ${role}`}`,
   changeRoom: ({ room }) => `Change room ${room}`,
+  resolveRefusedEvents: ({ sink, discard }) =>
+    `${discard ? 'Discard' : 'Resend'} refused events of sink ${sink}`,
   replayEvents: ({ sink }) => `Replay the events of sink ${sink}`,
   openSnapshot: ({ set }) => `Read ${groupName(set)} for a backup`,
   takeOver: () => 'Put the cluster into production',

@@ -1,7 +1,11 @@
 import { RingsetError } from '../../base/errors.ts'
 import type { ControlCalls } from '../../operations/control/control-source.ts'
-import { eventLimits, type SlotPosition } from '../../protocol/packets/event-kinds.ts'
-import { parseEventId, publicEvent } from '../../services/events/event-format.ts'
+import {
+  eventLimits,
+  type SetAsideEvent,
+  type SlotPosition
+} from '../../protocol/packets/event-kinds.ts'
+import { eventId as idOf, parseEventId, publicEvent } from '../../services/events/event-format.ts'
 import { JournalReader } from '../../services/events/journal-reader.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { EventExports } from '../services/event-exports.ts'
@@ -15,7 +19,15 @@ export function eventCalls(
   { keeper }: NodeParts,
   routes: RouteHandler,
   exports: EventExports
-): Pick<ControlCalls, 'listEvents' | 'replayEvents' | 'testSink' | 'listAttempts'> {
+): Pick<
+  ControlCalls,
+  | 'listEvents'
+  | 'replayEvents'
+  | 'listRefusedEvents'
+  | 'resolveRefusedEvents'
+  | 'testSink'
+  | 'listAttempts'
+> {
   const reader = new JournalReader(routes.callSet, () => keeper.view())
   return {
     listEvents: async ({ fromMs, positions }) => {
@@ -38,8 +50,20 @@ export function eventCalls(
       return { events, positions: reached, more: page.more }
     },
     replayEvents: async ({ sink, fromMs, eventId }) => {
-      if (sink.length > 63) throw new RingsetError('SINK_UNKNOWN')
+      checkSinkName(sink)
       return { slots: await reader.replay(sink, eventId === '' ? { fromMs } : positionOf(eventId)) }
+    },
+    listRefusedEvents: async ({ sink }) => {
+      checkSinkName(sink)
+      const { count, events } = await reader.actOnSetAside(sink, 'list', [])
+      return { count, events: events.map(refusedEvent) }
+    },
+    resolveRefusedEvents: async ({ sink, ids, discard }) => {
+      checkSinkName(sink)
+      if (ids.length > eventLimits.pageEvents) throw new RingsetError('USAGE', 'too many ids')
+      const positions = [...new Set(ids)].map(positionOf)
+      const { count } = await reader.actOnSetAside(sink, discard ? 'discard' : 'resend', positions)
+      return { count }
     },
     testSink: async ({ sink }) => ({ answer: await exports.test(sink) }),
     listAttempts: async () => ({
@@ -48,8 +72,19 @@ export function eventCalls(
   }
 }
 
+function checkSinkName(sink: string): void {
+  if (sink.length > 63) throw new RingsetError('SINK_UNKNOWN')
+}
+
+function refusedEvent(event: SetAsideEvent) {
+  const { atMs, fact } = event.item
+  const user = 'uid' in fact ? fact.uid : ''
+  const subject = 'session' in fact ? `${fact.session} #${fact.msgid}` : user
+  return { id: idOf(event), atMs, subject, reason: event.reason, resending: event.isDue }
+}
+
 function positionOf(eventId: string): SlotPosition {
   const position = parseEventId(eventId)
-  if (position !== undefined) return position
+  if (position !== undefined && position.position > 0) return position
   throw new RingsetError('USAGE', `${eventId.slice(0, 50)} is not the id of an event`)
 }

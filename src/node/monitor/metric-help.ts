@@ -64,6 +64,7 @@ export const metricHelp: Readonly<Record<string, string>> = {
   push_waiting: 'Notifications that wait for their push service.',
 
   sink_waiting_events: 'Events of the set that the sink lacks.',
+  sink_set_aside_events: 'Events of the set that the receiver has refused for their content.',
   sink_lag_ms: 'Age of the oldest event of the set that the sink lacks.',
   sink_missed_events: 'Events that were deleted before the sink got them, since the last replay.',
   sink_delivered_events_total: 'Events that the receiver of the sink has confirmed.',

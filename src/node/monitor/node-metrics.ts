@@ -73,8 +73,9 @@ function addRoles(out: Exposition, roles: NodeRoles, table: RoutingTable | undef
     out.counter('set_messages_total', messages, labels)
     const waiting = outboxes.reduce((sum, { items }) => sum + items, 0)
     if (leading) out.gauge('set_outbox_items', waiting, labels)
-    for (const { sink, waiting, lagMs, missed } of role.sinks()) {
+    for (const { sink, waiting, lagMs, missed, setAside } of role.sinks()) {
       out.gauge('sink_waiting_events', waiting, { set, sink })
+      out.gauge('sink_set_aside_events', setAside, { set, sink })
       out.gauge('sink_lag_ms', lagMs, { set, sink })
       out.gauge('sink_missed_events', missed, { set, sink })
     }

@@ -1,9 +1,11 @@
-import { randomUUID } from 'node:crypto'
 import { RingsetError } from '../../base/errors.ts'
 import type { SinkConfig } from '../../config/schema/events-schema.ts'
+import { setAsideLevel } from '../../protocol/packets/event-kinds.ts'
+import { hasLevel } from '../../protocol/table/feature-level.ts'
 import { isProduction, mustBeProduction } from '../../protocol/table/lineage.ts'
+import { largestEventBytes } from '../../services/events/event-format.ts'
 import { type Attempt, Exporter, reasonOf } from '../../services/events/exporter.ts'
-import type { Sink } from '../../services/events/sink.ts'
+import { type Sink, testEvent } from '../../services/events/sink.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 
@@ -51,6 +53,8 @@ export class EventExports {
           call: routes.callSet,
           isPaused: () =>
             !isProduction(keeper.view().table) || config.events.paused.includes(sinkConfig.id),
+          canSetAside: () => hasLevel(keeper.view().table, setAsideLevel),
+          check: () => this.#check(sink),
           onAttempt: attempt => addAttempt(record, attempt)
         })
         this.#exporters.push(exporter)
@@ -67,9 +71,10 @@ export class EventExports {
     const timeoutMs = Math.min(sinkConfig.timeoutMs, testMs)
     const sink = await this.#open({ ...sinkConfig, timeoutMs })
     try {
-      const timestamp = new Date().toISOString()
-      const data = { sink: id, node: node.id }
-      return await sink.test({ id: `test-${randomUUID()}`, type: 'sink.test', timestamp, data })
+      const answer = sink.test(testEvent({ sink: id, node: node.id }))
+      // The check names the cause, so its error comes first.
+      await Promise.all([this.#check(sink), answer.catch(() => {})])
+      return await answer
     } catch (error) {
       throw new RingsetError('SINK_FAILED', reasonOf(error), { sink: id })
     } finally {
@@ -81,6 +86,10 @@ export class EventExports {
   close(): void {
     for (const exporter of this.#exporters) exporter.stop()
     for (const sink of this.#sinks) sink.close().catch(() => {})
+  }
+
+  #check(sink: Sink): Promise<void> | undefined {
+    return sink.check?.(largestEventBytes(this.#parts.config.limits.bodyBytes))
   }
 
   /** The libraries take several megabytes, which a node without such a sink does not need. */

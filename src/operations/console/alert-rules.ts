@@ -160,6 +160,11 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
     'Keep the data and the logs, and read the findings of the doctor.',
     perNode('has seen inconsistent routing', hasBrokenInvariant)
   ),
+  SinkRefusesEvents: rule('warning', 5, 'Run `ringset events refused SINK`.', ({ status }) =>
+    status.sinks
+      .filter(({ setAside }) => setAside > 0)
+      .map(({ id }) => [id, `Sink ${id} has refused events, which are set aside.`])
+  ),
   SinkBehind: rule('warning', 5, 'Run `ringset events attempts --failed`.', ({ status }) =>
     status.sinks
       .filter(({ lagMs, missed }) => lagMs > 5 * minuteMs || missed > 0)

@@ -60,7 +60,11 @@ export function clusterFacts(
     },
     backupAtMs: Math.max(0, ...backups) * 1_000,
     relays: status.relays ?? [],
-    sinks: status.sinks.map(sink => ({ ...sink, error: withoutSecrets(sink.error) }))
+    sinks: status.sinks.map(sink => ({
+      ...sink,
+      error: withoutSecrets(sink.error),
+      warning: withoutSecrets(sink.warning)
+    }))
   }
 }
 

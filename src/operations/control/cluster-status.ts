@@ -177,6 +177,10 @@ export interface SinkView {
   readonly lagMs: number
   /** Events that were deleted before it got them, since the last replay. */
   readonly missed: number
+  /** Events that the receiver has refused for their content. */
+  readonly setAside: number
+  /** What the last check of the receiver has found; empty for nothing. */
+  readonly warning: string
   /** Of a failed last attempt; otherwise empty. */
   readonly error: string
   /** The nodes that export to it. */
@@ -310,6 +314,8 @@ function sinkViews(answered: readonly NodeStatus[], mode: ClusterMode): SinkView
       waiting: sets.reduce((sum, { waiting }) => sum + waiting, 0),
       lagMs: Math.max(...sets.map(({ lagMs }) => lagMs)),
       missed: sets.reduce((sum, { missed }) => sum + missed, 0),
+      setAside: sets.reduce((sum, { setAside }) => sum + setAside, 0),
+      warning: sets.find(set => set.warning !== '')?.warning ?? '',
       error,
       exporters: [...new Set(sets.flatMap(({ exporter }) => exporter || []))].sort()
     }

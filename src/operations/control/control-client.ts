@@ -31,6 +31,8 @@ const changes: ReadonlySet<CallName> = new Set([
   'listAccounts',
   'listEvents',
   'replayEvents',
+  'listRefusedEvents',
+  'resolveRefusedEvents',
   'testSink',
   'readRoom',
   'changeRoom',

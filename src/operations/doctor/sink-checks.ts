@@ -13,7 +13,7 @@ export function sinkChecks(sample: ClusterSample): Finding[] {
 }
 
 function findingsOf(sink: SinkView): Finding[] {
-  const { id, state, waiting, lagMs, missed, error } = sink
+  const { id, state, waiting, lagMs, missed, setAside, error, warning } = sink
   const backlog = `waiting: ${counted(waiting, 'event')}, for ${Math.round(lagMs / 1_000)} s`
   const found: Finding[] = []
   if (state === 'paused') {
@@ -27,9 +27,17 @@ function findingsOf(sink: SinkView): Finding[] {
       'see `ringset events attempts`. For a slow receiver raise `concurrency` of the sink. Without attempts, start a node with a logic of each set, and give all nodes the same `events.sinks`'
     found.push(warn(check, `sink ${id} is behind; ${backlog}`, remedy))
   }
+  if (warning !== '' && state !== 'failing' && state !== 'paused') {
+    const remedy = `correct the receiver, and check it with \`ringset events test ${id}\``
+    found.push(warn(check, `the receiver of sink ${id} has failed its check: ${warning}`, remedy))
+  }
+  if (setAside > 0) {
+    const remedy = `see \`ringset events refused ${id}\`, correct the receiver, and run \`ringset events resend ${id}\``
+    found.push(warn(check, `sink ${id} has refused ${counted(setAside, 'event')}`, remedy))
+  }
   if (missed > 0) {
-    const text = `sink ${id} has missed ${counted(missed, 'event')} older than events.backlogMs`
-    const remedy = `recover them from the history; \`ringset events replay ${id}\` clears this warning`
+    const text = `sink ${id} has missed ${counted(missed, 'event')}: older than events.backlogMs, or of deleted messages`
+    const remedy = `recover what the history still has; \`ringset events replay ${id}\` clears this warning`
     found.push(warn(check, text, remedy))
   }
   return found

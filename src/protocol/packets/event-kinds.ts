@@ -1,4 +1,5 @@
 import {
+  added,
   bool,
   id48,
   list,
@@ -26,8 +27,14 @@ export const eventLimits = {
   /** Batches of one sink and set that are delivered at the same time. */
   lanes: 16,
   slots: 32_768,
-  errorBytes: 512
+  errorBytes: 512,
+  reasonBytes: 64,
+  /** Events that are set aside for one sink in one slot. At the limit, the slot's events wait. */
+  setAsideEvents: 100
 } as const
+
+/** The feature level from which events are set aside. */
+export const setAsideLevel = 3
 
 /** `lost`: the gateway has failed, or the slot of the user has moved. */
 const disconnectReasons = ['closed', 'replaced', 'kicked', 'banned', 'signed-out', 'lost'] as const
@@ -96,28 +103,63 @@ const limit = uintTo(eventLimits.pageEvents)
 const slotPosition = record({ slot: u16(), position: uint() }, 'slotPosition')
 export type SlotPosition = ValueOf<typeof slotPosition>
 const positions = list(slotPosition, eventLimits.slots)
+const reason = text(eventLimits.reasonBytes)
+
+/**
+ * What has become of an event of a batch, other than an ordinary delivery.
+ * - `refused`: by the receiver, for its content.
+ * - `missed`: the receiver got it without its message, which had been deleted.
+ * - `resent`: it had been set aside, and the receiver has it now.
+ */
+export const eventOutcome = struct(
+  { slot: u16(), position: uint(), outcome: oneOf(['refused', 'missed', 'resent']), reason },
+  'eventOutcome'
+)
+export type EventOutcome = ValueOf<typeof eventOutcome>
+
+/** An event that is set aside. `isDue`: it waits to be sent again. */
+export const setAsideFields = { position: uint(), item: journalItem, reason, isDue: bool() }
+const setAsideEvent = record({ slot: u16(), ...setAsideFields }, 'setAsideEvent')
+export type SetAsideEvent = ValueOf<typeof setAsideEvent>
+export const setAsideActions = ['list', 'resend', 'discard'] as const
+export type SetAsideAction = (typeof setAsideActions)[number]
+
 const exporter = { sink: name, bootId: id48() }
 const fromNodes = { clients: false, gateways: false, users: false, waits: true } as const
 
 /** Requests to the leader of a set for its events; see docs/events.md. */
 export const eventKinds = {
-  /** Takes or renews the right to export to a sink. `error`: of the last attempt, or empty. */
+  /**
+   * Takes or renews the right to export to a sink. `error`: of the last attempt. `warning`: of the
+   * last check of the receiver.
+   */
   ...request(
     'EVENTS_LEASE',
     220,
-    struct({ ...exporter, error: text(eventLimits.errorBytes) }),
+    struct({
+      ...exporter,
+      error: text(eventLimits.errorBytes),
+      warning: added(optional(text(eventLimits.errorBytes)), undefined)
+    }),
     struct({ granted: bool() }),
     fromNodes
   ),
   /**
    * Stores `delivered`, which is `progress` of the previous answer, and returns the next events of
-   * the slots whose number modulo `lanes` is `lane`.
+   * the slots whose number modulo `lanes` is `lane`. `resent`: those that had been set aside.
    */
   ...request(
     'EVENTS_PULL',
     222,
-    struct({ ...exporter, lane: u8(), lanes: u8(), limit, delivered: progress }),
-    struct({ events, progress }),
+    struct({
+      ...exporter,
+      lane: u8(),
+      lanes: u8(),
+      limit,
+      delivered: progress,
+      outcomes: added(optional(list(eventOutcome, eventLimits.pageEvents)), undefined)
+    }),
+    struct({ events, progress, resent: added(optional(positions), undefined) }),
     fromNodes
   ),
   /**
@@ -140,6 +182,21 @@ export const eventKinds = {
     226,
     struct({ sink: name, fromMs: uint(), from: positions }),
     struct({ slots: list(u16(), eventLimits.slots) }),
+    fromNodes
+  ),
+  /**
+   * Acts on the events that are set aside at these positions; 0 stands for all of a slot. The
+   * answer has the slots of this set, the number of such events in them, and the first of these.
+   */
+  ...request(
+    'EVENTS_ASIDE',
+    228,
+    struct({ sink: name, action: oneOf(setAsideActions), positions }),
+    struct({
+      slots: list(u16(), eventLimits.slots),
+      count: uint(),
+      events: list(setAsideEvent, eventLimits.pageEvents)
+    }),
     fromNodes
   )
 } as const

@@ -1,4 +1,9 @@
-import { type EventType, matchesType, type SinkConfig } from '../../config/schema/events-schema.ts'
+import {
+  type EventType,
+  eventTypes,
+  matchesType,
+  type SinkConfig
+} from '../../config/schema/events-schema.ts'
 import { messageTypes } from '../../protocol/content.ts'
 import { isBreak, lastBefore } from '../../protocol/eras.ts'
 import type { JournalEvent } from '../../protocol/packets/event-kinds.ts'
@@ -52,6 +57,11 @@ export function parseEventId(id: string): { slot: number; position: number } | u
   return slot === undefined ? undefined : { slot: +slot, position: Number(number) % eraEvents }
 }
 
+type Placed = Pick<JournalEvent, 'slot' | 'position' | 'item'>
+
+const versionOf = ({ item, position }: Placed): number => item.era * eraEvents + position
+export const eventId = (event: Placed): string => `${event.slot}-${versionOf(event)}`
+
 /** Undefined for a message that only routers use, and for an amendment without an effect. */
 export function publicEvent({
   slot,
@@ -60,10 +70,10 @@ export function publicEvent({
   message,
   notification
 }: JournalEvent): PublicEvent | undefined {
-  const { atMs, era, fact } = item
-  const version = era * eraEvents + position
+  const { atMs, fact } = item
+  const placed = { slot, position, item }
   const made = (type: EventType, data: EventData): PublicEvent => {
-    return { id: `${slot}-${version}`, type, timestamp: new Date(atMs).toISOString(), data }
+    return { id: eventId(placed), type, timestamp: new Date(atMs).toISOString(), data }
   }
   switch (fact.type) {
     case 'message': {
@@ -86,7 +96,7 @@ export function publicEvent({
       return made('journal.gap', { slot, missed: fact.missed })
     default: {
       const { type, device, ...fields } = fact
-      return made(`user.${type}`, { ...fields, ...device, version })
+      return made(`user.${type}`, { ...fields, ...device, version: versionOf(placed) })
     }
   }
 }
@@ -169,14 +179,56 @@ function contentOf(message: Message): object {
   }
 }
 
-/** Whether an event passes the filters of a sink. A gap always does: it may hide any event. */
+/** What remains of the text of an event that is too large. */
+const truncatedCharacters = 100
+/** Upper bound of an ordinary event without its body: 100 mentions, 20 files, a truncated text. */
+const eventOverheadBytes = 10 * 1024
+
+/** The size that `encodeEvent` can reach for any message with a body up to this size. */
+export const largestEventBytes = (bodyBytes: number): number =>
+  4 * Math.ceil(bodyBytes / 3) + eventOverheadBytes
+
+/**
+ * The JSON of an event. Escapes can make a text six times as large, and structured content has its
+ * text twice. So above the limit, only `body` has the whole content. The result may still exceed
+ * it.
+ */
+export function encodeEvent(event: PublicEvent, limitBytes: number): string {
+  const whole = JSON.stringify(event)
+  const { text, body } = event.data
+  const sizeBytes = Buffer.byteLength(whole)
+  if (sizeBytes <= limitBytes || typeof text !== 'string') return whole
+  const data = {
+    ...event.data,
+    text: text.slice(0, truncatedCharacters).toWellFormed(),
+    truncated: true,
+    body: body ?? Buffer.from(text).toString('base64')
+  }
+  const compact = JSON.stringify({ ...event, data })
+  return Buffer.byteLength(compact) < sizeBytes ? compact : whole
+}
+
+/** The types that `message.expired` may stand for. */
+const typesOfMessages = eventTypes.filter(type =>
+  /^(message|reaction|group|conversation)\.(?!read$)/.test(type)
+)
+
+/**
+ * Whether a type passes a filter. An event that stands for lost ones passes if any of these would.
+ */
+export function passesType(patterns: readonly string[], type: EventType): boolean {
+  if (patterns.length === 0 || type === 'journal.gap') return true
+  const types = type === 'message.expired' ? typesOfMessages : [type]
+  return patterns.some(pattern => types.some(one => matchesType(pattern, one)))
+}
+
+/** Whether an event passes the filters of a sink. */
 export function passes(
   { types, prefixes }: Pick<SinkConfig, 'types' | 'prefixes'>,
   { type, data }: PublicEvent
 ): boolean {
-  if (type === 'journal.gap') return true
-  if (types.length > 0 && !types.some(pattern => matchesType(pattern, type))) return false
-  if (prefixes.length === 0) return true
+  if (!passesType(types, type)) return false
+  if (prefixes.length === 0 || type === 'journal.gap') return true
   const names = [data.uid, data.group, ...(data.members ?? [])]
   return names.some(name => prefixes.some(prefix => name?.startsWith(prefix)))
 }

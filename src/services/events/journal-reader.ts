@@ -1,5 +1,10 @@
 import { RingsetError } from '../../base/errors.ts'
-import type { JournalEvent, SlotPosition } from '../../protocol/packets/event-kinds.ts'
+import type {
+  JournalEvent,
+  SetAsideAction,
+  SetAsideEvent,
+  SlotPosition
+} from '../../protocol/packets/event-kinds.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
 import type { CallSet } from './exporter.ts'
 
@@ -48,19 +53,46 @@ export class JournalReader {
   async replay(sink: string, start: { readonly fromMs: number } | SlotPosition): Promise<number> {
     const fromMs = 'fromMs' in start ? start.fromMs : 0
     const slots = 'fromMs' in start ? this.#allSlots() : [start]
-    let open = slots
+    await this.#inOwners(slots, (setId, from) =>
+      this.#call(setId, 'EVENTS_REPLAY', { sink, fromMs, from })
+    )
+    return slots.length
+  }
+
+  /**
+   * Acts on some events that are set aside, or without positions on all.
+   * @returns their number, and the first ones of each set.
+   */
+  async actOnSetAside(
+    sink: string,
+    action: SetAsideAction,
+    chosen: readonly SlotPosition[]
+  ): Promise<{ count: number; events: SetAsideEvent[] }> {
+    const answers = await this.#inOwners(
+      chosen.length > 0 ? chosen : this.#allSlots(),
+      (setId, positions) => this.#call(setId, 'EVENTS_ASIDE', { sink, action, positions })
+    )
+    return {
+      count: answers.reduce((sum, { count }) => sum + count, 0),
+      events: answers.flatMap(({ events }) => events).sort((a, b) => a.item.atMs - b.item.atMs)
+    }
+  }
+
+  /** Repeats a request to the sets until the answers cover all slots. */
+  async #inOwners<Answer extends { readonly slots: readonly number[] }>(
+    positions: readonly SlotPosition[],
+    ask: (setId: string, positions: SlotPosition[]) => Promise<Answer>
+  ): Promise<Answer[]> {
+    const answers: Answer[] = []
+    let open = positions
     for (let round = 0; round < replayRounds; round++) {
-      const answers = await Promise.all(
-        this.#bySet(open).map(([setId, from]) =>
-          this.#call(setId, 'EVENTS_REPLAY', { sink, fromMs, from })
-        )
-      )
+      answers.push(...(await Promise.all(this.#bySet(open).map(part => ask(...part)))))
       const done = new Set(answers.flatMap(answer => answer.slots))
       open = open.filter(({ slot }) => !done.has(slot))
-      if (open.length === 0) return slots.length
+      if (open.length === 0) return answers
       await new Promise(resolve => setTimeout(resolve, replayPauseMs))
     }
-    throw new RingsetError('TIMEOUT', `${open.length} slots are moving; repeat the replay`)
+    throw new RingsetError('TIMEOUT', `${open.length} slots are moving; repeat the command`)
   }
 
   #allSlots(): SlotPosition[] {

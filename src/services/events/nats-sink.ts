@@ -1,19 +1,33 @@
-import { type JetStreamClient, jetstream, jetstreamManager } from '@nats-io/jetstream'
+import {
+  JetStreamApiError,
+  type JetStreamClient,
+  jetstream,
+  jetstreamManager,
+  type StreamInfo
+} from '@nats-io/jetstream'
 import { connect, credsAuthenticator, type NatsConnection } from '@nats-io/transport-node'
-import type { SinkConfig } from '../../config/schema/events-schema.ts'
+import { RingsetError } from '../../base/errors.ts'
+import { eventTypes, type SinkConfig } from '../../config/schema/events-schema.ts'
 import { addressOf, readKeyFile } from '../../config/secrets.ts'
 import type { JournalEvent } from '../../protocol/packets/event-kinds.ts'
-import type { PublicEvent } from './event-format.ts'
-import { type Sink, selected } from './sink.ts'
+import { encodeEvent, type PublicEvent, passesType } from './event-format.ts'
+import { streamFault, streamProblem } from './nats-stream.ts'
+import { type Delivery, deliveryOf, type Sink, selected, testEvent } from './sink.ts'
 
 /** A stream that the sink creates ignores a repeated id for this time. */
 const duplicateWindowMs = 600_000
 /** Reserved for the headers of a message. */
 const headerBytes = 512
+/** With a lower limit for messages, NATS refuses ordinary events, so none is set aside. */
+const ordinaryEventBytes = 1_024
+/** Error codes of JetStream. */
+const natsCodes = { tooLarge: 10_054, otherStream: 10_060 } as const
 
 interface Link {
   readonly connection: NatsConnection
   readonly client: JetStreamClient
+  /** At the time of the connection. */
+  readonly stream: StreamInfo
 }
 
 /** Publishes each event to NATS JetStream, with its id as `Nats-Msg-Id`. */
@@ -29,7 +43,7 @@ export class NatsSink implements Sink {
    * A stream may refuse one message and store the next. So an event is published only when the
    * previous one of its conversation or user is confirmed.
    */
-  async deliver(events: readonly JournalEvent[]): Promise<number> {
+  async deliver(events: readonly JournalEvent[]): Promise<Delivery> {
     const chosen = selected(this.#config, events)
     const chains = new Map<string, PublicEvent[]>()
     for (const event of chosen) {
@@ -38,17 +52,48 @@ export class NatsSink implements Sink {
       if (chain === undefined) chains.set(key, [event])
       else chain.push(event)
     }
-    if (chosen.length === 0) return 0
+    const refusals = new Map<string, string>()
+    if (chosen.length === 0) return deliveryOf(chosen, refusals)
     const publishAll = async (link: Link, chain: readonly PublicEvent[]): Promise<void> => {
-      for (const event of chain) await this.#publish(link, event)
+      for (const event of chain) {
+        const limit = await this.#offer(link, event)
+        if (limit !== undefined) refusals.set(event.id, `larger than ${limit}`)
+      }
     }
     await this.#use(link => Promise.all([...chains.values()].map(one => publishAll(link, one))))
-    return chosen.length
+    return deliveryOf(chosen, refusals)
   }
 
   async test(event: PublicEvent): Promise<string> {
     const { stream, seq } = await this.#use(link => this.#publish(link, event))
     return `stored in stream ${stream} as message ${seq}`
+  }
+
+  /** Uses a connection of its own, so that it sees the present stream and disturbs no delivery. */
+  async check(eventBytes: number): Promise<void> {
+    const { id: sink, stream: name, subject, types } = this.#config
+    const subjects = eventTypes
+      .filter(type => passesType(types, type))
+      .map(type => `${subject}.${type}`)
+    const sizeBytes = eventBytes + headerBytes
+    const { connection, client, stream } = await this.#connect()
+    try {
+      const problem = streamProblem(stream, subjects, sizeBytes)
+      if (problem !== undefined) throw failure(`stream ${name} ${problem}`)
+      if (connection.info!.max_payload < sizeBytes)
+        throw failure(`the server needs a max_payload of ${sizeBytes} bytes`)
+      // Only a publication shows the permission for a subject. The stream refuses to store these.
+      const payload = JSON.stringify(testEvent({ sink }))
+      const expect = { streamName: `not-${name}` }
+      const probes = subjects.map(one =>
+        client.publish(one, payload, { expect }).catch(error => {
+          if (!hasCode(error, natsCodes.otherStream)) throw error
+        })
+      )
+      await Promise.all(probes)
+    } finally {
+      await connection.close()
+    }
   }
 
   async close(): Promise<void> {
@@ -69,13 +114,27 @@ export class NatsSink implements Sink {
     }
   }
 
-  #publish({ connection, client }: Link, event: PublicEvent) {
-    let payload = Buffer.from(JSON.stringify(event))
-    // One large message must not stop the sink.
-    if (payload.length + headerBytes > (connection.info?.max_payload ?? Infinity)) {
-      const data = { ...event.data, text: undefined, body: undefined, tooLarge: true }
-      payload = Buffer.from(JSON.stringify({ ...event, data }))
-    }
+  /** Publishes an event, or returns the name of the limit that even its compact form exceeds. */
+  async #offer(link: Link, event: PublicEvent): Promise<string | undefined> {
+    const limitBytes = (link.connection.info?.max_payload ?? Infinity) - headerBytes
+    const isStored = (payload: string): Promise<boolean> =>
+      this.#publish(link, event, payload).then(
+        () => true,
+        error => {
+          if (hasCode(error, natsCodes.tooLarge)) return false
+          throw error
+        }
+      )
+    const payload = encodeEvent(event, limitBytes)
+    const fits = Buffer.byteLength(payload) <= limitBytes
+    if (fits && ((await isStored(payload)) || (await isStored(encodeEvent(event, 0)))))
+      return undefined
+    const limit = fits ? 'max_msg_size' : 'max_payload'
+    if (Buffer.byteLength(payload) > ordinaryEventBytes) return limit
+    throw failure(`${limit} of NATS is too low for ordinary events`)
+  }
+
+  #publish({ client }: Link, event: PublicEvent, payload = JSON.stringify(event)) {
     return client.publish(`${this.#config.subject}.${event.type}`, payload, { msgID: event.id })
   }
 
@@ -99,15 +158,22 @@ export class NatsSink implements Sink {
     })
     try {
       const { streams } = await jetstreamManager(connection, { timeout, checkAPI: false })
-      await streams.info(stream).catch(error => {
+      const info = await streams.info(stream).catch(error => {
         if (error.name !== 'StreamNotFoundError') throw error
         const window = { duplicate_window: duplicateWindowMs * 1e6 }
         return streams.add({ name: stream, subjects: [`${subject}.>`], ...window })
       })
+      const fault = streamFault(info)
+      if (fault !== undefined) throw failure(`stream ${stream} ${fault}`)
+      return { connection, client: jetstream(connection, { timeout }), stream: info }
     } catch (error) {
       await connection.close()
       throw error
     }
-    return { connection, client: jetstream(connection, { timeout }) }
   }
 }
+
+const failure = (text: string): RingsetError => new RingsetError('SINK_FAILED', text)
+
+const hasCode = (error: unknown, code: number): boolean =>
+  error instanceof JetStreamApiError && error.code === code

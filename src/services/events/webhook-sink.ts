@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto'
+import { createHash, randomUUID } from 'node:crypto'
 import { RingsetError } from '../../base/errors.ts'
 import type { SinkConfig } from '../../config/schema/events-schema.ts'
 import {
@@ -9,60 +9,131 @@ import {
 } from '../../config/secrets.ts'
 import { retryAfterMsOf } from '../../net/http-client.ts'
 import type { JournalEvent } from '../../protocol/packets/event-kinds.ts'
-import type { PublicEvent } from './event-format.ts'
-import { type Sink, selected } from './sink.ts'
+import { encodeEvent, type PublicEvent } from './event-format.ts'
+import { type Delivery, deliveryOf, type Sink, selected, testEvent } from './sink.ts'
 
 /** The pause after status 410, by which a receiver says that it wants no more requests. */
 const goneMs = 300_000
 /** Larger batches are divided. Many frameworks refuse a body of more than 100 KiB by default. */
 const requestBytes = 96 * 1024
+/** A request without its events. */
+const envelopeBytes = 80
+/** After status 413, requests stay smaller for this time. */
+const smallerMs = 600_000
+const tooLarge = 413
+/** The statuses that the content of a request may cause. Firewalls answer 403. */
+const contentStatuses: ReadonlySet<number> = new Set([400, 403, tooLarge, 422])
+
+interface Encoded {
+  readonly event: PublicEvent
+  readonly text: string
+}
 
 /** Sends batches of events as HTTP requests, by the Standard Webhooks specification. */
 export class WebhookSink implements Sink {
   readonly #config: SinkConfig
   readonly #closed = new AbortController()
+  #smaller = { limitBytes: requestBytes, untilMs: 0 }
 
   constructor(config: SinkConfig) {
     this.#config = config
   }
 
-  async deliver(events: readonly JournalEvent[]): Promise<number> {
+  async deliver(events: readonly JournalEvent[]): Promise<Delivery> {
     const chosen = selected(this.#config, events)
-    const texts = chosen.map(event => JSON.stringify(event))
-    for (let from = 0, to = 0; from < texts.length; from = to) {
-      for (let bytes = 0; to < texts.length; to++) {
-        bytes += Buffer.byteLength(texts[to]!) + 1
-        if (bytes > requestBytes && to > from) break
+    const all = chosen.map(event => encoded(event))
+    const refusals = new Map<string, string>()
+    for (let from = 0, to = 0; from < all.length; from = to) {
+      const limitBytes = this.#limitBytes
+      for (let bytes = envelopeBytes; to < all.length; to++) {
+        bytes += Buffer.byteLength(all[to]!.text) + 1
+        if (bytes > limitBytes && to > from) break
       }
-      await this.#post(chosen.slice(from, to), texts.slice(from, to))
+      await this.#send(all.slice(from, to), refusals)
     }
-    return chosen.length
+    return deliveryOf(chosen, refusals)
   }
 
   async test(event: PublicEvent): Promise<string> {
-    return `status ${await this.#post([event], [JSON.stringify(event)])}`
+    const answer = await this.#post([encoded(event)])
+    if (!answer.ok) throw failureOf(answer)
+    return `status ${answer.status}`
+  }
+
+  /** Compares the answers to two requests without events, one of which has the largest size. */
+  async check(eventBytes: number): Promise<void> {
+    const sizeBytes = Math.max(requestBytes, eventBytes + envelopeBytes)
+    const [small, large] = await Promise.all([
+      this.#post([]),
+      this.#post([], sizeBytes).catch(() => undefined)
+    ])
+    if (large?.ok) return
+    if (small.ok || large?.status === tooLarge) {
+      const result = large === undefined ? 'no answer' : `status ${large.status}`
+      const text = `${result} for a request of ${sizeBytes} bytes: raise the receiver's limit for bodies`
+      throw new RingsetError('SINK_FAILED', text)
+    }
+    // A receiver may insist on at least one event.
+    if (![400, 422, 500].includes(small.status)) throw failureOf(small)
   }
 
   async close(): Promise<void> {
     this.#closed.abort()
   }
 
-  async #post(events: readonly PublicEvent[], texts: readonly string[]): Promise<number> {
-    const ids = events.map(event => event.id)
+  get #limitBytes(): number {
+    return performance.now() < this.#smaller.untilMs ? this.#smaller.limitBytes : requestBytes
+  }
+
+  /** Halves a refused request until it finds the events that cause the refusal. */
+  async #send(batch: readonly Encoded[], refusals: Map<string, string>): Promise<void> {
+    const status = await this.#refusalOf(batch)
+    if (status === undefined) return
+    if (batch.length === 1) {
+      // The event is the cause only if the receiver accepts another one between two refusals.
+      const { event } = batch[0]!
+      await this.test(testEvent({ sink: this.#config.id }))
+      const again = await this.#refusalOf(status === tooLarge ? [encoded(event, 0)] : batch)
+      if (again !== undefined) refusals.set(event.id, `status ${again}`)
+      return
+    }
+    const half = Math.ceil(batch.length / 2)
+    await this.#send(batch.slice(0, half), refusals)
+    await this.#send(batch.slice(half), refusals)
+    if (status !== tooLarge) return
+    const sizeBytes = batch.reduce((sum, { text }) => sum + Buffer.byteLength(text), 0)
+    const limitBytes = Math.min(sizeBytes / 2, this.#limitBytes)
+    this.#smaller = { limitBytes, untilMs: performance.now() + smallerMs }
+  }
+
+  /**
+   * The status if the content may be its cause; undefined after a success. Otherwise it rejects.
+   */
+  async #refusalOf(batch: readonly Encoded[]): Promise<number | undefined> {
+    const answer = await this.#post(batch)
+    if (answer.ok) return undefined
+    if (contentStatuses.has(answer.status)) return answer.status
+    throw failureOf(answer)
+  }
+
+  /** @param sizeBytes a field `padding` extends a request without events to about this size. */
+  async #post(batch: readonly Encoded[], sizeBytes = 0): Promise<Response> {
+    const ids = batch.map(({ event }) => event.id)
     const id =
-      ids.length === 1 ? ids[0]! : createHash('sha256').update(`${ids}`).digest('base64url')
-    const { timestamp } = events[0]!
-    const body = Buffer.from(`{"type":"events","timestamp":"${timestamp}","data":[${texts}]}`)
+      ids.length > 1
+        ? createHash('sha256').update(`${ids}`).digest('base64url')
+        : (ids[0] ?? `check-${randomUUID()}`)
+    const timestamp = batch[0]?.event.timestamp ?? new Date().toISOString()
+    const padding = sizeBytes > 0 ? `,"padding":"${'x'.repeat(sizeBytes - envelopeBytes)}"` : ''
+    const data = `"data":[${batch.map(({ text }) => text)}]`
+    const body = Buffer.from(`{"type":"events","timestamp":"${timestamp}",${data}${padding}}`)
     const path = this.#config.secretFile!
     const headers = webhookHeaders(parseWebhookSecrets(readKeyFile(path), path), id, body)
-    const answer = await this.#fetch(headers, body)
-    const { status } = answer
-    if (answer.ok) return status
-    const retryAfterMs = status === 410 ? goneMs : retryAfterMsOf(answer.headers.get('retry-after'))
-    throw new RingsetError('SINK_FAILED', `status ${status}`, { retryAfterMs })
+    return await this.#fetch(headers, body)
   }
 
   async #fetch(headers: Record<string, string>, body: Buffer): Promise<Response> {
+    this.#closed.signal.throwIfAborted()
     const { timeoutMs } = this.#config
     const url = new URL(addressOf(this.#config))
     if (url.username !== '') {
@@ -84,4 +155,13 @@ export class WebhookSink implements Sink {
       this.#closed.signal.removeEventListener('abort', abort)
     }
   }
+}
+
+function encoded(event: PublicEvent, limitBytes = requestBytes - envelopeBytes): Encoded {
+  return { event, text: encodeEvent(event, limitBytes) }
+}
+
+function failureOf({ status, headers }: Response): RingsetError {
+  const retryAfterMs = status === 410 ? goneMs : retryAfterMsOf(headers.get('retry-after'))
+  return new RingsetError('SINK_FAILED', `status ${status}`, { retryAfterMs })
 }

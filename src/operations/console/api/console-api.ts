@@ -100,6 +100,8 @@ export interface Sink {
   readonly waiting: number
   readonly lagMs: number
   readonly missed: number
+  readonly setAside: number
+  readonly warning: string
   readonly error: string
   readonly exporters: readonly string[]
 }

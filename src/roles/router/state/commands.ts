@@ -12,6 +12,7 @@ import { slotCommands } from './commands/slot-commands.ts'
 import { userCommands } from './commands/user-commands.ts'
 import { erasureCommands } from './erasure/erasure-commands.ts'
 import { journalCommands } from './journal/journal-commands.ts'
+import { setAsideCommands } from './journal/set-aside-commands.ts'
 import { tenantSlots } from './ownership.ts'
 import { recordCommands } from './records/record-commands.ts'
 import { roomCommands } from './rooms/room-commands.ts'
@@ -30,6 +31,7 @@ export const commands = {
   ...recordCommands,
   ...roomCommands,
   ...journalCommands,
+  ...setAsideCommands,
   ...slotCommands
 } satisfies Record<string, Handler>
 

@@ -19,21 +19,25 @@ export function IntegrationsPage({ now }: { readonly now: Overview }) {
             '#Waiting events',
             '#Lag',
             '#Missed',
+            '#Set aside',
             'Exported by',
             'Last error'
           ]}
           empty={<Prose text="There is no sink. Add one to `events.sinks` in the configuration." />}
-          rows={now.sinks.map(({ id, state, waiting, lagMs, missed, exporters, error }) => [
-            <strong key="id">{id}</strong>,
-            <Badge key="state" tone={sinkTones[state] ?? 'quiet'}>
-              {state}
-            </Badge>,
-            number(waiting),
-            duration(lagMs),
-            number(missed),
-            exporters.join(', '),
-            error
-          ])}
+          rows={now.sinks.map(
+            ({ id, state, waiting, lagMs, missed, setAside, exporters, error, warning }) => [
+              <strong key="id">{id}</strong>,
+              <Badge key="state" tone={sinkTones[state] ?? 'quiet'}>
+                {state}
+              </Badge>,
+              number(waiting),
+              duration(lagMs),
+              number(missed),
+              number(setAside),
+              exporters.join(', '),
+              error || warning
+            ]
+          )}
         />
       </Card>
       <Card title="API keys" note="The cluster does not know the keys themselves.">

@@ -18,6 +18,8 @@ const eventBytes = 64
 /** Collects events, with the messages that they refer to, up to the limits of an answer. */
 export class EventPage {
   readonly events: JournalEvent[] = []
+  /** Those of the events that are set aside. */
+  readonly resent: SlotPosition[] = []
   readonly #state: RouterParts
   readonly #limit: number
   #bytes = 0
@@ -40,8 +42,27 @@ export class EventPage {
     this.#push({ slot, position, item, message, notification })
   }
 
-  /** Adds the events of a slot after a position. Returns the position of the last one. */
-  addAfter(slot: number, after: number): number {
+  /**
+   * Adds the events of a slot that a sink gets again, and then those after its position.
+   * @returns the position that the sink reaches; undefined if it gets nothing.
+   */
+  addFor(sink: string, slot: number, after: number): number | undefined {
+    const setAside = this.#state.machine.journal.setAside(this.#state.rows, slot, sink)
+    const { length } = this.events
+    for (const event of setAside) {
+      if (event.isDue && !this.isFull) this.add(slot, event)
+    }
+    const hasRoom = setAside.length < eventLimits.setAsideEvents
+    const reached = hasRoom ? this.#addAfter(slot, after) : after
+    // After a replay, the journal has them too.
+    const known = new Set(setAside.map(({ position }) => position))
+    for (const { position, item } of known.size > 0 ? this.events.slice(length) : []) {
+      if (known.has(position) && item.fact.type !== 'gap') this.resent.push({ slot, position })
+    }
+    return this.events.length > length ? reached : undefined
+  }
+
+  #addAfter(slot: number, after: number): number {
     let position = after
     while (!this.isFull) {
       const items = nextItems(this.#state, slot, position)

@@ -20,8 +20,16 @@ const scanBytes = 64 * 1024
 const scansMax = 32
 /** No further slot is read after this time, so that the answer precedes a retry of the request. */
 const scanMs = 100
+/** An answer names this many of the events that are set aside. */
+const listedMax = 500
 
-const kinds = new Set(['EVENTS_LEASE', 'EVENTS_PULL', 'EVENTS_READ', 'EVENTS_REPLAY'] as const)
+const kinds = new Set([
+  'EVENTS_LEASE',
+  'EVENTS_PULL',
+  'EVENTS_READ',
+  'EVENTS_REPLAY',
+  'EVENTS_ASIDE'
+] as const)
 type EventRequest = Packet<typeof kinds extends Set<infer K> ? K : never>
 type Pull = Packet<'EVENTS_PULL'>
 type Scan = SinkProgress & { readonly scanAfter: string }
@@ -37,7 +45,9 @@ interface EventSourcePorts {
 interface SinkState {
   /** The slots that may have something for the sink; the one that has waited longest is first. */
   readonly due: Set<number>
-  lease: { holder: EndpointId; bootId: number; untilMs: number; error: string } | undefined
+  lease:
+    | { holder: EndpointId; bootId: number; untilMs: number; error: string; warning: string }
+    | undefined
 }
 
 /** A sink as the leader of one set sees it. */
@@ -50,6 +60,10 @@ export interface SinkStatus {
   readonly lagMs: number
   /** Events that were deleted before the sink got them, since the last replay. */
   readonly missed: number
+  /** Events that the receiver has refused for their content. */
+  readonly setAside: number
+  /** What the last check of the receiver has found; empty for nothing. */
+  readonly warning: string
   /** Slots whose stored messages an archive has yet to get. */
   readonly scanning: number
   /** Of the last attempt; empty if it succeeded. */
@@ -82,6 +96,7 @@ export class EventSource {
     else if (request.kind === 'EVENTS_LEASE') this.#lease(from, request)
     else if (request.kind === 'EVENTS_PULL') this.#pull(from, request)
     else if (request.kind === 'EVENTS_READ') this.#read(from, request)
+    else if (request.kind === 'EVENTS_ASIDE') this.#actOnSetAside(from, request)
     else this.#replay(from, request)
     return true
   }
@@ -91,20 +106,22 @@ export class EventSource {
     const { env, machine, rows } = this.#ports.parts
     const { journal, ownership } = machine
     return journal.settings.ofGroup(rows).sinks.map(({ id: sink }) => {
-      const sums = { waiting: 0, lagMs: 0, missed: 0, scanning: 0 }
+      const sums = { waiting: 0, lagMs: 0, missed: 0, setAside: 0, scanning: 0 }
       for (const slot of ownership.slotsIn(rows, 'owned')) {
         const { position, missed, scanAfter } = journal.cursor(rows, slot, sink)
         const { deleted, latest } = journal.head(rows, slot)
         const [next] = journal.itemsAfter(rows, slot, position)
         sums.waiting += latest - Math.max(position, deleted)
         sums.missed += missed
+        sums.setAside += journal.setAside(rows, slot, sink).length
         sums.scanning += Number(scanAfter !== undefined)
         if (next !== undefined)
           sums.lagMs = Math.max(sums.lagMs, Math.round(env.wallMs() - next.item.atMs))
       }
       const lease = this.#sinks.get(sink)?.lease
       const live = lease !== undefined && lease.untilMs > env.nowMs() ? lease : undefined
-      return { sink, exporter: live?.holder ?? '', error: live?.error ?? '', ...sums }
+      const { holder: exporter = '', error = '', warning = '' } = live ?? {}
+      return { sink, exporter, error, warning, ...sums }
     })
   }
 
@@ -143,23 +160,25 @@ export class EventSource {
 
   /** The lease only avoids repeated deliveries. Two exporters would not lose or reorder events. */
   #lease(from: EndpointId, request: Packet<'EVENTS_LEASE'>): void {
-    const { sink, bootId, error } = request.payload
+    const { sink, bootId, error, warning = '' } = request.payload
     const nowMs = this.#ports.parts.env.nowMs()
     const state = this.#stateOf(sink)
     const { lease } = state
     const granted = lease === undefined || lease.holder === from || lease.untilMs <= nowMs
-    if (granted) state.lease = { holder: from, bootId, untilMs: nowMs + leaseMs, error }
+    if (granted) state.lease = { holder: from, bootId, untilMs: nowMs + leaseMs, error, warning }
     this.#ports.replies.ok(from, request, 'EVENTS_LEASE_OK', { granted })
   }
 
   #pull(from: EndpointId, request: Pull): void {
-    const { sink, delivered } = request.payload
+    const { sink, delivered, outcomes = [] } = request.payload
     if (delivered.length === 0) {
       this.#nextBatch(from, request)
       return
     }
     const write = (writer: ByteWriter): void =>
-      writeCommand(writer, 'advanceSink', { sink, delivered })
+      outcomes.length === 0
+        ? writeCommand(writer, 'advanceSink', { sink, delivered })
+        : writeCommand(writer, 'settleBatch', { sink, delivered, outcomes })
     this.#propose(from, request, write, () => this.#nextBatch(from, request))
   }
 
@@ -186,8 +205,8 @@ export class EventSource {
         if (scans.length < scansMax) scans.push({ ...at, scanAfter })
         continue
       }
-      const reached = page.addAfter(slot, position)
-      if (reached === position) due.delete(slot)
+      const reached = page.addFor(sink, slot, position)
+      if (reached === undefined) due.delete(slot)
       else progress.push({ ...at, position: reached })
     }
     // Each slot waits at the end for its next turn, so that a busy one cannot delay the others.
@@ -197,7 +216,11 @@ export class EventSource {
       const at = scans.shift()
       const hasRoom = !page.isFull && progress.length < eventLimits.pageEvents
       if (at === undefined || !hasRoom || parts.env.nowMs() > untilMs) {
-        replies.ok(from, request, 'EVENTS_PULL_OK', { events: page.events, progress })
+        replies.ok(from, request, 'EVENTS_PULL_OK', {
+          events: page.events,
+          progress,
+          resent: page.resent
+        })
         return
       }
       this.#readStored(at, found => {
@@ -240,6 +263,38 @@ export class EventSource {
     this.#propose(from, request, write, result =>
       replies.ok(from, request, 'EVENTS_REPLAY_OK', result as { slots: number[] })
     )
+  }
+
+  #actOnSetAside(from: EndpointId, request: Packet<'EVENTS_ASIDE'>): void {
+    const { parts, replies } = this.#ports
+    const { journal, ownership } = parts.machine
+    const { sink, action, positions } = request.payload
+    const here = positions
+      .filter(({ slot }) => ownership.state(parts.rows, slot) === 'owned')
+      .map(({ slot, position }) => {
+        const all = journal.setAside(parts.rows, slot, sink).map(event => ({ ...event, slot }))
+        return {
+          slot,
+          position,
+          events: all.filter(one => one.position === (position || one.position))
+        }
+      })
+    const answer = (absent: readonly number[]): void => {
+      const done = here.filter(({ slot }) => !absent.includes(slot))
+      const events = done.flatMap(one => one.events)
+      replies.ok(from, request, 'EVENTS_ASIDE_OK', {
+        slots: done.map(({ slot }) => slot),
+        count: events.length,
+        events: events.slice(0, listedMax)
+      })
+    }
+    const changed = here.filter(({ events }) => events.length > 0)
+    if (action === 'list' || changed.length === 0) answer([])
+    else {
+      const write = (writer: ByteWriter): void =>
+        writeCommand(writer, 'changeSetAside', { sink, action, positions: changed })
+      this.#propose(from, request, write, result => answer((result as { absent: number[] }).absent))
+    }
   }
 
   #propose(

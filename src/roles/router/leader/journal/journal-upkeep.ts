@@ -14,7 +14,7 @@ const trimStepMs = 1_000
 const trimItems = 4_096
 const sweepBytes = 32 * 1024
 
-type Upkeep = 'configureJournal' | 'trimJournal' | 'reportLostConnections'
+type Upkeep = 'configureJournal' | 'trimJournal' | 'trimSetAside' | 'reportLostConnections'
 
 /**
  * The background work for the journal: logs its settings, deletes old events, and finds connections
@@ -87,15 +87,19 @@ export class JournalUpkeep {
     const { journal, ownership } = machine
     if (ownership.state(rows, slot) !== 'owned' || env.table().move(slot) !== undefined) return
     const { deleted, latest } = journal.heads.peek(rows, slot, `${slot}`)
-    if (deleted === latest) return
     const { keepMs, backlogMs } = this.#options
+    const slotEpoch = ownership.slotEpoch(rows, slot)
+    const beforeMs = Math.floor(env.wallMs() - Math.max(keepMs, backlogMs))
+    if (latest > 0 && journal.setAside(rows, slot).some(({ item }) => item.atMs < beforeMs)) {
+      this.#propose('trimSetAside', { slot, slotEpoch, beforeMs }, () => {})
+    }
+    if (deleted === latest) return
     const olderThan = (ageMs: number): number =>
       Math.min(journal.positionBefore(rows, slot, env.wallMs() - ageMs), deleted + trimItems)
     const expiredTo = Math.min(olderThan(keepMs), journal.exportedTo(rows, slot))
     const forcedTo = olderThan(Math.max(keepMs, backlogMs))
     const to = Math.max(expiredTo, forcedTo)
     if (to <= deleted) return
-    const slotEpoch = ownership.slotEpoch(rows, slot)
     this.#propose('trimJournal', { slot, slotEpoch, expiredTo, forcedTo }, isApplied => {
       if (isApplied && to === deleted + trimItems) this.#trim(slot)
     })

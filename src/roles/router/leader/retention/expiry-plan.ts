@@ -25,10 +25,13 @@ export function planExpiry(parts: RouterParts, row: SessionRow): ExpiryPlan {
   const disappears = isLimited(machine.retention.ofSession(rows, row))
   // The log may not have the archive of the configuration yet.
   const withoutArchiveMs = archive === undefined || disappears ? Number.POSITIVE_INFINITY : 0
-  const beforeMs = archives ? machine.journal.archivedBeforeMs(rows, row.slot) : withoutArchiveMs
+  const archivedMs = archives ? machine.journal.archivedBeforeMs(rows, row.slot) : withoutArchiveMs
+  // Events have no bodies, so a message stays as long as the journal keeps its event for a sink.
+  const exportedMs = machine.journal.exportedBeforeMs(rows, row.slot)
+  const beforeMs = disappears ? archivedMs : Math.min(archivedMs, exportedMs)
   const { expired, sizeBytes } = findExpired(parts, row, beforeMs)
   const spent = expired.length === 0 ? spentMessages(machine, rows, row) : []
-  if (spent.length > 0) {
+  if (spent.length > 0 && spent.every(({ atMs }) => atMs < exportedMs)) {
     const work = { messages: spent.length, sizeBytes: 0 }
     return { first: spent.at(-1)!.msgid + 1, outcome: 'disappeared', pauseMs: retryMs, ...work }
   }

@@ -34,8 +34,7 @@ export const journalCommands = {
       for (const { slot, slotEpoch, generation, position, scanAfter } of delivered) {
         if (ownership.refusal(rows, slot, slotEpoch) !== undefined) continue
         const cursor = journal.cursor(rows, slot, sink)
-        if (generation !== cursor.generation || position < cursor.position) continue
-        if (position > journal.head(rows, slot).latest) continue
+        if (!journal.accepts(rows, slot, { sink, generation, position })) continue
         const scan = cursor.scanAfter === undefined ? undefined : scanAfter
         journal.setCursor(rows, slot, { ...cursor, position, scanAfter: scan })
       }

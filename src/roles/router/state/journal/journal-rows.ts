@@ -9,7 +9,11 @@ import {
   uint,
   type ValueOf
 } from '../../../../base/fields.ts'
-import { type JournalItem, journalItem } from '../../../../protocol/packets/event-kinds.ts'
+import {
+  type JournalItem,
+  journalItem,
+  setAsideFields
+} from '../../../../protocol/packets/event-kinds.ts'
 import { device, hardLimits, name } from '../../../../protocol/packets/layouts.ts'
 import { slotRowKey, sortable } from '../rows/row-keys.ts'
 import { type CachedRowKind, type Row, type SlotRowKind, storedAs } from '../rows/row-kind.ts'
@@ -43,7 +47,7 @@ export function encodeItems(items: readonly JournalItem[]): ByteWriter {
  * - `position`: the sink has all events up to it.
  * - `scanAfter`, `scanEra`: an archive first gets all stored messages of the slot, and again in
  *   each era. The key is that of the last message that it has; none when the scan is complete.
- * - `missed`: events that were deleted before the sink got them.
+ * - `missed`: events that were deleted, or whose messages were, before the sink got them.
  */
 const cursor = struct({
   sink: name,
@@ -110,6 +114,24 @@ export const settingsRows: CachedRowKind<Row & JournalSettings> = {
   version: 1,
   blank: key => ({ key, dirty: false, enabled: false, sinks: [] }),
   ...storedAs(journalSettings)
+}
+
+const setAsideEvents = list(struct({ sink: name, ...setAsideFields }))
+export type SetAsideRow = Row & { events: ValueOf<typeof setAsideEvents> }
+
+/** The events of a slot that receivers have refused, by position. They have no bodies (ADR 140). */
+export const setAsideRows: CachedRowKind<SetAsideRow> & SlotRowKind = {
+  name: 'journal-aside',
+  version: 1,
+  move: 'copied',
+  extraBytes: row => 600 * row.events.length,
+  blank: key => ({ key, dirty: false, events: [] }),
+  read(row, reader) {
+    row.events = setAsideEvents.read(reader)
+  },
+  write(row, writer) {
+    if (row.events.length > 0) setAsideEvents.write(writer, row.events)
+  }
 }
 
 const connections = list(struct({ device, transferBootId: id48(), connId: uint() }))

@@ -22,7 +22,9 @@ import {
   type JournalSettings,
   type ReportedRow,
   reportedRows,
+  type SetAsideRow,
   type SinkCursor,
+  setAsideRows,
   settingsRows
 } from './journal-rows.ts'
 
@@ -49,12 +51,14 @@ export class Journal {
   readonly heads: SlotTable<HeadRow>
   readonly settings: GroupTable<Row & JournalSettings>
   readonly #reported: SlotTable<ReportedRow>
+  readonly #setAside: SlotTable<SetAsideRow>
   readonly #eras: Eras
 
   constructor(catalog: RowCatalog, eras: Eras) {
     this.heads = new SlotTable(catalog, headRows)
     this.settings = new GroupTable(catalog, settingsRows)
     this.#reported = new SlotTable(catalog, reportedRows)
+    this.#setAside = new SlotTable(catalog, setAsideRows)
     this.#eras = eras
     catalog.addSlotRows(blockRows)
   }
@@ -184,11 +188,36 @@ export class Journal {
     return stored.scanEra === scanEra ? stored : { ...stored, scanAfter, scanEra }
   }
 
+  /** Whether the confirmation of a batch may move the cursor of its sink. */
+  accepts(
+    rows: RowReader,
+    slot: number,
+    to: Pick<SinkCursor, 'sink' | 'generation' | 'position'>
+  ): boolean {
+    const { generation, position } = this.cursor(rows, slot, to.sink)
+    const isAhead = to.position >= position && to.position <= this.head(rows, slot).latest
+    return isAhead && to.generation === generation
+  }
+
   setCursor(rows: RowReader, slot: number, cursor: SinkCursor): void {
     const head = this.head(rows, slot)
     head.cursors = [...head.cursors.filter(({ sink }) => sink !== cursor.sink), cursor]
     if (this.exportedTo(rows, slot) >= head.skewPosition) head.skewMs = 0
     this.heads.touch(head)
+  }
+
+  /** The events that are set aside for a sink, or for any. */
+  setAside(rows: RowReader, slot: number, sink?: string): SetAsideRow['events'] {
+    const { events } = this.#setAside.ofSlot(rows, slot, `${slot}`)
+    return events.filter(event => event.sink === (sink ?? event.sink))
+  }
+
+  replaceSetAside(rows: RowReader, slot: number, sink: string, own: SetAsideRow['events']): void {
+    const row = this.#setAside.ofSlot(rows, slot, `${slot}`)
+    const others = row.events.filter(event => event.sink !== sink)
+    row.events = [...others, ...own].sort((a, b) => a.position - b.position)
+    this.#setAside.touch(row)
+    this.grown.add(slot)
   }
 
   isArchive(rows: RowReader, sink: string): boolean {

@@ -481,6 +481,10 @@ export interface SinkStatus {
   lagMs: number;
   /** Events that were deleted before the sink got them, since the last replay. */
   missed: number;
+  /** Events that the receiver has refused for their content. */
+  setAside: number;
+  /** What the last check of the receiver has found; empty for nothing. */
+  warning: string;
   /** Slots whose stored messages an archive has yet to get. */
   scanning: number;
   /** Error of the last attempt; empty if it succeeded. */
@@ -523,6 +527,50 @@ export interface ReplayEventsRequest {
 export interface ReplayEventsResponse {
   /** Number of slots. */
   slots: number;
+}
+
+/** Asks for the events that are set aside. */
+export interface ListRefusedEventsRequest {
+  /** Name of the sink. */
+  sink: string;
+}
+
+/** The events that are set aside. */
+export interface ListRefusedEventsResponse {
+  /** Their number. */
+  count: number;
+  /** Up to 500 of each set, by time. */
+  events: RefusedEvent[];
+}
+
+/** An event that is set aside. */
+export interface RefusedEvent {
+  /** Its id. */
+  id: string;
+  /** Its time, in ms since 1970. */
+  atMs: number;
+  /** Its conversation and msgid, or its user. */
+  subject: string;
+  /** The answer of the receiver. */
+  reason: string;
+  /** Whether it waits to be sent again. */
+  resending: boolean;
+}
+
+/** Names events that are set aside. */
+export interface ResolveRefusedEventsRequest {
+  /** Name of the sink. */
+  sink: string;
+  /** Their ids; none for all. */
+  ids: string[];
+  /** Whether they are deleted instead of sent again. */
+  discard: boolean;
+}
+
+/** The decision is stored. */
+export interface ResolveRefusedEventsResponse {
+  /** Number of events that were found. */
+  count: number;
 }
 
 /** Names a sink. */
@@ -5000,6 +5048,8 @@ function createBaseSinkStatus(): SinkStatus {
     waiting: 0,
     lagMs: 0,
     missed: 0,
+    setAside: 0,
+    warning: "",
     scanning: 0,
     error: "",
     paused: false,
@@ -5023,6 +5073,12 @@ export const SinkStatus: MessageFns<SinkStatus> = {
     }
     if (message.missed !== 0) {
       writer.uint32(40).uint64(message.missed);
+    }
+    if (message.setAside !== 0) {
+      writer.uint32(112).uint64(message.setAside);
+    }
+    if (message.warning !== "") {
+      writer.uint32(122).string(message.warning);
     }
     if (message.scanning !== 0) {
       writer.uint32(48).uint32(message.scanning);
@@ -5092,6 +5148,22 @@ export const SinkStatus: MessageFns<SinkStatus> = {
             message.missed = longToNumber(reader.uint64());
             continue;
           }
+          case 14: {
+            if (tag !== 112) {
+              break;
+            }
+
+            message.setAside = longToNumber(reader.uint64());
+            continue;
+          }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.warning = reader.string();
+            continue;
+          }
           case 6: {
             if (tag !== 48) {
               break;
@@ -5146,6 +5218,8 @@ export const SinkStatus: MessageFns<SinkStatus> = {
     message.waiting = object.waiting ?? 0;
     message.lagMs = object.lagMs ?? 0;
     message.missed = object.missed ?? 0;
+    message.setAside = object.setAside ?? 0;
+    message.warning = object.warning ?? "";
     message.scanning = object.scanning ?? 0;
     message.error = object.error ?? "";
     message.paused = object.paused ?? false;
@@ -5458,6 +5532,365 @@ export const ReplayEventsResponse: MessageFns<ReplayEventsResponse> = {
   fromPartial(object: DeepPartial<ReplayEventsResponse>): ReplayEventsResponse {
     const message = createBaseReplayEventsResponse();
     message.slots = object.slots ?? 0;
+    return message;
+  },
+};
+
+function createBaseListRefusedEventsRequest(): ListRefusedEventsRequest {
+  return { sink: "" };
+}
+
+export const ListRefusedEventsRequest: MessageFns<ListRefusedEventsRequest> = {
+  encode(message: ListRefusedEventsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.sink !== "") {
+      writer.uint32(10).string(message.sink);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListRefusedEventsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListRefusedEventsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.sink = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ListRefusedEventsRequest>): ListRefusedEventsRequest {
+    return ListRefusedEventsRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ListRefusedEventsRequest>): ListRefusedEventsRequest {
+    const message = createBaseListRefusedEventsRequest();
+    message.sink = object.sink ?? "";
+    return message;
+  },
+};
+
+function createBaseListRefusedEventsResponse(): ListRefusedEventsResponse {
+  return { count: 0, events: [] };
+}
+
+export const ListRefusedEventsResponse: MessageFns<ListRefusedEventsResponse> = {
+  encode(message: ListRefusedEventsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.count !== 0) {
+      writer.uint32(8).uint32(message.count);
+    }
+    for (const v of message.events) {
+      RefusedEvent.encode(v!, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ListRefusedEventsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseListRefusedEventsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.events.push(RefusedEvent.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ListRefusedEventsResponse>): ListRefusedEventsResponse {
+    return ListRefusedEventsResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ListRefusedEventsResponse>): ListRefusedEventsResponse {
+    const message = createBaseListRefusedEventsResponse();
+    message.count = object.count ?? 0;
+    message.events = object.events?.map((e) => RefusedEvent.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseRefusedEvent(): RefusedEvent {
+  return { id: "", atMs: 0, subject: "", reason: "", resending: false };
+}
+
+export const RefusedEvent: MessageFns<RefusedEvent> = {
+  encode(message: RefusedEvent, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    if (message.atMs !== 0) {
+      writer.uint32(16).uint64(message.atMs);
+    }
+    if (message.subject !== "") {
+      writer.uint32(26).string(message.subject);
+    }
+    if (message.reason !== "") {
+      writer.uint32(34).string(message.reason);
+    }
+    if (message.resending !== false) {
+      writer.uint32(40).bool(message.resending);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RefusedEvent {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRefusedEvent();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.atMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.subject = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.resending = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<RefusedEvent>): RefusedEvent {
+    return RefusedEvent.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RefusedEvent>): RefusedEvent {
+    const message = createBaseRefusedEvent();
+    message.id = object.id ?? "";
+    message.atMs = object.atMs ?? 0;
+    message.subject = object.subject ?? "";
+    message.reason = object.reason ?? "";
+    message.resending = object.resending ?? false;
+    return message;
+  },
+};
+
+function createBaseResolveRefusedEventsRequest(): ResolveRefusedEventsRequest {
+  return { sink: "", ids: [], discard: false };
+}
+
+export const ResolveRefusedEventsRequest: MessageFns<ResolveRefusedEventsRequest> = {
+  encode(message: ResolveRefusedEventsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.sink !== "") {
+      writer.uint32(10).string(message.sink);
+    }
+    for (const v of message.ids) {
+      writer.uint32(18).string(v!);
+    }
+    if (message.discard !== false) {
+      writer.uint32(24).bool(message.discard);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ResolveRefusedEventsRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseResolveRefusedEventsRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.sink = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.ids.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.discard = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ResolveRefusedEventsRequest>): ResolveRefusedEventsRequest {
+    return ResolveRefusedEventsRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ResolveRefusedEventsRequest>): ResolveRefusedEventsRequest {
+    const message = createBaseResolveRefusedEventsRequest();
+    message.sink = object.sink ?? "";
+    message.ids = object.ids?.map((e) => e) || [];
+    message.discard = object.discard ?? false;
+    return message;
+  },
+};
+
+function createBaseResolveRefusedEventsResponse(): ResolveRefusedEventsResponse {
+  return { count: 0 };
+}
+
+export const ResolveRefusedEventsResponse: MessageFns<ResolveRefusedEventsResponse> = {
+  encode(message: ResolveRefusedEventsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.count !== 0) {
+      writer.uint32(8).uint32(message.count);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ResolveRefusedEventsResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseResolveRefusedEventsResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ResolveRefusedEventsResponse>): ResolveRefusedEventsResponse {
+    return ResolveRefusedEventsResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ResolveRefusedEventsResponse>): ResolveRefusedEventsResponse {
+    const message = createBaseResolveRefusedEventsResponse();
+    message.count = object.count ?? 0;
     return message;
   },
 };
@@ -12766,6 +13199,30 @@ export const NodeControlService = {
       Buffer.from(ReplayEventsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ReplayEventsResponse => ReplayEventsResponse.decode(value),
   },
+  /** Returns the events that the receiver of a sink has refused for their content. */
+  listRefusedEvents: {
+    path: "/ringset.control.v1.NodeControl/ListRefusedEvents" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ListRefusedEventsRequest): Buffer =>
+      Buffer.from(ListRefusedEventsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ListRefusedEventsRequest => ListRefusedEventsRequest.decode(value),
+    responseSerialize: (value: ListRefusedEventsResponse): Buffer =>
+      Buffer.from(ListRefusedEventsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ListRefusedEventsResponse => ListRefusedEventsResponse.decode(value),
+  },
+  /** Sends such events again, or discards them. */
+  resolveRefusedEvents: {
+    path: "/ringset.control.v1.NodeControl/ResolveRefusedEvents" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ResolveRefusedEventsRequest): Buffer =>
+      Buffer.from(ResolveRefusedEventsRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ResolveRefusedEventsRequest => ResolveRefusedEventsRequest.decode(value),
+    responseSerialize: (value: ResolveRefusedEventsResponse): Buffer =>
+      Buffer.from(ResolveRefusedEventsResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ResolveRefusedEventsResponse => ResolveRefusedEventsResponse.decode(value),
+  },
   /** Sends a test event from this node to the receiver of a sink. */
   testSink: {
     path: "/ringset.control.v1.NodeControl/TestSink" as const,
@@ -13214,6 +13671,10 @@ export interface NodeControlServer extends UntypedServiceImplementation {
   listEvents: handleUnaryCall<ListEventsRequest, ListEventsResponse>;
   /** Lets a sink continue at an earlier or a later event. */
   replayEvents: handleUnaryCall<ReplayEventsRequest, ReplayEventsResponse>;
+  /** Returns the events that the receiver of a sink has refused for their content. */
+  listRefusedEvents: handleUnaryCall<ListRefusedEventsRequest, ListRefusedEventsResponse>;
+  /** Sends such events again, or discards them. */
+  resolveRefusedEvents: handleUnaryCall<ResolveRefusedEventsRequest, ResolveRefusedEventsResponse>;
   /** Sends a test event from this node to the receiver of a sink. */
   testSink: handleUnaryCall<TestSinkRequest, TestSinkResponse>;
   /** Returns the recent deliveries of the exporters of this node. */
@@ -13581,6 +14042,38 @@ export interface NodeControlClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ReplayEventsResponse) => void,
+  ): ClientUnaryCall;
+  /** Returns the events that the receiver of a sink has refused for their content. */
+  listRefusedEvents(
+    request: ListRefusedEventsRequest,
+    callback: (error: ServiceError | null, response: ListRefusedEventsResponse) => void,
+  ): ClientUnaryCall;
+  listRefusedEvents(
+    request: ListRefusedEventsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ListRefusedEventsResponse) => void,
+  ): ClientUnaryCall;
+  listRefusedEvents(
+    request: ListRefusedEventsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ListRefusedEventsResponse) => void,
+  ): ClientUnaryCall;
+  /** Sends such events again, or discards them. */
+  resolveRefusedEvents(
+    request: ResolveRefusedEventsRequest,
+    callback: (error: ServiceError | null, response: ResolveRefusedEventsResponse) => void,
+  ): ClientUnaryCall;
+  resolveRefusedEvents(
+    request: ResolveRefusedEventsRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ResolveRefusedEventsResponse) => void,
+  ): ClientUnaryCall;
+  resolveRefusedEvents(
+    request: ResolveRefusedEventsRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ResolveRefusedEventsResponse) => void,
   ): ClientUnaryCall;
   /** Sends a test event from this node to the receiver of a sink. */
   testSink(
