@@ -287,8 +287,8 @@ function processes({ nodes: all, table }: ClusterSample): Finding[] {
 }
 
 /** Empty unless a gateway drains, for example after a killed drill or rolling restart. */
-function draining({ nodes: all }: ClusterSample): Finding[] {
-  const gateways = all.flatMap(({ status }) => status?.transfers ?? [])
+function draining(sample: ClusterSample): Finding[] {
+  const gateways = listedSets(clusterStatus(sample)).flatMap(({ transfers }) => transfers)
   return gateways.flatMap(({ id, state }) => {
     if (state !== 'draining') return []
     const remedy = `if no operator or drill is working on it: ringset transfer undrain ${id}`
