@@ -142,6 +142,7 @@ const layers = {
   ],
   'operations/doctor': [
     'base',
+    'protocol/table',
     'protocol',
     'config',
     'net',

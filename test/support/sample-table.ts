@@ -1,4 +1,4 @@
-import { targetOwners } from '../../src/protocol/table/ring.ts'
+import { targetOwners } from '../../src/protocol/table/ring/ring.ts'
 import { runsOf } from '../../src/protocol/table/runs.ts'
 import type { RoutingTable, SetEntry } from '../../src/protocol/table/table.ts'
 

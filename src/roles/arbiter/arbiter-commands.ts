@@ -95,7 +95,7 @@ const commands = list(
       addKey: struct({ key: apiKeyField }),
       revokeKey: struct({ hash: text(64) }),
       takeOver: struct({}),
-      /** Another cluster has taken over; see modes.ts. */
+      /** Another cluster has taken over; see `withReplacement`. */
       replaced: struct({ knownEpoch: uint() })
     },
     { settings: 40, addKey: 41, revokeKey: 42, takeOver: 50, replaced: 51 }

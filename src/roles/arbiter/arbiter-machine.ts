@@ -1,6 +1,7 @@
 import { assert } from '../../base/errors.ts'
 import { id48, list, u8 } from '../../base/fields.ts'
 import { highestLevel, levelFault } from '../../protocol/table/feature-level.ts'
+import { withReplacement, withTakeover } from '../../protocol/table/lineage.ts'
 import type { RoutingTable } from '../../protocol/table/table.ts'
 import { decodeTable, encodeTable } from '../../protocol/table/table-codec.ts'
 import { tableFault } from '../../protocol/table/table-rules.ts'
@@ -19,7 +20,6 @@ import {
   decodeCommands,
   type PlacedReplica
 } from './arbiter-commands.ts'
-import { withReplacement, withTakeover } from './modes.ts'
 import { type MoveRefusal, withMove, withMoveEnded } from './moves.ts'
 import { type OrderRefusal, withOrder } from './orders.ts'
 import { type AnnounceRefusal, bootIdOf, endpointOf, withAnnounced, withDown } from './processes.ts'

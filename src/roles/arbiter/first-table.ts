@@ -1,6 +1,6 @@
 import { RingsetError } from '../../base/errors.ts'
 import { highestLevel } from '../../protocol/table/feature-level.ts'
-import { targetOwners } from '../../protocol/table/ring.ts'
+import { targetOwners } from '../../protocol/table/ring/ring.ts'
 import { runsOf } from '../../protocol/table/runs.ts'
 import { reserveSlots } from '../../protocol/table/slot-of.ts'
 import type { ReplicaEntry, RoutingTable } from '../../protocol/table/table.ts'

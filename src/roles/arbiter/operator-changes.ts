@@ -2,6 +2,7 @@ import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import type { EndpointId } from '../../protocol/endpoint.ts'
 import type { Packet } from '../../protocol/packets/packet.ts'
 import type { ApiKey } from '../../protocol/table/api-keys.ts'
+import { withReplacement } from '../../protocol/table/lineage.ts'
 import { ownersOf } from '../../protocol/table/runs.ts'
 import {
   noSettings,
@@ -20,7 +21,6 @@ import {
   type Refused,
   refused
 } from './callers.ts'
-import { withReplacement } from './modes.ts'
 import { moveOf, withMove } from './moves.ts'
 import { type Order, subjectOf, withOrder } from './orders.ts'
 import { judgeSet } from './sets.ts'

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { routerTable } from '../../../../test/support/router-table.ts'
 import { RingsetError } from '../../../base/errors.ts'
-import { targetOwners } from '../../../protocol/table/ring.ts'
+import { targetOwners } from '../../../protocol/table/ring/ring.ts'
 import { assignRuns, ownersOf, runsOf } from '../../../protocol/table/runs.ts'
 import type { RoutingTable } from '../../../protocol/table/table.ts'
 import { type ChangeSetRequest, StatusResponse } from '../gen/ringset/control/v1/control.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { RingsetError } from '../../../base/errors.ts'
-import { targetOwners } from '../../../protocol/table/ring.ts'
+import { targetOwners } from '../../../protocol/table/ring/ring.ts'
 import { ownersOf, runsOf } from '../../../protocol/table/runs.ts'
 import { slotOfKey } from '../../../protocol/table/slot-of.ts'
 import type { Pin, RoutingTable, SlotMove } from '../../../protocol/table/table.ts'

@@ -1,7 +1,7 @@
 import { RingsetError } from '../../../base/errors.ts'
 import { TokenBucket } from '../../../base/token-bucket.ts'
 import { pinNames, pinnedSlots } from '../../../protocol/table/pins.ts'
-import { targetOwners } from '../../../protocol/table/ring.ts'
+import { targetOwners } from '../../../protocol/table/ring/ring.ts'
 import { ownersOf } from '../../../protocol/table/runs.ts'
 import type { RoutingTable } from '../../../protocol/table/table.ts'
 import { ArbiterCalls, operatorTimeoutMs, type TableCluster } from '../arbiter-calls.ts'

@@ -1,6 +1,6 @@
 import HashRing from 'hashring'
-import { RingsetError } from '../../base/errors.ts'
-import type { SetEntry } from './table.ts'
+import { RingsetError } from '../../../base/errors.ts'
+import type { SetEntry } from '../table.ts'
 
 /** The fields of a set that determine its place in the ring; see `SetEntry`. */
 export type RingSet = Pick<SetEntry, 'id' | 'weight'>
