@@ -1,4 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { parseQuantity, timeUnits } from '../src/base/units.ts'
 import { defaultDataDirectory } from '../src/config/data-folder.ts'
 import { movesAtOnce, slotsAtOnce } from '../src/operations/control/operators/slot-operator.ts'
 import { withProgram } from './invocation.ts'
@@ -104,19 +105,45 @@ export function wholeNumber(min: number, max: number): (text: string) => number 
   }
 }
 
+type TimeUnit = keyof typeof timeUnits
+
+/** A time in `unit`, which is also that of a plain number. NaN if the text is neither. */
+function timeIn(unit: TimeUnit, text: string): number {
+  if (/^\d{1,9}(\.\d{1,3})?$/.test(text)) return Number(text)
+  return (parseQuantity(text, timeUnits) ?? Number.NaN) / timeUnits[unit]
+}
+
+/** Parses a time that is a whole number of `unit`, from `min` to `max`. */
+export function wholeTime(unit: TimeUnit, min: number, max: number): (text: string) => number {
+  return text => {
+    const value = timeIn(unit, text)
+    if (Number.isInteger(value) && value >= min && value <= max) return value
+    throw new InvalidArgumentError(
+      `It must be a whole number from ${min} to ${max} (${unit}), or such a time with a unit.`
+    )
+  }
+}
+
+/** Parses a time above 0 that must have a unit, into milliseconds. */
+export function durationMs(text: string): number {
+  const value = parseQuantity(text, timeUnits) ?? 0
+  if (value >= 1 && value <= 1_000 * timeUnits.y) return value
+  throw new InvalidArgumentError('It must be a time with a unit, such as 12h or 90d.')
+}
+
 /** Upper limit of Node.js timers. */
 const secondsMax = 2_000_000
 
-/** Parses seconds, fractions allowed. */
+/** Parses seconds, or a time with a unit. */
 export function seconds(text: string): number {
-  const value = /^\d{1,9}(\.\d{1,3})?$/.test(text) ? Number(text) : Number.NaN
+  const value = timeIn('s', text)
   if (value > 0 && value <= secondsMax) return value
   throw new InvalidArgumentError(`It must be a number of seconds above 0, at most ${secondsMax}.`)
 }
 
-/** Parses minutes, fractions allowed. */
+/** Parses minutes, or a time with a unit. */
 export function minutes(text: string): number {
-  const value = /^\d{1,6}(\.\d{1,3})?$/.test(text) ? Number(text) : Number.NaN
+  const value = timeIn('m', text)
   if (value > 0) return value
   throw new InvalidArgumentError('It must be a number of minutes above 0.')
 }

@@ -240,6 +240,32 @@ tests:
         exp_samples:
           - { value: 1, labels: '{cluster="c",node="n1",severity="warning"}' }
 
+  - name: DeletionPending
+    interval: 1m
+    input_series:
+      - series: ringset_router_pending_policies{cluster="c",node="n1"}
+        values: 0 0 1
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetDeletionPending",alertstate="firing"}
+        eval_time: 1m
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RingsetDeletionPending",alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - { value: 1, labels: '{cluster="c",node="n1",severity="warning"}' }
+
+  - name: DeletionPostponed
+    interval: 1m
+    input_series:
+      - series: ringset_router_clock_ahead_seconds{cluster="c",node="n1"}
+        values: 0 0 3600
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetDeletionPostponed",alertstate="firing"}
+        eval_time: 1m
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RingsetDeletionPostponed",alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - { value: 1, labels: '{cluster="c",node="n1",severity="warning"}' }
+
   - name: DataDamaged
     interval: 1m
     input_series:

@@ -120,6 +120,20 @@ groups:
 
   - name: ringset-data
     rules:
+      - alert: RingsetDeletionPending
+        expr: ringset_router_pending_policies > 0 or ringset_router_pending_journal_limits > 0
+        labels: { severity: warning }
+        annotations:
+          summary: A lowered limit will delete data on {{ $labels.node }} after its grace period.
+          description: Run ringset status. If that is a mistake, undo the change of the settings or the file.
+
+      - alert: RingsetDeletionPostponed
+        expr: ringset_router_clock_ahead_seconds > 0
+        labels: { severity: warning }
+        annotations:
+          summary: The clock of {{ $labels.node }} is ahead of the last trusted time.
+          description: Check the clock before retention.graceMs has passed.
+
       - alert: RingsetDataDamaged
         expr: ringset_storage_repair_pending == 1 or delta(ringset_storage_damaged_files[1h]) > 0
         labels: { severity: critical }

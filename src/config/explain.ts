@@ -30,6 +30,7 @@ interface JsonSchema {
   readonly enum?: readonly string[]
   readonly const?: string
   readonly default?: string | number | boolean
+  readonly initial?: number
   readonly minimum?: number
   readonly maximum?: number
   readonly description?: string
@@ -91,7 +92,7 @@ const pageHead = `# Configuration
 
 One YAML file describes the whole cluster, and every node reads the same file. \`ringset config check FILE\` checks a file,
 and \`ringset config explain [FIELD]\` prints these descriptions. An invalid file is rejected with file, line, field and
-rule. Unknown fields are errors. Fields that are marked *live* can be [changed for the whole cluster](settings.md) without a restart. This page is generated from the schema (\`ringset config explain --markdown\`).
+rule. Unknown fields are errors. Durations and sizes may have [units](settings.md#units), such as \`90d\` or \`16MiB\`. Fields that are marked *live* can be [changed for the whole cluster](settings.md) without a restart. This page is generated from the schema (\`ringset config explain --markdown\`).
 `
 
 const tableHead = `| field | meaning | unit | default | allowed | trade-off |
@@ -132,7 +133,7 @@ function fieldDoc(field: string, schema: JsonSchema): FieldDoc {
     field,
     about: schema.description ?? '',
     unit: schema.unit ?? '',
-    initial: schema.default,
+    initial: schema.initial ?? schema.default,
     allowed: allowedOf(schema),
     tradeOff: schema.tradeOff ?? '',
     ...(schema.optional ? { optional: true } : {})

@@ -1,8 +1,10 @@
 import { stringify } from 'yaml'
 import { z } from 'zod'
 import { hostPort } from '../base/host-port.ts'
+import { sizeUnits, timeUnits } from '../base/units.ts'
 import { accepted, checkYaml, readYaml } from './checked-yaml.ts'
 import { relayLinkAddress } from './node-ports.ts'
+import { withUnits } from './schema/fields.ts'
 import { type RelayConfig, relay } from './schema/relay-schema.ts'
 import type { ClusterConfig } from './schema/schema.ts'
 
@@ -25,8 +27,8 @@ const schema = relay.extend({
     connections: positive,
     connectionsPerAddress: positive,
     connectionsPerSecondPerAddress: positive,
-    frameBytes: positive,
-    handshakeMs: positive
+    frameBytes: withUnits(sizeUnits, positive),
+    handshakeMs: withUnits(timeUnits, positive)
   })
 })
 

@@ -13,6 +13,8 @@ const pauseMaxMs = 95
 /** Packets that an idle cluster also exchanges. */
 const background: ReadonlySet<KindName> = new Set<KindName>([
   'RAFT',
+  'CLOCK',
+  'CLOCK_OK',
   'ANNOUNCE',
   'ANNOUNCE_OK',
   'RENEW',

@@ -48,14 +48,32 @@ it('a limit changes on running nodes, in both directions, and invalid values do 
   )
 })
 
+it('a change that deletes shows how much, needs --yes, and can be undone', async () => {
+  const change = ['config', 'set', 'retention.maxAgeMs', '90']
+  const refused = await cli.run(...change)
+  expect(refused.code).toBe(1)
+  expect(refused.stderr.replaceAll(/\s+/g, ' ')).toContain(
+    'messages older than 90ms: 1 message in 1 conversation'
+  )
+  expect(await cli.json(...change, '--yes')).toMatchObject({ version: 3 })
+  await eventually('the status shows the deletion', 20_000, async () =>
+    (await cli.run('status', '--json')).stdout.includes('older than 90ms will be deleted in')
+  )
+  await cli.json('config', 'rollback')
+  expect((await cli.run('config', 'rollback')).stderr).toContain('DELETION_UNCONFIRMED')
+  const bob = clientAt(0, 'bob')
+  await bob.connect()
+  expect((await bob.history('p2p/ann/bob')).messages).toHaveLength(1)
+})
+
 it('a node that was down gets the settings while the arbiters are down', async () => {
   await cluster.cluster.killNode('gateway')
-  const report = await cli.json('config', 'set', 'limits.bodyBytes', '100000')
-  expect(report).toMatchObject({ version: 3, pending: ['gateway'] })
+  const report = await cli.json('config', 'set', 'limits.bodyBytes', '100kB')
+  expect(report).toMatchObject({ version: 5, pending: ['gateway'] })
   await cluster.cluster.killNode('arbiter')
   await cluster.cluster.startNode('gateway')
   await eventually('the gateway has the settings', 20_000, async () => {
-    return (await cluster.cluster.control.node('gateway').calls.getSettings({})).version === 3
+    return (await cluster.cluster.control.node('gateway').calls.getSettings({})).version === 5
   })
   const cat = clientAt(1, 'cat')
   await cat.connect()

@@ -341,6 +341,10 @@ routerScript.push([
     writeAppend(writer, home.slot, home.slotEpoch, routing, payload, rights)
   }
 ])
+routerScript.push(
+  step('noteTime', { wallMs: 77 }),
+  step('journalLimits', { keepMs: 5, backlogMs: 6 })
+)
 
 const hook = { sink: 'hook' }
 routerScript.push(

@@ -22,6 +22,8 @@ export class FakeRoleEnv implements RoleEnv {
   readonly events: { event: string; facts: LogFacts }[] = []
   readonly counts = new Map<string, number>()
   now = 1_000
+  /** The error of the wall clock. */
+  aheadMs = 0
   /** Arguments of `flushIn`. */
   readonly flushesIn: number[] = []
   /** Result of `processorWait`. */
@@ -41,7 +43,7 @@ export class FakeRoleEnv implements RoleEnv {
   }
 
   wallMs(): number {
-    return 1_700_000_000_000 + this.now
+    return 1_700_000_000_000 + this.now + this.aheadMs
   }
 
   send(to: EndpointId, packet: Packet): boolean {

@@ -306,6 +306,8 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   NOTIFY: { transferBootId: bootId, items: [{ connIds: [130, 131], notice }] },
   RECEIPTS: { items: [{ uid, session, msgid: 300 }] },
   EVICT: { transferBootId: bootId, connId: 130, reason: 'kicked', by: undefined },
+  CLOCK: {},
+  CLOCK_OK: { wallMs: 1_700_000_000_000 },
   RAFT: { data: Buffer.from('0102', 'hex') },
   SLOT_READ: {
     slot: 627,

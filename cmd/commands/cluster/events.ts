@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type Command, InvalidArgumentError } from 'commander'
 import { counted } from '../../../src/base/counted.ts'
 import { RingsetError } from '../../../src/base/errors.ts'
+import { parseQuantity, timeUnits } from '../../../src/base/units.ts'
 import { eventTypes, matchesType } from '../../../src/config/schema/events-schema.ts'
 import type { ClusterControl } from '../../../src/operations/control/cluster-control.ts'
 import { clusterStatus } from '../../../src/operations/control/cluster-status.ts'
@@ -23,7 +24,6 @@ interface ListOptions extends ClusterOptions {
 type Start = { readonly fromMs: number; readonly eventId: string }
 
 const followMs = 200
-const unitsMs: Readonly<Record<string, number>> = { s: 1e3, m: 6e4, h: 3.6e6, d: 8.64e7 }
 const times = 'oldest, now, an age such as 15m, or a time such as 2026-03-01T12:00Z'
 /** `--follow` continues after these errors, which an election or a restart causes. */
 const passingErrors = /^(TIMEOUT|UNREACHABLE|NO_LEADER|NOT_LEADER|SET_UNAVAILABLE|CANCELLED)$/
@@ -72,8 +72,8 @@ export function configureEvents(command: Command): void {
 function timeMsOf(text: string): number {
   if (text === 'oldest') return 0
   if (text === 'now') return Date.now()
-  const [, number, unit] = /^(\d{1,9})([smhd])$/.exec(text) ?? []
-  if (unit !== undefined) return Math.max(Date.now() - Number(number) * unitsMs[unit]!, 0)
+  const ageMs = parseQuantity(text, timeUnits) ?? -1
+  if (ageMs >= 0) return Math.max(Math.floor(Date.now() - ageMs), 0)
   const timeMs = /^\d{4}-\d\d-\d\d/.test(text) ? Date.parse(text) : Number.NaN
   if (timeMs >= 0) return timeMs
   throw new InvalidArgumentError(`It must be ${times}.`)

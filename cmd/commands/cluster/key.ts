@@ -4,7 +4,7 @@ import {
   KeyOperator
 } from '../../../src/operations/control/operators/key-operator.ts'
 import { type ApiKey, apiScopes } from '../../../src/protocol/table/api-keys.ts'
-import { type ClusterOptions, wholeNumber, withCluster } from '../../options.ts'
+import { type ClusterOptions, durationMs, wholeNumber, withCluster } from '../../options.ts'
 import { note, print, printJson, tableLines } from '../../output/terminal.ts'
 import { withControl } from '../../target.ts'
 
@@ -14,8 +14,6 @@ interface CreateOptions extends ClusterOptions {
   readonly expires?: number
   readonly rate?: number
 }
-
-const unitsMs: Readonly<Record<string, number>> = { s: 1e3, m: 60e3, h: 3_600e3, d: 86_400e3 }
 
 export function configureKey(command: Command): void {
   const scopeLines = Object.entries(apiScopes).map(([name, text]) => `  ${name.padEnd(16)}${text}`)
@@ -43,12 +41,6 @@ function scopes(text: string, before: readonly string[] = []): string[] {
   const given = text === 'all' ? known : text.split(',').map(one => one.trim())
   if (given.every(one => known.includes(one))) return [...before, ...given]
   throw new InvalidArgumentError(`The scopes are ${known.join(', ')}.`)
-}
-
-function durationMs(text: string): number {
-  const [, number, unit] = /^([1-9]\d{0,5})([smhd])$/.exec(text) ?? []
-  if (unit !== undefined) return Number(number) * unitsMs[unit]!
-  throw new InvalidArgumentError('It must be a number and one of s, m, h and d, such as 90d.')
 }
 
 const timeText = (ms: number): string => `${new Date(ms).toISOString().slice(0, 19)}Z`

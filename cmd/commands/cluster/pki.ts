@@ -34,7 +34,7 @@ import {
   type ClusterOptions,
   type DataOptions,
   type JsonOptions,
-  wholeNumber,
+  wholeTime,
   withCluster,
   withData,
   withExample,
@@ -54,7 +54,7 @@ export function configurePki(command: Command): void {
   withExample(command, 'ringset pki show', 'ringset pki issue backend orders')
   const add = (usage: string, summary: string, ...examples: string[]): Command =>
     withExample(withJson(withData(command.command(usage).description(summary))), ...examples)
-  const days = wholeNumber(1, 3_650)
+  const days = wholeTime('d', 1, 3_650)
 
   add('init', 'create the authority and the cluster secret', 'ringset pki init -c cluster.yaml')
     .option('-c, --config <file>', 'also issue a certificate for each node of this file')

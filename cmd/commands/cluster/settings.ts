@@ -24,12 +24,14 @@ import { withControl } from '../../target.ts'
 
 interface ChangeOptions extends ClusterOptions {
   readonly comment?: string
+  readonly yes?: boolean
 }
 
 /** Adds the subcommands of `ringset config` for cluster-wide settings. */
 export function addSettingsCommands(config: Command): void {
   const changing = (usage: string, summary: string, ...examples: string[]): Command => {
     const command = config.command(usage).description(summary)
+    command.option('--yes', 'confirm a change that deletes messages or events')
     return withCluster(command.option('--comment <text>', 'reason, for the history'), ...examples)
   }
   withCluster(
@@ -44,14 +46,14 @@ export function addSettingsCommands(config: Command): void {
     'ringset config set devices.mobile 2 devices.desktop 2'
   ).action((field: string, value: string, more: string[], options: ChangeOptions) => {
     const values = valuesOf([field, value, ...more])
-    return change(options, operator => operator.set(values, options.comment))
+    return change(options, operator => operator.set(values, options.comment, options.yes))
   })
   changing(
     'unset <field...>',
     'use the value of the configuration file again',
     'ringset config unset log.level'
   ).action((fields: string[], options: ChangeOptions) =>
-    change(options, operator => operator.unset(fields, options.comment))
+    change(options, operator => operator.unset(fields, options.comment, options.yes))
   )
   withCluster(
     config.command('history').description('list the versions of the settings'),
@@ -60,7 +62,7 @@ export function addSettingsCommands(config: Command): void {
   changing('rollback', 'return to an earlier version of the settings', 'ringset config rollback 3')
     .argument('[version]', '0 for no settings (default: the previous one)', wholeNumber(0, 2 ** 32))
     .action((version: number | undefined, options: ChangeOptions) =>
-      change(options, operator => operator.rollback(version, options.comment))
+      change(options, operator => operator.rollback(version, options.comment, options.yes))
     )
 }
 
@@ -118,6 +120,11 @@ async function change(
   if (options.json) return printJson(report)
   const start = changed ? 'settings version' : 'no change: version'
   print(`${start} ${version} is in force on ${counted(applied.length, 'node')}`)
+  if (report.deletion !== undefined) {
+    printText(
+      `${report.deletion}. Until the deletion begins, \`ringset config rollback\` prevents it.`
+    )
+  }
   if (pending.length > 0) {
     note(`not confirmed by ${pending.join(', ')}: a node gets it when it reaches the cluster`)
   }

@@ -26,7 +26,14 @@ import {
   shapeNames
 } from '../../../src/verify/bench/shapes/shapes-bench.ts'
 import { exitCodes } from '../../failure.ts'
-import { type JsonOptions, seconds, wholeNumber, withExample, withJson } from '../../options.ts'
+import {
+  type JsonOptions,
+  seconds,
+  wholeNumber,
+  wholeTime,
+  withExample,
+  withJson
+} from '../../options.ts'
 import { note, paint, print, printJson, tableLines } from '../../output/terminal.ts'
 import { StopSignals } from '../../stop-signals.ts'
 
@@ -138,7 +145,7 @@ function shapeList(text: string): ShapeName[] {
 }
 
 function configureRelay(command: Command): void {
-  const time = wholeNumber(0, 2_000)
+  const time = wholeTime('ms', 0, 2_000)
   command
     .description('Measures the time to connect over a slow link, with and without a relay.')
     .option('--delay <ms>', 'round-trip time between client and gateway', time, 150)

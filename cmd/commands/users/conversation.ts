@@ -1,4 +1,5 @@
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, Option } from 'commander'
+import { exactDuration } from '../../../src/base/units.ts'
 import type {
   BasicClient,
   Conversation,
@@ -6,7 +7,7 @@ import type {
   Privacy,
   RetentionPolicy
 } from '../../../src/sdk/client/api.ts'
-import { wholeNumber, withCluster, withExample } from '../../options.ts'
+import { durationMs, wholeNumber, withCluster, withExample } from '../../options.ts'
 import { bodyText, messageJson } from '../../output/message-text.ts'
 import { clean, print, printJson, tableLines } from '../../output/terminal.ts'
 import {
@@ -56,7 +57,7 @@ export function configureConversation(command: Command): void {
   }
   const retention = command
     .command('retention')
-    .description('show or set when its messages disappear')
+    .description('show or set when its new messages disappear')
   withConversation(retention)
     .option('--max-age <time>', 'such as 30s, 10m, 12h or 7d; 0 for no limit', lifetimeMs)
     .option('--max-count <n>', 'newest messages that stay; 0 for no limit', wholeNumber(0, 1e9))
@@ -65,15 +66,7 @@ export function configureConversation(command: Command): void {
   )
 }
 
-const unitsMs: Readonly<Record<string, number>> = { s: 1e3, m: 6e4, h: 36e5, d: 864e5 }
-
-function lifetimeMs(text: string): number {
-  if (text === '0') return 0
-  const [, count, unit] = /^(\d{1,9})([smhd])$/.exec(text) ?? []
-  if (unit === undefined)
-    throw new InvalidArgumentError('It must be 0, or a time such as 12h or 7d.')
-  return Number(count) * unitsMs[unit]!
-}
+const lifetimeMs = (text: string): number => (text === '0' ? 0 : durationMs(text))
 
 async function changeRetention(
   options: ConversationOptions & { readonly maxAge?: number; readonly maxCount?: number }
@@ -90,12 +83,8 @@ async function changeRetention(
 }
 
 function policyText({ maxAgeMs, maxCount }: RetentionPolicy): string {
-  const [unit, unitMs] = Object.entries(unitsMs).findLast(([, ms]) => maxAgeMs % ms === 0) ?? [
-    'ms',
-    1
-  ]
   const limits = [
-    maxAgeMs > 0 && `messages expire after ${maxAgeMs / unitMs}${unit}`,
+    maxAgeMs > 0 && `messages expire after ${exactDuration(maxAgeMs)}`,
     maxCount > 0 && `the newest ${maxCount} messages stay`
   ]
   return limits.filter(Boolean).join('; ') || 'no limit'

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { type ClusterOptions, wholeNumber, withCluster } from '../../options.ts'
+import { type ClusterOptions, wholeTime, withCluster } from '../../options.ts'
 import { print, printJson } from '../../output/terminal.ts'
 import { withControl } from '../../target.ts'
 
@@ -13,7 +13,7 @@ export function configureToken(command: Command): void {
     .option(
       '--ttl <seconds>',
       'lifetime of the token',
-      wholeNumber(1, 365 * daySeconds),
+      wholeTime('s', 1, 365 * daySeconds),
       daySeconds
     )
   withCluster(command, 'ringset token ann', 'ringset token bot-7 --ttl 3600 --json')

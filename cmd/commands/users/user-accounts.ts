@@ -7,7 +7,7 @@ import type {
 } from '../../../src/operations/control/gen/ringset/control/v1/control.ts'
 import { Account } from '../../../src/sdk/client/accounts/accounts.ts'
 import { withEntry } from '../../im-session.ts'
-import { type ClusterOptions, wholeNumber, withCluster } from '../../options.ts'
+import { type ClusterOptions, wholeNumber, wholeTime, withCluster } from '../../options.ts'
 import { note, print, printJson, tableLines } from '../../output/terminal.ts'
 import { withControl } from '../../target.ts'
 
@@ -23,7 +23,7 @@ const roles = ['administrator', 'viewer', 'none']
 export function addAccountCommands(command: Command): void {
   const lifetime = (): Option =>
     new Option('--hours <n>', 'lifetime of the link (default: entry.accounts.linkMs)').argParser(
-      wholeNumber(1, 90 * 24)
+      wholeTime('h', 1, 90 * 24)
     )
   const invite = command
     .command('invite <name>')

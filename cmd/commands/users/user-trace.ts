@@ -4,7 +4,7 @@ import {
   TraceOperator,
   type UserTrace
 } from '../../../src/operations/control/operators/trace-operator.ts'
-import { type ClusterOptions, wholeNumber, withCluster } from '../../options.ts'
+import { type ClusterOptions, wholeTime, withCluster } from '../../options.ts'
 import { clean, note, print } from '../../output/terminal.ts'
 import { StopSignals } from '../../stop-signals.ts'
 import { sampleOf, withControl } from '../../target.ts'
@@ -15,7 +15,7 @@ export function addTraceCommand(parent: Command): void {
   const command = parent
     .command('trace <uid>')
     .description('print the packets of a user at all gateways, without their content')
-    .option('--seconds <n>', 'duration, at most 900', wholeNumber(1, 900), 300)
+    .option('--seconds <n>', 'duration, at most 900', wholeTime('s', 1, 900), 300)
   withCluster(command, 'ringset user trace ann --seconds 60')
   command.action((uid: string, options: ClusterOptions & { readonly seconds: number }) =>
     withControl(options, async control => {

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net'
 import { isAbsolute } from 'node:path'
 import { z } from 'zod'
+import { parseQuantity, sizeUnits, timeUnits, type Units } from '../../base/units.ts'
 
 /** Documentation of a field, for `ringset config explain` and docs/configuration.md. */
 export interface FieldNote {
@@ -36,12 +37,29 @@ const optionalMeta = (note: FieldNote) => ({ ...meta('text', note), optional: tr
 export const settable = <T extends z.ZodType>(schema: T): T =>
   schema.meta({ ...schema.meta(), settable: true })
 
-const bounded = (unit: Unit, range: Range, note: FieldNote) =>
-  z.int().min(range.min).max(range.max).default(range.initial).meta(meta(unit, note))
+/** Also accepts a text with a unit. @param scale the unit of a plain number. */
+export const withUnits = (units: Units, schema: z.ZodNumber, scale = 1) =>
+  z.preprocess((written: number | string, context) => {
+    if (typeof written !== 'string') return written
+    const value = parseQuantity(written, units)
+    if (value !== undefined) return value / scale
+    const message = `must be a number, which may have one of the units ${Object.keys(units).join(', ')}`
+    context.issues.push({ code: 'custom', message, input: written })
+    return z.NEVER
+  }, schema)
 
-export const milliseconds = (range: Range, note: FieldNote) => bounded('milliseconds', range, note)
-export const bytes = (range: Range, note: FieldNote) => bounded('bytes', range, note)
-export const count = (range: Range, note: FieldNote) => bounded('count', range, note)
+const bounded = ({ min, max }: Range) => z.int().min(min).max(max)
+
+/** The JSON schema of a field that is converted has no default, so `initial` repeats it. */
+const quantity = (unit: Unit, units: Units) => (range: Range, note: FieldNote) =>
+  withUnits(units, bounded(range))
+    .default(range.initial)
+    .meta({ ...meta(unit, note), initial: range.initial })
+
+export const milliseconds = quantity('milliseconds', timeUnits)
+export const bytes = quantity('bytes', sizeUnits)
+export const count = (range: Range, note: FieldNote) =>
+  bounded(range).default(range.initial).meta(meta('count', note))
 
 export const yesOrNo = (initial: boolean, note: FieldNote) =>
   z.boolean().default(initial).meta(meta('yes or no', note))

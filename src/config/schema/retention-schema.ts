@@ -40,6 +40,14 @@ export const retention = z.strictObject({
     tradeOff:
       'Such messages are deleted from the archive too. Turn it off if you must keep records.'
   }),
+  graceMs: milliseconds(
+    { initial: 3_600_000, min: 0, max: 30 * dayMs },
+    {
+      about:
+        'A change of the settings or the file that deletes messages or events takes effect after this time. Deletion also waits this long after a jump of the clock.',
+      tradeOff: 'Longer leaves more time to undo a mistake, but frees disk space later.'
+    }
+  ),
   deduplicationMs: milliseconds(
     { initial: 7 * dayMs, min: 60_000, max: 365 * dayMs },
     {

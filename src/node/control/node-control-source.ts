@@ -17,6 +17,7 @@ import type { ProcessMeter } from '../observe/process-meter.ts'
 import type { NodeRoles } from '../roles.ts'
 import type { EventExports } from '../services/event-exports.ts'
 import { accountCalls } from './account-calls.ts'
+import { measureSettings } from './deleting-settings.ts'
 import { DrainHandler } from './drain-handler.ts'
 import { eventCalls } from './event-calls.ts'
 import { explainGateways } from './explain-gateways.ts'
@@ -98,6 +99,7 @@ export function nodeControlSource(
     getSettings: async () => changes.settings.get(),
     getSettingsHistory: async () => changes.settings.history(),
     changeSettings: request => changes.settings.change(request),
+    measureDeletion: request => measureSettings(parts, roles, request),
     addApiKey: async key => ({ epoch: await changes.addKey(key) }),
     revokeApiKey: async ({ hash }) => ({ epoch: await changes.revokeKey(hash) }),
     takeOver: async () => ({ epoch: await changes.takeOver() }),

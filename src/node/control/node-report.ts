@@ -86,6 +86,7 @@ export class NodeReport {
         reads: counts.value('router_reads_total'),
         leaving,
         routeEpoch,
+        ...role.deletions(),
         sinks: role.sinks().map(status => ({
           ...status,
           exporter: status.exporter.replace('control/', ''),

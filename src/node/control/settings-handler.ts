@@ -12,6 +12,7 @@ import type { Setting, Settings } from '../../protocol/table/table.ts'
 import { tableLimits, validSettings } from '../../protocol/table/table-rules.ts'
 import { commentBytes, type SettingsRevision } from '../../roles/arbiter/settings.ts'
 import type { NodeParts } from '../node-parts.ts'
+import { refuseDeletion } from './deleting-settings.ts'
 
 /** The arbiter of this node. Both functions throw unless it leads. */
 interface SettingsStore {
@@ -52,7 +53,7 @@ export class SettingsHandler {
     return { versions }
   }
 
-  /** Throws SETTING_INVALID, SETTINGS_VERSION_UNKNOWN, SETTINGS_CHANGED. */
+  /** Throws SETTING_INVALID, SETTINGS_VERSION_UNKNOWN, SETTINGS_CHANGED, DELETION_UNCONFIRMED. */
   async change(request: RequestOf<'changeSettings'>): Promise<ResponseOf<'changeSettings'>> {
     const { comment, restoreVersion } = request
     if (Buffer.byteLength(comment) > commentBytes) {
@@ -71,7 +72,8 @@ export class SettingsHandler {
     }
     // During an upgrade, a newer leader may have set fields that this one does not know.
     const known = values.filter(({ name }) => settableFields.includes(name))
-    withOverrides(this.#parts.settings.file, known)
+    const next = withOverrides(this.#parts.settings.file, known)
+    if (!request.confirmed) refuseDeletion(this.#parts.settings.config, next)
     const atMs = Math.max(0, Math.round(this.#parts.clock.wallMs()))
     await this.#store.write({ version, values, atMs, comment })
     return { version, changed: true }

@@ -53,6 +53,9 @@ export const metricHelp: Readonly<Record<string, string>> = {
   hook_call_ms: 'Duration of the calls of the hook.',
   groups_created_total: 'Groups that were created.',
   group_messages_total: 'Messages that were sent to groups.',
+  router_pending_policies: 'Stricter limits of retention that wait for their grace period.',
+  router_pending_journal_limits: 'Shorter times of the journal that wait for their grace period.',
+  router_clock_ahead_ms: 'How far the clock of a leader is ahead of the time by which it deletes.',
   router_expired_messages_total: 'Messages that retention has deleted in their home set.',
   room_listeners: 'Connections that listen to a room.',
 

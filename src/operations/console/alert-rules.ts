@@ -2,6 +2,7 @@ import type { ClusterConfig } from '../../config/schema/schema.ts'
 import type { NodeStatus } from '../control/control-source.ts'
 import { ackQuantileMs } from '../control/history.ts'
 import { behindEntriesMax } from '../control/problems.ts'
+import { pendingDeletions, untrustedClocks } from '../doctor/deletion-checks.ts'
 import type { Alert } from './api/console-api.ts'
 import type { Observation } from './observer.ts'
 
@@ -147,6 +148,19 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
           status && Math.abs(status.wallMs - receivedAtMs) > 2_000
       )
       .map(({ id }) => [id, `The clocks of node ${id} and of the entry point differ by over 2 s.`])
+  ),
+  DeletionPending: rule(
+    'warning',
+    0,
+    'If that is a mistake, undo the change of the settings or the file.',
+    ({ sample }) =>
+      pendingDeletions(sample).map(([what, text]) => [what, `A limit was lowered: ${text}.`])
+  ),
+  DeletionPostponed: rule(
+    'warning',
+    0,
+    'Check the clock before `retention.graceMs` has passed.',
+    ({ sample }) => untrustedClocks(sample).map(([set, text]) => [set, `The leader of ${text}.`])
   ),
   DataDamaged: rule(
     'critical',

@@ -50,6 +50,7 @@ const changes: ReadonlySet<CallName> = new Set([
   'addApiKey',
   'revokeApiKey',
   'takeOver',
+  'measureDeletion',
   'changeSettings'
 ])
 const changeTimeoutMs = 8_000

@@ -14,6 +14,7 @@ import { foreignTables, type IssuedTable } from '../control/issued-tables.ts'
 import { behindEntriesMax, problemsOf } from '../control/problems.ts'
 import { clientPorts, relayChecks } from './client-checks.ts'
 import { modeChecks } from './copy-checks.ts'
+import { deletionChecks } from './deletion-checks.ts'
 import { type Finding, fail, type Level, ok, orOk, warn } from './finding.ts'
 import { spaceFinding } from './machine-checks.ts'
 import { nodeKeys } from './security-checks.ts'
@@ -71,6 +72,7 @@ export function clusterChecks(
     ...disks(sample, config),
     ...damage(sample),
     ...settings(sample),
+    ...deletionChecks(sample),
     ...sinkChecks(sample),
     clockSkew(clocks),
     eventLoops(sample),
@@ -93,6 +95,7 @@ export function attentionOf(sample: ClusterSample): Attention {
     ...clientPorts(sample).filter(({ level }) => level === 'fail'),
     ...nodeKeys(sample),
     ...settings(sample),
+    ...deletionChecks(sample),
     ...sinkChecks(sample),
     ...relayChecks(sample),
     ...draining(sample)

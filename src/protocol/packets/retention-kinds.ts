@@ -1,6 +1,6 @@
 import { ByteReader } from '../../base/bytes.ts'
 import { oneOf, optional, record, struct, uint, uintTo, type ValueOf } from '../../base/fields.ts'
-import { request } from './kind.ts'
+import { kind, request } from './kind.ts'
 import { type Message, session, uid } from './layouts.ts'
 import { messageKinds } from './message-header.ts'
 
@@ -68,6 +68,9 @@ export const retentionKinds = {
     struct({ version: uint(), policy: retentionPolicy, inherited: retentionPolicy }),
     fromAll
   ),
+  /** A leader asks another replica of its set for the time, before it deletes by age. */
+  CLOCK: kind(154, struct({})),
+  CLOCK_OK: kind(155, struct({ wallMs: uint() })),
   /** The size of the stored messages of a user, and its limit; 0 = none. */
   ...request(
     'STORAGE',

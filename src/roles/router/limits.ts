@@ -1,10 +1,10 @@
 import type { DeviceClass } from '../../protocol/device-class.ts'
-import type { RetentionPolicy } from '../../protocol/packets/retention-kinds.ts'
+import type { Policies } from '../../protocol/stricter-limits.ts'
 
 /** The section `retention` of the configuration. */
-export interface RetentionSettings extends RetentionPolicy {
-  readonly tenants: readonly ({ readonly tenant: string } & RetentionPolicy)[]
+export interface RetentionSettings extends Policies {
   readonly usersMaySet: boolean
+  readonly graceMs: number
   readonly deduplicationMs: number
 }
 
@@ -67,6 +67,7 @@ export const defaultRouterLimits: RouterLimits = {
     maxCount: 0,
     tenants: [],
     usersMaySet: true,
+    graceMs: 3_600_000,
     deduplicationMs: 604_800_000
   },
   entryCommands: 1_024,

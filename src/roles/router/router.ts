@@ -8,13 +8,19 @@ import type { Role, RoleEnv } from '../../protocol/role.ts'
 import { decodeRaftMessage, encodeRaftMessage, mayOvertake } from '../../raft/codec.ts'
 import type { ReplicaApi } from '../../raft/replica/replica-api.ts'
 import type { RaftMessage } from '../../raft/types.ts'
-import { Admission } from './leader/admission.ts'
+import { Admission, type RouterParts } from './leader/admission.ts'
 import type { SinkStatus } from './leader/journal/event-source.ts'
 import { LeaderHints } from './leader/leader-hints.ts'
 import { createLeaderParts, type LeaderPart, type LeaderParts } from './leader/leader-parts.ts'
 import { Listing } from './leader/listing.ts'
 import { isAnswer, Replies } from './leader/replies.ts'
 import { ElectionQueue } from './leader/requests/election-queue.ts'
+import {
+  type DeletionExtent,
+  type DeletionLimits,
+  measureDeletion
+} from './leader/retention/deletion-extent.ts'
+import type { PendingDeletion } from './leader/retention/grace.ts'
 import { SetCalls } from './leader/set-calls.ts'
 import { defaultRouterLimits } from './limits.ts'
 import type { RouterOptions, RouterStatus } from './router-options.ts'
@@ -33,6 +39,7 @@ export class Router implements Role {
   readonly #options: RouterOptions
   readonly #machine: RouterMachine
   readonly #replica: ReplicaApi
+  readonly #parts: RouterParts
   readonly #hints = new LeaderHints()
   readonly #listing: Listing
   readonly #elections: ElectionQueue
@@ -66,6 +73,7 @@ export class Router implements Role {
       ...{ env, setId, replicaId, replica, machine, rows, hints, calls },
       ...{ archive, notifications, diskLow }
     }
+    this.#parts = parts
     const admission = new Admission(parts)
     const arbiters = (): readonly EndpointId[] => arbitersOf(env.table(), options.arbiters)
     this.#listing = new Listing(parts)
@@ -224,6 +232,17 @@ export class Router implements Role {
     return this.#ledTerm === 0 ? [] : this.#leader.events.status()
   }
 
+  /** What delays deletions. Nothing unless this replica leads. */
+  deletions(): { pendingDeletions: PendingDeletion[]; clockAheadMs: number } {
+    const { clock, journalLimits, policies } = this.#leader
+    const pendingDeletions = [...policies.grace.pending, ...journalLimits.grace.pending]
+    return { pendingDeletions, clockAheadMs: clock.aheadMs }
+  }
+
+  measureDeletion(limits: DeletionLimits, done: (extent: DeletionExtent) => void): void {
+    measureDeletion(this.#parts, limits, done)
+  }
+
   status(): RouterStatus {
     const { commit, applied, quarantined } = this.#replica.status()
     const rows = { get: (key: string) => this.#replica.getRow(key) }
@@ -276,6 +295,10 @@ export class Router implements Role {
       case 'RECORDS_WRITE':
       case 'RECORDS_DUE':
         this.#leader.records.take(from, received)
+        break
+      case 'CLOCK':
+      case 'CLOCK_OK':
+        this.#leader.clock.take(from, received)
         break
       case 'SLOT_READ':
         this.#leader.mover.source.onRead(from, received)

@@ -4,6 +4,7 @@ import { MemoryRecords } from '../../../test/support/memory-records.ts'
 import { uidsOf } from '../../../test/support/router-table.ts'
 import { UserWorld } from '../../../test/support/user-world.ts'
 import { silentLog } from '../../base/ports.ts'
+import { erasureTask } from '../../protocol/packets/record-kinds.ts'
 import type { RecordPort } from './collection.ts'
 import { duePollMs, Records, taskRetryMs } from './records.ts'
 
@@ -149,4 +150,26 @@ it('tasks that hang do not delay those of another collection', async () => {
   await quick.put('ann', '', 0, { dueAtMs: 1 })
   await vi.advanceTimersByTimeAsync(duePollMs)
   expect(runs).toEqual([...Array(8).fill('slow'), 'quick'])
+})
+
+it('a clock that jumps ahead makes no task due, but an erasure continues', async () => {
+  const world = new RoutedRecords()
+  const [owner = ''] = uidsOf(world.view, 's1', 1)
+  const jobs = world.records.collection({ name: 'job', scope: 'shared', schema, hasTasks: true })
+  const done: string[] = []
+  world.records.onDue(jobs, async ({ key }) => void done.push(key))
+  world.records.onErase(async uid => void done.push(uid))
+  for (const ms of [3_600_000, 86_400_000])
+    await jobs.put(owner, `${ms}`, 1, { dueAtMs: world.wallMs() + ms })
+  for (const { env } of world.nodes.values()) env.aheadMs = 86_400_000
+  const erasures = world.records.collection({
+    name: erasureTask,
+    scope: 'shared',
+    schema: { parse: Object },
+    hasTasks: true
+  })
+  await erasures.put(owner, '', {}, { dueAtMs: world.wallMs() })
+  world.pass(1_000)
+  await world.runDue()
+  expect(done).toEqual([owner])
 })

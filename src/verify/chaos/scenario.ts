@@ -1,5 +1,7 @@
 import { z } from 'zod'
 import { crc32OfString } from '../../base/crc32.ts'
+import { sizeUnits, timeUnits } from '../../base/units.ts'
+import { withUnits } from '../../config/schema/fields.ts'
 
 /**
  * Faults of the processes that a target selects.
@@ -64,7 +66,7 @@ export const killsNodes = (action: FaultAction): boolean =>
 export const mayDisconnect = (action: FaultAction): boolean =>
   !isOperation(action) && !isNodeAction(action)
 
-const seconds = z.number().min(0.05).max(86_400)
+const seconds = withUnits(timeUnits, z.number().min(0.05).max(86_400), timeUnits.s)
 const selection = z.string().min(1).max(80)
 const share = z.number().min(0).max(1)
 
@@ -77,33 +79,35 @@ const fault = z.strictObject({
   /** For link faults: the other end; default: all other nodes. */
   to: selection.optional(),
   /** `delay`, and each write of `slowDisk`: added delay. */
-  delayMs: z.number().int().min(1).max(10_000).default(50),
+  delayMs: withUnits(timeUnits, z.number().int().min(1).max(10_000)).default(50),
   /** Maximum of the additional random delay. */
-  jitterMs: z.number().int().min(0).max(10_000).default(10),
+  jitterMs: withUnits(timeUnits, z.number().int().min(0).max(10_000)).default(10),
   /** `loss`: share of lost segments. */
   share: z.number().min(0.001).max(0.9).default(0.05),
   /** `bandwidth`: limit of a link. */
   bytesPerSecond: z.number().int().min(100).max(1e9).default(20_000),
   /** `clockOffset`: how far the clock is ahead; negative: behind. */
-  offsetMs: z.number().int().min(-1e11).max(1e11).default(3_600_000),
+  offsetMs: withUnits(timeUnits, z.number().int().min(-1e11).max(1e11)).default(3_600_000),
   /** `cpuPressure`: share of time in which the event loop is blocked. */
   stalledShare: z.number().min(0.05).max(0.95).default(0.8),
   /** `memoryPressure`: additional heap that the process holds. */
-  heldBytes: z
-    .number()
-    .int()
-    .min(1)
-    .max(2 ** 30)
-    .default(2 ** 28),
+  heldBytes: withUnits(
+    sizeUnits,
+    z
+      .number()
+      .int()
+      .min(1)
+      .max(2 ** 30)
+  ).default(2 ** 28),
   /** `flap`: duration of each interruption, and of the time between two. */
-  flapMs: z.number().int().min(10).max(60_000).default(500),
+  flapMs: withUnits(timeUnits, z.number().int().min(10).max(60_000)).default(500),
   /** `moveSlots`: number of random slots; each moves to another set. */
   slots: z.number().int().min(1).max(1_024).default(8),
   /** `moveSlots`, `addSet`, `removeSet`: maximum number of concurrent slot moves. */
   atOnce: z.number().int().min(1).max(1_024).optional(),
   /** `moveSlots`, `addSet`, `removeSet`: maximum number of moves that start per second. */
   perSecond: z.number().min(0.01).max(10_000).optional(),
-  at: z.number().min(0).max(86_400).optional(),
+  at: withUnits(timeUnits, z.number().min(0).max(86_400), timeUnits.s).optional(),
   every: seconds.optional(),
   /** Duration of the fault. For `kill` and similar faults: time until the restart. */
   seconds: seconds.default(1),
@@ -161,29 +165,29 @@ export const scenarioSchema = z.strictObject({
   expect: z
     .strictObject({
       /** For a page of history, by users whose own set has no fault, at the 99th percentile. */
-      readMs: z.number().min(1).default(3_000),
+      readMs: withUnits(timeUnits, z.number().min(1)).default(3_000),
       /** From due to acknowledged, without faults, at the 99th percentile. */
-      ackMs: z.number().min(1).default(1_000),
+      ackMs: withUnits(timeUnits, z.number().min(1)).default(1_000),
       /**
        * From acknowledgement to delivery on the last connected device, at the 99th percentile. See
        * `liveDeliveries` for the messages that count.
        */
-      deliveryMs: z.number().min(1).default(1_000),
+      deliveryMs: withUnits(timeUnits, z.number().min(1)).default(1_000),
       /**
        * From a fault to the next acknowledgement in each set that it affected, at the 99th
        * percentile of the drill.
        */
-      firstAckMs: z.number().min(1).optional(),
+      firstAckMs: withUnits(timeUnits, z.number().min(1)).optional(),
       /** The same at the median. */
-      firstAckMedianMs: z.number().min(1).optional(),
+      firstAckMedianMs: withUnits(timeUnits, z.number().min(1)).optional(),
       /**
        * Limit for the p99 of sets without a fault, as a multiple of their p99 before the faults.
        */
       untouchedTimes: z.number().min(1).optional(),
       /** From due to acknowledged while faults are active, at the 99th percentile. */
-      duringMs: z.number().min(1).optional(),
+      duringMs: withUnits(timeUnits, z.number().min(1)).optional(),
       /** Maximum time from the first node with a new routing table to the last. */
-      convergeMs: z.number().min(1).optional(),
+      convergeMs: withUnits(timeUnits, z.number().min(1)).optional(),
       /**
        * Limit for the resident memory in the last quarter, as a multiple of that in the second
        * quarter, of the nodes that ran all the time.
@@ -194,19 +198,19 @@ export const scenarioSchema = z.strictObject({
       /** Minimum number of operations that succeed. */
       operations: z.number().int().min(1).optional(),
       /** Maximum time for which lookups return a gateway after its death. */
-      wrongOnlineMs: z.number().min(1).optional(),
+      wrongOnlineMs: withUnits(timeUnits, z.number().min(1)).optional(),
       /**
        * From a fault until the devices that lost their gateway have reconnected, at the 99th
        * percentile of the drill.
        */
-      usersBackMs: z.number().min(1).optional(),
+      usersBackMs: withUnits(timeUnits, z.number().min(1)).optional(),
       /** Minimum number of slots that move to another set. */
       slotsMoved: z.number().int().min(1).optional(),
       /**
        * How long a moving slot is unavailable, from its seal on, at the 99th percentile of the
        * drill.
        */
-      sealedMs: z.number().min(1).optional(),
+      sealedMs: withUnits(timeUnits, z.number().min(1)).optional(),
       /** Maximum number of operations that fail after all retries. */
       errors: z.number().int().min(0).optional()
     })

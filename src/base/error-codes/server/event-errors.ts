@@ -7,7 +7,7 @@ export const eventErrors = {
     'not-done',
     false,
     'The cluster keeps no journal of events, or its upgrade is not complete.',
-    'Keep events for a day with `ringset config set events.keepMs 86400000`.'
+    'Keep events for a day with `ringset config set events.keepMs 1d`.'
   ),
   SINK_UNKNOWN: entry(
     431,

@@ -16,6 +16,13 @@ export const settingsErrors = {
     'The history of the settings does not have that version.',
     '`ringset config history` lists the versions.'
   ),
+  DELETION_UNCONFIRMED: entry(
+    621,
+    'not-done',
+    false,
+    'The change of the settings would delete data.',
+    'Nothing was changed. If you want that, repeat the command with `--yes`. A duration without a unit is in milliseconds.'
+  ),
   SETTINGS_CHANGED: entry(
     407,
     'not-done',

@@ -1,5 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { counted } from '../../../base/counted.ts'
 import { RingsetError } from '../../../base/errors.ts'
+import { exactDuration } from '../../../base/units.ts'
 import { ArbiterCalls, operatorTimeoutMs } from '../arbiter-calls.ts'
 import type { ClusterControl, NodeSample } from '../cluster-control.ts'
 import type { ControlClient } from '../control-client.ts'
@@ -15,7 +17,11 @@ export interface SettingsChange {
   readonly pending: readonly string[]
   /** Nodes whose file or release does not allow the values. They keep their earlier ones. */
   readonly refused: readonly string[]
+  /** What the change deletes, how much of it exists, and when that begins. */
+  readonly deletion?: string
 }
+
+type Change = Omit<RequestOf<'changeSettings'>, 'confirmed'>
 
 export interface SettingView {
   readonly name: string
@@ -40,7 +46,10 @@ export interface SettingsVersion {
 const spreadMs = 3_000
 const pollMs = 50
 
-/** Reads and changes the cluster-wide settings. */
+/**
+ * Reads and changes the cluster-wide settings. A change that deletes data throws
+ * DELETION_UNCONFIRMED with its extent, unless it `mayDelete`.
+ */
 export class SettingsOperator {
   readonly #cluster: ClusterControl
   readonly #arbiters: ArbiterCalls<ControlClient>
@@ -73,14 +82,18 @@ export class SettingsOperator {
   }
 
   /** Changes all values or none. Throws SETTING_INVALID. */
-  set(values: Readonly<Record<string, unknown>>, comment = ''): Promise<SettingsChange> {
+  set(
+    values: Readonly<Record<string, unknown>>,
+    comment = '',
+    mayDelete = false
+  ): Promise<SettingsChange> {
     const entries = Object.entries(values).map(([name, value]) => [name, JSON.stringify(value)])
-    return this.#change({ set: Object.fromEntries(entries), unset: [], comment })
+    return this.#change({ set: Object.fromEntries(entries), unset: [], comment }, mayDelete)
   }
 
   /** The values of the configuration files apply again. Throws SETTING_INVALID. */
-  unset(names: readonly string[], comment = ''): Promise<SettingsChange> {
-    return this.#change({ set: {}, unset: [...names], comment })
+  unset(names: readonly string[], comment = '', mayDelete = false): Promise<SettingsChange> {
+    return this.#change({ set: {}, unset: [...names], comment }, mayDelete)
   }
 
   /**
@@ -88,17 +101,68 @@ export class SettingsOperator {
    *
    * @param version 0: no overrides. Default: the one before the present version.
    */
-  async rollback(version?: number, comment?: string): Promise<SettingsChange> {
+  async rollback(version?: number, comment?: string, mayDelete = false): Promise<SettingsChange> {
     // Determined once, so that a repeated request does not go back further.
     const restoreVersion = version ?? (await this.get()).version - 1
     if (restoreVersion < 0) {
       throw new RingsetError('SETTINGS_VERSION_UNKNOWN', 'the settings have never been changed')
     }
     const text = comment ?? `rollback to ${restoreVersion}`
-    return this.#change({ set: {}, unset: [], restoreVersion, comment: text })
+    return this.#change({ set: {}, unset: [], restoreVersion, comment: text }, mayDelete)
   }
 
-  async #change(request: RequestOf<'changeSettings'>): Promise<SettingsChange> {
+  async #change(change: Change, mayDelete: boolean): Promise<SettingsChange> {
+    try {
+      return await this.#write({ ...change, confirmed: false })
+    } catch (error) {
+      if (!(error instanceof RingsetError) || error.code !== 'DELETION_UNCONFIRMED') throw error
+      const deletion = `${error.message}: ${await this.#extentOf(change)}`
+      if (!mayDelete) throw new RingsetError('DELETION_UNCONFIRMED', deletion)
+      return { ...(await this.#write({ ...change, confirmed: true })), deletion }
+    }
+  }
+
+  async #extentOf({ set, unset, restoreVersion }: Change): Promise<string> {
+    const base =
+      restoreVersion === undefined
+        ? (await this.get()).settings
+            .filter(one => one.overridden)
+            .map(({ name, value }) => [name, value] as const)
+        : Object.entries(
+            (await this.history()).find(one => one.version === restoreVersion)?.values ?? {}
+          )
+    const kept = base
+      .filter(([name]) => !unset.includes(name))
+      .map(([name, value]) => [name, JSON.stringify(value)])
+    const values = { ...Object.fromEntries(kept), ...set }
+    const { sets } = (await this.#arbiters.look()).status
+    const answers = await Promise.all(
+      sets.map(({ id, router }) => {
+        const node = router.replicas.find(({ role }) => role === 'leader')?.node
+        if (node === undefined) return undefined
+        return this.#cluster
+          .node(node)
+          .calls.measureDeletion({ set: id, values })
+          .catch(() => undefined)
+      })
+    )
+    const known = answers.filter(one => one !== undefined)
+    if (known[0] === undefined) return 'no set says how much that is'
+    const sum = (noun: 'message' | 'conversation' | 'event'): string =>
+      counted(
+        known.reduce((total, one) => total + one[`${noun}s`], 0),
+        noun
+      )
+    const about = known.every(({ exact }) => exact) ? '' : 'about '
+    const { graceMs } = known[0]
+    return [
+      `${about}${sum('message')} in ${sum('conversation')} and ${sum('event')}`,
+      ...sets.filter((_, i) => !answers[i]).map(({ id }) => `an unknown amount in set ${id}`),
+      graceMs === 0 ? 'at once' : `after a grace period of ${exactDuration(graceMs)}`
+    ].join(', ')
+  }
+
+  async #write(request: RequestOf<'changeSettings'>): Promise<SettingsChange> {
     const { version, changed } = await this.#arbiters.ask(node =>
       node.calls.changeSettings(request)
     )

@@ -25,7 +25,9 @@ import type { Replies } from './replies.ts'
 import { Reads } from './requests/reads.ts'
 import { Requests } from './requests/requests.ts'
 import { SequenceAllocator } from './requests/sequence-allocator.ts'
+import { DeletionClock } from './retention/deletion-clock.ts'
 import { Expiry } from './retention/expiry.ts'
+import { JournalLimits } from './retention/journal-limits.ts'
 import { SlotPolicies } from './retention/slot-policies.ts'
 import { StorageQuota } from './retention/storage-quota.ts'
 import { RoomHome } from './rooms/room-home.ts'
@@ -82,7 +84,9 @@ export function createLeaderParts(ports: LeaderPorts) {
       machine.ownership.tenants(rows).length > 0 ? [] : (env.table().table?.tenants ?? []),
     settle: (caller, request, result) => requests.settle(caller, request, result)
   })
-  const shared = { parts, admission, routes, proposals, replies }
+  const clock = new DeletionClock(parts, limits, proposals)
+  const journalLimits = new JournalLimits(parts, limits, proposals, ports.events)
+  const shared = { parts, admission, routes, proposals, replies, clock }
   const notices: Notices = new Notices(parts, routes, (uid, session) =>
     receipts.deliveredTo(uid, session)
   )
@@ -110,13 +114,15 @@ export function createLeaderParts(ports: LeaderPorts) {
     sequences,
     quotas,
     storage,
+    clock,
+    journalLimits,
     policies: new SlotPolicies(parts, limits, proposals),
     expiry: new Expiry(shared, limits, groups),
     records: new RecordRequests(shared),
     rooms: new RoomHome(shared),
     notifier: new Notifier(shared, ports.transferLeaseMs),
     events: new EventSource(shared),
-    journalUpkeep: new JournalUpkeep(parts, proposals, ports.events),
+    journalUpkeep: new JournalUpkeep(parts, proposals, journalLimits, clock),
     // Ends calls that have timed out before the following parts repeat them.
     calls: parts.calls,
     sender: new ChannelSender(parts, routes, limits, proposals),

@@ -1,7 +1,9 @@
 import { describe, expect, it, vi } from 'vitest'
+import { ByteWriter } from '../../../base/bytes.ts'
 import { breakMessage, eraMessages } from '../../../protocol/eras.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
 import { isContent, messageKinds, plainHeader } from '../../../protocol/packets/message-header.ts'
+import { disappearance } from '../../../protocol/packets/retention-kinds.ts'
 import { pageBefore, pageFrom, type Range, type ReadPage } from './page-before.ts'
 
 const text = (msgid: number): Message => {
@@ -38,6 +40,19 @@ describe('the newest messages of a session', () => {
 
   it('end with the last one, also in several pages', async () => {
     expect(await newest(session(texts(1, 10), 2), 5)).toEqual([6, 7, 8, 9, 10])
+  })
+
+  it('are found without reading the placeholders that a timer has left', async () => {
+    const body = new ByteWriter()
+    disappearance.write(body, { first: 3, last: 20_000, stepFirst: 19_999, emptyFrom: 3 })
+    const hidden = { ...plainHeader, kind: messageKinds.hidden }
+    const header = { ...plainHeader, kind: messageKinds.disappearance }
+    const stubs = texts(3, 20_000).map(one => ({ ...one, header: hidden }))
+    const read = vi.fn(
+      session([...texts(1, 2), ...stubs, { ...text(20_001), header, body: body.finish() }])
+    )
+    expect(await newest(read, 5)).toEqual([1, 2])
+    expect(read).toHaveBeenCalledTimes(3)
   })
 
   it('include messages before a break', async () => {

@@ -42,7 +42,7 @@ export function policyIn({ header, body }: Message): RetentionPolicy | undefined
     : undefined
 }
 
-/** Tells which content messages a notice has removed from the routers. Undefined for other kinds. */
+/** Which content messages a notice has removed from the routers. Undefined for other kinds. */
 export function removedBy(message: Message): ((msgid: number) => boolean) | undefined {
   const expiry = expiryIn(message)
   if (expiry !== undefined) return msgid => msgid < expiry.first

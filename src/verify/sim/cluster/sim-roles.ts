@@ -159,6 +159,7 @@ function addRouter(process: NodeProcess, plan: PlanOf<'router'>, identity: Ident
   const { set, replica: replicaId } = plan
   const env = envOf(process, plan)
   const { tiny, amendments, retention, groups, keptMessages } = process.world.swarm
+  const graced = { ...defaultRouterLimits.retention, graceMs: 1_000 }
   const role = new Router(env, {
     identity,
     arbiters: identity.arbiters,
@@ -176,9 +177,10 @@ function addRouter(process: NodeProcess, plan: PlanOf<'router'>, identity: Ident
     limits: {
       ...(tiny && tinyLimits),
       ...((amendments || retention) && amendmentLimits),
+      retention: graced,
       ...(retention && {
         storedBytesPerUser: 2 ** 40,
-        retention: { ...defaultRouterLimits.retention, maxCount: groups ? 0 : keptMessages }
+        retention: { ...graced, maxCount: groups ? 0 : keptMessages }
       })
     },
     ...(tiny && { cacheBytes: 1 }),

@@ -6,6 +6,7 @@ import { journalLevel, reportedRows } from '../../state/journal/journal-rows.ts'
 import { slotRowKey, slotRowName } from '../../state/rows/row-keys.ts'
 import type { RouterParts } from '../admission.ts'
 import type { Proposals } from '../proposals.ts'
+import type { DeletionClock } from '../retention/deletion-clock.ts'
 
 /** Each slot is checked for expired events once in this time, or in `keepMs` if that is shorter. */
 const trimRoundMs = 60_000
@@ -24,6 +25,7 @@ export class JournalUpkeep {
   readonly #parts: RouterParts
   readonly #proposals: Proposals
   readonly #options: EventOptions
+  readonly #clock: DeletionClock
   #isConfiguring = false
   #nextTrimSlot = 0
   #trimAtMs = 0
@@ -35,7 +37,13 @@ export class JournalUpkeep {
   #ownershipChanges = -1
   #expiries = 0
 
-  constructor(parts: RouterParts, proposals: Proposals, options: EventOptions) {
+  constructor(
+    parts: RouterParts,
+    proposals: Proposals,
+    options: EventOptions,
+    clock: DeletionClock
+  ) {
+    this.#clock = clock
     this.#parts = parts
     this.#proposals = proposals
     this.#options = options
@@ -88,14 +96,16 @@ export class JournalUpkeep {
     if (ownership.state(rows, slot) !== 'owned' || env.table().move(slot) !== undefined) return
     const { deleted, latest } = journal.heads.peek(rows, slot, `${slot}`)
     const { keepMs, backlogMs } = this.#options
+    if (latest === 0) return
+    const wallMs = this.#clock.wallMs()
     const slotEpoch = ownership.slotEpoch(rows, slot)
-    const beforeMs = Math.floor(env.wallMs() - Math.max(keepMs, backlogMs))
-    if (latest > 0 && journal.setAside(rows, slot).some(({ item }) => item.atMs < beforeMs)) {
+    const beforeMs = wallMs - Math.max(keepMs, backlogMs)
+    if (journal.setAside(rows, slot).some(({ item }) => item.atMs < beforeMs)) {
       this.#propose('trimSetAside', { slot, slotEpoch, beforeMs }, () => {})
     }
     if (deleted === latest) return
     const olderThan = (ageMs: number): number =>
-      Math.min(journal.positionBefore(rows, slot, env.wallMs() - ageMs), deleted + trimItems)
+      Math.min(journal.positionBefore(rows, slot, wallMs - ageMs), deleted + trimItems)
     const expiredTo = Math.min(olderThan(keepMs), journal.exportedTo(rows, slot))
     const forcedTo = olderThan(Math.max(keepMs, backlogMs))
     const to = Math.max(expiredTo, forcedTo)

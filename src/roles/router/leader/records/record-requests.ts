@@ -1,17 +1,24 @@
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../../base/errors.ts'
 import type { EndpointId } from '../../../../protocol/endpoint.ts'
+import { fileCollections } from '../../../../protocol/files.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { Packet } from '../../../../protocol/packets/packet.ts'
-import { recordLimits, type StoredRecord } from '../../../../protocol/packets/record-kinds.ts'
+import {
+  erasureTask,
+  recordKey,
+  recordLimits,
+  type StoredRecord
+} from '../../../../protocol/packets/record-kinds.ts'
 import type { RowPage } from '../../../../raft/replica/store.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
 import { decodeRecord, duePrefix } from '../../state/records/records.ts'
-import { numberOf, slotRowName } from '../../state/rows/row-keys.ts'
+import { numberOf, slotRowName, sortable } from '../../state/rows/row-keys.ts'
 import type { Admission, RouterParts } from '../admission.ts'
 import type { Proposals } from '../proposals.ts'
 import type { Replies } from '../replies.ts'
+import type { DeletionClock } from '../retention/deletion-clock.ts'
 import { checkRecordNames } from './record-reads.ts'
 
 type Write = Packet<'RECORDS_WRITE'>
@@ -22,10 +29,18 @@ interface Ports {
   readonly admission: Admission
   readonly proposals: Proposals
   readonly replies: Replies
+  readonly clock: DeletionClock
 }
 
 /** One RECORDS_DUE reads this much of the index. */
 const duePageBytes = 8 * 1024
+
+/** These tasks complete a deletion that is already decided, so they need no trusted clock. */
+const followUps = [erasureTask, fileCollections.message, fileCollections.sweep].map(name =>
+  recordKey('shared', name, '')
+)
+/** While the clock is not trusted, they are searched among the records of this last time. */
+const followUpMs = 600_000
 
 /** Answers RECORDS_WRITE and RECORDS_DUE. */
 export class RecordRequests {
@@ -100,6 +115,7 @@ export class RecordRequests {
     const { env, machine, rows } = this.#ports.parts
     const records: StoredRecord[] = []
     const nowMs = env.wallMs()
+    const recentMs = Math.floor(nowMs) - followUpMs
     let next = ''
     for (const [indexKey] of page.rows) {
       if (records.length === recordLimits.page) return { records, next }
@@ -108,10 +124,13 @@ export class RecordRequests {
       const [dueAtMs, rowKey] = [numberOf(next.slice(0, at)), next.slice(at + 1)]
       this.scheduled(dueAtMs)
       if (dueAtMs > nowMs) return { records, next: '' }
+      const isHeld = dueAtMs > this.#ports.clock.wallMs()
+      if (isHeld && dueAtMs < recentMs) return { records, next: sortable(recentMs + 1_000) }
       const isOwned = machine.ownership.state(rows, slotRowName(rowKey).slot) === 'owned'
       const row = isOwned ? rows.get(rowKey) : undefined
       const record = row && decodeRecord(rowKey, row)
-      if (record?.dueAtMs === dueAtMs) records.push(record)
+      if (record?.dueAtMs !== dueAtMs) continue
+      if (!isHeld || followUps.some(prefix => record.key.startsWith(prefix))) records.push(record)
     }
     return { records, next: page.more ? next : '' }
   }

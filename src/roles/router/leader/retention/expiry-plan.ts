@@ -19,7 +19,8 @@ export interface ExpiryPlan extends Expiry {
   readonly sizeBytes: number
 }
 
-export function planExpiry(parts: RouterParts, row: SessionRow): ExpiryPlan {
+/** @param wallMs see `DeletionClock`. */
+export function planExpiry(parts: RouterParts, row: SessionRow, wallMs: number): ExpiryPlan {
   const { env, machine, rows, archive } = parts
   const archives = isArchived(machine, rows, row)
   const disappears = isLimited(machine.retention.ofSession(rows, row))
@@ -29,7 +30,7 @@ export function planExpiry(parts: RouterParts, row: SessionRow): ExpiryPlan {
   // Events have no bodies, so a message stays as long as the journal keeps its event for a sink.
   const exportedMs = machine.journal.exportedBeforeMs(rows, row.slot)
   const beforeMs = disappears ? archivedMs : Math.min(archivedMs, exportedMs)
-  const { expired, sizeBytes } = findExpired(parts, row, beforeMs)
+  const { expired, sizeBytes } = findExpired(parts, row, wallMs, beforeMs)
   const spent = expired.length === 0 ? spentMessages(machine, rows, row) : []
   if (spent.length > 0 && spent.every(({ atMs }) => atMs < exportedMs)) {
     const work = { messages: spent.length, sizeBytes: 0 }
@@ -58,13 +59,13 @@ function changedAtMs({ machine, rows }: RouterParts, row: SessionRow, message: M
 function findExpired(
   parts: RouterParts,
   row: SessionRow,
+  wallMs: number,
   beforeMs: number
 ): { expired: number[]; sizeBytes: number } {
-  const { env, machine, rows } = parts
+  const { machine, rows } = parts
   const { slot, session } = row
   const latest = keptFrom(machine, rows, row) - 1
   const policy = policyOf(machine, rows, row)
-  const wallMs = env.wallMs()
   const expired: number[] = []
   let sizeBytes = 0
   let isWorthIt = false

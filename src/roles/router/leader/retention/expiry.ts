@@ -9,6 +9,7 @@ import { isBehind, type RouterParts } from '../admission.ts'
 import type { GroupRequests } from '../groups/group-requests.ts'
 import type { Proposals } from '../proposals.ts'
 import type { SessionRoutes } from '../session-routes.ts'
+import type { DeletionClock } from './deletion-clock.ts'
 import { type ExpiryPlan, planExpiry } from './expiry-plan.ts'
 
 /** A session in the schedule. */
@@ -59,16 +60,23 @@ export class Expiry {
   readonly #routes: SessionRoutes
   readonly #proposals: Proposals
   readonly #groups: GroupRequests
+  readonly #clock: DeletionClock
   #term = newTerm()
 
   constructor(
-    shared: { parts: RouterParts; routes: SessionRoutes; proposals: Proposals },
+    shared: {
+      parts: RouterParts
+      routes: SessionRoutes
+      proposals: Proposals
+      clock: DeletionClock
+    },
     limits: RouterLimits,
     groups: GroupRequests
   ) {
     this.#parts = shared.parts
     this.#routes = shared.routes
     this.#proposals = shared.proposals
+    this.#clock = shared.clock
     this.#limits = limits
     this.#groups = groups
   }
@@ -88,6 +96,8 @@ export class Expiry {
     if (term.open > 0 || env.nowMs() < term.pausedUntilMs) return
     if (term.queue.length === 0 && term.nextMs > env.wallMs()) return
     if (env.table().table === undefined || isBehind(this.#parts)) return
+    // Commands schedule by the time of their entry, which must not be far ahead either.
+    if (this.#clock.wallMs() === 0 || this.#clock.aheadMs > 0) return
     if (term.queue.length > 0) this.#round(term)
     else this.#readSchedule(term)
   }
@@ -101,7 +111,7 @@ export class Expiry {
     term.open++
     replica.readRows({ after, before, maxBytes: pageBytes }, ({ rows, more }) => {
       term.open--
-      const wallMs = env.wallMs()
+      const wallMs = this.#clock.wallMs()
       const found = rows.map(([key]) => readScheduleKey(key))
       term.queue = found.filter(({ dueMs }) => dueMs <= wallMs).reverse()
       const next = found[term.queue.length] ?? (more ? found.at(-1) : undefined)
@@ -124,7 +134,7 @@ export class Expiry {
   #advanceTimer(term: Term, { slot, slotEpoch, session }: Step): number {
     const { env, machine, rows } = this.#parts
     if (machine.ownership.state(rows, slot) !== 'owned') return 0
-    const atMs = Math.floor(env.wallMs())
+    const atMs = this.#clock.wallMs()
     const step = nextTimerStep(machine, rows, machine.sessions.get(rows, slot, session), atMs)
     if (step === undefined) return 0
     const routing = this.#groups.routing(this.#routes, { slot, slotEpoch, session })
@@ -149,7 +159,7 @@ export class Expiry {
       return { ...step, version: 0, plan: noPlan }
     const row = machine.sessions.get(rows, slot, due.session)
     const { version } = machine.retention.ofSession(rows, row)
-    return { ...step, version, plan: planExpiry(this.#parts, row) }
+    return { ...step, version, plan: planExpiry(this.#parts, row, this.#clock.wallMs()) }
   }
 
   #propose(term: Term, step: Step): void {

@@ -8,7 +8,7 @@ import { defaultRouterLimits } from '../../limits.ts'
 import { timersMax } from '../../state/retention/timers.ts'
 
 function worldWith(settings: Partial<typeof defaultRouterLimits.retention>) {
-  const retention = { ...defaultRouterLimits.retention, ...settings }
+  const retention = { ...defaultRouterLimits.retention, graceMs: 0, ...settings }
   return { world: new UserWorld({ retention }), retention }
 }
 

@@ -1,4 +1,10 @@
 import type { RetentionPolicy } from '../../../../protocol/packets/retention-kinds.ts'
+import {
+  milderPolicy,
+  type Policies,
+  policyFor,
+  stricterPolicy
+} from '../../../../protocol/stricter-limits.ts'
 import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import type { RouterLimits } from '../../limits.ts'
 import { isCommandError } from '../../state/commands/command.ts'
@@ -7,6 +13,7 @@ import { isLimited } from '../../state/retention/retention.ts'
 import { slotPrefix, slotRowName } from '../../state/rows/row-keys.ts'
 import type { RouterParts } from '../admission.ts'
 import type { Proposals } from '../proposals.ts'
+import { Grace } from './grace.ts'
 
 /** The rows of sessions that one command schedules. */
 const pageBytes = 32 * 1024
@@ -14,17 +21,18 @@ const pageBytes = 32 * 1024
 const scansMax = 64
 const checkEveryMs = 250
 
+function tenantOf({ env }: RouterParts, slot: number): string | undefined {
+  const tenants = env.table().table?.tenants ?? []
+  return tenants.find(({ first, count }) => first <= slot && slot < first + count)?.id
+}
+
 /** The policy that the settings give to the sessions of a slot. */
 export function inheritedPolicy(
-  { env }: RouterParts,
-  { retention }: RouterLimits,
+  parts: RouterParts,
+  { retention }: { readonly retention: Policies },
   slot: number
 ): RetentionPolicy {
-  const tenants = env.table().table?.tenants ?? []
-  const tenant = tenants.find(({ first, count }) => first <= slot && slot < first + count)
-  const { maxAgeMs, maxCount } =
-    retention.tenants.find(one => one.tenant === tenant?.id) ?? retention
-  return { maxAgeMs, maxCount }
+  return policyFor(retention, tenantOf(parts, slot))
 }
 
 /**
@@ -32,16 +40,20 @@ export function inheritedPolicy(
  * when its policy has changed, or when it has arrived here.
  */
 export class SlotPolicies {
+  readonly grace: Grace
   readonly #parts: RouterParts
   readonly #limits: RouterLimits
   readonly #proposals: Proposals
   /** The table and the settings with which all slots agree. */
   #settled: string | undefined
   #checkAtMs = 0
+  /** The epoch of the table if the set had no sessions when it got the settings; else -1. */
+  #emptyInEpoch = -1
   /** Commands and scans in progress. Each ends, also after the term. */
   #open = 0
 
   constructor(parts: RouterParts, limits: RouterLimits, proposals: Proposals) {
+    this.grace = new Grace(parts.env, limits, 'router_pending_policies')
     this.#parts = parts
     this.#limits = limits
     this.#proposals = proposals
@@ -49,6 +61,7 @@ export class SlotPolicies {
 
   onLeadership(): void {
     this.#settled = undefined
+    this.grace.reset()
   }
 
   tick(): void {
@@ -58,9 +71,15 @@ export class SlotPolicies {
     if (this.#open > 0 || env.nowMs() < this.#checkAtMs) return
     this.#checkAtMs = env.nowMs() + checkEveryMs
     const { retention, storedBytesPerUser: quotaBytes } = this.#limits
-    const wanted = JSON.stringify([epoch, retention, quotaBytes])
-    if (wanted === this.#settled) return
     if (table === undefined || !hasLevel(table, 2)) return
+    if (this.grace.want([retention.maxAgeMs, retention.maxCount, retention.tenants])) {
+      this.#emptyInEpoch = machine.counters.get(rows).sessions === 0 ? epoch : -1
+    }
+    // With an archive, a policy only moves messages.
+    const waits = this.grace.leftMs > 0 && this.#parts.archive === undefined
+    const wanted = JSON.stringify([epoch, retention, quotaBytes, waits])
+    if (wanted === this.#settled) return
+    const held = new Set<string>()
     const changed: ({ slot: number } & RetentionPolicy)[] = []
     const unscheduled: number[] = []
     let isComplete = true
@@ -71,12 +90,17 @@ export class SlotPolicies {
         continue
       }
       const row = machine.retention.ofSlot(rows, slot)
-      const policy = inheritedPolicy(this.#parts, this.#limits, slot)
+      let policy = inheritedPolicy(this.#parts, this.#limits, slot)
+      if (waits && machine.ownership.slotEpoch(rows, slot) > this.#emptyInEpoch) {
+        for (const what of stricterPolicy(row, policy, tenantOf(this.#parts, slot))) held.add(what)
+        policy = milderPolicy(row, policy)
+      }
       const differs = row.maxAgeMs !== policy.maxAgeMs || row.maxCount !== policy.maxCount
       const isScheduled = row.scheduledIn === machine.ownership.slotEpoch(rows, slot) + 1
       if (differs && row.tableEpoch <= epoch) changed.push({ slot, ...policy })
       else if (!isScheduled && (isLimited(row) || row.hasOwnPolicies)) unscheduled.push(slot)
     }
+    this.grace.hold([...held])
     const countsBytes = quotaBytes > 0 && !machine.storedBytes.isCounting(rows)
     if (changed.length > 0 || countsBytes) {
       const writer = this.#proposals.open()

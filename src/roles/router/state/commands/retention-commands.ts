@@ -193,6 +193,26 @@ export const retentionCommands = {
     }
   }),
 
+  noteTime: command({
+    number: 163,
+    level: 3,
+    layout: struct({ wallMs: uint() }),
+    apply({ retention: { clock } }, time, { rows }) {
+      clock.touch(Object.assign(clock.ofGroup(rows), time))
+      return done
+    }
+  }),
+
+  journalLimits: command({
+    number: 164,
+    level: 3,
+    layout: struct({ keepMs: uint(), backlogMs: uint() }),
+    apply({ retention: { journalLimits } }, times, { rows }) {
+      journalLimits.touch(Object.assign(journalLimits.ofGroup(rows), times))
+      return done
+    }
+  }),
+
   /** A copy needs messages that its home has deleted. `slot`: the home. */
   pullBase: command({
     number: 103,

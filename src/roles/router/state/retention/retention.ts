@@ -5,7 +5,7 @@ import { storedRow } from '../../../../raft/replica/row-format.ts'
 import type { Rows } from '../../../../raft/replica/state-machine.ts'
 import { groupPrefix, numberOf, slotPrefix, sortable } from '../rows/row-keys.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
-import { type RowReader, SlotTable } from '../rows/row-table.ts'
+import { GroupTable, type RowReader, SlotTable } from '../rows/row-table.ts'
 import { newState, type OwnState, type SessionRow } from '../sessions/sessions.ts'
 import type { SessionRef } from '../sessions/timelines.ts'
 import { hasMessages, type Timer, Timers } from './timers.ts'
@@ -89,10 +89,26 @@ export class Retention {
   readonly sessions: SlotTable<SessionPolicyRow>
   readonly bases: SlotTable<BaseRow>
   readonly timers: Timers
+  /** A recent time that a leader has trusted; 0 = none yet. */
+  readonly clock: GroupTable<Row & { wallMs: number }>
+  /** The limits by which the journal is trimmed. The settings may be shorter for a while. */
+  readonly journalLimits: GroupTable<Row & { keepMs: number; backlogMs: number }>
 
   constructor(catalog: RowCatalog) {
     catalog.addGroupRows(scheduleRows, { flush() {}, reset() {} })
     this.timers = new Timers(catalog)
+    this.clock = new GroupTable<Row & { wallMs: number }>(catalog, {
+      name: 'clock',
+      version: 1,
+      blank: key => ({ key, dirty: false, wallMs: 0 }),
+      ...storedAs(struct({ wallMs: uint() }))
+    })
+    this.journalLimits = new GroupTable<Row & { keepMs: number; backlogMs: number }>(catalog, {
+      name: 'journal-limits',
+      version: 1,
+      blank: key => ({ key, dirty: false, keepMs: 0, backlogMs: 0 }),
+      ...storedAs(struct({ keepMs: uint(), backlogMs: uint() }))
+    })
     this.slots = new SlotTable<SlotPolicyRow>(catalog, {
       name: 'slot-retention',
       version: 1,

@@ -467,6 +467,18 @@ export interface RouterStatus {
   routeEpoch: number;
   /** The sinks of events. Only the leader reports them. */
   sinks: SinkStatus[];
+  /** Stricter limits that wait for their grace period. Only the leader reports them. */
+  pendingDeletions: PendingDeletion[];
+  /** How far the clock of the leader is ahead of the time by which it deletes; 0 up to a minute. */
+  clockAheadMs: number;
+}
+
+/** Data that a changed limit will delete. */
+export interface PendingDeletion {
+  /** A description, such as "messages older than 90d". */
+  what: string;
+  /** The rest of the grace period. */
+  leftMs: number;
 }
 
 /** A sink of events, for one set. */
@@ -1371,11 +1383,40 @@ export interface ChangeSettingsRequest {
     | undefined;
   /** The reason, at most 256 bytes. */
   comment: string;
+  /** Without it, a change that deletes data is refused with DELETION_UNCONFIRMED. */
+  confirmed: boolean;
 }
 
 export interface ChangeSettingsRequest_SetEntry {
   key: string;
   value: string;
+}
+
+/** Asks what some settings would delete. */
+export interface MeasureDeletionRequest {
+  /** The set. */
+  set: string;
+  /** All fields that would override the configuration file, and their values in JSON. */
+  values: { [key: string]: string };
+}
+
+export interface MeasureDeletionRequest_ValuesEntry {
+  key: string;
+  value: string;
+}
+
+/** The present data that would be deleted at the end of the grace period. */
+export interface MeasureDeletionResponse {
+  /** Content messages. */
+  messages: number;
+  /** The conversations that have them. */
+  conversations: number;
+  /** Events of the journal. */
+  events: number;
+  /** False if the numbers are extrapolated from a part of the slots. */
+  exact: boolean;
+  /** The grace period with these settings. */
+  graceMs: number;
 }
 
 /** The settings are in the log of the arbiters. */
@@ -4865,6 +4906,8 @@ function createBaseRouterStatus(): RouterStatus {
     leaving: 0,
     routeEpoch: 0,
     sinks: [],
+    pendingDeletions: [],
+    clockAheadMs: 0,
   };
 }
 
@@ -4902,6 +4945,12 @@ export const RouterStatus: MessageFns<RouterStatus> = {
     }
     for (const v of message.sinks) {
       SinkStatus.encode(v!, writer.uint32(242).fork()).join();
+    }
+    for (const v of message.pendingDeletions) {
+      PendingDeletion.encode(v!, writer.uint32(322).fork()).join();
+    }
+    if (message.clockAheadMs !== 0) {
+      writer.uint32(328).uint64(message.clockAheadMs);
     }
     return writer;
   },
@@ -5007,6 +5056,22 @@ export const RouterStatus: MessageFns<RouterStatus> = {
             message.sinks.push(SinkStatus.decode(reader, reader.uint32()));
             continue;
           }
+          case 40: {
+            if (tag !== 322) {
+              break;
+            }
+
+            message.pendingDeletions.push(PendingDeletion.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 41: {
+            if (tag !== 328) {
+              break;
+            }
+
+            message.clockAheadMs = longToNumber(reader.uint64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5037,6 +5102,75 @@ export const RouterStatus: MessageFns<RouterStatus> = {
     message.leaving = object.leaving ?? 0;
     message.routeEpoch = object.routeEpoch ?? 0;
     message.sinks = object.sinks?.map((e) => SinkStatus.fromPartial(e)) || [];
+    message.pendingDeletions = object.pendingDeletions?.map((e) => PendingDeletion.fromPartial(e)) || [];
+    message.clockAheadMs = object.clockAheadMs ?? 0;
+    return message;
+  },
+};
+
+function createBasePendingDeletion(): PendingDeletion {
+  return { what: "", leftMs: 0 };
+}
+
+export const PendingDeletion: MessageFns<PendingDeletion> = {
+  encode(message: PendingDeletion, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.what !== "") {
+      writer.uint32(10).string(message.what);
+    }
+    if (message.leftMs !== 0) {
+      writer.uint32(16).uint64(message.leftMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PendingDeletion {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePendingDeletion();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.what = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.leftMs = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PendingDeletion>): PendingDeletion {
+    return PendingDeletion.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PendingDeletion>): PendingDeletion {
+    const message = createBasePendingDeletion();
+    message.what = object.what ?? "";
+    message.leftMs = object.leftMs ?? 0;
     return message;
   },
 };
@@ -11918,7 +12052,7 @@ export const SettingsVersion_ValuesEntry: MessageFns<SettingsVersion_ValuesEntry
 };
 
 function createBaseChangeSettingsRequest(): ChangeSettingsRequest {
-  return { set: {}, unset: [], restoreVersion: undefined, comment: "" };
+  return { set: {}, unset: [], restoreVersion: undefined, comment: "", confirmed: false };
 }
 
 export const ChangeSettingsRequest: MessageFns<ChangeSettingsRequest> = {
@@ -11934,6 +12068,9 @@ export const ChangeSettingsRequest: MessageFns<ChangeSettingsRequest> = {
     }
     if (message.comment !== "") {
       writer.uint32(34).string(message.comment);
+    }
+    if (message.confirmed !== false) {
+      writer.uint32(40).bool(message.confirmed);
     }
     return writer;
   },
@@ -11986,6 +12123,14 @@ export const ChangeSettingsRequest: MessageFns<ChangeSettingsRequest> = {
             message.comment = reader.string();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.confirmed = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -12015,6 +12160,7 @@ export const ChangeSettingsRequest: MessageFns<ChangeSettingsRequest> = {
     message.unset = object.unset?.map((e) => e) || [];
     message.restoreVersion = object.restoreVersion ?? undefined;
     message.comment = object.comment ?? "";
+    message.confirmed = object.confirmed ?? false;
     return message;
   },
 };
@@ -12082,6 +12228,254 @@ export const ChangeSettingsRequest_SetEntry: MessageFns<ChangeSettingsRequest_Se
     const message = createBaseChangeSettingsRequest_SetEntry();
     message.key = object.key ?? "";
     message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseMeasureDeletionRequest(): MeasureDeletionRequest {
+  return { set: "", values: {} };
+}
+
+export const MeasureDeletionRequest: MessageFns<MeasureDeletionRequest> = {
+  encode(message: MeasureDeletionRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.set !== "") {
+      writer.uint32(10).string(message.set);
+    }
+    globalThis.Object.entries(message.values).forEach(([key, value]: [string, string]) => {
+      MeasureDeletionRequest_ValuesEntry.encode({ key: key as any, value }, writer.uint32(18).fork()).join();
+    });
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MeasureDeletionRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMeasureDeletionRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.set = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            const entry2 = MeasureDeletionRequest_ValuesEntry.decode(reader, reader.uint32());
+            if (entry2.value !== undefined) {
+              message.values[entry2.key] = entry2.value;
+            }
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<MeasureDeletionRequest>): MeasureDeletionRequest {
+    return MeasureDeletionRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MeasureDeletionRequest>): MeasureDeletionRequest {
+    const message = createBaseMeasureDeletionRequest();
+    message.set = object.set ?? "";
+    message.values = (globalThis.Object.entries(object.values ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
+    return message;
+  },
+};
+
+function createBaseMeasureDeletionRequest_ValuesEntry(): MeasureDeletionRequest_ValuesEntry {
+  return { key: "", value: "" };
+}
+
+export const MeasureDeletionRequest_ValuesEntry: MessageFns<MeasureDeletionRequest_ValuesEntry> = {
+  encode(message: MeasureDeletionRequest_ValuesEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MeasureDeletionRequest_ValuesEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMeasureDeletionRequest_ValuesEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<MeasureDeletionRequest_ValuesEntry>): MeasureDeletionRequest_ValuesEntry {
+    return MeasureDeletionRequest_ValuesEntry.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MeasureDeletionRequest_ValuesEntry>): MeasureDeletionRequest_ValuesEntry {
+    const message = createBaseMeasureDeletionRequest_ValuesEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
+    return message;
+  },
+};
+
+function createBaseMeasureDeletionResponse(): MeasureDeletionResponse {
+  return { messages: 0, conversations: 0, events: 0, exact: false, graceMs: 0 };
+}
+
+export const MeasureDeletionResponse: MessageFns<MeasureDeletionResponse> = {
+  encode(message: MeasureDeletionResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.messages !== 0) {
+      writer.uint32(8).uint64(message.messages);
+    }
+    if (message.conversations !== 0) {
+      writer.uint32(16).uint64(message.conversations);
+    }
+    if (message.events !== 0) {
+      writer.uint32(24).uint64(message.events);
+    }
+    if (message.exact !== false) {
+      writer.uint32(32).bool(message.exact);
+    }
+    if (message.graceMs !== 0) {
+      writer.uint32(40).uint64(message.graceMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MeasureDeletionResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMeasureDeletionResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.messages = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.conversations = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.events = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.exact = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.graceMs = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<MeasureDeletionResponse>): MeasureDeletionResponse {
+    return MeasureDeletionResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MeasureDeletionResponse>): MeasureDeletionResponse {
+    const message = createBaseMeasureDeletionResponse();
+    message.messages = object.messages ?? 0;
+    message.conversations = object.conversations ?? 0;
+    message.events = object.events ?? 0;
+    message.exact = object.exact ?? false;
+    message.graceMs = object.graceMs ?? 0;
     return message;
   },
 };
@@ -13596,6 +13990,18 @@ export const NodeControlService = {
       Buffer.from(ChangeSettingsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ChangeSettingsResponse => ChangeSettingsResponse.decode(value),
   },
+  /** Counts what some settings would delete in one set. Needs a router of that set. */
+  measureDeletion: {
+    path: "/ringset.control.v1.NodeControl/MeasureDeletion" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: MeasureDeletionRequest): Buffer =>
+      Buffer.from(MeasureDeletionRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): MeasureDeletionRequest => MeasureDeletionRequest.decode(value),
+    responseSerialize: (value: MeasureDeletionResponse): Buffer =>
+      Buffer.from(MeasureDeletionResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): MeasureDeletionResponse => MeasureDeletionResponse.decode(value),
+  },
   /** Adds a key of the server API. Repeating it is harmless. Needs the leader of the arbiter group. */
   addApiKey: {
     path: "/ringset.control.v1.NodeControl/AddApiKey" as const,
@@ -13778,6 +14184,8 @@ export interface NodeControlServer extends UntypedServiceImplementation {
    * field or an invalid value. Needs the leader of the arbiter group.
    */
   changeSettings: handleUnaryCall<ChangeSettingsRequest, ChangeSettingsResponse>;
+  /** Counts what some settings would delete in one set. Needs a router of that set. */
+  measureDeletion: handleUnaryCall<MeasureDeletionRequest, MeasureDeletionResponse>;
   /** Adds a key of the server API. Repeating it is harmless. Needs the leader of the arbiter group. */
   addApiKey: handleUnaryCall<AddApiKeyRequest, AddApiKeyResponse>;
   /** Removes a key of the server API, if it exists. Needs the leader of the arbiter group. */
@@ -14608,6 +15016,22 @@ export interface NodeControlClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ChangeSettingsResponse) => void,
+  ): ClientUnaryCall;
+  /** Counts what some settings would delete in one set. Needs a router of that set. */
+  measureDeletion(
+    request: MeasureDeletionRequest,
+    callback: (error: ServiceError | null, response: MeasureDeletionResponse) => void,
+  ): ClientUnaryCall;
+  measureDeletion(
+    request: MeasureDeletionRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: MeasureDeletionResponse) => void,
+  ): ClientUnaryCall;
+  measureDeletion(
+    request: MeasureDeletionRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: MeasureDeletionResponse) => void,
   ): ClientUnaryCall;
   /** Adds a key of the server API. Repeating it is harmless. Needs the leader of the arbiter group. */
   addApiKey(

@@ -1,0 +1,107 @@
+import { describe, expect, it } from 'vitest'
+import { brief, UserWorld } from '../../../../../test/support/user-world.ts'
+import { isContent } from '../../../../protocol/packets/message-header.ts'
+import { defaultRouterLimits } from '../../limits.ts'
+
+const dayMs = 86_400_000
+
+/** A message and its event, which both have a day to live. */
+function worldWithData() {
+  const retention = { ...defaultRouterLimits.retention, maxAgeMs: dayMs, graceMs: 10_000 }
+  const events = { keepMs: dayMs, backlogMs: dayMs, sinks: [] }
+  const world = new UserWorld({ retention }, { events })
+  const { ann, bob, session } = world.pair('s1')
+  world.pass(1_000)
+  world.send(ann, session, 'text')
+  const leader = () => world.leader('s1')
+  const texts = () => world.history(bob, session).filter(isContent).map(brief)
+  const hasEvents = () => {
+    let count = 0
+    const none = { keepMs: 0, backlogMs: 0 }
+    leader().router.measureDeletion({ retention, events: none }, extent => {
+      count = extent.events
+    })
+    return count > 0
+  }
+  const pending = () =>
+    leader()
+      .router.deletions()
+      .pendingDeletions.map(({ what }) => what)
+  return { world, retention, events, ann, session, leader, texts, hasEvents, pending }
+}
+
+describe('a stricter limit', () => {
+  it('can be undone in its grace period, which a new leader does not shorten', () => {
+    const { world, retention, events, texts, hasEvents, pending } = worldWithData()
+    const limit = (ms: number) => {
+      retention.maxAgeMs = events.keepMs = ms
+    }
+    limit(90)
+    world.pass(8_000)
+    expect(pending()).toEqual(['messages older than 90ms', 'events older than 90ms'])
+    limit(dayMs)
+    world.pass(12_000)
+    expect(pending()).toEqual([])
+    // As after a restart with another file.
+    limit(90)
+    world.lead('s1', 2)
+    world.pass(8_000)
+    expect([texts(), hasEvents()]).toEqual([['text'], true])
+    world.pass(7_000)
+    expect([texts(), hasEvents(), pending()]).toEqual([[], false, []])
+  })
+
+  it.each([
+    [{ maxAgeMs: 90 }, 6],
+    [{ maxAgeMs: 12_000 }, 1],
+    [{ maxCount: 2 }, 4],
+    [{ maxCount: 6 }, 0]
+  ])('is measured: %j', (policy, messages) => {
+    const { world, retention, events, ann, session, leader } = worldWithData()
+    world.pass(3_000)
+    world.send(ann, session, '+', 'reaction', 1)
+    for (let i = 0; i < 5; i++) world.send(ann, session, 'later')
+    const found: unknown[] = []
+    leader().router.measureDeletion({ retention: { ...retention, ...policy }, events }, one =>
+      found.push(one)
+    )
+    expect(found).toEqual([
+      { messages, conversations: Math.sign(messages), events: 0, exact: true }
+    ])
+  })
+})
+
+describe('a clock that is a year ahead', () => {
+  const aheadMs = 365 * dayMs
+
+  it('deletes nothing while the other replicas disagree', () => {
+    const { world, leader, texts, hasEvents } = worldWithData()
+    leader().env.aheadMs = aheadMs
+    world.pass(75_000)
+    expect([texts(), hasEvents()]).toEqual([['text'], true])
+    expect(leader().router.deletions().clockAheadMs).toBeGreaterThan(aheadMs - dayMs)
+    leader().env.aheadMs = 0
+    world.pass(1_000)
+    expect(leader().router.deletions().clockAheadMs).toBe(0)
+  })
+
+  it('on all replicas is trusted only after the grace period', () => {
+    const { world, retention, texts } = worldWithData()
+    retention.graceMs = 30_000
+    for (const { env } of world.nodes.values()) env.aheadMs = aheadMs
+    world.pass(28_000)
+    expect(texts()).toEqual(['text'])
+    world.pass(4_000)
+    expect(texts()).toEqual([])
+  })
+
+  it('is also noticed by a leader that has not seen the jump', () => {
+    const { world, texts } = worldWithData()
+    for (const { env } of world.nodes.values()) env.now += aheadMs
+    world.lead('s1', 2)
+    world.pass(8_000)
+    expect(texts()).toEqual(['text'])
+    world.pass(4_000)
+    expect(texts()).toEqual([])
+  })
+})
