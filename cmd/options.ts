@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { parseQuantity, timeUnits } from '../src/base/units.ts'
+import { parseQuantity, timeUnits } from '../src/base/units/units.ts'
 import { defaultDataDirectory } from '../src/config/data-folder.ts'
 import { movesAtOnce, slotsAtOnce } from '../src/operations/control/operators/slot-operator.ts'
 import { withProgram } from './invocation.ts'

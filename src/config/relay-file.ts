@@ -1,7 +1,7 @@
 import { stringify } from 'yaml'
 import { z } from 'zod'
 import { hostPort } from '../base/host-port.ts'
-import { sizeUnits, timeUnits } from '../base/units.ts'
+import { sizeUnits, timeUnits } from '../base/units/units.ts'
 import { accepted, checkYaml, readYaml } from './checked-yaml.ts'
 import { relayLinkAddress } from './node-ports.ts'
 import { withUnits } from './schema/fields.ts'

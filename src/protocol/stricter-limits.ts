@@ -1,4 +1,4 @@
-import { exactDuration } from '../base/units.ts'
+import { exactDuration } from '../base/units/units.ts'
 import type { RetentionPolicy } from './packets/retention-kinds.ts'
 
 /** The policy of the cluster, and those that tenants have instead. */

@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander'
-import { exactDuration } from '../../../src/base/units.ts'
+import { exactDuration } from '../../../src/base/units/units.ts'
 import type {
   BasicClient,
   Conversation,

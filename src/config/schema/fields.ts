@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
 import { isAbsolute } from 'node:path'
 import { z } from 'zod'
-import { parseQuantity, sizeUnits, timeUnits, type Units } from '../../base/units.ts'
+import { parseQuantity, sizeUnits, timeUnits, type Units } from '../../base/units/units.ts'
 
 /** Documentation of a field, for `ringset config explain` and docs/configuration.md. */
 export interface FieldNote {

@@ -1,4 +1,4 @@
-import { exactDuration, timeUnits } from '../../base/units.ts'
+import { exactDuration, timeUnits } from '../../base/units/units.ts'
 import type { ClusterSample } from '../control/cluster-control.ts'
 import { type Finding, warn } from './finding.ts'
 

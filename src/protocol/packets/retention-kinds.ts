@@ -36,7 +36,7 @@ export function expiryIn({ header, body }: Message): Expiry | undefined {
  * have disappeared, with their edits. All notices of one timer have the same `first`, so the newest
  * one includes the others (ADR 135).
  * - `stepFirst`: earlier notices cover the messages before this one.
- * - `emptyFrom`: from this msgid to `last` there is no event or break either. Readers may skip them.
+ * - `emptyFrom`: from this msgid to `last` there is no event or break, so readers may skip them.
  */
 export const disappearance = record(
   { first: uint(), last: uint(), stepFirst: uint(), emptyFrom: uint() },

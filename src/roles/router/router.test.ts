@@ -343,11 +343,12 @@ it('takes the slots of the first table once, and only its own', () => {
   )
   const world = new RouterWorld(table, ['s1'])
   const { log } = world.groups.get('s1')!
-  expect(log).toHaveLength(1)
+  // The slots, and the time of the leader.
+  expect(log).toHaveLength(2)
   world.lead('s1', 2)
   world.adopt(table)
   world.pass(100)
-  expect(log).toHaveLength(1)
+  expect(log).toHaveLength(2)
   const [mine] = uidsOf(table, 's1', 1) as [string]
   const asked = world.ask('router/s1/2', 'LOOKUP', { uids: [mine] }, world.routedBy(mine))
   expect(asked.kind).toBe('LOOKUP_OK')

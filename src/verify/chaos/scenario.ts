@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { crc32OfString } from '../../base/crc32.ts'
-import { sizeUnits, timeUnits } from '../../base/units.ts'
+import { sizeUnits, timeUnits } from '../../base/units/units.ts'
 import { withUnits } from '../../config/schema/fields.ts'
 
 /**

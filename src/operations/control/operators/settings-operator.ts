@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { counted } from '../../../base/counted.ts'
 import { RingsetError } from '../../../base/errors.ts'
-import { exactDuration } from '../../../base/units.ts'
+import { exactDuration } from '../../../base/units/units.ts'
 import { ArbiterCalls, operatorTimeoutMs } from '../arbiter-calls.ts'
 import type { ClusterControl, NodeSample } from '../cluster-control.ts'
 import type { ControlClient } from '../control-client.ts'

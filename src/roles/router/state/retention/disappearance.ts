@@ -15,8 +15,8 @@ import { messagesOf, readMessage, replaceMessage } from '../sessions/timelines.t
 
 /**
  * What a `disappearance` leaves of a stored message: of a content message in its range, or of an
- * edit of one, which may come after the range. Undefined if the message stays as it is. A stub keeps
- * what the copies count, and readers get a placeholder for it.
+ * edit of one, which may come after the range. Undefined if the message stays as it is. A stub
+ * keeps what the copies count, and readers get a placeholder for it.
  */
 export function stubOf(
   { first, last }: Pick<Disappearance, 'first' | 'last'>,
