@@ -235,6 +235,17 @@ describe('four people on the chat page', () => {
     await bob.sees('Can you hear me?')
   })
 
+  it('see the timer of a conversation, and keep the earlier messages', async () => {
+    await ann.choose('Conversation menu', 'Disappearing messages')
+    await ann.dialog.getByLabel('Messages disappear').selectOption('After 1 day')
+    await ann.choose('Save')
+    await bob.sees('New messages disappear after 1 day')
+    await dan.page.reload()
+    await dan.sees('New messages disappear after 1 day')
+    await dan.message('Can you hear me?').waitFor()
+    await dan.picture('timer')
+  })
+
   it('mute, remove, transfer, leave and dissolve', async () => {
     await ann.choose('Members and settings', 'Actions for dan', 'Mute for an hour')
     await dan.sees('You are muted until')

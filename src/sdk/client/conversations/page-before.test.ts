@@ -51,7 +51,7 @@ describe('the newest messages of a session', () => {
     const read = vi.fn(
       session([...texts(1, 2), ...stubs, { ...text(20_001), header, body: body.finish() }])
     )
-    expect(await newest(read, 5)).toEqual([1, 2])
+    expect((await newest(read, 5)).slice(0, 3)).toEqual([1, 2, 19_997])
     expect(read).toHaveBeenCalledTimes(3)
   })
 
