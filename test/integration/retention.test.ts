@@ -1,5 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { entryPointsOf } from '../../cmd/im-session.ts'
+import { parseSession } from '../../src/protocol/session.ts'
+import { decodeMessage, encodeMessage } from '../../src/roles/router/state/sessions/timelines.ts'
 import type { BasicClient } from '../../src/sdk/client/api.ts'
 import { Files } from '../../src/sdk/client/files/files.ts'
 import { CommandLine } from '../support/command-line.ts'
@@ -174,6 +176,33 @@ it('amendments of archived messages count at once, also while the archive does n
       expect(await client.reactors(session, edited, '+')).toEqual([eve.uid])
     }
   }
+  // A recall of another timeline has no effect.
+  const [{ encoded }] = (await postgres.query(
+    'SELECT encoded FROM ringset.messages WHERE kind = 3'
+  )) as [{ encoded: Buffer }]
+  const recall = decodeMessage(encoded)
+  const foreign = { ...recall, msgid: 1_000, header: { ...recall.header!, target: edited } }
+  await postgres.query(
+    `INSERT INTO ringset.messages SELECT (jsonb_populate_record(m, $2)).*
+     FROM ringset.messages m WHERE encoded = $1`,
+    [
+      encoded,
+      {
+        conversation: session,
+        msgid: foreign.msgid,
+        target: edited,
+        encoded: `\\x${encodeMessage(foreign).toString('hex')}`
+      }
+    ]
+  )
+  expect((await historyOf(eve, session)).lines[0]![1]).toBe('greetings')
+  await postgres.query('DELETE FROM ringset.messages WHERE msgid = $1', [foreign.msgid])
+  await expectAmended()
+  // The home leaves its set, and builds a new copy when it returns.
+  const uid = parseSession(session).routingKey
+  const { slot } = await cluster.cluster.control.any(({ calls }) => calls.route({ uid }))
+  for (const setId of uid === eve.uid ? ['s2', 's1'] : ['s1', 's2'])
+    await cli.json('slot', 'move', `${slot}`, setId)
   await expectAmended()
   const events = await cli.run('events', 'list', '--from', 'oldest', '--json')
   expect(JSON.stringify(events)).not.toContain('secret')

@@ -49,7 +49,7 @@ it('search, export and erasure cover the messages that are only in the archive',
   const edited = await ann.send(to, '上海 old')
   const recalled = await ann.send(to, '上海 recalled')
   await ann.send({ to: bob.uid }, { text: '我明天去上海开会', replyTo: 1 })
-  await bob.send(to, '海上 of bob')
+  const ofBob = await bob.send(to, '海上 of bob')
   await ann.edit(to, edited.msgid, '上海 new')
   await ann.recall(to, recalled.msgid)
   await bob.send(to, 'newest')
@@ -70,12 +70,17 @@ it('search, export and erasure cover the messages that are only in the archive',
     messages: expect.arrayContaining([expect.objectContaining({ text: '上海 before bob' })])
   })
 
+  await poll(() => ann.unpin(to, ofBob.msgid).catch(error => error.code)).toBe('MESSAGE_NOT_FOUND')
+  await ann.react(to, ofBob.msgid, '+')
+  await ann.edit(to, edited.msgid, '上海 late')
+  await poll(() => bob.reactors(to, ofBob.msgid, '+')).toEqual([ann.uid])
   await ann.close()
   expect(await cli.json('user', 'erase', ann.uid, '--yes')).toMatchObject({ state: 'finished' })
   const left = `SELECT text FROM ringset.messages
     WHERE text IS NOT NULL OR position(convert_to('上海', 'UTF8') IN encoded) > 0 ORDER BY msgid`
   expect(await postgres.query(left)).toEqual([{ text: '海上 of bob' }, { text: 'newest' }])
   await poll(() => found(bob, '上海')).toEqual([])
+  await poll(() => bob.reactors(to, ofBob.msgid, '+')).toEqual([])
 
   await postgres.kill()
   expect(await found(bob, 'newest')).toEqual(expect.arrayContaining(['newest', 'partial']))
