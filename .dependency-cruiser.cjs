@@ -49,7 +49,14 @@ const layers = {
     'sdk/backend',
     'services/directory'
   ],
-  'services/archive': ['base', 'protocol', 'config', 'roles/router', 'sdk/client'],
+  'services/archive': [
+    'base',
+    'protocol/table',
+    'protocol',
+    'config',
+    'roles/router',
+    'sdk/client'
+  ],
   'services/push': [
     'base',
     'protocol',

@@ -69,6 +69,11 @@ export const commandTable: readonly CommandEntry[] = [
     load: async () => (await import('./commands/cluster/backup.ts')).configureTakeover
   },
   {
+    name: 'archive',
+    summary: 'check and repair the archive in PostgreSQL',
+    load: async () => (await import('./commands/cluster/archive.ts')).configureArchive
+  },
+  {
     name: 'deploy',
     summary: 'write the files for a cluster on several machines',
     load: async () => (await import('./commands/cluster/deploy.ts')).configureDeploy

@@ -1,7 +1,18 @@
 /** The names of all commands, in the order of the help text. */
 export const commandNames = [
   ...['up', 'down', 'status', 'top', 'doctor'],
-  ...['node', 'relay', 'roll', 'backup', 'restore', 'takeover', 'deploy', 'pki', 'router'],
+  ...[
+    'node',
+    'relay',
+    'roll',
+    'backup',
+    'restore',
+    'takeover',
+    'archive',
+    'deploy',
+    'pki',
+    'router'
+  ],
   ...['arbiter', 'transfer', 'set', 'slot', 'pin', 'grey', 'table', 'route', 'lbs'],
   ...['user', 'token', 'profile', 'privacy', 'push'],
   ...['send', 'listen', 'history', 'search', 'chat', 'message', 'conversation', 'group', 'room'],

@@ -301,6 +301,39 @@ tests:
         exp_samples:
           - { value: 1, labels: '{cluster="c",node="n1",severity="critical"}' }
 
+  - name: ArchiveLostRows
+    interval: 1m
+    input_series:
+      - series: ringset_archive_missing_messages{cluster="gaps"}
+        values: 0 3x70
+      - series: ringset_archive_last_behind_timestamp_seconds{cluster="refilled"}
+        values: 0 60x70
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetArchiveLostRows",alertstate="firing"}
+        eval_time: 0m
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RingsetArchiveLostRows",alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - { value: 1, labels: '{cluster="gaps",severity="critical"}' }
+          - { value: 1, labels: '{cluster="refilled",severity="critical"}' }
+      - expr: ALERTS{alertname="RingsetArchiveLostRows",cluster="refilled"}
+        eval_time: 62m
+
+  - name: ArchiveDown
+    interval: 1m
+    input_series:
+      - series: ringset_archive_up{cluster="c",set="s1"}
+        values: 0x10
+      - series: ringset_archive_up{cluster="c",set="s2"}
+        values: 1x10
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetArchiveDown",alertstate="firing"}
+        eval_time: 4m
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RingsetArchiveDown",alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - { value: 1, labels: '{cluster="c",severity="warning"}' }
+
   - name: CertificateExpires
     interval: 1m
     input_series:

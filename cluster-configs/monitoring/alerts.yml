@@ -171,6 +171,23 @@ groups:
           summary: Sink {{ $labels.sink }} is more than 5 minutes behind, or has missed events.
           description: Run `ringset events sinks` and `ringset events attempts --failed`.
 
+      - alert: RingsetArchiveLostRows
+        expr: |
+          max by (cluster) (ringset_archive_missing_messages) > 0
+          or time() - max by (cluster) (ringset_archive_last_behind_timestamp_seconds > 0) < 3600
+        labels: { severity: critical }
+        annotations:
+          summary: The archive lacks messages, or had to be refilled in the last hour.
+          description: Run `ringset archive status`.
+
+      - alert: RingsetArchiveDown
+        expr: min by (cluster) (ringset_archive_up) == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The archive cannot be used, so old messages cannot be read and the disks grow.
+          description: Run `ringset doctor`.
+
       - alert: RingsetCertificateExpires
         expr: |
           min by (cluster, node) (ringset_certificate_expiry_timestamp_seconds) - time() < 14 * 86400

@@ -44,12 +44,12 @@ import { Router } from '../roles/router/router.ts'
 import type { ClientEvents } from '../roles/transfer/connections/client-links.ts'
 import { Transfer } from '../roles/transfer/transfer.ts'
 import { defaultTransferLimits, defaultTransferTimes } from '../roles/transfer/transfer-options.ts'
-import { openArchive } from '../services/archive/router-archive.ts'
 import { GatewayLoads } from '../services/entry/gateway-loads.ts'
 import type { HookService } from '../services/hooks/hooks.ts'
 import type { Records } from '../services/records/records.ts'
 import type { Database } from '../storage/database.ts'
 import { OutputGate } from './backup/output-gate.ts'
+import { reportTakeover } from './backup/report-takeover.ts'
 import { NodeDirectory } from './control/node-directory.ts'
 import { arbiterFounders, bootstrapPlan, type InitialGroup, initialGroup } from './founders.ts'
 import { shareMemory } from './memory.ts'
@@ -226,6 +226,17 @@ class RoleBuilder implements NodeRoles {
     await Promise.all([...this.relayPorts.values()].map(port => port.close()))
   }
 
+  async #openArchive({ log, table: view }: RoleEnv, run: (event: () => void) => void) {
+    const sink = archiveOf(this.#parts.config)
+    if (sink === undefined) return undefined
+    // A node without an archive does not load the driver.
+    const { RouterArchive } = await import('../services/archive/router-archive.ts')
+    const onReplaced = (knownEpoch: number): void => reportTakeover(this.#parts, knownEpoch)
+    const archive = new RouterArchive(sink, { log, view, run, onReplaced })
+    this.#archives.push(archive)
+    return archive
+  }
+
   async router({ set, replica: replicaId }: RoleConfigOf<'router'>): Promise<void> {
     const { config, disk, settings } = this.#parts
     const endpoint = routerEndpoint(set, replicaId)
@@ -238,10 +249,7 @@ class RoleBuilder implements NodeRoles {
     const direct = this.#env(endpoint, counts)
     const gate = new OutputGate(set, direct.send)
     const env = { ...direct, send: gate.send }
-    const sink = archiveOf(config)
-    const archive =
-      sink && (await openArchive(sink, env.log, event => this.#parts.runner.run(role, event)))
-    if (archive !== undefined) this.#archives.push(archive)
+    const archive = await this.#openArchive(env, event => this.#parts.runner.run(role, event))
     const role: Router = new Router(env, {
       archive,
       identity: { nodeId, address, version },

@@ -50,7 +50,8 @@ export function nextOrBreak(
   return breakAt(Math.max(cursor + 1, eraStart), cursor, atMs)
 }
 
-function breakAt(msgid: number, after: number, atMs: number): Message {
+/** A break that stands for the messages after `after`, up to its own msgid. */
+export function breakAt(msgid: number, after: number, atMs: number): Message {
   return {
     msgid,
     from: '',
@@ -80,4 +81,9 @@ export function lastBefore({ body }: Message): number {
 export function isNext(message: Message, cursor: number): boolean {
   if (message.msgid === cursor + 1) return true
   return message.msgid > cursor && isBreak(message) && cursor >= lastBefore(message)
+}
+
+/** The size of a gap. If it includes a break, the size of the part before that is unknown. */
+export function messagesIn({ from, to }: { readonly from: number; readonly to: number }): number {
+  return Math.min(to - from, to % eraMessages) + 1
 }

@@ -360,6 +360,22 @@ routerScript.push(
   step('trimSetAside', { ...home, beforeMs: 2 * entryWallMs })
 )
 
+routerScript.push(
+  step('configureJournal', { enabled: true, sinks: [{ id: 'store', isArchive: true }] }),
+  step('refillArchive', {
+    sink: 'store',
+    slots: [{ slot: home.slot, generation: 0, isBehind: true }]
+  }),
+  step('eraseArchived', {
+    ...expiring,
+    targetSets: ['s2'],
+    uid: 'ann',
+    withdrawals: [{ target: 1, withheld: false, emoji: '+' }],
+    hasGaps: true
+  }),
+  step('keepTombstones', { ...expiring, msgids: [2 ** 32, ...Array(64).keys()] })
+)
+
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
   ...node,

@@ -236,8 +236,9 @@ describe('the sinks of a cluster', () => {
   it('can be tested, and the archive refuses another cluster', async () => {
     await Promise.all(receivers.sinks.map(({ id }) => ringset.json('events', 'test', id)))
     expect(receivers.webhook.events.at(-1)!.type).toBe('sink.test')
-    const archive = new Archive({ url: receivers.postgres.url, schema: 'ringset' })
-    await expect(archive.claim('other')).rejects.toMatchObject({ code: 'ARCHIVE_FOREIGN' })
+    const options = { url: receivers.postgres.url, schema: 'ringset', timeoutMs: withinMs }
+    const archive = new Archive(options, () => ({ clusterId: 'other' }))
+    await expect(archive.write(async () => {})).rejects.toMatchObject({ code: 'ARCHIVE_FOREIGN' })
     await archive.close()
   })
 })

@@ -232,6 +232,8 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
     policy: { maxAgeMs: 86_400_000, maxCount: 0 },
     inherited: { maxAgeMs: 0, maxCount: 10_000 }
   },
+  EXTENT: { session },
+  EXTENT_OK: { first: 11, sharedTo: 20 },
   STORAGE: { uid },
   STORAGE_OK: { usedBytes: 4_096, quotaBytes: 1_048_576 },
   REACTIONS_OK: { uids: ['bob'] },

@@ -92,6 +92,13 @@ const programs = {
     aptPackage: 'postgresql',
     macInstall: 'brew install postgresql'
   },
+  PgBouncer: {
+    executables: ['pgbouncer'],
+    folders: ['/usr/sbin'],
+    variable: 'RINGSET_PGBOUNCER',
+    aptPackage: 'pgbouncer',
+    macInstall: 'brew install pgbouncer'
+  },
   NATS: {
     executables: ['nats-server'],
     folders: ['/usr/sbin'],

@@ -16,6 +16,9 @@ import { eventually } from './eventually.ts'
 import { programPath } from './programs.ts'
 
 const startMs = 60_000
+/** Takes the locks in the order of the nodes, so that there is no deadlock. */
+const exclusively =
+  "SELECT pg_advisory_xact_lock(hashtext('ringset ringset')); LOCK ringset.cluster;"
 
 /** A program that receives events, with a port and a folder that outlive its process. */
 abstract class ServerProcess {
@@ -80,6 +83,28 @@ export class Postgres extends ServerProcess {
     }
   }
 
+  /** Copies the archive, and returns a function that puts the copy back. */
+  copyArchive(): () => void {
+    const dump = execFileSync(`${this.#programs}/pg_dump`, ['--schema=ringset', this.url])
+    const input = `DROP SCHEMA ringset CASCADE; ${dump}`
+    const options = [
+      '--quiet',
+      '--set=ON_ERROR_STOP=1',
+      '--single-transaction',
+      '--file=-',
+      this.url
+    ]
+    return () =>
+      void execFileSync(`${this.#programs}/psql`, options, {
+        input: exclusively + input,
+        stdio: 'pipe'
+      })
+  }
+
+  async emptyArchive(): Promise<void> {
+    await this.query(`${exclusively} DROP SCHEMA ringset CASCADE`)
+  }
+
   override kill(): Promise<void> {
     return super.kill('SIGQUIT')
   }
@@ -92,6 +117,45 @@ export class Postgres extends ServerProcess {
 
   protected probe(): Promise<unknown> {
     return this.query('SELECT 1')
+  }
+}
+
+/** Debian's `pgbouncer`, which gives each transaction another session. */
+export class PgBouncer extends ServerProcess {
+  readonly #serverPort: string
+
+  constructor({ url }: Postgres) {
+    super()
+    this.#serverPort = new URL(url).port
+    chmodSync(this.directory, 0o755)
+  }
+
+  get url(): string {
+    return `postgresql://ringset@127.0.0.1:${this.port}/postgres`
+  }
+
+  protected spawn(): ChildProcess {
+    const file = join(this.directory, 'pgbouncer.ini')
+    const lines = [
+      '[databases]',
+      `postgres = host=127.0.0.1 port=${this.#serverPort} user=ringset`,
+      '[pgbouncer]',
+      'listen_addr = 127.0.0.1',
+      `listen_port = ${this.port}`,
+      'unix_socket_dir =',
+      'auth_type = any',
+      'pool_mode = transaction',
+      'server_round_robin = 1',
+      'server_login_retry = 1'
+    ]
+    writeFileSync(file, `${lines.join('\n')}\n`)
+    const user = process.getuid!() === 0 ? ['-u', 'nobody'] : []
+    return spawn(programPath('PgBouncer'), [...user, file], { stdio: 'ignore' })
+  }
+
+  protected probe(): Promise<unknown> {
+    const client = new pg.Client(this.url).on('error', () => {})
+    return client.connect().finally(() => client.end())
   }
 }
 

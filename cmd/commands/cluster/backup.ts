@@ -28,6 +28,7 @@ import { withControl } from '../../target.ts'
 interface CreateOptions extends ClusterOptions {
   readonly maxRate?: number
   readonly files: boolean
+  readonly archive: boolean
   readonly acceptLoss?: boolean
 }
 
@@ -57,8 +58,9 @@ export function configureBackup(command: Command): void {
     .argument('<dir>', 'a new or empty folder')
     .description('copy the running cluster into a folder, without a pause')
     .option('--max-rate <MiB/s>', 'limit for reading from each set', wholeNumber(1, 100_000))
+    .option('--no-archive', 'omit the messages that only the archive has')
     .option('--no-files', 'omit the files of messages')
-    .option('--accept-loss', 'record the files that the store lacks as lost')
+    .option('--accept-loss', 'record missing files and messages as lost')
   withCluster(create, 'ringset backup create backups/monday')
   create.action((directory: string, options: CreateOptions) => runCreate(directory, options))
   const verify = command
@@ -102,6 +104,7 @@ async function runCreate(directory: string, options: CreateOptions): Promise<voi
   const { manifest, heldMs, uninformed } = await withControl(options, control =>
     createBackup(control, directory, {
       bytesPerSecond,
+      withoutArchive: !options.archive,
       withoutFiles: !options.files,
       acceptsLoss: options.acceptLoss,
       signal: cancelled.signal
@@ -176,8 +179,15 @@ function reportOf(directory: string, manifest: Manifest): object {
 function printBackup(title: string, manifest: Manifest): void {
   print(title)
   print(describe(manifest))
-  const rows = manifest.groups.map(({ set, rows, sizeBytes }) => [
-    set === '' ? 'arbiters' : `set ${set}`,
+  const parts = [
+    ...manifest.groups.map(group => ({
+      ...group,
+      name: group.set === '' ? 'arbiters' : `set ${group.set}`
+    })),
+    ...(manifest.archive ? [{ ...manifest.archive, name: 'archive' }] : [])
+  ]
+  const rows = parts.map(({ name, rows, sizeBytes }) => [
+    name,
     rows.toLocaleString('en'),
     `${(sizeBytes / mebibyte).toFixed(2)} MiB`
   ])

@@ -41,6 +41,8 @@ export const eventRules: Readonly<Record<string, Rule>> = {
       if (sink.type !== 'postgres') continue
       const path = ['events', 'sinks', i]
       if (sink !== archiveOf(config)) report(path, 'is a second archive')
+      if (config.retention.archiveRemoved)
+        report(path, 'is an archive, but `retention.archiveRemoved` is on')
       if (sink.types.length + sink.prefixes.length > 0) {
         report(path, 'is the archive, which gets all messages: it must have no filter')
       }

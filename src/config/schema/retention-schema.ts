@@ -34,6 +34,12 @@ const tenant = z.strictObject({
 export const retention = z.strictObject({
   ...policy,
   tenants: z.array(tenant).max(256).default([]),
+  archiveRemoved: yesOrNo(false, {
+    about:
+      'Confirms that the sink of the archive was removed on purpose. Until then nothing expires by these policies, and reads of archived messages fail.',
+    tradeOff:
+      'Users lose the archived messages, and the policies delete messages instead of moving them.'
+  }),
   usersMaySet: yesOrNo(true, {
     about:
       'Whether both members of a conversation of two, and the admins of a group, may make its messages disappear. Back ends always may.',

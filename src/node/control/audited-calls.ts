@@ -11,6 +11,9 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
     change === 'role'
       ? `Give ${user} the role ${role}`
       : `${capital(change)} ${user}${role && ` with the role ${role}`}`,
+  fillArchive: () => 'Write messages of a backup to the archive',
+  takeArchive: () => 'Take over the archive',
+  acceptArchiveLoss: () => 'Accept the loss of archived messages',
   changeRoom: ({ room }) => `Change room ${room}`,
   resolveRefusedEvents: ({ sink, discard }) =>
     `${discard ? 'Discard' : 'Resend'} refused events of sink ${sink}`,
@@ -41,7 +44,13 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
   revokeApiKey: () => 'Revoke an API key'
 }
 
-/** One command moves its slots with many calls. */
+/** One command makes many of these calls. */
+const inSteps: readonly CallName[] = [
+  'moveSlots',
+  'fillArchive',
+  'takeArchive',
+  'acceptArchiveLoss'
+]
 const repeatMs = 10_000
 
 /** Writes the changes that holders of an admin credential have made through this node. */
@@ -55,7 +64,7 @@ export function auditCalls(
     if (title === undefined) return
     const call = { key: `${actor}\n${title}`, atMs: performance.now() }
     const isRepeated =
-      name === 'moveSlots' && call.key === last.key && call.atMs - last.atMs < repeatMs
+      inSteps.includes(name) && call.key === last.key && call.atMs - last.atMs < repeatMs
     last = call
     if (isRepeated) return
     void audit.write({ ...audit.begin({ actor, via: 'control', node, title }), state: 'done' })

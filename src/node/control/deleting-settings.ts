@@ -19,6 +19,12 @@ export function refuseDeletion(before: ClusterConfig, after: ClusterConfig): voi
     stricterPolicy(policyFor(before.retention, tenant), policyFor(after.retention, tenant), tenant)
   )
   deleted.push(...stricterJournal(before.events, after.events, sinks.length > 0))
+  if (after.retention.archiveRemoved && !before.retention.archiveRemoved) {
+    deleted.push(
+      'the archived messages from the history',
+      ...stricterPolicy({ maxAgeMs: 0, maxCount: 0 }, after.retention, undefined)
+    )
+  }
   if (deleted.length > 0) {
     const texts = deleted.length > namedMax ? [...deleted.slice(0, namedMax), 'more'] : deleted
     throw new RingsetError('DELETION_UNCONFIRMED', `this deletes ${texts.join(', and ')}`)

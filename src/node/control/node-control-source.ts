@@ -8,6 +8,7 @@ import {
 } from '../../operations/control/control-source.ts'
 import { checkUid } from '../../protocol/session.ts'
 import { explainRoute } from '../../protocol/table/explain-route.ts'
+import { archiveCalls } from '../backup/archive-calls.ts'
 import type { BackupHandler } from '../backup/backup-handler.ts'
 import { fileCalls } from '../backup/file-calls.ts'
 import { FaultHandler } from '../faults/fault-handler.ts'
@@ -67,6 +68,7 @@ export function nodeControlSource(
       return routes.changeUser(uid, changeOf(userChanges, change))
     },
     ...accountCalls(parts, routes),
+    ...archiveCalls(parts, routes),
     ...roomCalls(parts, routes),
     ...eventCalls(parts, routes, exports),
     issueToken: async ({ uid, ttlSeconds }) => {

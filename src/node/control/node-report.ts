@@ -93,6 +93,7 @@ export class NodeReport {
           paused: paused.includes(status.sink),
           behind: status.lagMs >= lagWarningMs
         })),
+        archive: role.archive(),
         channels: outboxes.map(({ targetSet, items }) => ({ targetSet, waiting: items }))
       }
     })

@@ -66,6 +66,10 @@ export const metricHelp: Readonly<Record<string, string>> = {
   push_dropped_total: 'Notifications that were given up: at a limit, or after the last attempt.',
   push_waiting: 'Notifications that wait for their push service.',
 
+  archive_up: '1 if the leader of the set has read its positions from the archive.',
+  archive_missing_messages:
+    'Messages of all sets that the archive has lost, until the loss is accepted.',
+  archive_last_behind_timestamp_ms: 'When the archive was last found to have lost rows of the set.',
   sink_waiting_events: 'Events of the set that the sink lacks.',
   sink_set_aside_events: 'Events of the set that the receiver has refused for their content.',
   sink_lag_ms: 'Age of the oldest event of the set that the sink lacks.',

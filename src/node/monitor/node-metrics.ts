@@ -72,6 +72,12 @@ function addRoles(out: Exposition, roles: NodeRoles, table: RoutingTable | undef
     out.gauge('set_sessions', sessions, labels)
     out.counter('set_messages_total', messages, labels)
     const waiting = outboxes.reduce((sum, { items }) => sum + items, 0)
+    const archive = role.archive()
+    if (archive !== undefined) {
+      out.gauge('archive_up', Number(archive.error === '' && !archive.isRemoved), { set })
+      out.gauge('archive_missing_messages', archive.missing, { set })
+      out.gauge('archive_last_behind_timestamp_ms', archive.behindAtMs, { set })
+    }
     if (leading) out.gauge('set_outbox_items', waiting, labels)
     for (const { sink, waiting, lagMs, missed, setAside } of role.sinks()) {
       out.gauge('sink_waiting_events', waiting, { set, sink })

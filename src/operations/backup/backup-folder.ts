@@ -59,7 +59,11 @@ const manifestSchema = z.object({
   /** The files of messages. Undefined if the backup has none. */
   files: filesSchema.optional(),
   /** The number of files that the operator has excluded. Version 1.0.0 excluded all in S3. */
-  omittedFiles: count.optional()
+  omittedFiles: count.optional(),
+  /** The messages that had left the routers. `lost`: those that the archive no longer had. */
+  archive: z.object({ rows: count, lost: count, sizeBytes: count }).optional(),
+  /** The number of conversations whose archived messages are excluded. */
+  omittedArchive: count.optional()
 })
 
 export type GroupEntry = z.infer<typeof groupSchema>

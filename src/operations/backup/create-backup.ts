@@ -4,6 +4,8 @@ import { RingsetError } from '../../base/errors.ts'
 import { version } from '../../base/version.ts'
 import { readChunk } from '../../storage/rows/snapshot-chunk.ts'
 import type { ClusterControl } from '../control/cluster-control.ts'
+import { type ArchiveCopyOptions, ArchiveOperator } from './archive-operator.ts'
+import { ArchivedRanges, archiveName } from './backup-archive.ts'
 import { filesName, NamedFiles } from './backup-files.ts'
 import {
   BackupWriter,
@@ -17,7 +19,7 @@ import { copyFiles, type FileOptions } from './copy-files.ts'
 import { allEnded, type Cut, close, download, openCut, type Snapshot } from './cut.ts'
 import { hasAllSets, tableIn } from './verify-backup.ts'
 
-export interface BackupOptions extends FileOptions {
+export interface BackupOptions extends FileOptions, ArchiveCopyOptions {
   /** Gets the size of all rows that were read so far. */
   readonly onProgress?: (readBytes: number) => void
 }
@@ -33,7 +35,7 @@ export interface CreatedBackup {
 /**
  * Copies a running cluster into a new folder (ADR 92). After a failure the folder is empty. Throws
  * FOLDER_NOT_EMPTY, NO_LEADER, SET_UNAVAILABLE, BACKUP_INTERRUPTED, BACKUP_LACKS_FILES and the
- * errors of control calls.
+ * errors of `ArchiveOperator.copy` and of control calls.
  */
 export async function createBackup(
   control: ClusterControl,
@@ -60,6 +62,7 @@ async function write(
   const { status, snapshots } = cut
   const { bytesPerSecond, signal, onProgress } = options
   const files = new NamedFiles()
+  const archived = new ArchivedRanges()
   const writer = new BackupWriter(directory)
   const failed = new AbortController()
   const stop = AbortSignal.any([failed.signal, ...(signal ? [signal] : [])])
@@ -74,7 +77,7 @@ async function write(
       for (const [key, value] of readChunk(chunk)) {
         rows++
         if (set === '') arbiterRows.set(key, value)
-        else files.addRow(key, value)
+        else for (const named of [files, archived]) named.addRow(key, value)
       }
     })
     const sizeBytes = await writer.writeGroup(set, chunks).catch(error => {
@@ -99,13 +102,14 @@ async function write(
       secretFingerprint: snapshots[0]!.secretFingerprint,
       namedFiles: snapshots[0]!.files,
       groups,
+      ...(await new ArchiveOperator(control, status).copy(writer, archived.list(), options)),
       ...(await copyFiles({ control, cut, writer, files }, options))
     }
     writer.finish(manifest)
     return manifest
   } catch (error) {
     for (const { set } of snapshots) rmSync(join(directory, groupFileName(set)), { force: true })
-    rmSync(join(directory, filesName), { force: true })
+    for (const name of [filesName, archiveName]) rmSync(join(directory, name), { force: true })
     throw error
   }
 }

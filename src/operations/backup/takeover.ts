@@ -6,12 +6,13 @@ import type { ClusterMode } from '../../protocol/table/table.ts'
 import { ArbiterCalls, operatorTimeoutMs } from '../control/arbiter-calls.ts'
 import type { ClusterControl } from '../control/cluster-control.ts'
 import type { ClusterStatus } from '../control/cluster-status.ts'
+import { planArchive } from './takeover-archive.ts'
 import { planFiles } from './takeover-files.ts'
 import type { PlanStore, StorePlan } from './takeover-store.ts'
 import { verifyBackup } from './verify-backup.ts'
 
 /** The stores outside Raft that have an owner. */
-const stores: readonly PlanStore[] = [planFiles]
+const stores: readonly PlanStore[] = [planArchive, planFiles]
 
 export interface TakeoverOptions {
   /** Has the data that the stores may lack. */

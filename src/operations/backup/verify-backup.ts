@@ -6,6 +6,7 @@ import { decodeTable } from '../../protocol/table/table-codec.ts'
 import { storedTable } from '../../roles/arbiter/arbiter-machine.ts'
 import { decodeEra, isEraKey } from '../../roles/router/state/eras.ts'
 import { readChunk } from '../../storage/rows/snapshot-chunk.ts'
+import { ArchivedRanges, archivedMessages } from './backup-archive.ts'
 import { type FileSizes, readFileSizes } from './backup-files.ts'
 import { BackupReader, type GroupEntry, groupFileName, type Manifest } from './backup-folder.ts'
 
@@ -23,15 +24,21 @@ export interface VerifiedBackup {
  */
 export async function verifyBackup(directory: string): Promise<VerifiedBackup> {
   const reader = new BackupReader(directory)
-  const { groups } = reader.manifest
+  const { groups, archive, omittedArchive } = reader.manifest
+  // Version 1.0.0 omitted the archive without a record.
+  const isUndeclared = archive === undefined && omittedArchive === undefined
   const arbiterRows = new Map<string, Buffer>()
   const eraRows: Buffer[] = []
+  const archived = new ArchivedRanges()
   for (const group of groups) {
     await readRows(reader, group, (key, value) => {
       if (group.set === '') arbiterRows.set(key, value)
       else if (isEraKey(key)) eraRows.push(Buffer.from(value))
+      else if (isUndeclared) archived.addRow(key, value)
     })
   }
+  reader.manifest.omittedArchive ??= archived.list().length || undefined
+  for await (const _ of archivedMessages(reader));
   const fileSizes = await readFileSizes(reader)
   const table = tableIn(arbiterRows)
   if (table === undefined || !hasAllSets(table, groups)) {
@@ -55,14 +62,21 @@ export function mustHaveFiles({ files }: Manifest): void {
 }
 
 /** What a backup does not have, for operators. Empty for a complete one. */
-export function exclusionsOf({ files, omittedFiles }: Manifest): string[] {
+export function exclusionsOf({ files, omittedFiles, archive, omittedArchive }: Manifest): string[] {
   const counts = [
     [omittedFiles, 'excluded from this backup; back up their store yourself'],
     [files?.lost, 'lost before the backup'],
     [files?.missing, 'not found in the store'],
     [files?.deleted, 'deleted during the backup']
   ] as const
-  return counts.flatMap(([count, why]) => (count ? `${counted(count, 'file')}: ${why}` : []))
+  const texts = counts.flatMap(([count, why]) => (count ? `${counted(count, 'file')}: ${why}` : []))
+  if (archive?.lost)
+    texts.push(`${counted(archive.lost, 'archived message')}: lost before the backup`)
+  if (omittedArchive)
+    texts.push(
+      `the archived messages of ${counted(omittedArchive, 'conversation')}: back up PostgreSQL yourself`
+    )
+  return texts
 }
 
 export function tableIn(arbiterRows: ReadonlyMap<string, Buffer>): RoutingTable | undefined {

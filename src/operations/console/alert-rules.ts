@@ -2,6 +2,7 @@ import type { ClusterConfig } from '../../config/schema/schema.ts'
 import type { NodeStatus } from '../control/control-source.ts'
 import { ackQuantileMs } from '../control/history.ts'
 import { behindEntriesMax } from '../control/problems.ts'
+import { reportsRefillMs } from '../doctor/archive-checks.ts'
 import { pendingDeletions, untrustedClocks } from '../doctor/deletion-checks.ts'
 import type { Alert } from './api/console-api.ts'
 import type { Observation } from './observer.ts'
@@ -183,6 +184,18 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
     status.sinks
       .filter(({ lagMs, missed }) => lagMs > 5 * minuteMs || missed > 0)
       .map(({ id }) => [id, `Sink ${id} is over 5 minutes behind, or has missed events.`])
+  ),
+  ArchiveLostRows: rule(
+    'critical',
+    0,
+    'Run `ringset archive status`.',
+    ({ status: { archive } }) =>
+      archive && (archive.missing > 0 || Date.now() - archive.behindAtMs < reportsRefillMs)
+        ? [['archive', 'The archive lacks messages, or had to be refilled in the last hour.']]
+        : []
+  ),
+  ArchiveDown: rule('warning', 5, 'Read the findings of the doctor.', ({ status: { archive } }) =>
+    archive?.error || archive?.isRemoved ? [['archive', 'The archive cannot be used.']] : []
   ),
   CertificateExpires: rule(
     'warning',

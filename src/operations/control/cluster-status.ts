@@ -12,6 +12,7 @@ import type { ClusterSample, NodeSample } from './cluster-control.ts'
 import type { NodeStatus } from './control-source.ts'
 import type {
   ArbiterStatus,
+  ArchiveHealth,
   ReplicaStatus,
   RouterStatus
 } from './gen/ringset/control/v1/control.ts'
@@ -201,6 +202,8 @@ export interface ClusterStatus {
   /** Slots that are moving between sets, ascending. */
   readonly moves: readonly MoveView[]
   readonly sinks: readonly SinkView[]
+  /** Over all sets that have a leader. Missing without an archive. */
+  readonly archive?: ArchiveHealth | undefined
   /** Present if the cluster has relays. */
   readonly relays?: readonly RelayView[]
   /** Entry points of the nodes that respond. */
@@ -235,6 +238,7 @@ export function clusterStatus(sample: ClusterSample): ClusterStatus {
     ),
     sets: [...setIds].sort().map(id => setView(id, answered, listed)),
     moves: table === undefined ? [] : moveViews(table),
+    archive: archiveView(answered),
     sinks: sinkViews(answered, mode),
     ...(relays.length > 0 && { relays }),
     entries: answered.flatMap(({ nodeId: node, entries }) =>
@@ -320,6 +324,20 @@ function sinkViews(answered: readonly NodeStatus[], mode: ClusterMode): SinkView
       exporters: [...new Set(sets.flatMap(({ exporter }) => exporter || []))].sort()
     }
   })
+}
+
+function archiveView(answered: readonly NodeStatus[]): ArchiveHealth | undefined {
+  const sets = answered.flatMap(({ routers }) => routers.flatMap(({ archive }) => archive ?? []))
+  if (sets.length === 0) return undefined
+  return {
+    error: sets.find(({ error }) => error !== '')?.error ?? '',
+    sink: sets[0]!.sink,
+    verifiedAgoMs: Math.max(...sets.map(({ verifiedAgoMs }) => verifiedAgoMs)),
+    refilling: sets.reduce((sum, { refilling }) => sum + refilling, 0),
+    behindAtMs: Math.max(...sets.map(({ behindAtMs }) => behindAtMs)),
+    missing: Math.max(...sets.map(({ missing }) => missing)),
+    isRemoved: sets.some(({ isRemoved }) => isRemoved)
+  }
 }
 
 function moveViews({ moves, runs }: RoutingTable): MoveView[] {

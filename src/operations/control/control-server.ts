@@ -30,7 +30,7 @@ export interface ControlServer {
 }
 
 /** The largest request has a position in the journal of each slot. */
-const maxRequestBytes = 256 * 1024
+const maxRequestBytes = 2 * 1024 * 1024
 const maxConcurrentCalls = 100
 const maxTokenSeconds = 31_536_000
 const maxDrainMs = 86_400_000

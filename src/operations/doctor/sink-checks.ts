@@ -1,15 +1,22 @@
 import { counted } from '../../base/counted.ts'
 import type { ClusterSample } from '../control/cluster-control.ts'
 import { clusterStatus, type SinkView } from '../control/cluster-status.ts'
+import { archiveChecks } from './archive-checks.ts'
 import { type Finding, orOk, warn } from './finding.ts'
 
 const check = 'sinks'
 
-/** Only warnings: a sink that fails does not affect users. No finding without sinks. */
+/** A sink that fails is a warning, and a lost message a failure. No finding without sinks. */
 export function sinkChecks(sample: ClusterSample): Finding[] {
-  const { sinks, mode } = clusterStatus(sample)
-  if (sinks.length === 0 || mode !== 'production') return []
-  return orOk(sinks.flatMap(findingsOf), check, `${counted(sinks.length, 'sink')} up to date`)
+  const status = clusterStatus(sample)
+  const { sinks, mode } = status
+  const ofArchive = archiveChecks(status)
+  if (sinks.length === 0 || mode !== 'production') return ofArchive
+  return orOk(
+    [...ofArchive, ...sinks.flatMap(findingsOf)],
+    check,
+    `${counted(sinks.length, 'sink')} up to date`
+  )
 }
 
 function findingsOf(sink: SinkView): Finding[] {

@@ -67,6 +67,8 @@ export type JournalItem = ValueOf<typeof journalItem>
  * - `position`: counts the items of the slot from 1. 0 for a message that a scan has found.
  * - `message`: as it is stored now; none if it has been deleted.
  * - `notification`: of a `push`, as it is now; none if it is no longer wanted.
+ * - `archivedFrom`: in a scan, instead of a message: the archive must have the messages from this
+ *   one up to `msgid` of the fact.
  */
 const journalEvent = record(
   {
@@ -74,24 +76,32 @@ const journalEvent = record(
     position: uint(),
     item: journalItem,
     message: optional(storedMessage),
-    notification: optional(notification)
+    notification: optional(notification),
+    archivedFrom: added(optional(uint()), undefined)
   },
   'journalEvent'
 )
 export type JournalEvent = ValueOf<typeof journalEvent>
 
+const scanAfter = optional(text(hardLimits.rowKeyBytes))
+export const progressFields = {
+  slot: u16(),
+  slotEpoch: uint(),
+  generation: uint(),
+  position: uint(),
+  scanAfter
+}
+
 /**
- * Where a sink continues in a slot. Exporters treat it as opaque.
+ * Where a sink continues in a slot. Only the archive reads it.
  * - `generation`: rises when the cursor is moved by other means, which voids batches in flight.
  * - `scanAfter`: the last key of an unfinished scan of the slot's messages.
+ * - `start`: for the archive, the cursor before the batch.
  */
-export const sinkProgress = record(
+const sinkProgress = record(
   {
-    slot: u16(),
-    slotEpoch: uint(),
-    generation: uint(),
-    position: uint(),
-    scanAfter: optional(text(hardLimits.rowKeyBytes))
+    ...progressFields,
+    start: added(optional(record({ era: uint(), position: uint(), scanAfter })), undefined)
   },
   'sinkProgress'
 )

@@ -53,6 +53,10 @@ export function disappearanceIn({ header, body }: Message): Disappearance | unde
 /** Whether a stored message is the stub of one that has disappeared. No amendment has erased it. */
 export const hasDisappeared = ({ header }: Message): boolean => header?.status?.asOf === 0
 
+const sessionExtent = struct({ first: uint(), sharedTo: uint() })
+export type SessionExtent = ValueOf<typeof sessionExtent>
+
+const fromNodes = { clients: false, gateways: false, users: false, waits: true } as const
 const fromAll = { clients: true, gateways: true, users: true, waits: true } as const
 
 /** Requests about retention: see docs/retention.md. */
@@ -71,6 +75,11 @@ export const retentionKinds = {
   /** A leader asks another replica of its set for the time, before it deletes by age. */
   CLOCK: kind(154, struct({})),
   CLOCK_OK: kind(155, struct({ wallMs: uint() })),
+  /**
+   * The home of a session has all its messages from `first` to `sharedTo`, which is the last one
+   * before a break. Those before `first` have expired.
+   */
+  ...request('EXTENT', 212, struct({ session }), sessionExtent, fromNodes),
   /** The size of the stored messages of a user, and its limit; 0 = none. */
   ...request(
     'STORAGE',

@@ -15,6 +15,7 @@ import { createLeaderParts, type LeaderPart, type LeaderParts } from './leader/l
 import { Listing } from './leader/listing.ts'
 import { isAnswer, Replies } from './leader/replies.ts'
 import { ElectionQueue } from './leader/requests/election-queue.ts'
+import type { ArchiveHealth } from './leader/retention/archive-watch.ts'
 import {
   type DeletionExtent,
   type DeletionLimits,
@@ -69,9 +70,11 @@ export class Router implements Role {
     const diskLow = (): boolean => options.diskLow?.() ?? false
     const calls = new SetCalls(env, hints)
     const { archive, notifications } = options
+    const limits = withDefaults(defaultRouterLimits, options.limits)
+    const lacksArchive = (): boolean => archive === undefined && !limits.retention.archiveRemoved
     const parts = {
       ...{ env, setId, replicaId, replica, machine, rows, hints, calls },
-      ...{ archive, notifications, diskLow }
+      ...{ archive, lacksArchive, notifications, diskLow }
     }
     this.#parts = parts
     const admission = new Admission(parts)
@@ -83,7 +86,7 @@ export class Router implements Role {
       parts,
       admission,
       arbiters,
-      limits: withDefaults(defaultRouterLimits, options.limits),
+      limits,
       replies: this.#replies,
       transferLeaseMs: options.transferLeaseMs,
       balance: options.balance,
@@ -241,6 +244,11 @@ export class Router implements Role {
 
   measureDeletion(limits: DeletionLimits, done: (extent: DeletionExtent) => void): void {
     measureDeletion(this.#parts, limits, done)
+  }
+
+  /** Undefined unless this replica leads, and the set has an archive. */
+  archive(): ArchiveHealth | undefined {
+    return this.#ledTerm === 0 ? undefined : this.#leader.archiveWatch.health()
   }
 
   status(): RouterStatus {

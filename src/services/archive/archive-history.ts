@@ -1,65 +1,177 @@
-import type { ArchivedPage, ArchiveQuery } from '../../roles/router/leader/retention/archive.ts'
-import type { Archive } from './archive.ts'
+import { breakAt } from '../../protocol/eras.ts'
+import { messageKinds } from '../../protocol/packets/message-header.ts'
+import type {
+  ArchivedPage,
+  ArchiveQuery,
+  SenderPage,
+  SenderRange,
+  SessionRange
+} from '../../roles/router/leader/retention/archive.ts'
+import { decodeMessage, encodeMessage } from '../../roles/router/state/sessions/timelines.ts'
+import type { Snapshot } from './archive.ts'
+import {
+  explain,
+  findHoles,
+  type Gap,
+  gapsIn,
+  givenRanges,
+  rangeArrays,
+  UnrecordedGaps
+} from './gaps.ts'
+import type { StoredMessage } from './message-rows.ts'
 
-interface MessageRow {
-  readonly msgid: string
-  /** Null above the limit of the page. */
-  readonly encoded: Buffer | null
+/** The beginning of some ranges. Each of its msgids is in `messages` or in `gaps`. */
+export interface RangePage {
+  readonly messages: readonly (StoredMessage & { readonly msgid: number })[]
+  readonly gaps: readonly Gap[]
+  /** What follows the page. */
+  readonly rest: readonly SessionRange[]
 }
 
 /** A page ends before the message with which the amendments exceed this size. */
 export const amendmentBytesMax = 4 * 1024 * 1024
+/** Rows that one step of an erasure examines. */
+const erasedRows = 256
 
-/** Reads a page of the history of one conversation. Rejects with the error of the driver. */
-export async function readArchive(archive: Archive, query: ArchiveQuery): Promise<ArchivedPage> {
-  const { session, ranges, limit } = query
-  const found: { msgid: number; encoded: Buffer }[] = []
-  let leftBytes = query.limitBytes
-  let isComplete = true
-  for (const { from, to } of ranges) {
-    const rows = await archive.query<MessageRow>(
-      `SELECT msgid, CASE WHEN sum(length(encoded)) OVER (ORDER BY msgid) - length(encoded) < $5
-         THEN encoded END AS encoded
-       FROM (SELECT msgid, encoded FROM ${archive.schema}.messages
-         WHERE conversation = $1 AND msgid BETWEEN $2 AND $3 ORDER BY msgid LIMIT $4) AS page
-       ORDER BY msgid`,
-      [session, from, to, limit - found.length, leftBytes]
-    )
-    for (const { msgid, encoded } of rows) {
-      if (encoded !== null) found.push({ msgid: Number(msgid), encoded })
-      leftBytes -= encoded?.length ?? 0
-    }
-    isComplete = found.length < limit && leftBytes > 0
-    if (!isComplete) break
-  }
-  if (found.length === 0) return { messages: [], amendments: [], isComplete }
-  const { amendments, to } = await amendmentsOf(
-    archive,
-    session,
-    found[0]!.msgid,
-    found.at(-1)!.msgid
-  )
-  const messages = found.filter(({ msgid }) => msgid <= to).map(({ encoded }) => encoded)
-  return { messages, amendments, isComplete: isComplete && messages.length === found.length }
+/** The gaps of the ranges. Throws UnrecordedGaps if any other message is missing. */
+export async function checkRanges(
+  { sql, owner, foreignFrom }: Snapshot,
+  ranges: readonly SessionRange[]
+): Promise<Gap[]> {
+  const foreign = ranges.filter(({ to }) => to >= foreignFrom)
+  const holes = await findHoles(sql, ranges)
+  const gaps = holes.length > 0 && owner.isMigrated ? await gapsIn(sql, holes) : []
+  const unrecorded = [...foreign, ...holes.filter(hole => explain(hole, gaps) === undefined)]
+  if (unrecorded.length > 0) throw new UnrecordedGaps(unrecorded.map(({ session }) => session))
+  return holes.flatMap(hole => explain(hole, gaps)!)
 }
 
-/** The amendments of the messages from `from` on, and the last message that they cover. */
-async function amendmentsOf(archive: Archive, session: string, from: number, last: number) {
-  const rows = `${archive.schema}.messages WHERE conversation = $1 AND target > 0 AND target BETWEEN $2 AND $3`
-  const sizes = await archive.query<{ target: string; bytes: string }>(
+/**
+ * The last message that has left the routers. A rewound archive lacks it whenever it lacks a recall
+ * that has left them, so each read checks it.
+ */
+export function lastArchived({ session, first }: { session: string; first: number }): SessionRange {
+  return { session, from: first - 1, to: first - 1 }
+}
+
+/** Throws UnrecordedGaps. */
+export async function readRanges(
+  snapshot: Snapshot,
+  ranges: readonly SessionRange[],
+  { limit, limitBytes }: Pick<ArchiveQuery, 'limit' | 'limitBytes'>
+): Promise<RangePage> {
+  const messages = await snapshot.sql<RangePage['messages'][number] & { n: number; bytes: number }>(
+    `SELECT * FROM (
+       SELECT *, sum(length(encoded)) OVER (ORDER BY n, msgid) AS bytes FROM (
+         SELECT n, id AS session, msgid, encoded FROM ${givenRanges}, LATERAL (
+           SELECT msgid, encoded FROM messages WHERE conversation = id AND msgid BETWEEN low AND high
+           ORDER BY msgid LIMIT $4) AS m
+         ORDER BY n, msgid LIMIT $4) AS page
+     ) AS sized WHERE bytes - length(encoded) < $5 ORDER BY n, msgid`,
+    [...rangeArrays(ranges), limit, limitBytes]
+  )
+  const last = messages.at(-1)
+  if (last === undefined || (messages.length < limit && last.bytes < limitBytes)) {
+    return { messages, gaps: await checkRanges(snapshot, ranges), rest: [] }
+  }
+  const divided = ranges[last.n - 1]!
+  const read = [...ranges.slice(0, last.n - 1), { ...divided, to: last.msgid }]
+  const rest = [{ ...divided, from: last.msgid + 1 }, ...ranges.slice(last.n)]
+  const gaps = await checkRanges(snapshot, read)
+  return { messages, gaps, rest: rest.filter(({ from, to }) => from <= to) }
+}
+
+/** Reads a page of the history of one conversation. A break stands for each gap. */
+export async function readHistory(snapshot: Snapshot, query: ArchiveQuery): Promise<ArchivedPage> {
+  const { session } = query
+  await checkRanges(snapshot, [lastArchived(query)])
+  const ranges = query.ranges.map(range => ({ ...range, session }))
+  const page = await readRanges(snapshot, ranges, query)
+  const found = [...page.messages, ...(await breaksFor(snapshot, page.gaps))].sort(
+    (a, b) => a.msgid - b.msgid
+  )
+  if (found.length === 0) return { messages: [], amendments: [], isComplete: true }
+  const whole = { session, from: found[0]!.msgid, to: found.at(-1)!.msgid }
+  const { amendments, to } = await amendmentsOf(snapshot, whole)
+  const messages = found.filter(({ msgid }) => msgid <= to).map(({ encoded }) => encoded)
+  const newest = snapshot.isOwn ? (await newestRows(snapshot, [session])).get(session) : undefined
+  return { messages, amendments, newest, isComplete: page.rest.length === 0 && to === whole.to }
+}
+
+/** A break has the time of the message after it, so that times rise with msgids. */
+async function breaksFor({ sql }: Snapshot, gaps: readonly Gap[]) {
+  if (gaps.length === 0) return []
+  const times = await sql<{ at: Date }>(
+    `SELECT coalesce((SELECT sent_at FROM messages WHERE conversation = id AND msgid > high
+       ORDER BY msgid LIMIT 1), now()) AS at FROM ${givenRanges} ORDER BY n`,
+    rangeArrays(gaps)
+  )
+  return gaps.map(({ from, to }, i) => ({
+    msgid: to,
+    encoded: encodeMessage(breakAt(to, from - 1, times[i]!.at.getTime()))
+  }))
+}
+
+/** The amendments of the first messages of a range, and the last message that they cover. */
+async function amendmentsOf({ sql, foreignFrom }: Snapshot, range: SessionRange) {
+  const { session, from, to: last } = range
+  const rows = `messages WHERE conversation = $1 AND target > 0 AND target BETWEEN $2 AND $3
+    AND msgid < $4`
+  const sizes = await sql<{ target: number; bytes: number }>(
     `SELECT target, sum(length(encoded)) AS bytes FROM ${rows} GROUP BY target ORDER BY target`,
-    [session, from, last]
+    [session, from, last, foreignFrom]
   )
   if (sizes.length === 0) return { amendments: [], to: last }
   let sumBytes = 0
   const excess = sizes.find(({ bytes }) => {
-    sumBytes += Number(bytes)
+    sumBytes += bytes
     return sumBytes > amendmentBytesMax
   })
-  const to = excess === undefined ? last : Math.max(Number(excess.target) - 1, from)
-  const found = await archive.query<{ encoded: Buffer }>(
-    `SELECT encoded FROM ${rows} ORDER BY msgid`,
-    [session, from, to]
-  )
+  const to = excess === undefined ? last : Math.max(excess.target - 1, from)
+  const select = `SELECT encoded FROM ${rows} ORDER BY msgid`
+  const found = await sql<{ encoded: Buffer }>(select, [session, from, to, foreignFrom])
   return { amendments: found.map(({ encoded }) => encoded), to }
+}
+
+/** What a user has written among the first rows of a range, and one reaction to each of them. */
+export async function findSent(snapshot: Snapshot, range: SenderRange): Promise<SenderPage> {
+  const { sql, isOwn } = snapshot
+  const { session, uid, from, to } = range
+  const { content, edit, reaction } = messageKinds
+  // In a trial, a row may be recalled only in the other timeline.
+  const rows = await sql<{ msgid: number; target: number; withheld: boolean; isSent: boolean }>(
+    `SELECT msgid, target, withheld,
+       sender = $2 AND kind IN (${content}, ${edit}) AND NOT (recalled AND $5) AS "isSent"
+     FROM messages WHERE conversation = $1 AND msgid BETWEEN $3 AND $4
+     ORDER BY msgid LIMIT ${erasedRows}`,
+    [session, uid, from, to, isOwn]
+  )
+  const last = rows.length < erasedRows ? to : rows.at(-1)!.msgid
+  const gaps = await checkRanges(snapshot, [{ session, from, to: last }])
+  const reactions = await sql<{ target: number; withheld: boolean; encoded: Buffer }>(
+    `SELECT DISTINCT ON (target) target, withheld, encoded FROM messages
+     WHERE conversation = $1 AND sender = $2 AND kind = ${reaction}
+       AND target > 0 AND target BETWEEN $3 AND $4 ORDER BY target, msgid DESC`,
+    [session, uid, from, last]
+  )
+  const withdrawals = [
+    ...rows
+      .filter(row => row.isSent)
+      .map(({ msgid, target, withheld }) => ({ target: target || msgid, withheld, emoji: '' })),
+    ...reactions.map(({ encoded, ...row }) => ({ ...row, emoji: `${decodeMessage(encoded).body}` }))
+  ]
+  return { withdrawals, hasGaps: gaps.length > 0, next: last + 1 }
+}
+
+/** Session → its newest row; 0 if it has none. */
+export async function newestRows(
+  { sql }: Snapshot,
+  sessions: readonly string[]
+): Promise<Map<string, number>> {
+  const rows = await sql<{ id: string; msgid: number | null }>(
+    `SELECT id, (SELECT max(msgid) FROM messages WHERE conversation = id) AS msgid
+     FROM unnest($1::text[]) AS id`,
+    [sessions]
+  )
+  return new Map(rows.map(({ id, msgid }) => [id, msgid ?? 0]))
 }

@@ -1,55 +1,64 @@
 import type { CandidateQuery, Candidates } from '../../roles/router/leader/retention/archive.ts'
-import type { Archive } from './archive.ts'
+import type { Snapshot } from './archive.ts'
+import { checkRanges, lastArchived, newestRows } from './archive-history.ts'
+import type { Sql } from './database.ts'
+import { gapsIn } from './gaps.ts'
 
 interface CandidateRow {
   readonly conversation: string
-  readonly msgid: string
+  readonly msgid: number
   readonly sent_at: Date
 }
 
 /** The candidates end after the one with which their messages and amendments exceed this size. */
 const candidateBytesMax = 1024 * 1024
 
-/** Finds the messages that have all keys, in any version. Rejects with the error of the driver. */
-export async function searchArchive(archive: Archive, query: CandidateQuery): Promise<Candidates> {
-  // First: the candidates must cover at least the messages up to these.
-  const newest = await archive.query<{ id: string; msgid: string | null }>(
-    `SELECT id, (SELECT max(msgid) FROM ${archive.schema}.messages WHERE conversation = id) AS msgid
-     FROM unnest($1::text[]) AS id`,
-    [[...new Set(query.ranges.map(({ session }) => session))]]
-  )
-  const archivedTo = new Map(newest.map(({ id, msgid }) => [id, Number(msgid)]))
-  const found = await findCandidates(archive, query)
-  const rows = found.length === 0 ? [] : await readCandidates(archive, found)
-  const candidates = found.slice(0, Number(rows.at(-1)?.n ?? 0)).map(row => ({
+/** Finds the messages that have all keys, in any version. Throws UnrecordedGaps. */
+export async function searchArchive(
+  snapshot: Snapshot,
+  query: CandidateQuery
+): Promise<Candidates> {
+  const { sql, isOwn, owner } = snapshot
+  const archived = query.ranges.filter(({ from, first }) => from < first)
+  await checkRanges(snapshot, archived.map(lastArchived))
+  const gaps = owner.isMigrated ? await gapsIn(sql, archived) : []
+  const hasGaps = gaps.some(({ state }) => state !== 'deleted')
+  const archivedTo = isOwn
+    ? await newestRows(snapshot, [...new Set(query.ranges.map(({ session }) => session))])
+    : new Map(archived.map(({ session, first }) => [session, first - 1]))
+  const ranges = isOwn
+    ? query.ranges
+    : archived.map(range => ({ ...range, to: Math.min(range.to, range.first - 1) }))
+  const found = await findCandidates(sql, { ...query, ranges })
+  const rows = found.length === 0 ? [] : await readCandidates(sql, found)
+  const candidates = found.slice(0, rows.at(-1)?.n ?? 0).map(row => ({
     session: row.conversation,
-    msgid: Number(row.msgid),
+    msgid: row.msgid,
     atMs: row.sent_at.getTime(),
     messages: [] as Buffer[],
     amendments: [] as Buffer[]
   }))
   for (const { n, target, encoded } of rows) {
-    candidates[Number(n) - 1]![target === '0' ? 'messages' : 'amendments'].push(encoded)
+    candidates[n - 1]![target === 0 ? 'messages' : 'amendments'].push(encoded)
   }
   const isComplete = candidates.length === found.length && found.length < query.limit
-  return { archivedTo, candidates, isComplete }
+  return { archivedTo, candidates, isComplete, hasGaps }
 }
 
 /** Only readable messages count: the position of a page would reveal that another one matches. */
-function findCandidates(archive: Archive, query: CandidateQuery): Promise<CandidateRow[]> {
+function findCandidates(sql: Sql, query: CandidateQuery): Promise<CandidateRow[]> {
   const { uid, keys, ranges, after, limit } = query
-  const messages = `${archive.schema}.messages`
   const follows = `AND (sent_at < $8 OR sent_at = $8 AND
     (conversation COLLATE "C" > $9 OR conversation = $9 AND msgid < $10))`
-  return archive.query<CandidateRow>(
+  return sql<CandidateRow>(
     `WITH hits AS (
-       SELECT conversation, msgid, target, sent_at FROM ${messages}
+       SELECT conversation, msgid, target, sent_at FROM messages
        WHERE conversation = ANY ($1) AND word_keys @> $5::integer[] AND (NOT withheld OR sender = $6)
      ), versions AS (
        SELECT conversation, msgid, sent_at, msgid AS version FROM hits WHERE target = 0
        UNION ALL
        SELECT m.conversation, m.msgid, m.sent_at, h.msgid FROM hits h
-       JOIN ${messages} m ON m.conversation = h.conversation AND m.msgid = h.target
+       JOIN messages m ON m.conversation = h.conversation AND m.msgid = h.target
        WHERE h.target > 0
      )
      SELECT DISTINCT conversation COLLATE "C" AS conversation, msgid, sent_at FROM versions
@@ -66,11 +75,11 @@ function findCandidates(archive: Archive, query: CandidateQuery): Promise<Candid
 }
 
 /** The messages and their amendments. `n`: the number of the candidate, from 1. */
-function readCandidates(archive: Archive, found: readonly CandidateRow[]) {
+function readCandidates(sql: Sql, found: readonly CandidateRow[]) {
   const select = `SELECT n, msgid, target, encoded
     FROM unnest($1::text[], $2::bigint[]) WITH ORDINALITY AS c (conversation, id, n)
-    JOIN ${archive.schema}.messages USING (conversation)`
-  return archive.query<{ n: string; target: string; encoded: Buffer }>(
+    JOIN messages USING (conversation)`
+  return sql<{ n: number; target: number; encoded: Buffer }>(
     `SELECT n, target, encoded FROM (
        SELECT *, sum(length(encoded)) OVER (ORDER BY n)
          - sum(length(encoded)) OVER (PARTITION BY n) AS earlier_bytes

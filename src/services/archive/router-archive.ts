@@ -1,38 +1,143 @@
-import { reasonOf } from '../../base/errors.ts'
+import { RingsetError, reasonOf } from '../../base/errors.ts'
 import type { Log } from '../../base/ports.ts'
-import type { Archive } from '../../roles/router/leader/retention/archive.ts'
-import type { ArchiveOptions } from './archive.ts'
+import { parseSession } from '../../protocol/session.ts'
+import { isProduction } from '../../protocol/table/lineage.ts'
+import type { TableView } from '../../protocol/table/table-view.ts'
+import type {
+  Archive as ArchivePort,
+  Inventory,
+  SessionRange
+} from '../../roles/router/leader/retention/archive.ts'
+import { Archive, type Snapshot } from './archive.ts'
+import { findSent, newestRows, readHistory } from './archive-history.ts'
+import { searchArchive } from './archive-search.ts'
+import type { DatabaseOptions } from './database.ts'
+import { countMissing, findHoles, UnrecordedGaps } from './gaps.ts'
+import { checkOwner } from './owner.ts'
+import { dropPositions, readPositions } from './positions.ts'
+
+interface ArchiveHost {
+  readonly log: Log
+  view(): TableView
+  /** Handles a result as an event of the router. */
+  run(event: () => void): void
+  /** Another cluster has taken over. @param knownEpoch of the table before the owner was read. */
+  onReplaced(knownEpoch: number): void
+}
+
+type Done<T> = (result: T | undefined) => void
 
 /** A gateway waits little longer for a page of the history. */
-const timeoutMs = 1_500
+const readTimeoutMs = 1_500
 const logEveryMs = 10_000
 
-/**
- * Connects a router to the archive.
- * @param run handles a result as an event of the router.
- */
-export async function openArchive(
-  options: ArchiveOptions,
-  log: Log,
-  run: (event: () => void) => void
-): Promise<Archive & { close(): void }> {
-  // A node without an archive does not load the driver.
-  const { Archive: Database } = await import('./archive.ts')
-  const { readArchive } = await import('./archive-history.ts')
-  const { searchArchive } = await import('./archive-search.ts')
-  const database = new Database({ ...options, timeoutMs })
-  let logAtMs = 0
-  const onFailure = (error: unknown): undefined => {
-    if (performance.now() < logAtMs) return
-    logAtMs = performance.now() + logEveryMs
-    log.warn('archive_read_failed', { reason: reasonOf(error) })
+/** Connects a router to the archive. */
+export class RouterArchive implements ArchivePort {
+  /** Reads of users have their own connections, so that they cannot stop the other work. */
+  readonly #forUsers: Archive
+  readonly #forLeader: Archive
+  readonly #host: ArchiveHost
+  #logAtMs = 0
+  #isReporting = false
+
+  constructor(options: DatabaseOptions, host: ArchiveHost) {
+    const cluster = () => host.view().table
+    this.#forUsers = new Archive({ ...options, timeoutMs: readTimeoutMs, connections: 6 }, cluster)
+    this.#forLeader = new Archive(
+      { ...options, timeoutMs: 2 * readTimeoutMs, connections: 2 },
+      cluster
+    )
+    this.#host = host
   }
-  const finish = <T>(work: Promise<T>, done: (result: T | undefined) => void): void =>
-    void work.catch(onFailure).then(result => run(() => done(result)))
-  return {
-    read: (query, done) => finish(readArchive(database, query), done),
-    search: (query, done) => finish(searchArchive(database, query), done),
-    erase: (range, done) => finish(database.eraseSender(range), done),
-    close: () => void database.close().catch(() => {})
+
+  readonly read: ArchivePort['read'] = (query, done) =>
+    this.#finish(
+      this.#forUsers.read(snapshot => readHistory(snapshot, query)),
+      done
+    )
+
+  readonly search: ArchivePort['search'] = (query, done) =>
+    this.#finish(
+      this.#forUsers.read(snapshot => searchArchive(snapshot, query)),
+      done
+    )
+
+  readonly findSent: ArchivePort['findSent'] = (range, done) =>
+    this.#finish(
+      this.#forUsers.read(snapshot => findSent(snapshot, range)),
+      done
+    )
+
+  readonly newest: ArchivePort['newest'] = (sessions, done) =>
+    this.#finish(
+      this.#asOwner(snapshot => newestRows(snapshot, sessions)),
+      done
+    )
+
+  prove(ranges: readonly SessionRange[], done: Done<ReadonlySet<string>>): void {
+    const proven = this.#asOwner(async ({ sql }) => {
+      const lacking = (await findHoles(sql, ranges)).map(({ session }) => session)
+      this.#requestRefill(lacking)
+      return new Set(ranges.map(({ session }) => session).filter(id => !lacking.includes(id)))
+    })
+    this.#finish(proven, done)
   }
+
+  inspect(slots: readonly number[], done: (result: Inventory | string) => void): void {
+    const { epoch } = this.#host.view()
+    const onFailure = (error: unknown): Inventory | string => {
+      if (!(error instanceof RingsetError)) return reasonOf(error)
+      if (error.facts.isReplaced === true) this.#host.onReplaced(epoch)
+      return error.code === 'ARCHIVE_BEHIND' ? { positions: new Map(), missing: 0 } : error.message
+    }
+    void this.#asOwner(async ({ sql }) => ({
+      positions: await readPositions(sql, slots),
+      missing: await countMissing(sql)
+    }))
+      .catch(onFailure)
+      .then(result => this.#host.run(() => done(result)))
+  }
+
+  close(): void {
+    for (const archive of [this.#forUsers, this.#forLeader]) archive.close().catch(() => {})
+  }
+
+  #asOwner<T>(work: (snapshot: Snapshot) => Promise<T>): Promise<T> {
+    return this.#forLeader.read(snapshot => {
+      checkOwner(snapshot.owner, this.#forLeader.cluster)
+      return work(snapshot)
+    })
+  }
+
+  #finish<T>(work: Promise<T>, done: Done<T>): void {
+    void work
+      .catch(error => this.#onFailure(error))
+      .then(result => this.#host.run(() => done(result)))
+  }
+
+  #onFailure(error: unknown): undefined {
+    if (error instanceof UnrecordedGaps) this.#requestRefill(error.sessions)
+    if (performance.now() < this.#logAtMs) return
+    this.#logAtMs = performance.now() + logEveryMs
+    this.#host.log.warn('archive_read_failed', { reason: reasonOf(error) })
+  }
+
+  #requestRefill(sessions: readonly string[]): void {
+    if (this.#isReporting) return
+    this.#isReporting = true
+    void requestRefill(this.#forLeader, this.#host.view(), sessions).finally(() => {
+      this.#isReporting = false
+    })
+  }
+}
+
+/** The archive lacks rows of these sessions. After a failure, the next read reports them again. */
+export async function requestRefill(
+  archive: Archive,
+  view: TableView,
+  sessions: readonly string[]
+): Promise<void> {
+  if (sessions.length === 0 || !isProduction(view.table)) return
+  const slots = sessions.map(session => view.slotOf(parseSession(session).routingKey))
+  await archive.write(sql => dropPositions(sql, slots)).catch(() => {})
 }

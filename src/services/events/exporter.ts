@@ -159,7 +159,7 @@ export class Exporter {
       onAttempt({ ...facts, atMs, durationMs: Math.max(Date.now() - atMs, 0), error })
     }
     try {
-      const result = await sink.deliver(batch.events)
+      const result = await sink.deliver(batch.events, batch.progress)
       const delivery = typeof result === 'number' ? { events: result, outcomes: [] } : result
       const outcomes = this.#outcomesOf(batch, delivery.outcomes)
       if (delivery.events + outcomes.length > 0) note(delivery.events, '')

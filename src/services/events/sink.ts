@@ -1,6 +1,10 @@
 import { randomUUID } from 'node:crypto'
 import type { SinkConfig } from '../../config/schema/events-schema.ts'
-import type { EventOutcome, JournalEvent } from '../../protocol/packets/event-kinds.ts'
+import type {
+  EventOutcome,
+  JournalEvent,
+  SinkProgress
+} from '../../protocol/packets/event-kinds.ts'
 import { type PublicEvent, parseEventId, passes, publicEvent } from './event-format.ts'
 
 /** The result of a batch for a receiver that may refuse or miss single events. */
@@ -16,7 +20,10 @@ export interface Sink {
    * Resolves when the receiver has stored the events that concern it, with their number. The events
    * of one conversation must reach it in their order, also if the call fails halfway.
    */
-  deliver(events: readonly JournalEvent[]): Promise<number | Delivery>
+  deliver(
+    events: readonly JournalEvent[],
+    progress: readonly SinkProgress[]
+  ): Promise<number | Delivery>
   /** Checks address, credentials and permissions. Resolves with what the receiver has answered. */
   test(event: PublicEvent): Promise<string>
   /**

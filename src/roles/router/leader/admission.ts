@@ -31,6 +31,8 @@ export interface RouterParts {
   readonly hints: LeaderHints
   readonly calls: SetCalls
   readonly archive?: Archive | undefined
+  /** There is no archive, and the operator has not given up the messages of a former one. */
+  lacksArchive(): boolean
   readonly notifications?: NotificationOptions | undefined
   diskLow(): boolean
 }

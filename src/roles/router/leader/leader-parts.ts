@@ -25,6 +25,7 @@ import type { Replies } from './replies.ts'
 import { Reads } from './requests/reads.ts'
 import { Requests } from './requests/requests.ts'
 import { SequenceAllocator } from './requests/sequence-allocator.ts'
+import { ArchiveWatch } from './retention/archive-watch.ts'
 import { DeletionClock } from './retention/deletion-clock.ts'
 import { Expiry } from './retention/expiry.ts'
 import { JournalLimits } from './retention/journal-limits.ts'
@@ -118,6 +119,7 @@ export function createLeaderParts(ports: LeaderPorts) {
     journalLimits,
     policies: new SlotPolicies(parts, limits, proposals),
     expiry: new Expiry(shared, limits, groups),
+    archiveWatch: new ArchiveWatch(parts, proposals),
     records: new RecordRequests(shared),
     rooms: new RoomHome(shared),
     notifier: new Notifier(shared, ports.transferLeaseMs),

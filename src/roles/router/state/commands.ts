@@ -15,12 +15,14 @@ import { journalCommands } from './journal/journal-commands.ts'
 import { setAsideCommands } from './journal/set-aside-commands.ts'
 import { tenantSlots } from './ownership.ts'
 import { recordCommands } from './records/record-commands.ts'
+import { archiveCommands } from './retention/archive-commands.ts'
 import { roomCommands } from './rooms/room-commands.ts'
 
 /** All commands of a router's log. Each is declared in the file of its subject, in `commands/`. */
 export const commands = {
   append,
   amendArchived,
+  ...archiveCommands,
   ...channelCommands,
   ...cursorCommands,
   ...groupCommands,

@@ -1,5 +1,6 @@
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { p2pSession, parseSession, peerOf } from '../../../../protocol/session.ts'
+import { isProduction } from '../../../../protocol/table/lineage.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { type CommandOf, writeCommand } from '../../state/commands.ts'
 import { nextVersion, type UserRef } from '../../state/conversations/user-settings.ts'
@@ -26,6 +27,7 @@ interface Run {
 const runsMax = 16
 const retryMs = 200
 const slotsPerTick = 64
+const checkedSessions = 500
 
 /**
  * Carries out the erasures of the users of this set (ADR 112). Each step is repeated until it
@@ -138,7 +140,24 @@ export class Eraser {
         after = (yield* this.#call(other, 'USER_ROOMS', request)).next
       } while (after !== '')
     }
+    yield* this.#awaitArchive(user)
     yield this.#command('finishErasure', { ...user, beginsAtMs })
+  }
+
+  /** Waits until the archive has applied the recalls. A trial applies them when it takes over. */
+  *#awaitArchive(user: UserRef): Steps {
+    const { env, archive, machine, rows } = this.#parts
+    if (archive === undefined) return
+    const all = [...machine.users.sessions(rows, user.slot, user.uid)]
+    const erasedTo = (session: string): number =>
+      machine.settings.of(rows, user, session)?.clearedTo ?? 0
+    while (all.length > 0 && isProduction(env.table().table)) {
+      const sessions = all.splice(0, checkedSessions)
+      yield done =>
+        archive.newest(sessions, newest =>
+          done(newest && sessions.every(id => newest.get(id)! >= erasedTo(id)) ? {} : undefined)
+        )
+    }
   }
 
   *#eraseSession(user: UserRef, session: string, progress: Omit<Erasure, 'uid'>): Steps {

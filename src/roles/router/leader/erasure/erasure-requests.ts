@@ -15,6 +15,7 @@ import type { Admission, RouterParts } from '../admission.ts'
 import type { GroupRequests } from '../groups/group-requests.ts'
 import type { Proposals } from '../proposals.ts'
 import type { Replies } from '../replies.ts'
+import type { SenderPage } from '../retention/archive.ts'
 import type { SessionRoutes } from '../session-routes.ts'
 import type { Eraser } from './eraser.ts'
 
@@ -102,13 +103,17 @@ export class ErasureRequests {
     return true
   }
 
-  #eraseMessages(from: EndpointId, request: Packet<'ERASE'>): void {
-    const { groups, replies, routes } = this.#ports
-    const { slot, slotEpoch, payload } = request
-    const { session } = payload
-    const targetSets = isGroup(session)
+  #targetSets({ slot, slotEpoch, payload: { session } }: Packet<'ERASE'>): readonly string[] {
+    const { groups, routes } = this.#ports
+    return isGroup(session)
       ? groups.targetSets({ slot, session }, slotEpoch)
       : routes.route(session).targetSets
+  }
+
+  #eraseMessages(from: EndpointId, request: Packet<'ERASE'>): void {
+    const { replies } = this.#ports
+    const { slot, slotEpoch, payload } = request
+    const targetSets = this.#targetSets(request)
     const command = { slot, slotEpoch, targetSets, ...payload }
     const write = (writer: ByteWriter): void => writeCommand(writer, 'eraseMessages', command)
     this.#propose<PayloadOf<'ERASE_OK'>>(from, request, write, answer =>
@@ -116,14 +121,41 @@ export class ErasureRequests {
     )
   }
 
+  /** Archived messages are recalled like the others, so devices, sinks and files follow. */
   #eraseArchived(from: EndpointId, request: Packet<'ERASE'>): void {
     const { parts, replies } = this.#ports
-    const answer = (next: number | undefined): void => {
-      if (next === undefined) this.#refuse(from, request, 'ARCHIVE_UNAVAILABLE')
-      else replies.ok(from, request, 'ERASE_OK', { next, latest: 0 })
+    const { slot, slotEpoch, payload } = request
+    const { uid, session } = payload
+    const range = parts.machine.retention.archivedRange(parts.rows, { slot, session })
+    const answer = (next: number, latest = 0): void =>
+      replies.ok(from, request, 'ERASE_OK', { next, latest })
+    const onPage = (page: SenderPage | undefined): void => {
+      if (page === undefined) this.#refuse(from, request, 'ARCHIVE_UNAVAILABLE')
+      else if (page.withdrawals.length === 0 && !page.hasGaps) answer(page.next)
+      else if (this.#admitted(from, request, slot)) {
+        const command = {
+          ...page,
+          slot,
+          slotEpoch,
+          uid,
+          session,
+          targetSets: this.#targetSets(request)
+        }
+        const write = (writer: ByteWriter): void => writeCommand(writer, 'eraseArchived', command)
+        this.#propose<{ latest: number }>(from, request, write, ({ latest }) =>
+          answer(page.next, latest)
+        )
+        parts.env.flushIn(0)
+      }
     }
-    if (parts.archive === undefined) answer(0)
-    else parts.archive.erase(request.payload, answer)
+    if (range === undefined || payload.from > range.to) answer(0)
+    else if (parts.lacksArchive()) onPage(undefined)
+    else if (parts.archive === undefined) answer(0)
+    else
+      parts.archive.findSent(
+        { uid, session, from: Math.max(payload.from, range.from), to: range.to },
+        onPage
+      )
   }
 
   #readRooms(from: EndpointId, request: Packet<'USER_ROOMS'>): void {

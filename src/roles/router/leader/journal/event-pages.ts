@@ -7,8 +7,10 @@ import { notificationLimits } from '../../../../protocol/push/notification-kinds
 import { rowContent } from '../../../../raft/replica/row-format.ts'
 import type { RowPage } from '../../../../raft/replica/store.ts'
 import type { PlacedItem } from '../../state/journal/journal.ts'
-import { numberOf, slotRowName } from '../../state/rows/row-keys.ts'
-import { getMessage, timelineRows } from '../../state/sessions/timelines.ts'
+import { baseRows } from '../../state/retention/retention.ts'
+import { tombstoneRows } from '../../state/retention/tombstones.ts'
+import { slotRowName } from '../../state/rows/row-keys.ts'
+import { decodeMessage, getMessage, timelineRows } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 import { currentNotification } from '../notifications/notification-view.ts'
 
@@ -76,24 +78,34 @@ export class EventPage {
     return position
   }
 
-  /** Adds rows of timelines. Returns the key of the last one, or undefined if no row follows it. */
+  /** Adds scanned rows. Returns the key of the last one, or undefined if no row follows it. */
   addStored({ rows, more }: RowPage, after: string): string | undefined {
     let last = after
     for (const [key, value] of rows) {
       if (this.isFull) return last
-      const { slot, id } = slotRowName(key)
-      const slash = id.lastIndexOf('/')
-      const session = id.slice(0, slash)
-      const msgid = numberOf(id.slice(slash + 1))
       last = key
-      // An aborted move from a set that was lost later can leave messages that never were visible.
-      if (msgid > this.#state.machine.sessions.peek(this.#state.rows, slot, session).latest)
-        continue
-      const item = { atMs: 0, era: 0, fact: { type: 'message', session, msgid } } as const
-      const message = rowContent(timelineRows, value)
-      this.#push({ slot, position: 0, item, message, notification: undefined })
+      const { slot, kind, id } = slotRowName(key)
+      if (kind === baseRows.name) this.#addArchivedRange(slot, id)
+      else {
+        const format = kind === timelineRows.name ? timelineRows : tombstoneRows
+        this.#addMessage(slot, id.slice(0, id.lastIndexOf('/')), rowContent(format, value))
+      }
     }
     return more ? last : undefined
+  }
+
+  #addMessage(slot: number, session: string, message: Buffer): void {
+    const { machine, rows } = this.#state
+    const { msgid } = decodeMessage(message)
+    // An aborted move from a set that was lost later can leave messages that never were visible.
+    if (msgid > machine.sessions.peek(rows, slot, session).latest) return
+    this.#push({ ...scanned(slot, session, msgid), message })
+  }
+
+  #addArchivedRange(slot: number, session: string): void {
+    const { machine, rows } = this.#state
+    const range = machine.retention.archivedRange(rows, { slot, session })
+    if (range) this.#push({ ...scanned(slot, session, range.to), archivedFrom: range.from })
   }
 
   #push(event: JournalEvent): void {
@@ -101,6 +113,10 @@ export class EventPage {
     const notificationBytes = event.notification ? notificationLimits.payloadBytes : 0
     this.#bytes += eventBytes + (event.message?.length ?? notificationBytes)
   }
+}
+
+function scanned(slot: number, session: string, msgid: number): JournalEvent {
+  return { slot, position: 0, item: { atMs: 0, era: 0, fact: { type: 'message', session, msgid } } }
 }
 
 /** The next items after a position. A `gap` stands for those that no longer exist. */

@@ -3,14 +3,16 @@ import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import { eventLimits, type SinkProgress } from '../../../../protocol/packets/event-kinds.ts'
 import type { Packet } from '../../../../protocol/packets/packet.ts'
-import type { RowPage } from '../../../../raft/replica/store.ts'
+import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
-import { slotRowKey } from '../../state/rows/row-keys.ts'
+import { archiveLevel } from '../../state/retention/archive-commands.ts'
+import { slotRowKey, slotRowName } from '../../state/rows/row-keys.ts'
 import { timelineRows } from '../../state/sessions/timelines.ts'
 import type { Admission, RouterParts } from '../admission.ts'
 import type { Proposals } from '../proposals.ts'
 import type { Replies } from '../replies.ts'
+import { scannedKinds } from '../retention/archive-position.ts'
 import { EventPage, mergedEvents } from './event-pages.ts'
 
 /** An exporter that has not renewed its lease for this time can be replaced. */
@@ -192,6 +194,8 @@ export class EventSource {
     const progress: SinkProgress[] = []
     const scans: Scan[] = []
     const isHolder = lease?.holder === from && lease.bootId === bootId
+    const hasPositions =
+      journal.isArchive(rows, sink) && hasLevel(parts.env.table().table, archiveLevel)
     for (const slot of isHolder ? due : []) {
       if (slot % lanes !== lane) continue
       if (page.isFull) break
@@ -199,8 +203,9 @@ export class EventSource {
         due.delete(slot)
         continue
       }
-      const { generation, position, scanAfter } = journal.cursor(rows, slot, sink)
-      const at = { slot, slotEpoch: ownership.slotEpoch(rows, slot), generation, position }
+      const { generation, position, scanAfter, scanEra: era } = journal.cursor(rows, slot, sink)
+      const start = hasPositions ? { era, position, scanAfter } : undefined
+      const at = { slot, slotEpoch: ownership.slotEpoch(rows, slot), generation, position, start }
       if (scanAfter !== undefined) {
         if (scans.length < scansMax) scans.push({ ...at, scanAfter })
         continue
@@ -223,19 +228,26 @@ export class EventSource {
         })
         return
       }
-      this.#readStored(at, found => {
-        progress.push({ ...at, scanAfter: page.addStored(found, at.scanAfter) })
+      this.#scan(at, page, scanAfter => {
+        progress.push({ ...at, scanAfter })
         scanNext()
       })
     }
     scanNext()
   }
 
-  /** The next stored messages of a slot. Its events follow after the last one. */
-  #readStored(at: Scan, done: (found: RowPage) => void): void {
-    const prefix = slotRowKey(at.slot, timelineRows.name, '')
-    const range = { after: at.scanAfter || prefix, before: `${prefix.slice(0, -1)}0` }
-    this.#ports.parts.replica.readRows({ ...range, maxBytes: scanBytes }, done)
+  /** Adds the next stored rows of a slot. Its events follow after the last one. */
+  #scan(at: Scan, page: EventPage, done: (scanAfter: string | undefined) => void): void {
+    const kinds = at.start === undefined ? [timelineRows.name] : scannedKinds
+    const after = at.scanAfter || slotRowKey(at.slot, kinds[0]!, '')
+    const { kind } = slotRowName(after)
+    const before = `${slotRowKey(at.slot, kind, '').slice(0, -1)}0`
+    this.#ports.parts.replica.readRows({ after, before, maxBytes: scanBytes }, found => {
+      const last = page.addStored(found, after)
+      const next = kinds[kinds.indexOf(kind) + 1]
+      if (last !== undefined || next === undefined) done(last)
+      else this.#scan({ ...at, scanAfter: slotRowKey(at.slot, next, '') }, page, done)
+    })
   }
 
   #read(from: EndpointId, request: Packet<'EVENTS_READ'>): void {
@@ -259,6 +271,8 @@ export class EventSource {
     const cursors = starts
       .filter(({ slot }) => ownership.state(parts.rows, slot) === 'owned')
       .map(({ slot, position }) => ({ slot, position: position > 0 ? position - 1 : before(slot) }))
+      // The position of an archive counts only from the start of a scan.
+      .map(cursor => (journal.isArchive(parts.rows, sink) ? { ...cursor, position: 0 } : cursor))
     const write = (writer: ByteWriter): void => writeCommand(writer, 'moveSink', { sink, cursors })
     this.#propose(from, request, write, result =>
       replies.ok(from, request, 'EVENTS_REPLAY_OK', result as { slots: number[] })

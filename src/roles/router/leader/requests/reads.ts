@@ -20,7 +20,7 @@ import { GroupReads } from '../groups/group-reads.ts'
 import { type Proposals, refusalCode } from '../proposals.ts'
 import { checkRecordNames, readRecords } from '../records/record-reads.ts'
 import type { Replies } from '../replies.ts'
-import { withArchive } from '../retention/archived-history.ts'
+import { extentOf, withArchive } from '../retention/archived-history.ts'
 import { ArchivedTargets } from '../retention/archived-targets.ts'
 import { checkRetention, retentionOf } from '../retention/policy-requests.ts'
 import { storageOf } from '../retention/storage-quota.ts'
@@ -47,6 +47,7 @@ const readKinds = [
   'RETENTION',
   'STORAGE',
   'APPEND_CHECK',
+  'EXTENT',
   'GROUP_INFO',
   'GROUP_MEMBERS',
   'GROUP_READERS',
@@ -354,6 +355,7 @@ export class Reads {
         if (kind !== 'GROUP_READERS') return { code: this.#admission.refusal(request, slot), slot }
         return this.#checkAll(request, payload.uids, uid => this.#slotOf(uid))
       }
+      case 'EXTENT':
       case 'APPEND_CHECK': {
         const slot = this.#routes.homeSlot(request.payload.session)
         return { code: this.#admission.refusal(request, slot), slot }
@@ -461,6 +463,9 @@ export class Reads {
         return
       case 'USER_DATA':
         this.#answer(from, request, userDataOf(this.#parts, request.payload))
+        return
+      case 'EXTENT':
+        this.#answer(from, request, extentOf(this.#parts, request.payload.session))
         return
       case 'APPEND_CHECK':
         this.#checkAppend(from, request)

@@ -40,7 +40,7 @@ import {
   isSettingsRequest,
   type SettingsRequest
 } from '../conversations/settings-requests.ts'
-import { blocks, withSettings } from '../conversations/user-views.ts'
+import { blocks, readStateFor, withSettings } from '../conversations/user-views.ts'
 import { checkChange, type GroupRequests } from '../groups/group-requests.ts'
 import type { Leases } from '../leases.ts'
 import type { Proposals } from '../proposals.ts'
@@ -467,8 +467,10 @@ export class Requests {
   /** One command may move a read cursor by a limited number of messages. */
   #settleRead(caller: EndpointId, request: Packet<'READ'>, stored: ReadState): void {
     const { parts, replies } = this.#with
-    const { uid, msgid } = request.payload
-    const state = withSettings(parts, uid, stored)
+    const { uid, session, msgid } = request.payload
+    // Later commands of the entry may have changed the rows from which mentions are counted.
+    const state =
+      (isGroup(session) && readStateFor(parts, uid, session)) || withSettings(parts, uid, stored)
     if (state.readTo < msgid && msgid <= state.latest && state.settings?.blocked !== true) {
       this.#onRead(caller, request)
       parts.env.flushIn(0)

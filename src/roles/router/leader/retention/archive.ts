@@ -1,7 +1,13 @@
 import type { MsgidRange } from '../../../../protocol/packets/group-layouts.ts'
+import type { Withdrawal } from '../../state/retention/archive-commands.ts'
+import type { ArchivePosition } from './archive-position.ts'
+
+export type SessionRange = MsgidRange & { readonly session: string }
 
 export interface ArchiveQuery {
   readonly session: string
+  /** The oldest msgid on the routers. */
+  readonly first: number
   /** Ascending. */
   readonly ranges: readonly MsgidRange[]
   readonly limit: number
@@ -13,6 +19,8 @@ export interface ArchivedPage {
   readonly messages: readonly Buffer[]
   /** All amendments of these messages, ascending for each of them. */
   readonly amendments: readonly Buffer[]
+  /** The last message of the session in the archive, if that belongs to this cluster. */
+  readonly newest?: number | undefined
   /** The ranges have no further messages. */
   readonly isComplete: boolean
 }
@@ -29,7 +37,8 @@ export interface CandidateQuery {
   /** See `SearchQuery.keys`. */
   readonly keys: readonly number[]
   /** What the user may read. `horizon`: the last edit of the session that the user may know. */
-  readonly ranges: readonly (MsgidRange & { readonly session: string; readonly horizon: number })[]
+  readonly ranges: readonly (SessionRange &
+    Pick<ArchiveQuery, 'first'> & { readonly horizon: number })[]
   readonly after: Place | undefined
   readonly limit: number
 }
@@ -41,13 +50,25 @@ export interface Candidates {
   readonly candidates: readonly (Place & Omit<ArchivedPage, 'isComplete'>)[]
   /** No further candidates follow. */
   readonly isComplete: boolean
+  /** The archive has lost some of the messages that were to be searched. */
+  readonly hasGaps: boolean
 }
 
-/** The messages of a user in a session, from a msgid on. */
-export interface SenderRange {
-  readonly session: string
-  readonly uid: string
-  readonly from: number
+export type SenderRange = SessionRange & { readonly uid: string }
+
+export interface SenderPage {
+  readonly withdrawals: readonly Withdrawal[]
+  readonly hasGaps: boolean
+  /** The first msgid that was not examined. */
+  readonly next: number
+}
+
+/** What the archive says about itself. */
+export interface Inventory {
+  /** By slot. */
+  readonly positions: ReadonlyMap<number, ArchivePosition>
+  /** Lost messages of all sets, without those whose loss is accepted. */
+  readonly missing: number
 }
 
 /**
@@ -55,9 +76,22 @@ export interface SenderRange {
  * later turn of the router.
  */
 export interface Archive {
-  /** The page is undefined if the archive has failed. */
+  /** The page is undefined if the archive has failed, or is behind. */
   read(query: ArchiveQuery, done: (page: ArchivedPage | undefined) => void): void
   search(query: CandidateQuery, done: (found: Candidates | undefined) => void): void
-  /** Erases a part of them. `next`: where to continue; 0 at the end, undefined after a failure. */
-  erase(range: SenderRange, done: (next: number | undefined) => void): void
+  findSent(range: SenderRange, done: (page: SenderPage | undefined) => void): void
+  /**
+   * Session → its newest msgid. This call and the next ones fail unless the cluster is the owner.
+   */
+  newest(
+    sessions: readonly string[],
+    done: (msgids: ReadonlyMap<string, number> | undefined) => void
+  ): void
+  /** The sessions of whose range the archive has every message. */
+  prove(
+    ranges: readonly SessionRange[],
+    done: (sessions: ReadonlySet<string> | undefined) => void
+  ): void
+  /** A text is the reason of a failure. */
+  inspect(slots: readonly number[], done: (result: Inventory | string) => void): void
 }

@@ -1,7 +1,10 @@
+import { lastBefore, nextEra } from '../../../../protocol/eras.ts'
 import type { MsgidRange } from '../../../../protocol/packets/group-layouts.ts'
 import type { HistoryPage } from '../../../../protocol/packets/layouts.ts'
 import { messageBytes } from '../../../../protocol/packets/message-header.ts'
+import type { SessionExtent } from '../../../../protocol/packets/retention-kinds.ts'
 import { endless } from '../../state/groups/member.ts'
+import { decodeMessage, firstMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 import { messageViewOf, sessionRowOf } from '../conversations/user-views.ts'
 import { messageOverheadBytes } from '../sync/message-pages.ts'
@@ -28,7 +31,8 @@ export function withArchive(
   const { machine, rows, archive } = parts
   const { session, readable = [{ from: 1, to: endless }] } = stored
   const row = sessionRowOf(parts, session)
-  if (archive === undefined || readable.length === 0 || !machine.retention.hasBase(rows, row)) {
+  const isGivenUp = archive === undefined && !parts.lacksArchive()
+  if (isGivenUp || readable.length === 0 || !machine.retention.hasBase(rows, row)) {
     done(stored)
     return
   }
@@ -53,6 +57,10 @@ export function withArchive(
     done(extended)
     return
   }
+  if (archive === undefined) {
+    done(undefined)
+    return
+  }
   readArchived(parts, { session, ranges, limit, limitBytes }, page => {
     if (page === undefined) return done(undefined)
     const all = [...page.shownTo(reader), ...(page.isComplete ? stored.messages : [])]
@@ -63,4 +71,16 @@ export function withArchive(
     })
     done({ ...extended, messages })
   })
+}
+
+/** Answers EXTENT at the home of a session. */
+export function extentOf(parts: RouterParts, session: string): SessionExtent {
+  const { slot, first, latest } = sessionRowOf(parts, session)
+  const hasBase = parts.machine.retention.base(parts.rows, { slot, session }).first > 0
+  const from = hasBase ? first : 1
+  const next = firstMessage(parts.rows, slot, session, nextEra(from - 1), latest)
+  return {
+    first: from,
+    sharedTo: next === undefined ? latest : lastBefore(decodeMessage(next.row))
+  }
 }

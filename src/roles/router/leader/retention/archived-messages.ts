@@ -1,6 +1,7 @@
 import { isBreak } from '../../../../protocol/eras.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
+import { disappearanceIn } from '../../../../protocol/packets/retention-kinds.ts'
 import type { Rows } from '../../../../raft/replica/state-machine.ts'
 import { Amendments, voided } from '../../state/conversations/amendments.ts'
 import { MessageView, type Reader } from '../../state/conversations/message-view.ts'
@@ -9,6 +10,7 @@ import type { SessionRow } from '../../state/sessions/sessions.ts'
 import {
   decodeMessage,
   encodeMessage,
+  messagesOf,
   putMessage,
   readMessage,
   timelineRow
@@ -20,6 +22,8 @@ import type { ArchivedPage, ArchiveQuery } from './archive.ts'
 
 /** A page ends after the message with which its amendments on the routers exceed this size. */
 const storedAmendmentBytesMax = 1024 * 1024
+/** A read examines this much of what the archive lacks. A refill covers the rest. */
+const unarchivedBytesMax = 128 * 1024
 const readAttempts = 3
 
 /**
@@ -135,21 +139,39 @@ export function mayLackAmendment(parts: RouterParts, row: SessionRow, first: num
   return row.first > first && parts.machine.amendments.late.newest(parts.rows, row) >= first
 }
 
+/**
+ * Whether the archive lacks a stored message that has erased an archived one, as after a rewind.
+ * @param newest the last message of the session in the archive.
+ */
+export function lacksErasure({ rows }: RouterParts, row: SessionRow, newest: number): boolean {
+  let bytes = 0
+  for (const message of messagesOf(rows, row, Math.max(newest + 1, row.first), row.latest)) {
+    const { header, body } = message
+    const isRecall = header?.kind === messageKinds.recall && header.late === undefined
+    const oldest = isRecall ? header.target : disappearanceIn(message)?.stepFirst
+    if (oldest !== undefined && oldest < row.first) return true
+    bytes += body.length + messageOverheadBytes
+    if (bytes > unarchivedBytesMax) break
+  }
+  return false
+}
+
 type Done = (found: ArchivedMessages | undefined) => void
 
 /** @param done runs in a later turn. It gets undefined if the archive has failed. */
 export function readArchived(
   parts: RouterParts,
-  query: ArchiveQuery,
+  query: Omit<ArchiveQuery, 'first'>,
   done: Done,
   attempts = readAttempts
 ): void {
   const { first } = sessionRowOf(parts, query.session)
   parts.env.metrics.count('router_archive_reads_total')
-  parts.archive!.read(query, page => {
+  parts.archive!.read({ ...query, first }, page => {
     const row = sessionRowOf(parts, query.session)
     // The copy may have left the set.
     if (page === undefined || row.first < first) done(undefined)
+    else if (lacksErasure(parts, { ...row, first }, page.newest ?? row.latest)) done(undefined)
     else if (!mayLackAmendment(parts, row, first)) done(new ArchivedMessages(parts, row, page))
     else if (attempts > 1) readArchived(parts, query, done, attempts - 1)
     else done(undefined)

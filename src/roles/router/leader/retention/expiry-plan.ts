@@ -10,6 +10,10 @@ import type { RouterParts } from '../admission.ts'
 
 const pauseMaxMs = 600_000
 
+/** The longer a session has waited for another system, the less often it is examined. */
+export const pauseAfter = (lagMs: number): number =>
+  Math.ceil(Math.min(Math.max(lagMs / 4, retryMs), pauseMaxMs))
+
 /** What the next step does with a session. `first` is 0 if it deletes nothing. */
 export interface ExpiryPlan extends Expiry {
   /** Time until the next step, if this one deletes nothing. */
@@ -19,8 +23,22 @@ export interface ExpiryPlan extends Expiry {
   readonly sizeBytes: number
 }
 
+/** Whether the policy would delete what it used to move, because the archive's sink is gone. */
+function missesArchive(
+  { machine: { retention }, rows, lacksArchive }: RouterParts,
+  row: SessionRow
+): boolean {
+  if (!lacksArchive() || isLimited(retention.ofSession(rows, row))) return false
+  return (
+    retention.archiveUse(rows, row.slot).isUsed || retention.archivedRange(rows, row) !== undefined
+  )
+}
+
 /** @param wallMs see `DeletionClock`. */
 export function planExpiry(parts: RouterParts, row: SessionRow, wallMs: number): ExpiryPlan {
+  if (missesArchive(parts, row)) {
+    return { first: 0, outcome: 'deleted', pauseMs: pauseMaxMs, messages: 0, sizeBytes: 0 }
+  }
   const { env, machine, rows, archive } = parts
   const archives = isArchived(machine, rows, row)
   const disappears = isLimited(machine.retention.ofSession(rows, row))
@@ -41,7 +59,7 @@ export function planExpiry(parts: RouterParts, row: SessionRow, wallMs: number):
   return {
     first: expired.length === 0 ? 0 : expired.at(-1)! + 1,
     outcome: disappears ? 'disappeared' : archives ? 'archived' : 'deleted',
-    pauseMs: Math.ceil(Math.min(Math.max(lagMs / 4, retryMs), pauseMaxMs)),
+    pauseMs: pauseAfter(lagMs),
     messages: expired.length,
     sizeBytes
   }

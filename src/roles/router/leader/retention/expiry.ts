@@ -4,11 +4,14 @@ import { writeCommand } from '../../state/commands.ts'
 import { readScheduleKey, scheduleKey, schedulePrefix } from '../../state/retention/retention.ts'
 import { retryMs } from '../../state/retention/schedule.ts'
 import { expiryStep, nextTimerStep } from '../../state/retention/timer-steps.ts'
+import { tombstoneKey } from '../../state/retention/tombstones.ts'
 import { slotRowKey } from '../../state/rows/row-keys.ts'
+import { messagesOf } from '../../state/sessions/timelines.ts'
 import { isBehind, type RouterParts } from '../admission.ts'
 import type { GroupRequests } from '../groups/group-requests.ts'
 import type { Proposals } from '../proposals.ts'
 import type { SessionRoutes } from '../session-routes.ts'
+import { ArchiveProofs } from './archive-proofs.ts'
 import type { DeletionClock } from './deletion-clock.ts'
 import { type ExpiryPlan, planExpiry } from './expiry-plan.ts'
 
@@ -61,6 +64,7 @@ export class Expiry {
   readonly #proposals: Proposals
   readonly #groups: GroupRequests
   readonly #clock: DeletionClock
+  readonly #proofs: ArchiveProofs
   #term = newTerm()
 
   constructor(
@@ -79,6 +83,7 @@ export class Expiry {
     this.#clock = shared.clock
     this.#limits = limits
     this.#groups = groups
+    this.#proofs = new ArchiveProofs(shared.parts)
   }
 
   onLeadership(): void {
@@ -122,12 +127,50 @@ export class Expiry {
 
   #round(term: Term): void {
     let work = 0
+    const moves: Step[] = []
     for (let count = 0; work < 1 && count < roundSessions && term.queue.length > 0; count++) {
       const step = this.#plan(term.queue.pop()!)
       work += step.plan.messages / expiryStep.messages + step.plan.sizeBytes / expiryStep.sizeBytes
-      this.#propose(term, step)
+      if (step.plan.first > 0 && step.plan.outcome === 'archived') moves.push(step)
+      else this.#propose(term, step)
       work += this.#advanceTimer(term, step)
     }
+    if (moves.length > 0) this.#move(term, moves)
+  }
+
+  /** Deletes only what the archive has just proved to have. */
+  #move(term: Term, steps: readonly Step[]): void {
+    const { machine, rows } = this.#parts
+    const ranges = steps.map(({ slot, session, plan }) => {
+      return { session, from: machine.sessions.get(rows, slot, session).first, to: plan.first - 1 }
+    })
+    term.open++
+    this.#proofs.request(ranges, (proven, pauseMs) => {
+      term.open--
+      if (term !== this.#term) return
+      for (const before of steps) {
+        // The policy or the messages may have changed in the meantime.
+        const step = this.#plan(before)
+        const plan = { ...step.plan, first: Math.min(step.plan.first, before.plan.first) }
+        const isProven = proven.has(step.session) && step.slotEpoch === before.slotEpoch
+        this.#propose(term, { ...step, plan: isProven ? plan : { ...noPlan, pauseMs } })
+      }
+    })
+  }
+
+  /** False if the command cannot be proposed now. */
+  #keepTombstones({ slot, slotEpoch, session }: Omit<Step, 'plan'>, first: number): boolean {
+    const { machine, rows } = this.#parts
+    const row = machine.sessions.get(rows, slot, session)
+    const msgids = [...messagesOf(rows, row, row.first, first - 1)]
+      .filter(message => tombstoneKey(row, message) !== undefined)
+      .map(({ msgid }) => msgid)
+    if (msgids.length === 0) return true
+    const writer = this.#proposals.open()
+    if (writer === undefined) return false
+    writeCommand(writer, 'keepTombstones', { slot, slotEpoch, session, msgids })
+    this.#proposals.own(() => {})
+    return true
   }
 
   /** Returns the work, in full steps. After a failure the session is still in the schedule. */
@@ -175,7 +218,10 @@ export class Expiry {
     const { first, outcome, pauseMs } = plan
     const routing =
       first === 0 ? { localMembers: 0, targetSets: [] } : this.#groups.routing(this.#routes, step)
-    const writer = isBehind(this.#parts) ? undefined : this.#proposals.open()
+    const isReady =
+      !isBehind(this.#parts) &&
+      (first === 0 || outcome !== 'archived' || this.#keepTombstones(step, first))
+    const writer = isReady ? this.#proposals.open() : undefined
     if (writer === undefined) {
       this.#retry(term, step)
       return

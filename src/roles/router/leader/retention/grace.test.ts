@@ -1,7 +1,10 @@
 import { describe, expect, it } from 'vitest'
 import { brief, UserWorld } from '../../../../../test/support/user-world.ts'
+import { ByteWriter } from '../../../../base/bytes.ts'
 import { isContent } from '../../../../protocol/packets/message-header.ts'
+import { parseSession } from '../../../../protocol/session.ts'
 import { defaultRouterLimits } from '../../limits.ts'
+import { beginEntry, finishEntry, writeCommand } from '../../state/commands.ts'
 
 const dayMs = 86_400_000
 
@@ -104,4 +107,36 @@ describe('a clock that is a year ahead', () => {
     world.pass(4_000)
     expect(texts()).toEqual([])
   })
+})
+
+it('a policy deletes nothing after the sink of the archive was removed, until that is confirmed', () => {
+  const retention = {
+    ...defaultRouterLimits.retention,
+    maxAgeMs: 1_000,
+    graceMs: 10_000,
+    archiveRemoved: false
+  }
+  const world = new UserWorld({ retention })
+  const { ann, bob, session } = world.pair('s1')
+  const slot = world.view.slotOf(parseSession(session).routingKey)
+  const writer = new ByteWriter()
+  beginEntry(writer, world.view.table!.slotCount)
+  writeCommand(writer, 'configureJournal', {
+    enabled: true,
+    sinks: [{ id: 'old', isArchive: true }]
+  })
+  writeCommand(writer, 'refillArchive', {
+    sink: 'old',
+    slots: [{ slot, generation: 0, isBehind: false }]
+  })
+  world.leader('s1').replica.propose(finishEntry(writer, 2, 0), () => {})
+  world.send(ann, session, 'text')
+  world.lead('s1', 2)
+  const texts = () => world.history(bob, session).filter(isContent).map(brief)
+  world.pass(15_000)
+  retention.archiveRemoved = true
+  world.pass(8_000)
+  expect(texts()).toEqual(['text'])
+  world.pass(7_000)
+  expect(texts()).toEqual([])
 })

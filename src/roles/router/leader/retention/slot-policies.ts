@@ -72,7 +72,14 @@ export class SlotPolicies {
     this.#checkAtMs = env.nowMs() + checkEveryMs
     const { retention, storedBytesPerUser: quotaBytes } = this.#limits
     if (table === undefined || !hasLevel(table, 2)) return
-    if (this.grace.want([retention.maxAgeMs, retention.maxCount, retention.tenants])) {
+    if (
+      this.grace.want([
+        retention.maxAgeMs,
+        retention.maxCount,
+        retention.tenants,
+        retention.archiveRemoved
+      ])
+    ) {
       this.#emptyInEpoch = machine.counters.get(rows).sessions === 0 ? epoch : -1
     }
     // With an archive, a policy only moves messages.
@@ -91,6 +98,11 @@ export class SlotPolicies {
       }
       const row = machine.retention.ofSlot(rows, slot)
       let policy = inheritedPolicy(this.#parts, this.#limits, slot)
+      // The policy has moved messages so far. One that deletes them is new, and has its grace
+      // period.
+      if (this.#parts.lacksArchive() && machine.retention.archiveUse(rows, slot).isUsed) {
+        policy = { maxAgeMs: 0, maxCount: 0 }
+      }
       if (waits && machine.ownership.slotEpoch(rows, slot) > this.#emptyInEpoch) {
         for (const what of stricterPolicy(row, policy, tenantOf(this.#parts, slot))) held.add(what)
         policy = milderPolicy(row, policy)

@@ -12,6 +12,7 @@ import { unlessWithheld } from '../../state/conversations/message-view.ts'
 import type { RouterParts } from '../admission.ts'
 import { userOf } from '../conversations/user-views.ts'
 import type { Archive, Candidates, Place } from '../retention/archive.ts'
+import { lacksErasure } from '../retention/archived-messages.ts'
 import { compare, parsePlace, placeText, SearchedSession, type Wait } from './searched-session.ts'
 
 type Request = PayloadOf<'SEARCH'>
@@ -112,9 +113,13 @@ export function* search(
   const results = new Results(request, limitBytes)
   const after = parsePlace(request.after)
   const found = archive && (yield* askArchive(archive, request, sessions, results))
-  if (found !== undefined && countUnarchived(sessions, found) <= unarchivedMax) {
+  if (
+    found !== undefined &&
+    countUnarchived(sessions, found) <= unarchivedMax &&
+    !isRewound(parts, sessions, found)
+  ) {
     const next = yield* verify(sessions, after, found, results)
-    return results.answer(sessions, next, results.isPartial)
+    return results.answer(sessions, next, results.isPartial || found.hasGaps)
   }
   const isPartial = sessions.some(({ needsArchive }) => needsArchive)
   return results.answer(sessions, yield* scan(sessions, after, results), isPartial)
@@ -127,8 +132,8 @@ function* askArchive(
   sessions: readonly SearchedSession[],
   results: Results
 ): Generator<Wait, Candidates | undefined> {
-  const ranges = sessions.flatMap(({ row: { session }, ranges, horizon }) =>
-    ranges.map(range => ({ ...range, session, horizon }))
+  const ranges = sessions.flatMap(({ row: { session, first }, ranges, horizon, needsArchive }) =>
+    ranges.map(range => ({ ...range, session, horizon, first: needsArchive ? first : 0 }))
   )
   const page = { after: parsePlace(after), limit: limit + spareCandidates }
   let found: Candidates | undefined
@@ -139,6 +144,17 @@ function* askArchive(
       resume()
     })
   return found
+}
+
+function isRewound(
+  parts: RouterParts,
+  sessions: readonly SearchedSession[],
+  { archivedTo, candidates }: Candidates
+): boolean {
+  const matching = new Set(candidates.map(({ session }) => session))
+  return sessions.some(
+    ({ row }) => matching.has(row.session) && lacksErasure(parts, row, archivedTo.get(row.session)!)
+  )
 }
 
 function countUnarchived(sessions: readonly SearchedSession[], { archivedTo }: Candidates): number {

@@ -1,5 +1,5 @@
-import { list, struct, u16, uint } from '../../../../base/fields.ts'
-import { sinkProgress } from '../../../../protocol/packets/event-kinds.ts'
+import { list, record, struct, u16, uint } from '../../../../base/fields.ts'
+import { progressFields } from '../../../../protocol/packets/event-kinds.ts'
 import { name, uid } from '../../../../protocol/packets/layouts.ts'
 import { notificationFields } from '../../../../protocol/push/notification-kinds.ts'
 import { slotOfKey } from '../../../../protocol/table/slot-of.ts'
@@ -29,7 +29,7 @@ export const journalCommands = {
   advanceSink: command({
     number: 91,
     level: journalLevel,
-    layout: struct({ sink: name, delivered: list(sinkProgress) }),
+    layout: struct({ sink: name, delivered: list(record(progressFields)) }),
     apply({ journal, ownership }, { sink, delivered }, { rows }) {
       for (const { slot, slotEpoch, generation, position, scanAfter } of delivered) {
         if (ownership.refusal(rows, slot, slotEpoch) !== undefined) continue

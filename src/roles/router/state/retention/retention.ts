@@ -1,4 +1,5 @@
 import { bool, struct, uint } from '../../../../base/fields.ts'
+import type { MsgidRange } from '../../../../protocol/packets/group-layouts.ts'
 import { sessionState } from '../../../../protocol/packets/layouts.ts'
 import type { RetentionPolicy } from '../../../../protocol/packets/retention-kinds.ts'
 import { storedRow } from '../../../../raft/replica/row-format.ts'
@@ -9,6 +10,7 @@ import { GroupTable, type RowReader, SlotTable } from '../rows/row-table.ts'
 import { newState, type OwnState, type SessionRow } from '../sessions/sessions.ts'
 import type { SessionRef } from '../sessions/timelines.ts'
 import { hasMessages, type Timer, Timers } from './timers.ts'
+import { tombstoneRows } from './tombstones.ts'
 
 type Policy = { -readonly [K in keyof RetentionPolicy]: RetentionPolicy[K] }
 
@@ -46,6 +48,16 @@ export interface BaseRow extends Row {
   state: OwnState
 }
 
+export const baseRows = { name: 'base', version: 1 } as const
+
+/** What a slot remembers about the archive. */
+interface ArchiveUseRow extends Row {
+  /** It stays true if the sink is removed. */
+  isUsed: boolean
+  /** When the archive was last found to have lost rows; 0 = never. */
+  behindAtMs: number
+}
+
 /** One empty row for each session with work, in the order of the times. It stays in the set. */
 const scheduleRows = { name: 'expiry', version: 1 } as const
 export const schedulePrefix = `${groupPrefix}/${scheduleRows.name}/`
@@ -81,7 +93,7 @@ const sessionFields = struct({
   sendersFirst: uint(),
   sendersLatest: uint()
 })
-const baseFields = struct({ first: uint(), readableFrom: uint(), state: sessionState })
+export const baseFields = struct({ first: uint(), readableFrom: uint(), state: sessionState })
 
 /** The policies, the schedule and the bases of sessions: see docs/retention.md. */
 export class Retention {
@@ -93,6 +105,7 @@ export class Retention {
   readonly clock: GroupTable<Row & { wallMs: number }>
   /** The limits by which the journal is trimmed. The settings may be shorter for a while. */
   readonly journalLimits: GroupTable<Row & { keepMs: number; backlogMs: number }>
+  readonly archiveUses: SlotTable<ArchiveUseRow>
 
   constructor(catalog: RowCatalog) {
     catalog.addGroupRows(scheduleRows, { flush() {}, reset() {} })
@@ -139,9 +152,16 @@ export class Retention {
       }),
       ...storedAs(sessionFields)
     })
-    this.bases = new SlotTable<BaseRow>(catalog, {
-      name: 'base',
+    catalog.addSlotRows(tombstoneRows)
+    this.archiveUses = new SlotTable<ArchiveUseRow>(catalog, {
+      name: 'archive-use',
       version: 1,
+      move: 'copied',
+      blank: key => ({ key, dirty: false, isUsed: false, behindAtMs: 0 }),
+      ...storedAs(struct({ isUsed: bool(), behindAtMs: uint() }))
+    })
+    this.bases = new SlotTable<BaseRow>(catalog, {
+      ...baseRows,
       move: 'derived',
       extraBytes: () => 300,
       blank: key => ({ key, dirty: false, first: 0, readableFrom: 1, state: newState() }),
@@ -162,6 +182,16 @@ export class Retention {
 
   base(rows: RowReader, { slot, session }: SessionRef): BaseRow {
     return this.bases.ofSlot(rows, slot, session)
+  }
+
+  archiveUse(rows: RowReader, slot: number): ArchiveUseRow {
+    return this.archiveUses.ofSlot(rows, slot, slotPrefix(slot))
+  }
+
+  /** The messages that only the archive has. */
+  archivedRange(rows: RowReader, at: SessionRef): MsgidRange | undefined {
+    const { first, readableFrom } = this.bases.peek(rows, at.slot, at.session)
+    return readableFrom < first ? { from: readableFrom, to: first - 1 } : undefined
   }
 
   /** Whether messages of this copy have expired. `first` is also above 1 after a lost set. */

@@ -471,6 +471,8 @@ export interface RouterStatus {
   pendingDeletions: PendingDeletion[];
   /** How far the clock of the leader is ahead of the time by which it deletes; 0 up to a minute. */
   clockAheadMs: number;
+  /** Only the leader of a set with an archive reports it. */
+  archive: ArchiveHealth | undefined;
 }
 
 /** Data that a changed limit will delete. */
@@ -479,6 +481,130 @@ export interface PendingDeletion {
   what: string;
   /** The rest of the grace period. */
   leftMs: number;
+}
+
+/** The archive, for one set. */
+export interface ArchiveHealth {
+  /** Why the last check has failed; empty if it succeeded. */
+  error: string;
+  /** Slots whose stored messages the archive has yet to get. */
+  refilling: number;
+  /** When the archive was last found to have lost rows; 0 for never. */
+  behindAtMs: number;
+  /** Lost messages of all sets, without those whose loss is accepted. */
+  missing: number;
+  /** The set has used an archive, but the configuration has none. */
+  isRemoved: boolean;
+  /** Name of its sink. */
+  sink: string;
+  /** Time since the start of the last check in which the archive lacked nothing. */
+  verifiedAgoMs: number;
+}
+
+/** Consecutive messages of a conversation. */
+export interface MessageRange {
+  /** Its id. */
+  session: string;
+  /** The first msgid. */
+  from: number;
+  /** The last msgid. */
+  to: number;
+}
+
+/** Messages that the archive lacks. */
+export interface ArchiveGap {
+  /** Id of their conversation. */
+  session: string;
+  /** The first msgid. */
+  from: number;
+  /** The last msgid. */
+  to: number;
+  /** `missing`, `accepted` or `deleted`. */
+  state: string;
+}
+
+/** A row of the archive. */
+export interface ArchivedMessage {
+  /** Id of its conversation. */
+  session: string;
+  /** The message as routers store it. */
+  encoded: Buffer;
+}
+
+/** Asks about the archive. */
+export interface GetArchiveRequest {
+  /** The last gap of the previous page. */
+  after:
+    | MessageRange
+    | undefined;
+  /** Also checks that the server is suitable for writes. */
+  checksServer: boolean;
+}
+
+/** The state of the archive. */
+export interface GetArchiveResponse {
+  /** Id of the cluster that may write; empty for an empty archive. */
+  owner: string;
+  /** Whether that is this cluster, and no takeover is in progress. */
+  isOwn: boolean;
+  /** Empty after the last page. */
+  gaps: ArchiveGap[];
+  /** Whether the table `abandoned_messages` has rows. */
+  hasAbandoned: boolean;
+}
+
+/** Names archived messages. */
+export interface ReadArchiveRequest {
+  /** At most 100. */
+  ranges: MessageRange[];
+}
+
+/** The beginning of the ranges. */
+export interface ReadArchiveResponse {
+  /** In the order of the ranges. */
+  messages: ArchivedMessage[];
+  /** What is missing between them. */
+  gaps: ArchiveGap[];
+  /** What remains to be read. */
+  rest: MessageRange[];
+}
+
+/** Messages of a backup. */
+export interface FillArchiveRequest {
+  /** Only those in a gap are stored, unless `replaces` is set. */
+  messages: ArchivedMessage[];
+  /** Replaces existing rows. Allowed only during a takeover. */
+  replaces: boolean;
+}
+
+/** The messages are stored. */
+export interface FillArchiveResponse {
+  /** Their number. */
+  stored: number;
+}
+
+/** Names a step. */
+export interface TakeArchiveRequest {
+  /** `fence`, then `sweep` until it is done, then `finish`. */
+  step: string;
+  /** For `sweep`: `next` of the previous response. */
+  after: string;
+}
+
+/** The step is stored. */
+export interface TakeArchiveResponse {
+  /** Where `sweep` continues; missing when it is done. */
+  next?: string | undefined;
+}
+
+/** Names gaps. */
+export interface AcceptArchiveLossRequest {
+  /** The gaps that the operator has seen. */
+  ranges: MessageRange[];
+}
+
+/** The loss is accepted. */
+export interface AcceptArchiveLossResponse {
 }
 
 /** A sink of events, for one set. */
@@ -4908,6 +5034,7 @@ function createBaseRouterStatus(): RouterStatus {
     sinks: [],
     pendingDeletions: [],
     clockAheadMs: 0,
+    archive: undefined,
   };
 }
 
@@ -4951,6 +5078,9 @@ export const RouterStatus: MessageFns<RouterStatus> = {
     }
     if (message.clockAheadMs !== 0) {
       writer.uint32(328).uint64(message.clockAheadMs);
+    }
+    if (message.archive !== undefined) {
+      ArchiveHealth.encode(message.archive, writer.uint32(338).fork()).join();
     }
     return writer;
   },
@@ -5072,6 +5202,14 @@ export const RouterStatus: MessageFns<RouterStatus> = {
             message.clockAheadMs = longToNumber(reader.uint64());
             continue;
           }
+          case 42: {
+            if (tag !== 338) {
+              break;
+            }
+
+            message.archive = ArchiveHealth.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5104,6 +5242,9 @@ export const RouterStatus: MessageFns<RouterStatus> = {
     message.sinks = object.sinks?.map((e) => SinkStatus.fromPartial(e)) || [];
     message.pendingDeletions = object.pendingDeletions?.map((e) => PendingDeletion.fromPartial(e)) || [];
     message.clockAheadMs = object.clockAheadMs ?? 0;
+    message.archive = (object.archive !== undefined && object.archive !== null)
+      ? ArchiveHealth.fromPartial(object.archive)
+      : undefined;
     return message;
   },
 };
@@ -5171,6 +5312,1006 @@ export const PendingDeletion: MessageFns<PendingDeletion> = {
     const message = createBasePendingDeletion();
     message.what = object.what ?? "";
     message.leftMs = object.leftMs ?? 0;
+    return message;
+  },
+};
+
+function createBaseArchiveHealth(): ArchiveHealth {
+  return { error: "", refilling: 0, behindAtMs: 0, missing: 0, isRemoved: false, sink: "", verifiedAgoMs: 0 };
+}
+
+export const ArchiveHealth: MessageFns<ArchiveHealth> = {
+  encode(message: ArchiveHealth, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.error !== "") {
+      writer.uint32(10).string(message.error);
+    }
+    if (message.refilling !== 0) {
+      writer.uint32(16).uint32(message.refilling);
+    }
+    if (message.behindAtMs !== 0) {
+      writer.uint32(24).uint64(message.behindAtMs);
+    }
+    if (message.missing !== 0) {
+      writer.uint32(32).uint64(message.missing);
+    }
+    if (message.isRemoved !== false) {
+      writer.uint32(40).bool(message.isRemoved);
+    }
+    if (message.sink !== "") {
+      writer.uint32(50).string(message.sink);
+    }
+    if (message.verifiedAgoMs !== 0) {
+      writer.uint32(56).uint64(message.verifiedAgoMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ArchiveHealth {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseArchiveHealth();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.error = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.refilling = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.behindAtMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.missing = longToNumber(reader.uint64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.isRemoved = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.sink = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.verifiedAgoMs = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ArchiveHealth>): ArchiveHealth {
+    return ArchiveHealth.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ArchiveHealth>): ArchiveHealth {
+    const message = createBaseArchiveHealth();
+    message.error = object.error ?? "";
+    message.refilling = object.refilling ?? 0;
+    message.behindAtMs = object.behindAtMs ?? 0;
+    message.missing = object.missing ?? 0;
+    message.isRemoved = object.isRemoved ?? false;
+    message.sink = object.sink ?? "";
+    message.verifiedAgoMs = object.verifiedAgoMs ?? 0;
+    return message;
+  },
+};
+
+function createBaseMessageRange(): MessageRange {
+  return { session: "", from: 0, to: 0 };
+}
+
+export const MessageRange: MessageFns<MessageRange> = {
+  encode(message: MessageRange, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.session !== "") {
+      writer.uint32(10).string(message.session);
+    }
+    if (message.from !== 0) {
+      writer.uint32(16).uint64(message.from);
+    }
+    if (message.to !== 0) {
+      writer.uint32(24).uint64(message.to);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MessageRange {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMessageRange();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.session = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.from = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.to = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<MessageRange>): MessageRange {
+    return MessageRange.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<MessageRange>): MessageRange {
+    const message = createBaseMessageRange();
+    message.session = object.session ?? "";
+    message.from = object.from ?? 0;
+    message.to = object.to ?? 0;
+    return message;
+  },
+};
+
+function createBaseArchiveGap(): ArchiveGap {
+  return { session: "", from: 0, to: 0, state: "" };
+}
+
+export const ArchiveGap: MessageFns<ArchiveGap> = {
+  encode(message: ArchiveGap, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.session !== "") {
+      writer.uint32(10).string(message.session);
+    }
+    if (message.from !== 0) {
+      writer.uint32(16).uint64(message.from);
+    }
+    if (message.to !== 0) {
+      writer.uint32(24).uint64(message.to);
+    }
+    if (message.state !== "") {
+      writer.uint32(34).string(message.state);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ArchiveGap {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseArchiveGap();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.session = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.from = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.to = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.state = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ArchiveGap>): ArchiveGap {
+    return ArchiveGap.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ArchiveGap>): ArchiveGap {
+    const message = createBaseArchiveGap();
+    message.session = object.session ?? "";
+    message.from = object.from ?? 0;
+    message.to = object.to ?? 0;
+    message.state = object.state ?? "";
+    return message;
+  },
+};
+
+function createBaseArchivedMessage(): ArchivedMessage {
+  return { session: "", encoded: Buffer.alloc(0) };
+}
+
+export const ArchivedMessage: MessageFns<ArchivedMessage> = {
+  encode(message: ArchivedMessage, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.session !== "") {
+      writer.uint32(10).string(message.session);
+    }
+    if (message.encoded.length !== 0) {
+      writer.uint32(18).bytes(message.encoded);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ArchivedMessage {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseArchivedMessage();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.session = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.encoded = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ArchivedMessage>): ArchivedMessage {
+    return ArchivedMessage.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ArchivedMessage>): ArchivedMessage {
+    const message = createBaseArchivedMessage();
+    message.session = object.session ?? "";
+    message.encoded = object.encoded ?? Buffer.alloc(0);
+    return message;
+  },
+};
+
+function createBaseGetArchiveRequest(): GetArchiveRequest {
+  return { after: undefined, checksServer: false };
+}
+
+export const GetArchiveRequest: MessageFns<GetArchiveRequest> = {
+  encode(message: GetArchiveRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.after !== undefined) {
+      MessageRange.encode(message.after, writer.uint32(10).fork()).join();
+    }
+    if (message.checksServer !== false) {
+      writer.uint32(16).bool(message.checksServer);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetArchiveRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetArchiveRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.after = MessageRange.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.checksServer = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<GetArchiveRequest>): GetArchiveRequest {
+    return GetArchiveRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<GetArchiveRequest>): GetArchiveRequest {
+    const message = createBaseGetArchiveRequest();
+    message.after = (object.after !== undefined && object.after !== null)
+      ? MessageRange.fromPartial(object.after)
+      : undefined;
+    message.checksServer = object.checksServer ?? false;
+    return message;
+  },
+};
+
+function createBaseGetArchiveResponse(): GetArchiveResponse {
+  return { owner: "", isOwn: false, gaps: [], hasAbandoned: false };
+}
+
+export const GetArchiveResponse: MessageFns<GetArchiveResponse> = {
+  encode(message: GetArchiveResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.owner !== "") {
+      writer.uint32(10).string(message.owner);
+    }
+    if (message.isOwn !== false) {
+      writer.uint32(16).bool(message.isOwn);
+    }
+    for (const v of message.gaps) {
+      ArchiveGap.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.hasAbandoned !== false) {
+      writer.uint32(32).bool(message.hasAbandoned);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): GetArchiveResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseGetArchiveResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.owner = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.isOwn = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.gaps.push(ArchiveGap.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.hasAbandoned = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<GetArchiveResponse>): GetArchiveResponse {
+    return GetArchiveResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<GetArchiveResponse>): GetArchiveResponse {
+    const message = createBaseGetArchiveResponse();
+    message.owner = object.owner ?? "";
+    message.isOwn = object.isOwn ?? false;
+    message.gaps = object.gaps?.map((e) => ArchiveGap.fromPartial(e)) || [];
+    message.hasAbandoned = object.hasAbandoned ?? false;
+    return message;
+  },
+};
+
+function createBaseReadArchiveRequest(): ReadArchiveRequest {
+  return { ranges: [] };
+}
+
+export const ReadArchiveRequest: MessageFns<ReadArchiveRequest> = {
+  encode(message: ReadArchiveRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.ranges) {
+      MessageRange.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReadArchiveRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReadArchiveRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.ranges.push(MessageRange.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ReadArchiveRequest>): ReadArchiveRequest {
+    return ReadArchiveRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ReadArchiveRequest>): ReadArchiveRequest {
+    const message = createBaseReadArchiveRequest();
+    message.ranges = object.ranges?.map((e) => MessageRange.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseReadArchiveResponse(): ReadArchiveResponse {
+  return { messages: [], gaps: [], rest: [] };
+}
+
+export const ReadArchiveResponse: MessageFns<ReadArchiveResponse> = {
+  encode(message: ReadArchiveResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.messages) {
+      ArchivedMessage.encode(v!, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.gaps) {
+      ArchiveGap.encode(v!, writer.uint32(18).fork()).join();
+    }
+    for (const v of message.rest) {
+      MessageRange.encode(v!, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReadArchiveResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReadArchiveResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.messages.push(ArchivedMessage.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.gaps.push(ArchiveGap.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.rest.push(MessageRange.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<ReadArchiveResponse>): ReadArchiveResponse {
+    return ReadArchiveResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<ReadArchiveResponse>): ReadArchiveResponse {
+    const message = createBaseReadArchiveResponse();
+    message.messages = object.messages?.map((e) => ArchivedMessage.fromPartial(e)) || [];
+    message.gaps = object.gaps?.map((e) => ArchiveGap.fromPartial(e)) || [];
+    message.rest = object.rest?.map((e) => MessageRange.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseFillArchiveRequest(): FillArchiveRequest {
+  return { messages: [], replaces: false };
+}
+
+export const FillArchiveRequest: MessageFns<FillArchiveRequest> = {
+  encode(message: FillArchiveRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.messages) {
+      ArchivedMessage.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.replaces !== false) {
+      writer.uint32(16).bool(message.replaces);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FillArchiveRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFillArchiveRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.messages.push(ArchivedMessage.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.replaces = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<FillArchiveRequest>): FillArchiveRequest {
+    return FillArchiveRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<FillArchiveRequest>): FillArchiveRequest {
+    const message = createBaseFillArchiveRequest();
+    message.messages = object.messages?.map((e) => ArchivedMessage.fromPartial(e)) || [];
+    message.replaces = object.replaces ?? false;
+    return message;
+  },
+};
+
+function createBaseFillArchiveResponse(): FillArchiveResponse {
+  return { stored: 0 };
+}
+
+export const FillArchiveResponse: MessageFns<FillArchiveResponse> = {
+  encode(message: FillArchiveResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.stored !== 0) {
+      writer.uint32(8).uint64(message.stored);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FillArchiveResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFillArchiveResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.stored = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<FillArchiveResponse>): FillArchiveResponse {
+    return FillArchiveResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<FillArchiveResponse>): FillArchiveResponse {
+    const message = createBaseFillArchiveResponse();
+    message.stored = object.stored ?? 0;
+    return message;
+  },
+};
+
+function createBaseTakeArchiveRequest(): TakeArchiveRequest {
+  return { step: "", after: "" };
+}
+
+export const TakeArchiveRequest: MessageFns<TakeArchiveRequest> = {
+  encode(message: TakeArchiveRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.step !== "") {
+      writer.uint32(10).string(message.step);
+    }
+    if (message.after !== "") {
+      writer.uint32(18).string(message.after);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TakeArchiveRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTakeArchiveRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.step = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.after = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<TakeArchiveRequest>): TakeArchiveRequest {
+    return TakeArchiveRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<TakeArchiveRequest>): TakeArchiveRequest {
+    const message = createBaseTakeArchiveRequest();
+    message.step = object.step ?? "";
+    message.after = object.after ?? "";
+    return message;
+  },
+};
+
+function createBaseTakeArchiveResponse(): TakeArchiveResponse {
+  return { next: undefined };
+}
+
+export const TakeArchiveResponse: MessageFns<TakeArchiveResponse> = {
+  encode(message: TakeArchiveResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.next !== undefined) {
+      writer.uint32(10).string(message.next);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TakeArchiveResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTakeArchiveResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.next = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<TakeArchiveResponse>): TakeArchiveResponse {
+    return TakeArchiveResponse.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<TakeArchiveResponse>): TakeArchiveResponse {
+    const message = createBaseTakeArchiveResponse();
+    message.next = object.next ?? undefined;
+    return message;
+  },
+};
+
+function createBaseAcceptArchiveLossRequest(): AcceptArchiveLossRequest {
+  return { ranges: [] };
+}
+
+export const AcceptArchiveLossRequest: MessageFns<AcceptArchiveLossRequest> = {
+  encode(message: AcceptArchiveLossRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.ranges) {
+      MessageRange.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AcceptArchiveLossRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAcceptArchiveLossRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.ranges.push(MessageRange.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<AcceptArchiveLossRequest>): AcceptArchiveLossRequest {
+    return AcceptArchiveLossRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<AcceptArchiveLossRequest>): AcceptArchiveLossRequest {
+    const message = createBaseAcceptArchiveLossRequest();
+    message.ranges = object.ranges?.map((e) => MessageRange.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseAcceptArchiveLossResponse(): AcceptArchiveLossResponse {
+  return {};
+}
+
+export const AcceptArchiveLossResponse: MessageFns<AcceptArchiveLossResponse> = {
+  encode(_: AcceptArchiveLossResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AcceptArchiveLossResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAcceptArchiveLossResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<AcceptArchiveLossResponse>): AcceptArchiveLossResponse {
+    return AcceptArchiveLossResponse.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<AcceptArchiveLossResponse>): AcceptArchiveLossResponse {
+    const message = createBaseAcceptArchiveLossResponse();
     return message;
   },
 };
@@ -13582,6 +14723,58 @@ export const NodeControlService = {
     responseSerialize: (value: ListEventsResponse): Buffer => Buffer.from(ListEventsResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListEventsResponse => ListEventsResponse.decode(value),
   },
+  /** The owner of the archive, and a page of its gaps. */
+  getArchive: {
+    path: "/ringset.control.v1.NodeControl/GetArchive" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: GetArchiveRequest): Buffer => Buffer.from(GetArchiveRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): GetArchiveRequest => GetArchiveRequest.decode(value),
+    responseSerialize: (value: GetArchiveResponse): Buffer => Buffer.from(GetArchiveResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): GetArchiveResponse => GetArchiveResponse.decode(value),
+  },
+  /** Reads archived messages for a backup. */
+  readArchive: {
+    path: "/ringset.control.v1.NodeControl/ReadArchive" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ReadArchiveRequest): Buffer => Buffer.from(ReadArchiveRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ReadArchiveRequest => ReadArchiveRequest.decode(value),
+    responseSerialize: (value: ReadArchiveResponse): Buffer => Buffer.from(ReadArchiveResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ReadArchiveResponse => ReadArchiveResponse.decode(value),
+  },
+  /** Writes messages of a backup to the archive. */
+  fillArchive: {
+    path: "/ringset.control.v1.NodeControl/FillArchive" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: FillArchiveRequest): Buffer => Buffer.from(FillArchiveRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): FillArchiveRequest => FillArchiveRequest.decode(value),
+    responseSerialize: (value: FillArchiveResponse): Buffer => Buffer.from(FillArchiveResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): FillArchiveResponse => FillArchiveResponse.decode(value),
+  },
+  /** One step of the takeover of the archive. */
+  takeArchive: {
+    path: "/ringset.control.v1.NodeControl/TakeArchive" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: TakeArchiveRequest): Buffer => Buffer.from(TakeArchiveRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): TakeArchiveRequest => TakeArchiveRequest.decode(value),
+    responseSerialize: (value: TakeArchiveResponse): Buffer => Buffer.from(TakeArchiveResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): TakeArchiveResponse => TakeArchiveResponse.decode(value),
+  },
+  /** Accepts that messages are lost, which ends their alert. */
+  acceptArchiveLoss: {
+    path: "/ringset.control.v1.NodeControl/AcceptArchiveLoss" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AcceptArchiveLossRequest): Buffer =>
+      Buffer.from(AcceptArchiveLossRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AcceptArchiveLossRequest => AcceptArchiveLossRequest.decode(value),
+    responseSerialize: (value: AcceptArchiveLossResponse): Buffer =>
+      Buffer.from(AcceptArchiveLossResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AcceptArchiveLossResponse => AcceptArchiveLossResponse.decode(value),
+  },
   /** Lets a sink continue at an earlier or a later event. */
   replayEvents: {
     path: "/ringset.control.v1.NodeControl/ReplayEvents" as const,
@@ -14075,6 +15268,16 @@ export interface NodeControlServer extends UntypedServiceImplementation {
   changeRoom: handleUnaryCall<ChangeRoomRequest, ChangeRoomResponse>;
   /** Returns the next events of the journal, by time. */
   listEvents: handleUnaryCall<ListEventsRequest, ListEventsResponse>;
+  /** The owner of the archive, and a page of its gaps. */
+  getArchive: handleUnaryCall<GetArchiveRequest, GetArchiveResponse>;
+  /** Reads archived messages for a backup. */
+  readArchive: handleUnaryCall<ReadArchiveRequest, ReadArchiveResponse>;
+  /** Writes messages of a backup to the archive. */
+  fillArchive: handleUnaryCall<FillArchiveRequest, FillArchiveResponse>;
+  /** One step of the takeover of the archive. */
+  takeArchive: handleUnaryCall<TakeArchiveRequest, TakeArchiveResponse>;
+  /** Accepts that messages are lost, which ends their alert. */
+  acceptArchiveLoss: handleUnaryCall<AcceptArchiveLossRequest, AcceptArchiveLossResponse>;
   /** Lets a sink continue at an earlier or a later event. */
   replayEvents: handleUnaryCall<ReplayEventsRequest, ReplayEventsResponse>;
   /** Returns the events that the receiver of a sink has refused for their content. */
@@ -14434,6 +15637,86 @@ export interface NodeControlClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListEventsResponse) => void,
+  ): ClientUnaryCall;
+  /** The owner of the archive, and a page of its gaps. */
+  getArchive(
+    request: GetArchiveRequest,
+    callback: (error: ServiceError | null, response: GetArchiveResponse) => void,
+  ): ClientUnaryCall;
+  getArchive(
+    request: GetArchiveRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: GetArchiveResponse) => void,
+  ): ClientUnaryCall;
+  getArchive(
+    request: GetArchiveRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: GetArchiveResponse) => void,
+  ): ClientUnaryCall;
+  /** Reads archived messages for a backup. */
+  readArchive(
+    request: ReadArchiveRequest,
+    callback: (error: ServiceError | null, response: ReadArchiveResponse) => void,
+  ): ClientUnaryCall;
+  readArchive(
+    request: ReadArchiveRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ReadArchiveResponse) => void,
+  ): ClientUnaryCall;
+  readArchive(
+    request: ReadArchiveRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ReadArchiveResponse) => void,
+  ): ClientUnaryCall;
+  /** Writes messages of a backup to the archive. */
+  fillArchive(
+    request: FillArchiveRequest,
+    callback: (error: ServiceError | null, response: FillArchiveResponse) => void,
+  ): ClientUnaryCall;
+  fillArchive(
+    request: FillArchiveRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: FillArchiveResponse) => void,
+  ): ClientUnaryCall;
+  fillArchive(
+    request: FillArchiveRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: FillArchiveResponse) => void,
+  ): ClientUnaryCall;
+  /** One step of the takeover of the archive. */
+  takeArchive(
+    request: TakeArchiveRequest,
+    callback: (error: ServiceError | null, response: TakeArchiveResponse) => void,
+  ): ClientUnaryCall;
+  takeArchive(
+    request: TakeArchiveRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: TakeArchiveResponse) => void,
+  ): ClientUnaryCall;
+  takeArchive(
+    request: TakeArchiveRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: TakeArchiveResponse) => void,
+  ): ClientUnaryCall;
+  /** Accepts that messages are lost, which ends their alert. */
+  acceptArchiveLoss(
+    request: AcceptArchiveLossRequest,
+    callback: (error: ServiceError | null, response: AcceptArchiveLossResponse) => void,
+  ): ClientUnaryCall;
+  acceptArchiveLoss(
+    request: AcceptArchiveLossRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AcceptArchiveLossResponse) => void,
+  ): ClientUnaryCall;
+  acceptArchiveLoss(
+    request: AcceptArchiveLossRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AcceptArchiveLossResponse) => void,
   ): ClientUnaryCall;
   /** Lets a sink continue at an earlier or a later event. */
   replayEvents(

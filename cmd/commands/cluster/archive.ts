@@ -1,0 +1,129 @@
+import type { Command } from 'commander'
+import { counted } from '../../../src/base/counted.ts'
+import { RingsetError } from '../../../src/base/errors.ts'
+import {
+  ArchiveOperator,
+  type ArchiveState,
+  isInPast,
+  sizeOf
+} from '../../../src/operations/backup/archive-operator.ts'
+import { verifyBackup } from '../../../src/operations/backup/verify-backup.ts'
+import type { ClusterControl } from '../../../src/operations/control/cluster-control.ts'
+import { clusterStatus } from '../../../src/operations/control/cluster-status.ts'
+import { hasLevel } from '../../../src/protocol/table/feature-level.ts'
+import { archiveLevel } from '../../../src/roles/router/state/retention/archive-commands.ts'
+import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
+import { clean, note, print, printJson, printText, tableLines } from '../../output/terminal.ts'
+import { sampleOf, withControl } from '../../target.ts'
+
+const noteEveryMs = 5_000
+
+export function configureArchive(command: Command): void {
+  withExample(command, 'ringset archive status', 'ringset archive refill backups/monday')
+  const status = command.command('status').description('check the archive, and list lost messages')
+  status.option('--full', 'look for every message, not only at the positions')
+  withCluster(status, 'ringset archive status').action(showStatus)
+  const refill = command
+    .command('refill <backup>')
+    .description('put lost messages back from a backup')
+  withCluster(refill, 'ringset archive refill backups/monday').action(refillFrom)
+  const accept = command
+    .command('accept-loss')
+    .description('end the alert for messages that no backup has')
+  accept.option('--yes', 'do it; without this, only list them')
+  withCluster(accept, 'ringset archive accept-loss --yes').action(acceptLoss)
+}
+
+/** The state of the archive after the routers have refilled it. */
+async function inspect(control: ClusterControl, isFull = false) {
+  const sample = await sampleOf(control)
+  const status = clusterStatus(sample)
+  const operator = new ArchiveOperator(control, status)
+  const before = await operator.state()
+  if (!hasLevel(sample.table, archiveLevel)) throw new RingsetError('FEATURE_DISABLED')
+  if (status.mode !== 'production' || (before.owner !== '' && !before.isOwn)) {
+    const owner = before.owner === '' ? 'is empty' : `belongs to cluster ${before.owner}`
+    throw new RingsetError(
+      'ARCHIVE_NOT_OWNED',
+      `the archive ${owner}; this cluster (${status.mode}) only reads it`
+    )
+  }
+  if (isFull)
+    await operator.call(calls =>
+      calls.replayEvents({ sink: status.archive!.sink, fromMs: 0, eventId: '' })
+    )
+  let noteAtMs = 0
+  await operator.awaitRefill(slots => {
+    if (performance.now() < noteAtMs) return
+    noteAtMs = performance.now() + noteEveryMs
+    note(`the routers are refilling the archive: ${counted(slots, 'slot')} left`)
+  })
+  return { operator, table: sample.table!, state: await operator.state() }
+}
+
+const missingIn = ({ gaps }: ArchiveState) => gaps.filter(({ state }) => state === 'missing')
+
+function printGaps(gaps: ArchiveState['gaps']): void {
+  const rows = gaps.map(({ session, from, to, state }) => [
+    clean(session),
+    `${from}`,
+    `${to}`,
+    state
+  ])
+  if (rows.length === 0) print('no messages are missing')
+  else for (const line of tableLines(['conversation', 'first', 'last', 'state'], rows)) print(line)
+}
+
+function mustBeComplete(state: ArchiveState): void {
+  const missing = sizeOf(missingIn(state))
+  if (missing === 0) return
+  throw new RingsetError('ARCHIVE_INCOMPLETE', `the archive lacks ${counted(missing, 'message')}`)
+}
+
+async function showStatus(options: ClusterOptions & { readonly full?: boolean }): Promise<void> {
+  const { state } = await withControl(options, control => inspect(control, options.full))
+  if (options.json) printJson(state)
+  else {
+    print(`the archive belongs to this cluster (${clean(state.owner)})`)
+    if (state.hasAbandoned)
+      printText('the table abandoned_messages has messages that a restore has left behind')
+    printGaps(state.gaps)
+  }
+  mustBeComplete(state)
+}
+
+async function refillFrom(directory: string, options: ClusterOptions): Promise<void> {
+  const backup = await verifyBackup(directory)
+  await withControl(options, async control => {
+    const { operator, table, state } = await inspect(control)
+    if (!isInPast(backup, table)) {
+      const text = `${directory} is a backup of cluster ${backup.table.clusterId}, and not from the past of this one`
+      throw new RingsetError('USAGE', text)
+    }
+    const stored = await operator.refill(backup, state.gaps)
+    const after = await operator.state()
+    if (options.json) printJson({ stored, ...after })
+    else {
+      print(`put back ${counted(stored, 'message')}`)
+      printGaps(after.gaps)
+    }
+    mustBeComplete(after)
+  })
+}
+
+function acceptLoss(options: ClusterOptions & { readonly yes?: boolean }): Promise<void> {
+  const { yes = false, json } = options
+  return withControl(options, async control => {
+    const { operator, state } = await inspect(control)
+    const gaps = missingIn(state)
+    if (yes) await operator.acceptLoss(gaps)
+    if (json) return printJson({ gaps, done: yes })
+    printGaps(gaps)
+    if (gaps.length === 0) return
+    printText(
+      yes
+        ? 'The loss is accepted. Readers see gaps, which a backup can still fill.'
+        : 'Nothing was changed. Add --yes to accept the loss.'
+    )
+  })
+}

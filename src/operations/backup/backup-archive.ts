@@ -1,0 +1,62 @@
+import { ByteReader } from '../../base/bytes.ts'
+import { rowContent } from '../../raft/replica/row-format.ts'
+import type { SessionRange } from '../../roles/router/leader/retention/archive.ts'
+import { baseFields, baseRows } from '../../roles/router/state/retention/retention.ts'
+import { slotRowName } from '../../roles/router/state/rows/row-keys.ts'
+import { ChunkWriter, readChunk } from '../../storage/rows/snapshot-chunk.ts'
+import type { ResponseOf } from '../control/control-source.ts'
+import type { BackupReader } from './backup-folder.ts'
+
+/*
+ * A backup has those rows of the archive that its snapshots lack. A chunk has the form of those of
+ * a snapshot: the key is a session, and the value a message.
+ */
+export const archiveName = 'archive.gz'
+
+export type ArchivedMessage = ResponseOf<'readArchive'>['messages'][number]
+
+/** Finds in the rows of the sets which messages have moved to the archive. */
+export class ArchivedRanges {
+  readonly #ranges = new Map<string, SessionRange>()
+
+  addRow(key: string, row: Buffer): void {
+    if (!key.startsWith(`/${baseRows.name}/`, 4)) return
+    const session = slotRowName(key).id
+    const { readableFrom, first } = baseFields.read(new ByteReader(rowContent(baseRows, row)))
+    // The home is ahead of the copies.
+    if (first - 1 <= (this.#ranges.get(session)?.to ?? 0)) return
+    this.#ranges.set(session, { session, from: readableFrom, to: first - 1 })
+  }
+
+  list(): SessionRange[] {
+    return [...this.#ranges.values()].filter(({ from, to }) => from <= to)
+  }
+}
+
+export function archiveChunk(messages: readonly ArchivedMessage[]): Buffer {
+  const writer = new ChunkWriter(64 * 1024)
+  for (const { session, encoded } of messages) writer.add(Buffer.from(session), encoded)
+  return writer.finish()
+}
+
+/** The archived messages of a backup. Throws BACKUP_DAMAGED, possibly after the last one. */
+export async function* archivedMessages(reader: BackupReader): AsyncGenerator<ArchivedMessage[]> {
+  const { archive } = reader.manifest
+  if (archive === undefined) return
+  let found = 0
+  for await (const chunk of reader.chunksOf(archiveName)) {
+    const messages = messagesOf(reader, chunk)
+    found += messages.length
+    yield messages
+  }
+  if (found !== archive.rows)
+    throw reader.damaged(archiveName, `has ${found} rows instead of ${archive.rows}`)
+}
+
+function messagesOf(reader: BackupReader, chunk: Buffer): ArchivedMessage[] {
+  try {
+    return readChunk(chunk).map(([session, encoded]) => ({ session, encoded }))
+  } catch (error) {
+    throw reader.damaged(archiveName, 'has a malformed row', error)
+  }
+}

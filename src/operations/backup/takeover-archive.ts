@@ -1,0 +1,70 @@
+import { counted } from '../../base/counted.ts'
+import { RingsetError } from '../../base/errors.ts'
+import { ArchiveOperator, type ArchiveState, isInPast } from './archive-operator.ts'
+import { archivedMessages } from './backup-archive.ts'
+import type { PlanStore, TakeoverContext } from './takeover-store.ts'
+
+/** Fences the former owner of the archive, and takes out what it has done since the backup. */
+export const planArchive: PlanStore = async context => {
+  const { control, status, backup, table } = context
+  if (status.archive === undefined) return undefined
+  if (status.archive.isRemoved) {
+    const text = 'the original had an archive, but this configuration lacks its sink'
+    return { steps: [], warnings: [accepted(context, text)], take: async () => {} }
+  }
+  const operator = new ArchiveOperator(control, status)
+  const state = await operator.state(true)
+  if (state.isOwn || (state.owner === '' && status.mode !== 'trial')) return undefined
+  const problem = problemOf(context, state)
+  // In production, rows that the cluster has since erased must not be replaced.
+  const isUsable = backup !== undefined && status.mode !== 'production' && isInPast(backup, table)
+  const rows = (isUsable && backup.reader.manifest.archive?.rows) || 0
+  const take = (step: string, after = '') =>
+    operator.call(calls => calls.takeArchive({ step, after }))
+  const fencing = [
+    `take the archive from cluster ${state.owner}, which can then no longer write to it`,
+    'move the messages that only that cluster has to the table abandoned_messages'
+  ]
+  return {
+    steps: [
+      ...(state.owner === '' ? ['take the empty archive'] : fencing),
+      ...(rows > 0 ? [`put ${counted(rows, 'archived message')} back as the backup has them`] : [])
+    ],
+    warnings: problem === undefined ? [] : [accepted(context, problem)],
+    take: async () => void (await take('fence')),
+    refill: async () => {
+      for (let after: string | undefined = ''; after !== undefined; ) {
+        after = (await take('sweep', after)).next
+      }
+      for await (const messages of isUsable ? archivedMessages(backup.reader) : []) {
+        await operator.fill(messages, true)
+      }
+      await take('finish')
+    }
+  }
+}
+
+/** What the cluster would lose, compared with the backup from which it was restored. */
+function problemOf(
+  { status, table, backup }: TakeoverContext,
+  { owner }: ArchiveState
+): string | undefined {
+  if (status.mode !== 'trial') return undefined
+  const { clusterId, backupAtMs } = table.origin!
+  const result =
+    owner === ''
+      ? 'the archive is empty, so its messages would be missing'
+      : 'archived messages that were erased after the backup would stay erased'
+  if (backup?.table.clusterId !== clusterId || backup.reader.manifest.atMs !== backupAtMs) {
+    return `--from does not name the backup of ${new Date(backupAtMs).toISOString()}: ${result}`
+  }
+  return backup.reader.manifest.omittedArchive
+    ? `the backup lacks the archive: ${result}`
+    : undefined
+}
+
+/** Throws TAKEOVER_REFUSED unless the operator accepts the problem. */
+function accepted({ acceptsLoss }: TakeoverContext, problem: string): string {
+  if (acceptsLoss) return problem
+  throw new RingsetError('TAKEOVER_REFUSED', problem)
+}

@@ -1,0 +1,171 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import pg from 'pg'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
+import { ArchiveSink } from '../../src/services/events/archive-sink.ts'
+import { wholeHistory } from '../support/life/life-model.ts'
+import { Site, withinMs } from '../support/life/site.ts'
+import { Postgres } from '../support/receivers.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'ringset-archive-'))
+const poll = <T>(read: () => T) => expect.poll(read, { timeout: withinMs, interval: 250 })
+const sites: Site[] = []
+let postgres: Postgres
+let site: Site
+
+async function start(backup?: string): Promise<Site> {
+  const sinks = [{ id: 'archive', type: 'postgres' as const, url: postgres.url }]
+  const settings = {
+    cluster: { name: 'archive', slotCount: 16 },
+    events: { sinks },
+    retention: { maxCount: 4, graceMs: 0 }
+  }
+  sites.push(await Site.start(folder, settings, ['s1'], backup))
+  return sites.at(-1)!
+}
+
+beforeAll(async () => {
+  postgres = await new Postgres().start()
+  site = await start()
+  await site.sinksAreUpToDate()
+})
+afterAll(async () => {
+  await Promise.all(sites.map(one => one.close()))
+  await postgres?.close()
+  rmSync(folder, { recursive: true, force: true })
+})
+
+/** Sends until the messages so far have left the routers. */
+async function archiveAll(session: string, at = site): Promise<void> {
+  const ann = await at.client('ann')
+  const { msgid } = await ann.send(session, 'filler')
+  for (let i = 0; i < 6; i++) await ann.send(session, 'filler')
+  // Only a message on the routers has pins.
+  await poll(() => ann.unpin(session, msgid).catch(error => error.code)).toBe('MESSAGE_NOT_FOUND')
+  await at.sinksAreUpToDate()
+}
+
+async function textsOf(uid: string, session: string, at = site): Promise<string[]> {
+  const history = await wholeHistory(await at.client(uid), session)
+  return history
+    .map(({ type, text }) => (type === 'break' ? '…' : text))
+    .filter(text => text !== 'filler')
+}
+
+it('a rewound archive is refilled, shows nothing that was removed, and names its gaps', async () => {
+  const [ann, eve] = [await site.client('ann'), await site.client('eve')]
+  const { session, msgid } = await ann.send({ to: 'eve' }, 'secret')
+  await eve.send(session, 'erased')
+  await ann.setRetention(session, { maxCount: 1 })
+  await ann.send(session, 'timed')
+  await site.sinksAreUpToDate()
+  const rewind = postgres.copyArchive()
+  await ann.send(session, 'filler')
+  await ann.send(session, 'filler')
+  await poll(() => textsOf('ann', session)).toEqual(['secret', 'erased'])
+  await ann.setRetention(session, { maxCount: 0 })
+  await ann.send(session, 'kept')
+  await archiveAll(session)
+  const backup = join(folder, 'before-recall')
+  await site.cli.json('backup', 'create', backup)
+  await ann.recall(session, msgid)
+  await ann.send(session, 'lost')
+  await archiveAll(session)
+
+  await postgres.emptyArchive()
+  await site.erase('eve')
+  await site.cli.json('events', 'pause', 'archive')
+  rewind()
+  await expect(textsOf('ann', session)).rejects.toMatchObject({ code: 'ARCHIVE_UNAVAILABLE' })
+  expect(await ann.search('secret')).toMatchObject({ messages: [], partial: true })
+  await ann.send(session, 'later')
+  await site.cli.json('events', 'resume', 'archive')
+  const status = await site.cli.run('archive', 'status')
+  expect(status.stdout).toMatch(/p2p\/ann\/eve +\d+ +\d+ +missing/)
+  expect(status.stderr).toContain('ARCHIVE_INCOMPLETE')
+  expect([...new Set(await textsOf('ann', session))]).toEqual(['', '…', 'later'])
+  await poll(async () =>
+    (await site.cli.status<{ problems: string[] }>()).problems.join()
+  ).toContain('the archive lacks')
+  expect((await site.cli.run('backup', 'create', join(folder, 'incomplete'))).stderr).toContain(
+    'ARCHIVE_INCOMPLETE'
+  )
+
+  await site.cli.run('archive', 'refill', backup)
+  expect([...new Set(await textsOf('ann', session))]).toEqual(['', 'kept', '…', 'later'])
+  await site.cli.json('archive', 'accept-loss', '--yes')
+})
+
+it('a message does not leave the routers while its row is missing', async () => {
+  const { session } = await (await site.client('ann')).send({ to: 'fay' }, 'deleted by hand')
+  await (await site.client('ann')).send(session, 'filler')
+  await site.sinksAreUpToDate()
+  await postgres.query("DELETE FROM ringset.messages WHERE text = 'deleted by hand'")
+  await archiveAll(session)
+  expect(await textsOf('ann', session)).toEqual(['deleted by hand'])
+})
+
+it('no statement of a search stays behind on a locked table', async () => {
+  const lock = new pg.Client(postgres.url)
+  onTestFinished(() => lock.end())
+  await lock.connect()
+  await lock.query('BEGIN; LOCK ringset.messages')
+  const ann = await site.client('ann')
+  const pages = await Promise.all(Array.from({ length: 10 }, () => ann.search('filler')))
+  expect(pages.every(({ partial }) => partial)).toBe(true)
+  const waiting =
+    "SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND query LIKE '%unnest%' AND query NOT LIKE '%positions%'"
+  await poll(() => postgres.query(waiting)).toEqual([])
+})
+
+it.for([
+  [
+    "CREATE DATABASE latin ENCODING LATIN1 LOCALE 'C' TEMPLATE template0",
+    'ringset',
+    'latin',
+    /LATIN1/
+  ],
+  [
+    'CREATE USER standby; ALTER USER standby SET default_transaction_read_only = on',
+    'standby',
+    'postgres',
+    /read-only/
+  ],
+  ['CREATE USER reader IN ROLE pg_read_all_data', 'reader', 'postgres', /privilege INSERT/]
+] as const)('the test of the sink fails after %s', async ([setUp, username, pathname, reason]) => {
+  await postgres.query(setUp)
+  const { href: url } = Object.assign(new URL(postgres.url), { username, pathname })
+  const table = await site.cluster.newestTable()
+  const sink = new ArchiveSink(
+    { ...site.cluster.cluster.config.events.sinks[0]!, url },
+    () => table
+  )
+  await expect(sink.test().finally(() => sink.close())).rejects.toThrow(reason)
+})
+
+it('the timeline that a takeover abandons returns only if its cluster takes the archive back', async () => {
+  const team = 'group/team'
+  const ann = await site.client('ann')
+  await ann.group('team').create({ members: ['bob'] })
+  const { msgid } = await ann.send(team, 'shared')
+  await archiveAll(team)
+  const backup = join(folder, 'before-removal')
+  await site.cli.json('backup', 'create', backup)
+  await ann.group('team').remove(['bob'])
+  await ann.recall(team, msgid)
+  await ann.send(team, 'about bob')
+  await archiveAll(team)
+
+  const copy = await start(backup)
+  expect((await copy.cli.run('takeover', '--yes')).stderr).toContain('TAKEOVER_REFUSED')
+  await copy.cli.json('takeover', '--from', backup, '--yes')
+  await ann.send(team, 'fenced')
+  await (await copy.client('ann')).group('team').remove(['bob'])
+  await archiveAll(team, copy)
+  expect(await textsOf('bob', team, copy)).toEqual(['shared', '…'])
+  expect(await postgres.query("SELECT 1 FROM ringset.messages WHERE text = 'fenced'")).toEqual([])
+
+  await site.cli.json('takeover', '--yes')
+  await poll(() => textsOf('ann', team)).toEqual(['', 'about bob', 'fenced'])
+})

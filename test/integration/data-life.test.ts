@@ -1,0 +1,29 @@
+import { it, onTestFinished } from 'vitest'
+import { Life, lifeEvents } from '../support/life/life.ts'
+
+/** `RINGSET_SEEDS=2,3,4` runs other sequences. */
+const seeds = (process.env.RINGSET_SEEDS ?? '1').split(',').map(Number)
+
+it.for(seeds)(
+  'no event of docs/data-life.md loses data silently: seed %i',
+  { timeout: 900_000 },
+  async seed => {
+    const life = new Life(seed)
+    onTestFinished(() => life.close())
+    await life.start()
+    const left = [...lifeEvents]
+    const done: string[] = []
+    while (left.length > 0) {
+      const event = left.splice(life.random.below(left.length), 1)[0]!
+      done.push(event)
+      try {
+        await life[event]()
+        await life.chat()
+        await life.check()
+      } catch (error) {
+        if (error instanceof Error) error.message = `after ${done.join(', ')}: ${error.message}`
+        throw error
+      }
+    }
+  }
+)

@@ -1,0 +1,81 @@
+import { expect } from 'vitest'
+import type { BasicClient, Message } from '../../../src/sdk/client/api.ts'
+import { Files } from '../../../src/sdk/client/files/files.ts'
+
+/** An acknowledged message. The content of its file is its first text. */
+export interface Sent {
+  readonly session: string
+  readonly msgid: number
+  readonly from: string
+  /** The message itself, and its edits. */
+  readonly versions: { msgid: number; readonly text: string }[]
+  readonly file: Awaited<ReturnType<Files['upload']>> | undefined
+  isRecalled: boolean
+}
+
+/** What a cluster must show. A backup has a clone of it. */
+export interface Model {
+  readonly sent: Sent[]
+  /** The losses that the cluster has reported to the operator. */
+  gaps: readonly { readonly session: string; readonly from: number; readonly to: number }[]
+  /** A member of the group who can be erased. */
+  guest: string
+  sets: string[]
+}
+
+export const isLost = ({ gaps }: Pick<Model, 'gaps'>, session: string, msgid: number): boolean =>
+  gaps.some(gap => gap.session === session && gap.from <= msgid && msgid <= gap.to)
+
+/** In small pages, so that they begin and end at every kind of message. */
+export async function wholeHistory(client: BasicClient, session: string): Promise<Message[]> {
+  const all: Message[] = []
+  for (;;) {
+    const from = (all.at(-1)?.msgid ?? 0) + 1
+    const { messages } = await client.history(session, { from, limit: 13 })
+    if (messages.length === 0) return all
+    all.push(...messages)
+  }
+}
+
+/** Compares the history, the files and the search of a member of all conversations. */
+export async function expectModel(
+  model: Model,
+  reader: BasicClient,
+  isTrial = false
+): Promise<void> {
+  const present = model.sent.filter(({ session, msgid }) => !isLost(model, session, msgid))
+  const textOf = ({ session, versions, isRecalled }: Sent): string =>
+    isRecalled ? '' : versions.findLast(({ msgid }) => !isLost(model, session, msgid))!.text
+  for (const session of new Set(model.sent.map(one => one.session))) {
+    const history = await wholeHistory(reader, session)
+    const shown = history
+      .filter(({ type }) => type !== 'break')
+      .map(one => `${one.msgid} ${one.from} ${one.text}`)
+    const wanted = present.filter(one => one.session === session)
+    expect(shown, session).toEqual(wanted.map(one => `${one.msgid} ${one.from} ${textOf(one)}`))
+    const breaks = history.filter(({ type }) => type === 'break').map(({ msgid }) => msgid)
+    for (const gap of model.gaps) if (gap.session === session) expect(breaks).toContain(gap.to)
+  }
+  const files = new Files(reader)
+  for (const { session, file, versions, isRecalled } of present) {
+    if (file === undefined || (isTrial && isRecalled)) continue
+    const content = () =>
+      files.download(session, file).then(
+        blob => blob.text(),
+        error => error.code
+      )
+    await expect
+      .poll(content, { interval: 500 })
+      .toBe(isRecalled ? 'FILE_NOT_FOUND' : versions[0]!.text)
+  }
+  const { messages, partial } = await reader.search('needle', { limit: 100 })
+  // The index of the archive is not used if it may differ from the trial's own messages.
+  if (isTrial && partial) return
+  expect(messages.map(({ text }) => text).sort()).toEqual(
+    present
+      .map(textOf)
+      .filter(text => text.includes('needle'))
+      .sort()
+  )
+  expect(partial).toBe(model.gaps.length > 0)
+}

@@ -1,0 +1,289 @@
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect } from 'vitest'
+import { Prng } from '../../../src/base/prng.ts'
+import type { ClusterConfigInput } from '../../../src/config/schema/schema.ts'
+import { Files } from '../../../src/sdk/client/files/files.ts'
+import { PgBouncer, Postgres, WebhookReceiver } from '../receivers.ts'
+import { expectModel, isLost, type Model, type Sent } from './life-model.ts'
+import { Site, withinMs } from './site.ts'
+
+/** The methods of `Life` of which a run is made. */
+export const lifeEvents = [
+  'backUp',
+  'tryRestore',
+  'takeOver',
+  'rewindArchive',
+  'emptyArchive',
+  'stopSinks',
+  'addSet',
+  'removeSet',
+  'eraseGuest',
+  'kill'
+] as const
+
+const team = 'group/team'
+const keptMessages = 3
+const patiently = { timeout: withinMs, interval: 250 }
+
+/** A cluster with an archive, a webhook, files and retention, and the events of its life. */
+export class Life {
+  readonly random: Prng
+  readonly #folder = mkdtempSync(join(tmpdir(), 'ringset-life-'))
+  readonly #filesFolder = join(this.#folder, 'files')
+  readonly #postgres = new Postgres()
+  readonly #webhook = new WebhookReceiver()
+  /** Production is the first. */
+  readonly #sites: Site[] = []
+  #pooler: PgBouncer | undefined
+  #model: Model = { sent: [], gaps: [], guest: 'guest', sets: ['s1', 's2'] }
+  #backup!: { readonly directory: string; readonly model: Model }
+  #archiveCopy!: { readonly putBack: () => void; readonly owner: Site }
+  #names = 0
+
+  constructor(seed: number) {
+    this.random = new Prng(seed, 'life')
+  }
+
+  get #site(): Site {
+    return this.#sites[0]!
+  }
+
+  async start(): Promise<void> {
+    mkdirSync(this.#filesFolder)
+    await Promise.all([this.#postgres.start(), this.#webhook.start()])
+    this.#pooler = await new PgBouncer(this.#postgres).start()
+    await this.#addSite(this.#model.sets)
+    await (await this.#site.client('ann')).group('team').create({ members: ['bob', 'guest'] })
+    await this.chat()
+    await this.check()
+    await this.backUp()
+  }
+
+  /** Messages in each conversation, a file, and amendments of messages of any age. */
+  async chat(): Promise<void> {
+    const { guest, sent } = this.#model
+    const senders = {
+      [team]: ['ann', 'bob', guest],
+      'p2p/ann/bob': ['ann', 'bob'],
+      'p2p/ann/cid': ['cid']
+    }
+    for (const [session, uids] of Object.entries(senders)) {
+      for (let i = 0; i < 6; i++) await this.#send(session, this.#pick(uids), i === 0)
+    }
+    for (const recalls of [true, false, true]) {
+      const target = this.#pick(
+        sent.filter(one => !one.isRecalled && !isLost(this.#model, one.session, one.msgid))
+      )
+      const { session, msgid, from } = target
+      const client = await this.#site.client(from)
+      const text = `needle edit${this.#names++}`
+      if (recalls) await client.recall(session, msgid)
+      else if (target.file === undefined) {
+        await client.edit(session, msgid, text)
+        target.versions.push({ text, msgid: 0 })
+      }
+      target.isRecalled = recalls
+    }
+  }
+
+  /** Reads everything back, after the old messages have left the routers. */
+  async check(): Promise<void> {
+    const { sent } = this.#model
+    const received = (type: string, session: string) =>
+      this.#webhook.events
+        .filter(one => one.type === type && one.data.conversation === session)
+        .map(({ data }) => data)
+    const isReceived = ({ session, msgid, isRecalled, versions }: Sent): boolean =>
+      received('message.created', session).some(
+        data => data.msgid === msgid && (isRecalled || data.text === versions[0]!.text)
+      ) &&
+      (!isRecalled ||
+        isLost(this.#model, session, msgid) ||
+        received('message.recalled', session).some(({ target }) => target === msgid))
+    await expect.poll(() => sent.filter(one => !isReceived(one)), patiently).toEqual([])
+    for (const session of new Set(sent.map(one => one.session))) {
+      const old = sent.filter(one => one.session === session).at(-2 * keptMessages)!
+      await expect
+        .poll(() => received('conversation.expired', session).at(-1)?.first ?? 0, patiently)
+        .toBeGreaterThan(old.msgid)
+    }
+    await this.#site.sinksAreUpToDate()
+    // The answer to an edit has no msgid.
+    for (const { session, versions } of sent.filter(one => !one.isRecalled)) {
+      for (const version of versions) {
+        version.msgid ||= Number(
+          received('message.edited', session).find(({ text }) => text === version.text)!.msgid
+        )
+      }
+    }
+    await expectModel(this.#model, await this.#site.client('ann'))
+    expect(JSON.stringify(this.#webhook.events)).not.toContain('stray')
+    expect(
+      await this.#postgres.query("SELECT text FROM ringset.messages WHERE text = 'stray'")
+    ).toEqual([])
+  }
+
+  async backUp(): Promise<void> {
+    this.#backup = { directory: await this.#createBackup(), model: structuredClone(this.#model) }
+    this.#archiveCopy = { putBack: this.#postgres.copyArchive(), owner: this.#site }
+  }
+
+  /** The trial shows all of the backup, and its erasure and its messages stay inside. */
+  async tryRestore(): Promise<void> {
+    const trial = await this.#addSite(this.#model.sets, await this.#createBackup())
+    const stored = () => readdirSync(this.#filesFolder, { recursive: true }).join()
+    const ann = await trial.client('ann')
+    await expectModel(this.#model, ann, true)
+    await ann.send(team, 'stray')
+    await trial.erase('bob')
+    for (const { file, isRecalled } of this.#model.sent) {
+      if (file !== undefined && !isRecalled) expect(stored()).toContain(file.id)
+    }
+    await this.#sites.pop()!.close()
+  }
+
+  /** Goes back to the last backup after a mistaken erasure, while the former cluster still runs. */
+  async takeOver(): Promise<void> {
+    const { directory, model } = this.#backup
+    const former = this.#site
+    await former.erase('bob')
+    const site = await this.#addSite(model.sets, directory)
+    await site.cli.json('takeover', '--from', directory, '--yes')
+    await expect.poll(async () => (await former.cluster.status()).mode, patiently).toBe('replaced')
+    await this.#sites.shift()!.close()
+    this.#model = structuredClone(model)
+    await this.#acceptGaps(true)
+  }
+
+  async rewindArchive(): Promise<void> {
+    await this.#loseRows(async () => {
+      this.#archiveCopy.putBack()
+      if (this.#archiveCopy.owner !== this.#site) await this.#site.cli.json('takeover', '--yes')
+    })
+  }
+
+  emptyArchive(): Promise<void> {
+    return this.#loseRows(() => this.#postgres.emptyArchive())
+  }
+
+  async stopSinks(): Promise<void> {
+    await this.#webhook.kill()
+    await this.chat()
+    await this.#postgres.kill()
+    for (let i = 0; i < 3 * keptMessages; i++) await this.#send(team, 'bob', false)
+    await Promise.all([this.#webhook.start(), this.#postgres.start()])
+    await this.#site.sinksAreUpToDate()
+  }
+
+  async addSet(): Promise<void> {
+    const id = `t${`${this.#names++}`.padStart(4, '0')}`
+    await this.#site.cli.json('set', 'add', id)
+    this.#model.sets.push(id)
+  }
+
+  async removeSet(): Promise<void> {
+    if (this.#model.sets.length === 1) await this.addSet()
+    await this.#site.cli.json('set', 'remove', this.#model.sets.pop()!)
+  }
+
+  async eraseGuest(): Promise<void> {
+    const model = this.#model
+    await this.#site.erase(model.guest)
+    for (const one of model.sent) one.isRecalled ||= one.from === model.guest
+    model.guest = `guest${this.#names++}`
+    await (await this.#site.client('ann')).group('team').add([model.guest])
+  }
+
+  /** While the last messages are on their way to the sinks. */
+  async kill(): Promise<void> {
+    await this.chat()
+    const { cluster } = this.#site.cluster
+    await cluster.killNode('s1-a')
+    await cluster.startNode('s1-a')
+    await this.#site.sinksAreUpToDate()
+  }
+
+  async close(): Promise<void> {
+    for (const site of this.#sites) await site.close()
+    await Promise.all([this.#pooler?.close(), this.#postgres.close(), this.#webhook.close()])
+    rmSync(this.#folder, { recursive: true, force: true })
+  }
+
+  #pick<T>(items: readonly T[]): T {
+    return items[this.random.below(items.length)]!
+  }
+
+  async #send(session: string, from: string, isSpecial: boolean): Promise<void> {
+    const client = await this.#site.client(from)
+    const text = `${isSpecial ? 'needle' : 'text'} n${this.#names++}`
+    const file =
+      isSpecial && session === team
+        ? await new Files(client).upload(session, new Blob([text]))
+        : undefined
+    const { msgid } = await client.send(session, file ? { text, files: [file] } : text)
+    this.#model.sent.push({
+      session,
+      msgid,
+      from,
+      file,
+      versions: [{ msgid, text }],
+      isRecalled: false
+    })
+  }
+
+  async #createBackup(): Promise<string> {
+    const directory = join(this.#folder, `backup-${this.#names++}`)
+    await this.#site.cli.json('backup', 'create', directory)
+    return directory
+  }
+
+  /** A fresh backup brings everything back. An older one leaves gaps, but none in what it has. */
+  async #loseRows(lose: () => Promise<void>): Promise<void> {
+    const isFresh = this.random.below(2) === 0
+    const { directory, model } = isFresh
+      ? { directory: await this.#createBackup(), model: structuredClone(this.#model) }
+      : this.#backup
+    await lose()
+    const count = this.#model.sent.length
+    for (let i = 0; i < 3 * keptMessages; i++) await this.#send(team, 'ann', false)
+    await this.#site.cli.run('archive', 'refill', directory)
+    await this.#acceptGaps(false)
+    const safe = [
+      ...model.sent.filter(one => !isLost(model, one.session, one.msgid)),
+      ...this.#model.sent.slice(count)
+    ]
+    expect(safe.filter(one => isLost(this.#model, one.session, one.msgid))).toEqual([])
+  }
+
+  async #acceptGaps(areKnown: boolean): Promise<void> {
+    const { cli } = this.#site
+    const before = { ...this.#model }
+    const { code, stdout, stderr } = await cli.run('archive', 'status', '--json')
+    expect(stdout, stderr).not.toBe('')
+    this.#model.gaps = JSON.parse(stdout).gaps
+    if (code !== 0) await cli.json('archive', 'accept-loss', '--yes')
+    const isNewlyLost = ({ session, msgid }: Sent) =>
+      isLost(this.#model, session, msgid) && !isLost(before, session, msgid)
+    if (areKnown) expect(this.#model.sent.filter(isNewlyLost)).toEqual([])
+  }
+
+  async #addSite(sets: readonly string[], backup?: string): Promise<Site> {
+    const { url, secretFile } = this.#webhook
+    const settings: Partial<ClusterConfigInput> = {
+      cluster: { name: 'life', slotCount: 16 },
+      files: { folder: this.#filesFolder },
+      retention: { maxCount: keptMessages, graceMs: 0 },
+      events: {
+        sinks: [
+          { id: 'hook', type: 'webhook', url, secretFile },
+          { id: 'archive', type: 'postgres', url: this.#pooler!.url }
+        ]
+      }
+    }
+    const site = await Site.start(this.#folder, settings, sets, backup)
+    this.#sites.push(site)
+    return site
+  }
+}
