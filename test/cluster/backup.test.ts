@@ -81,7 +81,7 @@ it('takes one cut of all sets under traffic, also if one snapshot is late', asyn
   })
   // Like a handle and its profile: each record is written only after the one in the set before.
   const schema = { parse: Number }
-  const rounds = new Records(logic.recordPort).collection({ name: 'round', scope: 'user', schema })
+  const rounds = new Records(logic.recordPort).collection({ name: 'handle', scope: 'user', schema })
   const writeRound = async (round: number) => {
     for (const uid of users) await rounds.put(uid, '', round)
   }

@@ -376,6 +376,12 @@ routerScript.push(
   step('keepTombstones', { ...expiring, msgids: [2 ** 32, ...Array(64).keys()] })
 )
 
+const blocking = { ...ann, uid: 'tom', session: 'p2p/sue/tom' }
+routerScript.push(
+  step('settingsWithTask', { ...blocking, homeSlot: 1, version: 0, patch: { blocked: true } }),
+  step('endRestrictionTask', { ...blocking, version: 1 })
+)
+
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
   ...node,

@@ -5,6 +5,7 @@ import type { EndpointId } from '../../protocol/endpoint.ts'
 import { type Frame, linkIndex } from '../../protocol/packets/frame.ts'
 import { type KindName, requestsWith } from '../../protocol/packets/kinds.ts'
 import { answer, type Packet, packet } from '../../protocol/packets/packet.ts'
+import { mayUseRecord } from '../../protocol/record-access.ts'
 import type { TableKeeper } from '../../protocol/table/table-keeper.ts'
 import type { PeerLink } from './peer-link.ts'
 import type { AnnouncedEndpoint, PeerProcess } from './peer-process.ts'
@@ -17,6 +18,15 @@ const clientKinds: ReadonlySet<KindName> = new Set<KindName>([
   'LINK_PONG',
   'ERROR'
 ])
+
+/** @param role in the certificate of a logic client. */
+function maySend(role: string, { kind, payload }: Packet): boolean {
+  if (kind === 'RECORDS_READ') return mayUseRecord(role, 'read', payload.key)
+  if (kind !== 'RECORDS_WRITE') return clientKinds.has(kind)
+  // An empty write would displace the ids by which retries of other writes are recognised.
+  const { changes } = payload
+  return changes.length > 0 && changes.every(({ key }) => mayUseRecord(role, 'write', key))
+}
 
 export interface ReceiverContext {
   readonly keeper: TableKeeper
@@ -47,7 +57,7 @@ export class PeerReceiver {
     const own = this.#context.keeper.view().clusterTag
     if (own !== 0 && received.clusterTag !== 0 && own !== received.clusterTag) {
       this.#refuse(process, link, frame, 'WRONG_CLUSTER')
-    } else if (!link.trusted && !clientKinds.has(received.kind)) {
+    } else if (!link.trusted && !maySend(link.peer?.role ?? '', received)) {
       this.#refuse(process, link, frame, 'FORBIDDEN')
     } else if (!this.#isForLink(process, link, frame)) {
       this.#deliver(process, link, frame)

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { z } from 'zod'
 import { RingsetError } from '../../base/errors.ts'
+import type { RecordChange } from '../../protocol/packets/record-kinds.ts'
 import { type Subscription, subscriptionRecords } from '../../protocol/push/subscription.ts'
 import type { Collection } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
@@ -18,7 +19,10 @@ const subscription = z.object({
   signInId: z.number(),
   expiresAtMs: z.number()
 })
-const holder = z.object({ uid: z.string() })
+const holder = z.object({ uid: z.string(), atMs: z.number().default(0) })
+const claim = z.object({ address: z.string(), atMs: z.number() })
+/** A claim that its request has not completed is due after this time. */
+const claimMs = 5_000
 
 type Filter = (subscription: Subscription) => boolean
 
@@ -32,8 +36,12 @@ export class Subscriptions {
   readonly #lists: Collection<string[]>
   readonly #devices: Collection<Subscription>
   readonly #holders: Collection<z.output<typeof holder>>
+  /** By device: its address has yet to be taken from its previous user. */
+  readonly #claims: Collection<z.output<typeof claim>>
+  readonly #wallMs: () => number
 
-  constructor(records: Records) {
+  constructor(records: Records, wallMs: () => number) {
+    this.#wallMs = wallMs
     const { list, device } = subscriptionRecords
     this.#records = records
     // As a task, a list that has expired can be read, with its version, until it is deleted.
@@ -46,6 +54,16 @@ export class Subscriptions {
     this.#devices = records.collection({ name: device, scope: 'user', schema: subscription })
     this.#holders = records.collection({ name: 'push-address', scope: 'shared', schema: holder })
     records.onDue(this.#lists, async () => {})
+    this.#claims = records.collection({
+      name: 'push-claim',
+      scope: 'user',
+      schema: claim,
+      hasTasks: true
+    })
+    records.onDue(this.#claims, async ({ owner, value: { address, atMs } }) => {
+      const own = (await this.of(owner)).find(one => one.address === address)
+      if (own !== undefined) await this.#claim(owner, own, atMs, true)
+    })
     records.onErase(uid => this.remove(uid, () => true))
   }
 
@@ -55,22 +73,24 @@ export class Subscriptions {
 
   /** Replaces the subscription of the device, and all others with its address. */
   async add(uid: string, added: Subscription): Promise<void> {
-    const { deviceId, address, expiresAtMs } = added
-    const removed = await this.#change(uid, all => {
-      const others = all.filter(one => one.deviceId !== deviceId && one.address !== address)
-      return [added, ...others.sort((a, b) => b.expiresAtMs - a.expiresAtMs)].slice(
-        0,
-        subscriptionsPerUser
-      )
-    })
+    const { deviceId, address } = added
+    const atMs = this.#wallMs()
+    const task = this.#claims.putting(deviceId, { address, atMs }, { dueAtMs: atMs + claimMs })
+    const removed = await this.#change(
+      uid,
+      all => {
+        const others = all.filter(one => one.deviceId !== deviceId && one.address !== address)
+        return [added, ...others.sort((a, b) => b.expiresAtMs - a.expiresAtMs)].slice(
+          0,
+          subscriptionsPerUser
+        )
+      },
+      [task]
+    )
     // After the write above: of two users who register at the same time, the later one finds it.
-    const takeOver = async (before?: { uid: string }) => {
-      if (before && before.uid !== uid) {
-        await this.#change(before.uid, all => all.filter(one => one.address !== address))
-      }
-      return { uid }
-    }
-    await this.#holders.update(ownerOf(address), '', takeOver, expiresAtMs)
+    await this.#claim(uid, added, atMs, false)
+    const done = await this.#claims.get(uid, deviceId)
+    if (done?.value.address === address) await this.#claims.delete(uid, deviceId, done.version)
     await this.#release(
       uid,
       removed.filter(one => one.address !== address)
@@ -79,6 +99,24 @@ export class Subscriptions {
 
   async remove(uid: string, isRemoved: Filter): Promise<void> {
     await this.#release(uid, await this.#change(uid, all => all.filter(one => !isRemoved(one))))
+  }
+
+  /** @param isLate another user may have registered the address since `atMs`, and then keeps it. */
+  async #claim(
+    uid: string,
+    { address, expiresAtMs }: Subscription,
+    atMs: number,
+    isLate: boolean
+  ): Promise<void> {
+    const withdraw = (from: string) =>
+      this.#change(from, all => all.filter(one => one.address !== address))
+    const present = isLate ? (await this.#holders.get(ownerOf(address)))?.value : undefined
+    if (present && present.uid !== uid && present.atMs > atMs) return void (await withdraw(uid))
+    const takeOver = async (before?: { uid: string }) => {
+      if (before && before.uid !== uid) await withdraw(before.uid)
+      return { uid, atMs }
+    }
+    await this.#holders.update(ownerOf(address), '', takeOver, expiresAtMs)
   }
 
   async #release(uid: string, removed: readonly Subscription[]): Promise<void> {
@@ -93,7 +131,8 @@ export class Subscriptions {
   /** Writes the subscriptions of a user with their list. Returns those that have ended. */
   async #change(
     uid: string,
-    change: (all: Subscription[]) => Subscription[]
+    change: (all: Subscription[]) => Subscription[],
+    others: readonly RecordChange[] = []
   ): Promise<Subscription[]> {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const list = await this.#lists.get(uid)
@@ -109,6 +148,7 @@ export class Subscriptions {
         ids.length > 0
           ? this.#lists.putting('', ids, { version, dueAtMs })
           : this.#lists.deleting('', version),
+        ...others,
         ...removed
           .filter(one => !ids.includes(one.deviceId))
           .map(one => this.#devices.deleting(one.deviceId)),

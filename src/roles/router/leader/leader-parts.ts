@@ -7,6 +7,7 @@ import { ChannelReceiver } from './channels/channel-receiver.ts'
 import { ChannelSender } from './channels/channel-sender.ts'
 import { GapPuller } from './channels/gap-puller.ts'
 import { Quotas } from './conversations/quotas.ts'
+import { RestrictionSender } from './conversations/restriction-sender.ts'
 import { Delivery } from './delivery/delivery.ts'
 import { Notices } from './delivery/notices.ts'
 import { Receipts } from './delivery/receipts.ts'
@@ -130,6 +131,7 @@ export function createLeaderParts(ports: LeaderPorts) {
     sender: new ChannelSender(parts, routes, limits, proposals),
     receiver: new ChannelReceiver(parts, admission, routes, proposals, replies),
     puller,
+    restrictions: new RestrictionSender(parts, proposals),
     eraser,
     erasureRequests: new ErasureRequests({ ...shared, groups, eraser }),
     initialOwnership: new InitialOwnership(parts, proposals),

@@ -12,6 +12,7 @@ export type CallKind =
   | 'ERASE'
   | 'USER_ROOMS'
   | 'RESTRICT'
+  | 'READ'
   | 'STORAGE'
 
 /** A request without an answer yet. */

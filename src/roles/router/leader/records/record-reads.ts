@@ -1,5 +1,7 @@
 import { RingsetError } from '../../../../base/errors.ts'
+import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
+import { withoutSecrets } from '../../../../protocol/record-access.ts'
 import type { RowPage } from '../../../../raft/replica/store.ts'
 import { decodeRecord, recordRowPrefix, recordSeparator } from '../../state/records/records.ts'
 import type { RouterParts } from '../admission.ts'
@@ -15,8 +17,21 @@ export function checkRecordNames(owner: string, keys: readonly string[]): void {
   throw new RingsetError('BAD_PACKET', 'an invalid owner or key of a record')
 }
 
-/** The steps of RECORDS_READ. */
+/** The steps of RECORDS_READ. The link has checked that a logic client may read the collection. */
 export function* readRecords(
+  parts: RouterParts,
+  from: EndpointId,
+  request: PayloadOf<'RECORDS_READ'>
+): Generator<Wait, PayloadOf<'RECORDS_READ_OK'>> {
+  const { records, more } = yield* findRecords(parts, request)
+  if (!from.startsWith('client/')) return { records, more }
+  return {
+    records: records.map(one => ({ ...one, value: withoutSecrets(one.key, one.value) })),
+    more
+  }
+}
+
+function* findRecords(
   { env, machine, replica, rows }: RouterParts,
   { owner, key, after, limit }: PayloadOf<'RECORDS_READ'>
 ): Generator<Wait, PayloadOf<'RECORDS_READ_OK'>> {

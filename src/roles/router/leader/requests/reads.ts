@@ -295,7 +295,7 @@ export class Reads {
 
   /** True once the read is answered. Each session of the user needs a look-up. */
   #continue(read: DueRead, request: LongRead, untilMs: number): boolean {
-    read.rest ??= this.#steps(request)
+    read.rest ??= this.#steps(read.from, request)
     do {
       const { done, value } = read.rest.next()
       if (!done && value === undefined) continue
@@ -317,10 +317,10 @@ export class Reads {
     })
   }
 
-  #steps(request: LongRead): NonNullable<DueRead['rest']> {
+  #steps(from: EndpointId, request: LongRead): NonNullable<DueRead['rest']> {
     if (request.kind === 'SYNC') return this.#sync.answer(request.payload)
     if (request.kind === 'CONVERSATIONS') return this.#conversations.page(request.payload)
-    if (request.kind === 'RECORDS_READ') return readRecords(this.#parts, request.payload)
+    if (request.kind === 'RECORDS_READ') return readRecords(this.#parts, from, request.payload)
     return search(this.#parts, request.payload, this.#limits.pageBytes)
   }
 

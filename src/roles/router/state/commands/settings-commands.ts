@@ -9,12 +9,11 @@ import { commandError, owned, ownerCommand } from './command.ts'
 
 const done = { done: true }
 
-/** The commands for the settings of users: see docs/messages.md. */
-export const settingsCommands = {
-  /** `slot`: of the user. The leader has lowered `clearedTo` to a message that exists. */
-  settings: ownerCommand({
-    number: 56,
-    level: 1,
+/** `slot`: of the user. The leader has lowered `clearedTo` to a message that exists. */
+function settingsCommand(number: number, level: number, hasTask: boolean) {
+  return ownerCommand({
+    number,
+    level,
     layout: struct({
       ...owned,
       homeSlot: u16(),
@@ -28,7 +27,29 @@ export const settingsCommands = {
       const era = state.eras.get(rows, slot)
       const outcome = state.settings.change(rows, { slot, uid }, session, change, era)
       if (outcome === 'full') return commandError('TOO_MANY_SETTINGS')
-      if (outcome === 'changed') state.ownChanged(state.sessions.get(rows, homeSlot, session), uid)
+      if (outcome === 'stale') return done
+      if (hasTask) state.settings.tasks.set(rows, change, true)
+      state.ownChanged(state.sessions.get(rows, homeSlot, session), uid)
+      return done
+    }
+  })
+}
+
+/** The commands for the settings of users: see docs/messages.md. */
+export const settingsCommands = {
+  settings: settingsCommand(56, 1, false),
+
+  /** A block or a clear, which another slot needs too. */
+  settingsWithTask: settingsCommand(143, 3, true),
+
+  /** The other slot has the settings of this version. */
+  endRestrictionTask: ownerCommand({
+    number: 144,
+    level: 3,
+    layout: struct({ ...owned, uid, session, version: uint() }),
+    apply({ settings }, task, { rows }) {
+      const version = settings.of(rows, task, task.session)?.version ?? 0
+      if (version === task.version) settings.tasks.set(rows, task, false)
       return done
     }
   }),

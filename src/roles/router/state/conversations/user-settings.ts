@@ -15,6 +15,7 @@ import { uid } from '../../../../protocol/packets/layouts.ts'
 import { parseSession, peerOf } from '../../../../protocol/session.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
+import { RestrictionTasks } from './restriction-tasks.ts'
 
 /** A user, and the slot of that user. */
 export interface UserRef {
@@ -59,11 +60,13 @@ export function nextVersion(version: number, era: number): number {
 
 /** What users have set for their conversations and their privacy (ADR 86). */
 export class UserSettings {
+  readonly tasks: RestrictionTasks
   readonly #privacy: SlotTable<PrivacyRow>
   readonly #settings: SlotTable<SettingsRow>
   readonly #restrictions: SlotTable<RestrictionRow>
 
   constructor(catalog: RowCatalog) {
+    this.tasks = new RestrictionTasks(catalog)
     this.#privacy = new SlotTable<PrivacyRow>(catalog, {
       name: 'privacy',
       version: 1,

@@ -60,7 +60,7 @@ export class MessageFiles {
     if (latest < msgid) this.#write('session', this.#session, undefined)
   }
 
-  /** A back end can write any bytes into a record. They must not stop the replicas. */
+  /** Back ends of 1.0.0 could write any bytes into a record. They must not stop the replicas. */
   #read<T extends object>(collection: Collection, key: string): Partial<T> | undefined {
     const record = this.#state.records.get(this.#entry.rows, this.#at, keyOf(collection, key))
     if (record === undefined) return undefined
