@@ -241,6 +241,10 @@ const homes = {
   '@grpc/grpc-js': ['services/api', 'operations/control', 'operations/control/gen'],
   '@bufbuild/protobuf': ['services/api', 'operations/control/gen', 'verify/bench'],
   'mqtt-packet': ['services/mqtt'],
+  '@simplewebauthn/server': ['services/accounts'],
+  '@zxcvbn-ts/language-common': ['services/accounts'],
+  otpauth: ['services/accounts'],
+  uqr: ['web/chat'],
   'openid-client': ['services/accounts'],
   'web-push': ['services/push'],
   zod: [

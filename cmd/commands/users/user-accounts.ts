@@ -21,8 +21,8 @@ const roles = ['administrator', 'viewer', 'none']
 
 /** The subcommands of `ringset user` for accounts and their sign-ins. */
 export function addAccountCommands(command: Command): void {
-  const lifetime = (): Option =>
-    new Option('--hours <n>', 'lifetime of the link (default: entry.accounts.linkMs)').argParser(
+  const lifetime = (field: string): Option =>
+    new Option('--hours <n>', `lifetime of the link (default: entry.accounts.${field})`).argParser(
       wholeTime('h', 1, 90 * 24)
     )
   const invite = command
@@ -30,7 +30,7 @@ export function addAccountCommands(command: Command): void {
     .description('create a built-in account, and print the link that sets its password')
     .option('--name <text>', 'full name of the user')
     .addOption(new Option('--role <role>', 'role in the console').choices(roles))
-    .addOption(lifetime())
+    .addOption(lifetime('linkMs'))
   withCluster(invite, 'ringset user invite ann --name "Ann Lee" --role administrator')
   invite.action((user: string, options: LinkOptions) => createLink('invite', user, options))
 
@@ -40,7 +40,7 @@ export function addAccountCommands(command: Command): void {
   const reset = command
     .command('reset <name>')
     .description('delete a password, sign the user out, and print a new link')
-    .addOption(lifetime())
+    .addOption(lifetime('resetLinkMs'))
   withCluster(reset, 'ringset user reset ann')
   reset.action((user: string, options: LinkOptions) => createLink('reset', user, options))
 

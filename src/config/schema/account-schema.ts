@@ -32,8 +32,15 @@ export const accounts = z.strictObject({
   linkMs: milliseconds(
     { initial: 7 * dayMs, min: 60_000, max: 90 * dayMs },
     {
-      about: 'Default lifetime of the links of `ringset user invite` and `reset`.',
+      about: 'Default lifetime of the links of `ringset user invite`.',
       tradeOff: 'Anyone who has an unused link can take the account.'
+    }
+  ),
+  resetLinkMs: milliseconds(
+    { initial: 4 * 3_600_000, min: 60_000, max: 3 * dayMs },
+    {
+      about: 'Default lifetime of the links of `ringset user reset`.',
+      tradeOff: 'Without a second factor, anyone who has an unused link can read the messages.'
     }
   )
 })

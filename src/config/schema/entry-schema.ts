@@ -202,9 +202,10 @@ export const entry = z.strictObject({
     count(
       { initial: 10, min: 1, max: 1_000_000 },
       {
-        about: 'Limit of refused sign-ins for one user name, from all addresses together.',
+        about:
+          'Limit of refused sign-ins for one user name: from each known device or network, and from all others together.',
         tradeOff:
-          'Less slows the guessing of passwords from many addresses. An attacker can use up the limit of a user, who then cannot sign in. Signed-in users are not affected.'
+          'Less slows the guessing of passwords from many addresses. But a new device of a user under attack then waits longer for its turn.'
       }
     )
   ),

@@ -56,7 +56,9 @@ export function accountCalls(
       mustBe(hasRole, `the roles are ${userRoles.join(', ')}`)
       mustBe(name.length <= nameLength, `a name has at most ${nameLength} characters`)
       mustBe(ttlSeconds <= lifetimeMaxSeconds, `a link lasts at most ${lifetimeMaxSeconds} seconds`)
-      const lifetimeMs = ttlSeconds * 1_000 || settings.linkMs
+      // An invitation can also replace the link of a reset.
+      const isReset = change === 'reset' || (await accounts.get(uid))?.link?.isReset
+      const lifetimeMs = ttlSeconds * 1_000 || (isReset ? settings.resetLinkMs : settings.linkMs)
       let link = { code: '', expiresAtMs: 0 }
       if (change === 'role') await accounts.setRole(uid, role!)
       else if (change === 'invite') link = await accounts.invite(uid, { name, role }, lifetimeMs)

@@ -208,6 +208,11 @@ export type Credentials =
       readonly renewal?: string | undefined
       /** In the user's list of devices, at most 64 characters. Default: browser and system. */
       readonly deviceName?: string | undefined
+      /**
+       * A random secret of 16 to 128 characters, by which entry points know this device while
+       * others guess passwords. By default, the client keeps one in its store.
+       */
+      readonly deviceKey?: string | undefined
     }
   | { readonly uid: string; readonly token: TokenSource }
 
@@ -321,7 +326,8 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
 
   /**
    * Resolves after the first connection. The client then reconnects automatically. Rejects and
-   * closes the client when it is refused, or after `timeoutMs` (default 30 s).
+   * closes the client when it is refused, or after `timeoutMs` (default 30 s, or 2 minutes with a
+   * password).
    */
   connect(options?: CallOptions): Promise<void>
 

@@ -58,6 +58,7 @@ const optionFields = (platform: Platform) =>
     password: optional(text(nameBytes)),
     credential: optional(tokenOf(credentialBytes)),
     renewal: optional(text(tokenBytes)),
+    deviceKey: optional(text(nameBytes)),
     deviceName: optional(text(nameBytes)),
     uid: optional(rules.uid),
     token: optional(tokenOf(tokenBytes)),

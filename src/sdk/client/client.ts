@@ -96,7 +96,6 @@ async function waitFor(promise: Promise<void>, options: CallOptions): Promise<vo
   })
 }
 
-const connectTimeoutMs = 30_000
 /** Time that a failed `connect` waits for its store to close, so that another client can use it. */
 const storeTimeoutMs = 200
 
@@ -247,6 +246,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   }
 
   connect(options: api.CallOptions = {}): Promise<void> {
+    const { connectTimeoutMs } = this.#signIn
     const { signal, timeoutMs = connectTimeoutMs } = callOptions(options, 'connect.options')
     if (this.#closeError) return Promise.reject(notSent(this.#closeError))
     if (this.#firstConnection !== undefined) return this.#firstConnection

@@ -10,7 +10,7 @@ import type { Caller } from '../entry/service/callers.ts'
 import type { SigningIn } from '../entry/service/sign-in-hooks.ts'
 import { Accounts } from './accounts.ts'
 import { providerUser } from './oidc-provider.ts'
-import { Passwords } from './passwords.ts'
+import { checkPassword } from './passwords.ts'
 
 const test = new EntryHarness()
 const begun: SigningIn[] = []
@@ -111,13 +111,14 @@ describe('built-in accounts', () => {
     expect((await get(`${base}/v1/devices`, headers)).body.devices).toHaveLength(1)
   })
 
-  it('only a bounded number of hashes wait, and few of one user', async () => {
-    const passwords = new Passwords()
-    const cheap = `scrypt$4$8$1$salt$${'A'.repeat(43)}`
-    const codesOf = (uids: string[]) =>
-      Promise.all(uids.map(uid => codeOf(passwords.matches(uid, 'x', cheap))))
-    expect(await codesOf(['a', 'a', 'a', 'b'])).toEqual(['OK', 'OK', 'RATE_LIMITED', 'OK'])
-    expect((await codesOf([...'abcdefghijklmnopq'])).slice(15)).toEqual(['OK', 'OVERLOADED'])
+  it('refuses common passwords, also when they are extended', async () => {
+    const check = (text: string) => codeOf(checkPassword(text, 'annabel.lee@example.org', 12))
+    const weak =
+      'password1234 P@ssw0rd2026! 123456789012 1qaz2wsx3edc iloveyouiloveyou qwertyuiopas annabel.lee99'
+    for (const text of weak.split(' ')) expect(await check(text), text).toBe('PASSWORD_WEAK')
+    for (const text of [password, 'k3#Vq9!zT1&w', '春天的早晨我们去河边散步了']) {
+      expect(await check(text), text).toBe('OK')
+    }
   })
 })
 

@@ -1,9 +1,10 @@
-import { createHash, randomBytes } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
 import { RingsetError } from '../../base/errors.ts'
 import { accountCollection } from '../../protocol/account-record.ts'
 import { hardLimits } from '../../protocol/packets/layouts.ts'
 import { readUid } from '../../protocol/token-claim.ts'
+import { hashOf } from '../entry/guesses/known-sources.ts'
 import { type UserRole, userRoles } from '../entry/service/callers.ts'
 import type { Collection } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
@@ -179,5 +180,3 @@ export class Accounts {
     throw new RingsetError('INVITATION_INVALID')
   }
 }
-
-const hashOf = (code: string): string => createHash('sha256').update(code).digest('base64url')

@@ -2,6 +2,8 @@ import { z } from 'zod'
 import { RingsetError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
+import { deviceKey } from '../entry/api-schemas.ts'
+import { reservedPath } from '../entry/guesses/guess-limits.ts'
 import type { ServiceContext } from '../entry/service/service.ts'
 import type { VerifiedUser } from '../entry/user-verifier.ts'
 import { type Account, type Accounts, accountUid } from './accounts.ts'
@@ -29,24 +31,24 @@ export function addBuiltInAccounts(
 ): void {
   const { settings, clock } = options
   const passwords = new Passwords()
-  const newHash = (text: string, uid: string): Promise<string> => {
-    checkPassword(text, uid, settings.accounts.passwordMinLength)
-    return passwords.hash(uid, text)
+  const newHash = async (text: string, uid: string): Promise<string> => {
+    await checkPassword(text, uid, settings.accounts.passwordMinLength)
+    return passwords.hash(reservedPath(uid), text)
   }
-  context.verifier.use(async ({ user = '', password: given }) => {
+  context.verifier.use(async ({ user = '', password: given }, path) => {
     // A reset while the hash is computed must end this sign-in too.
     const issuedAtMs = clock.wallMs()
     const uid = accountUid(user)
     if (uid === undefined || given === undefined) throw new RingsetError('SIGN_IN_REFUSED')
     const account = await accounts.get(uid)
-    if (!(await passwords.matches(uid, given, account?.passwordHash))) {
+    if (!(await passwords.matches(path, given, account?.passwordHash))) {
       throw new RingsetError('SIGN_IN_REFUSED')
     }
     // So must a new password, which signs out only the devices that are listed by then.
     const isStillValid = async () =>
       (await accounts.get(uid))?.passwordHash === account!.passwordHash
     return { ...userOf(uid, account!, issuedAtMs), isStillValid }
-  })
+  }, accountUid)
   context.callers.addRoles(async uid => (await accounts.get(uid))?.role ?? 'none')
   addInvitationRoutes(context, accounts, options, newHash)
   context.routes.add(
@@ -58,7 +60,7 @@ export function addBuiltInAccounts(
     },
     async ({ caller, body, request }) => {
       const { uid } = caller
-      checkPassword(body.password, uid, settings.accounts.passwordMinLength)
+      await checkPassword(body.password, uid, settings.accounts.passwordMinLength)
       const oldHash = (await accounts.get(uid))?.passwordHash ?? ''
       // A stolen token must not allow more guesses than the sign-in does.
       await context.verifier.login({ user: uid, password: body.current }, request.ip)
@@ -69,7 +71,7 @@ export function addBuiltInAccounts(
 }
 
 function addInvitationRoutes(
-  { routes, devices }: ServiceContext,
+  { routes, devices, verifier }: ServiceContext,
   accounts: Accounts,
   { clock }: BuiltInOptions,
   newHash: (password: string, uid: string) => Promise<string>
@@ -92,13 +94,14 @@ function addInvitationRoutes(
     {
       ...{ method: 'POST', path: '/invitation/accept', access: 'public' },
       summary: 'Use a link: choose the password, and sign in',
-      body: z.object({ code, password }),
+      body: z.object({ code, password, deviceKey }),
       answer: begunSignIn
     },
     async ({ body, request }) => {
       const issuedAtMs = clock.wallMs()
       const { uid, account } = await accounts.open(body.code)
       await accounts.accept(uid, body.code, await newHash(body.password, uid))
+      await verifier.rememberOnly(uid, { address: request.ip, deviceKey: body.deviceKey })
       const signIn = await devices.signIn(userOf(uid, account, issuedAtMs), request)
       return { uid, renewal: devices.renewalOf(signIn) }
     }

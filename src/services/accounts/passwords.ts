@@ -1,53 +1,41 @@
 import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto'
 import { RingsetError } from '../../base/errors.ts'
+import { PrefixScheduler, type QueuePath } from '../entry/guesses/prefix-queue.ts'
 
 /** One of the settings that OWASP recommends for scrypt. It needs 32 MiB. */
 const cost = { logN: 15, r: 8, p: 3 }
 const keyBytes = 32
-/** Limit of the hashes that wait or are being computed. */
-const hashesMax = 16
-/** The same for one user. Correct passwords have no other limit that protects this queue. */
-const hashesPerUser = 2
 
 type Cost = typeof cost
 
 /**
  * Hashes passwords with scrypt, one at a time: it runs in the thread pool that the routers of this
- * process need for their disk. All methods reject with OVERLOADED above `hashesMax`, and with
- * RATE_LIMITED above `hashesPerUser`.
+ * process need for their disk. All methods reject with OVERLOADED.
  */
 export class Passwords {
-  #last: Promise<unknown> = Promise.resolve()
-  /** The uid of each hash that is not finished, the oldest first. */
-  readonly #pending: string[] = []
+  readonly #scheduler = new PrefixScheduler(1)
 
   /** The hash contains its salt and its cost, so a later version can raise the cost. */
-  async hash(uid: string, password: string): Promise<string> {
+  async hash(path: QueuePath, password: string): Promise<string> {
     const salt = randomBytes(16).toString('base64url')
-    const key = await this.#derive(uid, password, salt, cost)
+    const key = await this.#derive(path, password, salt, cost)
     return ['scrypt', cost.logN, cost.r, cost.p, salt, key.toString('base64url')].join('$')
   }
 
   /** Takes the same time without a hash, so that it does not reveal which accounts exist. */
-  async matches(uid: string, password: string, hash: string | undefined): Promise<boolean> {
-    if (hash === undefined) return await this.hash(uid, password).then(() => false)
+  async matches(path: QueuePath, password: string, hash: string | undefined): Promise<boolean> {
+    if (hash === undefined) return await this.hash(path, password).then(() => false)
     const [, logN, r, p, salt, key] = hash.split('$')
-    const derived = await this.#derive(uid, password, salt!, { logN: +logN!, r: +r!, p: +p! })
+    const derived = await this.#derive(path, password, salt!, { logN: +logN!, r: +r!, p: +p! })
     return timingSafeEqual(derived, Buffer.from(key!, 'base64url'))
   }
 
   async #derive(
-    uid: string,
+    path: QueuePath,
     password: string,
     salt: string,
     { logN, r, p }: Cost
   ): Promise<Buffer> {
-    if (this.#pending.filter(other => other === uid).length >= hashesPerUser) {
-      throw new RingsetError('RATE_LIMITED', 'too many sign-ins at once', { retryAfterMs: 1_000 })
-    }
-    if (this.#pending.length >= hashesMax) {
-      throw new RingsetError('OVERLOADED', 'too many users are signing in', { retryAfterMs: 2_000 })
-    }
     const options = { N: 2 ** logN, r, p, maxmem: 256 * r * 2 ** logN }
     const derive = (): Promise<Buffer> =>
       new Promise((resolve, reject) => {
@@ -56,20 +44,53 @@ export class Passwords {
           error ? reject(error) : resolve(key)
         )
       })
-    this.#pending.push(uid)
-    const key = this.#last.then(derive).finally(() => this.#pending.shift())
-    this.#last = key.catch(() => {})
-    return await key
+    return await this.#scheduler.run(path, derive)
   }
 }
 
-/** Throws PASSWORD_WEAK. No kinds of characters are required (NIST SP 800-63B, 3.1.1.2). */
-export function checkPassword(password: string, uid: string, minLength: number): void {
+/** Rows of the keyboard and of the alphabet, in both directions. */
+const sequences = ['1234567890', 'abcdefghijklmnopqrstuvwxyz', 'qwertyuiopasdfghjklzxcvbnm']
+  .flatMap(row => [row, [...row].reverse().join('')])
+  .map(row => row.repeat(2))
+/** Digits and signs around a common password that do not make it a good one. */
+const decorationMax = 6
+let commonPasswords: Promise<ReadonlySet<string>> | undefined
+
+/** Rejects with PASSWORD_WEAK. No kinds of characters are required (NIST SP 800-63B, 3.1.1.2). */
+export async function checkPassword(
+  password: string,
+  uid: string,
+  minLength: number
+): Promise<void> {
   const text = password.normalize('NFKC').toLowerCase()
   if ([...text].length < minLength) {
     throw new RingsetError('PASSWORD_WEAK', `a password needs at least ${minLength} characters`)
   }
-  if (text.replaceAll(uid, '').length < 4 || new Set(text).size < 4) {
+  if (
+    text.replaceAll(uid, '').length < 4 ||
+    new Set(text).size < 4 ||
+    (await isCommon(text, uid))
+  ) {
     throw new RingsetError('PASSWORD_WEAK', 'the password is too easy to guess')
   }
+}
+
+/** Few passwords of the list are long enough, so this also finds the usual ways to extend them. */
+async function isCommon(text: string, uid: string): Promise<boolean> {
+  commonPasswords ??= import('@zxcvbn-ts/language-common').then(
+    ({ dictionary }) => new Set([...dictionary['passwords-common'], 'ringset'])
+  )
+  const common = await commonPasswords
+  const isListed = (part: string): boolean =>
+    common.has(part) || part === uid.split('@')[0] || sequences.some(row => row.includes(part))
+  for (let start = 0; start <= decorationMax; start++) {
+    for (let end = text.length; start + text.length - end <= decorationMax; end--) {
+      if (/\p{L}/u.test(text.slice(0, start) + text.slice(end))) break
+      const core = text.slice(start, end).slice(0, 128)
+      const repeated = core.slice(0, (core + core).indexOf(core, 1))
+      const plain = core.replaceAll('@', 'a').replaceAll('0', 'o').replaceAll('$', 's')
+      if ([core, repeated, plain].some(isListed)) return true
+    }
+  }
+  return false
 }

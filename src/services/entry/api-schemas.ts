@@ -25,9 +25,17 @@ const client = {
     .describe('A room that the client will listen to. Its listeners are placed on few gateways.')
 }
 
+export const deviceKey = z
+  .string()
+  .min(16)
+  .max(128)
+  .optional()
+  .describe('A random secret that the device keeps. Guesses of others do not delay a known device.')
+
 const login = z.object({
   user: z.string().max(256).optional().describe('Name of the user.'),
   password: z.string().max(1_024).optional(),
+  deviceKey,
   deviceName: z
     .string()
     .max(64)

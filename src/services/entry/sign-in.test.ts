@@ -202,7 +202,7 @@ describe('a service of the operator', () => {
     })
     const webhook = { url, secretFile: file('hook', secret) }
     const limits = { failuresPerMinutePerUser: 1, trustedProxies: ['127.0.0.1'] }
-    const login = `${await test.start({ signIn: 'webhook', webhook, ...limits })}/v1/login`
+    let login = `${await test.start({ signIn: 'webhook', webhook, ...limits })}/v1/login`
     const from = async (address: string, password: string): Promise<number> => {
       const answer = await post(login, { user: 'ann', password }, { 'x-forwarded-for': address })
       return answer.status
@@ -216,5 +216,18 @@ describe('a service of the operator', () => {
     expect(await from('10.0.0.1', 'right')).toBe(200)
     expect(await from('10.0.0.1', 'guess')).toBe(401)
     expect(await from('10.0.0.1', 'right')).toBe(429)
+
+    // Another entry point knows the network too, and the device in any network.
+    const device = { ...known, deviceKey: 'a secret of the laptop' }
+    test.nowMs += 60_000
+    expect((await post(login, device)).status).toBe(200)
+    login = `${await test.start({ signIn: 'webhook', webhook, ...limits })}/v1/login`
+    expect(await from('10.0.0.2', 'guess')).toBe(401)
+    expect(await from('10.0.0.1', 'right')).toBe(200)
+    const beside = { 'x-forwarded-for': '10.0.0.2' }
+    expect((await post(login, { ...known, deviceKey: secret }, beside)).status).toBe(429)
+    expect((await post(login, device, beside)).status).toBe(200)
+    await test.store.erase('ann')
+    expect([...test.store.stored.keys()].filter(key => key.includes('known-name'))).toEqual([])
   })
 })

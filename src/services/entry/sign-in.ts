@@ -1,10 +1,11 @@
-import { createHash } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError, reasonOf } from '../../base/errors.ts'
 import type { Clock, Log, Metrics } from '../../base/ports.ts'
-import { networkOf, RateLimit } from '../../base/rate-limit.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { FailureLog } from '../../net/failure-log.ts'
+import type { Records } from '../records/records.ts'
+import { type Attempt, GuessLimits } from './guesses/guess-limits.ts'
+import { hashOf, KnownSources, type Source } from './guesses/known-sources.ts'
 import { jwtVerifier } from './jwt-verifier.ts'
 import { type Credentials, demoGroup, type VerifiedUser, type VerifyUser } from './user-verifier.ts'
 import { checkVisibleUid } from './visible-uid.ts'
@@ -16,8 +17,8 @@ import { webhookVerifier } from './webhook-verifier.ts'
  */
 const refusalStepMs = 500
 
-/** Remembered pairs of a user and a network; the one that was used longest ago is forgotten. */
-const familiarMax = 100_000
+/** A sign-in continues without the known sources if their set takes longer. */
+const sourcesTimeoutMs = 1_000
 
 /** Gauge: 1 when the last user could not be verified, because a service did not respond. */
 const failingMetric = 'entry_sign_in_failing'
@@ -27,20 +28,16 @@ export interface SignInOptions {
   readonly clock: Clock
   readonly log: Log
   readonly metrics: Metrics
+  readonly records: Records
 }
 
 /** Verifies credentials, and limits the refused attempts per client address and per user. */
 export class SignIn {
   readonly #options: SignInOptions
   #verify: VerifyUser
-  readonly #ofAddress: RateLimit
-  readonly #ofUser: RateLimit
-  /**
-   * Users have a separate budget in the networks from which they have signed in: otherwise the
-   * guesses of others would lock them out.
-   */
-  readonly #ofFamiliar: RateLimit
-  readonly #familiar = new Set<string>()
+  #uidOf: (user: string) => Promise<string | undefined>
+  readonly #limits: GuessLimits
+  readonly #sources: KnownSources
   readonly #badUids: FailureLog
 
   /** Throws CONFIG_INVALID. */
@@ -50,39 +47,67 @@ export class SignIn {
     options.metrics.count('entry_sign_ins_total', 0)
     this.#badUids = new FailureLog(options.log, 'uid_refused')
     this.#verify = userVerifier(settings, clock)
-    this.#ofAddress = new RateLimit(() => settings.failuresPerMinutePerAddress, clock.nowMs)
-    this.#ofUser = new RateLimit(() => settings.failuresPerMinutePerUser, clock.nowMs)
-    this.#ofFamiliar = new RateLimit(() => settings.failuresPerMinutePerUser, clock.nowMs)
+    this.#limits = new GuessLimits(settings, clock.nowMs)
+    this.#sources = new KnownSources(options.records, clock.wallMs)
+    this.#uidOf = user => this.#sources.uidOf(keyOf(user))
+    options.records.onErase(uid => this.#sources.forget(uid))
   }
 
-  /** Replaces the verifier with that of a service. */
-  use(verify: VerifyUser): void {
+  /** Replaces the verifier with that of a service, which derives the uid from the user name. */
+  use(verify: VerifyUser, uidOf: (user: string) => string | undefined): void {
     this.#verify = verify
+    this.#uidOf = async user => uidOf(user)
   }
 
   /** Rejects as `VerifyUser`, and with RATE_LIMITED. */
   async login(credentials: Credentials, address: string): Promise<VerifiedUser> {
     const { signIn } = this.#options.settings
-    const verify = (): Promise<VerifiedUser> => this.#verify(credentials)
     // A JWT cannot be guessed, so the refusals of others must not keep a valid one out.
-    if (signIn !== 'webhook' && signIn !== 'accounts') return await this.attempt(verify, address)
-    const name = keyOf(credentials.user ?? '')
-    const user = await this.attempt(verify, address, name)
+    if (signIn !== 'webhook' && signIn !== 'accounts') {
+      return await this.attempt(() => this.#verify(credentials, []), address)
+    }
+    const { user: name = '', deviceKey, credential } = credentials
+    const [key, source] = [keyOf(name), { address, deviceKey }]
+    const known =
+      key &&
+      (await ifAvailable(this.#uidOf(name).then(uid => uid && this.#sources.find(uid, source))))
+    const attempt = known
+      ? this.#limits.admitKnown(key, address, known)
+      : await this.#limits.admitUnknown(key, address)
+    const user = await this.attempt(() => this.#verify(credentials, attempt.path), address, attempt)
     // A credential may belong to another user than the named one.
-    if (credentials.credential === undefined) this.#remember(`${networkOf(address)} ${name}`)
+    if (credential === undefined) {
+      await this.remember(user.uid, source, signIn === 'webhook' ? key : undefined)
+    }
     return user
   }
 
   /**
-   * Counts, logs and delays the refusals of `verify`. Rejects as it does, and with RATE_LIMITED.
-   * @param name the key of the user, if the credentials can be guessed.
+   * Checks the password of a user who is signed in. All devices of the user share one budget for
+   * this, which others cannot use up. Rejects as `login`.
    */
-  async attempt<T>(verify: () => Promise<T>, address: string, name?: string): Promise<T> {
+  confirm<T>(uid: string, address: string, verify: (attempt: Attempt) => Promise<T>): Promise<T> {
+    const attempt = this.#limits.admitKnown(keyOf(uid), address, 'signed in')
+    return this.attempt(() => verify(attempt), address, attempt)
+  }
+
+  /** Gives the source of a complete sign-in its own budget and reserved capacity. */
+  async remember(uid: string, source: Source, nameKey?: string): Promise<void> {
+    await ifAvailable(this.#sources.add(uid, source, nameKey))
+  }
+
+  /** After a new password: the other sources may belong to someone who knew the old one. */
+  async rememberOnly(uid: string, source?: Source): Promise<void> {
+    await ifAvailable(this.#sources.forget(uid).then(() => source && this.remember(uid, source)))
+  }
+
+  /**
+   * Counts, logs and delays the refusals of `verify`. Rejects as it does, and with RATE_LIMITED.
+   * @param attempt if the credentials can be guessed.
+   */
+  async attempt<T>(verify: () => Promise<T>, address: string, attempt?: Attempt): Promise<T> {
     const { settings, clock, metrics } = this.#options
     const startMs = clock.nowMs()
-    const network = networkOf(address)
-    const isGuessable = name !== undefined
-    const attempt = isGuessable ? this.#count(network, name) : undefined
     try {
       const user = await verify()
       attempt?.forget()
@@ -97,43 +122,11 @@ export class SignIn {
       if (code === 'UNREACHABLE') metrics.gauge(failingMetric, 1)
       if (code === 'SIGN_IN_REFUSED' || code === 'NOT_ADMITTED') {
         metrics.gauge(failingMetric, 0)
-        if (!isGuessable) this.#ofAddress.take(network)
+        if (attempt === undefined) this.#limits.countRefusal(address)
         await this.#refused(address, clock.nowMs() - startMs, (error as Error).cause)
       } else attempt?.forget()
       throw error
     }
-  }
-
-  /**
-   * Each attempt counts until its result is known: otherwise many parallel ones would all pass.
-   */
-  #count(network: string, name: string): { forget(): void } {
-    const pair = `${network} ${name}`
-    const isFamiliar = this.#familiar.has(pair)
-    const [ofUser, key] = isFamiliar ? [this.#ofFamiliar, pair] : [this.#ofUser, name]
-    this.#ofAddress.take(network)
-    if (name !== '') {
-      try {
-        ofUser.take(key)
-      } catch (error) {
-        this.#ofAddress.giveBack(network)
-        throw error
-      }
-    }
-    return {
-      forget: () => {
-        this.#ofAddress.giveBack(network)
-        ofUser.giveBack(key)
-      }
-    }
-  }
-
-  #remember(pair: string): void {
-    this.#familiar.delete(pair)
-    this.#familiar.add(pair)
-    if (this.#familiar.size <= familiarMax) return
-    const [oldest] = this.#familiar
-    this.#familiar.delete(oldest!)
   }
 
   /**
@@ -180,5 +173,10 @@ export function userVerifier(settings: ClusterConfig['entry'], clock: Clock): Ve
  */
 function keyOf(user: string): string {
   const name = user.normalize('NFKC').trim().toLowerCase()
-  return name && createHash('sha256').update(name).digest('base64')
+  return name && hashOf(name)
+}
+
+function ifAvailable<T>(call: Promise<T>): Promise<T | undefined> {
+  const late = sleep(sourcesTimeoutMs, undefined, { ref: false })
+  return Promise.race([call.catch(() => undefined), late])
 }

@@ -1,3 +1,4 @@
+import type { QueuePath } from './guesses/prefix-queue.ts'
 import type { UserRole } from './service/callers.ts'
 import type { UserClaims } from './service/sign-in-hooks.ts'
 
@@ -6,6 +7,7 @@ export interface Credentials {
   readonly password?: string | undefined
   /** A JWT, or anything that the service of the operator accepts. */
   readonly credential?: string | undefined
+  readonly deviceKey?: string | undefined
 }
 
 export interface VerifiedUser {
@@ -24,8 +26,9 @@ export interface VerifiedUser {
 /**
  * Rejects with SIGN_IN_REFUSED, TOKEN_EXPIRED (of a credential), BAD_UID, UNSUPPORTED, or
  * UNREACHABLE and OVERLOADED when the credentials could not be verified.
+ * @param path the place of the request, if it has to wait.
  */
-export type VerifyUser = (credentials: Credentials) => Promise<VerifiedUser>
+export type VerifyUser = (credentials: Credentials, path: QueuePath) => Promise<VerifiedUser>
 
 /** The standard claims of OpenID Connect (Core 1.0, section 5.1) that describe a user. */
 export function userClaims(claims: Readonly<Record<string, unknown>>): UserClaims {

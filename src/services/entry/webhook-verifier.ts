@@ -1,5 +1,6 @@
 import { RingsetError } from '../../base/errors.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
+import { PrefixScheduler } from './guesses/prefix-queue.ts'
 import { readSecretFile } from './secret-file.ts'
 import { userClaims, type VerifyUser } from './user-verifier.ts'
 import { checkVisibleUid } from './visible-uid.ts'
@@ -14,7 +15,7 @@ const requestsMax = 256
 export function webhookVerifier(settings: ClusterConfig['entry']['webhook']): VerifyUser {
   const { url, secretFile, timeoutMs } = settings
   const authorization = `Bearer ${readSecretFile(secretFile!)}`
-  let requests = 0
+  const requests = new PrefixScheduler(requestsMax)
 
   const ask = async (body: string): Promise<{ status: number; text: string }> => {
     const answer = await fetch(url!, {
@@ -27,14 +28,9 @@ export function webhookVerifier(settings: ClusterConfig['entry']['webhook']): Ve
     return { status: answer.status, text: await boundedText(answer) }
   }
 
-  return async ({ user, password, credential }) => {
-    if (requests >= requestsMax) {
-      throw new RingsetError('OVERLOADED', 'too many users are signing in', { retryAfterMs: 1_000 })
-    }
-    requests++
-    const { status, text } = await ask(JSON.stringify({ user, password, credential }))
-      .catch(cause => unavailable(cause))
-      .finally(() => requests--)
+  return async ({ user, password, credential }, path) => {
+    const body = JSON.stringify({ user, password, credential })
+    const { status, text } = await requests.run(path, () => ask(body).catch(unavailable))
     if (status === 401 || status === 403) throw new RingsetError('SIGN_IN_REFUSED')
     const fields = status === 200 ? fieldsIn(text) : {}
     const { uid } = fields

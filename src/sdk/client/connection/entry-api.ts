@@ -21,12 +21,15 @@ interface Proof {
   readonly user: string
   readonly password: string | undefined
   readonly credential: string | undefined
+  readonly deviceKey?: string | undefined
   readonly deviceName?: string | undefined
 }
 
 type Gateways = Pick<SignedIn, 'gateways' | 'fallbacks' | 'relays'>
 
 const signInTimeoutMs = 5_000
+/** A password can wait in two queues of the entry point. */
+export const passwordTimeoutMs = 20_000
 const logoutTimeoutMs = 2_000
 const pingTimeoutMs = 2_000
 
@@ -54,7 +57,7 @@ export class EntryApi {
 
   /** Rejects with SIGN_IN_REFUSED, TOKEN_EXPIRED (of the credential), NO_ENTRY_POINT … */
   login(proof: Proof): Promise<SignedIn> {
-    return this.#post('login', proof)
+    return this.#post('login', proof, proof.password ? passwordTimeoutMs : signInTimeoutMs)
   }
 
   /** Rejects with BAD_TOKEN, TOKEN_EXPIRED or TOKEN_REVOKED if the user must sign in again. */
@@ -111,9 +114,9 @@ export class EntryApi {
     }
   }
 
-  #post<T>(path: string, fields: object): Promise<T> {
+  #post<T>(path: string, fields: object, timeoutMs = signInTimeoutMs): Promise<T> {
     const body = { ...fields, schemes: this.#schemes, room: this.#room() }
-    return this.call('POST', path, { body, idempotent: true, timeoutMs: signInTimeoutMs })
+    return this.call('POST', path, { body, idempotent: true, timeoutMs })
   }
 }
 

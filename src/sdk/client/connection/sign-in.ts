@@ -13,6 +13,7 @@ export interface SignInOptions {
   readonly password?: string | undefined
   readonly credential?: TokenSource | undefined
   readonly renewal?: string | undefined
+  readonly deviceKey?: string | undefined
   readonly deviceName?: string | undefined
   readonly uid?: string | undefined
   readonly token?: TokenSource | undefined
@@ -42,6 +43,7 @@ const usableMs = 10_000
 export class SignIn {
   readonly #options: SignInOptions
   #session: Session | undefined
+  #deviceKey: string | undefined
   #hasFreshGateways = false
   #saved: SavedState | undefined
   /** The last token of the application. */
@@ -55,6 +57,11 @@ export class SignIn {
   /** Empty until the first sign-in. */
   get uid(): string {
     return this.#options.uid ?? this.#session?.uid ?? ''
+  }
+
+  /** Default limit of the first connection. While others guess, a password needs several tries. */
+  get connectTimeoutMs(): number {
+    return this.#options.password ? 120_000 : 30_000
   }
 
   get entryUrl(): string | undefined {
@@ -78,6 +85,7 @@ export class SignIn {
    */
   restore(values: StoredValues, saved: SavedState): void {
     this.#saved = saved
+    this.#deviceKey = values.get('deviceKey')
     const session = storedSession(values)
     if (session === undefined) return
     const { user, book } = this.#options
@@ -221,11 +229,20 @@ export class SignIn {
     }
   }
 
+  /** Without a store, each run would displace a known device of the user. */
+  #ownDeviceKey(): string | undefined {
+    if (this.#saved === undefined) return undefined
+    this.#deviceKey ??= crypto.getRandomValues(new Uint32Array(8)).join('')
+    this.#saved.set('deviceKey', this.#deviceKey)
+    return this.#deviceKey
+  }
+
   async #login(entry: EntryApi): Promise<SignedIn> {
     const { user = '', password, deviceName, credential: source } = this.#options
     const credential = source && (await this.#fetchToken(source))
     try {
-      return await entry.login({ user, password, credential, deviceName })
+      const deviceKey = this.#options.deviceKey ?? (password ? this.#ownDeviceKey() : undefined)
+      return await entry.login({ user, password, credential, deviceKey, deviceName })
     } catch (error) {
       // Another attempt would present the same credential.
       if (typeof source !== 'string' || !mustSignInAgain(error)) throw error

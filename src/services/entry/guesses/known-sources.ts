@@ -1,0 +1,85 @@
+import { createHash } from 'node:crypto'
+import { z } from 'zod'
+import { networkOf } from '../../../base/rate-limit.ts'
+import { knownSourceCollection } from '../../../protocol/account-record.ts'
+import type { Collection } from '../../records/collection.ts'
+import type { Records } from '../../records/records.ts'
+
+/** Limit of the devices, of the networks and of the names of one user; the oldest is forgotten. */
+const knownMax = 10
+/** After the last sign-in of the user. */
+const keepMs = 365 * 86_400_000
+
+/** The newest first. Devices and names are hashes. */
+const known = z.looseObject({
+  devices: z.array(z.string()),
+  networks: z.array(z.string()),
+  names: z.array(z.string())
+})
+
+/** Where a sign-in comes from. */
+export interface Source {
+  readonly address: string
+  /** A secret that the device has chosen. */
+  readonly deviceKey?: string | undefined
+}
+
+/** The devices and networks from which users have signed in. Methods reject as `Collection`. */
+export class KnownSources {
+  readonly #known: Collection<z.output<typeof known>>
+  /** The uid of each user name that a service of the operator has accepted. */
+  readonly #uids: Collection<string>
+  readonly #wallMs: () => number
+
+  constructor(records: Records, wallMs: () => number) {
+    this.#wallMs = wallMs
+    this.#known = records.collection({ name: knownSourceCollection, scope: 'user', schema: known })
+    this.#uids = records.collection({ name: 'known-name', scope: 'shared', schema: z.string() })
+  }
+
+  async uidOf(nameKey: string): Promise<string | undefined> {
+    return (await this.#uids.get(nameKey))?.value
+  }
+
+  /** Identifies the known device, or else the known network. */
+  async find(uid: string, { address, deviceKey }: Source): Promise<string | undefined> {
+    const found = (await this.#known.get(uid))?.value
+    const [device, network] = [deviceKey && hashOf(deviceKey), networkOf(address)]
+    return (
+      found?.devices.find(one => one === device) ?? found?.networks.find(one => one === network)
+    )
+  }
+
+  /** @param nameKey for `uidOf`. */
+  async add(uid: string, { address, deviceKey }: Source, nameKey?: string): Promise<void> {
+    const dueAtMs = this.#wallMs() + keepMs
+    await this.#known.update(
+      uid,
+      '',
+      async before => {
+        const names = withFirst(nameKey, before?.names)
+        await this.#deleteNames(before?.names.filter(name => !names.includes(name)))
+        const devices = withFirst(deviceKey && hashOf(deviceKey), before?.devices)
+        return { devices, networks: withFirst(networkOf(address), before?.networks), names }
+      },
+      dueAtMs
+    )
+    // Last, so that an erasure finds each name. After a crash, the next sign-in writes it.
+    if (nameKey) await this.#uids.put(nameKey, '', uid, { dueAtMs })
+  }
+
+  async forget(uid: string): Promise<void> {
+    await this.#known.update(uid, '', async before => void (await this.#deleteNames(before?.names)))
+  }
+
+  async #deleteNames(names: readonly string[] = []): Promise<void> {
+    await Promise.all(names.map(name => this.#uids.delete(name, '')))
+  }
+}
+
+function withFirst(first: string | undefined, others: string[] = []): string[] {
+  return first ? [...new Set([first, ...others])].slice(0, knownMax) : others
+}
+
+export const hashOf = (text: string): string =>
+  createHash('sha256').update(text).digest('base64url')
