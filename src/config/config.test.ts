@@ -316,6 +316,8 @@ describe('each cross-field rule', () => {
       Object.assign(c.entry!.jwt!, { jwksUrl: 'https://id.example', issuer: 'id' }),
     'webhook-complete': c => Object.assign(c.entry!, { signIn: 'webhook' }),
     'oidc-complete': c => Object.assign(c.entry!, { signIn: 'oidc' }),
+    'second-factor-has-accounts': c =>
+      Object.assign(c.entry!, { accounts: { secondFactor: 'all' } }),
     'rule-id-unique': c => c.entry!.rules!.push({ id: 'r' }, { id: 'r' }),
     'rule-names-exist': c => c.entry!.rules!.push({ id: 'r', pool: 'p' }),
     'network-zone-exists': c => c.entry!.networks!.push({ cidr: '10.0.0.0/8', zone: 'z' }),

@@ -1,4 +1,4 @@
-import { accountCollection, signInCollection } from './account-record.ts'
+import { accountCollection, knownSourceCollection, signInCollection } from './account-record.ts'
 import { pictureCollection, profileCollection } from './profile-record.ts'
 
 /** Who may use a collection besides the nodes, by the role in the certificate. */
@@ -20,7 +20,11 @@ const collections: ReadonlyMap<string, Access> = new Map([
   ['handle', ofDirectory],
   ['person', ofDirectory],
   // For the export of a user's data.
-  [accountCollection, { read, write: [], fields: ['name', 'role', 'provider', 'createdAtMs'] }],
+  [
+    accountCollection,
+    { read, write: [], fields: ['name', 'role', 'provider', 'createdAtMs', 'factors'] }
+  ],
+  [knownSourceCollection, { read, write: [], fields: ['networks'] }],
   [signInCollection, { read, write: [], fields: ['name', 'address', 'lastUsedAtMs'] }]
 ])
 

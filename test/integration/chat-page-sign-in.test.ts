@@ -1,6 +1,7 @@
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { TOTP } from 'otpauth'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import type { ClusterConfigInput } from '../../src/config/schema/schema.ts'
@@ -65,9 +66,70 @@ const isSignedOut = (page: Page) =>
     .getByText(/sign in again/)
     .waitFor()
 
-it('built-in accounts: invitation, devices, new password, reset', async () => {
+/** An administrator needs one. Browsers refuse passkeys for an IP address. */
+async function useSecondFactors(cli: CommandLine): Promise<void> {
+  const linkOf = async (...words: string[]) => {
+    const { link, expires } = await cli.json('user', ...words)
+    const hours = Math.round((Date.parse(`${expires}`) - Date.now()) / 3_600_000)
+    expect(hours).toBe(words[0] === 'reset' ? 4 : 168)
+    return `${link}`.replace('127.0.0.1', 'localhost')
+  }
+  const password = 'a long way home'
+  const { page } = await newDevice()
+  const tools = await page.context().newCDPSession(page)
+  await tools.send('WebAuthn.enable')
+  await tools.send('WebAuthn.addVirtualAuthenticator', {
+    options: { protocol: 'ctap2', transport: 'usb' }
+  })
+  const link = await linkOf('invite', 'root', '--role', 'administrator')
+  await page.goto(link)
+  await submit(page, 'Save and sign in', twice(password))
+  await submit(page, 'Add a passkey', {})
+  const [recoveryCode] = (await page.locator('.factors pre').textContent())!.split('\n')
+  await submit(page, 'I have saved them', {})
+  await isSignedIn(page)
+
+  await openSettings(page, 'Security')
+  await submit(page, 'Manage second factors', { 'Confirm your password': password })
+  await submit(page, 'Confirm', { 'Recovery code': recoveryCode! })
+  await submit(page, 'Add an authenticator app', {})
+  const secret = (await page.locator('.factors pre').textContent())!.replace(/\s/g, '')
+  await submit(page, 'Confirm', { 'Code from your app': new TOTP({ secret }).generate() })
+  await shows(page, 'New recovery codes (9 left)')
+  await submit(page, 'Done', {})
+  await page.getByRole('button', { name: 'Sign out', exact: true }).click()
+  const proof = { 'User name': 'root', Password: password }
+  await submit(page, 'Sign in', proof)
+  const sent = page.waitForRequest('**/second-factor/prove')
+  await submit(page, 'Use a passkey', {})
+  await isSignedIn(page)
+  const url = new URL(link).origin
+  const { ticket } = (await post(`${url}/v1/login`, { user: 'root', password })).body
+  const replay = await post((await sent).url(), { ...(await sent).postDataJSON(), ticket })
+  expect(replay.body.code).toBe('SECOND_FACTOR_REFUSED')
+
+  await page.goto(`${url}/console/`)
+  await submit(page, 'Sign in', proof)
+  await submit(page, 'Confirm', { 'Code from your app, or recovery code': recoveryCode! })
+  await shows(page, 'was already used')
+  await submit(page, 'Use a passkey', {})
+  await page.getByRole('navigation').first().waitFor()
+  const { user } = await cli.json('user', 'export', 'root')
+  const secondFactors = [{ kind: 'passkey' }, { kind: 'totp' }]
+  expect(user).toMatchObject({ account: { secondFactors }, knownNetworks: ['127.0.0.1'] })
+  expect(JSON.stringify(user)).not.toContain(secret)
+
+  await page.goto(await linkOf('reset', 'root', '--second-factor'))
+  await submit(page, 'Save and sign in', twice(password))
+  await shows(page, 'Your account needs a second factor.')
+}
+
+it('built-in accounts: invitation, devices, new password, reset, second factors', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'ringset-accounts-'))
-  const test = await TestCluster.startIn(directory, await oneNode({ signIn: 'accounts' }))
+  const test = await TestCluster.startIn(
+    directory,
+    await oneNode({ signIn: 'accounts', accounts: { secondFactor: 'administrators' } })
+  )
   onTestFinished(() => test.close())
   const cli = new CommandLine(directory, directory)
   const linkOf = async (...words: string[]) => `${(await cli.json('user', ...words)).link}`
@@ -138,6 +200,7 @@ it('built-in accounts: invitation, devices, new password, reset', async () => {
   expect(user).toMatchObject({ account: { name: 'Ann Lee', provider: null } })
   expect(JSON.stringify(user)).toMatch(/"signIns":.*"Firefox, Android","address":"127.0.0.1"/)
   expect(JSON.stringify(user)).not.toContain('scrypt')
+  await useSecondFactors(cli)
   expect(problems).toEqual([])
 })
 

@@ -25,6 +25,7 @@ export class EntryHarness {
   readonly tokenKeys: Buffer[]
   wallMs = 1_700_000_000_000
   nowMs = 0
+  level = 3
   /** Of the next entry point; by default a free one. */
   port = 0
   services: readonly EntryService[] = []
@@ -59,6 +60,8 @@ export class EntryHarness {
     const parsed = entry.parse(settings)
     const clock = { nowMs: () => this.nowMs, wallMs: () => this.wallMs }
     const tokenKeys = { value: this.tokenKeys, onChange: () => {} }
+    const log = { ...silentLog, info: this.#record, warn: this.#record, error: this.#record }
+    const hasLevel = (level: number) => level <= this.level
     const server = await startEntryServer({
       at: { host: '127.0.0.1', port: this.port },
       certificate,
@@ -74,9 +77,12 @@ export class EntryHarness {
       tokenKeys,
       ensureDemoGroup: () => Promise.resolve(),
       clock,
-      log: { ...silentLog, info: this.#record, warn: this.#record, error: this.#record },
+      log,
       metrics: { ...noMetrics, gauge: (name, value) => this.gauges.set(name, value) },
-      services: [accountService({ settings: parsed, clock, tokenKeys }), ...this.services],
+      services: [
+        accountService({ settings: parsed, cluster: 'test', clock, log, hasLevel, tokenKeys }),
+        ...this.services
+      ],
       accessOf: async uid => ({
         bannedSinceMs: 0,
         notBeforeMs: await this.notBeforeMs(uid),

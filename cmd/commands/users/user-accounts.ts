@@ -14,6 +14,7 @@ import { withControl } from '../../target.ts'
 interface LinkOptions extends ClusterOptions {
   readonly name?: string
   readonly role?: string
+  readonly secondFactor?: boolean
   readonly hours?: number
 }
 
@@ -40,9 +41,12 @@ export function addAccountCommands(command: Command): void {
   const reset = command
     .command('reset <name>')
     .description('delete a password, sign the user out, and print a new link')
+    .option('--second-factor', 'also delete passkeys, authenticator app and recovery codes')
     .addOption(lifetime('resetLinkMs'))
   withCluster(reset, 'ringset user reset ann')
-  reset.action((user: string, options: LinkOptions) => createLink('reset', user, options))
+  reset.action((user: string, options: LinkOptions) =>
+    createLink(options.secondFactor ? 'reset-factors' : 'reset', user, options)
+  )
 
   const role = command
     .command('role')
@@ -76,7 +80,8 @@ async function createLink(change: string, user: string, options: LinkOptions): P
     printJson({ uid, link, expires })
     return
   }
-  if (change === 'reset') note(`${uid} is signed out, and the old password is deleted.`)
+  if (change !== 'invite') note(`${uid} is signed out, and the old password is deleted.`)
+  if (options.secondFactor) note('The second factors are deleted too.')
   note(`Send this link to ${uid}. It works once, until ${expires}.`)
   print(link)
 }
@@ -113,8 +118,16 @@ async function listAccounts(options: ClusterOptions): Promise<void> {
   if (options.json) printJson({ accounts })
   else if (accounts.length === 0) print('There are no accounts. `ringset user invite` creates one.')
   else {
-    const rows = accounts.map(one => [one.uid, plain(one.name), one.role, one.state, one.created])
-    for (const line of tableLines(['uid', 'name', 'role', 'state', 'created'], rows)) print(line)
+    const rows = accounts.map(one => [
+      one.uid,
+      plain(one.name),
+      one.role,
+      one.state,
+      plain(one.factors.join(', ')),
+      one.created
+    ])
+    const titles = ['uid', 'name', 'role', 'state', 'second factor', 'created']
+    for (const line of tableLines(titles, rows)) print(line)
   }
 }
 

@@ -16,6 +16,34 @@ export const accountErrors = {
     'The password is too short or too easy to guess.',
     'Choose a longer one, such as several words.'
   ),
+  SECOND_FACTOR_REQUIRED: entry(
+    680,
+    'not-done',
+    false,
+    'The account needs a second factor.',
+    'Continue with `SecondFactor` and the ticket.'
+  ),
+  SECOND_FACTOR_REFUSED: entry(
+    681,
+    'not-done',
+    false,
+    'The code or passkey is wrong or was used.',
+    'Try the next code.'
+  ),
+  CODES_PAUSED: entry(
+    682,
+    'not-done',
+    false,
+    'Too many codes were wrong.',
+    'Wait, or use a passkey or a recovery code.'
+  ),
+  TICKET_EXPIRED: entry(
+    683,
+    'not-done',
+    false,
+    'The ticket has expired.',
+    'Enter the password again.'
+  ),
   NOT_ADMITTED: entry(
     512,
     'not-done',

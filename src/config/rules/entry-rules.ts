@@ -46,6 +46,10 @@ export const entryRules: Readonly<Record<string, Rule>> = {
       report(['entry', 'oidc', 'scopes'], 'must contain openid')
     }
   },
+  'second-factor-has-accounts': ({ entry: { signIn, accounts } }, report) => {
+    if (signIn === 'accounts' || accounts.secondFactor === 'optional') return
+    report(['entry', 'accounts', 'secondFactor'], 'must be optional unless signIn is accounts')
+  },
   'rule-id-unique': ({ entry: { rules } }, report) => {
     const ids = rules.map(({ id }) => id)
     ids.forEach((id, i) => {

@@ -7,7 +7,8 @@ import {
   listOf,
   milliseconds,
   text,
-  webAddress
+  webAddress,
+  word
 } from './fields.ts'
 
 const dayMs = 86_400_000
@@ -29,6 +30,10 @@ export const accounts = z.strictObject({
       tradeOff: 'More resists guessing better. Existing passwords stay valid.'
     }
   ),
+  secondFactor: word(['optional', 'administrators', 'all'], 'optional', {
+    about: 'Who needs a passkey or an authenticator app. `administrators` includes viewers.',
+    tradeOff: 'Users who have none are signed out, and add one at their next sign-in.'
+  }),
   linkMs: milliseconds(
     { initial: 7 * dayMs, min: 60_000, max: 90 * dayMs },
     {

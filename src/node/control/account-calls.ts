@@ -5,7 +5,7 @@ import type { Directory } from '../../services/directory/directory.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { RouteHandler } from './route-handler.ts'
 
-const changes = ['invite', 'reset', 'role'] as const
+const changes = ['invite', 'reset', 'reset-factors', 'role'] as const
 const lifetimeMaxSeconds = 90 * 86_400
 const nameLength = 256
 
@@ -57,13 +57,13 @@ export function accountCalls(
       mustBe(name.length <= nameLength, `a name has at most ${nameLength} characters`)
       mustBe(ttlSeconds <= lifetimeMaxSeconds, `a link lasts at most ${lifetimeMaxSeconds} seconds`)
       // An invitation can also replace the link of a reset.
-      const isReset = change === 'reset' || (await accounts.get(uid))?.link?.isReset
+      const isReset = change !== 'invite' || (await accounts.get(uid))?.link?.isReset
       const lifetimeMs = ttlSeconds * 1_000 || (isReset ? settings.resetLinkMs : settings.linkMs)
       let link = { code: '', expiresAtMs: 0 }
       if (change === 'role') await accounts.setRole(uid, role!)
       else if (change === 'invite') link = await accounts.invite(uid, { name, role }, lifetimeMs)
       else {
-        link = await accounts.reset(uid, lifetimeMs)
+        link = await accounts.reset(uid, lifetimeMs, change === 'reset-factors')
         await routes.changeUser(uid, 'sign-out')
       }
       log.info('account_changed', { uid, change, role })

@@ -10,7 +10,7 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
   changeAccount: ({ user, change, role }) =>
     change === 'role'
       ? `Give ${user} the role ${role}`
-      : `${capital(change)} ${user}${role && ` with the role ${role}`}`,
+      : `${capital(change.replace('-factors', ' the second factors of'))} ${user}${role && ` with the role ${role}`}`,
   fillArchive: () => 'Write messages of a backup to the archive',
   takeArchive: () => 'Take over the archive',
   acceptArchiveLoss: () => 'Accept the loss of archived messages',

@@ -1,4 +1,5 @@
 import { PublicHttpClient } from '../../net/http-client.ts'
+import { hasLevel } from '../../protocol/table/feature-level.ts'
 import { accountService } from '../../services/accounts/account-service.ts'
 import type { Directory } from '../../services/directory/directory.ts'
 import { directoryService } from '../../services/directory/directory-service.ts'
@@ -19,8 +20,17 @@ export function entryServices(
   const services: EntryService[] = []
   services.push(directoryOf(parts, directory))
   services.push(() => new SessionStore(routes.records, parts.clock.wallMs).handleExpiry())
-  const { config, clock, secrets } = parts
-  services.push(accountService({ settings: config.entry, clock, tokenKeys: secrets.tokenKeys }))
+  const { config, clock, secrets, log, keeper } = parts
+  services.push(
+    accountService({
+      settings: config.entry,
+      cluster: config.cluster.name,
+      clock,
+      log,
+      hasLevel: level => hasLevel(keeper.view().table, level),
+      tokenKeys: secrets.tokenKeys
+    })
+  )
   services.push(fileService(openFiles(parts, routes)))
   services.push(pushService(parts, routes, uid => directory.displayName(uid)))
   return services

@@ -1,5 +1,9 @@
 import { RingsetError } from '../../base/errors.ts'
-import { accountCollection, signInCollection } from '../../protocol/account-record.ts'
+import {
+  accountCollection,
+  knownSourceCollection,
+  signInCollection
+} from '../../protocol/account-record.ts'
 import { messageTypes } from '../../protocol/content.ts'
 import { isBreak } from '../../protocol/eras.ts'
 import type { AnswerKind, PayloadOf, RequestKind } from '../../protocol/packets/kinds.ts'
@@ -158,6 +162,7 @@ async function userJson(
     ...{ uid, visible, firstMessage, groupAdds, blocked },
     profile: await profileJson(calls, uid),
     account: await accountJson(calls, uid),
+    knownNetworks: await knownNetworks(calls, uid),
     signIns: await signInsJson(calls, uid),
     bannedSince: timeOf(user.bannedSinceMs),
     signedOutAt: timeOf(user.notBeforeMs),
@@ -196,8 +201,23 @@ async function accountJson(calls: UserDataCalls, owner: string): Promise<JsonObj
   const key = recordKey('user', accountCollection, '')
   const { records } = await calls.call(owner, 'RECORDS_READ', { owner, key, after: '', limit: 0 })
   if (records[0] === undefined) return null
-  const { name, role, provider = null, createdAtMs } = JSON.parse(records[0].value.toString())
-  return { name, role, provider, createdAt: timeOf(createdAtMs) }
+  const {
+    name,
+    role,
+    provider = null,
+    createdAtMs,
+    factors = []
+  } = JSON.parse(records[0].value.toString())
+  const secondFactors = (factors as { kind: string; name: string; createdAtMs: number }[]).map(
+    one => ({ kind: one.kind, name: one.name, createdAt: timeOf(one.createdAtMs) })
+  )
+  return { name, role, provider, secondFactors, createdAt: timeOf(createdAtMs) }
+}
+
+async function knownNetworks(calls: UserDataCalls, owner: string): Promise<string[]> {
+  const key = recordKey('user', knownSourceCollection, '')
+  const { records } = await calls.call(owner, 'RECORDS_READ', { owner, key, after: '', limit: 0 })
+  return records.flatMap(({ value }) => JSON.parse(value.toString()).networks)
 }
 
 async function signInsJson(calls: UserDataCalls, owner: string): Promise<JsonObject[]> {

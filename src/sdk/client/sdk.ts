@@ -3,6 +3,7 @@ export { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.t
 export { RingsetError } from '../../base/errors.ts'
 export { groupSession, p2pSession } from '../../protocol/session.ts'
 export * from './accounts/accounts.ts'
+export * from './accounts/second-factor.ts'
 export type * from './api.ts'
 export { Directory } from './directory/directory.ts'
 export type * from './directory/directory-api.ts'

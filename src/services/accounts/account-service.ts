@@ -1,6 +1,6 @@
 import type { EntryService } from '../entry/service/service.ts'
-import { Accounts } from './accounts.ts'
-import { addBuiltInAccounts, type BuiltInOptions } from './built-in.ts'
+import { Accounts, type BuiltInOptions } from './accounts.ts'
+import { addBuiltInAccounts } from './built-in.ts'
 import type { OidcOptions } from './oidc-routes.ts'
 
 /** The sign-in methods `accounts` and `oidc`: see docs/sign-in.md. */

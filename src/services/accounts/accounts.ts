@@ -1,6 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
 import { RingsetError } from '../../base/errors.ts'
+import type { Clock, Log } from '../../base/ports.ts'
+import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { accountCollection } from '../../protocol/account-record.ts'
 import { hardLimits } from '../../protocol/packets/layouts.ts'
 import { readUid } from '../../protocol/token-claim.ts'
@@ -8,6 +10,43 @@ import { hashOf } from '../entry/guesses/known-sources.ts'
 import { type UserRole, userRoles } from '../entry/service/callers.ts'
 import type { Collection } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
+
+export interface BuiltInOptions {
+  readonly settings: ClusterConfig['entry']
+  /** Name of the cluster, which authenticator apps show. */
+  readonly cluster: string
+  readonly clock: Clock
+  readonly log: Log
+  /** Whether the cluster has this feature level. */
+  hasLevel(level: number): boolean
+}
+
+export const factor = z.object({
+  id: z.string(),
+  kind: z.enum(['passkey', 'totp']),
+  name: z.string().describe('For a passkey: the browser that has added it.'),
+  createdAtMs: z.number()
+})
+export type Factor = z.output<typeof factor>
+
+const factorSecrets = z.looseObject({
+  /** Random, from the first factor on. Tickets and sign-ins store it when they prove a factor. */
+  epoch: z.string(),
+  totp: z.object({ secret: z.string(), usedStep: z.number() }).optional(),
+  /** Hashes of the unused recovery codes. */
+  recovery: z.array(z.string()),
+  wrongCodes: z.number(),
+  pausedUntilMs: z.number()
+})
+export type FactorSecrets = z.output<typeof factorSecrets>
+
+const passkey = z.object({
+  id: z.string(),
+  publicKey: z.string(),
+  counter: z.number(),
+  origin: z.string()
+})
+export type Passkey = z.output<typeof passkey>
 
 const account = z.looseObject({
   /** For display, from the invitation or the provider. */
@@ -17,6 +56,9 @@ const account = z.looseObject({
   /** Set for the users of an identity provider, who have no password. */
   provider: z.object({ issuer: z.string(), subject: z.string() }).optional(),
   passwordHash: z.string().optional(),
+  factors: z.array(factor).optional(),
+  /** Set while the account has a factor. */
+  factorSecrets: factorSecrets.optional(),
   /** The link with which the user can choose a password. */
   link: z.object({ hash: z.string(), expiresAtMs: z.number(), isReset: z.boolean() }).optional()
 })
@@ -29,6 +71,8 @@ export interface AccountView {
   readonly role: UserRole
   readonly state: 'active' | 'invited' | 'reset' | 'expired' | 'provider'
   readonly createdAtMs: number
+  /** The kinds of its second factors. */
+  readonly factors: string[]
 }
 
 export interface Invitation {
@@ -58,6 +102,8 @@ export function accountUid(userName: string): string | undefined {
 
 /** The accounts of users, in records. All methods also reject with the errors of the routers. */
 export class Accounts {
+  /** By the id of their factor. One counts only while the account lists it. */
+  readonly passkeys: Collection<Passkey>
   readonly #accounts: Collection<Account>
   readonly #listed: Collection<unknown>
   readonly #wallMs: () => number
@@ -65,6 +111,7 @@ export class Accounts {
   constructor(records: Records, wallMs: () => number) {
     this.#wallMs = wallMs
     this.#accounts = records.collection({ name: accountCollection, scope: 'user', schema: account })
+    this.passkeys = records.collection({ name: 'passkey', scope: 'user', schema: passkey })
     this.#listed = records.collection({
       name: 'account-list',
       scope: 'shared',
@@ -90,18 +137,22 @@ export class Accounts {
   }
 
   /** Deletes the password. The caller then signs the user out. Rejects with ACCOUNT_NOT_FOUND. */
-  async reset(uid: string, lifetimeMs: number): Promise<Link> {
+  async reset(uid: string, lifetimeMs: number, withFactors = false): Promise<Link> {
     const { link, secret } = this.#newLink(uid, lifetimeMs)
-    await this.#change(uid, ({ passwordHash, ...rest }) => {
+    await this.change(uid, ({ passwordHash, ...rest }) => {
       const isReset = passwordHash !== undefined || rest.link?.isReset === true
-      return { ...rest, link: { ...link, isReset } }
+      const deleted = withFactors && { factors: [], factorSecrets: undefined }
+      return { ...rest, ...deleted, link: { ...link, isReset } }
     })
+    if (withFactors) {
+      for await (const { key } of this.passkeys.all(uid)) await this.passkeys.delete(uid, key)
+    }
     return secret
   }
 
   /** Rejects with ACCOUNT_NOT_FOUND. */
   async setRole(uid: string, role: UserRole): Promise<void> {
-    await this.#change(uid, before => ({ ...before, role }))
+    await this.change(uid, before => ({ ...before, role }))
   }
 
   /** The account of a link. Rejects with INVITATION_INVALID. */
@@ -112,10 +163,10 @@ export class Accounts {
   }
 
   /** Sets the password, and ends the link in the same write. Rejects with INVITATION_INVALID. */
-  async accept(uid: string, code: string, passwordHash: string): Promise<void> {
-    await this.#accounts.update(uid, '', before => {
+  async accept(uid: string, code: string, passwordHash: string): Promise<Account> {
+    return await this.#accounts.update(uid, '', before => {
       const { link: _, ...rest } = this.#requireLink(before, code)
-      return { ...rest, passwordHash } as Account
+      return withNewPassword(rest as Account, passwordHash)
     })
   }
 
@@ -123,7 +174,7 @@ export class Accounts {
   async changePassword(uid: string, oldHash: string, passwordHash: string): Promise<void> {
     await this.#accounts.update(uid, '', before => {
       if (before?.passwordHash !== oldHash) throw new RingsetError('SIGN_IN_REFUSED')
-      return { ...before, passwordHash }
+      return withNewPassword(before, passwordHash)
     })
   }
 
@@ -147,7 +198,10 @@ export class Accounts {
     const accounts = found.flatMap(item => {
       if (item === undefined) return []
       const { name, role, createdAtMs } = item.value
-      return [{ uid: item.owner, name, role, createdAtMs, state: this.#stateOf(item.value) }]
+      const factors = [...new Set(item.value.factors?.map(({ kind }) => kind))]
+      return [
+        { uid: item.owner, name, role, factors, createdAtMs, state: this.#stateOf(item.value) }
+      ]
     })
     return { accounts, next }
   }
@@ -159,7 +213,8 @@ export class Accounts {
     return link.isReset ? 'reset' : 'invited'
   }
 
-  #change(uid: string, change: (before: Account) => Account): Promise<Account> {
+  /** Rejects with ACCOUNT_NOT_FOUND. */
+  change(uid: string, change: (before: Account) => Account): Promise<Account> {
     return this.#accounts.update(uid, '', before => {
       if (before === undefined || before.provider) throw new RingsetError('ACCOUNT_NOT_FOUND')
       return change(before)
@@ -178,5 +233,15 @@ export class Accounts {
   #requireLink(found: Account | undefined, code: string): Account {
     if (found?.link?.hash === hashOf(code) && found.link.expiresAtMs > this.#wallMs()) return found
     throw new RingsetError('INVITATION_INVALID')
+  }
+}
+
+/** Also ends the pause that a thief of the old password may have caused with wrong codes. */
+function withNewPassword(before: Account, passwordHash: string): Account {
+  const secrets = before.factorSecrets
+  return {
+    ...before,
+    passwordHash,
+    factorSecrets: secrets && { ...secrets, wrongCodes: 0, pausedUntilMs: 0 }
   }
 }

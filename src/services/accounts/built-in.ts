@@ -1,18 +1,14 @@
 import { z } from 'zod'
 import { RingsetError } from '../../base/errors.ts'
-import type { Clock } from '../../base/ports.ts'
-import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { deviceKey } from '../entry/api-schemas.ts'
 import { reservedPath } from '../entry/guesses/guess-limits.ts'
+import type { QueuePath } from '../entry/guesses/prefix-queue.ts'
 import type { ServiceContext } from '../entry/service/service.ts'
 import type { VerifiedUser } from '../entry/user-verifier.ts'
-import { type Account, type Accounts, accountUid } from './accounts.ts'
+import { type Account, type Accounts, accountUid, type BuiltInOptions, factor } from './accounts.ts'
+import { addFactorRoutes, withTicket } from './factors/factor-routes.ts'
+import { Factors } from './factors/factors.ts'
 import { checkPassword, Passwords } from './passwords.ts'
-
-export interface BuiltInOptions {
-  readonly settings: ClusterConfig['entry']
-  readonly clock: Clock
-}
 
 const password = z.string().max(1_024)
 const code = z.string().max(256).describe('What follows `#invitation=` in the link.')
@@ -23,6 +19,12 @@ export const begunSignIn = z.object({
   renewal: z.string().describe('Secret that gets tokens from `POST /v1/token`.')
 })
 
+interface Parts extends ServiceContext, BuiltInOptions {
+  readonly accounts: Accounts
+  readonly factors: Factors
+  readonly passwords: Passwords
+}
+
 /** Sign-in with the passwords of built-in accounts, and the calls that set them. */
 export function addBuiltInAccounts(
   context: ServiceContext,
@@ -30,27 +32,21 @@ export function addBuiltInAccounts(
   options: BuiltInOptions
 ): void {
   const { settings, clock } = options
-  const passwords = new Passwords()
-  const newHash = async (text: string, uid: string): Promise<string> => {
-    await checkPassword(text, uid, settings.accounts.passwordMinLength)
-    return passwords.hash(reservedPath(uid), text)
-  }
-  context.verifier.use(async ({ user = '', password: given }, path) => {
+  const factors = new Factors(context, accounts, options)
+  const parts: Parts = { ...context, ...options, accounts, factors, passwords: new Passwords() }
+  context.verifier.use(async ({ user = '', password: given, deviceName, deviceKey }, path) => {
     // A reset while the hash is computed must end this sign-in too.
     const issuedAtMs = clock.wallMs()
     const uid = accountUid(user)
     if (uid === undefined || given === undefined) throw new RingsetError('SIGN_IN_REFUSED')
-    const account = await accounts.get(uid)
-    if (!(await passwords.matches(path, given, account?.passwordHash))) {
-      throw new RingsetError('SIGN_IN_REFUSED')
-    }
-    // So must a new password, which signs out only the devices that are listed by then.
-    const isStillValid = async () =>
-      (await accounts.get(uid))?.passwordHash === account!.passwordHash
-    return { ...userOf(uid, account!, issuedAtMs), isStillValid }
+    const account = await verify(parts, uid, given, path)
+    await factors.demand(uid, account, { issuedAtMs, deviceName, deviceKey })
+    return userOf(parts, uid, account, issuedAtMs)
   }, accountUid)
   context.callers.addRoles(async uid => (await accounts.get(uid))?.role ?? 'none')
-  addInvitationRoutes(context, accounts, options, newHash)
+  addInvitationRoutes(parts)
+  addTicketRoutes(parts)
+  addFactorRoutes(context.routes, factors)
   context.routes.add(
     {
       ...{ method: 'POST', path: '/password', access: 'user' },
@@ -61,21 +57,19 @@ export function addBuiltInAccounts(
     async ({ caller, body, request }) => {
       const { uid } = caller
       await checkPassword(body.password, uid, settings.accounts.passwordMinLength)
-      const oldHash = (await accounts.get(uid))?.passwordHash ?? ''
-      // A stolen token must not allow more guesses than the sign-in does.
-      await context.verifier.login({ user: uid, password: body.current }, request.ip)
-      await accounts.changePassword(uid, oldHash, await newHash(body.password, uid))
-      return { devices: await context.devices.signOut(caller, ({ isCurrent }) => !isCurrent) }
+      const address = request.ip
+      const oldHash = await confirm(parts, uid, body.current, address)
+      await accounts.changePassword(uid, oldHash, await newHash(parts, uid, body.password))
+      options.log.info('credentials_changed', { uid, change: 'password', address })
+      const devices = await context.devices.signOut(caller, ({ isCurrent }) => !isCurrent)
+      await context.verifier.rememberOnly(uid, { address })
+      return { devices }
     }
   )
 }
 
-function addInvitationRoutes(
-  { routes, devices, verifier }: ServiceContext,
-  accounts: Accounts,
-  { clock }: BuiltInOptions,
-  newHash: (password: string, uid: string) => Promise<string>
-): void {
+function addInvitationRoutes(parts: Parts): void {
+  const { routes, devices, verifier, accounts, factors, clock, log } = parts
   routes.add(
     {
       // Proxies log the URL of a GET request.
@@ -99,15 +93,103 @@ function addInvitationRoutes(
     },
     async ({ body, request }) => {
       const issuedAtMs = clock.wallMs()
-      const { uid, account } = await accounts.open(body.code)
-      await accounts.accept(uid, body.code, await newHash(body.password, uid))
+      const { uid } = await accounts.open(body.code)
+      const account = await accounts.accept(
+        uid,
+        body.code,
+        await newHash(parts, uid, body.password)
+      )
+      log.info('credentials_changed', { uid, change: 'link', address: request.ip })
       await verifier.rememberOnly(uid, { address: request.ip, deviceKey: body.deviceKey })
-      const signIn = await devices.signIn(userOf(uid, account, issuedAtMs), request)
+      await factors.demand(uid, account, { issuedAtMs })
+      const signIn = await devices.signIn(userOf(parts, uid, account, issuedAtMs), request)
       return { uid, renewal: devices.renewalOf(signIn) }
     }
   )
 }
 
-function userOf(uid: string, { name }: Account, issuedAtMs: number): VerifiedUser {
-  return { uid, issuedAtMs, claims: { name: name || undefined, userName: uid.split('@')[0] } }
+function addTicketRoutes(parts: Parts): void {
+  const { routes, devices, verifier, accounts, factors, clock } = parts
+  routes.add(
+    {
+      ...{ method: 'GET', path: '/second-factor', access: 'user' },
+      summary: 'The second factors of the user',
+      answer: z.object({ factors: z.array(factor) })
+    },
+    async ({ caller }) => ({ factors: (await accounts.get(caller.uid))?.factors ?? [] })
+  )
+  routes.add(
+    {
+      ...{ method: 'POST', path: '/second-factor/begin', access: 'user' },
+      summary: 'Get a ticket with which the user changes the second factors',
+      body: z.object({ password }),
+      answer: withTicket
+    },
+    async ({ caller: { uid, signInId }, body, request }) => {
+      const passwordHash = await confirm(parts, uid, body.password, request.ip)
+      const facts = { passwordHash, signInId, issuedAtMs: clock.wallMs() }
+      return { ticket: await factors.tickets.issue(uid, facts) }
+    }
+  )
+  routes.add(
+    {
+      ...{ method: 'POST', path: '/second-factor/finish', access: 'public' },
+      summary: 'Sign in with a ticket that has proved a second factor, or added the first one',
+      body: withTicket,
+      answer: begunSignIn
+    },
+    async ({ body, request }) => {
+      const finish = async () => {
+        const { uid, ticket, account } = await factors.open(body.ticket, request)
+        const { epoch, issuedAtMs, deviceName, deviceKey, signInId } = ticket.value
+        if (signInId !== undefined)
+          throw new RingsetError('FORBIDDEN', 'the ticket is not for a sign-in')
+        if (epoch !== account.factorSecrets?.epoch) throw new RingsetError('SECOND_FACTOR_REQUIRED')
+        await factors.tickets.end(ticket)
+        const user = userOf(parts, uid, account, issuedAtMs)
+        const signIn = await devices.signIn(user, request, deviceName)
+        await factors.noteProof(signIn, epoch)
+        await verifier.remember(uid, { address: request.ip, deviceKey })
+        return { uid, renewal: devices.renewalOf(signIn) }
+      }
+      return await verifier.attempt(finish, request.ip)
+    }
+  )
+}
+
+async function verify({ accounts, passwords }: Parts, uid: string, given: string, path: QueuePath) {
+  const account = await accounts.get(uid)
+  if (await passwords.matches(path, given, account?.passwordHash)) return account!
+  throw new RingsetError('SIGN_IN_REFUSED')
+}
+
+/** Resolves with the hash. A stolen token must not allow more guesses than the sign-in does. */
+async function confirm(parts: Parts, uid: string, given: string, address: string): Promise<string> {
+  const account = await parts.verifier.confirm(uid, address, ({ path }) =>
+    verify(parts, uid, given, path)
+  )
+  return account.passwordHash!
+}
+
+async function newHash({ settings, passwords }: Parts, uid: string, text: string): Promise<string> {
+  await checkPassword(text, uid, settings.accounts.passwordMinLength)
+  return await passwords.hash(reservedPath(uid), text)
+}
+
+function userOf(
+  { accounts }: Parts,
+  uid: string,
+  account: Account,
+  issuedAtMs: number
+): VerifiedUser {
+  // A new password and a first factor sign out only the devices that are listed by then.
+  const isStillValid = async (): Promise<boolean> => {
+    const now = await accounts.get(uid)
+    return (
+      now?.passwordHash === account.passwordHash &&
+      now?.factorSecrets?.epoch === account.factorSecrets?.epoch
+    )
+  }
+  const claims = { name: account.name || undefined, userName: uid.split('@')[0] }
+  return { uid, issuedAtMs, claims, isStillValid }
 }

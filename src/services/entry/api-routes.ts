@@ -91,9 +91,11 @@ export function addApiRoutes(context: ServiceContext, options: ApiOptions): void
     const user = await verifier.login(request.body, request.ip)
     return signedIn(await devices.signIn(user, request, request.body.deviceName), request)
   })
-  app.post<{ Body: RenewalBody }>('/token', { schema: routeSchemas.token }, async request =>
-    signedIn(await devices.renew(request.body.renewal, request), request)
-  )
+  app.post<{ Body: RenewalBody }>('/token', { schema: routeSchemas.token }, async request => {
+    const claim = await devices.renew(request.body.renewal, request)
+    await requireCondition(context, options, claim)
+    return signedIn(claim, request)
+  })
   app.get<{ Querystring: ClientFacts }>(
     '/gateways',
     { schema: routeSchemas.gateways },
@@ -103,6 +105,19 @@ export function addApiRoutes(context: ServiceContext, options: ApiOptions): void
     }
   )
   if (settings.signIn === 'demo') addDemoGroup(app, options)
+}
+
+/** Unless second factors are required, a renewal continues if the set does not respond. */
+async function requireCondition(
+  { callers }: ServiceContext,
+  { settings }: ApiOptions,
+  claim: SignInClaim
+): Promise<void> {
+  const isMet = await callers.meetsCondition(claim).catch(error => {
+    if (settings.accounts.secondFactor !== 'optional') throw error
+    return true
+  })
+  if (!isMet) throw new RingsetError('TOKEN_REVOKED', 'sign in again, with a second factor')
 }
 
 /** The group is created on request, so that a cluster without visitors remains empty. */

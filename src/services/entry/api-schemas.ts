@@ -80,6 +80,7 @@ const failure = z.object({
   code: z.enum(httpCodes).describe('Stable name of the error; see docs/errors.md.'),
   message: z.string(),
   remedy: z.string(),
+  ticket: z.string().optional().describe('With SECOND_FACTOR_REQUIRED: continues the sign-in.'),
   retryAfterMs: z.int().optional().describe('The same request may succeed after this time.')
 })
 

@@ -14,6 +14,10 @@ const statuses = {
   SIGN_IN_REFUSED: 401,
   BANNED: 403,
   INVITATION_INVALID: 403,
+  SECOND_FACTOR_REQUIRED: 403,
+  SECOND_FACTOR_REFUSED: 403,
+  TICKET_EXPIRED: 403,
+  CODES_PAUSED: 429,
   NOT_ADMITTED: 403,
   FORBIDDEN: 403,
   ORIGIN_REFUSED: 403,
@@ -68,6 +72,12 @@ export function codedError(thrown: unknown): { error: RingsetError; status: numb
 
 /** The body of an answer that refuses a request. */
 export function failureOf({ code, message, remedy, facts }: RingsetError): object {
-  const { retryAfterMs } = facts
-  return { code, message, remedy, ...(retryAfterMs === undefined ? {} : { retryAfterMs }) }
+  const { retryAfterMs, ticket } = facts
+  return {
+    code,
+    message,
+    remedy,
+    ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
+    ...(ticket ? { ticket } : {})
+  }
 }

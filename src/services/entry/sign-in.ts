@@ -97,8 +97,8 @@ export class SignIn {
   }
 
   /** After a new password: the other sources may belong to someone who knew the old one. */
-  async rememberOnly(uid: string, source?: Source): Promise<void> {
-    await ifAvailable(this.#sources.forget(uid).then(() => source && this.remember(uid, source)))
+  async rememberOnly(uid: string, source: Source): Promise<void> {
+    await ifAvailable(this.#sources.forget(uid).then(() => this.remember(uid, source)))
   }
 
   /**

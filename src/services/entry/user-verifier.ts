@@ -7,6 +7,7 @@ export interface Credentials {
   readonly password?: string | undefined
   /** A JWT, or anything that the service of the operator accepts. */
   readonly credential?: string | undefined
+  readonly deviceName?: string | undefined
   readonly deviceKey?: string | undefined
 }
 

@@ -1,5 +1,5 @@
 import type { CallOptions, EntryClient } from '../api.ts'
-import { EntryApi } from '../connection/entry-api.ts'
+import { EntryApi, passwordTimeoutMs } from '../connection/entry-api.ts'
 
 /** A device on which the user is signed in. Times are ms since 1970. */
 export interface SignedInDevice {
@@ -14,6 +14,15 @@ export interface SignedInDevice {
   readonly isOnline: boolean
   /** Whether it is the device of this client. */
   readonly isCurrent: boolean
+}
+
+/** A second factor of a built-in account. */
+export interface Factor {
+  readonly id: string
+  readonly kind: 'passkey' | 'totp'
+  /** For a passkey: the browser that has added it. */
+  readonly name: string
+  readonly createdAtMs: number
 }
 
 export type UserRole = 'none' | 'viewer' | 'administrator'
@@ -50,8 +59,20 @@ export class Account {
    * Rejects with SIGN_IN_REFUSED if `current` is wrong, and with PASSWORD_WEAK.
    */
   async changePassword(current: string, password: string, options?: CallOptions): Promise<number> {
-    const request = { ...options, body: { current, password } }
+    const request = { timeoutMs: passwordTimeoutMs, ...options, body: { current, password } }
     return (await this.#client.request<{ devices: number }>('POST', 'password', request)).devices
+  }
+
+  async factors(options?: CallOptions): Promise<Factor[]> {
+    type Answer = { factors: Factor[] }
+    return (await this.#client.request<Answer>('GET', 'second-factor', options)).factors
+  }
+
+  /** For `SecondFactor`, to change the factors. Rejects with SIGN_IN_REFUSED. */
+  async factorTicket(password: string, options?: CallOptions): Promise<string> {
+    type Answer = { ticket: string }
+    const request = { ...options, body: { password } }
+    return (await this.#client.request<Answer>('POST', 'second-factor/begin', request)).ticket
   }
 }
 
@@ -87,9 +108,20 @@ export class Onboarding {
     return this.#entry.call('POST', 'invitation', { ...options, body: { code }, idempotent: true })
   }
 
-  /** Sets the password. Rejects with INVITATION_INVALID and PASSWORD_WEAK. */
-  accept(code: string, password: string, options?: CallOptions): Promise<BegunSignIn> {
-    return this.#begin('invitation/accept', { code, password }, options)
+  /**
+   * Sets the password. Rejects with INVITATION_INVALID and PASSWORD_WEAK. After
+   * SECOND_FACTOR_REQUIRED, the password is set, and `SecondFactor` continues.
+   */
+  accept(
+    code: string,
+    password: string,
+    options?: CallOptions & { readonly deviceKey?: string | undefined }
+  ): Promise<BegunSignIn> {
+    return this.#begin(
+      'invitation/accept',
+      { code, password, deviceKey: options?.deviceKey },
+      options
+    )
   }
 
   /**

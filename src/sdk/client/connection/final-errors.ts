@@ -10,6 +10,7 @@ const finalErrors = new Set<ErrorCode>([
   'KICKED',
   'DEVICE_REPLACED',
   'SIGN_IN_REFUSED',
+  'SECOND_FACTOR_REQUIRED',
   'INVALID_ARGUMENT',
   'ORIGIN_REFUSED',
   'BAD_UID',

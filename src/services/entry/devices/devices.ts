@@ -1,6 +1,7 @@
 import { createHmac } from 'node:crypto'
 import { z } from 'zod'
 import { RingsetError } from '../../../base/errors.ts'
+import type { Log } from '../../../base/ports.ts'
 import { createToken, verifyToken } from '../../../net/clients/token.ts'
 import { signInCollection } from '../../../protocol/account-record.ts'
 import { signInLimits } from '../../../protocol/packets/layouts.ts'
@@ -57,6 +58,7 @@ export interface DeviceRequest {
 
 export interface DeviceOptions extends CallerOptions {
   readonly records: Records
+  readonly log: Log
   /** Revokes the tokens of these sign-ins, and closes their connections. */
   endSignIns(uid: string, ids: readonly number[]): Promise<void>
 }
@@ -94,6 +96,13 @@ export class Devices {
    * @param name of the device; by default from its user agent.
    */
   async signIn(user: VerifiedUser, request: DeviceRequest, name?: string): Promise<SignInClaim> {
+    const claim = await this.#begin(user, request, name)
+    const { uid, signInId } = claim
+    this.#options.log.info('signed_in', { uid, signInId, address: request.ip })
+    return claim
+  }
+
+  async #begin(user: VerifiedUser, request: DeviceRequest, name?: string): Promise<SignInClaim> {
     const { settings, clock } = this.#options
     const nowMs = clock.wallMs()
     const { uid, role = 'none', issuedAtMs = nowMs, isStillValid } = user

@@ -54,6 +54,7 @@ export class Callers {
   readonly #roles: RecentAnswers<UserRole>
   readonly #roleOfSignIn: (caller: Caller) => Promise<UserRole | undefined>
   readonly #roleSources: ((uid: string) => Promise<UserRole>)[] = []
+  #condition = async (_: Caller): Promise<boolean> => true
 
   /** @param roleOfSignIn undefined for a token that does not come from a sign-in. */
   constructor(
@@ -116,6 +117,15 @@ export class Callers {
     this.#access.delete(uid)
   }
 
+  /** Sets what a sign-in needs for its role and for further tokens, such as a second factor. */
+  setCondition(condition: (caller: Caller) => Promise<boolean>): void {
+    this.#condition = condition
+  }
+
+  meetsCondition(caller: Caller): Promise<boolean> {
+    return this.#condition(caller)
+  }
+
   /** Adds the roles of a sign-in method that stores them by user. */
   addRoles(source: (uid: string) => Promise<UserRole>): void {
     this.#roleSources.push(source)
@@ -132,6 +142,8 @@ export class Callers {
       const own = signIn === 'none' ? 'none' : await this.#roleOfSignIn(caller)
       if (own === undefined) return 'none'
       const roles = [own, ...(await Promise.all(this.#roleSources.map(source => source(uid))))]
+      // After the roles, because it depends on them.
+      if (!(await this.#condition(caller))) return 'none'
       if (administrators.includes(uid) || roles.includes('administrator')) return 'administrator'
       return viewers.includes(uid) || roles.includes('viewer') ? 'viewer' : 'none'
     })

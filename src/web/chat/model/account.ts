@@ -26,6 +26,7 @@ export interface Proof {
   readonly user: string
   readonly password?: string | undefined
   readonly credential?: string | undefined
+  readonly deviceKey?: string | undefined
   readonly renewal?: string | undefined
 }
 
@@ -110,7 +111,7 @@ export class Account {
     await this.#signingOut
     const store = staysSignedIn ? undefined : new MemoryStore()
     const client = createClient({ entry, store, ...proof })
-    await client.connect({ timeoutMs: signInTimeoutMs })
+    await connectFirst(client, proof)
     const user = { name: proof.user, uid: client.uid }
     if (staysSignedIn) remembered.add(user)
     remembered.setTabUser(staysSignedIn ? user : undefined)
@@ -124,7 +125,7 @@ export class Account {
   async storeSignIn(proof: Proof): Promise<void> {
     const { entry, remembered, createClient } = this.#options
     const client = createClient({ entry, ...proof })
-    await client.connect({ timeoutMs: signInTimeoutMs })
+    await connectFirst(client, proof)
     const user = { name: proof.user, uid: client.uid }
     remembered.add(user)
     remembered.setTabUser(user)
@@ -239,5 +240,22 @@ export class Account {
     this.#current = undefined
     this.unsentAtSignOut.value = 0
     this.screen.value = screen
+  }
+}
+
+/** A password may have to wait for its turn. Other failures are reported after the usual time. */
+async function connectFirst(client: BasicClient, { password }: Proof): Promise<void> {
+  if (!password) return await client.connect({ timeoutMs: signInTimeoutMs })
+  const stop = new AbortController()
+  const timer = setInterval(() => {
+    const { error } = client.status
+    if (error && error.code !== 'RATE_LIMITED' && error.code !== 'OVERLOADED') stop.abort(error)
+  }, signInTimeoutMs)
+  try {
+    await client.connect({ signal: stop.signal })
+  } catch (error) {
+    throw stop.signal.reason ?? error
+  } finally {
+    clearInterval(timer)
   }
 }

@@ -5,21 +5,25 @@ import {
   type Writes
 } from '../../../operations/console/api/console-api.ts'
 import { tabValues } from '../../chat/model/browser-storage.ts'
+import { deviceKey } from '../../chat/view/sign-in/device-key.ts'
 
 /** A refusal of the server, or UNREACHABLE. */
 export class Failure extends Error {
   readonly code: string
   readonly remedy: string
   readonly status: number
+  /** Of SECOND_FACTOR_REQUIRED. */
+  readonly ticket: string
 
   constructor(
-    { code = 'UNREACHABLE', message = 'No entry point responds.', remedy = '' },
+    { code = 'UNREACHABLE', message = 'No entry point responds.', remedy = '', ticket = '' },
     status = 0
   ) {
     super(message)
     this.code = code
     this.remedy = remedy
     this.status = status
+    this.ticket = ticket
   }
 }
 
@@ -39,6 +43,8 @@ const home = new URL('..', location.href).href
 const sessionKey = `ringset console ${home}`
 const visitKey = `${sessionKey} provider`
 const answerMs = 20_000
+/** While others guess passwords, a sign-in may need several attempts. */
+const signInMs = 120_000
 
 /** The sign-in ends with the tab, and is separate from that of the chat page. */
 export const session = signal(tabValues.get(sessionKey) as Session | undefined)
@@ -86,7 +92,20 @@ export function write<Name extends keyof Writes>(
 }
 
 export async function signIn(proof: Proof): Promise<void> {
-  setSession(await request<Session>('v1/login', { ...proof, deviceName: 'Console' }))
+  const body = { ...proof, deviceName: 'Console', deviceKey: proof.password && deviceKey() }
+  for (const untilMs = Date.now() + signInMs; ; ) {
+    try {
+      return setSession(await request<Session>('v1/login', body))
+    } catch (error) {
+      const isBusy = ['RATE_LIMITED', 'OVERLOADED'].includes((error as Failure).code)
+      if (!isBusy || Date.now() > untilMs) throw error
+      await new Promise(resolve => setTimeout(resolve, 1_000))
+    }
+  }
+}
+
+export async function continueSignIn(renewal: string | undefined): Promise<void> {
+  setSession(await request<Session>('v1/token', { renewal }))
 }
 
 /** Leaves the page for that of the identity provider. */
@@ -107,7 +126,7 @@ export async function returnFromProvider(): Promise<void> {
   location.replace(visit?.hash || '#cluster')
   if (visit === undefined) return
   const { renewal } = await request<Session>('v1/oidc/finish', { secret: visit.secret, response })
-  setSession(await request<Session>('v1/token', { renewal }))
+  await continueSignIn(renewal)
 }
 
 /** Also revokes the tokens of the sign-in, if an entry point responds. */

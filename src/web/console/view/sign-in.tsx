@@ -1,6 +1,8 @@
 import { useState } from 'preact/hooks'
+import { englishFactorTexts } from '../../chat/language/factor-texts.ts'
+import { FactorSteps } from '../../chat/view/factors/factor-steps.tsx'
 import { greeting, refusal } from '../model/cluster.ts'
-import { setSession, signIn, visitProvider } from '../model/server.ts'
+import { continueSignIn, entryUrl, setSession, signIn, visitProvider } from '../model/server.ts'
 import { FailureNote, Prose } from './parts.tsx'
 
 /** `entry.signIn` → how a user gets a role. */
@@ -13,13 +15,16 @@ const roleHints: Readonly<Record<string, string>> = {
 export function SignIn() {
   const { signIn: method, provider } = greeting.value!
   const [isBusy, setBusy] = useState(false)
+  const [ticket, setTicket] = useState('')
+  if (ticket) return <SecondStep ticket={ticket} onClose={() => setTicket('')} />
   const submit = async (form: HTMLFormElement): Promise<void> => {
     const fields = Object.fromEntries(new FormData(form)) as Record<string, string>
     refusal.value = undefined
     if (method === 'none') return setSession({ token: fields.credential!.trim() })
     setBusy(true)
     await (method === 'oidc' ? visitProvider() : signIn(fields)).catch(failure => {
-      refusal.value = failure
+      if (failure.ticket) setTicket(failure.ticket)
+      else refusal.value = failure
     })
     setBusy(false)
   }
@@ -42,6 +47,21 @@ export function SignIn() {
         <Prose text={`For administrators and viewers. ${hint}`} />
       </p>
     </form>
+  )
+}
+
+function SecondStep({ ticket, onClose }: { readonly ticket: string; onClose(): void }) {
+  return (
+    <div class="card sign-in">
+      <h1>Sign in to the console</h1>
+      <FactorSteps
+        {...{ ticket, onClose }}
+        entry={entryUrl('.')}
+        texts={englishFactorTexts}
+        explain={error => (error as Error).message}
+        onSignIn={({ renewal }) => continueSignIn(renewal).then(onClose)}
+      />
+    </div>
   )
 }
 

@@ -1,11 +1,11 @@
 import { useSignal } from '@preact/signals'
 import { useEffect, useMemo } from 'preact/hooks'
-import { Account, RingsetError, type SignedInDevice } from 'ringset/client'
+import { Account, type SignedInDevice } from 'ringset/client'
 import { t } from '../../language/language.ts'
-import { PageError } from '../../model/explanation.ts'
 import type { Notices } from '../../model/notices.ts'
+import { FactorSettings } from '../factors/factor-screens.tsx'
 import { agoText } from '../format.ts'
-import { NewPassword, newPasswordOf } from '../sign-in/new-password.tsx'
+import { explainWrongPassword, NewPassword, newPasswordOf } from '../sign-in/new-password.tsx'
 import type { SectionProps } from './section-props.ts'
 import './devices.css'
 
@@ -47,6 +47,9 @@ export function DeviceSettings({ account, chat }: SectionProps) {
             {t.accounts.signOutOthers}
           </button>
         </div>
+      )}
+      {minLength.value !== undefined && (
+        <FactorSettings {...{ own, notices }} entry={account.entry} onChange={load} />
       )}
       {minLength.value !== undefined && (
         <PasswordForm
@@ -104,10 +107,9 @@ function PasswordForm({ own, notices, uid, minLength, onChange }: PasswordFormPr
   const isBusy = useSignal(false)
   const change = async (form: HTMLFormElement): Promise<void> => {
     const values = new FormData(form)
-    await own.changePassword(`${values.get('current')}`, newPasswordOf(values)).catch(error => {
-      const isRefused = error instanceof RingsetError && error.code === 'SIGN_IN_REFUSED'
-      throw isRefused ? new PageError(t.accounts.wrongPassword) : error
-    })
+    await own
+      .changePassword(`${values.get('current')}`, newPasswordOf(values))
+      .catch(explainWrongPassword)
     form.reset()
     onChange().catch(() => {})
   }

@@ -14,7 +14,8 @@ export function InvitationForm({ account, offer, form }: MethodProps) {
   const onboarding = new Onboarding(account.entry)
   /** After a link that is not valid, the user may have a password. */
   const leaveIfInvalid = (error: unknown): never => {
-    if (error instanceof RingsetError && error.code === 'INVITATION_INVALID') endArrival()
+    const usedUp = ['INVITATION_INVALID', 'SECOND_FACTOR_REQUIRED']
+    if (error instanceof RingsetError && usedUp.includes(error.code)) endArrival()
     throw error
   }
   const load = async (): Promise<void> => {
@@ -27,7 +28,9 @@ export function InvitationForm({ account, offer, form }: MethodProps) {
   }
   const { uid, name, isReset } = invited.value
   const accept = async (values: FormData): Promise<void> => {
-    const proof = await onboarding.accept(code, newPasswordOf(values)).catch(leaveIfInvalid)
+    const proof = await onboarding
+      .accept(code, newPasswordOf(values), { deviceKey: form.deviceKey() })
+      .catch(leaveIfInvalid)
     endArrival()
     await form.signIn(proof)
   }

@@ -1,4 +1,5 @@
 import { useId } from 'preact/hooks'
+import { RingsetError } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import { PageError } from '../../model/explanation.ts'
 
@@ -39,4 +40,10 @@ export function NewPassword({ minLength, autofocus = false }: NewPasswordProps) 
 export function newPasswordOf(values: FormData): string {
   if (values.get('password') !== values.get('again')) throw new PageError(t.accounts.different)
   return `${values.get('password')}`
+}
+
+/** For a user who is signed in, and so cannot have mistyped the name. */
+export function explainWrongPassword(error: unknown): never {
+  const isRefused = error instanceof RingsetError && error.code === 'SIGN_IN_REFUSED'
+  throw isRefused ? new PageError(t.accounts.wrongPassword) : error
 }

@@ -5,6 +5,7 @@ import type { Account, Proof, SignInOffer } from '../../model/account.ts'
 import { explanation } from '../../model/explanation.ts'
 import { Rings } from '../icons.tsx'
 import { nextPage } from './arrival.ts'
+import { deviceKey } from './device-key.ts'
 
 /** What the form of each sign-in method gets. */
 export interface MethodProps {
@@ -17,6 +18,10 @@ export interface FormState {
   readonly problem: Signal<string>
   readonly isBusy: Signal<boolean>
   readonly staysSignedIn: Signal<boolean>
+  /** Not empty while the second factor is due. */
+  readonly ticket: Signal<string>
+  /** Undefined if the browser should store nothing. */
+  deviceKey(): string | undefined
   /** Shows why `action` has failed. @returns whether it has succeeded */
   attempt(action: () => Promise<unknown>): Promise<boolean>
   signIn(proof: Proof): Promise<void>
@@ -26,13 +31,16 @@ export function useFormState(account: Account, firstProblem: string): FormState 
   const problem = useSignal(firstProblem)
   const isBusy = useSignal(false)
   const staysSignedIn = useSignal(true)
+  const ticket = useSignal('')
   return {
-    ...{ problem, isBusy, staysSignedIn },
+    ...{ problem, isBusy, staysSignedIn, ticket },
+    deviceKey: () => (staysSignedIn.value ? deviceKey() : undefined),
     attempt: async action => {
       isBusy.value = true
       problem.value = ''
       await action().catch(error => {
-        problem.value = explanation(error)
+        if (error?.code === 'SECOND_FACTOR_REQUIRED') ticket.value = error.facts.ticket
+        else problem.value = explanation(error)
       })
       isBusy.value = false
       return problem.value === ''

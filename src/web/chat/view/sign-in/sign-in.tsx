@@ -19,6 +19,7 @@ interface SignInProps {
 const offerRetryMs = 2_000
 
 const InvitationForm = lazy(async () => (await import('./invitation.tsx')).InvitationForm)
+const FactorSignIn = lazy(async () => (await import('../factors/factor-screens.tsx')).FactorSignIn)
 const ProviderForm = lazy(async () => (await import('./provider.tsx')).ProviderForm)
 
 export function SignIn({ account, isSignedOut = false, name = '' }: SignInProps) {
@@ -41,6 +42,7 @@ export function SignIn({ account, isSignedOut = false, name = '' }: SignInProps)
   }, [])
   const offer = offered.value
   const method = offer?.method
+  if (offer && form.ticket.value) return <FactorSignIn {...{ account, offer, form }} />
   if (offer && method === 'oidc') return <ProviderForm {...{ account, offer, form }} />
   if (offer?.passwordMinLength && arrival.value?.kind === 'invitation') {
     return <InvitationForm {...{ account, offer, form }} />
@@ -50,7 +52,8 @@ export function SignIn({ account, isSignedOut = false, name = '' }: SignInProps)
   }
   const submit = async (values: FormData): Promise<void> => {
     try {
-      await form.signIn(proofOf(values, offer))
+      const proof = proofOf(values, offer)
+      await form.signIn(proof.password ? { ...proof, deviceKey: form.deviceKey() } : proof)
     } catch (error) {
       const isRefused = error instanceof RingsetError && error.code === 'SIGN_IN_REFUSED'
       throw isRefused && method === 'token' ? new PageError(t.signIn.tokenRefused) : error

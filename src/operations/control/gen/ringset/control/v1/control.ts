@@ -1040,14 +1040,14 @@ export interface ChangeAccountRequest {
   user: string;
   /**
    * `invite`: create the account and a link. `reset`: delete the password, sign all devices out,
-   * and create a link. `role`: change the role.
+   * and create a link. `reset-factors`: also delete the second factors. `role`: change the role.
    */
   change: string;
   /** For `invite`: the full name, or empty. */
   name: string;
   /** For `invite` and `role`: `administrator`, `viewer` or `none`. Empty keeps the role. */
   role: string;
-  /** Lifetime of the link; 0 for `entry.accounts.linkMs`. */
+  /** Lifetime of the link; 0 for `entry.accounts.linkMs` or `resetLinkMs`. */
   ttlSeconds: number;
 }
 
@@ -1101,6 +1101,8 @@ export interface Account {
   state: string;
   /** In ms since 1970. */
   createdAtMs: number;
+  /** The kinds of its second factors: `passkey`, `totp`. */
+  factors: string[];
 }
 
 /** The settings of a room. */
@@ -9956,7 +9958,7 @@ export const CheckUserResponse: MessageFns<CheckUserResponse> = {
 };
 
 function createBaseAccount(): Account {
-  return { uid: "", name: "", role: "", state: "", createdAtMs: 0 };
+  return { uid: "", name: "", role: "", state: "", createdAtMs: 0, factors: [] };
 }
 
 export const Account: MessageFns<Account> = {
@@ -9975,6 +9977,9 @@ export const Account: MessageFns<Account> = {
     }
     if (message.createdAtMs !== 0) {
       writer.uint32(40).uint64(message.createdAtMs);
+    }
+    for (const v of message.factors) {
+      writer.uint32(50).string(v!);
     }
     return writer;
   },
@@ -10032,6 +10037,14 @@ export const Account: MessageFns<Account> = {
             message.createdAtMs = longToNumber(reader.uint64());
             continue;
           }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.factors.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -10054,6 +10067,7 @@ export const Account: MessageFns<Account> = {
     message.role = object.role ?? "";
     message.state = object.state ?? "";
     message.createdAtMs = object.createdAtMs ?? 0;
+    message.factors = object.factors?.map((e) => e) || [];
     return message;
   },
 };

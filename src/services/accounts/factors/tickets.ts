@@ -1,0 +1,77 @@
+import { randomBytes } from 'node:crypto'
+import { z } from 'zod'
+import { RingsetError } from '../../../base/errors.ts'
+import { readUid } from '../../../protocol/token-claim.ts'
+import { hashOf } from '../../entry/guesses/known-sources.ts'
+import type { Collection, Item } from '../../records/collection.ts'
+import type { Records } from '../../records/records.ts'
+import { newTotpSecret } from './codes.ts'
+
+const ticketMs = 900_000
+
+const facts = z.object({
+  /** The ticket ends with this password. */
+  passwordHash: z.string(),
+  issuedAtMs: z.number(),
+  /** Set if the user is signed in, and only changes the factors. */
+  signInId: z.number().optional(),
+  deviceName: z.string().optional(),
+  deviceKey: z.string().optional()
+})
+export type TicketFacts = z.output<typeof facts>
+
+const stored = facts.extend({
+  /** That of the account after a proof. Until then random: a first factor gives it the account. */
+  epoch: z.string(),
+  challenge: z.string(),
+  /** For a new authenticator app. */
+  totpSecret: z.string()
+})
+type Stored = z.output<typeof stored>
+export type Ticket = Item<Stored>
+
+const randomText = (): string => randomBytes(24).toString('base64url')
+
+/** A ticket proves that its holder has given the password. Methods reject with TICKET_EXPIRED. */
+export class Tickets {
+  readonly #tickets: Collection<Stored>
+
+  constructor(records: Records) {
+    this.#tickets = records.collection({ name: 'ticket', scope: 'user', schema: stored })
+  }
+
+  /** Resolves with the secret, of which only the hash is stored. */
+  async issue(uid: string, given: TicketFacts): Promise<string> {
+    const secret = `${Buffer.from(uid).toString('base64url')}.${randomText()}`
+    const value = {
+      ...given,
+      epoch: randomText(),
+      challenge: randomText(),
+      totpSecret: newTotpSecret()
+    }
+    await this.#tickets.put(uid, hashOf(secret), value, { dueAtMs: given.issuedAtMs + ticketMs })
+    return secret
+  }
+
+  async open(secret: string): Promise<Ticket> {
+    const uid = readUid(secret.split('.')[0]!)
+    return (uid && (await this.#tickets.get(uid, hashOf(secret)))) || expired()
+  }
+
+  /** Also replaces the challenge and the secret for an app, so that each one is used once. */
+  async advance(
+    { owner, key, value, version, dueAtMs }: Ticket,
+    epoch = value.epoch
+  ): Promise<void> {
+    const next = { ...value, epoch, challenge: randomText(), totpSecret: newTotpSecret() }
+    if (!(await this.#tickets.put(owner, key, next, { version, dueAtMs }))) expired()
+  }
+
+  async end({ owner, key, version }: Ticket): Promise<void> {
+    if (!(await this.#tickets.delete(owner, key, version))) expired()
+  }
+}
+
+export function expired(): never {
+  throw new RingsetError('TICKET_EXPIRED')
+}
