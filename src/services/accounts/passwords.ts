@@ -48,49 +48,18 @@ export class Passwords {
   }
 }
 
-/** Rows of the keyboard and of the alphabet, in both directions. */
-const sequences = ['1234567890', 'abcdefghijklmnopqrstuvwxyz', 'qwertyuiopasdfghjklzxcvbnm']
-  .flatMap(row => [row, [...row].reverse().join('')])
-  .map(row => row.repeat(2))
-/** Digits and signs around a common password that do not make it a good one. */
-const decorationMax = 6
-let commonPasswords: Promise<ReadonlySet<string>> | undefined
-
 /** Rejects with PASSWORD_WEAK. No kinds of characters are required (NIST SP 800-63B, 3.1.1.2). */
 export async function checkPassword(
   password: string,
   uid: string,
   minLength: number
 ): Promise<void> {
+  const { isCommon } = await import('./common-passwords.ts')
   const text = password.normalize('NFKC').toLowerCase()
   if ([...text].length < minLength) {
     throw new RingsetError('PASSWORD_WEAK', `a password needs at least ${minLength} characters`)
   }
-  if (
-    text.replaceAll(uid, '').length < 4 ||
-    new Set(text).size < 4 ||
-    (await isCommon(text, uid))
-  ) {
+  if (text.replaceAll(uid, '').length < 4 || new Set(text).size < 4 || isCommon(text, uid)) {
     throw new RingsetError('PASSWORD_WEAK', 'the password is too easy to guess')
   }
-}
-
-/** Few passwords of the list are long enough, so this also finds the usual ways to extend them. */
-async function isCommon(text: string, uid: string): Promise<boolean> {
-  commonPasswords ??= import('@zxcvbn-ts/language-common').then(
-    ({ dictionary }) => new Set([...dictionary['passwords-common'], 'ringset'])
-  )
-  const common = await commonPasswords
-  const isListed = (part: string): boolean =>
-    common.has(part) || part === uid.split('@')[0] || sequences.some(row => row.includes(part))
-  for (let start = 0; start <= decorationMax; start++) {
-    for (let end = text.length; start + text.length - end <= decorationMax; end--) {
-      if (/\p{L}/u.test(text.slice(0, start) + text.slice(end))) break
-      const core = text.slice(start, end).slice(0, 128)
-      const repeated = core.slice(0, (core + core).indexOf(core, 1))
-      const plain = core.replaceAll('@', 'a').replaceAll('0', 'o').replaceAll('$', 's')
-      if ([core, repeated, plain].some(isListed)) return true
-    }
-  }
-  return false
 }
