@@ -60,10 +60,10 @@ export function FactorSteps({
   const state = shown.value
   const Step = stepOf(state, addsApp.value)
   const root = useRef<HTMLDivElement>(null)
-  useLayoutEffect(
-    () => root.current?.querySelector<HTMLElement>('input, .button')?.focus(),
-    [Step, state]
-  )
+  useLayoutEffect(() => {
+    root.current?.querySelector<HTMLElement>('input, .button')?.focus({ preventScroll: true })
+    root.current?.scrollIntoView({ block: 'nearest' })
+  }, [Step, state])
   const toggleApp = (): void => {
     addsApp.value = !addsApp.value
     problem.value = ''
