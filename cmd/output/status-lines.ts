@@ -1,3 +1,5 @@
+import { readSecrets } from '../../src/config/secrets.ts'
+import { consoleSecret } from '../../src/net/clients/token.ts'
 import { grouped } from '../../src/base/counted.ts'
 import type {
   ClusterStatus,
@@ -198,9 +200,11 @@ export function webAddresses({ publicUrl, entries }: ClusterStatus): string[] {
   return publicUrl === undefined ? entries.map(({ url }) => url) : [publicUrl]
 }
 
-export function consoleAddresses(status: ClusterStatus): string[] {
+/** @param demoData the data folder, if the cluster is in demo mode. */
+export function consoleAddresses(status: ClusterStatus, demoData?: string): string[] {
   if (!status.entries.some(entry => entry.console)) return []
-  return webAddresses(status).map(url => `${url.replace(/\/$/, '')}/console/`)
+  const fragment = demoData ? `#secret=${consoleSecret(readSecrets(demoData).secret)}` : ''
+  return webAddresses(status).map(url => `${url.replace(/\/$/, '')}/console/${fragment}`)
 }
 
 function entryLine(status: ClusterStatus): string[] {

@@ -1,3 +1,4 @@
+import { consoleSecret, createToken, operatorOrigin } from '../../src/net/clients/token.ts'
 import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { request } from 'node:http'
 import { join } from 'node:path'
@@ -29,14 +30,16 @@ async function startOne(entry: ClusterConfigInput['entry']) {
         .on('error', reject)
         .end(JSON.stringify(body))
     })
-  const call = (uid: string, name: string, body?: object) => {
-    const headers = { ...ownHeader, authorization: `Bearer ${test.token(uid)}` }
+  const call = async (uid: string, name: string, body?: object) => {
+    const { token } = await test.cluster.node('n1').calls.issueToken({ uid, ttlSeconds: 600 })
+    const headers = withToken(entry?.signIn === 'demo' ? consoleSecret(test.secret) : token)
     return send(`/console/api/${name}`, headers, body)
   }
   return { test, send, call, port }
 }
 
 const ownHeader = { 'x-ringset-console': '1' }
+const withToken = (token: string) => ({ ...ownHeader, authorization: `Bearer ${token}` })
 let demo: Awaited<ReturnType<typeof startOne>>
 let guarded: typeof demo
 
@@ -59,7 +62,11 @@ describe('the console in demo mode', () => {
   it('answers only its own pages on loopback', async () => {
     const statusWith = async (headers: Record<string, string>) =>
       (await demo.send('/console/api/overview', headers)).status
-    expect(await statusWith({ ...ownHeader, origin: `http://localhost:${demo.port}` })).toBe(200)
+    // What a plain `proxy_pass` sends.
+    expect(await statusWith(ownHeader)).toBe(401)
+    expect(await statusWith(withToken(demo.test.token('ann')))).toBe(401)
+    const own = withToken(consoleSecret(demo.test.secret))
+    expect(await statusWith({ ...own, origin: `http://localhost:${demo.port}` })).toBe(200)
     expect(await statusWith({})).toBe(400)
     expect(await statusWith({ ...ownHeader, host: `rebound.example:${demo.port}` })).toBe(400)
     expect(await statusWith({ ...ownHeader, 'x-forwarded-for': '192.0.2.1' })).toBe(400)
@@ -112,6 +119,15 @@ describe('the console with sign-in', () => {
     expect(readdirSync(join(guarded.test.directory, 'backups'))).toHaveLength(1)
     await guarded.call('ann', 'run', { do: 'drain', gateway: 's1-t1' })
     expect((await audited('Drain gateway s1-t1')).text).toContain('LAST_TRANSFER')
+  })
+
+  it('refuses the tokens of back ends, and destructive actions after an old sign-in', async () => {
+    const { test, send } = guarded
+    expect((await send('/console/api/keys', withToken(test.token('ann')))).status).toBe(403)
+    const old = withToken(createToken(test.secret, 'ann', Date.now() + 1e6, Date.now() - 1e6, operatorOrigin))
+    expect((await send('/console/api/keys', old)).status).toBe(200)
+    const { text } = await send('/console/api/run', old, { do: 'ban', uid: 'bob' })
+    expect(text).toContain('SIGN_IN_TOO_OLD')
   })
 
   it('shows neither content nor secrets, and logs the changes of the command line', async () => {

@@ -70,7 +70,7 @@ try {
     writeFileSync(new URL('../../docs/console.webp', import.meta.url), Buffer.from(data, 'base64'))
   } else {
     await shoot(page, 'cluster')
-    await page.goto(`${urls[0]}#users?user=ann`)
+    await page.goto(new URL('#users?user=ann', urls[0]).href)
     await press(page, 'Trace for 5 minutes')
     await page.getByText('recording until').waitFor()
     const ann = test.client('ann')
@@ -78,7 +78,7 @@ try {
     await ann.send({ to: 'bob' }, 'hello')
     await shoot(page, 'users')
     for (const name of ['metrics', 'alerts', 'integrations', 'settings', 'audit', 'drills']) {
-      await page.goto(`${urls[0]}#${name}`)
+      await page.goto(new URL(`#${name}`, urls[0]).href)
       await page.waitForTimeout(1_500)
       await shoot(page, name)
     }

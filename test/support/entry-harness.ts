@@ -83,6 +83,7 @@ export class EntryHarness {
         accountService({ settings: parsed, cluster: 'test', clock, log, hasLevel, tokenKeys }),
         ...this.services
       ],
+      hasLevel,
       accessOf: async uid => ({
         bannedSinceMs: 0,
         notBeforeMs: await this.notBeforeMs(uid),

@@ -128,6 +128,10 @@ async function watch(cluster: RunningCluster, stop: AbortSignal, json: boolean):
   }
 }
 
+function consoleLinks({ config, dataDirectory }: RunningCluster, status: ClusterStatus): string[] {
+  return consoleAddresses(status, config.entry.signIn === 'demo' ? dataDirectory : undefined)
+}
+
 function upReport(cluster: RunningCluster, status: ClusterStatus) {
   return {
     cluster: status.cluster,
@@ -145,7 +149,7 @@ function upReport(cluster: RunningCluster, status: ClusterStatus) {
     })),
     sets: status.sets.map(({ id, router }) => ({ id, leader: router.leader })),
     web: status.entries.map(({ url }) => url),
-    console: consoleAddresses(status)
+    console: consoleLinks(cluster, status)
   }
 }
 
@@ -169,7 +173,7 @@ function welcome(
     ...webAddresses(status)
       .slice(0, 1)
       .map(url => `open ${paint(url, 'bold')} in a browser and chat`),
-    ...consoleAddresses(status)
+    ...consoleLinks(cluster, status)
       .slice(0, 1)
       .map(url => `watch the cluster at ${paint(url, 'bold')}`),
     'try next:',

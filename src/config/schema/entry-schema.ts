@@ -158,6 +158,20 @@ export const entry = z.strictObject({
       }
     )
   ),
+  signInMaxMs: milliseconds(
+    { initial: 90 * dayMs, min: minuteMs, max: 365 * dayMs },
+    {
+      about: 'A sign-in ends after this time, also if it is in use.',
+      tradeOff: 'Shorter limits the use of a stolen device, but asks users more often.'
+    }
+  ),
+  hstsMs: milliseconds(
+    { initial: 365 * dayMs, min: 0, max: 730 * dayMs },
+    {
+      about: 'If `publicUrl` has HTTPS, browsers refuse plain HTTP to its host for this time (HSTS). 0 sends no header.',
+      tradeOff: 'It applies to all ports of the host, and users cannot skip a warning about its certificate.'
+    }
+  ),
   renewalMs: settable(
     milliseconds(
       { initial: 7 * dayMs, min: minuteMs, max: 365 * dayMs },

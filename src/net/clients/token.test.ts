@@ -31,8 +31,12 @@ describe('connect tokens', () => {
     expect(verifyToken([secret], `${claim}.${mac}`, 0)).toBe('BAD_TOKEN')
   })
 
-  it('are rejected after any change of one character', () => {
-    const token = createToken(secret, 'ann', 5_000)
+  it('are rejected with a time of issue in the future', () => {
+    expect(verifyToken([secret], createToken(secret, 'ann', 90_000, 60_000), 0)).toBe('BAD_TOKEN')
+  })
+
+  it.each([undefined, 'oidc'])('of origin %s are rejected after any change of one character', origin => {
+    const token = createToken(secret, 'ann', 5_000, 0, origin)
     fc.assert(
       fc.property(fc.nat(token.length - 1), fc.constantFrom('A', 'x', '9', '.', '-'), (at, to) => {
         fc.pre(token[at] !== to)
@@ -43,7 +47,7 @@ describe('connect tokens', () => {
   })
 
   it.each(['=', ' ', '\n', '.'])('are rejected with %j after them', end => {
-    expect(verifyToken([secret], createToken(secret, 'ann', 5_000) + end, 0)).toBe('BAD_TOKEN')
+    expect(verifyToken([secret], createToken(secret, 'ann', 5_000, 0) + end, 0)).toBe('BAD_TOKEN')
   })
 
   it('can be checked for any text', () => {

@@ -3,20 +3,38 @@ import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import { checkUid } from '../../protocol/session.ts'
 import { readUid, tokenLayout } from '../../protocol/token-claim.ts'
 
+/** `rs2.<uid>.<issued>.<expiry>.<origin>.<mac>`. Nodes read it from feature level 3. */
+const originLayout = 'rs2'
+/** The clock of an issuer may be ahead by this time. */
+const clockLeadMs = 30_000
+
+/** The origin of the tokens of the control interface. */
+export const operatorOrigin = 'operator'
+
+interface VerifiedToken {
+  readonly uid: string
+  readonly issuedAtMs: number
+  readonly expiresAtMs: number
+  readonly origin?: string
+}
+
 /**
  * A connect token for `uid`, valid until `expiresAtMs` (wall clock). Throws BAD_UID.
  *
  * @param issuedAtMs when the user was authenticated. A later sign-out revokes the token.
+ * @param origin without dots: the sign-in method, or `operatorOrigin`. Back ends state none.
  */
 export function createToken(
   secret: Buffer | string,
   uid: string,
   expiresAtMs: number,
-  issuedAtMs = Date.now()
+  issuedAtMs = Date.now(),
+  origin?: string
 ): string {
   checkUid(uid)
   const uidPart = Buffer.from(uid, 'utf8').toString('base64url')
-  const claim = [tokenLayout, uidPart, Math.floor(issuedAtMs), Math.floor(expiresAtMs)].join('.')
+  const parts = [uidPart, Math.floor(issuedAtMs), Math.floor(expiresAtMs)]
+  const claim = (origin ? [originLayout, ...parts, origin] : [tokenLayout, ...parts]).join('.')
   return `${claim}.${mac(secret, claim)}`
 }
 
@@ -30,27 +48,36 @@ export function verifyToken(
   secrets: readonly (Buffer | string)[],
   token: string,
   nowMs: number
-): { readonly uid: string; readonly issuedAtMs: number; readonly expiresAtMs: number } | ErrorCode {
+): VerifiedToken | ErrorCode {
   if (token.length > 1_024) return 'BAD_TOKEN'
   const parts = token.split('.')
-  if (parts.length !== 5 || parts[0] !== tokenLayout) return 'BAD_TOKEN'
-  const [, uidPart = '', issuedPart = '', expiryPart = '', macPart = ''] = parts
+  const macPart = parts.pop()!
+  const [layout, uidPart = '', issuedPart = '', expiryPart = '', origin] = parts
+  if (parts.length > 5 || layout !== (origin === undefined ? tokenLayout : originLayout)) return 'BAD_TOKEN'
   if (!/^\d{1,15}$/.test(issuedPart) || !/^\d{1,16}$/.test(expiryPart)) return 'BAD_TOKEN'
   // As text: several texts decode to the same bytes, and only one of them is valid.
   const given = Buffer.from(macPart)
   const isSignedWith = (secret: Buffer | string): boolean => {
-    const wanted = Buffer.from(mac(secret, parts.slice(0, -1).join('.')))
+    const wanted = Buffer.from(mac(secret, parts.join('.')))
     return given.length === wanted.length && timingSafeEqual(given, wanted)
   }
   if (!secrets.some(isSignedWith)) return 'BAD_TOKEN'
   const uid = readUid(uidPart)
   if (uid === undefined) return 'BAD_TOKEN'
   const [issuedAtMs, expiresAtMs] = [Number(issuedPart), Number(expiryPart)]
-  return nowMs >= expiresAtMs ? 'TOKEN_EXPIRED' : { uid, issuedAtMs, expiresAtMs }
+  if (nowMs >= expiresAtMs) return 'TOKEN_EXPIRED'
+  // A sign-out revokes by the time of issue.
+  if (issuedAtMs > nowMs + clockLeadMs) return 'BAD_TOKEN'
+  return { uid, issuedAtMs, expiresAtMs, ...(origin && { origin }) }
 }
 
 function mac(secret: Buffer | string, claim: string): string {
   return createHmac('sha256', secret).update(`ringset token ${claim}`).digest('base64url')
+}
+
+/** Opens the console in demo mode. */
+export function consoleSecret(clusterSecret: Buffer): string {
+  return createHmac('sha256', clusterSecret).update('ringset console').digest('hex').slice(0, 32)
 }
 
 /** A new key of the server API. Its prefix lets scanners for leaked secrets recognize it. */

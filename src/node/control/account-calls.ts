@@ -63,6 +63,8 @@ export function accountCalls(
       if (change === 'role') await accounts.setRole(uid, role!)
       else if (change === 'invite') link = await accounts.invite(uid, { name, role }, lifetimeMs)
       else {
+        // Also before, so that a crash cannot leave the old sign-ins.
+        if ((await accounts.get(uid))?.passwordHash) await routes.changeUser(uid, 'sign-out')
         link = await accounts.reset(uid, lifetimeMs, change === 'reset-factors')
         await routes.changeUser(uid, 'sign-out')
       }

@@ -1,5 +1,6 @@
+import { hasLevel } from '../../protocol/table/feature-level.ts'
 import { RingsetError } from '../../base/errors.ts'
-import { createToken } from '../../net/clients/token.ts'
+import { createToken, operatorOrigin } from '../../net/clients/token.ts'
 import {
   type ControlSource,
   changeOf,
@@ -74,7 +75,8 @@ export function nodeControlSource(
     issueToken: async ({ uid, ttlSeconds }) => {
       const expiresAtMs = parts.clock.wallMs() + ttlSeconds * 1_000
       const [secret] = parts.secrets.tokenKeys.value
-      return { token: createToken(secret!, uid, expiresAtMs), expiresAtMs }
+      const origin = hasLevel(parts.keeper.view().table, 3) ? operatorOrigin : undefined
+      return { token: createToken(secret!, uid, expiresAtMs, parts.clock.wallMs(), origin), expiresAtMs }
     },
     stop: async ({ graceful, restart }) => {
       if (restart && !steering.supervised) throw new RingsetError('NOT_SUPERVISED')

@@ -109,6 +109,8 @@ export class EntryPoints {
         log,
         metrics,
         services: entryServices(parts, routes, directory),
+        // Without a table, the stricter rules apply.
+        hasLevel: level => keeper.view().epoch === 0 || hasLevel(keeper.view().table, level),
         accessOf: uid => routes.lookup(uid, lookupMs),
         endSignIns: async (uid, ids) => {
           await routes.call(uid, 'END_SIGN_INS', { uid, ids: [...ids] })

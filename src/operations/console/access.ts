@@ -1,3 +1,5 @@
+import { consoleSecret, hashOfApiKey } from '../../net/clients/token.ts'
+import type { NodeParts } from '../../node/node-parts.ts'
 import { setTimeout as sleep } from 'node:timers/promises'
 import cors from '@fastify/cors'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
@@ -9,7 +11,7 @@ import { isAllowedPage, originRefusal } from '../../net/clients/allowed-pages.ts
 import { allowedPages } from '../../node/services/entry-points.ts'
 import type { Directory } from '../../services/directory/directory.ts'
 import { bearerOf, type Callers } from '../../services/entry/service/callers.ts'
-import { consoleHeader, type Operator } from './api/console-api.ts'
+import { type Action, consoleHeader, type Operator } from './api/console-api.ts'
 
 /** More would only lengthen the header with the policy. */
 const originsMax = 8
@@ -69,17 +71,23 @@ export async function refuseOtherPages(app: FastifyInstance, config: ClusterConf
 /** A read does not wait longer for the set of an operator who is already known. */
 const recheckMs = 300
 const knownMax = 256
+/** Destructive actions need a sign-in of at most this age. */
+const recentSignInMs = 900_000
+/** All other actions count as destructive. */
+const harmless: readonly Action['do'][] = ['undrain', 'restore', 'traffic', 'trace', 'backup']
 
 /** Decides who may use the console. */
 export class Operators {
   readonly #config: ClusterConfig
+  readonly #parts: NodeParts
   readonly #callers: Callers
   readonly #directory: Directory
   /** Token → the result of its last check, if that has succeeded. */
   readonly #known = new Map<string, Operator>()
 
-  constructor(config: ClusterConfig, callers: Callers, directory: Directory) {
-    this.#config = config
+  constructor(parts: NodeParts, callers: Callers, directory: Directory) {
+    this.#parts = parts
+    this.#config = parts.config
     this.#callers = callers
     this.#directory = directory
   }
@@ -87,6 +95,7 @@ export class Operators {
   /** Rejects with the errors of `Callers.authenticate`, and with FORBIDDEN. */
   async of(request: FastifyRequest): Promise<Operator> {
     if (this.#config.entry.signIn === 'demo') {
+      this.#requireSecret(request)
       return { uid: 'demo', name: 'demo', role: 'administrator' }
     }
     const known = this.#known.get(bearerOf(request))
@@ -98,6 +107,22 @@ export class Operators {
     const operator = await checked
     if (operator.role === 'administrator') return operator
     throw new RingsetError('FORBIDDEN', 'a viewer cannot change the cluster')
+  }
+
+  /** Rejects with SIGN_IN_TOO_OLD. */
+  async requireRecent(request: FastifyRequest, action: Action): Promise<void> {
+    if (this.#config.entry.signIn === 'demo' || harmless.includes(action.do)) return
+    const { signInId } = await this.#callers.authenticate(request)
+    if (this.#parts.clock.wallMs() - signInId > recentSignInMs) throw new RingsetError('SIGN_IN_TOO_OLD')
+  }
+
+  /** A proxy that adds no header makes any visitor look like a user of this machine. */
+  #requireSecret(request: FastifyRequest): void {
+    // The time to compare hashes reveals nothing about the secret.
+    const accepted = this.#parts.secrets.tokenKeys.value.map(consoleSecret).map(hashOfApiKey)
+    if (accepted.includes(hashOfApiKey(bearerOf(request)))) return
+    this.#callers.limitAddress(request)
+    throw new RingsetError('CONSOLE_SECRET_WRONG')
   }
 
   async #check(request: FastifyRequest): Promise<Operator> {

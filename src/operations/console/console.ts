@@ -25,7 +25,7 @@ export async function startConsole(options: PlaceOptions): ReturnType<StartConso
   const { config } = options.parts
   return {
     addRoutes: (app, callers) => {
-      const operators = new Operators(config, callers, options.directory)
+      const operators = new Operators(options.parts, callers, options.directory)
       return addConsoleRoutes(app, { config, callers, operators, calls: server.calls() })
     },
     close: async () => server.close()

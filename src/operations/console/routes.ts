@@ -151,9 +151,11 @@ async function addCalls(api: FastifyInstance, options: RouteOptions) {
   for (const [name, write] of Object.entries(calls.writes)) {
     const body: z.ZodType<unknown> = bodies[name as keyof Writes]
     // Also after the body, which a client can hold back until it has lost its role.
-    api.post(`/${name}`, { schema, onRequest, preHandler: onRequest }, async request =>
-      write(parsed(body, request.body) as never, operators.get(request)!)
-    )
+    api.post(`/${name}`, { schema, onRequest, preHandler: onRequest }, async request => {
+      const given = parsed(body, request.body)
+      if (name === 'run') await options.operators.requireRecent(request, given as Action)
+      return write(given as never, operators.get(request)!)
+    })
   }
 }
 

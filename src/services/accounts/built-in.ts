@@ -1,3 +1,4 @@
+import { hashOf } from '../entry/guesses/known-sources.ts'
 import { z } from 'zod'
 import { RingsetError } from '../../base/errors.ts'
 import { deviceKey } from '../entry/api-schemas.ts'
@@ -44,6 +45,9 @@ export function addBuiltInAccounts(
     return userOf(parts, uid, account, issuedAtMs)
   }, accountUid)
   context.callers.addRoles(async uid => (await accounts.get(uid))?.role ?? 'none')
+  context.devices.setRecheck(async (uid, proof) =>
+    hashOf((await accounts.get(uid))?.passwordHash ?? '') === proof ? {} : undefined
+  )
   addInvitationRoutes(parts)
   addTicketRoutes(parts)
   addFactorRoutes(context.routes, factors)
@@ -52,18 +56,23 @@ export function addBuiltInAccounts(
       ...{ method: 'POST', path: '/password', access: 'user' },
       summary: 'Change the password of the user, and sign the other devices out',
       body: z.object({ current: password, password: password.describe('The new password.') }),
-      answer: z.object({ devices: z.int().describe('Number of devices that were signed out.') })
+      answer: z.object({ devices: z.int().describe('Number of devices that were signed out.'), renewal: z.string().optional().describe('Replaces the renewal secret of this device.') })
     },
     async ({ caller, body, request }) => {
       const { uid } = caller
       await checkPassword(body.password, uid, settings.accounts.passwordMinLength)
       const address = request.ip
       const oldHash = await confirm(parts, uid, body.current, address)
-      await accounts.changePassword(uid, oldHash, await newHash(parts, uid, body.password))
+      const hash = await newHash(parts, uid, body.password)
+      const signOutOthers = () => context.devices.signOut(caller, ({ isCurrent }) => !isCurrent)
+      // In this order, a crash cannot leave the new password with the old sign-ins.
+      const earlier = await signOutOthers()
+      const renewal = await context.devices.replaceSecret(caller, hashOf(hash))
+      await accounts.changePassword(uid, oldHash, hash)
       options.log.info('credentials_changed', { uid, change: 'password', address })
-      const devices = await context.devices.signOut(caller, ({ isCurrent }) => !isCurrent)
+      const devices = earlier + (await signOutOthers())
       await context.verifier.rememberOnly(uid, { address })
-      return { devices }
+      return { devices, renewal }
     }
   )
 }
@@ -191,5 +200,5 @@ function userOf(
     )
   }
   const claims = { name: account.name || undefined, userName: uid.split('@')[0] }
-  return { uid, issuedAtMs, claims, isStillValid }
+  return { uid, issuedAtMs, claims, isStillValid, proof: hashOf(account.passwordHash ?? '') }
 }

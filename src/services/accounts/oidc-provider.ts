@@ -1,3 +1,4 @@
+import { createRemoteJWKSet, jwtVerify } from 'jose'
 import { createHash, createHmac } from 'node:crypto'
 import * as oidc from 'openid-client'
 import { RingsetError } from '../../base/errors.ts'
@@ -24,7 +25,17 @@ export const consoleState = 'console.'
 export interface ProviderUser extends VerifiedUser {
   readonly role: UserRole
   readonly provider: { readonly issuer: string; readonly subject: string }
+  readonly refreshToken?: string | undefined
 }
+
+/** The content of a logout token. It has a uid, a session, or both. */
+interface Logout {
+  readonly uid: string | undefined
+  readonly session: string | undefined
+  readonly issuedAtMs: number
+}
+
+const logoutEvent = 'http://schemas.openid.net/event/backchannel-logout'
 
 /**
  * The authorization code flow with PKCE, without state in the entry point (ADR 116). A browser
@@ -36,6 +47,7 @@ export class OidcProvider {
   readonly #clientSecret: string | undefined
   #discovery: { readonly client: Promise<oidc.Configuration>; readonly atMs: number } | undefined
   #exchanges = 0
+  readonly #keySets = new WeakMap<oidc.Configuration, ReturnType<typeof createRemoteJWKSet>>()
 
   /** Throws CONFIG_INVALID if the client secret cannot be read. */
   constructor(settings: Settings) {
@@ -64,6 +76,9 @@ export class OidcProvider {
       scope: this.#settings.scopes,
       state: statePrefix + state,
       nonce,
+      // OpenID Connect Core 1.0, section 11.
+      ...(this.#isOffline && { prompt: 'consent' }),
+      ...(statePrefix === consoleState && { max_age: '300' }),
       code_challenge: await oidc.calculatePKCECodeChallenge(verifier),
       code_challenge_method: 'S256'
     }).href
@@ -84,10 +99,51 @@ export class OidcProvider {
       throw new RingsetError('OVERLOADED', 'too many users are signing in', { retryAfterMs: 1_000 })
     }
     this.#exchanges++
-    const claims = await exchange(client, callback, { ...flow, state }).finally(
+    const { claims, refreshToken } = await exchange(client, callback, { ...flow, state }).finally(
       () => this.#exchanges--
     )
-    return providerUser(this.#settings, claims)
+    const user = { ...providerUser(this.#settings, claims), session: sessionOf(claims) ?? '' }
+    return this.#isOffline ? { ...user, refreshToken } : user
+  }
+
+  /** Other refresh tokens expire within minutes at some providers. */
+  get #isOffline(): boolean {
+    return this.#settings.scopes.split(' ').includes('offline_access')
+  }
+
+  /** Undefined if the user is no longer admitted. Rejects if the provider does not decide. */
+  async refresh(given: string): Promise<{ refreshToken: string; role?: UserRole } | undefined> {
+    const client = await this.client()
+    const tokens = await oidc.refreshTokenGrant(client, given).catch(error => {
+      if (error.error !== 'invalid_grant') throw unavailable(error)
+    })
+    if (!tokens) return undefined
+    const refreshToken = tokens.refresh_token ?? given
+    // Incomplete claims must not end a sign-in, and the new token must not be lost.
+    if (tokens.id_token === undefined) return { refreshToken }
+    try {
+      return { refreshToken, role: providerUser(this.#settings, await claimsOf(client, tokens)).role }
+    } catch (error) {
+      return (error as RingsetError).code === 'NOT_ADMITTED' ? undefined : { refreshToken }
+    }
+  }
+
+  /** Back-Channel Logout 1.0, section 2.6. Rejects with BAD_REQUEST and UNREACHABLE. */
+  async verifyLogout(token: string): Promise<Logout> {
+    const client = await this.client()
+    const { issuer, jwks_uri } = client.serverMetadata()
+    const keys = this.#keySets.get(client) ?? createRemoteJWKSet(new URL(jwks_uri!))
+    this.#keySets.set(client, keys)
+    const invalid = (cause?: unknown) => new RingsetError('BAD_REQUEST', 'the logout token is not valid', {}, cause)
+    const rules = { issuer, audience: this.#settings.clientId!, maxTokenAge: '1h', clockTolerance: 60 }
+    const { payload } = await jwtVerify(token, keys, rules).catch(cause => {
+      throw invalid(cause)
+    })
+    const uid = payload.sub ? uidOf(this.#settings, issuer, payload.sub) : undefined
+    const session = sessionOf(payload)
+    const isLogout = logoutEvent in Object(payload.events) && !('nonce' in payload)
+    if (!isLogout || (uid ?? session) === undefined) throw invalid()
+    return { uid, session, issuedAtMs: payload.iat! * 1_000 }
   }
 
   async #discover(): Promise<oidc.Configuration> {
@@ -114,12 +170,11 @@ function flowOf(key: Buffer, secret: string) {
   return { state: derive('state'), nonce: derive('nonce'), verifier: derive('verifier') }
 }
 
-/** The claims of the ID token and of the UserInfo endpoint. The tokens end here. */
 async function exchange(
   client: oidc.Configuration,
   callback: URL,
   { state, nonce, verifier }: ReturnType<typeof flowOf>
-): Promise<Claims> {
+): Promise<{ claims: Claims; refreshToken: string | undefined }> {
   const checks = { expectedState: state, expectedNonce: nonce, pkceCodeVerifier: verifier }
   const issuer = callback.searchParams.get('iss')
   const server = client.serverMetadata()
@@ -142,8 +197,13 @@ async function exchange(
     const cause = code === undefined ? error : new Error(`it has answered with ${code}`)
     throw code === 'invalid_grant' ? refused(cause) : unavailable(cause)
   })
+  return { claims: await claimsOf(client, tokens), refreshToken: tokens.refresh_token }
+}
+
+/** The claims of the ID token and of the UserInfo endpoint. */
+async function claimsOf(client: oidc.Configuration, tokens: oidc.TokenEndpointResponse & oidc.TokenEndpointResponseHelpers): Promise<Claims> {
   const claims = tokens.claims()!
-  if (server.userinfo_endpoint === undefined) return claims
+  if (client.serverMetadata().userinfo_endpoint === undefined) return claims
   const info = await oidc.fetchUserInfo(client, tokens.access_token, claims.sub).catch(error => {
     throw unavailable(error)
   })
@@ -152,7 +212,7 @@ async function exchange(
 
 /** Throws NOT_ADMITTED. */
 export function providerUser(settings: Settings, claims: Claims): ProviderUser {
-  const { admission, roles, uidPrefix } = settings
+  const { admission, roles } = settings
   const provider = { issuer: claims.iss as string, subject: claims.sub as string }
   const has = (claim: string, wanted: readonly string[]): boolean =>
     valuesOf(claims, claim).some(value => wanted.includes(value))
@@ -163,16 +223,27 @@ export function providerUser(settings: Settings, claims: Claims): ProviderUser {
   }
   const viewer = has(roles.claim, roles.viewer) ? 'viewer' : 'none'
   const role = has(roles.claim, roles.administrator) ? 'administrator' : viewer
-  // Names and e-mail addresses change, and are given to other people later.
-  const hash = createHash('sha256').update(JSON.stringify([provider.issuer, provider.subject]))
   const preferred = claims.preferred_username ?? claims.email
   const userName = typeof preferred === 'string' ? preferred.split('@')[0] : undefined
   return {
-    uid: uidPrefix + hash.digest('hex').slice(0, 32),
+    uid: uidOf(settings, provider.issuer, provider.subject),
     claims: userClaims({ ...claims, preferred_username: userName }),
     role,
     provider
   }
+}
+
+/** Names and e-mail addresses change, and are given to other people later. */
+function uidOf({ uidPrefix }: Settings, issuer: string, subject: string): string {
+  return uidPrefix + shortHash([issuer, subject])
+}
+
+function sessionOf({ iss, sid }: Claims): string | undefined {
+  return typeof sid === 'string' ? shortHash([iss, sid]) : undefined
+}
+
+function shortHash(values: readonly unknown[]): string {
+  return createHash('sha256').update(JSON.stringify(values)).digest('hex').slice(0, 32)
 }
 
 /** `name` is a claim, or a path with dots such as `realm_access.roles`. */

@@ -1,3 +1,5 @@
+import type { Log } from '../../base/ports.ts'
+import { OidcSessions } from './oidc-sessions.ts'
 import { z } from 'zod'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import type { Current } from '../../net/reloaded.ts'
@@ -9,6 +11,7 @@ import { callbackPath, consoleState, OidcProvider } from './oidc-provider.ts'
 export interface OidcOptions {
   readonly settings: ClusterConfig['entry']
   readonly tokenKeys: Current<readonly Buffer[]>
+  readonly log: Log
 }
 
 const secret = z
@@ -23,11 +26,13 @@ export function redirectUriOf({ publicUrl }: ClusterConfig['entry']): string {
 
 /** Sign-in with OpenID Connect. Throws CONFIG_INVALID. */
 export function addOidcRoutes(
-  { routes, devices, verifier }: ServiceContext,
+  context: ServiceContext,
   accounts: Accounts,
-  { settings, tokenKeys }: OidcOptions
+  { settings, tokenKeys, log }: OidcOptions
 ): void {
+  const { routes, devices, verifier } = context
   const provider = new OidcProvider(settings.oidc)
+  const sessions = new OidcSessions(context, provider, tokenKeys, log)
   routes.add(
     {
       ...{ method: 'POST', path: '/oidc/start', access: 'public' },
@@ -75,7 +80,7 @@ export function addOidcRoutes(
       const finish = () => provider.finish(tokenKeys.value, body.secret, callback)
       const user = await verifier.attempt(finish, request.ip)
       const { uid, role, claims } = user
-      const signIn = await devices.signIn(user, request)
+      const signIn = await sessions.signIn(user, request)
       const name = claims?.name ?? claims?.userName ?? ''
       await accounts.note(uid, { name, role, provider: user.provider })
       return { uid, renewal: devices.renewalOf(signIn) }

@@ -70,8 +70,9 @@ export function addApiRoutes(context: ServiceContext, options: ApiOptions): void
     const nowMs = clock.wallMs()
     if (nowMs >= untilMs) throw new RingsetError('TOKEN_EXPIRED')
     const renewal = devices.renewalOf(claim)
-    const expiresInMs = Math.min(settings.tokenMs, untilMs - nowMs)
-    const token = createToken(tokenKeys.value[0]!, uid, nowMs + expiresInMs, signInId)
+    const expiresInMs = Math.min(claim.tokenMs ?? settings.tokenMs, untilMs - nowMs)
+    const origin = options.hasLevel(3) ? settings.signIn : undefined
+    const token = createToken(tokenKeys.value[0]!, uid, nowMs + expiresInMs, signInId, origin)
     const choice = await choose(uid, body, ip)
     return { uid, token, expiresInMs, renewal, renewableForMs: untilMs - nowMs, ...choice }
   }
@@ -92,7 +93,7 @@ export function addApiRoutes(context: ServiceContext, options: ApiOptions): void
     return signedIn(await devices.signIn(user, request, request.body.deviceName), request)
   })
   app.post<{ Body: RenewalBody }>('/token', { schema: routeSchemas.token }, async request => {
-    const claim = await devices.renew(request.body.renewal, request)
+    const claim = await devices.renew(request.body.renewal, request, request.body.rotates)
     await requireCondition(context, options, claim)
     return signedIn(claim, request)
   })

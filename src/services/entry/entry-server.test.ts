@@ -46,6 +46,7 @@ describe('a sign-in', () => {
     expect(verifyToken([test.secret], body.token, test.wallMs)).toEqual({
       uid: 'ann',
       issuedAtMs: test.wallMs,
+      origin: 'demo',
       expiresAtMs
     })
 

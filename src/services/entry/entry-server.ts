@@ -80,6 +80,11 @@ export async function startEntryServer(options: EntryServerOptions): Promise<Ent
   app.removeContentTypeParser('text/plain')
   handleErrors(app, log, metrics)
   readForwardedFor(app, log, metrics)
+  if (settings.hstsMs > 0 && settings.publicUrl?.startsWith('https:')) {
+    app.addHook('onSend', async (_, reply) => {
+      reply.header('strict-transport-security', `max-age=${Math.floor(settings.hstsMs / 1_000)}`)
+    })
+  }
   await app.register(swagger, {
     openapi: {
       openapi: '3.1.0',

@@ -20,6 +20,10 @@ export interface VerifiedUser {
   readonly issuedAtMs?: number | undefined
   /** Wall clock: the user must sign in again then. Undefined: the credentials do not expire. */
   readonly untilMs?: number | undefined
+  /** Stored with the sign-in, for the `Recheck` of its method. */
+  readonly proof?: string | undefined
+  /** Identifies the session at an identity provider. */
+  readonly session?: string | undefined
   /** For credentials that can change: called when the sign-in is in the list of devices. */
   readonly isStillValid?: () => Promise<boolean>
 }

@@ -77,9 +77,14 @@ export class TabStore implements ClientStore {
     return await this.#adoptMessages(await this.#store.load())
   }
 
+  /** What all tabs have stored; nothing if the database cannot be read. */
+  peek(): Promise<StoredValues> {
+    return this.#store.load().catch(() => new Map())
+  }
+
   /** The unsent messages of all tabs; none if the database cannot be read. */
   async unsentIds(): Promise<number[]> {
-    const values = await this.#store.load().catch((): StoredValues => new Map())
+    const values = await this.peek()
     const keys = [...values.keys()].flatMap(key => ownedKey.exec(key)?.[2] ?? [])
     return keys.map(key => Number(key.slice(unsentPrefix.length)))
   }

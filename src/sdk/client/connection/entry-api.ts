@@ -61,8 +61,8 @@ export class EntryApi {
   }
 
   /** Rejects with BAD_TOKEN, TOKEN_EXPIRED or TOKEN_REVOKED if the user must sign in again. */
-  renew(renewal: string): Promise<SignedIn> {
-    return this.#post('token', { renewal })
+  renew(renewal: string, rotates = false): Promise<SignedIn> {
+    return this.#post('token', { renewal, rotates })
   }
 
   /** Ends the sign-in of a renewal secret. */

@@ -19,6 +19,8 @@ export interface SignInOptions {
   readonly token?: TokenSource | undefined
   readonly entry: EntryApi | undefined
   readonly book: AddressBook
+  /** The store, if other tabs also write to it. */
+  readonly database?: { peek(): Promise<StoredValues> } | undefined
   readonly log: Log
   readonly clock: Clock
   /** Called with the uid of a new session. Throws if the store belongs to another user. */
@@ -123,12 +125,29 @@ export class SignIn {
   async request<T>(method: HttpMethod, path: string, options: RequestOptions): Promise<T> {
     const { entry } = this.#options
     if (entry === undefined) throw new RingsetError('NO_ENTRY_POINT', 'the client has no `entry`')
-    try {
-      return await entry.call(method, path, options, await this.#requestToken(false))
-    } catch (error) {
+    const call = async (newer: boolean) => entry.call<T>(method, path, options, await this.#requestToken(newer))
+    const answer = await call(false).catch(error => {
       if (!mustSignInAgain(error) || !this.renews) throw error
-      return await entry.call(method, path, options, await this.#requestToken(true))
-    }
+      return call(true)
+    })
+    // A new password replaces the renewal secret.
+    const renewal = path === 'password' && (answer as Partial<SignedIn>).renewal
+    if (renewal && this.#session) await this.#keep({ ...this.#session, renewal })
+    return answer
+  }
+
+  /** After a failure, `SavedState` reports it and writes again. */
+  async #keep(session: Session): Promise<void> {
+    this.#session = session
+    await this.#saved?.save({ [signInKey]: JSON.stringify(session) }).catch(() => {})
+  }
+
+  /** Another tab may have exchanged the secret of this one, which would then count as stolen. */
+  async #newestRenewal(own: Session): Promise<string> {
+    const { database } = this.#options
+    if (database) await this.#saved?.save()
+    const stored = database && !this.#saved?.error ? storedSession(await database.peek()) : own
+    return (stored?.uid === own.uid ? stored : own).renewal
   }
 
   get #isUsable(): boolean {
@@ -209,17 +228,17 @@ export class SignIn {
     claim(signedIn.uid)
     const expiresAtMs = clock.wallMs() + signedIn.expiresInMs
     const session: Session = { ...signedIn, user, expiresAtMs }
-    this.#session = session
+    void this.#keep(session)
     book.assigned(session.gateways, session.fallbacks, session.relays)
-    this.#saved?.set(signInKey, JSON.stringify(session))
     return session.token
   }
 
   async #signIn(entry: EntryApi): Promise<SignedIn> {
-    const renewal = this.#session?.renewal ?? this.#options.renewal
+    const renewal = this.#session ? await this.#newestRenewal(this.#session) : this.#options.renewal
     if (renewal === undefined) return await this.#login(entry)
     try {
-      return await entry.renew(renewal)
+      // While the store fails, the secret in it must stay valid.
+      return await entry.renew(renewal, !this.#saved?.error)
     } catch (error) {
       if (!mustSignInAgain(error)) throw error
       // A name or a password that is still in memory must not undo the sign-out by an operator.

@@ -18,18 +18,24 @@ import {
 import type { SignInHooks } from '../service/sign-in-hooks.ts'
 import type { VerifiedUser } from '../user-verifier.ts'
 import { deviceNameOf } from './device-name.ts'
+import { type Generation, generationSchema, generationText, isReplaced, isSettled, newGeneration, parseGeneration } from './rotation.ts'
 
 /** Limit of the sign-ins of one user; the one that was used longest ago is ended. */
 const signInsMax = 100
-/** A renewal updates the time of the last use if that is older. */
+/** A renewal updates the time of the last use and calls the `Recheck`, if that time is older. */
 const useStepMs = 60_000
+/** Lifetime of a token whose renewal secret could not be compared with its record. */
+const uncheckedTokenMs = 60_000
 
 const stored = z.object({
   name: z.string(),
   address: z.string(),
   lastUsedAtMs: z.number(),
-  /** From the claims at the sign-in. */
-  role: z.enum(userRoles).catch('none')
+  /** From the latest claims. */
+  role: z.enum(userRoles).catch('none'),
+  used: generationSchema.optional(),
+  proof: z.string().optional(),
+  session: z.string().optional()
 })
 type Stored = z.output<typeof stored>
 
@@ -48,7 +54,13 @@ type Device = z.output<typeof deviceSchema>
 export interface SignInClaim extends Caller {
   /** Wall clock. */
   readonly untilMs: number
+  readonly generation?: Generation
+  /** Replaces `entry.tokenMs`. */
+  readonly tokenMs?: number
 }
+
+/** Verifies the `proof` of a sign-in again. Resolves with what has changed; undefined ends it. */
+type Recheck = (uid: string, proof: string) => Promise<{ proof?: string | undefined; role?: UserRole } | undefined>
 
 /** The request with which a device signs in or renews its token. */
 export interface DeviceRequest {
@@ -65,13 +77,15 @@ export interface DeviceOptions extends CallerOptions {
 
 /**
  * The sign-ins of users: each one is a device. The set of the user decides whether a sign-in is
- * valid. Its record only describes it, and is the task that reports its end (ADR 115).
+ * valid. Its record describes it, tracks its renewal secret, and is the task that reports its end
+ * (ADR 115).
  */
 export class Devices {
   readonly #options: DeviceOptions
   readonly #hooks: SignInHooks
   readonly #list: Collection<Stored>
   readonly #onEnded: (uid: string) => void
+  #recheck: Recheck = async () => ({})
 
   /** @param onEnded called when this entry point has ended sign-ins of the user. */
   constructor(options: DeviceOptions, hooks: SignInHooks, onEnded: (uid: string) => void) {
@@ -86,6 +100,10 @@ export class Devices {
       hasTasks: true
     })
     records.onDue(this.#list, ({ owner, key }) => hooks.end({ uid: owner, signInId: Number(key) }))
+  }
+
+  setRecheck(recheck: Recheck): void {
+    this.#recheck = recheck
   }
 
   /**
@@ -105,18 +123,19 @@ export class Devices {
   async #begin(user: VerifiedUser, request: DeviceRequest, name?: string): Promise<SignInClaim> {
     const { settings, clock } = this.#options
     const nowMs = clock.wallMs()
-    const { uid, role = 'none', issuedAtMs = nowMs, isStillValid } = user
-    const untilMs = Math.floor(Math.min(nowMs + settings.renewalMs, user.untilMs ?? Infinity))
+    const { uid, role = 'none', issuedAtMs = nowMs, isStillValid, proof, session } = user
+    const lifetimeMs = Math.min(settings.renewalMs, settings.signInMaxMs)
+    const untilMs = Math.floor(Math.min(nowMs + lifetimeMs, user.untilMs ?? Infinity))
     const unlisted = { uid, signInId: Math.floor(Math.min(issuedAtMs, nowMs)), untilMs }
     const tolerate = (error: unknown): undefined => {
-      if (role !== 'none' || isStillValid !== undefined) throw error
+      if (role !== 'none' || (isStillValid ?? session) !== undefined) throw error
     }
     const access = await this.#options.accessOf(uid).catch(tolerate)
     // One credential can begin several sign-ins, so their ends do not revoke it.
     if (access) requireValid({ ...access, endedSignIns: [] }, issuedAtMs)
     await this.#hooks.begin({ uid, ...user.claims })
     if (access === undefined) return unlisted
-    const value = { ...this.#useOf(request), role, ...(name && { name }) }
+    const value = { ...this.#useOf(request), role, proof, session, ...(name && { name }) }
     const signInId = await this.#add({ uid, signInId: nowMs, untilMs }, value, access).catch(
       tolerate
     )
@@ -129,42 +148,97 @@ export class Devices {
   /**
    * Rejects with BAD_TOKEN, TOKEN_EXPIRED and TOKEN_REVOKED. Like `signIn`, it continues if the set
    * does not respond.
+   * @param rotates the client stores the next secret. Tabs of version 1.0.0 do not share it.
    */
-  async renew(renewal: string, request: DeviceRequest): Promise<SignInClaim> {
-    const { settings, clock } = this.#options
+  async renew(renewal: string, request: DeviceRequest, rotates = false): Promise<SignInClaim> {
+    const { settings, clock, hasLevel } = this.#options
     const claim = this.claimOf(renewal)
-    const { uid, signInId } = claim
+    const { uid, signInId, generation } = claim
+    const unchecked = { ...claim, tokenMs: uncheckedTokenMs }
     const access = await this.#options.accessOf(uid).catch(() => undefined)
-    if (access === undefined) return claim
+    if (access === undefined) return unchecked
     requireValid({ ...access, bannedSinceMs: 0 }, signInId)
-    // With the other methods, another system has to confirm the user from time to time.
-    const untilMs =
-      settings.signIn === 'accounts' ? clock.wallMs() + settings.renewalMs : claim.untilMs
-    const use = this.#useOf(request)
     const item = await this.#list.get(uid, `${signInId}`).catch(() => null)
-    if (item === null || use.lastUsedAtMs - (item?.value.lastUsedAtMs ?? 0) < useStepMs)
-      return claim
-    const value = { ...use, name: item?.value.name ?? use.name, role: item?.value.role ?? 'none' }
+    if (item === null) return unchecked
+    const use = this.#useOf(request)
+    const before: Stored = item?.value ?? { ...use, role: 'none' }
+    if (hasEnded(before)) throw new RingsetError('TOKEN_REVOKED')
+    if (isReplaced(generation, before.used)) await this.#revoke(claim, 'reuse', request)
+    const nowMs = clock.wallMs()
+    if (item !== undefined && nowMs - before.lastUsedAtMs < useStepMs) return claim
+    // With the other methods, another system has to confirm the user from time to time.
+    const extendedMs = Math.min(nowMs + settings.renewalMs, signInId + settings.signInMaxMs)
+    const untilMs = settings.signIn === 'accounts' ? extendedMs : claim.untilMs
+    const advances = rotates && hasLevel(3) && isSettled(generation, nowMs)
+    const value = { ...before, ...use, name: before.name, ...(advances && { used: generation }) }
     const write = { version: item?.version ?? 0, dueAtMs: untilMs }
     const isWritten = await this.#list.put(uid, `${signInId}`, value, write).catch(() => false)
-    return isWritten ? { uid, signInId, untilMs } : claim
+    if (!isWritten) return unchecked
+    // Only one request gets here: a provider may accept its refresh token only once.
+    if (before.proof !== undefined) await this.#confirm(claim, before.proof, request)
+    const next = advances ? newGeneration(generation.step + 1, nowMs) : generation
+    return { uid, signInId, untilMs, generation: next }
+  }
+
+  async #confirm(claim: Caller, proof: string, request: DeviceRequest): Promise<void> {
+    const changed = await this.#recheck(claim.uid, proof)
+    if (changed === undefined) await this.#revoke(claim, 'credentials', request)
+    else if (Object.keys(changed).length > 0) {
+      await this.#list.update(claim.uid, `${claim.signInId}`, now => now?.proof === proof ? { ...now, ...changed } : now)
+    }
+  }
+
+  async #revoke({ uid, signInId }: Caller, reason: string, { ip }: DeviceRequest): Promise<never> {
+    this.#options.log.warn('sign_in_revoked', { uid, signInId, reason, address: ip })
+    await this.end(uid, [signInId])
+    throw new RingsetError('TOKEN_REVOKED')
+  }
+
+  /**
+   * For new credentials: ends all renewal secrets of the caller's sign-in. Resolves with the next
+   * one, unless the caller has no sign-in.
+   */
+  async replaceSecret(caller: Caller, proof: string): Promise<string | undefined> {
+    const { uid, signInId, isSignedIn } = caller
+    const { clock, hasLevel } = this.#options
+    // The time is above each step that was issued, also before a restore.
+    const generation = newGeneration(Math.floor(clock.wallMs()), clock.wallMs())
+    const change = { proof, ...(hasLevel(3) && { used: generation }) }
+    await this.#list.update(uid, `${signInId}`, before => before && { ...before, ...change })
+    const item = await this.#list.get(uid, `${signInId}`)
+    if (!isSignedIn || item?.value.used === undefined) return undefined
+    return this.renewalOf({ uid, signInId, untilMs: item.dueAtMs, generation })
+  }
+
+  /** Ends the sign-ins up to `untilMs`: those of one session at the identity provider, or all. */
+  async endSession(uid: string, session: string | undefined, untilMs: number): Promise<void> {
+    const known = await this.#valid(uid, await this.#options.accessOf(uid))
+    const ids = [...known].flatMap(([id, one]) =>
+      id <= untilMs && (!session || !one.session || one.session === session) ? id : []
+    )
+    await this.end(uid, ids)
   }
 
   /** Throws BAD_TOKEN and TOKEN_EXPIRED. It does not check whether the sign-in has ended. */
-  claimOf(renewal: string): SignInClaim {
-    const claim = verifyToken(this.#renewalKeys(), renewal, this.#options.clock.wallMs())
+  claimOf(renewal: string): SignInClaim & { readonly generation: Generation } {
+    const { clock, settings } = this.#options
+    const claim = verifyToken(this.#renewalKeys(), renewal, clock.wallMs())
     if (typeof claim === 'string') throw new RingsetError(claim)
-    return { uid: claim.uid, signInId: claim.issuedAtMs, untilMs: claim.expiresAtMs }
+    const { uid, issuedAtMs: signInId, expiresAtMs, origin } = claim
+    const untilMs = Math.min(expiresAtMs, signInId + settings.signInMaxMs)
+    if (clock.wallMs() >= untilMs) throw new RingsetError('TOKEN_EXPIRED')
+    return { uid, signInId, untilMs, generation: parseGeneration(origin) }
   }
 
   /** The renewal secret of a sign-in. */
-  renewalOf({ uid, signInId, untilMs }: SignInClaim): string {
-    return createToken(this.#renewalKeys()[0]!, uid, untilMs, signInId)
+  renewalOf({ uid, signInId, untilMs, generation }: SignInClaim): string {
+    return createToken(this.#renewalKeys()[0]!, uid, untilMs, signInId, generationText(generation))
   }
 
-  /** Undefined if the token does not come from a sign-in, but from a back end. */
+  /** Undefined if there is no such sign-in. */
   async roleOf({ uid, signInId }: Caller): Promise<UserRole | undefined> {
-    return (await this.#list.get(uid, `${signInId}`))?.value.role
+    const item = await this.#list.get(uid, `${signInId}`)
+    return item === undefined || hasEnded(item.value) ? undefined : item.value.role
   }
 
   /**
@@ -251,6 +325,8 @@ export class Devices {
     )
   }
 }
+
+const hasEnded = ({ lastUsedAtMs }: Stored): boolean => lastUsedAtMs === 0
 
 function requireValid(access: UserAccess, signInId: number): void {
   const code = refusalOf(access, signInId)

@@ -2,7 +2,7 @@ import { RingsetError } from '../../../base/errors.ts'
 import type { Clock } from '../../../base/ports.ts'
 import { networkOf, RateLimit } from '../../../base/rate-limit.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
-import { verifyToken } from '../../../net/clients/token.ts'
+import { operatorOrigin, verifyToken } from '../../../net/clients/token.ts'
 import type { Current } from '../../../net/reloaded.ts'
 import { RecentAnswers } from './recent-answers.ts'
 
@@ -14,6 +14,8 @@ export interface Caller {
    * time of issue. Each token that a back end has issued counts as a sign-in of its own.
    */
   readonly signInId: number
+  /** The token states that it comes from the present sign-in method; without one, from an operator. */
+  readonly isSignedIn?: boolean
 }
 
 /** Ordered by their rights. */
@@ -36,6 +38,8 @@ export interface CallerOptions {
   /** The accepted cluster secrets. The first one signs connect tokens. */
   readonly tokenKeys: Current<readonly Buffer[]>
   readonly clock: Clock
+  /** Whether the cluster has this feature level. */
+  hasLevel(level: number): boolean
   /** Rejects if the set of the user does not respond. */
   accessOf(uid: string): Promise<UserAccess>
 }
@@ -83,12 +87,15 @@ export class Callers {
    * with BAD_TOKEN, TOKEN_EXPIRED and RATE_LIMITED.
    */
   async authenticate(request: Request): Promise<Caller> {
-    const { tokenKeys, clock } = this.#options
+    const { tokenKeys, clock, settings, hasLevel } = this.#options
     let caller: Caller
     try {
       const claim = verifyToken(tokenKeys.value, bearerOf(request), clock.wallMs())
       if (typeof claim === 'string') throw new RingsetError(claim)
-      caller = { uid: claim.uid, signInId: claim.issuedAtMs }
+      const origin = settings.signIn === 'none' ? operatorOrigin : settings.signIn
+      // Until all nodes are upgraded, only the record of a sign-in tells the origin.
+      const isSignedIn = claim.origin === origin || !hasLevel(3)
+      caller = { uid: claim.uid, signInId: claim.issuedAtMs, isSignedIn }
       await this.check(caller)
     } catch (error) {
       this.limitAddress(request)
@@ -132,11 +139,12 @@ export class Callers {
   }
 
   /**
-   * The highest role of an authenticated caller. A token of a back end has none, unless there is no
-   * sign-in: the right to issue tokens must not include the control of the cluster.
+   * The highest role of an authenticated caller. A token of a back end has none:
+   * the right to issue tokens must not include the control of the cluster.
    */
   roleOf(caller: Caller): Promise<UserRole> {
     const { uid, signInId } = caller
+    if (!caller.isSignedIn) return Promise.resolve('none')
     return this.#roles.get(`${signInId} ${uid}`, async () => {
       const { signIn, administrators, viewers } = this.#options.settings
       const own = signIn === 'none' ? 'none' : await this.#roleOfSignIn(caller)

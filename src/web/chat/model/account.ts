@@ -216,6 +216,11 @@ export class Account {
       chat.stop()
       if (this.#current?.chat !== chat) return
       const code = status.error?.code ?? ''
+      if (code === 'BANNED' && !session.store) {
+        // The page deletes the conversations of users whom it does not remember.
+        this.#forgetUser()
+        this.#options.remembered.remove(session.user)
+      }
       if (!sessionErrors.has(code)) this.screen.value = { kind: 'ended', uid, status }
       else if (code === 'SIGNED_OUT' || session.store) {
         this.#forgetUser()

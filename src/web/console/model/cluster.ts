@@ -7,7 +7,8 @@ import {
   learnOrigins,
   read,
   returnFromProvider,
-  session
+  session,
+  takeSecret
 } from './server.ts'
 
 export const greeting = signal<Greeting | undefined>(undefined)
@@ -20,7 +21,7 @@ export const refusal = signal<Failure | undefined>(undefined)
 
 export const mayAct = computed(() => overview.value?.operator.role === 'administrator')
 export const needsSignIn = computed(
-  () => greeting.value !== undefined && greeting.value.signIn !== 'demo' && !session.value
+  () => greeting.value !== undefined && !session.value
 )
 
 const pollMs = 400
@@ -40,6 +41,7 @@ export async function watchCluster(): Promise<never> {
     try {
       greeting.value ??= await read('hello')
       learnOrigins(greeting.value.origins)
+      if (greeting.value.signIn === 'demo') takeSecret()
       if (needsSignIn.value) continue
       const known = ring.value?.epoch ?? 0
       const next = await read('overview', { known }, stalledMs * 2 ** failures)

@@ -108,6 +108,14 @@ export async function continueSignIn(renewal: string | undefined): Promise<void>
   setSession(await request<Session>('v1/token', { renewal }))
 }
 
+/** In demo mode: takes the secret of a link, and removes it from the address. */
+export function takeSecret(): void {
+  const token = /^#secret=(\w+)$/.exec(location.hash)?.[1]
+  if (token === undefined) return
+  setSession({ token })
+  location.replace('#cluster')
+}
+
 /** Leaves the page for that of the identity provider. */
 export async function visitProvider(): Promise<void> {
   const bytes = crypto.getRandomValues(new Uint8Array(24))
@@ -152,7 +160,7 @@ async function signedRequest<T>(path: string, body: unknown, timeoutMs: number):
   } catch (error) {
     const renewal = session.value?.renewal
     if ((error as Failure).status !== 401 || renewal === undefined) throw error
-    renewing ??= request<Session>('v1/token', { renewal })
+    renewing ??= request<Session>('v1/token', { renewal, rotates: true })
       .then(setSession)
       .finally(() => {
         renewing = undefined

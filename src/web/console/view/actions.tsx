@@ -2,7 +2,7 @@ import { signal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { Action, Plan, Task } from '../../../operations/console/api/console-api.ts'
-import { mayAct, overview } from '../model/cluster.ts'
+import { mayAct, overview, signOut } from '../model/cluster.ts'
 import { type Failure, failOver, write } from '../model/server.ts'
 import { type Answer, Dialog, FailureNote, IconButton, Loaded, Prose } from './parts.tsx'
 
@@ -34,7 +34,11 @@ export function act(action: Action): void {
 }
 
 async function run(action: Action): Promise<void> {
-  const { id } = await write('run', action)
+  const { id } = await write('run', action).catch((failure: Failure) => {
+    // The dialog returns after the sign-in.
+    if (failure.code === 'SIGN_IN_TOO_OLD') signOut(failure)
+    throw failure
+  })
   if (!isQuiet.includes(action.do)) followed.value = new Set(followed.value).add(id)
   const hitsServer = 'node' in action && action.node === overview.value?.servedBy
   if (hitsServer && action.do !== 'restore') failOver()

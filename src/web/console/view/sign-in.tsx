@@ -28,6 +28,7 @@ export function SignIn() {
     })
     setBusy(false)
   }
+  if (method === 'demo') return <SecretHint />
   const hint = roleHints[method] ?? 'List the uid in `entry.administrators`.'
   return (
     <form
@@ -61,6 +62,17 @@ function SecondStep({ ticket, onClose }: { readonly ticket: string; onClose(): v
         explain={error => (error as Error).message}
         onSignIn={({ renewal }) => continueSignIn(renewal).then(onClose)}
       />
+    </div>
+  )
+}
+
+function SecretHint() {
+  return (
+    <div class="card sign-in">
+      <h1>Open the console with its link</h1>
+      <p>
+        <Prose text="In demo mode the link contains a secret. `npm start` prints it, and so does `ringset console`." />
+      </p>
     </div>
   )
 }
