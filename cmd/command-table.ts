@@ -23,6 +23,11 @@ export const commandTable: readonly CommandEntry[] = [
     load: async () => (await import('./commands/cluster/down.ts')).configureDown
   },
   {
+    name: 'console',
+    summary: 'print the links of the web console',
+    load: async () => (await import('./commands/users/console.ts')).configureConsole
+  },
+  {
     name: 'status',
     summary: 'show the state of the cluster',
     load: async () => (await import('./commands/cluster/status.ts')).configureStatus

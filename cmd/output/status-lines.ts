@@ -1,5 +1,3 @@
-import { readSecrets } from '../../src/config/secrets.ts'
-import { consoleSecret } from '../../src/net/clients/token.ts'
 import { grouped } from '../../src/base/counted.ts'
 import type {
   ClusterStatus,
@@ -198,13 +196,6 @@ export function upgradeLines(status: Pick<ClusterStatus, 'level' | 'nodes'>): st
 /** The public address of the cluster, or else those of its entry points. */
 export function webAddresses({ publicUrl, entries }: ClusterStatus): string[] {
   return publicUrl === undefined ? entries.map(({ url }) => url) : [publicUrl]
-}
-
-/** @param demoData the data folder, if the cluster is in demo mode. */
-export function consoleAddresses(status: ClusterStatus, demoData?: string): string[] {
-  if (!status.entries.some(entry => entry.console)) return []
-  const fragment = demoData ? `#secret=${consoleSecret(readSecrets(demoData).secret)}` : ''
-  return webAddresses(status).map(url => `${url.replace(/\/$/, '')}/console/${fragment}`)
 }
 
 function entryLine(status: ClusterStatus): string[] {

@@ -1,9 +1,9 @@
-import { consoleSecret, createToken, operatorOrigin } from '../../src/net/clients/token.ts'
 import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { request } from 'node:http'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { ClusterConfigInput } from '../../src/config/schema/schema.ts'
+import { consoleSecret, createToken, operatorOrigin } from '../../src/net/clients/token.ts'
 import type { Task } from '../../src/operations/console/api/console-api.ts'
 import { KeyOperator } from '../../src/operations/control/operators/key-operator.ts'
 import { SettingsOperator } from '../../src/operations/control/operators/settings-operator.ts'
@@ -124,10 +124,22 @@ describe('the console with sign-in', () => {
   it('refuses the tokens of back ends, and destructive actions after an old sign-in', async () => {
     const { test, send } = guarded
     expect((await send('/console/api/keys', withToken(test.token('ann')))).status).toBe(403)
-    const old = withToken(createToken(test.secret, 'ann', Date.now() + 1e6, Date.now() - 1e6, operatorOrigin))
+    const old = withToken(
+      createToken(test.secret, 'ann', Date.now() + 1e6, Date.now() - 1e6, operatorOrigin)
+    )
     expect((await send('/console/api/keys', old)).status).toBe(200)
     const { text } = await send('/console/api/run', old, { do: 'ban', uid: 'bob' })
     expect(text).toContain('SIGN_IN_TOO_OLD')
+  })
+
+  it('signs out a token whose time of issue is in the future', async () => {
+    const { test } = guarded
+    const token = createToken(test.secret, 'zed', Date.now() + 1e6, Date.now() + 29_000)
+    await test.client('zed', { token }).connect()
+    await test.logicClient().signOut('zed')
+    await expect(test.client('zed', { token }).connect()).rejects.toMatchObject({
+      code: 'TOKEN_REVOKED'
+    })
   })
 
   it('shows neither content nor secrets, and logs the changes of the command line', async () => {

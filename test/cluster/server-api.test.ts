@@ -186,10 +186,16 @@ describe('the server API', () => {
     await call('add-group-members', addition, admin, 'k3')
     await call('remove-group-members', addition)
 
+    const revoked = await createKey('revoked-while-down')
     await cluster.test.cluster.killNode('n2')
-    await cluster.test.startAll()
-    // The node starts with the table on its disk, which may be older than the key.
-    await expect.poll(async () => (await post('get-key', {})).status).toBe(200)
+    await keys.revoke('revoked-while-down')
+    const started = cluster.test.startAll()
+    const firstAnswer = await eventually('an answer about the key', 60_000, async () => {
+      const { status } = await post('get-key', {}, revoked).catch(() => ({ status: 503 }))
+      return status === 503 ? undefined : status
+    })
+    expect([firstAnswer, (await post('get-key', {})).status]).toEqual([401, 200])
+    await started
     expect((await post('send-message', { ...message, text: 'x' }, admin, 'k1')).status).toBe(422)
     expect(await call('send-message', message, admin, 'k1')).toEqual(first)
     expect(await textsOf({ uid: 'ida', to: 'shop' })).toEqual(['once', 'once'])

@@ -1,6 +1,6 @@
-import { consoleSecret } from '../../src/net/clients/token.ts'
 import type { Page } from 'playwright-core'
 import type { ClusterConfigInput } from '../../src/config/schema/schema.ts'
+import { consoleSecret } from '../../src/net/clients/token.ts'
 import { freePorts } from '../../src/operations/launch/free-ports.ts'
 import { wholeClusterConfig } from '../../src/operations/launch/whole-cluster.ts'
 import { layoutConfig } from '../../src/verify/bench/bench-cluster.ts'
@@ -19,7 +19,12 @@ export async function startConsoleCluster(
   }
   const cluster = { name: 'local', faultControl: true, slotCount }
   const test = await TestCluster.start({ cluster, entry, nodes })
-  return { test, urls: ports.map(port => `http://127.0.0.1:${port}/console/#secret=${consoleSecret(test.secret)}`) }
+  return {
+    test,
+    urls: ports.map(
+      port => `http://127.0.0.1:${port}/console/#secret=${consoleSecret(test.secret)}`
+    )
+  }
 }
 
 /** One process with all roles. */

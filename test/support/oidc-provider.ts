@@ -4,6 +4,7 @@ import { writeFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
+import { SignJWT } from 'jose'
 import Provider from 'oidc-provider'
 
 type Claims = Readonly<Record<string, unknown>>
@@ -15,7 +16,10 @@ type Claims = Readonly<Record<string, unknown>>
 export class TestProvider {
   /** The claims of the users, by subject. Tests may change them. */
   readonly users: Record<string, Claims>
+  /** The `sid` of each sign-in. */
+  readonly sessions: unknown[] = []
   readonly #server = createServer()
+  readonly #key = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey
   readonly #secret = randomBytes(24).toString('base64url')
 
   private constructor(users: Record<string, Claims>) {
@@ -27,6 +31,7 @@ export class TestProvider {
     const test = new TestProvider(users)
     await once(test.#server.listen(0, '127.0.0.1'), 'listening')
     const provider = test.#provider(publicUrl)
+    provider.on('authorization_code.saved', ({ sid }) => test.sessions.push(sid))
     const handle = provider.callback()
     test.#server.on('request', (request, response) => {
       if (!request.url!.startsWith('/interaction/')) void handle(request, response)
@@ -65,32 +70,51 @@ export class TestProvider {
     return at
   }
 
+  logoutToken(claims: Claims): Promise<string> {
+    const events = { 'http://schemas.openid.net/event/backchannel-logout': {} }
+    return new SignJWT({ iss: this.issuer, aud: 'ringset', events, ...claims })
+      .setProtectedHeader({ alg: 'ES256' })
+      .setIssuedAt()
+      .sign(this.#key)
+  }
+
   async close(): Promise<void> {
     this.#server.closeAllConnections()
     await new Promise(resolve => this.#server.close(resolve))
   }
 
   #provider(publicUrl: string): Provider {
-    const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
     return new Provider(this.issuer, {
       clients: [
         {
           client_id: 'ringset',
           client_secret: this.#secret,
           redirect_uris: [`${publicUrl}/v1/oidc/callback`],
+          grant_types: ['authorization_code', 'refresh_token'],
+          backchannel_logout_uri: `${publicUrl}/v1/oidc/logout`,
+          backchannel_logout_session_required: true,
           id_token_signed_response_alg: 'ES256'
         }
       ],
-      jwks: { keys: [privateKey.export({ format: 'jwk' })] },
+      jwks: { keys: [this.#key.export({ format: 'jwk' })] },
       cookies: { keys: [this.#secret] },
       pkce: { required: () => true },
-      features: { devInteractions: { enabled: false } },
-      ttl: { AccessToken: 60, Grant: 600, IdToken: 60, Interaction: 600, Session: 600 },
+      features: { devInteractions: { enabled: false }, backchannelLogout: { enabled: true } },
+      rotateRefreshToken: true,
+      ttl: {
+        AccessToken: 60,
+        Grant: 600,
+        IdToken: 60,
+        Interaction: 600,
+        RefreshToken: 600,
+        Session: 600
+      },
       claims: {
         profile: ['name', 'preferred_username', 'picture', 'groups'],
         email: ['email', 'email_verified']
       },
-      findAccount: (_, sub) => ({ accountId: sub, claims: () => ({ ...this.users[sub], sub }) })
+      findAccount: (_, sub) =>
+        this.users[sub] && { accountId: sub, claims: () => ({ ...this.users[sub], sub }) }
     })
   }
 

@@ -28,11 +28,12 @@ import { clusterEvents } from '../../output/cluster-events.ts'
 import { LiveView } from '../../output/live-view.ts'
 import { type Picture, pictureOf } from '../../output/rates.ts'
 import { StartProgress } from '../../output/start-progress.ts'
-import { consoleAddresses, statusLines, webAddresses } from '../../output/status-lines.ts'
+import { statusLines, webAddresses } from '../../output/status-lines.ts'
 import { stopText } from '../../output/stop-text.ts'
 import { durationText, note, paint, print, printJson, printText } from '../../output/terminal.ts'
 import { noteWarnings } from '../../output/warnings.ts'
 import { StopSignals } from '../../stop-signals.ts'
+import { consoleLinks } from '../users/console.ts'
 
 interface UpOptions extends DataOptions, JsonOptions {
   readonly config?: string
@@ -126,10 +127,6 @@ async function watch(cluster: RunningCluster, stop: AbortSignal, json: boolean):
     }
     await sleep(refreshMs, undefined, { signal: stop }).catch(() => {})
   }
-}
-
-function consoleLinks({ config, dataDirectory }: RunningCluster, status: ClusterStatus): string[] {
-  return consoleAddresses(status, config.entry.signIn === 'demo' ? dataDirectory : undefined)
 }
 
 function upReport(cluster: RunningCluster, status: ClusterStatus) {

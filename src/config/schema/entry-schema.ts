@@ -168,8 +168,10 @@ export const entry = z.strictObject({
   hstsMs: milliseconds(
     { initial: 365 * dayMs, min: 0, max: 730 * dayMs },
     {
-      about: 'If `publicUrl` has HTTPS, browsers refuse plain HTTP to its host for this time (HSTS). 0 sends no header.',
-      tradeOff: 'It applies to all ports of the host, and users cannot skip a warning about its certificate.'
+      about:
+        'If `publicUrl` has HTTPS, browsers refuse plain HTTP to its host for this time (HSTS). 0 sends no header.',
+      tradeOff:
+        'It applies to all ports of the host, and users cannot skip a warning about its certificate.'
     }
   ),
   renewalMs: settable(

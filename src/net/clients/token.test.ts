@@ -35,16 +35,23 @@ describe('connect tokens', () => {
     expect(verifyToken([secret], createToken(secret, 'ann', 90_000, 60_000), 0)).toBe('BAD_TOKEN')
   })
 
-  it.each([undefined, 'oidc'])('of origin %s are rejected after any change of one character', origin => {
-    const token = createToken(secret, 'ann', 5_000, 0, origin)
-    fc.assert(
-      fc.property(fc.nat(token.length - 1), fc.constantFrom('A', 'x', '9', '.', '-'), (at, to) => {
-        fc.pre(token[at] !== to)
-        const changed = token.slice(0, at) + to + token.slice(at + 1)
-        expect(verifyToken([secret], changed, 0)).toBe('BAD_TOKEN')
-      })
-    )
-  })
+  it.each([undefined, 'oidc'])(
+    'of origin %s are rejected after any change of one character',
+    origin => {
+      const token = createToken(secret, 'ann', 5_000, 0, origin)
+      fc.assert(
+        fc.property(
+          fc.nat(token.length - 1),
+          fc.constantFrom('A', 'x', '9', '.', '-'),
+          (at, to) => {
+            fc.pre(token[at] !== to)
+            const changed = token.slice(0, at) + to + token.slice(at + 1)
+            expect(verifyToken([secret], changed, 0)).toBe('BAD_TOKEN')
+          }
+        )
+      )
+    }
+  )
 
   it.each(['=', ' ', '\n', '.'])('are rejected with %j after them', end => {
     expect(verifyToken([secret], createToken(secret, 'ann', 5_000, 0) + end, 0)).toBe('BAD_TOKEN')

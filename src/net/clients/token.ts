@@ -53,7 +53,8 @@ export function verifyToken(
   const parts = token.split('.')
   const macPart = parts.pop()!
   const [layout, uidPart = '', issuedPart = '', expiryPart = '', origin] = parts
-  if (parts.length > 5 || layout !== (origin === undefined ? tokenLayout : originLayout)) return 'BAD_TOKEN'
+  if (parts.length > 5 || layout !== (origin === undefined ? tokenLayout : originLayout))
+    return 'BAD_TOKEN'
   if (!/^\d{1,15}$/.test(issuedPart) || !/^\d{1,16}$/.test(expiryPart)) return 'BAD_TOKEN'
   // As text: several texts decode to the same bytes, and only one of them is valid.
   const given = Buffer.from(macPart)

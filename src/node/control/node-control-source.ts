@@ -1,4 +1,3 @@
-import { hasLevel } from '../../protocol/table/feature-level.ts'
 import { RingsetError } from '../../base/errors.ts'
 import { createToken, operatorOrigin } from '../../net/clients/token.ts'
 import {
@@ -9,6 +8,7 @@ import {
 } from '../../operations/control/control-source.ts'
 import { checkUid } from '../../protocol/session.ts'
 import { explainRoute } from '../../protocol/table/explain-route.ts'
+import { hasLevel } from '../../protocol/table/feature-level.ts'
 import { archiveCalls } from '../backup/archive-calls.ts'
 import type { BackupHandler } from '../backup/backup-handler.ts'
 import { fileCalls } from '../backup/file-calls.ts'
@@ -76,7 +76,10 @@ export function nodeControlSource(
       const expiresAtMs = parts.clock.wallMs() + ttlSeconds * 1_000
       const [secret] = parts.secrets.tokenKeys.value
       const origin = hasLevel(parts.keeper.view().table, 3) ? operatorOrigin : undefined
-      return { token: createToken(secret!, uid, expiresAtMs, parts.clock.wallMs(), origin), expiresAtMs }
+      return {
+        token: createToken(secret!, uid, expiresAtMs, parts.clock.wallMs(), origin),
+        expiresAtMs
+      }
     },
     stop: async ({ graceful, restart }) => {
       if (restart && !steering.supervised) throw new RingsetError('NOT_SUPERVISED')

@@ -1,7 +1,11 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { RingsetError } from '../../base/errors.ts'
 import { Prng } from '../../base/prng.ts'
-import type { EndpointId } from '../../protocol/endpoint.ts'
+import { arbiterEndpoint, type EndpointId } from '../../protocol/endpoint.ts'
 import type { AnswerKind, PayloadOf, RequestKind } from '../../protocol/packets/kinds.ts'
 import type { UserChange } from '../../protocol/packets/layouts.ts'
+import { type Packet, packet } from '../../protocol/packets/packet.ts'
+import { hasLevel } from '../../protocol/table/feature-level.ts'
 import type { RouteClient } from '../../roles/route/route-client.ts'
 import { RouteRole } from '../../roles/route/route-role.ts'
 import type {
@@ -17,6 +21,7 @@ import type { NodeParts } from '../node-parts.ts'
 
 const lookupMs = 2_000
 const changeMs = 4_000
+const epochPollMs = 50
 
 export type UserSight = PayloadOf<'LOOKUP_OK'>['users'][number]
 
@@ -30,6 +35,9 @@ export class RouteHandler extends RouteRole {
   readonly records: Records
   readonly #parts: NodeParts
   readonly #users: UserChanges
+  /** An epoch that the leading arbiter had after the start of this process. */
+  #newestEpoch = Number.POSITIVE_INFINITY
+  #confirmation: Promise<void> | undefined
 
   constructor(parts: NodeParts) {
     const { node, bootId, clock, keeper, metrics, network, runner } = parts
@@ -52,6 +60,37 @@ export class RouteHandler extends RouteRole {
     this.#users = new UserChanges(env, this.route)
     network.addLocal(self)
     runner.add(self, this)
+  }
+
+  override onPacket(from: EndpointId, received: Packet): void {
+    if (received.kind === 'NEWEST_EPOCH_OK') this.#newestEpoch = received.payload.epoch
+    else super.onPacket(from, received)
+  }
+
+  /**
+   * Resolves when the routing table has all changes from before the start of this process, which
+   * the stored one may lack. Rejects with NO_TABLE.
+   */
+  confirmTable(): Promise<void> {
+    this.#confirmation ??= this.#askArbiters().catch(error => {
+      this.#confirmation = undefined
+      throw error
+    })
+    return this.#confirmation
+  }
+
+  async #askArbiters(): Promise<void> {
+    const { env } = this.link
+    for (const untilMs = env.nowMs() + changeMs; env.nowMs() < untilMs; ) {
+      const { table, epoch } = env.table()
+      // Arbiters of version 1.0.0 do not know the request.
+      if (epoch >= this.#newestEpoch || (table && !hasLevel(table, 3))) return
+      for (const { replicaId } of table?.arbiters ?? []) {
+        env.send(arbiterEndpoint(replicaId), packet('NEWEST_EPOCH', {}))
+      }
+      await sleep(epochPollMs, undefined, { ref: false })
+    }
+    throw new RingsetError('NO_TABLE', 'no arbiter has confirmed the routing table of this node')
   }
 
   /**

@@ -60,6 +60,8 @@ export class EntryPoints {
     const roles = node.roles.filter(role => role.role === 'api')
     if (roles.length === 0) return
     followArbiters(parts)
+    // The arbiters may be down at the first call. After a failure, each call asks again.
+    routes.confirmTable().catch(() => {})
     const { startApiServer } = await import('../../services/api/api.ts')
     const fileAddress = (await import('./open-files.ts')).backendAddresses(parts, routes)
     for (const { httpPort, grpcPort } of roles) {
@@ -69,6 +71,7 @@ export class EntryPoints {
         limits: parts.settings.derive(() => apiLimits(config, roles.length)),
         tokenKeys: secrets.tokenKeys,
         link: routes.link,
+        confirmKeys: () => routes.confirmTable(),
         directory: await this.#directoryOf(parts, routes),
         table: () => keeper.view(),
         request: (name, kind, payload) => routes.call(name, kind, payload)

@@ -1,5 +1,3 @@
-import { consoleSecret, hashOfApiKey } from '../../net/clients/token.ts'
-import type { NodeParts } from '../../node/node-parts.ts'
 import { setTimeout as sleep } from 'node:timers/promises'
 import cors from '@fastify/cors'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
@@ -8,6 +6,8 @@ import { hostPort } from '../../base/host-port.ts'
 import { isEncrypted } from '../../config/node-ports.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { isAllowedPage, originRefusal } from '../../net/clients/allowed-pages.ts'
+import { consoleSecret, hashOfApiKey } from '../../net/clients/token.ts'
+import type { NodeParts } from '../../node/node-parts.ts'
 import { allowedPages } from '../../node/services/entry-points.ts'
 import type { Directory } from '../../services/directory/directory.ts'
 import { bearerOf, type Callers } from '../../services/entry/service/callers.ts'
@@ -113,7 +113,8 @@ export class Operators {
   async requireRecent(request: FastifyRequest, action: Action): Promise<void> {
     if (this.#config.entry.signIn === 'demo' || harmless.includes(action.do)) return
     const { signInId } = await this.#callers.authenticate(request)
-    if (this.#parts.clock.wallMs() - signInId > recentSignInMs) throw new RingsetError('SIGN_IN_TOO_OLD')
+    if (this.#parts.clock.wallMs() - signInId > recentSignInMs)
+      throw new RingsetError('SIGN_IN_TOO_OLD')
   }
 
   /** A proxy that adds no header makes any visitor look like a user of this machine. */

@@ -331,6 +331,8 @@ export const kinds = {
   MOVE_REPORT_OK: kind(115, empty),
   /** A related cluster owns a store. `knownEpoch`: of the table before the store was read. */
   TAKEOVER_REPORT: kind(148, struct({ knownEpoch: uint() })),
+  NEWEST_EPOCH: kind(54, empty),
+  NEWEST_EPOCH_OK: kind(55, struct({ epoch: uint() })),
 
   // Arbiter and observer, observer and observer
   /** Whether the receiver can reach these starts of nodes now. */

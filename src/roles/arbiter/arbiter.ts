@@ -212,6 +212,11 @@ export class Arbiter implements Role {
       case 'PROBE_OK':
         this.#levelPoll.onAnswer(from, packet)
         break
+      case 'NEWEST_EPOCH': {
+        const epoch = this.#replica.leading() && this.#table()?.epoch
+        if (epoch) this.#env.send(from, answer(packet, 'NEWEST_EPOCH_OK', { epoch }))
+        break
+      }
       case 'TABLE_PULL':
         this.#env.send(from, answer(packet, 'TABLE', {}))
         break

@@ -158,7 +158,14 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     const room = (): string | undefined => options.room ?? this.#rooms.first
     const entryApi = entry === undefined ? undefined : new EntryApi(entry, platform.schemes, room)
     const claim = (id: string): void => this.#device.claim(id)
-    this.#signIn = new SignIn({ ...options, entry: entryApi, book: this.#book, clock, claim, database: place.database })
+    this.#signIn = new SignIn({
+      ...options,
+      entry: entryApi,
+      book: this.#book,
+      clock,
+      claim,
+      database: place.database
+    })
     this.#outage = new Outage(entryApi, clock)
     this.#events = new Emitter(this.#onListenerFailure)
     this.#sender = new Sender({

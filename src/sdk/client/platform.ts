@@ -33,7 +33,9 @@ export interface Place {
   readonly network: Network
   readonly store: ClientStore | undefined
   /** Defined if `store` is the database of a browser, which all tabs share and which may fail. */
-  readonly database?: { unsentIds(): Promise<readonly number[]> } | undefined
+  readonly database?:
+    | { unsentIds(): Promise<readonly number[]>; peek(): Promise<StoredValues> }
+    | undefined
   /** Signs the user out in all other tabs, and deletes their database. */
   signOutEverywhere?(): Promise<void>
 }

@@ -84,13 +84,14 @@ describe('built-in accounts', () => {
       (await post(`${base}/v1/password`, { current, password: `${password}!` }, bearer(body.token)))
         .body
     expect(await change('a guess')).toMatchObject({ code: 'SIGN_IN_REFUSED' })
-    expect(await change(password)).toEqual({ devices: 1 })
+    const changed = await change(password)
+    expect(changed.devices).toBe(1)
     expect(await me(base, other.renewal)).toBe('TOKEN_REVOKED')
     await test.store.runDue()
     expect(ended).toEqual([{ uid: 'ann', signInId: test.wallMs }])
 
     // A device that is used stays signed in.
-    let { renewal } = body
+    let { renewal } = changed
     for (let week = 0; week < 2; week++) {
       test.wallMs += 6 * dayMs
       renewal = (await post(`${base}/v1/token`, { renewal })).body.renewal
@@ -109,6 +110,52 @@ describe('built-in accounts', () => {
     const { body } = await post(`${base}/v1/login`, { user: 'cy', password })
     expect(body.code).toBe('SIGN_IN_REFUSED')
     expect((await get(`${base}/v1/devices`, headers)).body.devices).toHaveLength(1)
+  })
+
+  const enrol = async (uid: string) =>
+    onboarding.accept((await accounts.invite(uid, { role: 'administrator' }, dayMs)).code, password)
+  async function rotate({ renewal }: { renewal: string }, afterMs = 60_000) {
+    test.wallMs += afterMs
+    return (await post(`${base}/v1/token`, { renewal, rotates: true })).body
+  }
+
+  it('tokens of another origin have no role, even with the time of a sign-in', async () => {
+    const { renewal } = await enrol('dee')
+    expect((await me(base, renewal)).role).toBe('administrator')
+    const demo = await post(`${await test.start({ signIn: 'demo' })}/v1/login`, { user: 'dee' })
+    for (const headers of [test.bearer('dee'), bearer(demo.body.token)]) {
+      expect((await get(`${base}/v1/me`, headers)).body.role).toBe('none')
+    }
+  })
+
+  it('a renewal secret survives lost answers, and its copy ends the sign-in', async () => {
+    const copied = await rotate(await enrol('eve'))
+    await rotate(copied)
+    const [thief, victim] = [await rotate(copied, dayMs), await rotate(copied)]
+    const next = await rotate(thief)
+    expect(next.uid).toBe('eve')
+    expect((await rotate(victim)).code).toBe('TOKEN_REVOKED')
+    expect((await rotate(next)).code).toBe('TOKEN_REVOKED')
+  })
+
+  it('a new password ends copies of the own secret, and sign-ins that a crash has left', async () => {
+    const copied = await rotate(await enrol('fay'))
+    await post(
+      `${base}/v1/password`,
+      { current: password, password: `${password}!` },
+      bearer(copied.token)
+    )
+    expect(await me(base, copied.renewal)).toBe('TOKEN_REVOKED')
+    const left = await enrol('gil')
+    await accounts.reset('gil', dayMs)
+    expect((await rotate(left)).code).toBe('TOKEN_REVOKED')
+  })
+
+  it('a sign-in in use ends after 90 days', async () => {
+    let answer = await rotate(await enrol('hal'), 0)
+    for (let day = 6; day < 90; day += 6) answer = await rotate(answer, 6 * dayMs)
+    expect(answer.renewableForMs).toBe(6 * dayMs)
+    expect((await rotate(answer, 6 * dayMs)).code).toBe('TOKEN_EXPIRED')
   })
 
   it('refuses common passwords, also when they are extended', async () => {
@@ -135,7 +182,11 @@ describe('OpenID Connect', () => {
       guest: { groups: ['guests'] }
     })
     const rules = { admission: { values: ['staff'] }, roles: { administrator: ['ops'] } }
-    const oidc = { ...provider.settings(folder), ...rules }
+    const oidc = {
+      ...provider.settings(folder),
+      ...rules,
+      scopes: 'openid profile email offline_access'
+    }
     const start = () => test.start({ signIn: 'oidc', publicUrl, oidc })
     bases = [await start(), await start()]
   })
@@ -185,6 +236,44 @@ describe('OpenID Connect', () => {
       'NOT_ADMITTED',
       ...Array(4).fill('SIGN_IN_REFUSED')
     ])
+  })
+
+  it('asks the provider again at a renewal', async () => {
+    const later = (renewal: string) => {
+      test.wallMs += 60_000
+      test.nowMs += 60_000
+      return me(bases[0]!, renewal)
+    }
+    provider.users.ida = { groups: ['staff', 'ops'] }
+    const [one, two] = [await (await begin('ida')).finish(), await (await begin('ida')).finish()]
+    expect((await later(one.renewal)).role).toBe('administrator')
+    provider.users.ida = { groups: ['staff'] }
+    expect((await later(one.renewal)).role).toBe('none')
+    provider.users.ida = { groups: [] }
+    expect(await later(one.renewal)).toBe('TOKEN_REVOKED')
+    delete provider.users.ida
+    expect(await later(two.renewal)).toBe('TOKEN_REVOKED')
+  })
+
+  it('ends a session or all of a user by back-channel logout', async () => {
+    const logout = async (claims: Record<string, unknown>) => {
+      const body = new URLSearchParams({ logout_token: await provider.logoutToken(claims) })
+      return (await fetch(`${bases[1]}/v1/oidc/logout`, { method: 'POST', body })).status
+    }
+    const [one, two] = [await (await begin('twin')).finish(), await (await begin('twin')).finish()]
+    for (const wrong of [{ aud: 'other' }, { iss: 'other' }, { events: {} }, { nonce: 'n' }]) {
+      expect(await logout({ sub: 'twin', ...wrong })).toBe(400)
+    }
+    expect(await logout({ sid: provider.sessions.at(-1) })).toBe(200)
+    expect(await me(bases[0]!, two.renewal)).toBe('TOKEN_REVOKED')
+    expect((await me(bases[0]!, one.renewal)).uid).toBe(one.user)
+    await logout({ sub: 'twin' })
+    expect(await me(bases[0]!, one.renewal)).toBe('TOKEN_REVOKED')
+  })
+
+  it('sends HSTS for a public address with HTTPS', async () => {
+    const { headers } = await get(`${bases[0]}/v1/sign-in`)
+    expect(headers.get('strict-transport-security')).toBe('max-age=31536000')
   })
 
   it('reads nested claims, and only verified e-mail addresses', () => {

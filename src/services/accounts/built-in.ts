@@ -1,8 +1,8 @@
-import { hashOf } from '../entry/guesses/known-sources.ts'
 import { z } from 'zod'
 import { RingsetError } from '../../base/errors.ts'
 import { deviceKey } from '../entry/api-schemas.ts'
 import { reservedPath } from '../entry/guesses/guess-limits.ts'
+import { hashOf } from '../entry/guesses/known-sources.ts'
 import type { QueuePath } from '../entry/guesses/prefix-queue.ts'
 import type { ServiceContext } from '../entry/service/service.ts'
 import type { VerifiedUser } from '../entry/user-verifier.ts'
@@ -56,7 +56,10 @@ export function addBuiltInAccounts(
       ...{ method: 'POST', path: '/password', access: 'user' },
       summary: 'Change the password of the user, and sign the other devices out',
       body: z.object({ current: password, password: password.describe('The new password.') }),
-      answer: z.object({ devices: z.int().describe('Number of devices that were signed out.'), renewal: z.string().optional().describe('Replaces the renewal secret of this device.') })
+      answer: z.object({
+        devices: z.int().describe('Number of devices that were signed out.'),
+        renewal: z.string().optional().describe('Replaces the renewal secret of this device.')
+      })
     },
     async ({ caller, body, request }) => {
       const { uid } = caller

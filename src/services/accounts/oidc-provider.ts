@@ -1,5 +1,5 @@
-import { createRemoteJWKSet, jwtVerify } from 'jose'
 import { createHash, createHmac } from 'node:crypto'
+import { createRemoteJWKSet, jwtVerify } from 'jose'
 import * as oidc from 'openid-client'
 import { RingsetError } from '../../base/errors.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
@@ -122,7 +122,10 @@ export class OidcProvider {
     // Incomplete claims must not end a sign-in, and the new token must not be lost.
     if (tokens.id_token === undefined) return { refreshToken }
     try {
-      return { refreshToken, role: providerUser(this.#settings, await claimsOf(client, tokens)).role }
+      return {
+        refreshToken,
+        role: providerUser(this.#settings, await claimsOf(client, tokens)).role
+      }
     } catch (error) {
       return (error as RingsetError).code === 'NOT_ADMITTED' ? undefined : { refreshToken }
     }
@@ -134,8 +137,14 @@ export class OidcProvider {
     const { issuer, jwks_uri } = client.serverMetadata()
     const keys = this.#keySets.get(client) ?? createRemoteJWKSet(new URL(jwks_uri!))
     this.#keySets.set(client, keys)
-    const invalid = (cause?: unknown) => new RingsetError('BAD_REQUEST', 'the logout token is not valid', {}, cause)
-    const rules = { issuer, audience: this.#settings.clientId!, maxTokenAge: '1h', clockTolerance: 60 }
+    const invalid = (cause?: unknown) =>
+      new RingsetError('BAD_REQUEST', 'the logout token is not valid', {}, cause)
+    const rules = {
+      issuer,
+      audience: this.#settings.clientId!,
+      maxTokenAge: '1h',
+      clockTolerance: 60
+    }
     const { payload } = await jwtVerify(token, keys, rules).catch(cause => {
       throw invalid(cause)
     })
@@ -201,7 +210,10 @@ async function exchange(
 }
 
 /** The claims of the ID token and of the UserInfo endpoint. */
-async function claimsOf(client: oidc.Configuration, tokens: oidc.TokenEndpointResponse & oidc.TokenEndpointResponseHelpers): Promise<Claims> {
+async function claimsOf(
+  client: oidc.Configuration,
+  tokens: oidc.TokenEndpointResponse & oidc.TokenEndpointResponseHelpers
+): Promise<Claims> {
   const claims = tokens.claims()!
   if (client.serverMetadata().userinfo_endpoint === undefined) return claims
   const info = await oidc.fetchUserInfo(client, tokens.access_token, claims.sub).catch(error => {

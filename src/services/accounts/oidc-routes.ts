@@ -1,12 +1,12 @@
-import type { Log } from '../../base/ports.ts'
-import { OidcSessions } from './oidc-sessions.ts'
 import { z } from 'zod'
+import type { Log } from '../../base/ports.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import type { Current } from '../../net/reloaded.ts'
 import type { ServiceContext } from '../entry/service/service.ts'
 import type { Accounts } from './accounts.ts'
 import { begunSignIn } from './built-in.ts'
 import { callbackPath, consoleState, OidcProvider } from './oidc-provider.ts'
+import { OidcSessions } from './oidc-sessions.ts'
 
 export interface OidcOptions {
   readonly settings: ClusterConfig['entry']

@@ -24,12 +24,21 @@ export class OidcSessions {
   /** The uid by the session, for logout tokens without a subject. */
   readonly #users: Collection<string>
 
-  constructor(context: ServiceContext, provider: OidcProvider, keys: Current<readonly Buffer[]>, log: Log) {
+  constructor(
+    context: ServiceContext,
+    provider: OidcProvider,
+    keys: Current<readonly Buffer[]>,
+    log: Log
+  ) {
     this.#context = context
     this.#provider = provider
     this.#keys = keys
     this.#failures = new FailureLog(log, 'sign_in_unchecked')
-    this.#users = context.records.collection({ name: 'provider-session', scope: 'shared', schema: z.string() })
+    this.#users = context.records.collection({
+      name: 'provider-session',
+      scope: 'shared',
+      schema: z.string()
+    })
     context.devices.setRecheck((uid, proof) =>
       this.#recheck(uid, proof).catch(error => {
         this.#failures.warn('', { reason: reasonOf(error) })
@@ -71,8 +80,11 @@ export class OidcSessions {
   #addLogoutRoute(): void {
     const { routes, devices } = this.#context
     // The other routes of this scope get no fields from a form, which any page could send.
-    routes.app.addContentTypeParser('application/x-www-form-urlencoded', { parseAs: 'string' },
-      (_, form, done) => done(null, { logout_token: new URLSearchParams(`${form}`).get('logout_token') })
+    routes.app.addContentTypeParser(
+      'application/x-www-form-urlencoded',
+      { parseAs: 'string' },
+      (_, form, done) =>
+        done(null, { logout_token: new URLSearchParams(`${form}`).get('logout_token') })
     )
     routes.add(
       {
@@ -82,7 +94,11 @@ export class OidcSessions {
         answer: z.object({})
       },
       async ({ body }) => {
-        const { session, issuedAtMs, uid: named } = await this.#provider.verifyLogout(body.logout_token)
+        const {
+          session,
+          issuedAtMs,
+          uid: named
+        } = await this.#provider.verifyLogout(body.logout_token)
         const uid = named ?? (await this.#users.get(session!))?.value
         // A repeated token must not end later sign-ins.
         if (uid !== undefined) await devices.endSession(uid, session, issuedAtMs + clockLagMs)

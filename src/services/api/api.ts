@@ -20,6 +20,8 @@ export interface ApiServerOptions extends Omit<ApiPorts, 'backend'> {
   /** Of each port. */
   readonly limits: HttpLimits
   readonly link: Pick<BackendLink, 'env' | 'route'>
+  /** Resolves when the table has no key that was revoked before the start of this process. */
+  confirmKeys(): Promise<void>
   readonly log: Log
   readonly metrics: Metrics
 }
@@ -42,7 +44,7 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
   const backend = new BackendCalls(link)
   const { directory, fileAddress } = options
   const ports = { config, clock, tokenKeys, table, request, backend, directory, fileAddress }
-  const dispatcher = new Dispatcher(ports, options.log, metrics)
+  const dispatcher = new Dispatcher(ports, options.log, metrics, options.confirmKeys)
   const accepting = { ...options, onRefused: () => metrics.count('api_connections_refused_total') }
   const http = new HttpServer(accepting, httpTransport(dispatcher))
   const grpc = grpcPort === undefined ? undefined : new GrpcTransport(accepting, dispatcher)

@@ -39,11 +39,13 @@ export class Dispatcher {
   readonly #log: Log
   readonly #metrics: Metrics
   readonly #callers: Callers
+  readonly #confirmKeys: () => Promise<void>
   readonly #answers = new RememberedAnswers()
   readonly #failures: FailureLog
   readonly #bugs: FailureLog
 
-  constructor(ports: ApiPorts, log: Log, metrics: Metrics) {
+  constructor(ports: ApiPorts, log: Log, metrics: Metrics, confirmKeys: () => Promise<void>) {
+    this.#confirmKeys = confirmKeys
     this.#ports = ports
     this.#log = log
     this.#metrics = metrics
@@ -59,6 +61,7 @@ export class Dispatcher {
     let key: string | undefined
     this.#metrics.count('api_calls_total')
     try {
+      await this.#confirmKeys()
       const caller = this.#callers.authenticate(incoming.header('authorization'))
       key = caller.key.name
       caller.enter()

@@ -51,7 +51,10 @@ const login = z.object({
 
 const renewal = z.object({
   renewal: z.string().max(1_024).describe('`renewal` of the latest answer.'),
-  rotates: z.boolean().optional().describe('The client stores the `renewal` of each answer. Earlier ones then end the sign-in.')
+  rotates: z
+    .boolean()
+    .optional()
+    .describe('The client stores the `renewal` of each answer. Earlier ones then end the sign-in.')
 })
 
 const choice = {

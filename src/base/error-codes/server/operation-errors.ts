@@ -338,8 +338,20 @@ export const operationErrors = {
     'Test traffic and faults need a cluster that `ringset up` has started.',
     'For other clusters, use `ringset chaos run --attach`.'
   ),
-  SIGN_IN_TOO_OLD: entry(660, 'not-done', false, 'This action needs a sign-in of the last 15 minutes.', 'Sign in again, and repeat it.'),
-  CONSOLE_SECRET_WRONG: entry(661, 'not-done', false, 'The secret of the console is missing or wrong.', 'Open the link that `ringset console` prints.'),
+  SIGN_IN_TOO_OLD: entry(
+    660,
+    'not-done',
+    false,
+    'This action needs a sign-in of the last 15 minutes.',
+    'Sign in again, and repeat it.'
+  ),
+  CONSOLE_SECRET_WRONG: entry(
+    661,
+    'not-done',
+    false,
+    'The secret of the console is missing or wrong.',
+    'Open the link that `ringset console` prints.'
+  ),
   LAST_ENTRY_POINT: entry(
     582,
     'not-done',

@@ -125,7 +125,8 @@ export class SignIn {
   async request<T>(method: HttpMethod, path: string, options: RequestOptions): Promise<T> {
     const { entry } = this.#options
     if (entry === undefined) throw new RingsetError('NO_ENTRY_POINT', 'the client has no `entry`')
-    const call = async (newer: boolean) => entry.call<T>(method, path, options, await this.#requestToken(newer))
+    const call = async (newer: boolean) =>
+      entry.call<T>(method, path, options, await this.#requestToken(newer))
     const answer = await call(false).catch(error => {
       if (!mustSignInAgain(error) || !this.renews) throw error
       return call(true)

@@ -18,7 +18,15 @@ import {
 import type { SignInHooks } from '../service/sign-in-hooks.ts'
 import type { VerifiedUser } from '../user-verifier.ts'
 import { deviceNameOf } from './device-name.ts'
-import { type Generation, generationSchema, generationText, isReplaced, isSettled, newGeneration, parseGeneration } from './rotation.ts'
+import {
+  type Generation,
+  generationSchema,
+  generationText,
+  isReplaced,
+  isSettled,
+  newGeneration,
+  parseGeneration
+} from './rotation.ts'
 
 /** Limit of the sign-ins of one user; the one that was used longest ago is ended. */
 const signInsMax = 100
@@ -60,7 +68,10 @@ export interface SignInClaim extends Caller {
 }
 
 /** Verifies the `proof` of a sign-in again. Resolves with what has changed; undefined ends it. */
-type Recheck = (uid: string, proof: string) => Promise<{ proof?: string | undefined; role?: UserRole } | undefined>
+type Recheck = (
+  uid: string,
+  proof: string
+) => Promise<{ proof?: string | undefined; role?: UserRole } | undefined>
 
 /** The request with which a device signs in or renews its token. */
 export interface DeviceRequest {
@@ -165,18 +176,21 @@ export class Devices {
     if (hasEnded(before)) throw new RingsetError('TOKEN_REVOKED')
     if (isReplaced(generation, before.used)) await this.#revoke(claim, 'reuse', request)
     const nowMs = clock.wallMs()
-    if (item !== undefined && nowMs - before.lastUsedAtMs < useStepMs) return claim
+    const isDue = item === undefined || nowMs - before.lastUsedAtMs >= useStepMs
+    // Also after a recent use: a thief must not be able to postpone it.
+    const advances = rotates && hasLevel(3) && isSettled(generation, nowMs)
+    const next = advances ? newGeneration(generation.step + 1, nowMs) : generation
+    const used = advances && generation.step > (before.used?.step ?? 0) ? generation : before.used
+    if (!isDue && used === before.used) return { ...claim, generation: next }
     // With the other methods, another system has to confirm the user from time to time.
     const extendedMs = Math.min(nowMs + settings.renewalMs, signInId + settings.signInMaxMs)
     const untilMs = settings.signIn === 'accounts' ? extendedMs : claim.untilMs
-    const advances = rotates && hasLevel(3) && isSettled(generation, nowMs)
-    const value = { ...before, ...use, name: before.name, ...(advances && { used: generation }) }
+    const value = { ...before, ...(isDue && use), name: before.name, used }
     const write = { version: item?.version ?? 0, dueAtMs: untilMs }
     const isWritten = await this.#list.put(uid, `${signInId}`, value, write).catch(() => false)
     if (!isWritten) return unchecked
     // Only one request gets here: a provider may accept its refresh token only once.
-    if (before.proof !== undefined) await this.#confirm(claim, before.proof, request)
-    const next = advances ? newGeneration(generation.step + 1, nowMs) : generation
+    if (isDue && before.proof) await this.#confirm(claim, before.proof, request)
     return { uid, signInId, untilMs, generation: next }
   }
 
@@ -184,7 +198,9 @@ export class Devices {
     const changed = await this.#recheck(claim.uid, proof)
     if (changed === undefined) await this.#revoke(claim, 'credentials', request)
     else if (Object.keys(changed).length > 0) {
-      await this.#list.update(claim.uid, `${claim.signInId}`, now => now?.proof === proof ? { ...now, ...changed } : now)
+      await this.#list.update(claim.uid, `${claim.signInId}`, now =>
+        now?.proof === proof ? { ...now, ...changed } : now
+      )
     }
   }
 

@@ -14,7 +14,9 @@ export interface Caller {
    * time of issue. Each token that a back end has issued counts as a sign-in of its own.
    */
   readonly signInId: number
-  /** The token states that it comes from the present sign-in method; without one, from an operator. */
+  /**
+   * The token states that it comes from the present sign-in method; without one, from an operator.
+   */
   readonly isSignedIn?: boolean
 }
 

@@ -60,6 +60,15 @@ describe('the account of a tab', () => {
     expect([...local, ...open.tab, ...closed.tab]).toEqual([])
   })
 
+  it('keeps nothing of a banned user', async () => {
+    const local = new FakeStorage()
+    const { account, draft, client } = load(() => local)
+    await account.signIn({ user: 'ann' }, true)
+    draft().text = 'secret'
+    client().end('BANNED')
+    expect([account.screen.value.kind, ...local]).toEqual(['ended'])
+  })
+
   it('signs in only after a sign-out has ended, which would also end the new session', async () => {
     const local = new FakeStorage()
     const { account, client, chat } = load(() => local)

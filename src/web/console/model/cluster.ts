@@ -20,9 +20,7 @@ export const failure = signal<Failure | undefined>(undefined)
 export const refusal = signal<Failure | undefined>(undefined)
 
 export const mayAct = computed(() => overview.value?.operator.role === 'administrator')
-export const needsSignIn = computed(
-  () => greeting.value !== undefined && !session.value
-)
+export const needsSignIn = computed(() => greeting.value !== undefined && !session.value)
 
 const pollMs = 400
 /** An entry point that takes longer is stalled. The time doubles after each failure. */

@@ -393,7 +393,14 @@ export class Requests {
     const { slot, slotEpoch } = request
     this.#propose(from, request, writer => {
       if (request.kind === 'USER_CHANGE') {
-        writeCommand(writer, 'userChange', { slot, slotEpoch, ...request.payload })
+        const revokes =
+          ['sign-out', 'ban'].includes(request.payload.change) &&
+          hasLevel(this.#with.parts.env.table().table, 3)
+        writeCommand(writer, revokes ? 'revokeUser' : 'userChange', {
+          slot,
+          slotEpoch,
+          ...request.payload
+        })
       } else writeCommand(writer, 'endSignIns', { slot, slotEpoch, ...request.payload })
     })
   }

@@ -5,6 +5,7 @@ import type { RouterState } from '../router-state.ts'
 import { command, commandError, type Entry, owned, ownerCommand } from './command.ts'
 
 const registration = struct({ ...owned, uid, route, issuedAtMs: uint(), devicesMax: u8() })
+const userChange = struct({ ...owned, uid, change: oneOf(userChanges), after: uint() })
 
 /** The commands for the data of users, and for named sequences. */
 export const userCommands = {
@@ -72,19 +73,24 @@ export const userCommands = {
   userChange: ownerCommand({
     number: 18,
     level: 1,
-    layout: struct({ ...owned, uid, change: oneOf(userChanges), after: uint() }),
-    apply(state, { slot, uid, change, after }, entry) {
-      const { access, presence, listener } = state
-      const { rows, wallMs } = entry
-      const disconnect = (): number => {
-        const ended = presence.clear(rows, slot, uid)
-        const reason = change === 'ban' ? 'banned' : change === 'kick' ? 'kicked' : 'signed-out'
-        listener.ended(ended, reason)
-        reportPresence(state, entry, { slot, uid }, reason)
-        return ended.length
-      }
-      const answer = access.change(rows, slot, uid, { change, after, wallMs }, disconnect)
-      return answer ?? commandError('USER_CHANGED')
+    layout: userChange,
+    apply: (state, fields, entry) => changeUser(state, entry, fields)
+  }),
+
+  /** A sign-out or ban. It also revokes connected tokens whose issuer's clock was ahead. */
+  revokeUser: ownerCommand({
+    number: 180,
+    level: 3,
+    layout: userChange,
+    apply(state, fields, entry) {
+      const { slot, uid } = fields
+      const signIns = () =>
+        state.presence.routes(entry.rows, slot, uid).flatMap(({ signInId }) => signInId ?? [])
+      const before = signIns()
+      const answer = changeUser(state, entry, fields)
+      // A repeated request closes no connection.
+      if (signIns().length < before.length) state.access.endSignIns(entry.rows, slot, uid, before)
+      return answer
     }
   }),
 
@@ -103,6 +109,21 @@ export const userCommands = {
     apply: ({ sequences, eras }, { slot, name, step }, { rows }) =>
       sequences.raise(rows, slot, name, step, eras.get(rows, slot))
   })
+}
+
+function changeUser(state: RouterState, entry: Entry, fields: ValueOf<typeof userChange>): object {
+  const { slot, uid, change, after } = fields
+  const { access, presence, listener } = state
+  const { rows, wallMs } = entry
+  const disconnect = (): number => {
+    const ended = presence.clear(rows, slot, uid)
+    const reason = change === 'ban' ? 'banned' : change === 'kick' ? 'kicked' : 'signed-out'
+    listener.ended(ended, reason)
+    reportPresence(state, entry, { slot, uid }, reason)
+    return ended.length
+  }
+  const answer = access.change(rows, slot, uid, { change, after, wallMs }, disconnect)
+  return answer ?? commandError('USER_CHANGED')
 }
 
 function register(state: RouterState, entry: Entry, fields: ValueOf<typeof registration>): object {
