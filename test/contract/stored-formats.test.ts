@@ -382,6 +382,16 @@ routerScript.push(
   step('endRestrictionTask', { ...blocking, version: 1 })
 )
 
+routerScript.push(
+  step('registerSignIn', {
+    ...login,
+    uid: 'zed',
+    route: route({ transferId: 't8' }),
+    issuedAtMs: 2 ** 44
+  }),
+  step('revokeUser', { ...ann, uid: 'zed', change: 'sign-out', after: 0 })
+)
+
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
   ...node,

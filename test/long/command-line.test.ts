@@ -124,7 +124,7 @@ describe('the command line', () => {
     expect(table.epoch).toBe(status.epoch)
     expect(await ringset.json('route', 'ann')).toMatchObject({ uid: 'ann', set: 's1', online: [] })
     const { token } = await ringset.json<{ token: string }>('token', 'ann', '--ttl', '60')
-    expect(token).toMatch(/^rs1\./)
+    expect(token).toMatch(/^rs2\./)
 
     const listening = ringset.start('listen', '--as', 'bob', '--count', '2', '--timeout', '50')
     await eventually('bob listens', 20_000, () => listening.stderr.includes('listening'))

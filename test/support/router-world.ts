@@ -225,7 +225,7 @@ export class RouterWorld {
     to: EndpointId,
     uid: string,
     route: PayloadOf<'REGISTER'>['route'],
-    issuedAtMs = 2 ** 48
+    issuedAtMs = 2 ** 48 + route.connSeq
   ): Packet {
     return this.ask(to, 'REGISTER', { uid, route, issuedAtMs }, this.routedBy(uid))
   }

@@ -8,6 +8,8 @@ import { RingsetError } from '../../../base/errors.ts'
 import { silentLog } from '../../../base/ports.ts'
 import { Prng } from '../../../base/prng.ts'
 import type { TokenSource } from '../api.ts'
+import { SavedState } from '../store/saved-state.ts'
+import { MemoryStore } from '../store/store.ts'
 import { AddressBook } from './address-book.ts'
 import { EntryApi } from './entry-api.ts'
 import { SignIn } from './sign-in.ts'
@@ -31,10 +33,11 @@ const jwt = (lifetimeMs: number): Promise<string> =>
     .setProtectedHeader({ alg: 'HS256' })
     .sign(Buffer.from(secret))
 
-const signInWith = (credential: TokenSource): SignIn =>
+const signInWith = (credential: TokenSource, store?: MemoryStore): SignIn =>
   new SignIn({
     user: 'ann',
     credential,
+    database: store && { peek: () => store.load() },
     entry: new EntryApi(url, ['ws']),
     book: new AddressBook(['ws://a'], new Prng(1)),
     log: silentLog,
@@ -111,4 +114,30 @@ it('does not undo a sign-out by an operator where a name is enough to sign in', 
   await signIn.token(false)
   entry.renew = () => Promise.reject(new RingsetError('TOKEN_REVOKED'))
   await expect(signIn.token(true)).rejects.toMatchObject({ code: 'SIGNED_OUT' })
+})
+
+it('tabs share their renewal secret, and a copy of their store is detected', async () => {
+  const open = async (store: MemoryStore): Promise<SignIn> => {
+    const tab = signInWith(() => jwt(86_400_000), store)
+    const saved = new SavedState(store, {
+      clock: { nowMs: () => 0 },
+      isOptional: true,
+      onError: () => {}
+    })
+    tab.restore(await saved.load(), saved)
+    await tab.token(true)
+    await saved.save()
+    return tab
+  }
+  const revocations = () => test.logged.filter(({ reason }) => reason === 'reuse')
+  const [store, copy] = [new MemoryStore(), new MemoryStore()]
+  const [one, two] = [await open(store), await open(store)]
+  await copy.save(await store.load())
+  for (const tabs of [[one], [one], [one, two], [two], [two], [one]]) {
+    test.wallMs += 60_000
+    await Promise.all(tabs.map(tab => tab.token(true)))
+  }
+  expect(revocations()).toEqual([])
+  await open(copy)
+  expect(revocations()).toHaveLength(1)
 })

@@ -14,8 +14,8 @@ export function verifierOf(process: SimProcess): VerifyToken {
   return token => {
     const leftMs = tokenExpiryMs(token) - process.world.kernel.nowMs()
     if (leftMs <= 0) return 'TOKEN_EXPIRED'
-    // For the same reason, a token counts as newer than every ban.
-    const issuedAtMs = 2 ** 48
+    // For the same reason, each use counts as a new token, and as newer than every ban.
+    const issuedAtMs = 2 ** 48 + Math.floor(process.world.kernel.nowMs())
     return { uid: token.split(' ')[0]!, issuedAtMs, expiresAtMs: process.wallMs() + leftMs }
   }
 }
