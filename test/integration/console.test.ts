@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import axe from 'axe-core'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { consoleSecret } from '../../src/net/clients/token.ts'
 import { consoleHeader } from '../../src/operations/console/api/console-api.ts'
 import { launchBrowser } from '../support/browser.ts'
 import { confirm, figure, press, shownLeader, startConsoleCluster } from '../support/console.ts'
@@ -79,7 +80,8 @@ describe('the console in Chromium', () => {
   it('continues when its own node is killed, and so do the traffic and an action', async () => {
     // At the pace of the dialog, the action could end before its node is killed.
     const data = { do: 'remove-set', set: 's3', perSecond: 1 }
-    await page.request.post(`${page.url()}api/run`, { data, headers: { [consoleHeader]: '1' } })
+    const headers = { [consoleHeader]: '1', authorization: `Bearer ${consoleSecret(test.secret)}` }
+    await page.request.post(new URL('api/run', page.url()).href, { data, headers })
     await see(/\d+ of \d+ slots moved/)
     await test.cluster.killNode('a1')
     await see('through a2')
