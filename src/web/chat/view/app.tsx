@@ -7,9 +7,9 @@ import type { Place } from '../model/place.ts'
 import { Announcer } from './announcer.tsx'
 import { Banner } from './banner.tsx'
 import { Conversation } from './conversation/conversation.tsx'
-import { RoomView } from './conversation/room.tsx'
 import { Ended } from './ended.tsx'
 import { Rings } from './icons.tsx'
+import { lazy } from './lazy.tsx'
 import { Overlays } from './overlays/overlay.tsx'
 import {
   beginAddresses,
@@ -22,6 +22,8 @@ import { useShortcuts } from './shortcuts.tsx'
 import { Sidebar } from './sidebar/sidebar.tsx'
 import { SignIn } from './sign-in/sign-in.tsx'
 import { SignOutQuestion } from './sign-out-question.tsx'
+
+const RoomView = lazy(async () => (await import('./conversation/room.tsx')).RoomView)
 
 export function App({ account }: { readonly account: Account }) {
   const screen = account.screen.value

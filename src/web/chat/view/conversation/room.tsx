@@ -12,15 +12,10 @@ import { Composer } from './composer.tsx'
 import { Header } from './conversation.tsx'
 import { ObstacleNote } from './conversation-footer.tsx'
 import { Rows, Scroller } from './message-list.tsx'
+import { roomStatus } from './room-status.ts'
 
 /** The largest body of a room's message. */
 const limitBytes = 4_096
-
-export function roomStatus({ snapshot }: OpenRoom): string {
-  const { state, listeners } = snapshot.value
-  if (state === 'joined') return t.room.listeners(Math.max(1, listeners))
-  return state === 'joining' ? t.room.entering : t.room.outside
-}
 
 export function RoomView({ chat, open }: { readonly chat: Chat; readonly open: OpenRoom }) {
   const { name } = open.room
