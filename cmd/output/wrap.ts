@@ -4,6 +4,9 @@
 const usualColumns = 80
 const fewestColumns = 40
 
+/** The terminal breaks longer lines. Only the texts of users are that long. */
+const wrappedLengthMax = 8_192
+
 /** The width that output should fit: that of the terminal, or `COLUMNS`, or 80. */
 export function columnsOf(stream: NodeJS.WriteStream = process.stdout): number {
   const columns = (stream.isTTY && stream.columns) || Number(process.env.COLUMNS) || usualColumns
@@ -20,9 +23,10 @@ export function widthOf(text: string): number {
  * A word with the blanks before it. A command counts as one word, so that it can be copied: text in
  * backticks, or a call at the end of a line that follows a colon or nothing.
  */
-const words = /(?<=^|:) *(?:npx )?ringset [^,;`]*$| *(?:`[^`]{1,76}`|[^ ])+/g
+const words = /(?<=^|:) *(?:npx )?ringset [^,;`]{0,1000}$|(?<! ) *(?:`[^`]{1,76}`|[^ ])+/g
 
 export function longestWord(text: string): number {
+  if (text.length > wrappedLengthMax) return widthOf(text)
   return (text.match(words) ?? []).reduce((most, word) => Math.max(most, widthOf(word.trim())), 0)
 }
 
@@ -33,7 +37,7 @@ export function longestWord(text: string): number {
  * @param indent of all lines after the first.
  */
 export function wrap(text: string, columns: number, indent = ''): string[] {
-  if (widthOf(text) <= columns) return [text]
+  if (text.length > wrappedLengthMax || widthOf(text) <= columns) return [text]
   const lines: string[] = []
   let line = ''
   let colour = ''
@@ -51,5 +55,5 @@ export function wrap(text: string, columns: number, indent = ''): string[] {
 
 /** Wraps each line of a text. Continuations are indented by two more blanks than their line. */
 export function wrapLines(text: string, columns = columnsOf()): string[] {
-  return text.split('\n').flatMap(line => wrap(line, columns, `${/^ */.exec(line)![0]}  `))
+  return text.split('\n').flatMap(line => wrap(line, columns, `${/^ {0,40}/.exec(line)![0]}  `))
 }

@@ -19,8 +19,12 @@ function patternOf(words) {
 export function beforeSend({ text, data }) {
   // A sender can declare a text as bytes, and the SDK still decodes it.
   const shown = data === undefined ? text : new TextDecoder().decode(data)
-  // Wide letters and invisible characters must not hide a word.
-  const plain = shown.normalize('NFKC').replace(/\p{Default_Ignorable_Code_Point}/gu, '')
+  // `normalize` takes quadratic time for a run of combining marks. No language has more than 30.
+  const bounded = shown.replace(/([\p{M}\uff9e\uff9f]{2,30})[\p{M}\uff9e\uff9f]*/gu, '$1')
+  // Wide letters and invisible characters must not hide a word. U+FDFA would become 18 letters.
+  const plain = bounded
+    .replace(/[^\ufdfa]+/g, part => part.normalize('NFKC'))
+    .replace(/\p{Default_Ignorable_Code_Point}/gu, '')
   if (plain.search(refused) >= 0) return { action: 'refuse', reason: 'Advertising is not allowed.' }
   const clean = plain.replace(masked, word => '*'.repeat([...word].length))
   if (clean === plain) return { action: 'allow' }

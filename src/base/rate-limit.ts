@@ -38,6 +38,11 @@ export class RateLimit {
     return bucket.take(nowMs) > 0 ? 0 : bucket.waitMs
   }
 
+  /** Counts events that have happened. Later ones wait until the excess has passed. */
+  charge(key: string, count: number): void {
+    this.#buckets.of(key, this.#nowMs()).tokens -= count
+  }
+
   /** The last event of this key does not count. */
   giveBack(key: string): void {
     this.#buckets.find(key)?.add(1)

@@ -7,20 +7,22 @@
 /** The state of a hash before the first text. */
 export const emptyHash = 0x811c9dc5
 
-/** The state after the UTF-8 bytes of `text`. */
+/** Of the first byte of a character in UTF-8, by the number of further bytes. */
+const leadBits = [0, 0xc0, 0xe0, 0xf0]
+
+const withByte = (state: number, byte: number): number => Math.imul(state ^ byte, 0x01000193)
+
+/** The state after the UTF-8 bytes of `text`. A buffer for a short text would take much longer. */
 export function extendHash(state: number, text: string): number {
   let h = state
   for (let i = 0; i < text.length; i++) {
-    const code = text.charCodeAt(i)
-    if (code > 0x7f) return extendByBytes(state, Buffer.from(text, 'utf8'))
-    h = Math.imul(h ^ code, 0x01000193)
+    let code = text.codePointAt(i)!
+    if (code > 0xffff) i++
+    else if (code >= 0xd800 && code < 0xe000) code = 0xfffd
+    let rest = code < 0x80 ? 0 : code < 0x800 ? 1 : code <= 0xffff ? 2 : 3
+    h = withByte(h, leadBits[rest]! | (code >> (6 * rest)))
+    while (rest-- > 0) h = withByte(h, 0x80 | ((code >> (6 * rest)) & 0x3f))
   }
-  return h
-}
-
-function extendByBytes(state: number, bytes: Uint8Array): number {
-  let h = state
-  for (let i = 0; i < bytes.length; i++) h = Math.imul(h ^ bytes[i]!, 0x01000193)
   return h
 }
 

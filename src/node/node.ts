@@ -339,7 +339,7 @@ export class Node implements RunningNode {
       this.#runner.start()
       const routes = new RouteHandler(this.#parts)
       await this.#roles.listen(routes.records)
-      await this.#entryPoints.start(this.#parts, this.#roles.loads, routes)
+      await this.#entryPoints.start(this.#parts, this.#roles, routes)
       this.#exports = new EventExports(this.#parts)
       await this.#exports.start(routes)
       this.#control = await this.#startControl(routes, history)

@@ -97,6 +97,8 @@ export interface NodeRoles {
   readonly directory: NodeDirectory
   /** The leaders that are known to the groups of this node. */
   hints(): LeaderHint[]
+  /** The logics and entry points of a node share one service. */
+  hookService(): Promise<HookService | undefined>
   /**
    * Hands over the leadership of all groups that this node leads, if another voter is suitable.
    * Returns their names.
@@ -263,6 +265,7 @@ class RoleBuilder implements NodeRoles {
         editWindowMs: config.limits.editWindowMs,
         newConversationsPerHour: config.limits.newConversationsPerHour,
         newGroupsPerHour: config.limits.newGroupsPerHour,
+        joinsPerHour: config.limits.joinsPerHour,
         refusesUnknownUsers: refusesUnknownUsers(config),
         storedBytesPerUser: config.limits.storedBytesPerUser,
         retention: config.retention,
@@ -429,18 +432,24 @@ class RoleBuilder implements NodeRoles {
     this.#add(endpoint, role)
   }
 
-  /** The logics of a node share one service. @param asInput runs an event of the logic. */
-  async #hook(asInput: (event: () => void) => void): Promise<Hook | undefined> {
+  async hookService(): Promise<HookService | undefined> {
     const { config, log, metrics } = this.#parts
     if ((config.hook.url ?? config.hook.module) === undefined) return undefined
     const { HookService } = await import('../services/hooks/hooks.ts')
     this.#hookService ??= await HookService.start(config.hook, log, metrics)
-    const service = this.#hookService
+    return this.#hookService
+  }
+
+  /** @param asInput runs an event of the logic. */
+  async #hook(asInput: (event: () => void) => void): Promise<Hook | undefined> {
+    const { config } = this.#parts
+    const service = await this.hookService()
+    if (service === undefined) return undefined
     return {
       get concurrency() {
         return config.hook.concurrency
       },
-      wants: kind => kind !== 'room' || config.hook.rooms,
+      wants: kind => (kind === 'field' ? config.hook.fields : kind !== 'room' || config.hook.rooms),
       ask: (message, done) =>
         void service.ask(message).then(verdict => asInput(() => done(verdict)))
     }

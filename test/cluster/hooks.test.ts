@@ -12,6 +12,8 @@ import { noMetrics, silentLog } from '../../src/base/ports.ts'
 import { hook as hookSchema } from '../../src/config/schema/hook-schema.ts'
 import { SettingsOperator } from '../../src/operations/control/operators/settings-operator.ts'
 import { messageTypes } from '../../src/protocol/content.ts'
+import { Directory } from '../../src/sdk/client/directory/directory.ts'
+import { Files } from '../../src/sdk/client/files/files.ts'
 import type { HookRequest } from '../../src/services/hooks/hook-format.ts'
 import { HookService } from '../../src/services/hooks/hooks.ts'
 import { startApiCluster } from '../support/api-cluster.ts'
@@ -26,6 +28,7 @@ describe('a hook by HTTP', () => {
   const seen: HookRequest[] = []
   let decide: (request: HookRequest) => unknown
   let test: TestCluster
+  let entry: string
   const server = createServer(async (request, response) => {
     const headers = request.headers as Record<string, string>
     const { data } = new Webhook(secret).verify(await text(request), headers) as {
@@ -51,7 +54,11 @@ describe('a hook by HTTP', () => {
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
     const secretFile = join(folder, 'secret')
     writeFileSync(secretFile, `${secret}\n`)
-    test = (await startApiCluster({ hook: { url, secretFile, timeoutMs: 1_500 } })).test
+    const files = { reserveBytes: 0 }
+    ;({ test, entry } = await startApiCluster({
+      hook: { url, secretFile, timeoutMs: 1_500 },
+      files
+    }))
   })
   afterAll(async () => {
     await test?.close()
@@ -125,6 +132,41 @@ describe('a hook by HTTP', () => {
     expect(seen).toEqual([])
   })
 
+  it('sees titles, profiles and file names in the form of messages', async () => {
+    const lu = test.client('lu', { entry })
+    await lu.connect()
+    decide = ({ kind, session, text }) => {
+      if (kind !== 'message' || !session || text === 'bad')
+        return { action: 'refuse', reason: 'No.' }
+      return { action: 'rewrite', text: text.replace('darn', 'd') }
+    }
+    const refused = (call: Promise<unknown>) =>
+      expect(call).rejects.toMatchObject({ code: 'MESSAGE_REFUSED' })
+    const [group, directory, files] = [lu.group('club'), new Directory(lu), new Files(lu)]
+    await refused(group.create({ title: 'bad' }))
+    await group.create({ title: 'darn club', description: 'darn', members: ['mo'] })
+    await refused(group.update({ description: 'bad' }))
+    expect(await group.info()).toMatchObject({ title: 'd club', description: 'd' })
+    const byMember = (await user('mo')).group('club').update({ title: 'bad' })
+    await expect(byMember).rejects.toMatchObject({ code: 'NOT_ADMIN' })
+
+    for (const change of [{ name: 'b\u200bad' }, { status: 'bad' }, { handle: 'darn' }]) {
+      await refused(directory.update(change))
+    }
+    expect(await directory.update({ name: 'darn Lu' })).toMatchObject({ name: 'd Lu' })
+
+    await refused(files.upload({ to: 'mo' }, new File(['x'], 'bad')))
+    const file = await files.upload({ to: 'mo' }, new File(['x'], 'good'))
+    const send = (name: string) =>
+      lu.send({ to: 'mo' }, { text: 'darn', files: [{ ...file, name }] })
+    await refused(send('bad'))
+    expect((await send('darn.txt')).rewritten).toMatchObject({
+      text: 'd',
+      files: [{ name: 'd.txt' }]
+    })
+    expect(new Set(seen.flatMap(({ field }) => field ?? [])).size).toBe(6)
+  })
+
   it('follows its policy for failures, and keeps the order within its concurrency', async () => {
     const jo = await user('jo')
     answer(new Promise(() => {}))
@@ -158,6 +200,9 @@ describe('a hook as a module', () => {
     expect(await ask(service, 'check the heckler')).toBe('allow')
     const masked = { body: Buffer.from('****, 你是**') }
     expect(await ask(service, 'Ｄa\u200brn, 你是笨蛋')).toMatchObject(masked)
+    const marks = '\u0344\uff9e'.repeat(8_192) + '\u0f73'.repeat(8_192)
+    const cut = `**** ${marks.slice(0, 30).normalize('NFKC')}`
+    expect(await ask(service, `darn ${marks}`)).toMatchObject({ body: Buffer.from(cut) })
     expect(await ask(service, 'FREE  crypto')).toMatchObject({ code: 'MESSAGE_REFUSED' })
     expect(await ask(service, '\0\x01', messageTypes.bytes)).toBe('allow')
     for (const text of ['darn', 'free crypto']) {

@@ -2,7 +2,9 @@ import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import type { Browser, Route } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
+import { storedFilePath } from '../../src/config/data-folder.ts'
 import { launchBrowser } from '../support/browser.ts'
+import { filesIn } from '../support/file-cluster.ts'
 import { type Person, visit } from '../support/page-person.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
@@ -62,8 +64,8 @@ const dropVideo = withCanvas(
   document.body.dispatchEvent(new DragEvent('drop', { dataTransfer: data, bubbles: true }))`
 )
 
-function attach(name: string, buffer: Buffer): Promise<void> {
-  const file = { name, mimeType: 'application/pdf', buffer }
+function attach(name: string, buffer: Buffer, mimeType = 'application/pdf'): Promise<void> {
+  const file = { name, mimeType, buffer }
   return ann.page.locator('[type=file]').setInputFiles(file)
 }
 
@@ -243,6 +245,47 @@ describe('the chat page as an app', () => {
     await bob.sees('Forwarded from ann')
     const width = `document.querySelector('.frame img')?.naturalWidth`
     await expect.poll(() => bob.page.evaluate(width)).toBe(720)
+  })
+
+  it('removes the location of a photo, unless the user chooses the original', async () => {
+    const shot = await ann.page.screenshot({
+      type: 'jpeg',
+      clip: { x: 0, y: 0, width: 80, height: 40 }
+    })
+    // The orientation is a quarter turn.
+    const exif =
+      '\xff\xe1\0\x2aExif\0\0II*\0\x08\0\0\0\x01\0\x12\x01\x03\0\x01\0\0\0\x06\0\0\0\0\0\0\0GPS 52N '
+    const photo = Buffer.concat([
+      shot.subarray(0, 2),
+      Buffer.from(exif, 'latin1'),
+      shot.subarray(2)
+    ])
+    const stored = () =>
+      filesIn(cluster.directory).map(id =>
+        readFileSync(storedFilePath(`${cluster.directory}/files`, id))
+      )
+    const before = ann.page.url()
+    await ann.go('group/general')
+    await ann.sees('Forwarded from')
+    await attach('home.jpg', photo, 'image/jpeg')
+    await ann.write('At home')
+    const shown = bob.page.locator('.message', { hasText: 'At home' }).locator('.frame img')
+    await expect.poll(() => shown.evaluate(img => img.naturalHeight)).toBe(80)
+    expect(stored().some(bytes => bytes.includes(shot.subarray(-100)))).toBe(true)
+
+    await attach('home.heic', Buffer.from('GPS 52N'), 'image/heic')
+    await ann.page.getByText('Its location cannot be removed.').waitFor()
+    await inspect(ann, 'photo')
+    expect(stored().some(bytes => bytes.includes('GPS 52N'))).toBe(false)
+    await attach('home.jpg', photo, 'image/jpeg')
+    for (const name of ['home.heic', 'home.jpg']) {
+      await ann.page.locator('.upload', { hasText: name }).getByText('Use original file').click()
+    }
+    await ann.write('The originals')
+    const download = bob.page.waitForEvent('download')
+    await bob.page.getByRole('button', { name: /^Download home.jpg/ }).click()
+    expect(readFileSync(await (await download).path())).toEqual(photo)
+    await ann.page.goto(before)
   })
 
   it('offers a way on when a part cannot be loaded', async () => {

@@ -59,8 +59,8 @@ export class RelayHarness {
         const own = { id: 't1', link: harness.target, addresses: [gatewayAddress], isSpare: false }
         return encodeDirectory({ epoch: 1, relays: harness.listed, gateways: [own] })
       },
-      onClient: ({ address }, transport) =>
-        harness.gateway.listener.acceptRelayed(transport, 'wss', address)
+      onClient: ({ address }, transport, linked) =>
+        harness.gateway.listener.acceptRelayed(transport, 'wss', address, linked)
     })
     const { port } = await harness.port.listen({ host: '127.0.0.1', port: 0 })
     harness.target = `n1@127.0.0.1:${port}`

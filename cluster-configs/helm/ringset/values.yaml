@@ -18,6 +18,7 @@ mqtt: true
 # Merged into the configuration. Users sign in with built-in accounts, unless it has for example
 # `entry: { signIn: oidc, oidc: { ... } }`.
 # Users can send files only with a store that all pods share: `files: { s3: { ... } }`.
+# Each user may store 256 MiB of messages, unless it has `limits: { storedBytesPerUser: ... }`.
 config: {}
 
 storage:

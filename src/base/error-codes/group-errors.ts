@@ -76,6 +76,11 @@ export const groupErrors = {
     'The group is too large to report who has read a message.',
     'It is reported for groups of up to 100 members.'
   ),
+  TOO_MANY_JOINS: refusal(
+    700,
+    'The user has joined this group too often in the last hour.',
+    'Try again later, or ask an admin to add the user. Operators set `limits.joinsPerHour`.'
+  ),
   REQUEST_TOO_SOON: refusal(
     315,
     'The user has asked to join this group less than a minute ago.',

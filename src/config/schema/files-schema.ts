@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import {
   bytes,
+  count,
   file,
   kib,
   listOf,
@@ -65,6 +66,26 @@ export const files = z.strictObject({
       {
         about: 'Limit of the files of one user. Each counts with at least 16 KiB. 0: no limit.',
         tradeOff: 'Without a limit, one user can fill the store.'
+      }
+    )
+  ),
+  downloadsPerMinute: settable(
+    count(
+      { initial: 1_200, min: 1, max: 1_000_000 },
+      {
+        about:
+          'Requests per minute to the signed addresses of one user, at one entry point. An S3 store serves its downloads itself.',
+        tradeOff: 'Each thumbnail, and each jump in a video, is one request.'
+      }
+    )
+  ),
+  downloadBytesPerMinute: settable(
+    bytes(
+      { initial: 512 * mib, min: kib, max: 1024 * gib },
+      {
+        about: 'Bytes per minute that these requests get on average.',
+        tradeOff:
+          'A download that has begun is completed. Later ones are refused until the average is met.'
       }
     )
   ),

@@ -21,6 +21,13 @@ export const hook = z.strictObject({
       tradeOff: 'A busy room makes many calls.'
     })
   ),
+  fields: settable(
+    yesOrNo(true, {
+      about:
+        'Whether the hook also sees titles and descriptions of groups, profiles, and file names.',
+      tradeOff: 'Without it, users can show any text to others there.'
+    })
+  ),
   timeoutMs: settable(
     milliseconds(
       { initial: 1_000, min: 10, max: 1_500 },

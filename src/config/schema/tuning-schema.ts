@@ -124,6 +124,16 @@ export const limits = z.strictObject({
       }
     )
   ),
+  joinsPerHour: settable(
+    count(
+      { initial: 5, min: 0, max: 100_000 },
+      {
+        about:
+          'How often per hour one user may join the same group, or ask to. Admins and back ends can always add the user. 0 turns the limit off.',
+        tradeOff: 'Each join and each departure is an event for all members.'
+      }
+    )
+  ),
   connectionsPerTransfer: settable(
     count(
       { initial: 50_000, min: 1, max: 1_000_000 },

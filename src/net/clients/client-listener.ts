@@ -26,6 +26,7 @@ import { ClientLink, type ClientLinkHost } from './client-link.ts'
 import { type ClientOrigin, ClientOrigins } from './client-origins.ts'
 import { ClientPacer } from './client-pacer.ts'
 import { ClientAddresses } from './proxy-protocol.ts'
+import { RelayShares } from './relay-shares.ts'
 
 export interface ClientListenerOptions {
   readonly limits?: Partial<ClientLimits> | undefined
@@ -76,6 +77,8 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
   readonly #addresses: ClientAddresses
   readonly #origins: ClientOrigins
   readonly #limitedAddresses: FailureLog
+  readonly #relays: RelayShares
+  readonly #limitedRelays: FailureLog
   readonly #backlogs: ClientBacklogs
   #events: ClientEvents | undefined
   readonly #links = new Map<number, ClientLink>()
@@ -107,6 +110,8 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     this.#addresses = new ClientAddresses(this.#limits, options.log, options.metrics)
     this.#limitedAddresses = new FailureLog(options.log, 'client_address_limited')
     this.#origins = new ClientOrigins(this.#limits, options.clock)
+    this.#relays = new RelayShares(this.#limits)
+    this.#limitedRelays = new FailureLog(options.log, 'relay_limited')
     this.#backlogs = new ClientBacklogs(this.#limits, {
       onSlow: link => this.#close(link, 'SLOW_CONSUMER'),
       onCut: link => {
@@ -191,6 +196,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     this.#pacer.charge(link, 'CONNECT', 0)
     if (link.state !== 'greeting') return
     link.state = 'authenticated'
+    this.#relays.onState(link)
     link.stream.authenticated(this.#limits.frameBytes)
     this.#greeting.delete(link)
   }
@@ -208,6 +214,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     link.state = 'closing'
     link.sinceMs = this.#options.clock.nowMs()
     this.#closing.add(link)
+    this.#relays.onState(link)
     link.stream.finish()
   }
 
@@ -279,11 +286,22 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
    * then close the transport.
    *
    * @param address IP address of the client.
+   * @param relay the name in the certificate of the link.
    */
-  acceptRelayed(transport: Transport, scheme: ClientScheme, address: string): boolean {
+  acceptRelayed(
+    transport: Transport,
+    scheme: ClientScheme,
+    address: string,
+    relay: string
+  ): boolean {
     if (!this.#isAccepting) return false
+    if (!this.#relays.hasRoom(relay, this.#links.size)) {
+      this.#limitedRelays.warn(relay, { relay })
+      this.#options.metrics.count('client_connections_refused_total')
+      return false
+    }
     const origin = this.#origins.enter(address)
-    if (origin !== undefined) this.#admit(scheme, origin, () => transport)
+    if (origin !== undefined) this.#admit(scheme, origin, () => transport, relay)
     else {
       this.#limitedAddresses.warn('', { address })
       this.#options.metrics.count('client_connections_refused_total')
@@ -298,7 +316,8 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
   #admit(
     scheme: ClientScheme,
     origin: ClientOrigin | undefined,
-    open: (charge: (sizeBytes: number) => void) => Transport
+    open: (charge: (sizeBytes: number) => void) => Transport,
+    relay?: string
   ): void {
     const { connections, greetings, greetingFrameBytes } = this.#limits
     const { clock, metrics } = this.#options
@@ -314,6 +333,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
       greetingFrameBytes
     )
     link.origin = origin
+    if (relay !== undefined) this.#relays.enter(relay, link)
     if (full) {
       metrics.count('client_connections_refused_total')
       this.#close(link, 'TOO_MANY_CONNECTIONS')
@@ -416,6 +436,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     this.#greeting.delete(link)
     this.#closing.delete(link)
     this.#backlogs.closed(link)
+    this.#relays.leave(link)
     if (link.origin !== undefined) this.#origins.leave(link.origin)
     link.origin = undefined
     this.#options.faults?.forget(link.stream)

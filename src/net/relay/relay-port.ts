@@ -33,8 +33,11 @@ export interface RelayPortOptions {
   /** Whether the cluster has a relay with this id now. */
   isListed(relay: string): boolean
   directory(): EncodedDirectory
-  /** Must set the owner of the transport and return true, or else return false. */
-  onClient(client: RelayedClient, transport: Transport): boolean
+  /**
+   * Must set the owner of the transport and return true, or else return false.
+   * @param linked the relay of the link. Unlike `client.relay`, it is authenticated.
+   */
+  onClient(client: RelayedClient, transport: Transport, linked: string): boolean
 }
 
 /** The use of a port by one relay. */
@@ -181,7 +184,7 @@ export class RelayPort {
     const id = stream.id!
     const transport = new StreamTransport(stream, () => link.destroyed.add(id))
     stream.once('close', () => link.destroyed.delete(id))
-    if (!(isAllowed && this.#options.onClient(client, transport))) {
+    if (!(isAllowed && this.#options.onClient(client, transport, link.relay))) {
       transport.owner = { transport, received() {}, drained() {}, failed() {}, closed() {} }
       transport.destroy()
       return

@@ -37,9 +37,10 @@ export async function openRelayPort(
       if (directory.epoch !== keeper.view().epoch) directory = encode()
       return directory
     },
-    onClient: ({ address, origin, gatewayAddress }, transport) => {
+    onClient: ({ address, origin, gatewayAddress }, transport, linked) => {
       if (!own.includes(gatewayAddress)) return false
-      if (!listener.acceptRelayed(transport, schemeOf(gatewayAddress), address)) return false
+      if (!listener.acceptRelayed(transport, schemeOf(gatewayAddress), address, linked))
+        return false
       metrics.count('client_relayed_connections_total')
       const host = gatewayAddress.split('/')[2]
       if (origin !== undefined && !isAllowedAtGateway(origin, host, pages)) {

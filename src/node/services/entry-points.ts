@@ -11,6 +11,7 @@ import type { Directory } from '../../services/directory/directory.ts'
 import { ChoiceRules } from '../../services/entry/choice-rules.ts'
 import type { EntryExtension } from '../../services/entry/entry-server.ts'
 import type { GatewayLoads } from '../../services/entry/gateway-loads.ts'
+import type { HookService } from '../../services/hooks/hooks.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 import { ensureDemoGroup } from './demo-group.ts'
@@ -25,6 +26,11 @@ export type StartConsole = (
   directory: Directory
 ) => Promise<{ readonly addRoutes: EntryExtension; close(): Promise<void> }>
 
+interface SharedWithRoles {
+  readonly loads: GatewayLoads
+  hookService(): Promise<HookService | undefined>
+}
+
 /** The entry points and the API servers of one node. */
 export class EntryPoints {
   readonly #servers: { close(): Promise<void> }[] = []
@@ -35,8 +41,8 @@ export class EntryPoints {
     this.#startConsole = startConsole
   }
 
-  async start(parts: NodeParts, loads: GatewayLoads, routes: RouteHandler): Promise<void> {
-    await this.#startEntries(parts, loads, routes)
+  async start(parts: NodeParts, shared: SharedWithRoles, routes: RouteHandler): Promise<void> {
+    await this.#startEntries(parts, shared, routes)
     await this.#startApis(parts, routes)
   }
 
@@ -80,7 +86,11 @@ export class EntryPoints {
     }
   }
 
-  async #startEntries(parts: NodeParts, loads: GatewayLoads, routes: RouteHandler): Promise<void> {
+  async #startEntries(
+    parts: NodeParts,
+    shared: SharedWithRoles,
+    routes: RouteHandler
+  ): Promise<void> {
     const { certificate, config, node, secrets, clock, keeper, log, metrics } = parts
     const roles = node.roles.filter(role => role.role === 'entry')
     if (roles.length === 0) return
@@ -90,6 +100,7 @@ export class EntryPoints {
     const { startEntryServer } = await import('../../services/entry/entry-server.ts')
     const { entryServices } = await import('./entry-services.ts')
     const directory = await this.#directoryOf(parts, routes)
+    const hook = await shared.hookService()
     const webConsole = await this.#startConsole?.(parts, routes, directory)
     if (webConsole !== undefined) this.#servers.push(webConsole)
     for (const { httpPort } of roles) {
@@ -105,15 +116,15 @@ export class EntryPoints {
         pages: parts.settings.derive(() => allowedPages(config)),
         settings: config.entry,
         rules: new ChoiceRules(config),
-        loads,
+        loads: shared.loads,
         records: routes.records,
         tokenKeys: secrets.tokenKeys,
         clock,
         log,
         metrics,
-        services: entryServices(parts, routes, directory),
         // Without a table, the stricter rules apply.
         hasLevel: level => keeper.view().epoch === 0 || hasLevel(keeper.view().table, level),
+        services: entryServices(parts, routes, directory, hook?.examine),
         accessOf: uid => routes.lookup(uid, lookupMs),
         endSignIns: async (uid, ids) => {
           await routes.call(uid, 'END_SIGN_INS', { uid, ids: [...ids] })

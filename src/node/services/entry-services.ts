@@ -3,6 +3,7 @@ import { hasLevel } from '../../protocol/table/feature-level.ts'
 import { accountService } from '../../services/accounts/account-service.ts'
 import type { Directory } from '../../services/directory/directory.ts'
 import { directoryService } from '../../services/directory/directory-service.ts'
+import type { ExamineField } from '../../services/entry/service/examine-field.ts'
 import type { EntryService } from '../../services/entry/service/service.ts'
 import { fileService } from '../../services/files/file-routes.ts'
 import { SessionStore } from '../../services/mqtt/stored-session.ts'
@@ -15,10 +16,11 @@ import { pushService } from './push-senders.ts'
 export function entryServices(
   parts: NodeParts,
   routes: RouteHandler,
-  directory: Directory
+  directory: Directory,
+  examine: ExamineField = async ({ text }) => text
 ): EntryService[] {
   const services: EntryService[] = []
-  services.push(directoryOf(parts, directory))
+  services.push(directoryOf(parts, directory, examine))
   services.push(() => new SessionStore(routes.records, parts.clock.wallMs).handleExpiry())
   const { config, clock, secrets, log, keeper } = parts
   services.push(
@@ -31,12 +33,16 @@ export function entryServices(
       tokenKeys: secrets.tokenKeys
     })
   )
-  services.push(fileService(openFiles(parts, routes)))
+  services.push(fileService(openFiles(parts, routes), examine))
   services.push(pushService(parts, routes, uid => directory.displayName(uid)))
   return services
 }
 
-function directoryOf({ config, clock, log }: NodeParts, directory: Directory): EntryService {
+function directoryOf(
+  { config, clock, log }: NodeParts,
+  directory: Directory,
+  examine: ExamineField
+): EntryService {
   const http = new PublicHttpClient(config.outbound.allowedNetworks)
-  return directoryService({ directory, config, http, log, clock })
+  return directoryService({ directory, config, http, log, clock, examine })
 }

@@ -30,3 +30,22 @@ test('reads only the text of structured content, also from a damaged body', () =
   }
   expect(searchedText({ type: 1, body: Buffer.from('hello') })).toBe('')
 })
+
+test.each(['\u0f73', '\u0f73\uff9e'])('only the beginning of a run of marks counts', marks => {
+  const text = `lunch ${'\u0344'.repeat(8_192)}${marks.repeat(8_192)} Friday`
+  expect(indexKeys(text)).toEqual(indexKeys('lunch Friday'))
+})
+
+test('a text that expands costs the work for its expansion', () => {
+  const query = new SearchQuery('lunch')
+  query.matches('\ufdfa'.repeat(100))
+  expect([query.takeWork(), query.takeWork()]).toEqual([1_800, 0])
+})
+
+test('the keys are those that archives of 1.0.0 have', () => {
+  const stored = [
+    -2104822050, 77316350, -44045149, 457667603, -2037627246, -1231942630, 1523831527, -1491496553,
+    -1255607808, 365892252, -1553888868, -1582536972
+  ]
+  expect(new Set(indexKeys('Tiếng Привет 上海𠀀 ﾊﾟ 한국 हिन्दी'))).toEqual(new Set(stored))
+})

@@ -4,6 +4,7 @@ import { emptyHash, extendHash, hashValue } from '../../base/text-hash.ts'
 import { messageTypes } from '../content.ts'
 import type { Message } from '../packets/layouts.ts'
 import { searchLimits } from '../packets/user-data-kinds.ts'
+import { normalized } from './normal-form.ts'
 import { stringAtKey } from './pack-tokens.ts'
 
 /*
@@ -20,13 +21,17 @@ const runPattern = new RegExp(`^${unspaced}`, 'u')
 const nonAscii = /[^\0-\x7f]/
 /** Accents, the vowel marks of Arabic, and variation selectors. */
 const ignoredMarks = /[\u0300-\u036f]|[\u064b-\u0652]|[\ufe00-\ufe0f]/g
+/** A letter decomposes into at most four characters, but some signs expand to whole phrases. */
+const decomposedLength = 4 * searchLimits.textLength
 
 /** The text without case, accents and differences of width. */
 function folded(text: string): string {
   if (!nonAscii.test(text)) return text.toLowerCase()
-  const plain = text.normalize('NFKD').toLowerCase().replace(ignoredMarks, '')
+  const plain = normalized(text, 'NFKD')
+    .slice(0, decomposedLength)
+    .toLowerCase()
+    .replace(ignoredMarks, '')
   const composed = plain.replaceAll('ß', 'ss').replaceAll('ς', 'σ').normalize('NFC')
-  // Some characters expand to whole phrases.
   return composed.slice(0, searchLimits.textLength)
 }
 
@@ -47,29 +52,36 @@ export function searchedText({ type, body }: Pick<Message, 'type' | 'body'>): st
   return platformBytes.decode(start).slice(0, searchLimits.textLength)
 }
 
-/** The characters of a run, or all its pairs of neighbours. */
-function gramsOf(run: string, size: 1 | 2): string[] {
+/** All pairs of neighbours in a run. */
+function pairsOf(run: string): string[] {
   const characters = [...run]
-  return size === 1 ? characters : characters.slice(1).map((next, i) => characters[i] + next)
+  return characters.slice(1).map((next, i) => characters[i] + next)
 }
 
-function keysOf(tokens: readonly string[]): number[] {
-  return [...new Set(tokens.map(token => hashValue(extendHash(emptyHash, token)) | 0))]
-}
+const keyOf = (token: string, before = emptyHash): number =>
+  hashValue(extendHash(before, token)) | 0
+const keysOf = (tokens: readonly string[]): number[] => [...new Set(tokens.map(one => keyOf(one)))]
 
 /** Signed 32-bit hashes of the words of a text, and of the characters and pairs of its runs. */
 export function indexKeys(text: string): number[] {
-  return keysOf(
-    termsOf(folded(text)).flatMap(term =>
-      runPattern.test(term) ? [...gramsOf(term, 1), ...gramsOf(term, 2)] : term
-    )
-  )
+  const keys: number[] = []
+  for (const term of termsOf(folded(text))) {
+    let previous: number | undefined
+    for (const token of runPattern.test(term) ? term : [term]) {
+      const state = extendHash(emptyHash, token)
+      keys.push(keyOf('', state))
+      if (previous !== undefined) keys.push(keyOf(token, previous))
+      previous = state
+    }
+  }
+  return [...new Set(keys)]
 }
 
 /** The words of a search. A text matches if it has each word as a whole, and each run anywhere. */
 export class SearchQuery {
   readonly #terms: readonly string[]
   readonly #words: readonly string[]
+  #comparedLength = 0
 
   /** Throws BAD_SEARCH. */
   constructor(words: string) {
@@ -82,14 +94,22 @@ export class SearchQuery {
   keys(): number[] {
     return keysOf(
       this.#terms.flatMap(term => {
-        const pairs = runPattern.test(term) ? gramsOf(term, 2) : []
+        const pairs = runPattern.test(term) ? pairsOf(term) : []
         return pairs.length > 0 ? pairs : term
       })
     )
   }
 
+  /** The characters that `matches` has processed since the last call. */
+  takeWork(): number {
+    const length = this.#comparedLength
+    this.#comparedLength = 0
+    return length
+  }
+
   matches(text: string): boolean {
     const plain = folded(text)
+    this.#comparedLength += Math.max(text.length, plain.length)
     if (!this.#terms.every(term => plain.includes(term))) return false
     const terms = new Set(termsOf(plain))
     return this.#words.every(word => terms.has(word))

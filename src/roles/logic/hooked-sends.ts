@@ -1,11 +1,18 @@
 import { RingsetError } from '../../base/errors.ts'
-import type { Hook, HookedMessage, HookVerdict, Rewrite } from '../../protocol/hook.ts'
+import {
+  type Hook,
+  HookCalls,
+  type HookedMessage,
+  type HookVerdict,
+  messageOfField,
+  type Rewrite
+} from '../../protocol/hook.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
 import { messageKinds, plainHeader } from '../../protocol/packets/message-header.ts'
 import { packet } from '../../protocol/packets/packet.ts'
-import { parseSession } from '../../protocol/session.ts'
+import { checkUid, parseSession } from '../../protocol/session.ts'
 import type { RouteResult } from '../route/route-types.ts'
-import type { CompoundRequest } from './compound-requests.ts'
+import { type CompoundRequest, changeGroup } from './compound-requests.ts'
 import type { LogicOptions } from './logic-options.ts'
 
 type Message = PayloadOf<'APPEND'>
@@ -25,9 +32,7 @@ const hookedKinds = new Map<number, HookedMessage['kind']>([
   [messageKinds.reaction, 'reaction']
 ])
 
-/** One user may have this share of the calls of the hook that are in progress. */
-const userShare = 0.25
-const retryAfterMs = 100
+const groupFields = ['title', 'description'] as const
 
 /**
  * Passes the messages of users through a hook. The home of a message first says whether it would
@@ -42,8 +47,7 @@ export class HookedSends {
    * continue in their order: the router would refuse one that overtakes another.
    */
   readonly #lanes = new Map<string, Turn[]>()
-  readonly #callsByUser = new Map<string, number>()
-  #calls = 0
+  readonly #calls = new HookCalls()
 
   constructor(hook: Hook, options: LogicOptions) {
     this.#hook = hook
@@ -51,7 +55,7 @@ export class HookedSends {
   }
 
   get isIdle(): boolean {
-    return this.#calls === 0
+    return this.#calls.isIdle
   }
 
   append(request: CompoundRequest<'APPEND'>, message: Message, store: Append): void {
@@ -90,6 +94,59 @@ export class HookedSends {
     })
   }
 
+  /** Like `changeGroup`, after the hook has seen a new title or description. */
+  changeGroup(request: CompoundRequest<'GROUP_CHANGE'>, payload: PayloadOf<'GROUP_CHANGE'>): void {
+    const { uid, session, change } = payload
+    const isUpdate = change.action === 'update'
+    const given = groupFields.filter(name => change.settings[name])
+    if (
+      given.length === 0 ||
+      !(isUpdate || change.action === 'create') ||
+      !this.#hook.wants('field')
+    ) {
+      changeGroup(request, payload)
+      return
+    }
+    for (const one of change.uids) checkUid(one)
+    request.send(
+      parseSession(session).routingKey,
+      'GROUP_INFO',
+      { uid, session, invite: '' },
+      found => {
+        if (found instanceof RingsetError) {
+          return isUpdate ? request.finish(found) : this.#examineGroup(request, payload, given)
+        }
+        const { state, role, settings } = found.payload
+        if (isUpdate && role === 'member') {
+          return request.finish(new RingsetError(state === 'member' ? 'NOT_ADMIN' : 'NOT_MEMBER'))
+        }
+        const changed = given.filter(name => change.settings[name] !== settings[name])
+        this.#examineGroup(request, payload, changed)
+      }
+    )
+  }
+
+  #examineGroup(
+    request: CompoundRequest<'GROUP_CHANGE'>,
+    payload: PayloadOf<'GROUP_CHANGE'>,
+    [name, ...rest]: readonly (typeof groupFields)[number][]
+  ): void {
+    if (name === undefined) {
+      changeGroup(request, payload)
+      return
+    }
+    const { uid, session: place, change } = payload
+    const text = change.settings[name]!
+    this.#ask(messageOfField({ field: `group.${name}`, uid, place, text }), verdict => {
+      if (verdict instanceof RingsetError) return request.finish(verdict)
+      const settings = {
+        ...change.settings,
+        [name]: verdict === 'allow' ? text : `${verdict.body}`
+      }
+      this.#examineGroup(request, { ...payload, change: { ...change, settings } }, rest)
+    })
+  }
+
   #apply(
     request: CompoundRequest<'APPEND'>,
     message: Message,
@@ -120,22 +177,14 @@ export class HookedSends {
     })
   }
 
-  /** At the limit, the policy for failures does not apply: a flood must not bypass the hook. */
   #ask(message: HookedMessage, done: (verdict: HookVerdict) => void): void {
-    const { uid } = message
-    const { concurrency } = this.#hook
-    const own = this.#callsByUser.get(uid) ?? 0
-    if (own >= concurrency * userShare || this.#calls >= concurrency) {
-      done(new RingsetError('RATE_LIMITED', undefined, { retryAfterMs }))
+    const refusal = this.#calls.enter(message.uid, this.#hook.concurrency)
+    if (refusal !== undefined) {
+      done(refusal)
       return
     }
-    this.#calls++
-    this.#callsByUser.set(uid, own + 1)
     this.#hook.ask(message, verdict => {
-      this.#calls--
-      const left = this.#callsByUser.get(uid)! - 1
-      if (left === 0) this.#callsByUser.delete(uid)
-      else this.#callsByUser.set(uid, left)
+      this.#calls.leave(message.uid)
       done(verdict)
     })
   }

@@ -123,7 +123,9 @@ export class Logic implements Role {
       else if (request.kind === 'SETTINGS') {
         changeSettings(this.#compound(this.#answering(from, request)), request.payload)
       } else if (request.kind === 'GROUP_CHANGE') {
-        changeGroup(this.#compound(this.#answering(from, request)), request.payload)
+        const compound = this.#compound<'GROUP_CHANGE'>(this.#answering(from, request))
+        if (this.#usesHook()) this.#hooked!.changeGroup(compound, request.payload)
+        else changeGroup(compound, request.payload)
       } else if (request.kind === 'ROOM_PUBLISH' && this.#usesHook()) {
         this.#hooked!.publish(this.#compound(this.#answering(from, request)), request.payload)
       } else {

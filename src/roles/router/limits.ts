@@ -20,6 +20,8 @@ export interface RouterLimits {
   /** What one user may begin within an hour; 0 = no limit. */
   readonly newConversationsPerHour: number
   readonly newGroupsPerHour: number
+  /** Of one user to one group; 0 = no limit. */
+  readonly joinsPerHour: number
   /** Whether a user without a profile is refused in a new conversation, and in a group. */
   readonly refusesUnknownUsers: boolean
   /** Size of the stored messages of one user; 0 = no limit. */
@@ -61,6 +63,7 @@ export const defaultRouterLimits: RouterLimits = {
   editWindowMs: 3_600_000,
   newConversationsPerHour: 0,
   newGroupsPerHour: 0,
+  joinsPerHour: 0,
   refusesUnknownUsers: false,
   storedBytesPerUser: 0,
   retention: {

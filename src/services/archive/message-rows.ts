@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { Message } from '../../protocol/packets/layouts.ts'
 import { isContent, messageKinds } from '../../protocol/packets/message-header.ts'
 import { indexKeys, searchedText } from '../../protocol/search/words.ts'
@@ -46,6 +47,7 @@ const names = columns.map(([name]) => name).join(', ')
 
 /** One statement moves or deletes at most this number of rows. */
 const movedRows = 10_000
+const sliceMs = 4
 
 /** @param replaces otherwise a row that exists stays, so that a late batch undoes no recall. */
 export async function putRows(
@@ -66,8 +68,21 @@ export async function putRows(
      SELECT ${columns.map(([name, type]) => `given.${name}::${type}`).join(', ')}
      FROM unnest(${arrays.join(', ')}) AS given (${names})
      ON CONFLICT (conversation, msgid) DO ${replaces ? update : 'NOTHING'}`,
-    columns.map(([, , valueIn]) => unique.map(valueIn))
+    await valuesOf(unique)
   )
+}
+
+/** By column. The keys of a long text take milliseconds, so other work runs between the rows. */
+async function valuesOf(rows: readonly Decoded[]): Promise<unknown[][]> {
+  const values = columns.map((): unknown[] => [])
+  let pauseAtMs = performance.now() + sliceMs
+  for (const row of rows) {
+    for (const [i, [, , valueIn]] of columns.entries()) values[i]!.push(valueIn(row))
+    if (performance.now() < pauseAtMs) continue
+    await nextTurn()
+    pauseAtMs = performance.now() + sliceMs
+  }
+  return values
 }
 
 /** A statement that deletes the first rows of the given ranges, and returns them. */

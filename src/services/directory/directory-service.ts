@@ -8,10 +8,13 @@ import { refusesUnknownUsers } from '../../config/schema/directory-schema.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { FailureLog } from '../../net/failure-log.ts'
 import type { HttpClient } from '../../net/http-client.ts'
-import type { OwnProfile } from '../../sdk/client/directory/directory-api.ts'
+import { p2pSession } from '../../protocol/session.ts'
+import type { OwnProfile, ProfileChange } from '../../sdk/client/directory/directory-api.ts'
+import type { ExamineField } from '../entry/service/examine-field.ts'
 import type { EntryService, ServiceContext } from '../entry/service/service.ts'
 import type { SigningIn } from '../entry/service/sign-in-hooks.ts'
 import { type Directory, directoryLimits, type FullProfile } from './directory.ts'
+import { checkedHandle, checkedName, checkedStatus, nameFrom } from './names.ts'
 import { checkedPicture, type Picture, pictureLimits } from './pictures.ts'
 
 export const serviceLimits = {
@@ -30,6 +33,7 @@ export interface DirectoryServiceOptions {
   readonly config: Pick<ClusterConfig, 'cluster' | 'directory' | 'entry'>
   /** Fetches the pictures of identity providers. It must refuse private addresses. */
   readonly http: Pick<HttpClient, 'request' | 'close'>
+  readonly examine: ExamineField
   readonly log: Log
   readonly clock: Clock
 }
@@ -94,9 +98,33 @@ function addOwnProfile({ routes }: ServiceContext, options: DirectoryServiceOpti
     async ({ caller, body }) => {
       changes.take(caller.uid)
       const picture = body.picture === undefined ? undefined : Buffer.from(body.picture, 'base64')
-      return own(await directory.update(caller.uid, { ...body, picture }))
+      const change = await examined(options, caller.uid, { ...body, picture })
+      return own(await directory.update(caller.uid, change))
     }
   )
+}
+
+/** Passes the texts that change through the hook, in the form in which they would be stored. */
+async function examined(
+  { directory, examine }: DirectoryServiceOptions,
+  uid: string,
+  change: ProfileChange
+): Promise<ProfileChange> {
+  const checks = { name: checkedName, handle: checkedHandle, status: checkedStatus }
+  const before = await directory.fullProfile(uid)
+  const place = p2pSession(uid, uid)
+  const result = { ...change }
+  for (const name of ['name', 'handle', 'status'] as const) {
+    const given = change[name]
+    if (given === undefined || given === before?.[name]) continue
+    result[name] = await examine({
+      field: `profile.${name}`,
+      uid,
+      place,
+      text: checks[name](given)
+    })
+  }
+  return result
 }
 
 /** They use POST, so that the logs of proxies have no names. */
@@ -199,10 +227,18 @@ class SignInProfiles {
   async #ensure({ uid, name, userName, pictureUrl }: SigningIn): Promise<void> {
     const { directory, clock } = this.#options
     // An erased user is banned, and must not get a profile again.
-    const isNew = (await directory.fullProfile(uid)) === undefined
+    const before = await directory.fullProfile(uid)
+    const isNew = before === undefined
     if (isNew && (await this.#context.callers.hasEnded({ uid, signInId: clock.wallMs() + 1 })))
       return
-    await directory.ensure({ uid, name, userName })
+    // Users can choose their name at many identity providers.
+    const text = nameFrom(name)
+    const about = { field: 'profile.name', uid, place: p2pSession(uid, uid) } as const
+    const isKnown = text === undefined || text === before?.name
+    const allowed = isKnown
+      ? text
+      : await this.#options.examine({ ...about, text }).catch(() => undefined)
+    await directory.ensure({ uid, name: allowed, userName })
     // Otherwise the next sign-in fetches it.
     if (pictureUrl === undefined || this.#fetches >= serviceLimits.fetches) return
     const source = createHash('sha256').update(pictureUrl).digest('base64url').slice(0, 16)

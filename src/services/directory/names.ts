@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto'
 import unhomoglyph from 'unhomoglyph'
 import { RingsetError } from '../../base/errors.ts'
+import { normalized } from '../../protocol/search/normal-form.ts'
 
 /** In characters. */
 export const nameLimits = { name: 64, handle: 32, status: 140 } as const
@@ -24,9 +25,12 @@ const commonScripts = `Arab Armn Beng Bopo Cyrl Deva Ethi Geor Grek Gujr Guru Ha
 const ofCommonScript = new RegExp(`[${commonScripts}]`, 'u')
 const ofRareScript = new RegExp(`[^${commonScripts}\\p{sc=Common}\\p{sc=Inherited}]`, 'u')
 
+/** Identity providers and back ends can send texts of any length. */
+const headOf = (text: string): string => text.slice(0, 1_024)
+
 /** One line in NFC, without invisible characters. */
 function plainLine(text: string): string {
-  const visible = text.replace(/\s/gu, ' ').replace(unseen, '').normalize('NFC')
+  const visible = normalized(headOf(text).replace(/\s/gu, ' ').replace(unseen, ''), 'NFC')
   return visible.replace(stackedMarks, '$1').replace(/ +/g, ' ').trim()
 }
 
@@ -55,7 +59,11 @@ export function checkedStatus(given: string): string {
 /** The form in which handles are stored and compared. */
 export function normalHandle(given: string): string {
   // The way through upper case joins what has two forms in lower case, such as σ and ς.
-  return given.normalize('NFKC').toUpperCase().toLowerCase().normalize('NFKC').replace(/^@/, '')
+  return normalized(headOf(given), 'NFKC')
+    .toUpperCase()
+    .toLowerCase()
+    .normalize('NFKC')
+    .replace(/^@/, '')
 }
 
 /** The handle as it is stored. Throws BAD_PROFILE. */
@@ -102,7 +110,10 @@ const localPart = (text: string): string => text.replace(/^@/, '').split('@')[0]
 
 /** Any text as a valid name; undefined if nothing of it remains. */
 export function nameFrom(text: string | undefined): string | undefined {
-  const name = cut(plainLine(localPart(text?.normalize('NFKC') ?? '')), nameLimits.name).trim()
+  const name = cut(
+    plainLine(localPart(normalized(headOf(text ?? ''), 'NFKC'))),
+    nameLimits.name
+  ).trim()
   return /[\p{L}\p{N}\p{S}]/u.test(name) ? name : undefined
 }
 

@@ -2,11 +2,14 @@ import send from '@fastify/send'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { z } from 'zod'
 import { RingsetError } from '../../base/errors.ts'
+import { networkOf } from '../../base/rate-limit.ts'
 import { storedFilePath } from '../../config/data-folder.ts'
 import { fileIdPattern, fileLimits } from '../../protocol/files.ts'
 import { hardLimits } from '../../protocol/packets/layouts.ts'
 import { readSession } from '../../protocol/session.ts'
+import type { ExamineField } from '../entry/service/examine-field.ts'
 import type { EntryService, ServiceContext } from '../entry/service/service.ts'
+import { DownloadBudget } from './download-budget.ts'
 import type { Files } from './files.ts'
 import type { FolderStore } from './folder-store.ts'
 import type { OwnedStore } from './owned-store.ts'
@@ -60,11 +63,11 @@ const address = z.object({
 const ownerPollMs = 10_000
 
 /** The routes of docs/files.md. The entry point also deletes the files whose time has come. */
-export function fileService(files: Files): EntryService {
+export function fileService(files: Files, examine?: ExamineField): EntryService {
   return context => {
     files.catalog.handleTasks()
     if (files.store?.isShared) watchOwner(context, files.store)
-    addUploads(context, files)
+    addUploads(context, files, examine)
     addDownloads(context, files)
   }
 }
@@ -75,7 +78,11 @@ function watchOwner({ routes }: ServiceContext, store: OwnedStore): void {
   routes.app.addHook('onClose', async () => clearInterval(timer))
 }
 
-function addUploads({ routes, extendDeadline }: ServiceContext, files: Files): void {
+function addUploads(
+  { routes, extendDeadline }: ServiceContext,
+  files: Files,
+  examine?: ExamineField
+): void {
   // The handler reads the stream itself.
   routes.app.addContentTypeParser('application/octet-stream', (_, __, done) => done(null))
   const access = 'user'
@@ -98,7 +105,7 @@ function addUploads({ routes, extendDeadline }: ServiceContext, files: Files): v
       body: newFile,
       answer: withId
     },
-    async ({ caller, body }) => ({ id: await files.reserve(caller.uid, body) })
+    async ({ caller, body }) => ({ id: await files.reserve(caller.uid, body, examine) })
   )
   routes.add(
     {
@@ -162,14 +169,30 @@ function addDownloads(context: ServiceContext, files: Files): void {
   const { folder } = files
   if (folder === undefined) return
   const text = z.string()
+  const budget = new DownloadBudget(files.settings, () => performance.now())
   routes.add(
     {
       ...{ method: 'GET', path: '/files/:id/content', access: 'custom', params: withId },
       summary: 'The content of a file, at a signed address',
-      query: z.object({ type: text, disposition: text, expires: text, signature: text })
+      query: z.object({
+        type: text,
+        disposition: text,
+        expires: text,
+        reader: text.optional(),
+        signature: text
+      })
     },
     async ({ params: { id }, query, request, reply }) => {
-      const lifetimeMs = folder.verify(id, query)
+      let lifetimeMs: number
+      try {
+        lifetimeMs = folder.verify(id, query)
+      } catch (error) {
+        context.callers.limitAddress(request)
+        throw error
+      }
+      const reader = query.reader ?? networkOf(request.ip ?? '')
+      budget.enter(reader)
+      onEnd(request, reply, () => budget.leave(reader))
       const stream = await openContent(folder, id, request, reply)
       reply.headers({
         'content-type': query.type,
@@ -180,15 +203,28 @@ function addDownloads(context: ServiceContext, files: Files): void {
       const { minBytesPerSecond } = files.settings
       const content = paced(stream, {
         minBytesPerSecond,
+        onBytes: sizeBytes => budget.sent(reader, sizeBytes),
         onProgress: () => extendDeadline(request)
       })
       content.once('close', () => stream.destroy())
       // Fastify does not end a stream whose connection closed before the answer began.
-      if (request.raw.socket.destroyed) content.destroy()
-      else reply.raw.once('close', () => content.destroy())
+      onEnd(request, reply, () => content.destroy())
       return reply.send(content)
     }
   )
+}
+
+/** Calls `done` once. An answer that waits behind another one is not closed with its connection. */
+function onEnd({ raw: { socket } }: FastifyRequest, reply: FastifyReply, done: () => void): void {
+  let isOpen = true
+  const end = (): void => {
+    socket.off('close', end)
+    if (isOpen) done()
+    isOpen = false
+  }
+  socket.once('close', end)
+  reply.raw.once('close', end)
+  if (socket.destroyed) end()
 }
 
 /** Sets the status and the headers for ranges and conditions. */

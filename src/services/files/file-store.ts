@@ -21,8 +21,8 @@ export interface FileStore {
   copy(fromId: string, toId: string): Promise<void>
   /** Also succeeds if the file does not exist. */
   remove(id: string): Promise<void>
-  /** A signed URL, or a signed path at the entry points. */
-  address(id: string, presentation: Presentation, lifetimeMs: number): Promise<string>
+  /** A signed URL, or a signed path at the entry points, whose use counts for `uid`. */
+  address(id: string, presentation: Presentation, lifetimeMs: number, uid?: string): Promise<string>
 }
 
 /** The name of the object that says which cluster owns a store. */

@@ -257,6 +257,27 @@ it('an upload outlives the time limit of other requests, and gets a code at its 
   expect([status, world.stored, world.records]).toEqual([408, [], []])
 })
 
+it.each([{ downloadsPerMinute: 1 }, { downloadBytesPerMinute: 1_024 }])(
+  'all signed addresses of a user share %o',
+  async settings => {
+    const world = new FileWorld(settings)
+    const { ann, bob } = world.users
+    const harness = new EntryHarness()
+    harness.services = [fileService(world.files)]
+    const entry = await harness.start({})
+    closers.push(() => harness.close())
+    const ref = await world.upload(Buffer.alloc(5_000))
+    world.sendFile(ref.id)
+    const status = async (uid: string, change = (url: string) => url) => {
+      const answer = await fetch(entry + change((await world.files.address(uid, ref, true)).url))
+      await answer.arrayBuffer()
+      return answer.status
+    }
+    expect([await status(ann), await status(ann), await status(bob)]).toEqual([200, 429, 200])
+    expect(await status(ann, url => url.replace(/&reader=\w+/, ''))).toBe(403)
+  }
+)
+
 /** An S3 store that gives these answers in turn, and then succeeds. 0 resets the connection. */
 async function unreliableStore(statuses: number[]) {
   const requests: string[] = []

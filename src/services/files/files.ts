@@ -7,6 +7,8 @@ import type { Current } from '../../net/reloaded.ts'
 import type { FileRecord } from '../../protocol/files.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
 import { parseSession } from '../../protocol/session.ts'
+import { hasLevel } from '../../protocol/table/feature-level.ts'
+import type { ExamineField } from '../entry/service/examine-field.ts'
 import { FileCatalog, type FileRef } from './file-catalog.ts'
 import {
   checkType,
@@ -94,7 +96,11 @@ export class Files {
    * Checks an upload before its transfer, takes its size from the quota, and returns its id. Throws
    * FILE_UPLOADS_OFF, FILE_TOO_LARGE, FILE_TYPE_REFUSED, FILE_QUOTA_EXCEEDED and FORBIDDEN.
    */
-  async reserve(uid: string, { session, name, type, sizeBytes }: NewFile): Promise<string> {
+  async reserve(
+    uid: string,
+    { session, name, type, sizeBytes }: NewFile,
+    examine?: ExamineField
+  ): Promise<string> {
     const { enabled, maxBytes, types, bytesPerUser } = this.settings
     if (!enabled) throw new RingsetError('FILE_UPLOADS_OFF')
     const store = this.requireStore()
@@ -104,7 +110,14 @@ export class Files {
     checkType(types, essenceOf(type))
     await this.#checkMember(uid, session)
     await store.checkRoom(sizeBytes)
-    const about = { session, uid, name: safeName(name), type: essenceOf(type), sizeBytes }
+    const allowed = await examine?.({ field: 'file.name', uid, place: session, text: name })
+    const about = {
+      session,
+      uid,
+      name: safeName(allowed ?? name),
+      type: essenceOf(type),
+      sizeBytes
+    }
     const file = { ...about, state: 'reserved', msgid: 0, inlineType: '' } as const
     return await this.catalog.create(file, reservationMs, bytesPerUser)
   }
@@ -163,7 +176,9 @@ export class Files {
     const name = shownName === undefined ? uploadedName : safeName(shownName)
     const { addressMs } = this.settings
     const presentation = presentationOf(name, inlineType, download)
-    const url = await this.requireStore().address(ref.id, presentation, addressMs)
+    // Entry points below level 3 would refuse an address that names its reader.
+    const reader = hasLevel(this.#options.table(), 3) ? uid : undefined
+    const url = await this.requireStore().address(ref.id, presentation, addressMs, reader)
     return { url, expiresInMs: addressMs }
   }
 

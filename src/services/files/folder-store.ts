@@ -35,6 +35,8 @@ export interface SignedQuery {
   readonly type: string
   readonly disposition: string
   readonly expires: string
+  /** A pseudonym of the user who got the address: the logs of proxies must have no names. */
+  readonly reader?: string | undefined
   readonly signature: string
 }
 
@@ -128,10 +130,26 @@ export class FolderStore implements RawStore {
     }
   }
 
-  async address(id: string, presentation: Presentation, lifetimeMs: number): Promise<string> {
+  async address(
+    id: string,
+    presentation: Presentation,
+    lifetimeMs: number,
+    uid?: string
+  ): Promise<string> {
     const { clock, tokenKeys } = this.#options
     const { contentType: type, disposition } = presentation
-    const query = { type, disposition, expires: `${Math.floor(clock.wallMs() + lifetimeMs)}` }
+    const reader =
+      uid &&
+      createHmac('sha256', tokenKeys.value[0]!)
+        .update(`ringset reader ${uid}`)
+        .digest('hex')
+        .slice(0, 24)
+    const query = {
+      type,
+      disposition,
+      ...(reader && { reader }),
+      expires: `${Math.floor(clock.wallMs() + lifetimeMs)}`
+    }
     const signature = signatureOf(tokenKeys.value[0]!, id, query).toString('base64url')
     return `/v1/files/${id}/content?${new URLSearchParams({ ...query, signature })}`
   }
@@ -162,7 +180,8 @@ export class FolderStore implements RawStore {
 }
 
 function signatureOf(key: Buffer, id: string, query: Omit<SignedQuery, 'signature'>): Buffer {
-  const signed = JSON.stringify([id, query.type, query.disposition, query.expires])
+  const reader = query.reader === undefined ? [] : [query.reader]
+  const signed = JSON.stringify([id, query.type, query.disposition, query.expires, ...reader])
   return createHmac('sha256', key).update(`ringset file ${signed}`).digest()
 }
 

@@ -76,8 +76,13 @@ export class OwnedStore implements FileStore {
     await this.raw.remove(id)
   }
 
-  address(id: string, presentation: Presentation, lifetimeMs: number): Promise<string> {
-    return this.raw.address(id, presentation, lifetimeMs)
+  address(
+    id: string,
+    presentation: Presentation,
+    lifetimeMs: number,
+    uid?: string
+  ): Promise<string> {
+    return this.raw.address(id, presentation, lifetimeMs, uid)
   }
 
   /**

@@ -7,6 +7,7 @@ export interface Pace {
   readonly totalMs?: number
   /** Called at the start, and then at least once in each window while the transfer lives. */
   onProgress(): void
+  onBytes?(sizeBytes: number): void
 }
 
 /** The speed of a transfer is judged over this time. */
@@ -18,13 +19,14 @@ const paceWindowMs = 30_000
  */
 export function paced(
   source: Readable,
-  { minBytesPerSecond, totalMs, onProgress }: Pace
+  { minBytesPerSecond, totalMs, onProgress, onBytes }: Pace
 ): Readable {
   const windowBytes = (minBytesPerSecond * paceWindowMs) / 1_000
   let passedBytes = 0
   const meter = new Transform({
     transform(piece: Buffer, _, done) {
       passedBytes += piece.length
+      onBytes?.(piece.length)
       if (passedBytes >= windowBytes) {
         passedBytes = 0
         window.refresh()

@@ -1,5 +1,8 @@
 import { RingsetError } from '../../base/errors.ts'
-import type { HookedMessage, HookVerdict } from '../../protocol/hook.ts'
+import { messageTypes } from '../../protocol/content.ts'
+import { fileLimits } from '../../protocol/files.ts'
+import type { HookedField, HookedMessage, HookVerdict } from '../../protocol/hook.ts'
+import { groupLimits } from '../../protocol/packets/group-layouts.ts'
 import { parseSession, peerOf } from '../../protocol/session.ts'
 import { contentHeader, decodeBody, encodeBody } from '../../sdk/client/content/content.ts'
 import type { Content, MessageType } from '../../sdk/client/message-api.ts'
@@ -7,6 +10,7 @@ import type { Content, MessageType } from '../../sdk/client/message-api.ts'
 /** What a hook gets: see docs/hooks.md. */
 export interface HookRequest {
   readonly kind: HookedMessage['kind']
+  readonly field?: HookedField
   readonly from: string
   readonly deviceId?: string
   readonly session?: string
@@ -23,12 +27,23 @@ export interface HookRequest {
 /** Limit of the reason of a refusal. */
 const reasonChars = 200
 
+/** Limits of a rewrite. A user must not get another handle than the chosen one. */
+const fieldBytes: Readonly<Record<HookedField, number>> = {
+  'group.title': groupLimits.titleBytes,
+  'group.description': groupLimits.descriptionBytes,
+  'profile.name': 1_024,
+  'profile.status': 1_024,
+  'profile.handle': 0,
+  'file.name': fileLimits.nameBytes
+}
+
 export function requestOf(message: HookedMessage): HookRequest {
-  const { kind, uid, target, body } = message
+  const { kind, field, uid, target, body } = message
   const { type, content } = decodeBody(message)
   const isOpaque = type === 'bytes' || type === 'other'
   return {
     ...{ kind, from: uid, ...placeOf(message), ...(target > 0 && { target }), type },
+    ...(field && { field }),
     text: isOpaque ? '' : content.text,
     ...(type === 'structured' && { content }),
     // A copy, because a worker would get the whole buffer of which the body is a part.
@@ -62,11 +77,32 @@ export function verdictOf(
   try {
     const { type, body } = encodeBody(content ?? { ...asked.content, text }, 'rewrite')
     if (body.equals(message.body)) return 'allow'
-    if (message.kind === 'reaction') return new RingsetError('MESSAGE_REFUSED')
+    const isText = type === messageTypes.text && body.length > 0
+    const fits = !message.field || (isText && body.length <= fieldBytes[message.field])
+    if (message.kind === 'reaction' || !fits) return new RingsetError('MESSAGE_REFUSED')
     const header =
       message.kind === 'room' ? undefined : contentHeader(message.place, { type, body })
     return { type, body, mentions: header?.mentions ?? [], files: header?.files }
   } catch (cause) {
     return new RingsetError('HOOK_FAILED', undefined, {}, cause)
   }
+}
+
+/** Combines the verdict about a message with those about the names of the files that it keeps. */
+export function withFileNames(
+  verdict: HookVerdict,
+  message: HookedMessage,
+  byName: ReadonlyMap<string, HookVerdict>
+): HookVerdict {
+  if (verdict instanceof RingsetError || [...byName.values()].every(one => one === 'allow'))
+    return verdict
+  const kept = verdict === 'allow' ? message : { ...message, ...verdict }
+  const { content } = decodeBody(kept)
+  const files = []
+  for (const file of content.files ?? []) {
+    const ofName = byName.get(file.name) ?? 'allow'
+    if (ofName instanceof RingsetError) return ofName
+    files.push(ofName === 'allow' ? file : { ...file, name: ofName.body.toString() })
+  }
+  return verdictOf({ action: 'rewrite', content: { ...content, files } }, message, requestOf(kept))
 }

@@ -3,8 +3,14 @@ import { RingsetError, reasonOf } from '../../base/errors.ts'
 import type { Log, Metrics } from '../../base/ports.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { FailureLog } from '../../net/failure-log.ts'
-import type { HookedMessage, HookVerdict } from '../../protocol/hook.ts'
-import { requestOf, verdictOf } from './hook-format.ts'
+import {
+  type FieldText,
+  HookCalls,
+  type HookedMessage,
+  type HookVerdict,
+  messageOfField
+} from '../../protocol/hook.ts'
+import { type HookRequest, requestOf, verdictOf, withFileNames } from './hook-format.ts'
 import { HttpHook } from './http-hook.ts'
 import { ModuleHook } from './module-hook.ts'
 
@@ -16,6 +22,7 @@ export class HookService {
   readonly #driver: HttpHook | ModuleHook
   readonly #metrics: Metrics
   readonly #failures: FailureLog
+  readonly #fieldCalls = new HookCalls()
 
   private constructor(
     config: HookConfig,
@@ -39,6 +46,38 @@ export class HookService {
 
   /** Never rejects. */
   async ask(message: HookedMessage): Promise<HookVerdict> {
+    const request = requestOf(message)
+    const files = (this.#config.fields && request.content?.files) || []
+    const { uid, place } = message
+    const askName = async (text: string) => {
+      const named = messageOfField({ field: 'file.name', uid, place, text })
+      const kind = message.kind === 'room' ? 'room' : named.kind
+      return [text, await this.#call({ ...named, kind })] as const
+    }
+    const names = [...new Set(files.map(({ name }) => name))]
+    const [verdict, ...ofNames] = await Promise.all([
+      this.#call(message, request),
+      ...names.map(askName)
+    ])
+    return withFileNames(verdict, message, new Map(ofNames))
+  }
+
+  /** The `ExamineField` of the entry points. */
+  readonly examine = async (given: FieldText): Promise<string> => {
+    if (!this.#config.fields || given.text === '') return given.text
+    const refusal = this.#fieldCalls.enter(given.uid, this.#config.concurrency)
+    if (refusal !== undefined) throw refusal
+    const verdict = await this.#call(messageOfField(given)).finally(() =>
+      this.#fieldCalls.leave(given.uid)
+    )
+    if (verdict instanceof RingsetError) throw verdict
+    return verdict === 'allow' ? given.text : verdict.body.toString()
+  }
+
+  async #call(
+    message: HookedMessage,
+    request: HookRequest = requestOf(message)
+  ): Promise<HookVerdict> {
     const { timeoutMs, onFailure } = this.#config
     const startMs = performance.now()
     const deadline = new AbortController()
@@ -46,7 +85,6 @@ export class HookService {
     const timer = setTimeout(late, timeoutMs)
     this.#metrics.count('hook_calls_total')
     try {
-      const request = requestOf(message)
       const answer = await this.#driver.call(request, idOf(message), deadline.signal)
       return this.#counted(verdictOf(answer, message, request))
     } catch (error) {
@@ -77,7 +115,8 @@ export class HookService {
 }
 
 /** It includes the body: a user can send other content under the id of a refused message. */
-function idOf({ kind, place, uid, deviceId, clientMsgId, target, type, body }: HookedMessage) {
-  const fields = JSON.stringify([kind, place, uid, deviceId, clientMsgId, target, type])
+function idOf(message: HookedMessage): string {
+  const { kind, field, place, uid, deviceId, clientMsgId, target, type, body } = message
+  const fields = JSON.stringify([field ?? kind, place, uid, deviceId, clientMsgId, target, type])
   return `hook_${createHash('sha256').update(fields).update(body).digest('base64url')}`
 }

@@ -81,6 +81,9 @@ export class TopicFilter {
 
   /** Throws BAD_TOPIC, also for a valid filter that no message would ever match. */
   constructor(text: string) {
+    if (Buffer.byteLength(text) > filterBytesMax) {
+      throw new RingsetError('BAD_TOPIC', `a filter has at most ${filterBytesMax} bytes`)
+    }
     this.text = text
     this.#isJson = text.startsWith(jsonPrefix)
     const levels = (this.#isJson ? text.slice(jsonPrefix.length) : text).split('/')
@@ -94,7 +97,6 @@ export class TopicFilter {
           ['messages', 'updates'].map(last => `inbox/${tree}/${escapeLevel(name)}/${last}`)
         )
     const isValid =
-      Buffer.byteLength(text) <= filterBytesMax &&
       !levels.slice(0, -1).includes('#') &&
       isRoom === (this.room !== undefined) &&
       topics.some(topic => this.matches(topic, this.#isJson))

@@ -88,6 +88,23 @@ it('the limits of the gateway apply to the address of the client', async () => {
   expect(harness.gateway.opened.length).toBe(3)
 })
 
+it.each([{ connections: 4 }, { greetings: 4 }])('a relay gets half of %o', async limits => {
+  const harness = await start({ ...limits, greetingTimeoutMs: 60_000 })
+  if ('greetings' in limits) harness.gateway.listener.authenticated = () => {}
+  const hub = await harness.startRelay('hub')
+  const edge = await harness.startRelay('edge', hub)
+  await enter(harness, new RawPeer(hub.tcpPort))
+  const [, connId] = await enter(harness, new RawPeer(hub.tcpPort))
+  // Another name on the same link gets no further share.
+  const third = new RawPeer(edge.tcpPort)
+  third.write(greeting(gatewayAddress))
+  await until('refused', () => third.closed)
+  expect(harness.gateway.opened.length).toBe(2)
+  harness.gateway.listener.close(connId)
+  await until('a free place', () => harness.gateway.listener.connections === 1)
+  await enter(harness, new RawPeer(hub.tcpPort))
+})
+
 it('connects to nothing but the gateways of its directory', async () => {
   const { tcpPort } = await (await start()).startRelay('hub')
   let connections = 0

@@ -31,6 +31,8 @@ entry:
   publicUrl: {{ .Values.publicUrl | quote }}
   trustedProxies: {{ toJson .Values.proxy.networks }}
   signIn: accounts
+limits:
+  storedBytesPerUser: 268435456
 tls:
   useNodeCertificate: true
 sets:

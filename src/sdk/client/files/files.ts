@@ -150,6 +150,10 @@ export class Files {
     if (response.ok) return response
     await response.body?.cancel()
     const { status } = response
+    if (status === 429) {
+      const retryAfterMs = 1_000 * (Number(response.headers.get('retry-after')) || 1)
+      throw new RingsetError('RATE_LIMITED', 'too many downloads', { retryAfterMs })
+    }
     const code = status === 404 ? 'FILE_NOT_FOUND' : 'FILE_STORE_FAILED'
     throw new RingsetError(code, undefined, { status })
   }

@@ -15,9 +15,14 @@ export interface Address {
   readonly href: string
 }
 
+/** The part of a text that `addressAt` examines. */
+export function wordAt(text: string, index: number): string {
+  return text.slice(index, index + 2 * maxLinkLength).split(addressLimit, 1)[0]!
+}
+
 /** The web address that begins at `index`. Other schemes, such as `javascript:`, have none. */
 export function addressAt(text: string, index: number): Address | undefined {
-  const [word = ''] = text.slice(index, index + 2 * maxLinkLength).split(addressLimit, 1)
+  const word = wordAt(text, index)
   if (word.search(addressStart) !== 0) return undefined
   const scheme = /^www/i.test(word) ? 'https://' : ''
   const address = linkify.matchAtStart(scheme + word)?.raw

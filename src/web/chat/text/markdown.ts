@@ -2,7 +2,7 @@
  * The Markdown of messages. Unlike CommonMark it keeps line breaks and indentation, and has no
  * HTML, images, headings or nested blocks. The time grows with the length of the text (ADR 101).
  */
-import { addressAt, addressStart } from './links.ts'
+import { addressAt, addressStart, wordAt } from './links.ts'
 
 type Style = 'strong' | 'em' | 's'
 
@@ -22,6 +22,12 @@ export type Block =
 
 /** Further addresses of a message remain text. */
 const maxLinks = 100
+/** The same after addresses of this total length, also invalid ones. */
+const maxLinksLength = 12_000
+/** Further `@` remain text. Each is compared with all mentioned names. */
+const maxMentions = 200
+/** Further lines stay together. */
+const maxLines = 5_000
 /** Further signs of a message remain text. This bounds the work and the number of elements. */
 const maxMarks = 1_000
 /** A folded text shows about this number of characters. */
@@ -50,7 +56,10 @@ const wordCharacter = /[\p{L}\p{N}]/u
 
 /** @param mentions the handles and uids that `@` may precede */
 export function parseMarkdown(text: string, mentions: readonly string[] = []): Block[] {
-  return new Parser(mentions).blocks(text.split(/\r?\n/))
+  // A browser needs quadratic time to normalise or draw a run of combining marks.
+  const lines = text.replace(/(\p{M}{2,30})\p{M}*/gu, '$1').split(/\r?\n/)
+  if (lines.length > maxLines) lines.push(lines.splice(maxLines).join('\n'))
+  return new Parser(mentions).blocks(lines)
 }
 
 /** A mark that may be closed later, and the position of its text in the spans. */
@@ -59,13 +68,19 @@ interface Opener {
   readonly at: number
 }
 
+type Name = readonly [name: string, upperCase: string]
+
 class Parser {
-  readonly #mentions: readonly string[]
+  readonly #mentions: readonly Name[]
   #marks = 0
   #links = 0
+  #linksLength = 0
+  #mentionMarks = 0
 
   constructor(mentions: readonly string[]) {
     this.#mentions = mentions
+      .map(name => [name, name.toUpperCase()] as const)
+      .sort(([a], [b]) => b.length - a.length)
   }
 
   blocks(lines: readonly string[]): Block[] {
@@ -135,6 +150,7 @@ class Parser {
       return [{ kind: 'code', text: code }, code.length + 2 * mark.length]
     }
     if (mark === '@') {
+      if (++this.#mentionMarks > maxMentions) return undefined
       const name = mentionAt(text, index, this.#mentions)
       if (name === undefined) return undefined
       return [
@@ -145,9 +161,10 @@ class Parser {
     label.lastIndex = index
     const labelled = label.exec(text)
     if (!labelled && !addressStart.test(mark)) return undefined
-    if (++this.#links > maxLinks) return undefined
+    if (++this.#links > maxLinks || this.#linksLength > maxLinksLength) return undefined
     const start = index + (labelled?.[0].length ?? 0)
     let address = addressAt(text, start)
+    this.#linksLength += (address?.text ?? wordAt(text, start)).length
     if (!address) return undefined
     if (labelled) {
       const end = start + address.text.length
@@ -193,13 +210,16 @@ function addStyleMark(
  * The longest of the names that follows the `@` at `index` as a whole word. The case only decides
  * between uids that differ in nothing else.
  */
-function mentionAt(text: string, index: number, names: readonly string[]): string | undefined {
+function mentionAt(text: string, index: number, names: readonly Name[]): string | undefined {
   if (/[a-z\d]/i.test(text[index - 1] ?? '')) return undefined
   const typed = (name: string): string => text.slice(index + 1, index + 1 + name.length)
+  const longest = typed(names[0]?.[0] ?? '').toUpperCase()
   return names
-    .filter(name => typed(name).toLowerCase() === name.toLowerCase())
+    .filter(([, upperCase]) => longest.slice(0, upperCase.length) === upperCase)
+    .map(([name]) => name)
     .filter(name => !/[a-z\d]/i.test(text[index + 1 + name.length] ?? ''))
-    .sort((a, b) => b.length - a.length || +(typed(b) === b) - +(typed(a) === a))[0]
+    .sort((a, b) => b.length - a.length || +(typed(b) === b) - +(typed(a) === a))
+    .find(name => typed(name).toLowerCase() === name.toLowerCase())
 }
 
 /** Those of the names that the text mentions outside code. */

@@ -66,8 +66,16 @@ export class GroupRequests {
     return { localMembers, targetSets }
   }
 
+  /** Whether no change of the group is being logged. */
+  isSettled(session: string): boolean {
+    return !this.#unapplied.has(session)
+  }
+
   /** False if the log has no room. @param settle gets the result of the command. */
-  propose(request: Packet<'GROUP_CHANGE'>, settle: (result: unknown) => void): boolean {
+  propose(
+    request: Packet<'GROUP_CHANGE'>,
+    settle: (result: unknown, changed: boolean) => void
+  ): boolean {
     const { env } = this.#parts
     const { slot, slotEpoch, payload } = request
     const { session } = payload
@@ -89,7 +97,7 @@ export class GroupRequests {
       this.#end(session, unapplied)
       const changed = !isCommandError(result) && (result as { changed: boolean }).changed
       if (changed && payload.change.action === 'create') env.metrics.count('groups_created_total')
-      settle(result)
+      settle(result, changed)
     })
     return true
   }

@@ -7,6 +7,7 @@ import {
 } from '../../../../protocol/packets/group-layouts.ts'
 import type { Position } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds, plainHeader } from '../../../../protocol/packets/message-header.ts'
+import type { RouterLimits } from '../../limits.ts'
 import { requestPauseMs } from '../../state/groups/group-rules.ts'
 
 const [owner, admin, local] = near
@@ -389,5 +390,39 @@ describe('the cost of a group', () => {
       after = page.next
     } while (after !== 0)
     expect(members.size).toBe(groupLimits.members)
+  })
+})
+
+describe('the budget for events', () => {
+  function open(limits: Partial<RouterLimits>): GroupWorld {
+    const made = new GroupWorld({ limits })
+    made.pass(2_000)
+    made.change(owner, 'create', {
+      uids: [cid],
+      settings: { joining: 'open', posting: 'admins', adding: 'members' }
+    })
+    return made
+  }
+
+  it('limits joins, but no retry, departure, other user or admin', () => {
+    const made = open({ joinsPerHour: 2 })
+    for (const id of [1_001, 1_002]) {
+      expect(made.change(bob, 'join', {}, id)).toBe('changed')
+      expect(made.change(bob, 'join')).toBe('unchanged')
+      expect(made.change(bob, 'leave')).toBe('changed')
+    }
+    expect(made.change(bob, 'join')).toBe('TOO_MANY_JOINS')
+    expect(made.change(cid, 'add', { uids: [bob] })).toBe('TOO_MANY_JOINS')
+    expect(made.change(bob, 'join', {}, 1_002)).toBe('changed')
+    expect(made.change(stranger, 'join')).toBe('changed')
+    expect(made.change(owner, 'add', { uids: [bob] })).toBe('changed')
+  })
+
+  it.each([local, bob])('ends at the quota of the user', uid => {
+    const made = open({ storedBytesPerUser: 1_000 })
+    for (let i = 0; i < 30 && made.change(uid, 'join') === 'changed'; i++) {
+      expect(made.change(uid, 'leave')).toBe('changed')
+    }
+    expect(made.change(uid, 'join')).toBe('STORAGE_QUOTA_EXCEEDED')
   })
 })

@@ -41,12 +41,13 @@ import {
   type SettingsRequest
 } from '../conversations/settings-requests.ts'
 import { blocks, readStateFor, withSettings } from '../conversations/user-views.ts'
+import { ChangeBudget } from '../groups/change-budget.ts'
 import { checkChange, type GroupRequests } from '../groups/group-requests.ts'
 import type { Leases } from '../leases.ts'
 import type { Proposals } from '../proposals.ts'
 import type { Replies } from '../replies.ts'
 import { ArchivedTargets } from '../retention/archived-targets.ts'
-import { checkRetention, retentionOf } from '../retention/policy-requests.ts'
+import { checkRetention, needsQuota, retentionOf } from '../retention/policy-requests.ts'
 import type { StorageQuota } from '../retention/storage-quota.ts'
 import type { SessionRoute, SessionRoutes } from '../session-routes.ts'
 import { type SequenceAllocator, sequenceCountMax } from './sequence-allocator.ts'
@@ -90,11 +91,13 @@ export class Requests {
   /** By sender. */
   readonly #appends = new FairQueue<Pending>(quantumBytes)
   readonly #targets: ArchivedTargets
+  readonly #changes: ChangeBudget
   /** The requests that were proposed with a target from the archive. */
   readonly #fetched = new WeakSet<Packet>()
 
   constructor(handlers: RequestHandlers) {
     this.#targets = new ArchivedTargets(handlers.parts)
+    this.#changes = new ChangeBudget(handlers.parts, handlers.limits, handlers.storage)
     this.#with = handlers
   }
 
@@ -329,6 +332,13 @@ export class Requests {
       this.settle(from, request, {})
       return
     }
+    if (
+      isUser &&
+      needsQuota(this.#with.parts, payload, policy) &&
+      this.#with.storage.isExceeded(uid, 0)
+    ) {
+      throw new RingsetError('STORAGE_QUOTA_EXCEEDED')
+    }
     const { targetSets } = groups.routing(routes, { slot, slotEpoch, session })
     const command = { slot, slotEpoch, targetSets, session, uid, version, ...policy }
     // Below level 3 a policy would delete earlier messages, so it can only be turned off.
@@ -344,10 +354,21 @@ export class Requests {
     checkChange(request.payload)
     if (!this.#admitted(from, request, routes.homeSlot(session))) return
     const refusal = admission.isBanned(from, uid) ? 'BANNED' : admission.room()
-    if (refusal !== undefined) replies.error(from, request, refusal)
-    else if (!groups.propose(request, result => this.settle(from, request, result))) {
-      replies.error(from, request, 'OVERLOADED')
+    const isUser = from.startsWith('logic/')
+    const charge =
+      refusal ??
+      (isUser ? this.#changes.take(request.payload, groups.isSettled(session)) : undefined)
+    if (typeof charge === 'string') {
+      replies.error(from, request, charge)
+      return
     }
+    const isProposed = groups.propose(request, (result, changed) => {
+      if (!changed) charge?.giveBack()
+      this.settle(from, request, result)
+    })
+    if (isProposed) return
+    charge?.giveBack()
+    replies.error(from, request, 'OVERLOADED')
   }
 
   /** Adds one command for the request to the next log entry; `settle` answers it. */

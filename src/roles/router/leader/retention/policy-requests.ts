@@ -1,10 +1,14 @@
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../../base/errors.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
-import { retentionLimits } from '../../../../protocol/packets/retention-kinds.ts'
+import {
+  type RetentionPolicy,
+  retentionLimits
+} from '../../../../protocol/packets/retention-kinds.ts'
 import { checkUid, isGroup, parseSession } from '../../../../protocol/session.ts'
 import type { RouterLimits } from '../../limits.ts'
 import { memberRefusal } from '../../state/groups/group-rules.ts'
+import { isLimited } from '../../state/retention/retention.ts'
 import type { RouterParts } from '../admission.ts'
 import { sessionRowOf } from '../conversations/user-views.ts'
 import { inheritedPolicy } from './slot-policies.ts'
@@ -21,6 +25,19 @@ export function checkRetention({ uid, session, policy }: PayloadOf<'RETENTION'>)
   if (policy !== undefined && policy.maxAgeMs > 0 && policy.maxAgeMs < retentionLimits.minAgeMs) {
     throw new RingsetError('BAD_PACKET', 'messages stay for at least one second')
   }
+}
+
+/** Each change is an event. A user without room may still end a timer, and repeat a request. */
+export function needsQuota(
+  parts: RouterParts,
+  { session, version }: PayloadOf<'RETENTION'>,
+  policy: RetentionPolicy
+): boolean {
+  const { retention } = parts.machine
+  const row = sessionRowOf(parts, session)
+  const present = retention.ofSession(parts.rows, row).version
+  const endsTimer = !isLimited(policy) && isLimited(retention.ownPolicy(parts.rows, row))
+  return version > present || (version === present && !endsTimer)
 }
 
 export function retentionOf(

@@ -76,8 +76,10 @@ class Results {
 
   examine({ row, view }: SearchedSession, message: Message): void {
     const text = isContent(message) ? searchedText(message) : ''
-    this.#workBytes += readCostBytes + (text.length + view.takeWorkBytes()) * textCostShare
-    if (!this.query.matches(text)) return
+    const matches = this.query.matches(text)
+    this.#workBytes +=
+      readCostBytes + (this.query.takeWork() + view.takeWorkBytes()) * textCostShare
+    if (!matches) return
     this.#results.push({ session: row.session, message })
     this.#sizeBytes += messageBytes(message)
   }

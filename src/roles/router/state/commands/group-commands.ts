@@ -36,6 +36,9 @@ interface ChangeResult {
   readonly changed: boolean
 }
 
+/** For `Dedup`. Neither a device nor the stream of a back end has such a name. */
+export const changeSender = (uid: string): string => `\0g${Buffer.from(uid).toString('latin1')}`
+
 /** `owners`: of the users that may join. `targetSets`: of them and of the members. */
 const changeCommand = (number: number, level: number) =>
   ownerCommand({
@@ -55,8 +58,7 @@ const changeCommand = (number: number, level: number) =>
       const { rows, wallMs } = entry
       const row = sessions.get(rows, slot, session)
       const clientMsgId = firstKeyId + id
-      // Neither a device nor the stream of a back end has such a name.
-      const seen = dedup.get(rows, row, `\0g${Buffer.from(uid).toString('latin1')}`)
+      const seen = dedup.get(rows, row, changeSender(uid))
       const before = dedup.find(seen, clientMsgId)
       const at = { groups, rows, group: row }
       if (before > 0) return resultFor(at, uid, repeatedResult(entry, row, before, clientMsgId))

@@ -2,8 +2,9 @@ import { type Attachment, type BasicClient, Files, RingsetError } from 'ringset/
 import { t } from '../../language/language.ts'
 import { PageError } from '../explanation.ts'
 import { describe } from './media-details.ts'
+import { isPhoto, withoutLocation } from './photos.ts'
 import { sizeText } from './size-text.ts'
-import type { Upload } from './uploads.ts'
+import { Upload, type Uploads } from './uploads.ts'
 
 const instances = new WeakMap<BasicClient, Files>()
 
@@ -14,12 +15,14 @@ export function filesOf(client: BasicClient): Files {
 }
 
 export async function upload(client: BasicClient, upload: Upload): Promise<Attachment> {
-  const { session, file, details, cancellation } = upload
-  const found = details.voice ? {} : await describe(file)
+  const { session, details, cancellation, isOriginal } = upload
+  const file =
+    isPhoto(upload.file) && !isOriginal ? await withoutLocation(upload.file) : upload.file
+  const found = details.voice || isOriginal ? {} : await describe(file)
   upload.thumbnail.value = found.thumbnail?.data
   const files = filesOf(client)
   try {
-    return await files.upload({ session }, file, {
+    const stored = await files.upload({ session }, file, {
       ...found,
       ...details,
       signal: cancellation.signal,
@@ -27,10 +30,22 @@ export async function upload(client: BasicClient, upload: Upload): Promise<Attac
         upload.sentBytes.value = sentBytes
       }
     })
+    return isOriginal ? { ...stored, type: 'application/octet-stream' } : stored
   } catch (error) {
     if (!(error instanceof RingsetError) || error.code !== 'FILE_TOO_LARGE') throw error
     throw new PageError(t.files.tooLarge(sizeText((await files.limits()).maxBytes)))
   }
+}
+
+/** Replaces the upload of a photo by that of its unchanged file. */
+export function chooseOriginal(uploads: Uploads, photo: Upload): void {
+  const original = Object.assign(new Upload(photo.session, photo.file, {}), { isOriginal: true })
+  const replaced = (all: readonly Upload[]) => all.map(one => (one === photo ? original : one))
+  const { attached, waiting } = uploads
+  attached.value = replaced(attached.peek())
+  waiting.value = waiting.peek().map(one => ({ ...one, uploads: replaced(one.uploads) }))
+  uploads.remove(photo)
+  void uploads.begin(original)
 }
 
 export function discard(client: BasicClient, session: string, file: Attachment): Promise<void> {

@@ -12,6 +12,8 @@ export class Upload {
   readonly file: File
   /** What the page knows beforehand, as of a recording. */
   readonly details: MediaDetails
+  /** A photo that is sent as a file, with its metadata. */
+  readonly isOriginal?: boolean
   readonly sentBytes = signal(0)
   readonly thumbnail = signal<Blob | undefined>(undefined)
   readonly result = signal<Attachment | undefined>(undefined)

@@ -1,7 +1,9 @@
 import { useEffect, useMemo } from 'preact/hooks'
 import { t } from '../../language/language.ts'
 import { nameOf } from '../../model/files/file-kind.ts'
+import { isPhoto } from '../../model/files/photos.ts'
 import { sizeText } from '../../model/files/size-text.ts'
+import { chooseOriginal } from '../../model/files/transfer.ts'
 import type { Upload, Uploads } from '../../model/files/uploads.ts'
 import type { OpenConversation } from '../../model/open-conversation.ts'
 import { IconButton } from '../icon-button.tsx'
@@ -53,8 +55,8 @@ function Item({ upload, uploads, open }: UploadListProps & { readonly upload: Up
   const failure = upload.failure.value
   const isRunning = !failure && !upload.result.value
   const sentBytes = upload.sentBytes.value
-  const remove = ({ currentTarget }: MouseEvent): void => {
-    ;(currentTarget as HTMLButtonElement).form?.querySelector('textarea')?.focus()
+  const remove = (event: MouseEvent): void => {
+    focusField(event)
     open.addToDraft(uploads.remove(upload))
   }
   return (
@@ -73,6 +75,19 @@ function Item({ upload, uploads, open }: UploadListProps & { readonly upload: Up
           </span>
         )}
         {isRunning && <progress aria-label={name} max={file.size || 1} value={sentBytes} />}
+        {upload.isOriginal && <span class="hint">{t.files.original}</span>}
+        {!upload.isOriginal && file.size > 0 && isPhoto(file) && (
+          <button
+            type="button"
+            class="text-button"
+            onClick={event => {
+              focusField(event)
+              chooseOriginal(uploads, upload)
+            }}
+          >
+            {t.files.asFile}
+          </button>
+        )}
       </span>
       {failure && (
         <button type="button" class="text-button" onClick={() => uploads.begin(upload)}>
@@ -82,4 +97,9 @@ function Item({ upload, uploads, open }: UploadListProps & { readonly upload: Up
       <IconButton icon={CloseIcon} label={t.files.remove(name)} onClick={remove} />
     </li>
   )
+}
+
+/** For a button that disappears. */
+function focusField({ currentTarget }: MouseEvent): void {
+  ;(currentTarget as HTMLButtonElement).form?.querySelector('textarea')?.focus()
 }

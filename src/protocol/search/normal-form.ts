@@ -1,0 +1,13 @@
+/** Includes each character whose decomposition begins with a combining mark. */
+const mark = '[\\p{M}\\uff9e\\uff9f]'
+/** No language has longer runs: see the Stream-Safe Text Format in UAX 15, section 13. */
+const marksMax = 30
+const marks = new RegExp(`(${mark}{2,${marksMax}})${mark}*`, 'gu')
+
+/**
+ * Like `normalize`, but in linear time. That function sorts each run of combining marks in
+ * quadratic time, so this one keeps only the first 30 marks of a run.
+ */
+export function normalized(text: string, form: 'NFC' | 'NFD' | 'NFKC' | 'NFKD'): string {
+  return text.replace(marks, '$1').normalize(form)
+}
