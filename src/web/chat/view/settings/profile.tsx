@@ -5,6 +5,7 @@ import { PageError } from '../../model/explanation.ts'
 import { Avatar } from '../avatar.tsx'
 import { SwitchField, TextField } from '../overlays/fields.tsx'
 import type { SectionProps } from './section-props.ts'
+import './profile.css'
 
 /** Sharp on screens with three pixels per point. */
 const picturePixels = 192

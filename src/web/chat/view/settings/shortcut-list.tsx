@@ -1,4 +1,5 @@
 import { t } from '../../language/language.ts'
+import './shortcut-list.css'
 
 const isApple = /Mac|iPhone|iPad/.test(navigator.userAgent)
 const control = isApple ? '⌘' : 'Ctrl'
