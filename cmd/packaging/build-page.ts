@@ -93,7 +93,11 @@ async function bundle(
       target: 'es2023',
       // Browsers with the CSS function light-dark().
       cssTarget: ['chrome123', 'firefox120', 'safari17.5'],
-      modulePreload: { polyfill: false },
+      // The first view would otherwise list the scripts that each later part imports.
+      modulePreload: {
+        polyfill: false,
+        resolveDependencies: (_, files, { hostType }) => (hostType === 'html' ? files : [])
+      },
       rolldownOptions: {
         // A busy machine would get a warning about slow plugins.
         checks: { bundlerTimings: false },
