@@ -93,18 +93,20 @@ async function bundle(
       target: 'es2023',
       // Browsers with the CSS function light-dark().
       cssTarget: ['chrome123', 'firefox120', 'safari17.5'],
-      // The first view would otherwise list the scripts that each later part imports.
-      modulePreload: {
-        polyfill: false,
-        resolveDependencies: (_, files, { hostType }) => (hostType === 'html' ? files : [])
-      },
+      modulePreload: { polyfill: false },
       rolldownOptions: {
         // A busy machine would get a warning about slow plugins.
         checks: { bundlerTimings: false },
         // Otherwise the first view has all that the SDK exports and any part of the page uses.
         treeshake: { moduleSideEffects: [{ test: /src\/sdk\/client\//, sideEffects: false }] },
-        // One file for the first view: several small ones compress less well.
-        output: { codeSplitting: { groups: [{ name: 'page', tags: ['$initial'] }] } }
+        output: {
+          // The first view has the names of all other files.
+          chunkFileNames: 'assets/[name]-[hash:6].js',
+          hashCharacters: 'base36',
+          assetFileNames: 'assets/[name]-[hash:6][extname]',
+          // One file for the first view: several small ones compress less well.
+          codeSplitting: { groups: [{ name: 'page', tags: ['$initial'] }] }
+        }
       }
     }
   })
@@ -135,7 +137,8 @@ const withoutRemedies: Plugin = {
   enforce: 'pre',
   transform: {
     filter: { id: /error-codes\/[\w-]+-errors\.ts$/ },
-    handler: code => code.replace(/,\n {4}(['"]).*\1\n {2}\)/g, ", '')")
+    handler: code =>
+      code.replace(/,\n {4}(['"]).*\1\n {2}\)/g, ", '')").replace(/\.', '[^']*'\)/g, ".', '')")
   }
 }
 
@@ -149,7 +152,7 @@ async function compressAssets(folder: string): Promise<void> {
     // Zopfli's gzip is 4 % smaller, but too slow for the lists of emoji.
     const gzipped = name.endsWith('.json')
       ? gzipSync(content, { level: 9 })
-      : await zopfli.gzipAsync(content, { numiterations: 1 })
+      : await zopfli.gzipAsync(content, { numiterations: name.startsWith('page-') ? 10 : 1 })
     writeFileSync(`${file}.gz`, gzipped)
   }
 }
