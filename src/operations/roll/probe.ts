@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { RingsetError } from '../../base/errors.ts'
 import { isWebSocket, sdkAddresses } from '../../base/host-port.ts'
-import { probePrefix } from '../../protocol/profile-record.ts'
+import { probePrefix } from '../../protocol/records/profile-record.ts'
 import { compileTable } from '../../protocol/table/compile-table.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
 import { violationsOf } from '../../verify/check/check.ts'

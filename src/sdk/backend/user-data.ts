@@ -1,17 +1,21 @@
 import { RingsetError } from '../../base/errors.ts'
-import {
-  accountCollection,
-  knownSourceCollection,
-  signInCollection
-} from '../../protocol/account-record.ts'
 import { messageTypes } from '../../protocol/content.ts'
-import { isBreak } from '../../protocol/eras.ts'
+import { isBreak, lastBefore } from '../../protocol/eras.ts'
 import type { AnswerKind, PayloadOf, RequestKind } from '../../protocol/packets/kinds.ts'
 import type { Message } from '../../protocol/packets/layouts.ts'
 import { isContent, messageKinds } from '../../protocol/packets/message-header.ts'
 import { parseRecordKey, recordKey, recordLimits } from '../../protocol/packets/record-kinds.ts'
 import { userDataPage } from '../../protocol/packets/user-data-kinds.ts'
-import { pictureCollection, profileKey, type StoredProfile } from '../../protocol/profile-record.ts'
+import {
+  accountCollection,
+  knownSourceCollection,
+  signInCollection
+} from '../../protocol/records/account-record.ts'
+import {
+  pictureCollection,
+  profileKey,
+  type StoredProfile
+} from '../../protocol/records/profile-record.ts'
 import { parseSession, peerOf } from '../../protocol/session.ts'
 import * as rules from '../client/arguments.ts'
 import { statusOf } from '../client/content/amendments.ts'
@@ -277,7 +281,8 @@ function messageJson(uid: string, session: string, message: Message): SessionJso
   if (header?.kind === messageKinds.edit && from === uid) {
     return { kind: 'edit', ...common, target: header.target, ...bodyJson(message) }
   }
-  if (!isContent(message) || isBreak(message)) return undefined
+  if (isBreak(message)) return { kind: 'break', ...common, after: lastBefore(message) }
+  if (!isContent(message)) return undefined
   const { editedAtMs, recalledAtMs, reactions } = statusOf(message)
   const ownReactions = reactions.filter(({ own }) => own).map(({ emoji }) => emoji)
   return {

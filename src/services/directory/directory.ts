@@ -1,5 +1,5 @@
 import { RingsetError } from '../../base/errors.ts'
-import type { StoredProfile } from '../../protocol/profile-record.ts'
+import type { StoredProfile } from '../../protocol/records/profile-record.ts'
 import { nameWords } from '../../protocol/search/words.ts'
 import { checkUid, isUid } from '../../protocol/session.ts'
 import { tenantOf } from '../../protocol/table/slot-of.ts'

@@ -7,7 +7,7 @@ import {
   pictureCollection,
   profileCollection,
   type StoredProfile
-} from '../../protocol/profile-record.ts'
+} from '../../protocol/records/profile-record.ts'
 import type { Collection, Item } from '../records/collection.ts'
 import { type Records, taskRetryMs } from '../records/records.ts'
 import { skeletonOf } from './names.ts'

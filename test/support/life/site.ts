@@ -76,7 +76,8 @@ export class Site {
   /** Also stops the nodes of added sets. */
   async close(): Promise<void> {
     await Promise.all([...this.#clients.values()].map(client => client.close()))
-    await this.cluster.killAll()
+    const { cluster } = this.cluster
+    for (const { id } of cluster.config.nodes) if (cluster.isRunning(id)) await cluster.killNode(id)
     await this.cli.run('down')
     await this.cluster.close()
   }

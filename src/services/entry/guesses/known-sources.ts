@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { z } from 'zod'
 import { networkOf } from '../../../base/rate-limit.ts'
-import { knownSourceCollection } from '../../../protocol/account-record.ts'
+import { knownSourceCollection } from '../../../protocol/records/account-record.ts'
 import type { Collection } from '../../records/collection.ts'
 import type { Records } from '../../records/records.ts'
 

@@ -14,7 +14,7 @@ import {
   readDrill
 } from '../../../operations/launch/open-changes.ts'
 import type { RunningCluster } from '../../../operations/launch/running-cluster.ts'
-import { probePrefix } from '../../../protocol/profile-record.ts'
+import { probePrefix } from '../../../protocol/records/profile-record.ts'
 import { createToken } from '../../../sdk/backend/create-token.ts'
 import { gatewayAddresses } from '../../traffic/addresses.ts'
 import type { Scenario } from '../scenario.ts'

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { uidsOf } from '../../../../../test/support/router-table.ts'
 import { brief, UserWorld } from '../../../../../test/support/user-world.ts'
 import type { Position } from '../../../../protocol/packets/layouts.ts'
-import { probePrefix, profileKey } from '../../../../protocol/profile-record.ts'
+import { probePrefix, profileKey } from '../../../../protocol/records/profile-record.ts'
 import { p2pSession } from '../../../../protocol/session.ts'
 import { encodeMessage } from '../../state/sessions/timelines.ts'
 

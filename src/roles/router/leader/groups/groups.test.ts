@@ -5,7 +5,7 @@ import {
   decodeGroupEvent,
   groupLimits
 } from '../../../../protocol/packets/group-layouts.ts'
-import type { Position } from '../../../../protocol/packets/layouts.ts'
+import type { Position, ReadState } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds, plainHeader } from '../../../../protocol/packets/message-header.ts'
 import type { RouterLimits } from '../../limits.ts'
 import { requestPauseMs } from '../../state/groups/group-rules.ts'
@@ -425,4 +425,30 @@ describe('the budget for events', () => {
     }
     expect(made.change(uid, 'join')).toBe('STORAGE_QUOTA_EXCEEDED')
   })
+})
+
+it('the answer to READ is one state, also if a message of the reader follows it in the entry', () => {
+  const world = new GroupWorld()
+  const { session, name } = world
+  const { endpoint } = world.leader('s1')
+  world.change(owner, 'create', { uids: [local] })
+  world.send(owner, 'hi', { ...plainHeader, mentions: [local] })
+  const read = world.post(
+    endpoint,
+    'READ',
+    { uid: local, session, msgid: 1 },
+    world.routedBy(local)
+  )
+  const message = {
+    session,
+    uid: local,
+    deviceId: 'phone',
+    clientMsgId: 1,
+    type: 0,
+    body: Buffer.from('hi')
+  }
+  world.post(endpoint, 'APPEND', message, world.routedBy(name))
+  world.pass(20)
+  const { unread, mentions } = world.answer(read).payload as ReadState
+  expect(mentions).toBe(unread)
 })

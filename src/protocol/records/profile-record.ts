@@ -1,4 +1,4 @@
-import { recordKey } from './packets/record-kinds.ts'
+import { recordKey } from '../packets/record-kinds.ts'
 
 /*
  * The records of a user's profile. The directory writes them. Routers check that the profile
