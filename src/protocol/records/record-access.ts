@@ -28,6 +28,8 @@ const collections: ReadonlyMap<string, Access> = new Map([
   [signInCollection, { read, write: [], fields: ['name', 'address', 'lastUsedAtMs'] }]
 ])
 
+export const sharedCollections = [...collections.keys()]
+
 /** A prefix that ends within the name of a collection would list others too. */
 const accessTo = (key: string): Access | undefined =>
   collections.get(/^[su]\/([^/]+)\//.exec(key)?.[1] ?? '')

@@ -1,0 +1,156 @@
+import { once } from 'node:events'
+import { type ClientHttp2Session, connect as connectHttp2 } from 'node:http2'
+import { connect as connectTls } from 'node:tls'
+import { errorCodeOf } from '../../src/base/error-codes/error-codes.ts'
+import type { Credential } from '../../src/net/tls/credential.ts'
+import { dialOptions } from '../../src/net/tls/tls-dial.ts'
+import { NodeControlService } from '../../src/operations/control/gen/ringset/control/v1/control.ts'
+import { type KindName, kinds } from '../../src/protocol/packets/kinds.ts'
+import { type Packet, packet } from '../../src/protocol/packets/packet.ts'
+import { recordKey } from '../../src/protocol/packets/record-kinds.ts'
+import { sharedCollections } from '../../src/protocol/record-access.ts'
+import { packetSamples } from './packet-samples.ts'
+import { helloFrame } from './raw-node.ts'
+import { frameOf, RawPeer } from './raw-peer.ts'
+import { until } from './until.ts'
+
+/*
+ * Each function tries operations with one credential, and returns those that pass the check of
+ * access. Where an operation would change the cluster, its request fails just after that check.
+ */
+
+const refusals = /^(FORBIDDEN|UNAUTHENTICATED|BAD_TOKEN|TOKEN_\w+|API_KEY_\w+|SCOPE_MISSING)$/
+
+/** @param operations such as `GET /v1/files/{id}`. */
+export async function tryHttp(
+  origin: string,
+  operations: readonly string[],
+  token: string | undefined
+): Promise<string[]> {
+  const allowed: string[] = []
+  for (const operation of operations) {
+    const [method, path] = operation.split(' ') as [string, string]
+    const headers = {
+      'x-ringset-console': '1',
+      'content-type': 'application/json',
+      ...(token && { authorization: `Bearer ${token}` })
+    }
+    const body = method === 'GET' || method === 'HEAD' ? null : '{'
+    const answer = await fetch(origin + path.replaceAll(/[{}]/g, ''), {
+      method,
+      headers,
+      body,
+      redirect: 'manual'
+    })
+    const [, code = ''] = /"code":"(\w+)"/.exec(await answer.text()) ?? []
+    if (answer.status === 429 || answer.status === 500) throw new Error(`${operation}: ${code}`)
+    if (!refusals.test(code)) allowed.push(operation)
+  }
+  return allowed
+}
+
+const sampleOf = (kind: KindName) => packet(kind, packetSamples[kind] as never) as Packet
+const kindNames = Object.keys(kinds) as KindName[]
+
+/** Refusals are immediate, so they precede the refusal of a last packet. */
+async function tryPackets(
+  peer: RawPeer,
+  packets: ReadonlyMap<string, Packet>,
+  refusal: string,
+  at: { to?: number; from?: number }
+): Promise<string[]> {
+  const sent = [...packets.values(), sampleOf('HELLO')]
+  for (const [i, one] of sent.entries()) peer.write(frameOf({ ...one, sequence: i + 1 }, at))
+  const errorOf = (sequence: number): string | undefined => {
+    const found = peer.frames.find(
+      ({ packet }) => packet.kind === 'ERROR' && packet.sequence === sequence
+    )
+    return found && errorCodeOf((found.packet as Packet<'ERROR'>).payload.code)
+  }
+  await until('all packets are handled', () => errorOf(sent.length) !== undefined)
+  peer.socket.destroy()
+  return [...packets.keys()].filter((_, i) => errorOf(i + 1) !== refusal)
+}
+
+const hasReceived = (peer: RawPeer, kind: KindName): Promise<boolean> =>
+  peer.first(kind).then(
+    () => true,
+    () => false
+  )
+
+/** A gateway closes a connection after 100 unexpected packets. */
+export async function tryGateway(port: number, token = ''): Promise<string[]> {
+  const allowed = ['CONNECT']
+  for (const left = kindNames.filter(kind => kind !== 'BYE'); left.length > 0; ) {
+    const peer = new RawPeer(port)
+    peer.write(frameOf(packet('CONNECT', { ...packetSamples.CONNECT, token, connSeq: Date.now() })))
+    if (!(await hasReceived(peer, 'CONNECTED'))) return []
+    const packets = new Map(left.splice(0, 90).map(kind => [kind, sampleOf(kind)]))
+    allowed.push(...(await tryPackets(peer, packets, 'UNEXPECTED_PACKET', {})))
+  }
+  return allowed
+}
+
+function dial(port: number, kind: Parameters<typeof dialOptions>[1], credential: Credential) {
+  return connectTls({ host: '127.0.0.1', port, ...dialOptions(credential, kind, '') })
+}
+
+/** Claims to be a node first. The packets are for an endpoint that does not exist. */
+export async function tryPeerPort(port: number, credential: Credential): Promise<string[]> {
+  const others = kindNames.filter(kind => kind !== 'RECORDS_READ' && kind !== 'RECORDS_WRITE')
+  const packets = new Map<string, Packet>(others.map(kind => [kind, sampleOf(kind)]))
+  for (const name of [...sharedCollections, 'other-collections']) {
+    const at = { owner: 'ann', key: recordKey('user', name, '') }
+    packets.set(`read ${name}`, packet('RECORDS_READ', { ...at, after: '', limit: 0 }))
+    packets.set(`write ${name}`, packet('RECORDS_WRITE', { ...at, id: 1, changes: [at] }))
+  }
+  for (const purpose of ['node', 'logic-client'] as const) {
+    const peer = new RawPeer(dial(port, 'peer', credential))
+    peer.write(helloFrame({ purpose, nodeId: credential.name, bootId: Date.now() }))
+    if (await hasReceived(peer, 'WELCOME'))
+      return tryPackets(peer, packets, 'FORBIDDEN', { to: 200, from: 0 })
+  }
+  return []
+}
+
+/** Undefined if the server refuses the certificate. */
+function openSession(
+  port: number,
+  kind: 'control' | 'relay',
+  credential: Credential
+): Promise<ClientHttp2Session | undefined> {
+  const session = connectHttp2('https://127.0.0.1', {
+    createConnection: () => dial(port, kind, credential)
+  })
+  return new Promise(resolve => {
+    session.on('error', () => {}).on('close', () => resolve(undefined))
+    session.on('connect', () => session.ping(error => resolve(error ? undefined : session)))
+  })
+}
+
+/** The requests cannot be decoded, for which gRPC has the status 13. */
+export async function tryControlPort(port: number, credential: Credential): Promise<string[]> {
+  const session = await openSession(port, 'control', credential)
+  if (session === undefined) return []
+  const allowed: string[] = []
+  for (const { path } of Object.values(NodeControlService)) {
+    const stream = session.request({
+      ':method': 'POST',
+      ':path': path,
+      'content-type': 'application/grpc'
+    })
+    const [headers] = await once(
+      stream.end(Buffer.from([0, 0, 0, 0, 1, 0xff])).resume(),
+      'response'
+    )
+    if (headers['grpc-status'] === '13') allowed.push(path.split('/').at(-1)!)
+  }
+  session.destroy()
+  return allowed
+}
+
+export async function tryRelayPort(port: number, credential: Credential): Promise<string[]> {
+  const session = await openSession(port, 'relay', credential)
+  session?.destroy()
+  return session === undefined ? [] : ['link']
+}
