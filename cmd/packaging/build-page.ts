@@ -33,7 +33,7 @@ export async function buildPage(outDir: string, client = sdk): Promise<void> {
 
 /** Builds the web console into `outDir`. It shares no file with the chat page. */
 export async function buildConsole(outDir: string): Promise<void> {
-  await bundle(join(root, 'src/web/console'), outDir, {})
+  await bundle(join(root, 'src/web/console'), outDir, { 'ringset/client': sdk })
   await compressAssets(join(outDir, 'assets'))
 }
 
