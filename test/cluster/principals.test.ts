@@ -44,7 +44,9 @@ const portNames = ['peer', 'control', 'gateway', 'relay', 'entry', 'api'] as con
 
 let cluster: TestCluster
 let ports: Record<(typeof portNames)[number], number>
-/** A port takes either tokens and keys or certificates. The other principals are anonymous there. */
+/**
+ * A port takes either tokens and keys or certificates. The other principals are anonymous there.
+ */
 const bearers = new Map<string, string | undefined>([['anonymous', undefined]])
 const certificates = new Map<string, Credential>()
 const originOf = (port: 'entry' | 'api') => `http://127.0.0.1:${ports[port]}`

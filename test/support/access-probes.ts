@@ -8,7 +8,7 @@ import { NodeControlService } from '../../src/operations/control/gen/ringset/con
 import { type KindName, kinds } from '../../src/protocol/packets/kinds.ts'
 import { type Packet, packet } from '../../src/protocol/packets/packet.ts'
 import { recordKey } from '../../src/protocol/packets/record-kinds.ts'
-import { sharedCollections } from '../../src/protocol/record-access.ts'
+import { sharedCollections } from '../../src/protocol/records/record-access.ts'
 import { packetSamples } from './packet-samples.ts'
 import { helloFrame } from './raw-node.ts'
 import { frameOf, RawPeer } from './raw-peer.ts'
