@@ -1,8 +1,9 @@
 import { randomBytes } from 'node:crypto'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
+import { parse } from 'yaml'
 import { storedFilePath } from '../../src/config/data-folder.ts'
 import { type BackupOptions, createBackup } from '../../src/operations/backup/create-backup.ts'
 import { planTakeover } from '../../src/operations/backup/takeover.ts'
@@ -102,4 +103,23 @@ it('a backup has all files, or fails, or says which it lacks', async () => {
   await expect(backUp('next')).rejects.toMatchObject(lacks(1))
   await backUp('next', { acceptsLoss: true })
   expect(exclusionsOf(await backUp('later'))).toEqual(['1 file: lost before the backup'])
+})
+
+it('a cluster with files claims a new folder only when that has them', async () => {
+  const { test } = cluster
+  const folder = mkdtempSync(join(work, 'mount-'))
+  const configFile = join(test.directory, 'config.yaml')
+  await test.killAll()
+  writeFileSync(
+    configFile,
+    JSON.stringify({ ...parse(readFileSync(configFile, 'utf8')), files: { folder } })
+  )
+  await test.startAll()
+  const user = await cluster.user('xia')
+  await expect(sendFile(user)).rejects.toMatchObject({ code: 'FILE_STORE_NOT_OWNED' })
+  cpSync(join(test.directory, 'files'), folder, {
+    recursive: true,
+    filter: path => !path.endsWith('.json')
+  })
+  await sendFile(user)
 })

@@ -3,6 +3,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import pg from 'pg'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
+import { silentLog } from '../../src/base/ports.ts'
+import { compileTable } from '../../src/protocol/table/compile-table.ts'
+import { RouterArchive } from '../../src/services/archive/router-archive.ts'
 import { ArchiveSink } from '../../src/services/events/archive-sink.ts'
 import { wholeHistory } from '../support/life/life-model.ts'
 import { Site, withinMs } from '../support/life/site.ts'
@@ -44,6 +47,16 @@ async function archiveAll(session: string, at = site): Promise<void> {
   // Only a message on the routers has pins.
   await poll(() => ann.unpin(session, msgid).catch(error => error.code)).toBe('MESSAGE_NOT_FOUND')
   await at.sinksAreUpToDate()
+}
+
+/** What a leader gets before the first message of a session would expire. */
+async function provenOf(session: string): Promise<unknown> {
+  const view = compileTable(await site.cluster.newestTable())
+  const host = { log: silentLog, view: () => view, run: queueMicrotask, onReplaced() {} }
+  const archive = new RouterArchive(site.cluster.cluster.config.events.sinks[0]!, host)
+  return new Promise(done => archive.prove([{ session, from: 1, to: 1 }], done)).finally(() =>
+    archive.close()
+  )
 }
 
 async function textsOf(uid: string, session: string, at = site): Promise<string[]> {
@@ -94,7 +107,9 @@ it('a rewound archive is refilled, shows nothing that was removed, and names its
 
   await site.cli.run('archive', 'refill', backup)
   expect([...new Set(await textsOf('ann', session))]).toEqual(['', 'kept', '…', 'later'])
+  expect(await provenOf(session)).toBeUndefined()
   await site.cli.json('archive', 'accept-loss', '--yes')
+  expect(await provenOf(session)).toEqual(new Set([session]))
 })
 
 it('a message does not leave the routers while its row is missing', async () => {
@@ -166,6 +181,10 @@ it('the timeline that a takeover abandons returns only if its cluster takes the 
   expect(await textsOf('bob', team, copy)).toEqual(['shared', '…'])
   expect(await postgres.query("SELECT 1 FROM ringset.messages WHERE text = 'fenced'")).toEqual([])
 
+  await expect(textsOf('ann', team)).rejects.toMatchObject({ code: 'ARCHIVE_UNAVAILABLE' })
+  expect((await site.cli.run('backup', 'create', join(folder, 'replaced'))).stderr).toContain(
+    'ARCHIVE_NOT_OWNED'
+  )
   await site.cli.json('takeover', '--yes')
   await poll(() => textsOf('ann', team)).toEqual(['', 'about bob', 'fenced'])
 })

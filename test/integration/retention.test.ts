@@ -17,7 +17,7 @@ const poll = <T>(read: () => T) => expect.poll(read, { timeout: 30_000, interval
 beforeAll(async () => {
   postgres = await new Postgres().start()
   const sinks = [{ id: 'archive', type: 'postgres' as const, url: postgres.url }]
-  cluster = await TestCluster.startSmall({ events: { sinks } })
+  cluster = await TestCluster.startSmall({ events: { sinks }, retention: { graceMs: 0 } })
   cli = new CommandLine(cluster.directory, cluster.directory)
 })
 afterAll(async () => {
@@ -63,7 +63,7 @@ it('history continues into the archive, nothing leaves before it is there, and m
   const live = bob.conversation(pair)
   await live.open()
 
-  await cli.json('config', 'set', 'retention.maxAgeMs', '1000')
+  await cli.json('config', 'set', 'retention.maxAgeMs', '1000', '--yes')
   // Only a message on the routers has pins.
   await poll(() => ann.unpin(to, recalled.msgid).catch(error => error.code)).toBe(
     'MESSAGE_NOT_FOUND'
@@ -122,7 +122,7 @@ it('a file stays while its message is in the archive, until that is recalled', a
   const other = await files.upload(session, new Blob(['other']))
   const recalled = await client.send(session, { text: 'regret', files: [other] })
   await client.send(session, 'newest')
-  await cli.json('config', 'set', 'retention.maxAgeMs', '1000')
+  await cli.json('config', 'set', 'retention.maxAgeMs', '1000', '--yes')
   await poll(() => client.unpin(session, recalled.msgid).catch(error => error.code)).toBe(
     'MESSAGE_NOT_FOUND'
   )

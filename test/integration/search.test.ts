@@ -12,7 +12,7 @@ const poll = <T>(read: () => T) => expect.poll(read, { timeout: 30_000, interval
 beforeAll(async () => {
   postgres = await new Postgres().start()
   const sinks = [{ id: 'archive', type: 'postgres' as const, url: postgres.url }]
-  cluster = await TestCluster.startSmall({ events: { sinks } })
+  cluster = await TestCluster.startSmall({ events: { sinks }, retention: { graceMs: 0 } })
   cli = new CommandLine(cluster.directory, cluster.directory)
 })
 afterAll(async () => {
@@ -56,7 +56,10 @@ it('search, export and erasure cover the messages that are only in the archive',
   const expected = ['我明天去上海开会', '上海 new']
   await poll(() => found(bob, '上海')).toEqual(expected)
 
-  await cli.json('config', 'set', 'retention.maxAgeMs', '1000')
+  expect((await cli.run('config', 'set', 'retention.maxAgeMs', '90')).stderr).toContain(
+    'DELETION_UNCONFIRMED'
+  )
+  await cli.json('config', 'set', 'retention.maxAgeMs', '1000', '--yes')
   // Only a message on the routers has pins.
   await poll(() => ann.unpin(to, recalled.msgid).catch(error => error.code)).toBe(
     'MESSAGE_NOT_FOUND'

@@ -55,9 +55,11 @@ export class ArchiveHandler {
   async read({ ranges }: RequestOf<'readArchive'>): Promise<ResponseOf<'readArchive'>> {
     if (ranges.length > rangesMax) throw new RingsetError('USAGE', 'too many ranges')
     try {
-      const { messages, gaps, rest } = await this.#archive.read(snapshot =>
-        readRanges(snapshot, ranges, page)
-      )
+      const { messages, gaps, rest } = await this.#archive.read(snapshot => {
+        if (snapshot.isOwn) return readRanges(snapshot, ranges, page)
+        const text = `cluster ${snapshot.owner.id} may have changed the archive; --no-archive backs up the rest`
+        throw new RingsetError('ARCHIVE_NOT_OWNED', text)
+      })
       return { messages: [...messages], gaps: [...gaps], rest: [...rest] }
     } catch (error) {
       if (error instanceof UnrecordedGaps)

@@ -15,9 +15,15 @@ export function refuseDeletion(before: ClusterConfig, after: ClusterConfig): voi
     ({ tenant }) => tenant
   )
   const hasArchive = sinks.some(({ type }) => type === 'postgres')
-  const deleted = [...new Set(hasArchive ? [] : [undefined, ...named])].flatMap(tenant =>
-    stricterPolicy(policyFor(before.retention, tenant), policyFor(after.retention, tenant), tenant)
-  )
+  const deleted = [...new Set([undefined, ...named])]
+    .flatMap(tenant =>
+      stricterPolicy(
+        policyFor(before.retention, tenant),
+        policyFor(after.retention, tenant),
+        tenant
+      )
+    )
+    .map(what => (hasArchive ? `${what} from the routers (only the history keeps them)` : what))
   deleted.push(...stricterJournal(before.events, after.events, sinks.length > 0))
   if (after.retention.archiveRemoved && !before.retention.archiveRemoved) {
     deleted.push(

@@ -1,4 +1,8 @@
 import { entriesOf } from '../../config/node-ports.ts'
+import { type FileRecord, fileCollections } from '../../protocol/files.ts'
+import { recordKey } from '../../protocol/packets/record-kinds.ts'
+import { hasLevel } from '../../protocol/table/feature-level.ts'
+import { lineageLevel } from '../../protocol/table/lineage.ts'
 import { Files } from '../../services/files/files.ts'
 import { reportTakeover } from '../backup/report-takeover.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
@@ -10,6 +14,7 @@ export function openFiles(parts: NodeParts, routes: RouteHandler): Files {
     ...parts,
     tokenKeys: parts.secrets.tokenKeys,
     records: routes.records,
+    someFiles: () => someFiles(parts, routes),
     table: () => parts.keeper.view().table,
     onTakenOver: knownEpoch => reportTakeover(parts, knownEpoch),
     call: (key, kind, payload) => routes.call(key, kind, payload) as Promise<never>
@@ -26,4 +31,27 @@ export function backendAddresses(parts: NodeParts, routes: RouteHandler) {
     const base = (config.entry.publicUrl ?? entry?.url ?? '').replace(/\/+$/, '')
     return { url: url.startsWith('/') ? base + url : url, expiresInMs }
   }
+}
+
+/** The first files of messages that a scan finds. See `OwnerOptions`. */
+async function someFiles(
+  { keeper }: NodeParts,
+  routes: RouteHandler
+): Promise<string[] | undefined> {
+  const { table } = keeper.view()
+  if (table === undefined || !hasLevel(table, lineageLevel)) return undefined
+  const key = recordKey('shared', fileCollections.file, '')
+  for (const { id: setId } of table.sets) {
+    let after = ''
+    do {
+      const { records, next } = await routes.callSet(setId, 'RECORDS_SCAN', { key, after })
+      const stored = records.filter(({ value }) => {
+        const { state, isLost }: FileRecord = JSON.parse(value.toString())
+        return state === 'attached' && !isLost
+      })
+      if (stored.length > 0) return stored.map(record => record.key.slice(key.length))
+      after = next
+    } while (after !== '')
+  }
+  return []
 }

@@ -22,7 +22,9 @@ export const planArchive: PlanStore = async context => {
   const take = (step: string, after = '') =>
     operator.call(calls => calls.takeArchive({ step, after }))
   const fencing = [
-    `take the archive from cluster ${state.owner}, which can then no longer write to it`,
+    state.owner === table.clusterId
+      ? 'continue to take the archive from the former cluster'
+      : `take the archive from cluster ${state.owner}, which can then no longer write to it`,
     'move the messages that only that cluster has to the table abandoned_messages'
   ]
   return {
@@ -66,5 +68,8 @@ function problemOf(
 /** Throws TAKEOVER_REFUSED unless the operator accepts the problem. */
 function accepted({ acceptsLoss }: TakeoverContext, problem: string): string {
   if (acceptsLoss) return problem
-  throw new RingsetError('TAKEOVER_REFUSED', problem)
+  throw new RingsetError(
+    'TAKEOVER_REFUSED',
+    `${problem}. --accept-loss takes over in spite of that`
+  )
 }

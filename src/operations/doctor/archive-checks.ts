@@ -22,10 +22,9 @@ export function archiveChecks({ archive }: ClusterStatus): Finding[] {
     )
   }
   if (error !== '') {
-    const remedy = 'repair the database, and check it with `ringset events test`'
-    found.push(
-      warn(check, `the archive cannot be checked, so nothing moves there: ${error}`, remedy)
-    )
+    const remedy =
+      'check the address of the sink, and then the database; `ringset archive status` names the remedy'
+    found.push(warn(check, `the archive cannot be used: ${error}`, remedy))
   }
   if ((refilling > 0 && behindAtMs > 0) || Date.now() - behindAtMs < reportsRefillMs) {
     const refill =
@@ -35,17 +34,17 @@ export function archiveChecks({ archive }: ClusterStatus): Finding[] {
       warn(
         check,
         text,
-        'find out why the database went back in time, and run `ringset archive status`'
+        'run `ringset archive status`. Expected after taking the archive back; otherwise find the cause'
       )
     )
   }
   if (missing > 0) {
     const remedy =
-      '`ringset archive status` names them, and `ringset archive refill BACKUP` puts them back'
+      'check that the sink has the right address. `ringset archive status` names them, and `ringset archive refill BACKUP` puts them back'
     found.push(
       fail(
         check,
-        `the archive lacks ${counted(missing, 'message')} that the routers no longer have`,
+        `the archive lacks ${counted(missing, 'message')} that the routers no longer have, so expiry has stopped`,
         remedy
       )
     )

@@ -202,7 +202,7 @@ async function clusterFindings(
     findings = await look(await control.sample())
   }
   // An upload to a cluster that fails would only wait for its timeout.
-  if (findings.some(({ level }) => level === 'fail')) return findings
+  if (findings.some(({ check, level }) => level === 'fail' && check !== 'archive')) return findings
   return [...findings, ...(await fileChecks(control, first))]
 }
 

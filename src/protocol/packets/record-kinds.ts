@@ -113,6 +113,17 @@ export const recordKinds = {
     fromServices
   ),
   /**
+   * Examines the next records of a set, and returns those whose keys begin with `key`, of any
+   * owner. It has no index, so it is only for rare checks. `next`: as in RECORDS_DUE.
+   */
+  ...request(
+    'RECORDS_SCAN',
+    234,
+    struct({ key, after: text(hardLimits.rowKeyBytes) }),
+    struct({ records, next: text(hardLimits.rowKeyBytes) }),
+    { ...fromServices, clients: false }
+  ),
+  /**
    * The due records of a set, the earliest first. `next`: `after` of the next request; empty at the
    * end.
    */

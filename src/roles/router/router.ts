@@ -308,6 +308,9 @@ export class Router implements Role {
       case 'CLOCK_OK':
         this.#leader.clock.take(from, received)
         break
+      case 'RECORDS_SCAN':
+        this.#leader.records.scan(from, received)
+        break
       case 'SLOT_READ':
         this.#leader.mover.source.onRead(from, received)
         break

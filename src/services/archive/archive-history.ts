@@ -39,7 +39,7 @@ export async function checkRanges(
   ranges: readonly SessionRange[]
 ): Promise<Gap[]> {
   const foreign = ranges.filter(({ to }) => to >= foreignFrom)
-  const holes = await findHoles(sql, ranges)
+  const holes = await findHoles(sql, ranges, foreignFrom)
   const gaps = holes.length > 0 && owner.isMigrated ? await gapsIn(sql, holes) : []
   const unrecorded = [...foreign, ...holes.filter(hole => explain(hole, gaps) === undefined)]
   if (unrecorded.length > 0) throw new UnrecordedGaps(unrecorded.map(({ session }) => session))

@@ -38,10 +38,14 @@ const overlaps = 'conversation = id AND first <= high AND last >= low'
 /** See `messagesIn`. */
 const gapMessages = `least(last - first, last % ${eraMessages}) + 1`
 
-/** The parts of the ranges that have no rows. The msgids that a break skips are not missing. */
+/**
+ * The parts of the ranges that have no rows. The msgids that a break skips are not missing.
+ * @param foreignFrom a break from this msgid on is of another timeline, and explains nothing.
+ */
 export async function findHoles(
   sql: Sql,
-  ranges: readonly SessionRange[]
+  ranges: readonly SessionRange[],
+  foreignFrom = Number.MAX_SAFE_INTEGER
 ): Promise<SessionRange[]> {
   const holes: SessionRange[] = []
   for (let open = ranges; open.length > 0; ) {
@@ -52,10 +56,10 @@ export async function findHoles(
          AND m.msgid = linked.msgid AND linked.msgid % ${eraMessages} = 0) AS encoded
        FROM ${givenRanges}, LATERAL (
          SELECT msgid, lag(msgid, 1, low - 1) OVER w AS previous, lead(msgid) OVER w AS next
-         FROM (SELECT msgid FROM messages WHERE conversation = id AND msgid >= low
+         FROM (SELECT msgid FROM messages WHERE conversation = id AND msgid >= low AND msgid < $5
            ORDER BY msgid LIMIT least($4, high - low + 1)) AS page WINDOW w AS (ORDER BY msgid)
        ) AS linked WHERE msgid > previous + 1 OR next IS NULL ORDER BY n, msgid`,
-      [...rangeArrays(open), limit]
+      [...rangeArrays(open), limit, foreignFrom]
     )
     const reached = new Map<number, number>()
     for (const { n, msgid, previous, encoded } of rows) {

@@ -76,6 +76,8 @@ export class RouterArchive implements ArchivePort {
 
   prove(ranges: readonly SessionRange[], done: Done<ReadonlySet<string>>): void {
     const proven = this.#asOwner(async ({ sql }) => {
+      // It may be the wrong database, which must not get the only copy of further messages.
+      if ((await countMissing(sql)) > 0) throw new RingsetError('ARCHIVE_INCOMPLETE')
       const lacking = (await findHoles(sql, ranges)).map(({ session }) => session)
       this.#requestRefill(lacking)
       return new Set(ranges.map(({ session }) => session).filter(id => !lacking.includes(id)))
@@ -84,18 +86,33 @@ export class RouterArchive implements ArchivePort {
   }
 
   inspect(slots: readonly number[], done: (result: Inventory | string) => void): void {
+    const inspected = isProduction(this.#host.view().table)
+      ? this.#inventory(slots)
+      : this.#checkReadable()
+    void inspected.catch(reasonOf).then(result => this.#host.run(() => done(result)))
+  }
+
+  async #inventory(slots: readonly number[]): Promise<Inventory> {
     const { epoch } = this.#host.view()
-    const onFailure = (error: unknown): Inventory | string => {
-      if (!(error instanceof RingsetError)) return reasonOf(error)
+    try {
+      return await this.#asOwner(async ({ sql }) => ({
+        positions: await readPositions(sql, slots),
+        missing: await countMissing(sql)
+      }))
+    } catch (error) {
+      if (!(error instanceof RingsetError)) throw error
       if (error.facts.isReplaced === true) this.#host.onReplaced(epoch)
-      return error.code === 'ARCHIVE_BEHIND' ? { positions: new Map(), missing: 0 } : error.message
+      if (error.code !== 'ARCHIVE_BEHIND') throw error
+      return { positions: new Map(), missing: 0 }
     }
-    void this.#asOwner(async ({ sql }) => ({
-      positions: await readPositions(sql, slots),
-      missing: await countMissing(sql)
-    }))
-      .catch(onFailure)
-      .then(result => this.#host.run(() => done(result)))
+  }
+
+  #checkReadable(): Promise<string> {
+    return this.#forLeader.read(async ({ owner }) =>
+      owner.id === this.#forLeader.cluster.clusterId
+        ? 'a takeover has begun; if it was interrupted, repeat it'
+        : ''
+    )
   }
 
   close(): void {

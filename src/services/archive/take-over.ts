@@ -3,6 +3,7 @@ import type { SessionExtent } from '../../protocol/packets/retention-kinds.ts'
 import { ancestorsOf } from '../../protocol/table/lineage.ts'
 import type { Archive } from './archive.ts'
 import type { Sql } from './database.ts'
+import { givenRanges, rangeArrays } from './gaps.ts'
 import { abandonSome, deleteSome } from './message-rows.ts'
 import { foreignFrom, type Owner, readOwner, timelineOf } from './owner.ts'
 
@@ -86,6 +87,10 @@ export function sweep(
       from: Math.min(first, foreign),
       to: endless
     }))
+    await sql(
+      `DELETE FROM gaps USING ${givenRanges} WHERE conversation = id AND first >= low`,
+      rangeArrays(others)
+    )
     const isDone =
       (await deleteSome(sql, stored)) && (await abandonSome(sql, others, owner.timeline.at(-1)!.id))
     return isDone ? sessions.at(-1) : after
@@ -108,6 +113,7 @@ async function nextSessions(sql: Sql, after: string): Promise<string[]> {
 export function finish(archive: Archive): Promise<void> {
   return whileFenced(archive, async (sql, owner) => {
     await sql('UPDATE cluster SET timeline = $1', [timelineOf(archive.cluster, owner.timeline)])
-    await sql('DELETE FROM positions; DELETE FROM gaps; DELETE FROM disappearances')
+    await sql('DELETE FROM positions; DELETE FROM disappearances')
+    await sql("DELETE FROM gaps WHERE state <> 'accepted'")
   })
 }

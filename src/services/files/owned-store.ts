@@ -11,6 +11,10 @@ import { type FileStore, markerName, type Presentation, type RawStore } from './
 export interface OwnerOptions {
   readonly records: Records
   table(): RoutingTable | undefined
+  /**
+   * The ids of some files of messages, if there are any. Undefined during the upgrade from 1.0.0.
+   */
+  someFiles?(): Promise<readonly string[] | undefined>
   /** A related cluster has taken over. @param knownEpoch from before the store was read. */
   onTakenOver(knownEpoch: number): void
 }
@@ -105,7 +109,7 @@ export class OwnedStore implements FileStore {
       if (term > (ownTerm ?? 0)) this.#options.onTakenOver(table.epoch)
       throw notOwned('belongs to another copy of this cluster')
     }
-    if (ownTerm === undefined) return await this.#claim(0)
+    if (ownTerm === undefined) return await this.#adopt()
     // Another node may have claimed it just now.
     if ((await this.ownership()).relation === 'own') return
     throw notOwned(`lacks ${markerName}: it is not mounted, or was emptied`)
@@ -129,6 +133,18 @@ export class OwnedStore implements FileStore {
     const { relation, term } = await this.ownership()
     if (relation === 'unrelated') throw notOwned('belongs to an unrelated cluster')
     await this.#claim(Math.max(term, (await this.#ownTerm()) ?? 0) + 1)
+  }
+
+  /** A store that is new to a cluster with files must have them: it may be an empty mount point. */
+  async #adopt(): Promise<void> {
+    const { someFiles = async () => [] } = this.#options
+    const ids = await someFiles()
+    if (ids === undefined) return
+    const sizes = await Promise.all(ids.map(id => this.raw.sizeOf(id)))
+    if (ids.length > 0 && sizes.every(size => size === undefined)) {
+      throw notOwned('lacks the files of this cluster: it is not mounted, or they were not copied')
+    }
+    await this.#claim(0)
   }
 
   async #claim(term: number): Promise<void> {

@@ -56,7 +56,7 @@ export const eventErrors = {
     'not-done',
     false,
     'The archive has lost messages that have left the routers.',
-    'Put them back with `ringset archive refill BACKUP`. If no backup has them, run `ringset archive accept-loss`.'
+    'Check that the sink has the right address. Put them back with `ringset archive refill BACKUP`. If no backup has them, run `ringset archive accept-loss`.'
   ),
   ARCHIVE_NOT_CONFIGURED: entry(
     438,

@@ -13,8 +13,14 @@ import {
 import type { RowPage } from '../../../../raft/replica/store.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
-import { decodeRecord, duePrefix } from '../../state/records/records.ts'
-import { numberOf, slotRowName, sortable } from '../../state/rows/row-keys.ts'
+import { decodeRecord, duePrefix, recordRows } from '../../state/records/records.ts'
+import {
+  groupPrefix,
+  numberOf,
+  slotRowKey,
+  slotRowName,
+  sortable
+} from '../../state/rows/row-keys.ts'
 import type { Admission, RouterParts } from '../admission.ts'
 import type { Proposals } from '../proposals.ts'
 import type { Replies } from '../replies.ts'
@@ -34,6 +40,7 @@ interface Ports {
 
 /** One RECORDS_DUE reads this much of the index. */
 const duePageBytes = 8 * 1024
+const scanPageBytes = 16 * 1024
 
 /** These tasks complete a deletion that is already decided, so they need no trusted clock. */
 const followUps = [erasureTask, fileCollections.message, fileCollections.sweep].map(name =>
@@ -66,6 +73,29 @@ export class RecordRequests {
     const refusal =
       request.kind === 'RECORDS_WRITE' ? this.#write(from, request) : this.#findDue(from, request)
     if (refusal !== undefined) this.#refuse(from, request, refusal)
+  }
+
+  /** Answers RECORDS_SCAN with one page of rows. */
+  scan(from: EndpointId, request: Packet<'RECORDS_SCAN'>): void {
+    const { admission, parts, replies } = this.#ports
+    const { key, after } = request.payload
+    const refusal = admission.leadership()
+    if (refusal !== undefined) {
+      this.#refuse(from, request, refusal)
+      return
+    }
+    const range = { after, before: groupPrefix, maxBytes: scanPageBytes }
+    parts.replica.readRows(range, ({ rows, more }) => {
+      const records = rows
+        .filter(([rowKey]) => slotRowName(rowKey).kind === recordRows.name)
+        .map(([rowKey, row]) => decodeRecord(rowKey, row))
+        .filter(record => record.key.startsWith(key))
+        .slice(0, recordLimits.page)
+      replies.ok(from, request, 'RECORDS_SCAN_OK', {
+        records,
+        next: more ? nextRecordsAfter(rows.at(-1)![0]) : ''
+      })
+    })
   }
 
   #write(from: EndpointId, request: Write): ErrorCode | undefined {
@@ -135,8 +165,16 @@ export class RecordRequests {
     return { records, next: page.more ? next : '' }
   }
 
-  #refuse(to: EndpointId, request: Write | Due, code: ErrorCode): void {
+  #refuse(to: EndpointId, request: Packet, code: ErrorCode): void {
     const { admission, replies } = this.#ports
     replies.error(to, request, code, admission.hint(code, request.slot))
   }
+}
+
+/** Skips the rows of other kinds. */
+function nextRecordsAfter(rowKey: string): string {
+  const { slot, kind } = slotRowName(rowKey)
+  if (kind === recordRows.name) return rowKey
+  const first = slotRowKey(slot, recordRows.name, '')
+  return rowKey < first ? first : slotRowKey(slot + 1, recordRows.name, '')
 }

@@ -37,6 +37,7 @@ export class ArchiveWatch {
   readonly #proposals: Proposals
   /** `checkAtMs` is infinite during a check. */
   #term = newTerm()
+  #isOwner: boolean | undefined
 
   constructor(parts: RouterParts, proposals: Proposals) {
     this.#parts = parts
@@ -47,16 +48,20 @@ export class ArchiveWatch {
     this.#term = newTerm()
   }
 
+  /** The result of the last check does not hold in another mode. */
+  onTable(): void {
+    const isOwner = isProduction(this.#parts.env.table().table)
+    if (isOwner !== this.#isOwner) this.#term = newTerm()
+    this.#isOwner = isOwner
+  }
+
   tick(): void {
     const { env, archive, machine, rows } = this.#parts
     const term = this.#term
     if (archive === undefined || env.nowMs() < term.checkAtMs) return
     const { table } = env.table()
     const sink = this.#sink()
-    if (sink === undefined || !hasLevel(table, archiveLevel) || !isProduction(table)) {
-      Object.assign(term, { error: '', missing: 0 })
-      return
-    }
+    if (sink === undefined || !hasLevel(table, archiveLevel)) return
     const slots = [...machine.ownership.slotsIn(rows, 'owned')]
     // The cursors first: the archive has stored a batch before its cursor moves.
     const cursors = slots.map(slot => {

@@ -81,7 +81,7 @@ export interface Archive {
   search(query: CandidateQuery, done: (found: Candidates | undefined) => void): void
   findSent(range: SenderRange, done: (page: SenderPage | undefined) => void): void
   /**
-   * Session → its newest msgid. This call and the next ones fail unless the cluster is the owner.
+   * Session → its newest msgid. This call and the next one fail unless the cluster is the owner.
    */
   newest(
     sessions: readonly string[],
@@ -92,6 +92,6 @@ export interface Archive {
     ranges: readonly SessionRange[],
     done: (sessions: ReadonlySet<string> | undefined) => void
   ): void
-  /** A text is the reason of a failure. */
+  /** A text is the reason of a failure. Outside production, the empty text is a success. */
   inspect(slots: readonly number[], done: (result: Inventory | string) => void): void
 }

@@ -44,8 +44,9 @@ export function measureDeletion(
     (sum, slot) => sum + expiredEvents(parts, limits.events, slot, wallMs),
     0
   )
+  const givesUpArchive = limits.retention.archiveRemoved === true && parts.lacksArchive()
   const slots = owned.filter(
-    slot => parts.archive === undefined && isLimited(inheritedPolicy(parts, limits, slot))
+    slot => givesUpArchive || isLimited(inheritedPolicy(parts, limits, slot))
   )
   let messages = 0
   let conversations = 0
@@ -68,7 +69,10 @@ export function measureDeletion(
       page => {
         for (const [key] of page.rows) {
           const row = machine.sessions.peek(rows, slot, slotRowName(key).id)
-          const count = expiredMessages(parts, policy, row, wallMs)
+          const losesArchived =
+            givesUpArchive && machine.retention.archivedRange(rows, row) !== undefined
+          const archived = losesArchived ? machine.retention.base(rows, row).state.ordinal : 0
+          const count = archived + expiredMessages(parts, policy, row, wallMs)
           messages += count
           conversations += Number(count > 0)
         }

@@ -82,8 +82,8 @@ export class SlotPolicies {
     ) {
       this.#emptyInEpoch = machine.counters.get(rows).sessions === 0 ? epoch : -1
     }
-    // With an archive, a policy only moves messages.
-    const waits = this.grace.leftMs > 0 && this.#parts.archive === undefined
+    // Also with an archive: its messages are not delivered to devices that were offline.
+    const waits = this.grace.leftMs > 0
     const wanted = JSON.stringify([epoch, retention, quotaBytes, waits])
     if (wanted === this.#settled) return
     const held = new Set<string>()

@@ -14,7 +14,7 @@ import { type RowReader, SlotTable } from '../rows/row-table.ts'
 /** A slot recognises a repetition of this many of its last writes, for this time. */
 export const recentWrites = { count: 256, ageMs: 60_000 } as const
 
-const recordRows = {
+export const recordRows = {
   name: 'record',
   version: 1,
   move: 'copied',
