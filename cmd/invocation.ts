@@ -1,6 +1,6 @@
 /** The names of all commands, in the order of the help text. */
 export const commandNames = [
-  ...['up', 'down', 'status', 'top', 'doctor'],
+  ...['up', 'down', 'console', 'status', 'top', 'doctor'],
   ...[
     'node',
     'relay',

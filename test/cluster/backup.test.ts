@@ -127,7 +127,7 @@ it('takes one cut of all sets under traffic, also if one snapshot is late', asyn
   }
   expect(items).toBeGreaterThan(15)
   const written = groups.map(({ rows }) => {
-    const row = [...rows].find(([key]) => key.includes('/round/'))!
+    const row = [...rows].find(([key]) => key.includes('/handle/'))!
     return Number(decodeRecord(...row).value.toString())
   })
   expect(written).toEqual(written.toSorted((a, b) => b - a))

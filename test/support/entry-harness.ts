@@ -99,8 +99,8 @@ export class EntryHarness {
   }
 
   /** The header of a request of this user. */
-  bearer(uid: string): { authorization: string } {
-    const token = createToken(this.secret, uid, this.wallMs + 3_600_000, this.wallMs)
+  bearer(uid: string, origin?: string): { authorization: string } {
+    const token = createToken(this.secret, uid, this.wallMs + 3_600_000, this.wallMs, origin)
     return { authorization: `Bearer ${token}` }
   }
 

@@ -40,9 +40,10 @@ describe('the status matrix', () => {
       const payload = appendPayload('ann', 'bob', clientMsgId)
       return codeOf(world.ask(endpoint, 'APPEND', payload, { slot: slot!, slotEpoch, epoch: 7 }))
     }
+    const entries = (): number => world.groups.get('s1')!.log.length
+    const before = entries()
     expect([ask(4, 1), ask(5, 2), ask(6, 3)]).toEqual([below, same, above])
-    const { log } = world.groups.get('s1')!
-    expect(log.length).toBe(same === 'OK' ? 1 : 0)
+    expect(entries() - before).toBe(same === 'OK' ? 1 : 0)
   })
 
   it('logs an error when a request is routed here by the very epoch that gave the slot away', () => {
@@ -97,7 +98,8 @@ describe('the status matrix', () => {
     const other = new RouterWorld(oneSetTable(), ['s1'], { rows: ownershipRows('sealed', 1) })
     const entry = world.groups.get('s1')!.log.at(-1)!.data
     const before = new Map(other.leader('s1').disk.rows)
-    expect(other.groups.get('s1')!.log).toEqual([])
+    // The first entry of a leader notes its time.
+    expect(other.groups.get('s1')!.log).toHaveLength(1)
     other.leader('s1').replica.propose(entry, outcome => {
       expect(outcome).toEqual({ results: [{ error: 'SLOT_SEALED' }] })
     })

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { z } from 'zod'
 import { EntryHarness, get, post } from '../../../../test/support/entry-harness.ts'
 import { RingsetError } from '../../../base/errors.ts'
+import { operatorOrigin } from '../../../net/clients/token.ts'
 
 const test = new EntryHarness()
 let base = ''
@@ -39,7 +40,8 @@ it('a route gets its caller and checked arguments', async () => {
 })
 
 it('a route with a role refuses other users', async () => {
-  const statusOf = async (uid: string) => (await post(`${base}/look`, {}, test.bearer(uid))).status
+  const statusOf = async (uid: string) =>
+    (await post(`${base}/look`, {}, test.bearer(uid, operatorOrigin))).status
   expect(await Promise.all(['root', 'vera', 'ann'].map(statusOf))).toEqual([200, 200, 403])
 })
 
@@ -51,7 +53,7 @@ it('users who share an address have a limit each', async () => {
 })
 
 it('a request whose body arrives after a sign-out is refused', async () => {
-  const headers = { ...test.bearer('vera'), 'content-type': 'application/json' }
+  const headers = { ...test.bearer('vera', operatorOrigin), 'content-type': 'application/json' }
   const held = request(`${base}/look`, { method: 'POST', headers })
   onBody = () => {
     onBody = () => {}
