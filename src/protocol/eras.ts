@@ -67,6 +67,11 @@ export function isBreak({ from, type }: Message): boolean {
   return type === breakType && from === ''
 }
 
+/** Whether a break stands for lost messages within an era. A refill may bring them back. */
+export function isGap(message: Message): boolean {
+  return isBreak(message) && message.msgid % eraMessages !== 0
+}
+
 /** The number of content messages up to this one; undefined for a break, which has no ordinal. */
 export function ordinalOf(message: Message): number | undefined {
   return isBreak(message) ? undefined : message.msgid - (message.header?.ordinalOffset ?? 0)

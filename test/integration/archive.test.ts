@@ -78,7 +78,7 @@ it('a rewound archive is refilled, shows nothing that was removed, and names its
   await ann.send(session, 'filler')
   await poll(() => textsOf('ann', session)).toEqual(['secret', 'erased'])
   await ann.setRetention(session, { maxCount: 0 })
-  await ann.send(session, 'kept')
+  const kept = await ann.send(session, 'kept')
   await archiveAll(session)
   const backup = join(folder, 'before-recall')
   await site.cli.json('backup', 'create', backup)
@@ -98,6 +98,9 @@ it('a rewound archive is refilled, shows nothing that was removed, and names its
   expect(status.stdout).toMatch(/p2p\/ann\/eve +\d+ +\d+ +missing/)
   expect(status.stderr).toContain('ARCHIVE_INCOMPLETE')
   expect([...new Set(await textsOf('ann', session))]).toEqual(['', '…', 'later'])
+  await expect(ann.recall(session, kept.msgid)).rejects.toMatchObject({
+    code: 'ARCHIVE_UNAVAILABLE'
+  })
   await poll(async () =>
     (await site.cli.status<{ problems: string[] }>()).problems.join()
   ).toContain('the archive lacks')

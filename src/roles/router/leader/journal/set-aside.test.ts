@@ -78,14 +78,29 @@ it('a refused event outlives the journal, moves with its slot, follows a recall,
   for (const setId of ['s1', 's2']) expect(world.rowsWith(setId, 'journal-aside')).toEqual([])
 })
 
-it('a refused event does not delay retention, and is missed once if it is sent too late', () => {
-  const { world, ann, session, deliver, act, status } = setUp(1)
+it('a refused event keeps its message on the routers as long as it can be sent again', () => {
+  const { world, ann, session, deliver, act, status, stored } = setUp(1)
   for (const text of ['bad', 'a', 'b']) world.send(ann, session, text)
   deliver()
   world.pass(2_000)
   act('resend')
-  expect(deliver()[0]).toBe('')
-  expect(status()).toMatchObject({ setAside: 0, missed: 1 })
+  expect(deliver()[0]).toBe('bad')
+  world.pass(28_000)
+  expect([stored(), status()?.setAside]).toEqual([1, 0])
+})
+
+it('a refused event does not delay a timer', () => {
+  const { world, ann, session, deliver, act, stored } = setUp()
+  world.send(ann, session, 'before the timer')
+  const policy = { maxAgeMs: 0, maxCount: 1 }
+  const { version } = world.call('RETENTION', { uid: ann, session, version: 0, policy: undefined })
+  world.call('RETENTION', { uid: ann, session, version, policy })
+  for (const text of ['bad', 'a', 'b']) world.send(ann, session, text)
+  deliver()
+  world.pass(2_000)
+  expect(stored()).toBe(2)
+  act('resend')
+  expect(deliver()).not.toContain('bad')
 })
 
 it('a slot with too many refused events waits, and loses none', () => {

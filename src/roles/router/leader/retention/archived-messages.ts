@@ -1,4 +1,4 @@
-import { isBreak } from '../../../../protocol/eras.ts'
+import { isBreak, isGap } from '../../../../protocol/eras.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import { disappearanceIn } from '../../../../protocol/packets/retention-kinds.ts'
@@ -65,6 +65,10 @@ export class ArchivedMessages {
   /** In the form in which routers store it. */
   read(msgid: number): Message | undefined {
     return readMessage(this.rows, this.row, msgid)
+  }
+
+  get hasGap(): boolean {
+    return this.#msgids.some(msgid => isGap(this.read(msgid)!))
   }
 
   viewOf(reader: Reader): MessageView {

@@ -57,6 +57,7 @@ export class ArchivedTargets {
   }
 
   #describe(found: ArchivedMessages, sent: Amendment): ArchivedTarget | ErrorCode {
+    if (found.hasGap) return 'ARCHIVE_UNAVAILABLE'
     const { amendments, rows, row } = found
     const target = found.read(sent.header!.target)
     if (target === undefined || !this.isNeededFor(sent)) return 'MESSAGE_NOT_FOUND'

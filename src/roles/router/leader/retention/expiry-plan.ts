@@ -34,6 +34,15 @@ function missesArchive(
   )
 }
 
+/** All sinks have the earlier messages. An event that is set aside holds only its own session. */
+function exportedBeforeMs({ machine: { journal }, rows }: RouterParts, row: SessionRow): number {
+  const refusedAtMs = journal.setAside(rows, row.slot).flatMap(({ item: { fact } }) => {
+    if (fact.type !== 'message' || fact.session !== row.session) return []
+    return readMessage(rows, row, fact.msgid)?.atMs ?? []
+  })
+  return Math.min(journal.exportedBeforeMs(rows, row.slot), ...refusedAtMs)
+}
+
 /** @param wallMs see `DeletionClock`. */
 export function planExpiry(parts: RouterParts, row: SessionRow, wallMs: number): ExpiryPlan {
   if (missesArchive(parts, row)) {
@@ -46,7 +55,7 @@ export function planExpiry(parts: RouterParts, row: SessionRow, wallMs: number):
   const withoutArchiveMs = archive === undefined || disappears ? Number.POSITIVE_INFINITY : 0
   const archivedMs = archives ? machine.journal.archivedBeforeMs(rows, row.slot) : withoutArchiveMs
   // Events have no bodies, so a message stays as long as the journal keeps its event for a sink.
-  const exportedMs = machine.journal.exportedBeforeMs(rows, row.slot)
+  const exportedMs = exportedBeforeMs(parts, row)
   const beforeMs = disappears ? archivedMs : Math.min(archivedMs, exportedMs)
   const { expired, sizeBytes } = findExpired(parts, row, wallMs, beforeMs)
   const spent = expired.length === 0 ? spentMessages(machine, rows, row) : []
