@@ -101,9 +101,11 @@ async function bundle(
         treeshake: { moduleSideEffects: [{ test: /src\/sdk\/client\//, sideEffects: false }] },
         output: {
           // The first view has the names of all other files.
-          chunkFileNames: 'assets/[name]-[hash:6].js',
+          chunkFileNames: ({ isDynamicEntry }) =>
+            `assets/${isDynamicEntry ? '[name]-' : ''}[hash:6].js`,
           hashCharacters: 'base36',
-          assetFileNames: 'assets/[name]-[hash:6][extname]',
+          assetFileNames: ({ names }) =>
+            `assets/${names[0]?.endsWith('.css') ? '' : '[name]-'}[hash:6][extname]`,
           // One file for the first view: several small ones compress less well.
           codeSplitting: { groups: [{ name: 'page', tags: ['$initial'] }] }
         }

@@ -6,8 +6,8 @@ export const requestErrors = {
     1,
     'unknown',
     false,
-    'A ringset process is in a state that should be impossible: this is a bug.',
-    'Report the error with the lines of the node log around its time.'
+    'A ringset process is in an invalid state: this is a bug.',
+    'Report the error with the log of the node.'
   ),
   TIMEOUT: entry(
     2,
@@ -28,14 +28,14 @@ export const requestErrors = {
     'unknown',
     false,
     'The caller or the process stopped before a response arrived.',
-    'Repeat it if it is still needed. If it was a message, use the same key or id.'
+    'Retry if needed; a message needs the same key or id.'
   ),
   OVERLOADED: entry(
     5,
     'not-done',
     true,
     'A bounded queue is full.',
-    'Send more slowly, and retry after the time that the response gives.'
+    'Send more slowly. The response says how long to wait.'
   ),
   UNSUPPORTED: entry(
     6,
@@ -49,7 +49,7 @@ export const requestErrors = {
     'not-done',
     false,
     'The request needs a higher feature level than the cluster has.',
-    'Complete the upgrade of all nodes. `ringset doctor` names those that are missing.'
+    'Upgrade the nodes that `ringset doctor` names.'
   ),
   FRAME_TOO_LARGE: entry(
     20,
@@ -63,13 +63,13 @@ export const requestErrors = {
     'not-done',
     false,
     'The connection received bytes that are not a ringset frame, or very many invalid packets.',
-    'Check that the client speaks this protocol version.'
+    'Check the protocol version of the client.'
   ),
   BAD_PACKET: entry(
     22,
     'not-done',
     false,
-    'A packet of a known kind has malformed or out-of-range fields.',
+    'A packet of a known kind has invalid fields.',
     'Compare the packet with docs/protocol.md.'
   ),
   UNKNOWN_KIND: entry(
@@ -91,14 +91,14 @@ export const requestErrors = {
     'not-done',
     true,
     'The first packet did not arrive in time.',
-    'Send CONNECT as soon as the connection is open.'
+    'Send CONNECT at once.'
   ),
   SLOW_CONSUMER: entry(
     26,
     'not-done',
     true,
-    'The client reads too slowly, and its backlog exceeded a limit.',
-    'Reconnect. No message is lost: the client catches up from its cursors.'
+    'The client reads too slowly.',
+    'Reconnect. No message is lost.'
   ),
   IDLE_TIMEOUT: entry(
     27,
@@ -119,7 +119,7 @@ export const requestErrors = {
     'not-done',
     false,
     'The connect token is malformed or its signature is wrong.',
-    'Get a new token from your auth service (`ringset token UID`).'
+    'Get a new token (`ringset token UID`).'
   ),
   TOKEN_EXPIRED: entry(41, 'not-done', false, 'The connect token has expired.', 'Get a new token.'),
   FORBIDDEN: entry(
@@ -141,7 +141,7 @@ export const requestErrors = {
     'not-done',
     false,
     'The user is banned and may not connect.',
-    'An operator can unban the user: `ringset user unban UID`.'
+    'Operators: see `ringset user unban UID`.'
   ),
   SIGN_IN_REFUSED: entry(
     49,
@@ -154,7 +154,7 @@ export const requestErrors = {
     57,
     'not-done',
     false,
-    'The user has signed out, in this tab of the browser or in another one, or an operator has signed the user out.',
+    'The user has signed out in any tab, or an operator has signed the user out.',
     'Ask the user to sign in again.'
   ),
   TOKEN_REVOKED: entry(
@@ -190,7 +190,7 @@ export const requestErrors = {
     'not-done',
     true,
     'The home set of the session is overloaded.',
-    'Retry after the time that the response gives. Other sets are not affected.'
+    'The response says how long to wait. Other sets are not affected.'
   ),
   NO_TABLE: entry(
     68,
@@ -204,7 +204,7 @@ export const requestErrors = {
     'not-done',
     true,
     'The free space for the data folder of the leader is below `storage.reserveBytes`.',
-    'Free space on the disk, or lower `storage.reserveBytes`. See docs/troubleshooting.md.'
+    'Free space, or lower `storage.reserveBytes`. See docs/troubleshooting.md.'
   ),
   BODY_TOO_LARGE: entry(
     80,
@@ -218,7 +218,7 @@ export const requestErrors = {
     'not-done',
     false,
     'The header of the message asks for a feature that this cluster does not have.',
-    'Send the message with an empty header: of the kind content, without a target and without mentions.'
+    'Send the message with an empty header.'
   ),
   BAD_UID: entry(
     81,
@@ -232,13 +232,13 @@ export const requestErrors = {
     'not-done',
     false,
     'The session id is malformed.',
-    'Build p2p ids with the SDK (`p2pSession(a, b)`).'
+    'Use `p2pSession(a, b)` of the SDK.'
   ),
   DUPLICATE_EXPIRED: entry(
     84,
     'not-done',
     false,
-    'The message id is older than the deduplication window of its device, or a later message of its stream is stored. The message was either stored or abandoned before.',
+    'The message id is older than the deduplication window of its device, or a later message of its stream is stored. It was stored or abandoned before.',
     'Increase clientMsgId with each message, also across restarts. Do not repeat a message that has left the window: `order.window` messages, or 64 without an order.'
   ),
   MESSAGE_ID_REUSED: entry(
@@ -246,7 +246,7 @@ export const requestErrors = {
     'not-done',
     false,
     'The message id or idempotency key was used before with different content.',
-    'Use a new key for each message. Increase clientMsgId with each message and persist it across restarts, or use a new deviceId.'
+    'Use a new key for each message. Increase clientMsgId with each message, also across restarts, or use a new deviceId.'
   ),
   OUT_OF_ORDER: entry(
     90,
@@ -260,7 +260,7 @@ export const requestErrors = {
     'not-done',
     false,
     'The message is not allowed.',
-    'Show the text of the error: it is the reason from the hook.'
+    'Show the text of the error, which is from the hook.'
   ),
   HOOK_FAILED: entry(
     467,
@@ -316,14 +316,14 @@ export const requestErrors = {
     'unknown',
     false,
     'The store of the SDK client could not be read or written.',
-    'Check that the path is that of a file in a writable folder, and that the disk has free space. `cause` is the error of the store.'
+    'Check the path, its permissions and the free space. `cause` is the error of the store.'
   ),
   STORE_DAMAGED: entry(
     168,
     'not-done',
     false,
     'The store of the SDK client does not contain the state of a client.',
-    'Check the path: the file may belong to another program. A damaged store can be deleted. The client then begins as a new device.'
+    'Check the path: the file may belong to another program. Delete a damaged store to begin as a new device.'
   ),
   BAD_REQUEST: entry(
     96,

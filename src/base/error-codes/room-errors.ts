@@ -36,12 +36,5 @@ export const roomErrors = {
     false,
     'The connection is in as many rooms as it may be.',
     'Leave another room first.'
-  ),
-  TOO_MANY_ROOM_BANS: entry(
-    355,
-    'not-done',
-    false,
-    'More than 1,000 users would be banned from the room.',
-    'Lift earlier bans first.'
   )
 } as const

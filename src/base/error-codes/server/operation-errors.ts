@@ -379,5 +379,12 @@ export const operationErrors = {
     false,
     'The disk for backups of the console has less than twice `storage.reserveBytes` free.',
     'Delete old backups, or set `console.backupFolder` to a folder on another disk.'
+  ),
+  TOO_MANY_ROOM_BANS: entry(
+    355,
+    'not-done',
+    false,
+    'More than 1,000 users would be banned from the room.',
+    'Lift earlier bans first.'
   )
 } as const satisfies Record<string, ErrorCodeEntry>

@@ -14,9 +14,11 @@ import { isChangeable } from '../message/message-menu.tsx'
 import { placeholderOf, previewOf } from '../message/message-text.tsx'
 import { Composer } from './composer.tsx'
 import { blockItem } from './conversation-menu.tsx'
+import { type Obstacle, ObstacleNote } from './obstacle-note.tsx'
 
 const UploadList = lazy(async () => (await import('../files/upload-list.tsx')).UploadList)
 const Recorder = lazy(async () => (await import('../files/recorder.tsx')).Recorder)
+const OutsiderNote = lazy(async () => (await import('./outsider-note.tsx')).OutsiderNote)
 /** A page that was loaded by plain HTTP gets no microphone. */
 const canRecord = 'MediaRecorder' in window && 'mediaDevices' in navigator
 
@@ -25,18 +27,13 @@ interface FooterProps {
   readonly open: OpenConversation
 }
 
-/** Why the user cannot write, and the text and the action of each button that changes this. */
-interface Obstacle {
-  readonly text: string
-  readonly actions?: Record<string, () => unknown>
-}
-
 /** The longest delay of a timer. */
 const maxDelayMs = 2 ** 31 - 1
 
 /** The composer, or the reason why the user cannot write. */
 export function ConversationFooter({ chat, open }: FooterProps) {
-  const mutedUntilMs = open.snapshot.value.group?.mutedUntilMs ?? 0
+  const { group } = open.snapshot.value
+  const mutedUntilMs = group?.mutedUntilMs ?? 0
   const [, setRenderedAtMs] = useState(0)
   useEffect(() => {
     const delayMs = mutedUntilMs - Date.now() + 100
@@ -44,26 +41,10 @@ export function ConversationFooter({ chat, open }: FooterProps) {
     const timer = setTimeout(() => setRenderedAtMs(Date.now()), delayMs)
     return () => clearTimeout(timer)
   }, [mutedUntilMs])
-  const obstacle = open.live.group ? groupObstacle(chat, open) : userObstacle(chat, open)
+  if (group && (group.dissolved || group.state !== 'member'))
+    return <OutsiderNote chat={chat} open={open} group={group} />
+  const obstacle = open.live.group ? groupObstacle(open) : userObstacle(chat, open)
   return obstacle ? <ObstacleNote chat={chat} {...obstacle} /> : <Writing chat={chat} open={open} />
-}
-
-export function ObstacleNote({ chat, text, actions = {} }: Obstacle & { readonly chat: Chat }) {
-  return (
-    <footer class="obstacle">
-      <p>{text}</p>
-      {Object.entries(actions).map(([label, run]) => (
-        <button
-          type="button"
-          key={label}
-          class="secondary"
-          onClick={() => chat.notices.attempt(run)}
-        >
-          {label}
-        </button>
-      ))}
-    </footer>
-  )
 }
 
 function userObstacle(chat: Chat, open: OpenConversation): Obstacle | undefined {
@@ -81,9 +62,8 @@ function userObstacle(chat: Chat, open: OpenConversation): Obstacle | undefined 
   return { text: t.conversation.request(labelOf(peer)), actions }
 }
 
-function groupObstacle(chat: Chat, open: OpenConversation): Obstacle | undefined {
-  const { live, snapshot } = open
-  const { group, error } = snapshot.value
+function groupObstacle(open: OpenConversation): Obstacle | undefined {
+  const { group, error } = open.snapshot.value
   if (!group) {
     // Without a connection the user can write, as in other conversations.
     if (error?.code === 'GROUP_NOT_FOUND') return { text: explanation(error) }
@@ -91,18 +71,6 @@ function groupObstacle(chat: Chat, open: OpenConversation): Obstacle | undefined
     return isRefused ? { text: t.errors.GROUP_CLOSED } : undefined
   }
   const texts = t.groupObstacles
-  const join = () => chat.join({ kind: 'group', name: group.name })
-  if (group.dissolved) return { text: texts.dissolved }
-  if (group.state === 'removed') return { text: texts.removed }
-  if (group.state === 'requested') {
-    const actions = { [texts.withdraw]: () => live.group!.leave() }
-    return { text: texts.requested, actions }
-  }
-  if (group.state !== 'member') {
-    const text = group.state === 'left' ? texts.left : texts.notMember
-    if (group.joining === 'closed') return { text: texts.needsInvitation(text) }
-    return { text, actions: { [group.joining === 'open' ? texts.join : texts.askToJoin]: join } }
-  }
   if (group.mutedUntilMs > Date.now()) return { text: texts.muted(untilText(group.mutedUntilMs)) }
   return open.mayWrite ? undefined : { text: texts.adminsOnly }
 }

@@ -1,3 +1,4 @@
+import { useComputed } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import { t } from '../../language/language.ts'
@@ -8,14 +9,17 @@ import { limitTexts, namesText } from '../../text/event-text.ts'
 import { Avatar, Name } from '../avatar.tsx'
 import { IconButton } from '../icon-button.tsx'
 import { BackIcon, ClockIcon, MoreIcon, PeopleIcon } from '../icons.tsx'
-import { lazyDialog } from '../lazy.tsx'
+import { lazy, lazyDialog } from '../lazy.tsx'
 import { showOverlay } from '../overlays/overlay.tsx'
 import { hasKeyboard, returnToList } from '../page-state.ts'
 import { ConversationFooter } from './conversation-footer.tsx'
 import { showConversationMenu } from './conversation-menu.tsx'
 import { MessageList } from './message-list.tsx'
-import { PinnedMessages } from './pinned-messages.tsx'
 
+const PinnedMessages = lazy(
+  async () => (await import('./pinned-messages.tsx')).PinnedMessages,
+  () => null
+)
 const GroupDetails = lazyDialog(
   async () => (await import('../group/group-details.tsx')).GroupDetails
 )
@@ -27,6 +31,7 @@ interface ConversationProps {
 
 export function Conversation({ chat, open }: ConversationProps) {
   const title = open.title.value
+  const hasPins = useComputed(() => open.snapshot.value.pinned.length > 0).value
   return (
     <main
       class="conversation"
@@ -34,7 +39,7 @@ export function Conversation({ chat, open }: ConversationProps) {
     >
       <ConversationHeader chat={chat} open={open} />
       <Timer open={open} />
-      <PinnedMessages chat={chat} open={open} />
+      {hasPins && <PinnedMessages chat={chat} open={open} />}
       <MessageList chat={chat} open={open} />
       <ConversationFooter chat={chat} open={open} />
     </main>

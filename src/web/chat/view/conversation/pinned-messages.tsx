@@ -8,6 +8,7 @@ import { IconButton } from '../icon-button.tsx'
 import { CloseIcon, PinIcon } from '../icons.tsx'
 import { previewOf } from '../message/message-text.tsx'
 import { Dialog, showOverlay, useOverlay } from '../overlays/overlay.tsx'
+import './pinned-messages.css'
 
 interface PinnedProps {
   readonly chat: Chat

@@ -10,8 +10,8 @@ import { CopyIcon, SignOutIcon } from '../icons.tsx'
 import { linkTo, returnToList } from '../page-state.ts'
 import { Composer } from './composer.tsx'
 import { Header } from './conversation.tsx'
-import { ObstacleNote } from './conversation-footer.tsx'
 import { Rows, Scroller } from './message-list.tsx'
+import { ObstacleNote } from './obstacle-note.tsx'
 import { roomStatus } from './room-status.ts'
 
 /** The largest body of a room's message. */

@@ -7,6 +7,7 @@ import { profileOf, searchedNames } from '../../model/people/names.ts'
 import { bestMatches, namesIn } from '../../text/completion.ts'
 import { Avatar, Name } from '../avatar.tsx'
 import { usePeopleSearch } from '../use-people-search.ts'
+import './people-field.css'
 
 const maxSuggestions = 6
 

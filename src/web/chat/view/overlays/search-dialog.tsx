@@ -8,6 +8,7 @@ import { placeOfSession, titleOf } from '../../model/place.ts'
 import { agoText } from '../format.ts'
 import { goTo } from '../page-state.ts'
 import { Dialog, useOverlay } from './overlay.tsx'
+import './search-dialog.css'
 
 export interface SearchProps {
   readonly chat: Chat

@@ -1,0 +1,30 @@
+import type { GroupInfo } from 'ringset/client'
+import { t } from '../../language/language.ts'
+import type { Chat } from '../../model/chat.ts'
+import type { OpenConversation } from '../../model/open-conversation.ts'
+import { type Obstacle, ObstacleNote } from './obstacle-note.tsx'
+
+interface OutsiderProps {
+  readonly chat: Chat
+  readonly open: OpenConversation
+  readonly group: GroupInfo
+}
+
+/** The footer of a dissolved group, or for a user who is not a member. */
+export function OutsiderNote(props: OutsiderProps) {
+  return <ObstacleNote chat={props.chat} {...obstacleOf(props)} />
+}
+
+function obstacleOf({ chat, open: { live }, group }: OutsiderProps): Obstacle {
+  const texts = t.groupObstacles
+  const join = () => chat.join({ kind: 'group', name: group.name })
+  if (group.dissolved) return { text: texts.dissolved }
+  if (group.state === 'removed') return { text: texts.removed }
+  if (group.state === 'requested') {
+    const actions = { [texts.withdraw]: () => live.group!.leave() }
+    return { text: texts.requested, actions }
+  }
+  const text = group.state === 'left' ? texts.left : texts.notMember
+  if (group.joining === 'closed') return { text: texts.needsInvitation(text) }
+  return { text, actions: { [group.joining === 'open' ? texts.join : texts.askToJoin]: join } }
+}
