@@ -411,6 +411,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
         return await this.#call(kind, request, options)
       },
       sendSignal: (session, name) => this.sendSignal(session, name),
+      restoredFrom: () => this.#start.restoredFrom,
       consume: () => this.#receiver.add(() => {}),
       onListenerFailure: this.#onListenerFailure
     })

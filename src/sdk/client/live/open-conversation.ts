@@ -1,5 +1,5 @@
 import { RingsetError } from '../../../base/errors.ts'
-import { isBreak, lastBefore } from '../../../protocol/eras.ts'
+import { isBreak, isGap } from '../../../protocol/eras.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
 import { isContent } from '../../../protocol/packets/message-header.ts'
 import { expiryIn, type RetentionPolicy } from '../../../protocol/packets/retention-kinds.ts'
@@ -31,6 +31,8 @@ export interface OpenEnv {
   readonly conversations: Conversations
   readonly unsent: UnsentItems
   sendSignal(session: string, name: string): void
+  /** See `DeviceStart.restoredFrom`. */
+  restoredFrom(): number
   /** Makes the client take messages. Returns a function that ends it. */
   consume(): () => void
 }
@@ -38,6 +40,9 @@ export interface OpenEnv {
 const { pageItems, keptItems } = timelineLimits
 /** Limit of the messages that are kept while a read is in progress. Above it, all is reloaded. */
 const arrivalsMax = 10_000
+/** The delay between two polls doubles within these bounds. */
+const pollMinMs = 2_000
+const pollMaxMs = 60_000
 
 /** What a `LiveConversation` reads and follows between `open` and `close`. */
 export class OpenConversation {
@@ -68,6 +73,10 @@ export class OpenConversation {
    * - `partial`: it ends where the archive begins, because that is unavailable.
    */
   #state: 'current' | 'outdated' | 'partial' = 'current'
+  #archivedTo = 0
+  #pollDelayMs = pollMinMs
+  #pollTimer: ReturnType<typeof setTimeout> | undefined
+  #polling: Promise<void> | undefined
 
   constructor(session: string, group: Group | undefined, env: OpenEnv, onChange: () => void) {
     const { signal } = this.#ended
@@ -76,8 +85,12 @@ export class OpenConversation {
     this.#onChange = onChange
     this.timeline = new Timeline(message => this.#claim(message) ?? `${message.msgid}`)
     this.typing = new Typing(name => env.sendSignal(session, name), onChange)
-    this.group = group && new LiveGroup(group, signal, onChange)
-    this.range = new RepeatedRead(signal, onChange)
+    const onRead = (): void => {
+      this.#schedulePoll()
+      onChange()
+    }
+    this.group = group && new LiveGroup(group, signal, onRead)
+    this.range = new RepeatedRead(signal, onRead)
     this.#stateRead = new RepeatedRead(signal, onChange)
     this.#pinsRead = new RepeatedRead(signal, onChange)
     this.#othersRead = new RepeatedRead(signal, onChange)
@@ -169,8 +182,7 @@ export class OpenConversation {
   /** Messages are skipped if they expire before their delivery. A break may void earlier ones. */
   #detectSkip(message: Message): void {
     if (!this.timeline.loaded || message.msgid <= this.#appliedTo) return
-    const previous = isBreak(message) ? lastBefore(message) : message.msgid - 1
-    const isNext = previous === this.#appliedTo
+    const isNext = !isBreak(message) && message.msgid === this.#appliedTo + 1
     this.#appliedTo = message.msgid
     if (isNext) return
     this.#state = 'outdated'
@@ -179,7 +191,51 @@ export class OpenConversation {
     })
   }
 
+  /**
+   * Whether history can change without a message to this device: a former member gets none, a
+   * refill closes a gap, and a takeover undoes what a trial has read from production's archive.
+   */
+  #needsPolls(): boolean {
+    const isMember = (this.group?.info?.state ?? 'member') === 'member'
+    const restoredFrom = this.#env.restoredFrom()
+    return this.timeline.entries.some(({ message }) => {
+      const isRestored = message.msgid < restoredFrom && message.msgid <= this.#archivedTo
+      const mayRevert = this.timeline.newest < restoredFrom || message.header?.status?.recalledAtMs
+      return !isMember || isGap(message) || (isRestored && mayRevert)
+    })
+  }
+
+  #schedulePoll(): void {
+    if (this.#ended.signal.aborted || !this.#needsPolls()) this.#pollDelayMs = pollMinMs
+    else this.#pollTimer ??= setTimeout(() => this.#poll(), this.#pollDelayMs)
+  }
+
+  /** It gives way to other reads. A failure changes nothing, and the next poll follows. */
+  async #poll(): Promise<void> {
+    if (!this.range.running && !this.range.error) {
+      this.#polling = this.#readRange(read => this.#reread(read).catch(() => {}))
+      await this.#polling
+    }
+    this.#polling = this.#pollTimer = undefined
+    this.#pollDelayMs = Math.min(2 * this.#pollDelayMs, pollMaxMs)
+    this.#schedulePoll()
+  }
+
+  /** Unlike `#renew`, it keeps the end of the range, and named messages stay visible. */
+  async #reread(read: ReadPage): Promise<void> {
+    const { timeline } = this
+    const count = Math.max(timeline.entries.length, pageItems)
+    const page = await pageBefore(read, timeline.to + 1, count, isItem)
+    if (page.stale) return
+    const others = new Map<number, Message | undefined>()
+    for (const msgid of timeline.others.keys())
+      others.set(msgid, (await read(msgid, 1)).messages[0])
+    timeline.renew(page)
+    for (const [msgid, message] of others) timeline.addOther(msgid, message)
+  }
+
   async loadOlder(): Promise<void> {
+    if (this.#polling) await this.#polling
     const { timeline, range } = this
     if (range.running || !timeline.hasOlder) return await range.running
     await this.#readRange(async read => {
@@ -194,6 +250,7 @@ export class OpenConversation {
   }
 
   async loadNewer(): Promise<void> {
+    if (this.#polling) await this.#polling
     if (this.range.running || !this.timeline.hasNewer) await this.range.running
     else await this.#readNewer()
   }
@@ -270,6 +327,7 @@ export class OpenConversation {
   close(): void {
     this.typing.close()
     this.#ended.abort()
+    clearTimeout(this.#pollTimer)
     this.#env.unsent.removeSent(this.#session, Number.POSITIVE_INFINITY)
   }
 
@@ -383,8 +441,11 @@ export class OpenConversation {
     }
   }
 
-  readonly #readPage: ReadPage = (from, limit) => {
-    return this.#env.call('HISTORY', { session: this.#session, from, limit }, this.#callOptions)
+  readonly #readPage: ReadPage = async (from, limit) => {
+    const request = { session: this.#session, from, limit }
+    const page = await this.#env.call('HISTORY', request, this.#callOptions)
+    this.#archivedTo = page.archivedTo ?? 0
+    return page
   }
 }
 

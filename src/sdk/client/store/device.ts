@@ -23,6 +23,8 @@ interface DeviceStartOptions {
 
 /** Finds where a device begins that has no positions, or only those of another cluster. */
 export class DeviceStart {
+  /** The first msgid after the restore of the cluster; 0 if it was never restored. */
+  restoredFrom = 0
   readonly #options: DeviceStartOptions
   #done = Promise.resolve()
 
@@ -52,8 +54,9 @@ export class DeviceStart {
   onCluster({ clusterId, restoredEra }: ConnectedCluster): Start | undefined {
     const { device, receiver, conversations, events } = this.#options
     const restored = restoredEra > 0
+    this.restoredFrom = restoredEra * eraMessages
     if (device.joined(clusterId, restored)) return undefined
-    if (restored) receiver.continueBefore(restoredEra * eraMessages)
+    if (restored) receiver.continueBefore(this.restoredFrom)
     else receiver.forget()
     conversations.forget()
     events.emit('reset', { restored })
