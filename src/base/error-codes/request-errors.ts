@@ -21,7 +21,7 @@ export const requestErrors = {
     'not-done',
     true,
     'The peer could not be reached.',
-    'Check that the process runs and that the address is correct.'
+    'Check the process and the address.'
   ),
   CANCELLED: entry(
     4,
@@ -55,7 +55,7 @@ export const requestErrors = {
     20,
     'not-done',
     false,
-    'A frame announced more bytes than the limit.',
+    'A frame exceeds the limit.',
     'Split the message or raise `limits.frameBytes`.'
   ),
   BAD_FRAME: entry(
@@ -83,7 +83,7 @@ export const requestErrors = {
     24,
     'not-done',
     false,
-    'The packet is not allowed in the current state of the connection.',
+    'The packet is not allowed at this time.',
     'Send CONNECT (or HELLO) first.'
   ),
   HANDSHAKE_TIMEOUT: entry(
@@ -104,7 +104,7 @@ export const requestErrors = {
     27,
     'not-done',
     true,
-    'No data was received for twice the announced heartbeat interval.',
+    'No data arrived for two heartbeat intervals.',
     'Send PING at the announced interval.'
   ),
   TOO_MANY_CONNECTIONS: entry(
@@ -217,7 +217,7 @@ export const requestErrors = {
     188,
     'not-done',
     false,
-    'The header of the message asks for a feature that this cluster does not have.',
+    'The cluster does not support the header of the message.',
     'Send the message with an empty header.'
   ),
   BAD_UID: entry(
@@ -225,7 +225,7 @@ export const requestErrors = {
     'not-done',
     false,
     'A uid is empty, longer than 64 bytes, not well-formed Unicode, or contains control characters. At an entry point, it may also not contain invisible characters, and must have the Unicode form NFC.',
-    'Use 1 to 64 bytes of UTF-8 without control characters, invisible characters, and spaces at the ends.'
+    'Use 1 to 64 bytes without these characters, and without spaces at the ends.'
   ),
   BAD_SESSION: entry(
     82,
@@ -287,14 +287,14 @@ export const requestErrors = {
     99,
     'not-done',
     false,
-    'The user has connected with another device, and the number of connected devices of this class is limited.',
+    'The user has connected with another device, and this class of devices has a limit.',
     'Do not reconnect automatically. Ask the user. `devices` in the configuration sets the limits.'
   ),
   WRONG_PORT: entry(
     94,
     'not-done',
     false,
-    'The address belongs to a port of another kind than the client needs.',
+    'The address has the wrong kind of port.',
     'A LogicClient needs the peer port of a node, `--connect` the control port, and a messenger client the client port of a gateway. The configuration lists them.'
   ),
   CLIENT_CLOSED: entry(
@@ -357,7 +357,7 @@ export const requestErrors = {
     100,
     'not-done',
     false,
-    'The configuration breaks a rule.',
+    'The configuration is invalid.',
     'The message names file, line, field and rule.'
   ),
   FORMAT_TOO_NEW: entry(
