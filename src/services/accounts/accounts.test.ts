@@ -145,10 +145,39 @@ describe('built-in accounts', () => {
       { current: password, password: `${password}!` },
       bearer(copied.token)
     )
+    expect((await get(`${base}/v1/me`, bearer(copied.token))).body.role).toBe('none')
     expect(await me(base, copied.renewal)).toBe('TOKEN_REVOKED')
     const left = await enrol('gil')
     await accounts.reset('gil', dayMs)
     expect((await rotate(left)).code).toBe('TOKEN_REVOKED')
+  })
+
+  it('of two simultaneous new passwords, the refused one changes nothing', async () => {
+    const headers = bearer((await rotate(await enrol('ian'))).token)
+    const change = (end: string) =>
+      post(`${base}/v1/password`, { current: password, password: password + end }, headers)
+    const changed = (await Promise.all(['!', '?'].map(change))).filter(one => one.status === 200)
+    expect(changed).toHaveLength(1)
+    expect((await rotate(changed[0]!.body)).uid).toBe('ian')
+  })
+
+  it('another device cannot use up the budgets that a user needs to recover', async () => {
+    const limits = { failuresPerMinutePerUser: 1, requestsPerMinutePerUser: 3 }
+    const at = `${await test.start({ signIn: 'accounts', ...limits })}/v1`
+    const thief = bearer((await rotate(await enrol('joy'))).token)
+    const own = bearer((await post(`${at}/login`, { user: 'joy', password })).body.token)
+    const guess = async () =>
+      (await post(`${at}/second-factor/begin`, { password: 'a guess' }, thief)).body.code
+    expect(await guess()).toBe('SIGN_IN_REFUSED')
+    for (const status of [200, 200, 429]) expect((await get(`${at}/me`, thief)).status).toBe(status)
+    expect((await post(`${at}/second-factor/begin`, { password }, own)).status).toBe(200)
+    expect(await guess()).toBe('TOKEN_REVOKED')
+    expect((await get(`${at}/devices`, own)).body.devices).toHaveLength(1)
+    expect((await fetch(`${at}/devices/others`, { method: 'DELETE', headers: own })).status).toBe(
+      200
+    )
+    const change = { current: password, password: `${password}!` }
+    expect((await post(`${at}/password`, change, own)).status).toBe(200)
   })
 
   it('a sign-in in use ends after 90 days', async () => {

@@ -1,15 +1,20 @@
 import { z } from 'zod'
 import { RingsetError } from '../../base/errors.ts'
 import { deviceKey } from '../entry/api-schemas.ts'
+import type { DeviceRequest } from '../entry/devices/devices.ts'
 import { reservedPath } from '../entry/guesses/guess-limits.ts'
 import { hashOf } from '../entry/guesses/known-sources.ts'
 import type { QueuePath } from '../entry/guesses/prefix-queue.ts'
+import type { Caller } from '../entry/service/callers.ts'
 import type { ServiceContext } from '../entry/service/service.ts'
 import type { VerifiedUser } from '../entry/user-verifier.ts'
 import { type Account, type Accounts, accountUid, type BuiltInOptions, factor } from './accounts.ts'
 import { addFactorRoutes, withTicket } from './factors/factor-routes.ts'
 import { Factors } from './factors/factors.ts'
 import { checkPassword, Passwords } from './passwords.ts'
+
+/** After a crash, a change of password blocks the next one for this time. */
+const changeMaxMs = 30_000
 
 const password = z.string().max(1_024)
 const code = z.string().max(256).describe('What follows `#invitation=` in the link.')
@@ -51,9 +56,14 @@ export function addBuiltInAccounts(
   addInvitationRoutes(parts)
   addTicketRoutes(parts)
   addFactorRoutes(context.routes, factors)
+  const changes = context.records.collection({
+    name: 'password-change',
+    scope: 'user',
+    schema: z.object({})
+  })
   context.routes.add(
     {
-      ...{ method: 'POST', path: '/password', access: 'user' },
+      ...{ method: 'POST', path: '/password', access: 'user', isRecovery: true },
       summary: 'Change the password of the user, and sign the other devices out',
       body: z.object({ current: password, password: password.describe('The new password.') }),
       answer: z.object({
@@ -64,20 +74,42 @@ export function addBuiltInAccounts(
     async ({ caller, body, request }) => {
       const { uid } = caller
       await checkPassword(body.password, uid, settings.accounts.passwordMinLength)
-      const address = request.ip
-      const oldHash = await confirm(parts, uid, body.current, address)
+      const oldHash = await confirm(parts, caller, body.current, request)
       const hash = await newHash(parts, uid, body.password)
-      const signOutOthers = () => context.devices.signOut(caller, ({ isCurrent }) => !isCurrent)
-      // In this order, a crash cannot leave the new password with the old sign-ins.
-      const earlier = await signOutOthers()
-      const renewal = await context.devices.replaceSecret(caller, hashOf(hash))
-      await accounts.changePassword(uid, oldHash, hash)
-      options.log.info('credentials_changed', { uid, change: 'password', address })
-      const devices = earlier + (await signOutOthers())
-      await context.verifier.rememberOnly(uid, { address })
-      return { devices, renewal }
+      // Of simultaneous changes, only the one that succeeds may end sign-ins and secrets.
+      if (
+        !(await changes.put(uid, '', {}, { version: 0, dueAtMs: clock.wallMs() + changeMaxMs }))
+      ) {
+        throw new RingsetError('RATE_LIMITED', 'the password is being changed', {
+          retryAfterMs: 1_000
+        })
+      }
+      try {
+        return await replacePassword(parts, caller, { oldHash, hash, address: request.ip })
+      } finally {
+        await changes.delete(uid, '').catch(() => {})
+      }
     }
   )
+}
+
+async function replacePassword(
+  { accounts, devices, verifier, log }: Parts,
+  caller: Caller,
+  { oldHash, hash, address }: Record<'oldHash' | 'hash' | 'address', string>
+) {
+  const { uid } = caller
+  if ((await accounts.get(uid))?.passwordHash !== oldHash) throw new RingsetError('SIGN_IN_REFUSED')
+  const signOutOthers = () => devices.signOut(caller, ({ isCurrent }) => !isCurrent)
+  // In this order, a crash cannot leave the new password with the old sign-ins.
+  const earlier = await signOutOthers()
+  await devices.withdrawRole(caller)
+  const renewal = await devices.replaceSecret(caller, hashOf(hash))
+  await accounts.changePassword(uid, oldHash, hash)
+  log.info('credentials_changed', { uid, change: 'password', address })
+  const later = await signOutOthers()
+  await verifier.rememberOnly(uid, { address })
+  return { devices: earlier + later, renewal }
 }
 
 function addInvitationRoutes(parts: Parts): void {
@@ -124,7 +156,7 @@ function addTicketRoutes(parts: Parts): void {
   const { routes, devices, verifier, accounts, factors, clock } = parts
   routes.add(
     {
-      ...{ method: 'GET', path: '/second-factor', access: 'user' },
+      ...{ method: 'GET', path: '/second-factor', access: 'user', isRecovery: true },
       summary: 'The second factors of the user',
       answer: z.object({ factors: z.array(factor) })
     },
@@ -132,13 +164,14 @@ function addTicketRoutes(parts: Parts): void {
   )
   routes.add(
     {
-      ...{ method: 'POST', path: '/second-factor/begin', access: 'user' },
+      ...{ method: 'POST', path: '/second-factor/begin', access: 'user', isRecovery: true },
       summary: 'Get a ticket with which the user changes the second factors',
       body: z.object({ password }),
       answer: withTicket
     },
-    async ({ caller: { uid, signInId }, body, request }) => {
-      const passwordHash = await confirm(parts, uid, body.password, request.ip)
+    async ({ caller, body, request }) => {
+      const { uid, signInId } = caller
+      const passwordHash = await confirm(parts, caller, body.password, request)
       const facts = { passwordHash, signInId, issuedAtMs: clock.wallMs() }
       return { ticket: await factors.tickets.issue(uid, facts) }
     }
@@ -157,9 +190,10 @@ function addTicketRoutes(parts: Parts): void {
         if (signInId !== undefined)
           throw new RingsetError('FORBIDDEN', 'the ticket is not for a sign-in')
         if (epoch !== account.factorSecrets?.epoch) throw new RingsetError('SECOND_FACTOR_REQUIRED')
-        await factors.tickets.end(ticket)
         const user = userOf(parts, uid, account, issuedAtMs)
-        const signIn = await devices.signIn(user, request, deviceName)
+        // The ticket ends after the device is listed, so a sign-out finds one of the two.
+        const isStillValid = async () => (await factors.tickets.end(ticket)) && user.isStillValid!()
+        const signIn = await devices.signIn({ ...user, isStillValid }, request, deviceName)
         await factors.noteProof(signIn, epoch)
         await verifier.remember(uid, { address: request.ip, deviceKey })
         return { uid, renewal: devices.renewalOf(signIn) }
@@ -176,8 +210,17 @@ async function verify({ accounts, passwords }: Parts, uid: string, given: string
 }
 
 /** Resolves with the hash. A stolen token must not allow more guesses than the sign-in does. */
-async function confirm(parts: Parts, uid: string, given: string, address: string): Promise<string> {
-  const account = await parts.verifier.confirm(uid, address, ({ path }) =>
+async function confirm(
+  parts: Parts,
+  caller: Caller,
+  given: string,
+  request: DeviceRequest
+): Promise<string> {
+  const { uid, signInId: id, isSignedIn } = caller
+  const onUsedUp = () => parts.devices.revoke(caller, 'guesses', request)
+  // A back end could issue a token for each guess.
+  const signIn = isSignedIn && parts.hasLevel(3) ? { id, onUsedUp } : undefined
+  const account = await parts.verifier.confirm(uid, request.ip, signIn, ({ path }) =>
     verify(parts, uid, given, path)
   )
   return account.passwordHash!

@@ -83,12 +83,23 @@ export class SignIn {
   }
 
   /**
-   * Checks the password of a user who is signed in. All devices of the user share one budget for
-   * this, which others cannot use up. Rejects as `login`.
+   * Checks the password of a user who is signed in. Rejects as `login`.
+   * @param signIn has a budget of its own. Callers without one share a budget per user.
    */
-  confirm<T>(uid: string, address: string, verify: (attempt: Attempt) => Promise<T>): Promise<T> {
-    const attempt = this.#limits.admitKnown(keyOf(uid), address, 'signed in')
-    return this.attempt(() => verify(attempt), address, attempt)
+  async confirm<T>(
+    uid: string,
+    address: string,
+    signIn: { readonly id: number; onUsedUp(): Promise<void> } | undefined,
+    verify: (attempt: Attempt) => Promise<T>
+  ): Promise<T> {
+    let attempt: Attempt
+    try {
+      attempt = this.#limits.admitKnown(keyOf(uid), address, `signed in ${signIn?.id ?? ''}`)
+    } catch (error) {
+      await signIn?.onUsedUp()
+      throw error
+    }
+    return await this.attempt(() => verify(attempt), address, attempt)
   }
 
   /** Gives the source of a complete sign-in its own budget and reserved capacity. */

@@ -102,6 +102,34 @@ it('a sign-in without a factor ends when its user needs one', async () => {
   expect(await codeOf(join('listed'))).toBe('SECOND_FACTOR_REQUIRED')
 })
 
+it('a secret that was copied before the first factor gets no role', async () => {
+  const copied = await join('fay')
+  const { body } = await post(`${base}/v1/second-factor/begin`, { password }, bearer(copied))
+  const { secret } = await addApp(new SecondFactor(base, body.ticket))
+  await accounts.setRole('fay', 'administrator')
+  const roleOf = async (signIn: { renewal: string }) =>
+    (await get(`${base}/v1/me`, bearer(await renew(signIn)))).body.role
+  expect(await roleOf(copied)).toBe('none')
+  const step = await secondStep('login', { user: 'fay' })
+  await step.prove(appCode(secret))
+  expect(await roleOf(await step.finish())).toBe('administrator')
+})
+
+it('a proved ticket ends with a change of the factors, and with the other devices', async () => {
+  const { step, secret } = await newAdministrator('gil')
+  const signOutOthers = async () => {
+    const headers = bearer(await renew(await step.finish()))
+    await fetch(`${base}/v1/devices/others`, { method: 'DELETE', headers })
+  }
+  for (const recover of [() => step.replaceRecoveryCodes(), signOutOthers]) {
+    const held = await secondStep('login', { user: 'gil' })
+    await held.prove(appCode(secret))
+    await recover()
+    expect(await codeOf(addApp(held))).toBe('TICKET_EXPIRED')
+    expect(await codeOf(held.finish())).toBe('TICKET_EXPIRED')
+  }
+})
+
 it('a first factor needs the feature level, and ends other sign-ins and enrolments', async () => {
   const own = await join('eve')
   const other = (await post(`${base}/v1/login`, { user: 'eve', password })).body
@@ -114,7 +142,7 @@ it('a first factor needs the feature level, and ends other sign-ins and enrolmen
   expect(await codeOf(addApp(step))).toBe('FEATURE_DISABLED')
   test.level = 3
   expect((await addApp(step)).recoveryCodes).toHaveLength(10)
-  expect(await codeOf(addApp(late))).toBe('SECOND_FACTOR_REQUIRED')
+  expect(await codeOf(addApp(late))).toBe('TICKET_EXPIRED')
   expect((await get(`${base}/v1/me`, bearer(other))).body.code).toBe('TOKEN_REVOKED')
   expect((await renew(own)).uid).toBe('eve')
   await secondStep('login', { user: 'eve' })

@@ -50,6 +50,7 @@ export class Factors {
     this.tickets = new Tickets(records)
     this.#proofs = records.collection({ name: 'factor-proof', scope: 'user', schema: z.string() })
     signIns.onEnd(async ({ uid, signInId }) => void (await this.#proofs.delete(uid, `${signInId}`)))
+    signIns.onCancelPending(uid => this.tickets.endAll(uid))
     callers.setCondition(caller => this.#mayContinue(caller))
   }
 
@@ -131,7 +132,11 @@ export class Factors {
     await this.tickets.advance(ticket)
     if (passkey) await this.#accounts.passkeys.put(uid, factor.id, passkey)
     const isFirst = account.factorSecrets === undefined
-    if (isFirst && signInId > 0) await this.noteProof({ uid, signInId }, epoch)
+    if (isFirst && signInId > 0) {
+      // The sign-in continues, but its secret may have been copied before there was a factor.
+      await this.#context.devices.withdrawRole({ uid, signInId })
+      await this.noteProof({ uid, signInId }, epoch)
+    }
     const { codes, hashes: recovery } = newRecoveryCodes()
     const { factorSecrets } = await this.#change(step, `add-${factor.kind}`, before => {
       const secrets = before.factorSecrets ?? { epoch, recovery, wrongCodes: 0, pausedUntilMs: 0 }
@@ -217,6 +222,7 @@ export class Factors {
       return apply(before)
     })
     this.#options.log.info('credentials_changed', { uid, change, address: request.ip })
+    await this.tickets.endAll(uid, ticket)
     return after
   }
 

@@ -8,6 +8,7 @@ import type { Records } from '../../records/records.ts'
 import { newTotpSecret } from './codes.ts'
 
 const ticketMs = 900_000
+const endedAtOnce = 16
 
 const facts = z.object({
   /** The ticket ends with this password. */
@@ -67,8 +68,17 @@ export class Tickets {
     if (!(await this.#tickets.put(owner, key, next, { version, dueAtMs }))) expired()
   }
 
-  async end({ owner, key, version }: Ticket): Promise<void> {
-    if (!(await this.#tickets.delete(owner, key, version))) expired()
+  /** False if the ticket has ended or changed. */
+  end({ owner, key, version }: Ticket): Promise<boolean> {
+    return this.#tickets.delete(owner, key, version)
+  }
+
+  async endAll(uid: string, except?: Ticket): Promise<void> {
+    const keys: string[] = []
+    for await (const { key } of this.#tickets.all(uid)) if (key !== except?.key) keys.push(key)
+    while (keys.length > 0) {
+      await Promise.all(keys.splice(0, endedAtOnce).map(key => this.#tickets.delete(uid, key)))
+    }
   }
 }
 

@@ -7,7 +7,7 @@ const signedOut = z.object({ devices: z.int().describe('Number of devices that w
 
 /** The calls with which users see and end their sign-ins. */
 export function addDeviceRoutes(
-  { routes, callers, devices }: ServiceContext,
+  { routes, callers, devices, signIns }: ServiceContext,
   accessOf: (uid: string) => Promise<UserAccess>
 ): void {
   routes.add(
@@ -20,7 +20,7 @@ export function addDeviceRoutes(
   )
   routes.add(
     {
-      ...{ method: 'GET', path: '/devices', access: 'user' },
+      ...{ method: 'GET', path: '/devices', access: 'user', isRecovery: true },
       summary: 'The devices on which the user is signed in',
       answer: z.object({ devices: z.array(deviceSchema) })
     },
@@ -28,7 +28,7 @@ export function addDeviceRoutes(
   )
   routes.add(
     {
-      ...{ method: 'DELETE', path: '/devices/:id', access: 'user' },
+      ...{ method: 'DELETE', path: '/devices/:id', access: 'user', isRecovery: true },
       summary: 'Sign a device out: end its renewal secret, its tokens and its connections',
       params: z.object({
         id: z
@@ -38,11 +38,14 @@ export function addDeviceRoutes(
       }),
       answer: signedOut
     },
-    async ({ caller, params: { id } }) => ({
-      devices: await devices.signOut(caller, device =>
+    async ({ caller, params: { id } }) => {
+      // First, so that a sign-in that finishes in between is listed.
+      if (id === 'others') await signIns.cancelPending(caller.uid)
+      const count = await devices.signOut(caller, device =>
         id === 'others' ? !device.isCurrent : device.id === Number(id)
       )
-    })
+      return { devices: count }
+    }
   )
   routes.add(
     {

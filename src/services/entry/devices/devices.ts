@@ -41,6 +41,7 @@ const stored = z.object({
   lastUsedAtMs: z.number(),
   /** From the latest claims. */
   role: z.enum(userRoles).catch('none'),
+  isRoleWithdrawn: z.boolean().optional(),
   used: generationSchema.optional(),
   proof: z.string().optional(),
   session: z.string().optional()
@@ -174,7 +175,7 @@ export class Devices {
     const use = this.#useOf(request)
     const before: Stored = item?.value ?? { ...use, role: 'none' }
     if (hasEnded(before)) throw new RingsetError('TOKEN_REVOKED')
-    if (isReplaced(generation, before.used)) await this.#revoke(claim, 'reuse', request)
+    if (isReplaced(generation, before.used)) await this.revoke(claim, 'reuse', request)
     const nowMs = clock.wallMs()
     const isDue = item === undefined || nowMs - before.lastUsedAtMs >= useStepMs
     // Also after a recent use: a thief must not be able to postpone it.
@@ -196,7 +197,7 @@ export class Devices {
 
   async #confirm(claim: Caller, proof: string, request: DeviceRequest): Promise<void> {
     const changed = await this.#recheck(claim.uid, proof)
-    if (changed === undefined) await this.#revoke(claim, 'credentials', request)
+    if (changed === undefined) await this.revoke(claim, 'credentials', request)
     else if (Object.keys(changed).length > 0) {
       await this.#list.update(claim.uid, `${claim.signInId}`, now =>
         now?.proof === proof ? { ...now, ...changed } : now
@@ -204,7 +205,8 @@ export class Devices {
     }
   }
 
-  async #revoke({ uid, signInId }: Caller, reason: string, { ip }: DeviceRequest): Promise<never> {
+  /** Ends a sign-in that may be stolen, and rejects with TOKEN_REVOKED. */
+  async revoke({ uid, signInId }: Caller, reason: string, { ip }: DeviceRequest): Promise<never> {
     this.#options.log.warn('sign_in_revoked', { uid, signInId, reason, address: ip })
     await this.end(uid, [signInId])
     throw new RingsetError('TOKEN_REVOKED')
@@ -251,10 +253,16 @@ export class Devices {
     return createToken(this.#renewalKeys()[0]!, uid, untilMs, signInId, generationText(generation))
   }
 
-  /** Undefined if there is no such sign-in. */
+  /** For new credentials: a copy of a token of this sign-in cannot be told from the original. */
+  async withdrawRole({ uid, signInId }: Caller): Promise<void> {
+    await this.#list.update(uid, `${signInId}`, now => now && { ...now, isRoleWithdrawn: true })
+  }
+
+  /** Undefined if there is no such sign-in, or if it can have no role. */
   async roleOf({ uid, signInId }: Caller): Promise<UserRole | undefined> {
     const item = await this.#list.get(uid, `${signInId}`)
-    return item === undefined || hasEnded(item.value) ? undefined : item.value.role
+    if (item === undefined || hasEnded(item.value) || item.value.isRoleWithdrawn) return undefined
+    return item.value.role
   }
 
   /**

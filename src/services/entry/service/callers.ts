@@ -51,11 +51,15 @@ interface Request {
   readonly ip: string | undefined
 }
 
+/** What each sign-in has for `Route.isRecovery` after the limit of its user is used up. */
+const recoveryRequestsPerMinute = 30
+
 /** Authenticates requests by their connect token, and limits them per user or per address. */
 export class Callers {
   readonly #options: CallerOptions
   readonly #ofAddress: RateLimit
   readonly #ofUser: RateLimit
+  readonly #ofSignIn: RateLimit
   readonly #access: RecentAnswers<UserAccess>
   readonly #roles: RecentAnswers<UserRole>
   readonly #roleOfSignIn: (caller: Caller) => Promise<UserRole | undefined>
@@ -71,6 +75,7 @@ export class Callers {
     this.#options = options
     this.#ofAddress = new RateLimit(() => settings.requestsPerMinutePerAddress, clock.nowMs)
     this.#ofUser = new RateLimit(() => settings.requestsPerMinutePerUser, clock.nowMs)
+    this.#ofSignIn = new RateLimit(recoveryRequestsPerMinute, clock.nowMs)
     this.#roleOfSignIn = roleOfSignIn
     this.#roles = new RecentAnswers(clock.nowMs)
     this.#access = new RecentAnswers(clock.nowMs)
@@ -88,7 +93,7 @@ export class Callers {
    * address, so that a revoked token cannot use up the limit of its user. Rejects as `check`, and
    * with BAD_TOKEN, TOKEN_EXPIRED and RATE_LIMITED.
    */
-  async authenticate(request: Request): Promise<Caller> {
+  async authenticate(request: Request, isRecovery = false): Promise<Caller> {
     const { tokenKeys, clock, settings, hasLevel } = this.#options
     let caller: Caller
     try {
@@ -103,7 +108,9 @@ export class Callers {
       this.limitAddress(request)
       throw error
     }
-    this.#ofUser.take(caller.uid)
+    const { uid, signInId, isSignedIn } = caller
+    if (!isRecovery || !isSignedIn) this.#ofUser.take(uid)
+    else if (this.#ofUser.tryTake(uid) > 0) this.#ofSignIn.take(`${signInId} ${uid}`)
     return caller
   }
 

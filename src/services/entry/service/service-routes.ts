@@ -21,6 +21,8 @@ export interface Route<A, Body, Query, Params, Answer> {
   /** For the OpenAPI description, like the descriptions in the schemas. */
   readonly summary: string
   readonly access: A
+  /** A user needs it to remove an intruder, so other devices cannot use up its limit. */
+  readonly isRecovery?: boolean
   readonly body?: Body
   /** Its values are texts, like those of `params`: use `z.coerce.number()`. */
   readonly query?: Query
@@ -85,7 +87,7 @@ export class ServiceRoutes {
       // The schemas above only describe the route: zod also applies refinements and conversions.
       validatorCompiler: () => () => true,
       onRequest: async request => {
-        callers.set(request, await this.#admit(request, access))
+        callers.set(request, await this.#admit(request, access, route.isRecovery))
       },
       handler: async (request, reply) => {
         const caller = callers.get(request)
@@ -105,10 +107,14 @@ export class ServiceRoutes {
     })
   }
 
-  async #admit(request: FastifyRequest, access: Access): Promise<Caller | undefined> {
+  async #admit(
+    request: FastifyRequest,
+    access: Access,
+    isRecovery?: boolean
+  ): Promise<Caller | undefined> {
     if (access === 'public') this.#callers.limitAddress(request)
     if (access === 'public' || access === 'custom') return undefined
-    const caller = await this.#callers.authenticate(request)
+    const caller = await this.#callers.authenticate(request, isRecovery)
     await this.#requireAccess(caller, access)
     return caller
   }

@@ -19,6 +19,7 @@ export interface SigningIn extends UserClaims {
 export class SignInHooks {
   readonly #begins: ((user: SigningIn) => Promise<void>)[] = []
   readonly #ends: ((signIn: Caller) => Promise<void>)[] = []
+  readonly #cancels: ((uid: string) => Promise<void>)[] = []
 
   /** Called before a user gets the first token. If the handler rejects, the sign-in fails. */
   onBegin(handler: (user: SigningIn) => Promise<void>): void {
@@ -32,6 +33,15 @@ export class SignInHooks {
    */
   onEnd(handler: (signIn: Caller) => Promise<void>): void {
     this.#ends.push(handler)
+  }
+
+  /** Called when a user signs the other devices out. The handler ends unfinished sign-ins. */
+  onCancelPending(handler: (uid: string) => Promise<void>): void {
+    this.#cancels.push(handler)
+  }
+
+  async cancelPending(uid: string): Promise<void> {
+    await Promise.all(this.#cancels.map(handler => handler(uid)))
   }
 
   async begin(user: SigningIn): Promise<void> {
