@@ -319,7 +319,7 @@ describe('the chat page as an app', () => {
     await cleo.dialog.getByText('bob').first().waitFor()
     await inspect(cleo, 'new-group')
     await cleo.page.close()
-    await bob.page.goto(`${url}#/`)
+    await bob.go('')
     await bob.choose('Settings')
     await bob.dialog.getByLabel('Status').waitFor()
     await inspect(bob, 'settings')
