@@ -210,7 +210,7 @@ export class OpenConversation {
     else this.#pollTimer ??= setTimeout(() => this.#poll(), this.#pollDelayMs)
   }
 
-  /** It gives way to other reads. A failure changes nothing, and the next poll follows. */
+  /** Other reads have priority. A failure changes nothing, and the next poll follows. */
   async #poll(): Promise<void> {
     if (!this.range.running && !this.range.error) {
       this.#polling = this.#readRange(read => this.#reread(read).catch(() => {}))

@@ -65,7 +65,7 @@ export class GuessLimits {
   #turn(name: string, prefixes: QueuePath): Promise<void> {
     const waitMs = this.#waitMs(name)
     if (waitMs > waitMaxMs) {
-      // The client must be in the queue in time, and may wait twice as long as it is told.
+      // The client must be in the queue in time, and may wait twice the requested delay.
       const retryAfterMs = Math.ceil((waitMs - waitMaxMs) / 2) + pollMs
       throw new RingsetError('RATE_LIMITED', 'too many sign-ins', { retryAfterMs })
     }
