@@ -1,7 +1,7 @@
 /**
  * The layers of src/: the folders that each folder may import. All other imports are errors,
  * including type imports.
- * docs/architecture.md shows the same table; test/tidy compares them.
+ * test/tidy checks that the top-level folders form the layers of docs/architecture.md.
  */
 const layers = {
   base: [],
@@ -9,7 +9,7 @@ const layers = {
   protocol: ['base', 'protocol/table'],
   raft: ['base'],
   storage: ['base', 'raft'],
-  net: ['base', 'protocol/table', 'protocol', 'roles/transfer'],
+  net: ['base', 'protocol/table', 'protocol'],
   config: ['base', 'protocol/table'],
   'roles/route': ['base', 'protocol/table', 'protocol'],
   'roles/transfer': ['base', 'protocol/table', 'protocol', 'roles/route'],
@@ -25,7 +25,6 @@ const layers = {
     'protocol',
     'net',
     'config',
-    'sdk/client',
     'services/records',
     'services/entry'
   ],
@@ -49,35 +48,18 @@ const layers = {
     'sdk/backend',
     'services/directory'
   ],
-  'services/archive': [
-    'base',
-    'protocol/table',
-    'protocol',
-    'config',
-    'roles/router',
-    'sdk/client'
-  ],
-  'services/push': [
-    'base',
-    'protocol',
-    'net',
-    'config',
-    'sdk/client',
-    'services/records',
-    'services/entry'
-  ],
+  'services/archive': ['base', 'protocol/table', 'protocol', 'config', 'roles/router'],
+  'services/push': ['base', 'protocol', 'net', 'config', 'services/records', 'services/entry'],
   'services/events': [
     'base',
     'protocol/table',
     'protocol',
     'net',
     'config',
-    'roles/router',
-    'sdk/client',
     'services/archive',
     'services/push'
   ],
-  'services/hooks': ['base', 'protocol', 'net', 'config', 'sdk/client'],
+  'services/hooks': ['base', 'protocol', 'net', 'config'],
   'services/mqtt': [
     'base',
     'protocol/table',
@@ -103,8 +85,8 @@ const layers = {
     'net',
     'node/observe',
     'config',
-    'operations/control',
-    'operations/pki',
+    'services/control',
+    'services/pki',
     'services/accounts',
     'services/api',
     'services/audit',
@@ -119,20 +101,18 @@ const layers = {
     'services/files',
     'services/events'
   ],
-  'operations/control/gen': [],
-  'operations/control': ['base', 'protocol/table', 'net', 'operations/control/gen'],
-  'operations/pki': ['base', 'config', 'net', 'operations/control'],
-  'operations/deploy': ['base', 'config', 'net', 'operations/pki'],
-  'operations/launch': ['base', 'config', 'operations/control', 'operations/pki'],
+  'services/control/gen': [],
+  'services/control': ['base', 'protocol/table', 'net', 'services/control/gen'],
+  'services/pki': ['base', 'config', 'net', 'services/control'],
+  'operations/deploy': ['base', 'config', 'net', 'services/pki'],
+  'operations/launch': ['base', 'config', 'services/control', 'services/pki'],
   'operations/roll': [
     'base',
     'protocol/table',
     'protocol',
     'config',
-    'operations/control',
-    'operations/launch',
-    'verify/check',
-    'verify/traffic'
+    'services/control',
+    'operations/launch'
   ],
   'operations/backup': [
     'base',
@@ -144,8 +124,8 @@ const layers = {
     'storage',
     'config',
     'node',
-    'operations/control',
-    'operations/pki'
+    'services/control',
+    'services/pki'
   ],
   'operations/doctor': [
     'base',
@@ -154,13 +134,13 @@ const layers = {
     'config',
     'net',
     'services/entry',
-    'operations/control',
-    'operations/pki',
+    'services/control',
+    'services/pki',
     'operations/launch',
     'sdk/client'
   ],
-  'operations/console/api': [],
-  'operations/console': [
+  'console/api': [],
+  console: [
     'base',
     'protocol/table',
     'protocol',
@@ -171,21 +151,22 @@ const layers = {
     'services/directory',
     'services/entry',
     'node',
-    'operations/control',
+    'services/control',
     'operations/launch',
     'operations/roll',
     'operations/backup',
     'operations/doctor',
-    'operations/console/api',
+    'console/api',
     'verify/traffic',
     'verify/chaos'
   ],
   'sdk/client': ['base', 'protocol', 'roles/route', 'net'],
   'sdk/backend': ['base', 'protocol/table', 'protocol', 'roles/route', 'net', 'sdk/client'],
   'web/chat': ['sdk/client'],
-  'web/console': ['operations/console/api', 'web/chat'],
+  'web/console': ['console/api', 'web/chat'],
   'verify/check': ['base'],
   'verify/traffic': [
+    'operations/roll',
     'base',
     'protocol/table',
     'protocol',
@@ -202,8 +183,8 @@ const layers = {
     'net',
     'config',
     'services/relay',
-    'operations/control',
-    'operations/pki',
+    'services/control',
+    'services/pki',
     'operations/deploy',
     'operations/launch'
   ],
@@ -226,7 +207,7 @@ const layers = {
     'protocol/table',
     'protocol',
     'config',
-    'operations/control',
+    'services/control',
     'sdk/backend',
     'operations/launch',
     'verify/check',
@@ -237,9 +218,9 @@ const layers = {
 /** The folders that may import an npm package. */
 const homes = {
   level: ['storage'],
-  msgpackr: ['storage', 'sdk/client'],
-  '@grpc/grpc-js': ['services/api', 'operations/control', 'operations/control/gen'],
-  '@bufbuild/protobuf': ['services/api', 'operations/control/gen', 'verify/bench'],
+  msgpackr: ['storage', 'protocol'],
+  '@grpc/grpc-js': ['services/api', 'services/control', 'services/control/gen'],
+  '@bufbuild/protobuf': ['services/api', 'services/control/gen', 'verify/bench'],
   'mqtt-packet': ['services/mqtt'],
   '@simplewebauthn/server': ['services/accounts'],
   '@zxcvbn-ts/language-common': ['services/accounts'],
@@ -249,7 +230,7 @@ const homes = {
   'web-push': ['services/push'],
   zod: [
     'services/push',
-    'operations/console',
+    'console',
     'services/audit',
     'config',
     'services/accounts',
@@ -261,12 +242,12 @@ const homes = {
     'verify/check',
     'verify/chaos'
   ],
-  fastify: ['operations/console', 'services/files', 'services/entry'],
-  '@fastify': ['operations/console', 'services/files', 'services/entry'],
+  fastify: ['console', 'services/files', 'services/entry'],
+  '@fastify': ['console', 'services/files', 'services/entry'],
   aws4fetch: ['services/files'],
   'file-type': ['services/files'],
   yaml: ['config', 'verify/chaos'],
-  '@peculiar/x509': ['operations/pki'],
+  '@peculiar/x509': ['services/pki'],
   unhomoglyph: ['services/directory'],
   'image-size': ['services/directory'],
   pino: ['node/observe'],

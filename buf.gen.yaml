@@ -5,7 +5,7 @@ inputs:
       - proto/ringset/api
 plugins:
   - local: protoc-gen-ts_proto
-    out: src/operations/control/gen
+    out: src/services/control/gen
     opt:
       - outputServices=grpc-js
       - outputJsonMethods=false

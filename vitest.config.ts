@@ -31,7 +31,10 @@ function project(name: string, options: Options): TestProjectInlineConfiguration
   return { test: { name, include: [`test/${name}/**/*.test.ts`], testTimeout, expect, ...options } }
 }
 
-/** docs/testing.md describes the projects. `npm test` runs all except `integration` and `long`. */
+/**
+ * docs/internals/testing.md describes the projects. `npm test` runs all except `integration` and
+ * `long`.
+ */
 export default defineConfig({
   test: {
     reporters: ['default', new CountReporter()],

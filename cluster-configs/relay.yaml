@@ -1,4 +1,4 @@
-# One process, and a relay without TLS through which all clients connect. See docs/relays.md.
+# One process, and a relay without TLS through which all clients connect. See docs/operate/relays.md.
 cluster:
   name: relayed
   relays:

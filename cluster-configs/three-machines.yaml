@@ -3,7 +3,7 @@
 # set. If one of them fails, the cluster continues after a few hundred milliseconds.
 #
 # This file runs on one machine. For three, `ringset deploy init` writes a configuration with the
-# same layout: see docs/three-machines.md.
+# same layout: see docs/operate/three-machines.md.
 cluster:
   name: three-machines
 

@@ -1,15 +1,15 @@
-import type {
-  CarriedSlots,
-  SetOperator,
-  SetWork
-} from '../src/operations/control/operators/set-operator.ts'
-import { slotsText } from '../src/operations/control/operators/slot-list.ts'
 import {
   nodesOf,
   type RetiredSet,
   retireSet,
   type SetTarget
 } from '../src/operations/launch/set-change.ts'
+import type {
+  CarriedSlots,
+  SetOperator,
+  SetWork
+} from '../src/services/control/operators/set-operator.ts'
+import { slotsText } from '../src/services/control/operators/slot-list.ts'
 import { exitCodes } from './failure.ts'
 import type { JsonOptions } from './options.ts'
 import { note, print, printJson } from './output/terminal.ts'

@@ -2,11 +2,11 @@ import { hostPort } from '../src/base/host-port.ts'
 import { loadConfig } from '../src/config/config.ts'
 import { dataFolder } from '../src/config/data-folder.ts'
 import { readCredential } from '../src/config/secrets.ts'
-import { ClusterControl } from '../src/operations/control/cluster-control.ts'
 import { openCluster } from '../src/operations/launch/launch.ts'
 import { withRollLock } from '../src/operations/launch/launch-lock.ts'
 import type { SetTarget } from '../src/operations/launch/set-change.ts'
 import { secretsFolder } from '../src/operations/launch/supervised.ts'
+import { ClusterControl } from '../src/services/control/cluster-control.ts'
 import type { DataOptions } from './options.ts'
 
 export interface SetTargetOptions extends DataOptions {

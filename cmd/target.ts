@@ -1,9 +1,9 @@
 import { RingsetError } from '../src/base/errors.ts'
 import { readCredential } from '../src/config/secrets.ts'
-import { ClusterControl, type ClusterSample } from '../src/operations/control/cluster-control.ts'
 import { localNodes } from '../src/operations/launch/launch.ts'
 import { secretsFolder } from '../src/operations/launch/supervised.ts'
 import type { LogicClient } from '../src/sdk/backend/logic-client.ts'
+import { ClusterControl, type ClusterSample } from '../src/services/control/cluster-control.ts'
 import type { TargetOptions } from './options.ts'
 
 /**

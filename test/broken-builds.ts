@@ -14,7 +14,7 @@ import { type BrokenBuild, brokenBuilds } from './broken-build/builds.ts'
  * test:broken-builds [-- NAME …]`, where a name is that of a build or of a drill. With `--healthy
  * RUNS`, only whole nodes run, and each run must have the verdict `pass`. With `--jobs N`, N broken
  * builds are tested at a time. RINGSET_BROKEN_SEEDS is the budget, RINGSET_BROKEN_SECONDS the
- * length of the drills that come with the program. See docs/testing.md.
+ * length of the drills that come with the program. See docs/internals/testing.md.
  */
 const { values, positionals: names } = parseArgs({
   options: {

@@ -9,14 +9,14 @@ cluster:
 entry:
   publicUrl: {{publicUrl}}
   trustedProxies: *proxies
-  # `accounts`: see `ringset user invite`. `oidc`: your identity provider. See docs/sign-in.md.
+  # `accounts`: see `ringset user invite`. `oidc`: your identity provider. See docs/use/sign-in.md.
   signIn: accounts
 
 # One account must not fill the disks: 256 MiB are about two million short messages.
 limits:
   storedBytesPerUser: 268435456
 
-# Users can send files only if all entry points share a store: see docs/files.md.
+# Users can send files only if all entry points share a store: see docs/use/files.md.
 # files:
 #   s3: { url: https://s3.example.com/bucket, credentialsFile: /etc/ringset/secrets/s3-key }
 

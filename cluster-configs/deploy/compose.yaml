@@ -1,4 +1,4 @@
-# The containers of this machine, instead of install.sh. See docs/containers.md of ringset.
+# The containers of this machine, instead of install.sh. See docs/operate/containers.md of ringset.
 name: ringset
 
 x-node: &node

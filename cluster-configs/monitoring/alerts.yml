@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. See docs/monitoring.md. After a change, run
+# Alert rules for Prometheus. See docs/operate/monitoring.md. After a change, run
 # `promtool test rules alerts.test.yml`.
 groups:
   - name: ringset-availability

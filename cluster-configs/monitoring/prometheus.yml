@@ -1,5 +1,5 @@
 # Scrapes the cluster of ../local.yaml. For another cluster, list the `monitorPort` of each node.
-# See docs/monitoring.md.
+# See docs/operate/monitoring.md.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

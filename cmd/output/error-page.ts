@@ -1,6 +1,6 @@
 import { type ErrorCode, errorCodes } from '../../src/base/error-codes/error-codes.ts'
 
-/** The page docs/errors.md. */
+/** The page docs/reference/errors.md. */
 export function errorPage(): string {
   const rows = (Object.keys(errorCodes) as ErrorCode[]).map(code => {
     const { number, outcome, retry, summary, remedy } = errorCodes[code]

@@ -1,6 +1,6 @@
-import type { ClusterSample } from '../../src/operations/control/cluster-control.ts'
-import { type ClusterStatus, clusterStatus } from '../../src/operations/control/cluster-status.ts'
 import { type Attention, attentionOf } from '../../src/operations/doctor/cluster-checks.ts'
+import type { ClusterSample } from '../../src/services/control/cluster-control.ts'
+import { type ClusterStatus, clusterStatus } from '../../src/services/control/cluster-status.ts'
 
 /** The state of a cluster with the rates since the previous state. */
 export interface Picture {

@@ -1,6 +1,6 @@
 import { grouped } from '../../src/base/counted.ts'
-import type { Probe } from '../../src/operations/roll/probe.ts'
 import type { RollProgress } from '../../src/operations/roll/roll.ts'
+import type { Probe } from '../../src/verify/traffic/probe.ts'
 import { drainProgressText } from './drain-progress.ts'
 import { LiveView } from './live-view.ts'
 import { durationText, note, paint } from './terminal.ts'

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import type { ClusterStatus, SetView } from '../../src/operations/control/cluster-status.ts'
-import { StatusResponse } from '../../src/operations/control/gen/ringset/control/v1/control.ts'
+import type { ClusterStatus, SetView } from '../../src/services/control/cluster-status.ts'
+import { StatusResponse } from '../../src/services/control/gen/ringset/control/v1/control.ts'
 import { pictureOf } from './rates.ts'
 import { statusLines } from './status-lines.ts'
 import { topLine } from './top-lines.ts'

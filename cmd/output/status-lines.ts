@@ -1,4 +1,5 @@
 import { grouped } from '../../src/base/counted.ts'
+import type { Attention } from '../../src/operations/doctor/cluster-checks.ts'
 import type {
   ClusterStatus,
   GroupView,
@@ -6,10 +7,9 @@ import type {
   RelayView,
   SetView,
   SinkView
-} from '../../src/operations/control/cluster-status.ts'
-import { pendingLevel } from '../../src/operations/control/cluster-status.ts'
-import { slotsText } from '../../src/operations/control/operators/slot-list.ts'
-import type { Attention } from '../../src/operations/doctor/cluster-checks.ts'
+} from '../../src/services/control/cluster-status.ts'
+import { pendingLevel } from '../../src/services/control/cluster-status.ts'
+import { slotsText } from '../../src/services/control/operators/slot-list.ts'
 import { withProgram } from '../invocation.ts'
 import type { Picture, SetRates } from './rates.ts'
 import { bytesText, type Colour, clean, durationText, paint, tableLines } from './terminal.ts'

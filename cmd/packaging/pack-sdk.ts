@@ -49,7 +49,7 @@ async function bundle(folder: string): Promise<void> {
 
 /** The documentation of the SDK, without links to pages that the package does not contain. */
 function readme(): string {
-  return readFileSync(join(root, 'docs/client.md'), 'utf8')
+  return readFileSync(join(root, 'docs/build/client.md'), 'utf8')
     .replaceAll(/\[([^\]]+)\]\((?!#|http)[^)]+\)/g, '$1')
     .replaceAll(/'ringset(\/client)?'/g, "'ringset-sdk$1'")
 }

@@ -27,7 +27,7 @@ process.once('SIGINT', () => finished.abort())
 
 // A message is processed when the promise resolves. After an earlier crash it is delivered again.
 bot.on('message', async message => {
-  // A break has no sender: docs/client.md#receiving.
+  // A break has no sender: docs/build/client.md#receiving.
   if (message.from === uid || message.type === 'break') return
   const key = `answer to ${message.msgid}`
   const sent = await bot.send({ to: message.from }, `echo: ${message.text}`, { key })

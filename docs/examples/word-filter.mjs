@@ -1,4 +1,4 @@
-// A hook that masks some words and refuses others. See docs/hooks.md.
+// A hook that masks some words and refuses others. See docs/build/hooks.md.
 //
 //   hook:
 //     module: /etc/ringset/word-filter.mjs

@@ -15,7 +15,10 @@ export interface Codec<T> {
 export interface Field<T> extends Codec<T> {
   /** Minimum size of a value in bytes. */
   readonly minBytes: number
-  /** Its name in docs/protocol.md: `text ≤ 64`; for a struct its name, or its fields in braces. */
+  /**
+   * Its name in docs/reference/protocol.md: `text ≤ 64`; for a struct its name, or its fields in
+   * braces.
+   */
   readonly type: string
   /**
    * The fields of a struct in their order on the wire, `deviceId: text ≤ 64`; none for other types.

@@ -74,7 +74,7 @@ export function explainField(name: string): {
   return { docs: [], suggestion: near ?? byLastPart?.field }
 }
 
-/** The page docs/configuration.md. */
+/** The page docs/reference/configuration.md. */
 export function configurationPage(): string {
   const sections = new Map<string, FieldDoc[]>()
   for (const doc of fieldDocs()) {
@@ -92,7 +92,7 @@ const pageHead = `# Configuration
 
 One YAML file describes the whole cluster, and every node reads the same file. \`ringset config check FILE\` checks a file,
 and \`ringset config explain [FIELD]\` prints these descriptions. An invalid file is rejected with file, line, field and
-rule. Unknown fields are errors. Durations and sizes may have [units](settings.md#units), such as \`90d\` or \`16MiB\`. Fields that are marked *live* can be [changed for the whole cluster](settings.md) without a restart. This page is generated from the schema (\`ringset config explain --markdown\`).
+rule. Unknown fields are errors. Durations and sizes may have [units](../operate/settings.md#units), such as \`90d\` or \`16MiB\`. Fields that are marked *live* can be [changed for the whole cluster](../operate/settings.md) without a restart. This page is generated from the schema (\`ringset config explain --markdown\`).
 `
 
 const tableHead = `| field | meaning | unit | default | allowed | trade-off |

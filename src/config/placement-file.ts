@@ -17,7 +17,9 @@ const schema = z.object({
   copyReason: z.string().optional()
 })
 
-/** Where the data of a node was last used. See "Copies of data folders" in docs/backup.md. */
+/**
+ * Where the data of a node was last used. See "Copies of data folders" in docs/operate/backup.md.
+ */
 export type PlacementRecord = z.infer<typeof schema>
 
 export const peerName = (nodeId: string, address: string): string => `${nodeId}@${address}`

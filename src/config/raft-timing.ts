@@ -4,7 +4,7 @@ import type { ClusterConfig } from './schema/schema.ts'
 const recampaignMinMs = 50
 /** Timeout of a planned hand-over of leadership. */
 const transferMs = 500
-/** Limits of a leader; see docs/limits.md. */
+/** Limits of a leader; see docs/reference/limits.md. */
 const maxInflightMessages = 256
 const maxInflightBytes = 8 * 1024 * 1024
 const maxMessageBytes = 512 * 1024

@@ -32,7 +32,7 @@ export class AddressBook {
   /** Node id → its configured address. */
   readonly #configured = new Map<string, string>()
   /** Address in the table → the node, if it has another one in the configuration. */
-  #fallbacks = new Map<string, Place>()
+  #fallbacks = new Map<string, NodeAddress>()
   /** Endpoints in the newest table. */
   #listed = new Set<EndpointId>()
 
@@ -82,7 +82,7 @@ export class AddressBook {
     this.#findFallbacks(places.map(([, place]) => place))
   }
 
-  #findFallbacks(places: readonly Place[]): void {
+  #findFallbacks(places: readonly NodeAddress[]): void {
     const before = this.#fallbacks
     const used = new Set(places.map(({ address }) => address))
     this.#fallbacks = new Map()
@@ -96,20 +96,20 @@ export class AddressBook {
     }
   }
 
-  #learn(endpoint: EndpointId, { nodeId, address }: Place): void {
+  #learn(endpoint: EndpointId, { nodeId, address }: NodeAddress): void {
     if (address === '' || !this.#placement.mayDial(nodeId, address)) return
     this.#network.learn(endpoint, address, nodeId)
   }
 }
 
-interface Place {
+interface NodeAddress {
   readonly nodeId: string
   readonly address: string
 }
 
-function placesOf({ arbiters, sets }: RoutingTable): [EndpointId, Place][] {
-  const places: [EndpointId, Place][] = []
-  const place = (endpoint: EndpointId, entry: Place): void => {
+function placesOf({ arbiters, sets }: RoutingTable): [EndpointId, NodeAddress][] {
+  const places: [EndpointId, NodeAddress][] = []
+  const place = (endpoint: EndpointId, entry: NodeAddress): void => {
     places.push([endpoint, entry], [observerEndpoint(entry.nodeId), entry])
   }
   for (const entry of arbiters) place(arbiterEndpoint(entry.replicaId), entry)

@@ -18,7 +18,7 @@ export interface MemoryShares {
 /** A start after a crash reads up to two write buffers from the write-ahead log. */
 const writeBufferBytesMax = 64 * 1024 * 1024
 
-/** Divides the memory for caches: see docs/limits.md. */
+/** Divides the memory for caches: see docs/reference/limits.md. */
 export function shareMemory({ storage }: ClusterConfig, { roles }: NodeConfig): MemoryShares {
   const routers = Math.max(roles.filter(({ role }) => role === 'router').length, 1)
   const sixteenthBytes = Math.floor(storage.cacheBytes / 16)

@@ -16,6 +16,7 @@ import type { RoleConfigOf } from '../config/schema/schema.ts'
 import { ClientListener, type ClientPort, type Translate } from '../net/clients/client-listener.ts'
 import { verifyToken } from '../net/clients/token.ts'
 import type { RelayPort } from '../net/relay/relay-port.ts'
+import type { ClientEvents } from '../protocol/client-links.ts'
 import {
   arbiterEndpoint,
   balancerEndpoint,
@@ -41,7 +42,6 @@ import { Arbiter } from '../roles/arbiter/arbiter.ts'
 import { Logic } from '../roles/logic/logic.ts'
 import { defaultLogicLimits } from '../roles/logic/logic-options.ts'
 import { Router } from '../roles/router/router.ts'
-import type { ClientEvents } from '../roles/transfer/connections/client-links.ts'
 import { Transfer } from '../roles/transfer/transfer.ts'
 import { defaultTransferLimits, defaultTransferTimes } from '../roles/transfer/transfer-options.ts'
 import { GatewayLoads } from '../services/entry/gateway-loads.ts'

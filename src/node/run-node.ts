@@ -1,5 +1,5 @@
 import { RingsetError } from '../base/errors.ts'
-import { prepareSecrets } from '../operations/pki/prepare-secrets.ts'
+import { prepareSecrets } from '../services/pki/prepare-secrets.ts'
 import { Node, type NodeOptions, type RunningNode } from './node.ts'
 import { createLog } from './observe/log.ts'
 

@@ -2,11 +2,11 @@ import { platformBytes } from '../base/platform-bytes.ts'
 import type { Message } from './packets/layouts.ts'
 
 /**
- * After the loss of a set, its slots are recovered from one replica (docs/slot-moves.md). It is
- * then unknown which further messages of a session were acknowledged, as it is after the restore of
- * a backup. So the session continues in a new *era*: at a later multiple of this number, with a
- * message that says where the old era ended. Within an era msgids have no gap. No session can reach
- * this number of messages.
+ * After the loss of a set, its slots are recovered from one replica (docs/internals/slot-moves.md).
+ * It is then unknown which further messages of a session were acknowledged, as it is after the
+ * restore of a backup. So the session continues in a new *era*: at a later multiple of this number,
+ * with a message that says where the old era ended. Within an era msgids have no gap. No session
+ * can reach this number of messages.
  */
 export const eraMessages = 2 ** 32
 

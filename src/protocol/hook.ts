@@ -1,5 +1,5 @@
 import { RingsetError } from '../base/errors.ts'
-import { messageTypes } from './content.ts'
+import { messageTypes } from './content/message-check.ts'
 
 /** What a user wants to send. Hooks see only the kinds that carry the user's own words. */
 export interface HookedMessage {
@@ -51,7 +51,7 @@ export interface Rewrite {
 /** An error refuses the message. */
 export type HookVerdict = 'allow' | Rewrite | RingsetError
 
-/** The port through which a logic asks the hook of the configuration: see docs/hooks.md. */
+/** The port through which a logic asks the hook of the configuration: see docs/build/hooks.md. */
 export interface Hook {
   /** Limit of the calls in progress at one logic. */
   readonly concurrency: number

@@ -1,5 +1,5 @@
 import { RingsetError } from '../base/errors.ts'
-import { checkContent } from './content.ts'
+import { checkContent } from './content/message-check.ts'
 import { type RoomMessage, roomLimits } from './packets/room-kinds.ts'
 import { isUid } from './session.ts'
 

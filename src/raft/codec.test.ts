@@ -4,8 +4,8 @@ import { RingsetError } from '../base/errors.ts'
 import { decodeRaftMessage, encodeRaftMessage } from './codec.ts'
 import { decodeMembership, encodeMembership } from './membership-codec.ts'
 import {
-  type Entry,
   type EntryKind,
+  type LogEntry,
   type Membership,
   type RaftMessage,
   standings,
@@ -45,7 +45,7 @@ const append = fc
   })
   .map(({ parts, ...rest }): RaftMessage => {
     let term = rest.prevTerm
-    const entries = parts.map(([kind, step, bytes], at): Entry => {
+    const entries = parts.map(([kind, step, bytes], at): LogEntry => {
       term += step
       return { index: rest.prevIndex + 1 + at, term, kind, data: bytes }
     })

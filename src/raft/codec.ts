@@ -2,8 +2,8 @@ import { ByteReader, ByteWriter } from '../base/bytes.ts'
 import { bool, type Codec, type Field, list, oneOf, struct, uint } from '../base/fields.ts'
 import { badRaftBytes, membershipField, replicaId } from './membership-codec.ts'
 import {
-  type Entry,
   type EntryKind,
+  type LogEntry,
   type MessageOf,
   type RaftMessage,
   standings,
@@ -167,7 +167,7 @@ function readAppend(
   // An entry takes at least three bytes. The check prevents a huge allocation for a false count.
   if (count > reader.remaining / 3) throw badRaftBytes('more entries than bytes', { count })
   if (prevIndex + count > Number.MAX_SAFE_INTEGER) throw badRaftBytes('an index is over 53 bits')
-  const entries: Entry[] = []
+  const entries: LogEntry[] = []
   let lastTerm = prevTerm
   for (let i = 1; i <= count; i++) {
     const kind = reader.u8()

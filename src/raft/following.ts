@@ -1,6 +1,6 @@
 import { assert } from '../base/errors.ts'
 import type { RaftState } from './state.ts'
-import type { Entry, MessageOf, ReplicaId } from './types.ts'
+import type { LogEntry, MessageOf, ReplicaId } from './types.ts'
 
 export function handleAppend(state: RaftState, message: MessageOf<'append'>): void {
   const { log } = state
@@ -19,7 +19,7 @@ export function handleAppend(state: RaftState, message: MessageOf<'append'>): vo
   acceptedTo(state, message.from, lastNew)
 }
 
-function checked(message: MessageOf<'append'>): readonly Entry[] {
+function checked(message: MessageOf<'append'>): readonly LogEntry[] {
   const first = message.entries[0]!
   const last = message.entries[message.entries.length - 1]!
   assert(

@@ -2,11 +2,11 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { RaftLog } from './log.ts'
 import type { LogReader } from './raft-api.ts'
-import type { Entry } from './types.ts'
+import type { LogEntry } from './types.ts'
 
 /** A store that keeps the entries written by the log. */
 class Store implements LogReader {
-  list: Entry[] = []
+  list: LogEntry[] = []
 
   firstIndex(): number {
     return 1
@@ -20,7 +20,7 @@ class Store implements LogReader {
     return this.list[index - 1]?.term
   }
 
-  entries(from: number, to: number): Entry[] {
+  entries(from: number, to: number): LogEntry[] {
     return this.list.slice(from - 1, to - 1)
   }
 
@@ -34,7 +34,7 @@ class Store implements LogReader {
   }
 }
 
-function entriesOf(first: number, terms: readonly number[]): Entry[] {
+function entriesOf(first: number, terms: readonly number[]): LogEntry[] {
   return terms.map((term, at) => ({
     index: first + at,
     term,

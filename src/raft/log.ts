@@ -1,19 +1,19 @@
 import { assert } from '../base/errors.ts'
 import type { AppendAck, LogReader } from './raft-api.ts'
-import type { Entry } from './types.ts'
+import type { LogEntry } from './types.ts'
 
 const entryOverheadBytes = 16
-const noEntries: readonly Entry[] = []
+const noEntries: readonly LogEntry[] = []
 
 /** Approximate size of an entry in a message or in memory. */
-export function entryBytes(entry: Entry): number {
+export function entryBytes(entry: LogEntry): number {
   return entry.data.length + entryOverheadBytes
 }
 
 /** What `take` returns for the disk. */
 interface LogWrite {
   readonly truncateFrom: number
-  readonly entries: readonly Entry[]
+  readonly entries: readonly LogEntry[]
 }
 
 /**
@@ -23,7 +23,7 @@ interface LogWrite {
  */
 export class RaftLog {
   readonly #reader: LogReader
-  #unstable: Entry[] = []
+  #unstable: LogEntry[] = []
   /** Lowest index whose stored entries are replaced by the next `take`; 0 = none. */
   #truncateFrom = 0
   #lastIndex: number
@@ -121,7 +121,7 @@ export class RaftLog {
    * Entries from ≤ index ≤ last, at least one if there is one. May stop at the boundary between the
    * store and the tail.
    */
-  entries(from: number, maxBytes: number): readonly Entry[] {
+  entries(from: number, maxBytes: number): readonly LogEntry[] {
     if (from > this.#lastIndex) return []
     const unstableFirst = this.#unstableFirst()
     if (from < unstableFirst) return this.#reader.entries(from, unstableFirst, maxBytes)
@@ -139,7 +139,7 @@ export class RaftLog {
   }
 
   /** Adds an entry of this leader; it follows the last one. */
-  push(entry: Entry): void {
+  push(entry: LogEntry): void {
     assert(entry.index === this.#lastIndex + 1, 'the log has no gap', { index: entry.index })
     assert(entry.term >= this.#lastTerm, 'terms never decrease along the log', { term: entry.term })
     this.#unstable.push(entry)
@@ -151,7 +151,7 @@ export class RaftLog {
    * Adds the entries of a leader; the first follows a matching one. Only a conflict truncates the
    * log (§3.5): a late or repeated append must not remove newer entries.
    */
-  merge(entries: readonly Entry[]): void {
+  merge(entries: readonly LogEntry[]): void {
     let at = 0
     while (at < entries.length) {
       const entry = entries[at]!
@@ -252,7 +252,7 @@ export class RaftLog {
   }
 
   /** The next committed and locally durable entries, in order, each exactly once. */
-  takeCommitted(maxBytes: number): readonly Entry[] {
+  takeCommitted(maxBytes: number): readonly LogEntry[] {
     const to = Math.min(this.#commit, this.#stableIndex)
     if (to <= this.#handed) return []
     const entries = this.#reader.entries(this.#handed + 1, to + 1, maxBytes)

@@ -1,6 +1,6 @@
 import type {
-  Entry,
   HardState,
+  LogEntry,
   Membership,
   RaftMessage,
   ReplicaId,
@@ -26,7 +26,7 @@ export interface LogReader {
   firstIndex(): number
   lastIndex(): number
   term(index: number): number | undefined
-  entries(from: number, to: number, maxBytes: number): Entry[]
+  entries(from: number, to: number, maxBytes: number): LogEntry[]
 }
 
 /**
@@ -40,7 +40,7 @@ export interface Ready {
   readonly append?: {
     readonly hardState?: HardState
     readonly truncateFrom?: number
-    readonly entries: readonly Entry[]
+    readonly entries: readonly LogEntry[]
     readonly mustSync: boolean
     /**
      * Identifies this write to `appended`: the acknowledgement of an older term must not mark
@@ -51,7 +51,7 @@ export interface Ready {
   readonly now: readonly RaftMessage[]
   readonly afterAppend: readonly RaftMessage[]
   /** Locally durable and committed, not yet handed out. */
-  readonly committed: readonly Entry[]
+  readonly committed: readonly LogEntry[]
   /** Confirmed reads: linearizable once everything up to `index` is applied. */
   readonly reads: readonly { readonly token: number; readonly index: number }[]
   /** Reads that will never be confirmed (leadership lost). */

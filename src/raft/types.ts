@@ -9,7 +9,7 @@ export type ReplicaId = number
 export const entryKinds = { normal: 0, noop: 1, config: 2 } as const
 export type EntryKind = (typeof entryKinds)[keyof typeof entryKinds]
 
-export interface Entry {
+export interface LogEntry {
   readonly index: number
   readonly term: number
   readonly kind: EntryKind
@@ -71,7 +71,7 @@ export type RaftMessage =
       prevIndex: number
       prevTerm: number
       commit: number
-      entries: readonly Entry[]
+      entries: readonly LogEntry[]
     } & Addressed)
   | ({
       type: 'appendAnswer'

@@ -8,7 +8,7 @@ import type {
   RowRange,
   SnapshotSource
 } from '../raft/replica/store.ts'
-import type { Entry, HardState, SnapshotMeta } from '../raft/types.ts'
+import type { HardState, LogEntry, SnapshotMeta } from '../raft/types.ts'
 import type { BatchSource, DiskWriter } from './disk-writer.ts'
 import { GroupDigest } from './group-digest.ts'
 import type { GroupState, Remains } from './group-state.ts'
@@ -114,7 +114,7 @@ export class LevelGroupStore implements GroupStore, BatchSource {
     return this.#state.log.term(index)
   }
 
-  entries(from: number, to: number, maxBytes: number): Entry[] {
+  entries(from: number, to: number, maxBytes: number): LogEntry[] {
     return this.#state.log.entries(from, to, maxBytes)
   }
 

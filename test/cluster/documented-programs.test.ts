@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { TestCluster } from '../support/test-cluster.ts'
 
 interface Program {
-  /** The heading above the program in docs/client.md. */
+  /** The heading above the program in docs/build/client.md. */
   readonly heading: string
   /** What the text assumes. */
   readonly before?: string
@@ -61,7 +61,7 @@ const save = async (_: sdk.Message): Promise<void> => {
   }
 ]
 
-const page = readFileSync(new URL('../../docs/client.md', import.meta.url), 'utf8')
+const page = readFileSync(new URL('../../docs/build/client.md', import.meta.url), 'utf8')
 const headingOf = (index: number): string =>
   [...page.slice(0, index).matchAll(/^#+ (.+)$/gm)].at(-1)![1]!
 const found = [...page.matchAll(/^```ts\n(.*?)^```$/gms)].map(({ index, 1: text = '' }) => ({
@@ -94,7 +94,7 @@ afterAll(async () => {
   await test?.close()
 })
 
-it('all programs of docs/client.md are listed here', () => {
+it('all programs of docs/build/client.md are listed here', () => {
   expect(found.map(({ heading }) => heading)).toEqual(programs.map(({ heading }) => heading))
 })
 

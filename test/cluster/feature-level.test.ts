@@ -6,10 +6,10 @@ import { parseConfig } from '../../src/config/config.ts'
 import { readSecrets } from '../../src/config/secrets.ts'
 import type { RunningNode } from '../../src/node/node.ts'
 import { runNode } from '../../src/node/run-node.ts'
-import { ClusterControl } from '../../src/operations/control/cluster-control.ts'
-import { clusterStatus, pendingLevel } from '../../src/operations/control/cluster-status.ts'
 import { freePorts } from '../../src/operations/launch/free-ports.ts'
 import { highestLevel } from '../../src/protocol/table/feature-level.ts'
+import { ClusterControl } from '../../src/services/control/cluster-control.ts'
+import { clusterStatus, pendingLevel } from '../../src/services/control/cluster-status.ts'
 import { eventually } from '../support/eventually.ts'
 
 it('the level rises with the last upgraded node, which then cannot be downgraded', async () => {

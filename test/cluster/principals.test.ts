@@ -2,14 +2,14 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { parse } from 'yaml'
 import { dataFolder } from '../../src/config/data-folder.ts'
+import type { Reads, Writes } from '../../src/console/api/console-api.ts'
 import { type Credential, credentialRoles, parseCredential } from '../../src/net/tls/credential.ts'
-import type { Reads, Writes } from '../../src/operations/console/api/console-api.ts'
-import { KeyOperator } from '../../src/operations/control/operators/key-operator.ts'
 import { freePorts } from '../../src/operations/launch/free-ports.ts'
-import { Pki } from '../../src/operations/pki/pki.ts'
 import { apiScopes } from '../../src/protocol/table/api-keys.ts'
 import { pathOf } from '../../src/services/api/dispatcher.ts'
 import { ServerApi } from '../../src/services/api/gen/ringset/api/v1/api_pb.ts'
+import { KeyOperator } from '../../src/services/control/operators/key-operator.ts'
+import { Pki } from '../../src/services/pki/pki.ts'
 import {
   tryControlPort,
   tryGateway,
@@ -146,9 +146,9 @@ beforeAll(async () => {
 })
 afterAll(() => cluster?.close())
 
-/** Operation → principals, by the table in docs/security.md. */
+/** Operation → principals, by the table in docs/operate/security.md. */
 function documented(port: string): Record<string, string> {
-  const page = readFileSync(new URL('../../docs/security.md', import.meta.url), 'utf8')
+  const page = readFileSync(new URL('../../docs/operate/security.md', import.meta.url), 'utf8')
   const rows = page.split('\n').filter(line => line.startsWith(`| ${port} | `))
   return Object.fromEntries(
     rows.flatMap(row => {
@@ -255,6 +255,9 @@ it.for(
       return { ...withAccounts, ...(await overHttp('entry', '/v1', others)) }
     }
   })
-)('%s: each principal may do exactly what docs/security.md says', async ([port, observe]) => {
-  expect(await observe()).toEqual(documented(port))
-})
+)(
+  '%s: each principal may do exactly what docs/operate/security.md says',
+  async ([port, observe]) => {
+    expect(await observe()).toEqual(documented(port))
+  }
+)

@@ -4,10 +4,10 @@ import { Client, credentials, Metadata, type ServiceError, status } from '@grpc/
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { openApiText } from '../../cmd/packaging/openapi.ts'
 import { silentLog } from '../../src/base/ports.ts'
-import { KeyOperator } from '../../src/operations/control/operators/key-operator.ts'
 import { type ApiKey, apiScopes } from '../../src/protocol/table/api-keys.ts'
 import { pathOf } from '../../src/services/api/dispatcher.ts'
 import { required, ServerApi, scope } from '../../src/services/api/gen/ringset/api/v1/api_pb.ts'
+import { KeyOperator } from '../../src/services/control/operators/key-operator.ts'
 import { type ApiCluster, startApiCluster } from '../support/api-cluster.ts'
 import { eventually } from '../support/eventually.ts'
 

@@ -16,12 +16,12 @@ import {
   protocols
 } from '../../src/net/tls/tls-dial.ts'
 import { openMonitorPort } from '../../src/node/monitor/monitor-port.ts'
-import { startControlServer } from '../../src/operations/control/control-server.ts'
-import { type ControlSource, forEachCall } from '../../src/operations/control/control-source.ts'
-import { WatchResponse } from '../../src/operations/control/gen/ringset/control/v1/control.ts'
 import { packet } from '../../src/protocol/packets/packet.ts'
 import { RouteClient } from '../../src/roles/route/route-client.ts'
 import { startApiServer } from '../../src/services/api/api.ts'
+import { startControlServer } from '../../src/services/control/control-server.ts'
+import { type ControlSource, forEachCall } from '../../src/services/control/control-source.ts'
+import { WatchResponse } from '../../src/services/control/gen/ringset/control/v1/control.ts'
 import { certificateFiles } from '../support/certificates.ts'
 import { startListener } from '../support/client-listener-harness.ts'
 import { testCredential } from '../support/credentials.ts'
@@ -301,7 +301,7 @@ const controlSignIn = await mutualTls('control', 'admin')
 
 const controlPort: Listener = {
   name: 'control port',
-  source: 'src/operations/control/control-server.ts',
+  source: 'src/services/control/control-server.ts',
   start: async () => {
     const calls = forEachCall(() => () => Promise.reject(new Error('refused')))
     const source = { ...calls, sight: () => WatchResponse.fromPartial({}) } as ControlSource

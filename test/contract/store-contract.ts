@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { GroupStore, GroupWrite, SnapshotSource } from '../../src/raft/replica/store.ts'
-import type { Entry, HardState } from '../../src/raft/types.ts'
+import type { HardState, LogEntry } from '../../src/raft/types.ts'
 import { members } from './store-workload.ts'
 
 /** One process's storage, opened; closed and opened again at will. */
@@ -18,11 +18,11 @@ export interface StoreHarness {
 
 const hardState: HardState = { term: 3, vote: 2, commit: 0 }
 
-export function entry(index: number, term = 1, text = `entry ${index} of ${term}`): Entry {
+export function entry(index: number, term = 1, text = `entry ${index} of ${term}`): LogEntry {
   return { index, term, kind: 0, data: Buffer.from(text) }
 }
 
-export function entries(from: number, to: number, term = 1): Entry[] {
+export function entries(from: number, to: number, term = 1): LogEntry[] {
   return Array.from({ length: to - from }, (_, i) => entry(from + i, term))
 }
 
@@ -98,7 +98,7 @@ export function describeStore(name: string, open: () => Promise<StoreHarness>): 
       })
 
       it('keeps index, term, kind and data over a reopening', async () => {
-        const log: Entry[] = [
+        const log: LogEntry[] = [
           { index: 1, term: 1, kind: 1, data: Buffer.alloc(0) },
           { index: 2, term: 1, kind: 0, data: Buffer.from([0, 255, 1]) },
           { index: 3, term: 3, kind: 2, data: Buffer.alloc(70_000, 7) }

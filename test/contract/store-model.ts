@@ -1,6 +1,6 @@
 import { expect } from 'vitest'
 import type { GroupStore, GroupWrite } from '../../src/raft/replica/store.ts'
-import type { Entry, HardState } from '../../src/raft/types.ts'
+import type { HardState, LogEntry } from '../../src/raft/types.ts'
 
 export type ModelOperation =
   | { do: 'append'; count: number; bytes: number; newTerm: boolean }
@@ -10,7 +10,7 @@ export type ModelOperation =
 
 /** The simplest store there could be: a list of all entries ever kept and a map. */
 export class ModelStore {
-  #log: Entry[] = []
+  #log: LogEntry[] = []
   #rows = new Map<string, Buffer>()
   #hardState: HardState = { term: 1, vote: 1, commit: 0 }
   #applied = 0
@@ -57,7 +57,7 @@ export class ModelStore {
       this.#hardState = { ...this.#hardState, term: this.#hardState.term + 1 }
     }
     const { term } = this.#hardState
-    const added: Entry[] = []
+    const added: LogEntry[] = []
     for (let i = 0; i < operation.count; i++) {
       const data = Buffer.alloc(operation.bytes, i)
       added.push({ index: this.#log.length + 1 + i, term, kind: 0, data })

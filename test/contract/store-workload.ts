@@ -1,5 +1,5 @@
 import type { GroupStore } from '../../src/raft/replica/store.ts'
-import type { Entry, HardState, Membership } from '../../src/raft/types.ts'
+import type { HardState, LogEntry, Membership } from '../../src/raft/types.ts'
 import type { Database } from '../../src/storage/database.ts'
 
 export function runAsync<T>(start: (done: (value: T) => void) => void): Promise<T> {
@@ -13,7 +13,7 @@ const rowCount = 7
 const termSteps = 40
 
 /** The term grows every so many entries. */
-export function workloadEntry(group: string, index: number): Entry {
+export function workloadEntry(group: string, index: number): LogEntry {
   const data = Buffer.from(`${group} ${index} ${'.'.repeat((index * 37) % 200)}`)
   return { index, term: 1 + Math.floor(index / termSteps), kind: 0, data }
 }
@@ -83,7 +83,7 @@ export class Workload {
   }
 }
 
-function sameEntry(a: Entry, b: Entry): boolean {
+function sameEntry(a: LogEntry, b: LogEntry): boolean {
   return a.index === b.index && a.term === b.term && a.kind === b.kind && a.data.equals(b.data)
 }
 

@@ -2,6 +2,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { ByteWriter } from '../../src/base/bytes.ts'
 import { added, list, struct, uint, variant } from '../../src/base/fields.ts'
+import { decodeMessage, encodeMessage } from '../../src/protocol/content/stored-message.ts'
 import { blankChange, type GroupChange } from '../../src/protocol/packets/group-layouts.ts'
 import { messageKinds, plainHeader } from '../../src/protocol/packets/message-header.ts'
 import { encodeTable } from '../../src/protocol/table/table-codec.ts'
@@ -26,15 +27,14 @@ import { blockItems } from '../../src/roles/router/state/journal/journal-rows.ts
 import type { SlotStep } from '../../src/roles/router/state/ownership.ts'
 import { RouterMachine } from '../../src/roles/router/state/router-machine.ts'
 import { emptyState } from '../../src/roles/router/state/sessions/session-state.ts'
-import { decodeMessage, encodeMessage } from '../../src/roles/router/state/sessions/timelines.ts'
 import { MapRows } from '../support/map-rows.ts'
 import { type CommandWriter, entryWallMs, message, route } from '../support/router-entries.ts'
 import { twoSetTable } from '../support/router-table.ts'
 
 /*
  * Logs and rows outlive the release that wrote them. These scripts fix their bytes: see "A change
- * of a format" in docs/extending.md. Add steps at the end. Give neighbouring fields different
- * values, so that a swap changes the bytes.
+ * of a format" in docs/internals/extending.md. Add steps at the end. Give neighbouring fields
+ * different values, so that a swap changes the bytes.
  */
 
 type Step = readonly [name: keyof typeof commands, write: CommandWriter, count?: number]

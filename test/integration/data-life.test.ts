@@ -5,7 +5,7 @@ import { Life, lifeEvents } from '../support/life/life.ts'
 const seeds = (process.env.RINGSET_SEEDS ?? '1').split(',').map(Number)
 
 it.for(seeds)(
-  'no event of docs/data-life.md loses data silently: seed %i',
+  'no event of docs/operate/data-life.md loses data silently: seed %i',
   { timeout: 900_000 },
   async seed => {
     const life = new Life(seed)

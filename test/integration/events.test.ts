@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { events as eventsSchema } from '../../src/config/schema/events-schema.ts'
-import { decodeMessage } from '../../src/roles/router/state/sessions/timelines.ts'
+import { decodeMessage } from '../../src/protocol/content/stored-message.ts'
 import { Archive } from '../../src/services/archive/archive.ts'
 import type { PublicEvent } from '../../src/services/events/event-format.ts'
 import { NatsSink } from '../../src/services/events/nats-sink.ts'

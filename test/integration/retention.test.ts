@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { entryPointsOf } from '../../cmd/im-session.ts'
+import { decodeMessage, encodeMessage } from '../../src/protocol/content/stored-message.ts'
 import { parseSession } from '../../src/protocol/session.ts'
-import { decodeMessage, encodeMessage } from '../../src/roles/router/state/sessions/timelines.ts'
 import type { BasicClient } from '../../src/sdk/client/api.ts'
 import { Files } from '../../src/sdk/client/files/files.ts'
 import { CommandLine } from '../support/command-line.ts'

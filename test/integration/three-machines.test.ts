@@ -55,7 +55,7 @@ ringset send --as ann --to bob "without b"
 it('"Three machines in ten minutes" works as it is written, and a machine may fail', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'ringset-machines-'))
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
-  const script = scriptOf(readText('docs/three-machines.md')) + afterwards
+  const script = scriptOf(readText('docs/operate/three-machines.md')) + afterwards
   const { code, stdout, transcript } = await runOnMachines(folder, script, 150)
   expect(code, transcript).toBe(0)
   expect(stdout).toMatch(

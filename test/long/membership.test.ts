@@ -2,11 +2,11 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { dataFolder } from '../../src/config/data-folder.ts'
 import type { ClusterConfigInput } from '../../src/config/schema/schema.ts'
+import { freePorts } from '../../src/operations/launch/free-ports.ts'
 import type {
   ChangeReport,
   TransferReport
-} from '../../src/operations/control/operators/replica-operator.ts'
-import { freePorts } from '../../src/operations/launch/free-ports.ts'
+} from '../../src/services/control/operators/replica-operator.ts'
 import { judgementText, onlyMessages } from '../../src/verify/traffic/history-recorder.ts'
 import { ChatWorkload, conversations } from '../support/chat-workload.ts'
 import { eventually } from '../support/eventually.ts'

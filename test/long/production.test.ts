@@ -12,7 +12,7 @@ it(
   async () => {
     const folder = mkdtempSync(join(tmpdir(), 'ringset-production-'))
     onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
-    const [restore] = /^ringset deploy init spare[^`]*/m.exec(readText('docs/backup.md'))!
+    const [restore] = /^ringset deploy init spare[^`]*/m.exec(readText('docs/operate/backup.md'))!
     writeFileSync(join(folder, 'restore.sh'), restore)
     const script = readText('test/support/machines/production.sh')
     const spares = ['d', 'x', 'y', 'z']

@@ -5,8 +5,8 @@ import { gunzipSync } from 'node:zlib'
 import { parseConfig } from '../../src/config/config.ts'
 import type { ClusterConfigInput } from '../../src/config/schema/schema.ts'
 import { freePorts } from '../../src/operations/launch/free-ports.ts'
-import { prepareSecrets } from '../../src/operations/pki/prepare-secrets.ts'
 import type { BasicClient } from '../../src/sdk/client/api.ts'
+import { prepareSecrets } from '../../src/services/pki/prepare-secrets.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 export const users = ['ann', 'bob', 'cid', 'dan']

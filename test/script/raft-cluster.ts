@@ -5,8 +5,8 @@ import { decodeMembership } from '../../src/raft/membership-codec.ts'
 import { Raft } from '../../src/raft/raft.ts'
 import type { AppendAck, RaftConfig, Ready } from '../../src/raft/raft-api.ts'
 import {
-  type Entry,
   entryKinds,
+  type LogEntry,
   type Membership,
   type RaftMessage,
   type ReplicaId
@@ -53,7 +53,7 @@ export class Node {
   installing = false
   life = 0
   waiting: WaitingWrite[] = []
-  applyQueue: Entry[] = []
+  applyQueue: LogEntry[] = []
   rows: MachineState
   reads: ConfirmedRead[] = []
   droppedReads: number[] = []
@@ -200,7 +200,7 @@ export class Cluster {
   }
 
   /** Applies what was handed out, at most `limit` entries. */
-  processApply(node: Node, limit = Number.POSITIVE_INFINITY): Entry[] {
+  processApply(node: Node, limit = Number.POSITIVE_INFINITY): LogEntry[] {
     const entries = node.applyQueue.splice(0, limit)
     for (const entry of entries) {
       const membership = entry.kind === entryKinds.config ? decodeMembership(entry.data) : undefined

@@ -1,10 +1,10 @@
 import type { LogReader } from '../../src/raft/raft-api.ts'
-import type { Entry, HardState, Membership, SnapshotMeta } from '../../src/raft/types.ts'
+import type { HardState, LogEntry, Membership, SnapshotMeta } from '../../src/raft/types.ts'
 
 export interface DiskWrite {
   readonly hardState?: HardState
   readonly truncateFrom?: number
-  readonly entries?: readonly Entry[]
+  readonly entries?: readonly LogEntry[]
   readonly rows?: MachineState
   readonly compactTo?: number
   /** Replaces log and rows. */
@@ -22,7 +22,7 @@ class View {
   hardState: HardState = { term: 0, vote: 0, commit: 0 }
   baseIndex = 0
   baseTerm = 0
-  entries: Entry[] = []
+  entries: LogEntry[] = []
   rows: MachineState
 
   constructor(rows: MachineState) {
@@ -81,7 +81,7 @@ export class MemoryDisk implements LogReader {
   #live: View
   #durable: View
   #pending: DiskWrite[] = []
-  #lost: Entry[] = []
+  #lost: LogEntry[] = []
 
   constructor(rows: MachineState, baseIndex = 0, baseTerm = 0) {
     this.#live = new View(rows)
@@ -116,8 +116,8 @@ export class MemoryDisk implements LogReader {
     return this.#live.term(index)
   }
 
-  entries(from: number, to: number, maxBytes: number): Entry[] {
-    const found: Entry[] = []
+  entries(from: number, to: number, maxBytes: number): LogEntry[] {
+    const found: LogEntry[] = []
     let bytes = 0
     for (let index = from; index < to; index++) {
       const entry = this.#live.entries[index - this.#live.baseIndex - 1]

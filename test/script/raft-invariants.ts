@@ -1,5 +1,5 @@
 import { jointVote } from '../../src/raft/quorum.ts'
-import type { Entry, RaftMessage, ReplicaId } from '../../src/raft/types.ts'
+import type { LogEntry, RaftMessage, ReplicaId } from '../../src/raft/types.ts'
 import type { Node } from './raft-cluster.ts'
 
 function demand(condition: boolean, text: string): asserts condition {
@@ -64,7 +64,7 @@ export class Invariants {
     demand(node.disk.hardState.term >= message.term, `${key} votes without having stored the term`)
   }
 
-  appended(node: Node, entries: readonly Entry[]): void {
+  appended(node: Node, entries: readonly LogEntry[]): void {
     for (const entry of entries) {
       const key = `${entry.index}/${entry.term}`
       const before = node.disk.term(entry.index - 1)
@@ -75,7 +75,7 @@ export class Invariants {
     }
   }
 
-  applied(node: Node, entry: Entry): void {
+  applied(node: Node, entry: LogEntry): void {
     const hash = this.#hashes.get(entry.index)
     demand(hash === undefined || hash === node.rows.hash, `states differ at ${entry.index}`)
     this.#hashes.set(entry.index, node.rows.hash)

@@ -1,9 +1,14 @@
 import { decodeMembership } from '../../src/raft/membership-codec.ts'
 import type { RaftStatus, Ready } from '../../src/raft/raft-api.ts'
-import { type Entry, entryKinds, type Membership, type RaftMessage } from '../../src/raft/types.ts'
+import {
+  entryKinds,
+  type LogEntry,
+  type Membership,
+  type RaftMessage
+} from '../../src/raft/types.ts'
 
 /** How things look in the golden traces. */
-export function printEntry(entry: Entry): string {
+export function printEntry(entry: LogEntry): string {
   const at = `${entry.term}/${entry.index}`
   if (entry.kind === entryKinds.noop) return `${at} noop`
   if (entry.kind === entryKinds.config) {
@@ -12,7 +17,7 @@ export function printEntry(entry: Entry): string {
   return `${at} "${entry.data.toString()}"`
 }
 
-export function printEntries(entries: readonly Entry[]): string {
+export function printEntries(entries: readonly LogEntry[]): string {
   if (entries.length > 8) {
     return `[${printEntry(entries[0]!)} … ${printEntry(entries[entries.length - 1]!)}]`
   }

@@ -4,7 +4,7 @@ import { Cluster, defaultConfig, type Node } from './raft-cluster.ts'
 import { type Command, ids, parse } from './raft-command.ts'
 import { printEntries, printEntry, printMessage, printReady, printStatus } from './raft-print.ts'
 
-/** Runs the command language of `test/script/raft/*.txt`; see `docs/testing.md`. */
+/** Runs the command language of `test/script/raft/*.txt`; see `docs/internals/testing.md`. */
 export class RaftScript {
   readonly #cluster = new Cluster({ seed: 1, encode: true })
   #held: RaftMessage[] = []

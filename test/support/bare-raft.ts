@@ -1,7 +1,7 @@
 import { Prng } from '../../src/base/prng.ts'
 import { Raft } from '../../src/raft/raft.ts'
 import type { LogReader, RaftConfig } from '../../src/raft/raft-api.ts'
-import type { Entry, RaftMessage, ReplicaId } from '../../src/raft/types.ts'
+import type { LogEntry, RaftMessage, ReplicaId } from '../../src/raft/types.ts'
 
 const config: RaftConfig = {
   id: 1,
@@ -20,7 +20,7 @@ const config: RaftConfig = {
 
 /** A log in memory. */
 class List implements LogReader {
-  readonly list: Entry[]
+  readonly list: LogEntry[]
 
   constructor(terms: readonly number[] = []) {
     this.list = terms.map((term, at) => ({ index: at + 1, term, kind: 0, data: Buffer.alloc(0) }))
@@ -38,7 +38,7 @@ class List implements LogReader {
     return this.list[index - 1]?.term
   }
 
-  entries(from: number, to: number): Entry[] {
+  entries(from: number, to: number): LogEntry[] {
     return this.list.slice(from - 1, to - 1)
   }
 }

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { noMetrics, silentLog } from '../../src/base/ports.ts'
 import type { GroupStore } from '../../src/raft/replica/store.ts'
-import type { Entry } from '../../src/raft/types.ts'
+import type { LogEntry } from '../../src/raft/types.ts'
 import { openDatabase } from '../../src/storage/database.ts'
 
 const seconds = Number(process.argv[2] ?? 3)
@@ -30,7 +30,7 @@ function writeLoop(store: GroupStore, perBatch: number, untilMs: number): Promis
   return new Promise(resolve => {
     const submit = (): void => {
       const last = store.lastIndex()
-      const entries: Entry[] = []
+      const entries: LogEntry[] = []
       for (let i = 1; i <= perBatch; i++) entries.push({ index: last + i, term: 1, kind: 0, data })
       const rows = new Map<string, Buffer>()
       for (let i = 0; i < rowsPerBatch; i++) {

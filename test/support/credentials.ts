@@ -3,7 +3,7 @@ import {
   type CredentialRole,
   parseCredential
 } from '../../src/net/tls/credential.ts'
-import { createAuthority, issueCertificate } from '../../src/operations/pki/authority.ts'
+import { createAuthority, issueCertificate } from '../../src/services/pki/authority.ts'
 
 const authority = await createAuthority()
 const otherAuthority = await createAuthority()

@@ -1,7 +1,7 @@
 import type { ErrorCode } from '../../src/base/error-codes/error-codes.ts'
+import type { ClientLinks } from '../../src/protocol/client-links.ts'
 import type { KindName } from '../../src/protocol/packets/kinds.ts'
 import type { Packet } from '../../src/protocol/packets/packet.ts'
-import type { ClientLinks } from '../../src/roles/transfer/connections/client-links.ts'
 
 /** Client connections that only record their calls. */
 export class FakeClientLinks implements ClientLinks {

@@ -1,10 +1,10 @@
 import type { ClientScheme } from '../../src/base/host-port.ts'
 import { noMetrics, silentLog } from '../../src/base/ports.ts'
 import { ClientListener } from '../../src/net/clients/client-listener.ts'
+import type { ClientEvents } from '../../src/protocol/client-links.ts'
 import type { Message } from '../../src/protocol/packets/layouts.ts'
 import { answer, type Packet, packet } from '../../src/protocol/packets/packet.ts'
 import { p2pSession } from '../../src/protocol/session.ts'
-import type { ClientEvents } from '../../src/roles/transfer/connections/client-links.ts'
 import { pongWith, position } from './heartbeats.ts'
 
 const session = p2pSession('ann', 'bob')

@@ -5,13 +5,13 @@ import { loadConfig } from '../../src/config/config.ts'
 import { dataFolder } from '../../src/config/data-folder.ts'
 import type { ClusterConfig, RoleConfigOf } from '../../src/config/schema/schema.ts'
 import { constant } from '../../src/net/reloaded.ts'
-import { startControlServer } from '../../src/operations/control/control-server.ts'
-import { forEachCall } from '../../src/operations/control/control-source.ts'
+import { startControlServer } from '../../src/services/control/control-server.ts'
+import { forEachCall } from '../../src/services/control/control-source.ts'
 import {
   StatusResponse,
   WatchResponse
-} from '../../src/operations/control/gen/ringset/control/v1/control.ts'
-import { loadCredential } from '../../src/operations/pki/pki.ts'
+} from '../../src/services/control/gen/ringset/control/v1/control.ts'
+import { loadCredential } from '../../src/services/pki/pki.ts'
 
 /**
  * A process that behaves like a node towards the commands that start and watch it. Replica 1 of

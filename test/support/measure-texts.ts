@@ -1,15 +1,15 @@
 /**
  * Measures each piece of work on a user's text with hostile texts, and fails above 20 ms: see
- * docs/performance.md. The optional argument is `limits.bodyBytes`.
+ * docs/operate/performance.md. The optional argument is `limits.bodyBytes`.
  */
 import { clean } from '../../cmd/output/terminal.ts'
 import { wrapLines } from '../../cmd/output/wrap.ts'
 import { RingsetError } from '../../src/base/errors.ts'
 import { visibleJson } from '../../src/base/visible-json.ts'
-import { messageTypes } from '../../src/protocol/content.ts'
+import { decodeBody, encodeBody } from '../../src/protocol/content/content.ts'
+import { messageTypes } from '../../src/protocol/content/message-check.ts'
 import type { Notification } from '../../src/protocol/push/notification-kinds.ts'
 import { indexKeys, nameWords, SearchQuery, searchedText } from '../../src/protocol/search/words.ts'
-import { decodeBody, encodeBody } from '../../src/sdk/client/content/content.ts'
 import { checkPassword } from '../../src/services/accounts/passwords.ts'
 import * as names from '../../src/services/directory/names.ts'
 import { checkVisibleUid } from '../../src/services/entry/visible-uid.ts'

@@ -8,7 +8,7 @@ import { answer, type Packet, packet } from '../../src/protocol/packets/packet.t
 import { p2pSession } from '../../src/protocol/session.ts'
 import { isInShare } from '../../src/protocol/share.ts'
 import { MessengerClient } from '../../src/sdk/client/client.ts'
-import { amended } from '../../src/sdk/client/content/amendments.ts'
+import { amended } from '../../src/sdk/client/conversations/amendments.ts'
 import type { DialEvents } from '../../src/sdk/client/core-env.ts'
 import { nodePlatform } from '../../src/sdk/client/node/node-platform.ts'
 import type { ClientStore } from '../../src/sdk/client/store/store.ts'
@@ -28,8 +28,8 @@ const failures = ['TIMEOUT', 'SET_UNAVAILABLE', 'OVERLOADED', 'RATE_LIMITED'] as
 const heartbeatMs = 10_000
 
 /**
- * The cluster as one device of ann sees it by docs/protocol.md, in memory. It uses timers, so tests
- * run it in fake time.
+ * The cluster as one device of ann sees it by docs/reference/protocol.md, in memory. It uses
+ * timers, so tests run it in fake time.
  */
 export class ModelCluster {
   readonly sessions = new Map<string, Session>()

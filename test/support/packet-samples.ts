@@ -1,3 +1,4 @@
+import { encodeMessage } from '../../src/protocol/content/stored-message.ts'
 import { breakMessage } from '../../src/protocol/eras.ts'
 import { defaultConversationSettings } from '../../src/protocol/packets/conversation-layouts.ts'
 import { blankChange, defaultGroupSettings } from '../../src/protocol/packets/group-layouts.ts'
@@ -5,7 +6,6 @@ import type { KindName, PayloadOf } from '../../src/protocol/packets/kinds.ts'
 import type { Message, Page, Route } from '../../src/protocol/packets/layouts.ts'
 import { messageKinds, plainHeader } from '../../src/protocol/packets/message-header.ts'
 import { wholeShare } from '../../src/protocol/share.ts'
-import { encodeMessage } from '../../src/roles/router/state/sessions/timelines.ts'
 
 const session = 'p2p/ann/bob'
 const uid = 'ann'

@@ -11,7 +11,7 @@ import { encodeTable } from '../../src/protocol/table/table-codec.ts'
 import { makeDelta } from '../../src/protocol/table/table-delta.ts'
 import { packetSamples } from './packet-samples.ts'
 
-/** The cluster secret of all examples in docs/protocol.md. */
+/** The cluster secret of all examples in docs/reference/protocol.md. */
 export const exampleSecret = Buffer.from([...Array(32).keys()])
 
 const node = { nodeId: 'n1', address: '127.0.0.1:7101' }
@@ -73,7 +73,8 @@ const frameHeader = {
  */
 export function protocolVectors(): string {
   const vectors = {
-    about: 'Test vectors for docs/protocol.md. Values of type `bytes` are hexadecimal text.',
+    about:
+      'Test vectors for docs/reference/protocol.md. Values of type `bytes` are hexadecimal text.',
     secret: exampleSecret,
     header: frameHeader,
     frames: (Object.keys(packetSamples) as KindName[]).map(frameVector),

@@ -4,7 +4,7 @@ import { createServer, type IncomingHttpHeaders, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { buffer } from 'node:stream/consumers'
 import { importJWK, jwtVerify } from 'jose'
-import type { PushPayload } from '../../src/sdk/client/push/push-api.ts'
+import type { PushPayload } from '../../src/protocol/push/payload.ts'
 
 /** The part of a configuration with which a cluster can reach a `PushEndpoint`. */
 export const allowLoopback = { outbound: { allowedNetworks: ['127.0.0.1'] } }

@@ -1,4 +1,5 @@
 import { ByteWriter } from '../../src/base/bytes.ts'
+import { encodeMessage } from '../../src/protocol/content/stored-message.ts'
 import type { AppendOrder } from '../../src/protocol/message-order.ts'
 import type { Message, Route } from '../../src/protocol/packets/layouts.ts'
 import type { MessageHeader } from '../../src/protocol/packets/message-header.ts'
@@ -9,7 +10,6 @@ import { defaultRouterLimits } from '../../src/roles/router/limits.ts'
 import { writeAppend } from '../../src/roles/router/state/commands/append.ts'
 import { writeImport } from '../../src/roles/router/state/commands/channel-commands.ts'
 import { beginEntry, finishEntry, writeCommand } from '../../src/roles/router/state/commands.ts'
-import { encodeMessage } from '../../src/roles/router/state/sessions/timelines.ts'
 
 export type CommandWriter = (writer: ByteWriter) => void
 

@@ -17,12 +17,12 @@ const root = fileURLToPath(new URL('../..', import.meta.url))
 const read = (...path: string[]) => readFileSync(join(root, ...path), 'utf8')
 
 describe('what is listed twice agrees', () => {
-  it('docs/configuration.md is what `ringset config explain --markdown` prints', () => {
-    expect(read('docs', 'configuration.md')).toBe(configurationPage())
+  it('docs/reference/configuration.md is what `ringset config explain --markdown` prints', () => {
+    expect(read('docs/reference/configuration.md')).toBe(configurationPage())
   })
 
-  it('docs/errors.md is what `ringset explain --markdown` prints', () => {
-    expect(read('docs', 'errors.md')).toBe(errorPage())
+  it('docs/reference/errors.md is what `ringset explain --markdown` prints', () => {
+    expect(read('docs/reference/errors.md')).toBe(errorPage())
   })
 
   it('error numbers are used once and sentences end', () => {
@@ -51,7 +51,7 @@ describe('what is listed twice agrees', () => {
     expect(JSON.parse(read('package.json')).version).toBe(version)
   })
 
-  it('src/operations/control/gen is what proto/ generates', () => {
+  it('src/services/control/gen is what proto/ generates', () => {
     const out = mkdtempSync(join(tmpdir(), 'ringset-gen-'))
     const bin = join(root, 'node_modules', '.bin')
     const env = { ...process.env, PATH: `${bin}:${process.env.PATH}` }
@@ -60,7 +60,7 @@ describe('what is listed twice agrees', () => {
       execFileSync(join(bin, 'buf'), ['generate', '--output', out], { cwd: root, env })
       const file = join(
         'src',
-        'operations',
+        'services',
         'control',
         'gen',
         'ringset',
@@ -93,8 +93,8 @@ function fullName(command: Command): string {
 /** Loaded once: this is most of the program. */
 const commands = await leaves()
 
-describe('docs/cli.md', () => {
-  const rows = read('docs', 'cli.md')
+describe('docs/reference/cli.md', () => {
+  const rows = read('docs/reference/cli.md')
     .split('\n')
     .flatMap(line => /^\| `(ringset [^`]*)` \|/.exec(line)?.[1] ?? [])
 
@@ -103,7 +103,7 @@ describe('docs/cli.md', () => {
     for (const command of commands) {
       const name = fullName(command)
       const row = rows.find(text => text === name || text.startsWith(`${name} `))
-      expect(row, `docs/cli.md has no row for ${name}`).toBeDefined()
+      expect(row, `docs/reference/cli.md has no row for ${name}`).toBeDefined()
       found.push(row!)
       for (const argument of command.registeredArguments) {
         expect(row, name).toContain(argument.name().toUpperCase())

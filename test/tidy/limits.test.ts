@@ -11,7 +11,7 @@ interface Limit {
 }
 
 /** The rows that state a value: | bound | value | set by | … |. */
-const limits = read('docs/limits.md')
+const limits = read('docs/reference/limits.md')
   .split('\n')
   .flatMap((line): Limit[] => {
     const row = /^\| [^|]+ \| ([\d,.]+) \| ([^|]+) \| [^|]+ \|$/.exec(line)
@@ -26,13 +26,13 @@ function valuesOf(name: string, file: string): number[] {
   )
 }
 
-describe('docs/limits.md', () => {
+describe('docs/reference/limits.md', () => {
   const defaults = new Map(fieldDocs().map(({ field, initial }) => [field, initial]))
 
   it('states what the code has', () => {
     expect(limits.length).toBeGreaterThan(80)
     for (const { value, setBy } of limits) {
-      const constant = /^`(\w+)` in \[([^\]]+)\]\(\.\.\/src\/\2\)$/.exec(setBy)
+      const constant = /^`(\w+)` in \[([^\]]+)\]\(\.\.\/\.\.\/src\/\2\)$/.exec(setBy)
       if (constant !== null) {
         expect(valuesOf(constant[1]!, constant[2]!), setBy).toContain(value)
       } else {

@@ -5,7 +5,7 @@ import { exposedName } from '../../src/node/observe/exposition.ts'
 import { readText } from './files.ts'
 
 const shipped = (name: string) => readText(`cluster-configs/monitoring/${name}`)
-const page = readText('docs/monitoring.md')
+const page = readText('docs/operate/monitoring.md')
 const stem = (name: string) => name.replace(/_(total|bucket)$/, '')
 const stable = Object.keys(metricHelp).map(name => stem(exposedName(name, 'counter')))
 
@@ -17,7 +17,7 @@ describe('the files for monitoring', () => {
     expect(used.filter(name => !stable.includes(name))).toEqual([])
   })
 
-  it('have the alerts of docs/monitoring.md', () => {
+  it('have the alerts of docs/operate/monitoring.md', () => {
     const alerts = [...shipped('alerts.yml').matchAll(/alert: (\w+)/g)].map(match => match[1])
     expect([...page.matchAll(/^\| `(Ringset\w+)`/gm)].map(match => match[1])).toEqual(alerts)
   })

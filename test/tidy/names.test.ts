@@ -53,8 +53,10 @@ describe('names in the pages', () => {
     expect(seen).toBeGreaterThan(100)
   })
 
-  it('of metrics and events in docs/monitoring.md are in the code', () => {
-    const watch = readText('docs/monitoring.md').split('## What to watch')[1]!.split('\n## ')[0]!
+  it('of metrics and events in docs/operate/monitoring.md are in the code', () => {
+    const watch = readText('docs/operate/monitoring.md')
+      .split('## What to watch')[1]!
+      .split('\n## ')[0]!
     const rows = [...watch.matchAll(/^\| (`[^|]+`) \|/gm)].flatMap(row => [
       ...row[1]!.matchAll(/`([^`]+)`/g)
     ])
@@ -65,9 +67,11 @@ describe('names in the pages', () => {
     }
   })
 
-  it('and defaults in docs/raft.md are those of the configuration', () => {
+  it('and defaults in docs/internals/raft.md are those of the configuration', () => {
     const rows = [
-      ...readText('docs/raft.md').matchAll(/^\| [^|]+ \| \D*(\d+)[^|]* \| `(raft\.\w+)` \|$/gm)
+      ...readText('docs/internals/raft.md').matchAll(
+        /^\| [^|]+ \| \D*(\d+)[^|]* \| `(raft\.\w+)` \|$/gm
+      )
     ]
     expect(rows.length).toBe(3)
     for (const [, value, field] of rows) {

@@ -66,8 +66,8 @@ const layouts = {
 }
 
 /**
- * docs/protocol.md with the numbers and fields of the code in the rows of its kind tables;
- * directions and remarks stay. Throws when a kind has no row or a row no kind.
+ * docs/reference/protocol.md with the numbers and fields of the code in the rows of its kind
+ * tables; directions and remarks stay. Throws when a kind has no row or a row no kind.
  */
 export function withKinds(protocolPage: string): string {
   const missing = new Set<string>([...Object.keys(kinds), ...Object.keys(layouts)])
@@ -88,7 +88,7 @@ export function withKinds(protocolPage: string): string {
     return `| \`${layout}\` | ${partsCell(layouts[layout as keyof typeof layouts].parts)} |`
   })
   if (missing.size > 0)
-    throw new Error(`docs/protocol.md has no row for ${[...missing].join(', ')}`)
+    throw new Error(`docs/reference/protocol.md has no row for ${[...missing].join(', ')}`)
   return lines.join('\n')
 }
 
@@ -107,33 +107,41 @@ interface LayerRule {
   readonly comment?: string
 }
 
-/** `src/` folder → folders it may import, as .dependency-cruiser.cjs has them. */
-export function layers(): Map<string, string> {
+/** Top-level folder of `src/` → the others that it may import, by .dependency-cruiser.cjs. */
+function layers(): Map<string, Set<string>> {
   const load = createRequire(import.meta.url)
   const { forbidden } = load('../../.dependency-cruiser.cjs') as { forbidden: LayerRule[] }
-  const found = new Map<string, string>()
+  const top = (folder: string) => folder.split('/')[0]!
+  const found = new Map<string, Set<string>>()
   for (const { name, comment = '' } of forbidden) {
-    if (name.startsWith('layer-')) found.set(name.slice('layer-'.length), comment)
+    if (!name.startsWith('layer-')) continue
+    const folder = top(name.slice('layer-'.length))
+    const others = (comment.match(/[\w/]+/g) ?? []).map(top).filter(other => other !== folder)
+    found.set(folder, new Set([...(found.get(folder) ?? []), ...others]))
   }
   return found
 }
 
-/** docs/architecture.md with the third column of its layer table as the rules have it. */
+/**
+ * docs/architecture.md with the diagram of the enforced layers. Throws unless its table has a row
+ * for each top-level folder, below the rows of all folders that it may import.
+ */
 export function withLayers(architecturePage: string): string {
   const rules = layers()
-  const seen: string[] = []
-  const lines = architecturePage.split('\n').map(line => {
-    const row = /^\| `([\w/]+)` \| ([^|]*) \| [^|]* \|$/.exec(line)
-    const allowed = rules.get(row?.[1] ?? '')
-    if (row === null || allowed === undefined) return line
-    seen.push(row[1]!)
-    return `| \`${row[1]}\` | ${row[2]} | ${allowed || '–'} |`
-  })
-  const wanted = [...rules.keys()]
-  if (seen.join() !== wanted.join()) {
-    throw new Error(
-      `the layer table has rows for ${seen.join(', ')} instead of ${wanted.join(', ')}`
-    )
+  const reachable = new Map<string, string[]>()
+  const arrows: string[] = []
+  for (const [, folder = ''] of architecturePage.matchAll(/^\| `(\w+)\/` \|/gm)) {
+    const imported = [...(rules.get(folder) ?? [])].sort()
+    const indirect = imported.flatMap(other => {
+      if (!reachable.has(other)) throw new Error(`${folder} may import the higher layer ${other}`)
+      return reachable.get(other)!
+    })
+    reachable.set(folder, [...new Set([...imported, ...indirect])])
+    const direct = imported.filter(other => !indirect.includes(other))
+    if (direct.length > 0) arrows.unshift(`  ${folder} --> ${direct.join(' & ')}\n`)
   }
-  return lines.join('\n')
+  if ([...reachable.keys()].sort().join() !== [...rules.keys()].sort().join()) {
+    throw new Error(`the table of layers needs one row each for ${[...rules.keys()].join(', ')}`)
+  }
+  return architecturePage.replace(/(?<=%% layers\n)[^`]*/, arrows.join(''))
 }

@@ -12,7 +12,7 @@ import { decodeTable, encodeTable } from '../../src/protocol/table/table-codec.t
 import { exampleSecret, exampleTable, protocolVectors } from '../support/protocol-vectors.ts'
 import { withKinds } from './pages.ts'
 
-const text = readFileSync(new URL('../../docs/protocol.md', import.meta.url), 'utf8')
+const text = readFileSync(new URL('../../docs/reference/protocol.md', import.meta.url), 'utf8')
 
 /**
  * The bytes of the block ```hex NAME: what stands in front of the remark, which two blanks
@@ -65,7 +65,7 @@ const examples = {
   )
 }
 
-describe('docs/protocol.md', () => {
+describe('docs/reference/protocol.md', () => {
   it('has the number and the fields of every kind (`npm run docs` writes them)', () => {
     expect(withKinds(text)).toBe(text)
   })

@@ -43,7 +43,7 @@ describe('what is written', () => {
   it('every page of docs/ is linked from the index', () => {
     const index = readText('docs/README.md')
     for (const page of pages) {
-      if (dirname(page) !== 'docs' || page === 'docs/README.md') continue
+      if (!/^docs.(?!adr|README)/.test(page)) continue
       expect(index, page).toContain(`(${page.slice('docs/'.length)})`)
     }
   })

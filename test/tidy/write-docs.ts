@@ -4,7 +4,7 @@ import { protocolVectors } from '../support/protocol-vectors.ts'
 import { withKinds, withLayers } from './pages.ts'
 
 for (const [name, update] of [
-  ['protocol.md', withKinds],
+  ['reference/protocol.md', withKinds],
   ['architecture.md', withLayers]
 ] as const) {
   const url = new URL(`../../docs/${name}`, import.meta.url)

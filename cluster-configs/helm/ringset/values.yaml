@@ -1,4 +1,4 @@
-# docs/containers.md of ringset describes the installation.
+# docs/operate/containers.md of ringset describes the installation.
 
 # Required: the image that you have built from the Containerfile, with its tag.
 image: ""

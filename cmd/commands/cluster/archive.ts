@@ -8,10 +8,10 @@ import {
   sizeOf
 } from '../../../src/operations/backup/archive-operator.ts'
 import { verifyBackup } from '../../../src/operations/backup/verify-backup.ts'
-import type { ClusterControl } from '../../../src/operations/control/cluster-control.ts'
-import { clusterStatus } from '../../../src/operations/control/cluster-status.ts'
 import { hasLevel } from '../../../src/protocol/table/feature-level.ts'
 import { archiveLevel } from '../../../src/roles/router/state/retention/archive-commands.ts'
+import type { ClusterControl } from '../../../src/services/control/cluster-control.ts'
+import { clusterStatus } from '../../../src/services/control/cluster-status.ts'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { clean, note, print, printJson, printText, tableLines } from '../../output/terminal.ts'
 import { sampleOf, withControl } from '../../target.ts'

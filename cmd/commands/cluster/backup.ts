@@ -153,7 +153,7 @@ async function runRestore(directory: string, options: RestoreOptions): Promise<v
   print(`production with: ${withProgram(`ringset takeover --from ${directory} --data ${data}`)}`)
   if (node !== undefined) return print('Restore the other nodes with the same id, then start all.')
   print(`Start it on this machine with: ${withProgram(`ringset up --data ${data}`)}`)
-  print('For several machines, see docs/backup.md.')
+  print('For several machines, see docs/operate/backup.md.')
 }
 
 function runTakeover(options: TakeoverOptions): Promise<void> {

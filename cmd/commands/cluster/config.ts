@@ -32,7 +32,7 @@ export function configureConfig(command: Command): void {
   const explainCommand = command
     .command('explain [field]')
     .description('explain a field, a section or all fields')
-    .option('--markdown', 'print docs/configuration.md')
+    .option('--markdown', 'print docs/reference/configuration.md')
   withExample(
     withJson(explainCommand),
     'ringset config explain raft.heartbeatMs',

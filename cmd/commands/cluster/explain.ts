@@ -8,7 +8,7 @@ import { paint, print, printJson, printText, tableLines } from '../../output/ter
 
 export function configureExplain(command: Command): void {
   command.argument('[code]', 'an error code (default: list all)')
-  command.option('--markdown', 'print docs/errors.md')
+  command.option('--markdown', 'print docs/reference/errors.md')
   withExample(withJson(command), 'ringset explain NOT_LEADER')
   command.action((code: string | undefined, options: ExplainOptions) => explain(code, options))
 }

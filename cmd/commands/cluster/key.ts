@@ -1,9 +1,9 @@
 import { type Command, InvalidArgumentError } from 'commander'
+import { type ApiKey, apiScopes } from '../../../src/protocol/table/api-keys.ts'
 import {
   type KeyChange,
   KeyOperator
-} from '../../../src/operations/control/operators/key-operator.ts'
-import { type ApiKey, apiScopes } from '../../../src/protocol/table/api-keys.ts'
+} from '../../../src/services/control/operators/key-operator.ts'
 import { type ClusterOptions, durationMs, wholeNumber, withCluster } from '../../options.ts'
 import { note, print, printJson, tableLines } from '../../output/terminal.ts'
 import { withControl } from '../../target.ts'

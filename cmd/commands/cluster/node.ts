@@ -120,7 +120,7 @@ async function runHere(id: string, options: RunOptions): Promise<void> {
     secretsDirectory: options.secrets,
     onRestart,
     startConsole: async (parts, routes, directory) => {
-      const { startConsole } = await import('../../../src/operations/console/console.ts')
+      const { startConsole } = await import('../../../src/console/console.ts')
       const places = { dataDirectory: options.data, configFile: options.config }
       return startConsole({ parts, routes, directory, ...places, isLocal: !isSupervised() })
     }

@@ -18,7 +18,7 @@ import {
   loadCredential,
   Pki,
   type StoredCredential
-} from '../../../src/operations/pki/pki.ts'
+} from '../../../src/services/pki/pki.ts'
 import {
   hasKeys,
   keyIds,
@@ -28,7 +28,7 @@ import {
   rotate,
   rotatedKeys,
   rotationSteps
-} from '../../../src/operations/pki/rotation.ts'
+} from '../../../src/services/pki/rotation.ts'
 import { withProgram } from '../../invocation.ts'
 import {
   type ClusterOptions,

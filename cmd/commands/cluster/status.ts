@@ -3,9 +3,9 @@ import type { Command } from 'commander'
 import type {
   ClusterControl,
   ClusterSample
-} from '../../../src/operations/control/cluster-control.ts'
-import { clusterStatus } from '../../../src/operations/control/cluster-status.ts'
-import { problemsOf } from '../../../src/operations/control/problems.ts'
+} from '../../../src/services/control/cluster-control.ts'
+import { clusterStatus } from '../../../src/services/control/cluster-status.ts'
+import { problemsOf } from '../../../src/services/control/problems.ts'
 import { exitCodes } from '../../failure.ts'
 import { type ClusterOptions, withCluster } from '../../options.ts'
 import { pictureOf } from '../../output/rates.ts'

@@ -4,7 +4,7 @@ import { RingsetError } from '../../../src/base/errors.ts'
 import type {
   ClusterControl,
   ClusterSample
-} from '../../../src/operations/control/cluster-control.ts'
+} from '../../../src/services/control/cluster-control.ts'
 import { type ClusterOptions, seconds, wholeNumber, withCluster } from '../../options.ts'
 import { LiveView } from '../../output/live-view.ts'
 import { type Picture, pictureOf } from '../../output/rates.ts'

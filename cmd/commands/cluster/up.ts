@@ -8,13 +8,10 @@ import { checkConfigText } from '../../../src/config/config.ts'
 import { dataFolder, defaultDataDirectory } from '../../../src/config/data-folder.ts'
 import { clientAddresses } from '../../../src/config/node-ports.ts'
 import { packagePath } from '../../../src/config/package-path.ts'
-import {
-  type ClusterStatus,
-  clusterStatus
-} from '../../../src/operations/control/cluster-status.ts'
 import { startCluster } from '../../../src/operations/launch/launch.ts'
 import { unlistedSets } from '../../../src/operations/launch/readiness.ts'
 import type { RunningCluster } from '../../../src/operations/launch/running-cluster.ts'
+import { type ClusterStatus, clusterStatus } from '../../../src/services/control/cluster-status.ts'
 import { exitCodes } from '../../failure.ts'
 import { program } from '../../invocation.ts'
 import {

@@ -3,7 +3,7 @@ import { type Command, InvalidArgumentError } from 'commander'
 import type {
   ChosenGateway,
   ExplainGatewaysResponse
-} from '../../../src/operations/control/gen/ringset/control/v1/control.ts'
+} from '../../../src/services/control/gen/ringset/control/v1/control.ts'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { paint, print, printJson, tableLines } from '../../output/terminal.ts'
 import { withControl } from '../../target.ts'

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import type { RouteResponse } from '../../../src/operations/control/gen/ringset/control/v1/control.ts'
+import type { RouteResponse } from '../../../src/services/control/gen/ringset/control/v1/control.ts'
 import { type ClusterOptions, withCluster } from '../../options.ts'
 import { paint, print, printJson, tableLines } from '../../output/terminal.ts'
 import { withControl } from '../../target.ts'

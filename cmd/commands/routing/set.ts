@@ -1,13 +1,13 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
 import { clientPorts } from '../../../src/config/node-ports.ts'
-import { SetOperator } from '../../../src/operations/control/operators/set-operator.ts'
+import { bringSet, newSetOf, planSet } from '../../../src/operations/launch/set-change.ts'
+import type { SetLayout } from '../../../src/operations/launch/set-layout.ts'
+import { SetOperator } from '../../../src/services/control/operators/set-operator.ts'
 import type {
   MovePace,
   PlannedMove
-} from '../../../src/operations/control/operators/slot-operator.ts'
-import { bringSet, newSetOf, planSet } from '../../../src/operations/launch/set-change.ts'
-import type { SetLayout } from '../../../src/operations/launch/set-layout.ts'
+} from '../../../src/services/control/operators/slot-operator.ts'
 import {
   leaveCluster,
   movedText,

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { counted } from '../../../src/base/counted.ts'
-import type { ClusterControl } from '../../../src/operations/control/cluster-control.ts'
 import type { RoutingTable } from '../../../src/protocol/table/table.ts'
+import type { ClusterControl } from '../../../src/services/control/cluster-control.ts'
 import { type ClusterOptions, wholeNumber, withCluster } from '../../options.ts'
 import { tableChanges } from '../../output/table-changes.ts'
 import { paint, print, printJson, tableLines } from '../../output/terminal.ts'

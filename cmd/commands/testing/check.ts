@@ -21,7 +21,7 @@ const chunkBytes = 1024 * 1024
 
 export function configureCheck(command: Command): void {
   command
-    .argument('<file>', 'history of a run (see docs/history-format.md)')
+    .argument('<file>', 'history of a run (see docs/reference/history-format.md)')
     .option('--without <check>', 'skip a check; may be repeated', collectJudge, [])
   withExample(withJson(command), 'ringset check report/history.jsonl')
   command.action((file: string, options: CheckOptions) => check(file, options))

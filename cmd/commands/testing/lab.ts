@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { runLab } from '../../../src/operations/console/lab/lab.ts'
+import { runLab } from '../../../src/console/lab/lab.ts'
 import { type DataOptions, withData, withExample } from '../../options.ts'
 import { StopSignals } from '../../stop-signals.ts'
 

@@ -2,12 +2,9 @@ import type { Command } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
 import { consoleSecret } from '../../../src/net/clients/token.ts'
-import {
-  type ClusterStatus,
-  clusterStatus
-} from '../../../src/operations/control/cluster-status.ts'
 import { openCluster } from '../../../src/operations/launch/launch.ts'
 import type { RunningCluster } from '../../../src/operations/launch/running-cluster.ts'
+import { type ClusterStatus, clusterStatus } from '../../../src/services/control/cluster-status.ts'
 import {
   type DataOptions,
   type JsonOptions,

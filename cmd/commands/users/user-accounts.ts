@@ -1,11 +1,11 @@
 import { Argument, type Command, Option } from 'commander'
 import { counted } from '../../../src/base/counted.ts'
-import type { ClusterControl } from '../../../src/operations/control/cluster-control.ts'
+import { Account } from '../../../src/sdk/client/accounts/accounts.ts'
+import type { ClusterControl } from '../../../src/services/control/cluster-control.ts'
 import type {
   Account as AccountRow,
   ChangeAccountRequest
-} from '../../../src/operations/control/gen/ringset/control/v1/control.ts'
-import { Account } from '../../../src/sdk/client/accounts/accounts.ts'
+} from '../../../src/services/control/gen/ringset/control/v1/control.ts'
 import { withEntry } from '../../im-session.ts'
 import { type ClusterOptions, wholeNumber, wholeTime, withCluster } from '../../options.ts'
 import { note, print, printJson, tableLines } from '../../output/terminal.ts'

@@ -3,7 +3,7 @@ import type { Command } from 'commander'
 import {
   TraceOperator,
   type UserTrace
-} from '../../../src/operations/control/operators/trace-operator.ts'
+} from '../../../src/services/control/operators/trace-operator.ts'
 import { type ClusterOptions, wholeTime, withCluster } from '../../options.ts'
 import { clean, note, print } from '../../output/terminal.ts'
 import { StopSignals } from '../../stop-signals.ts'

@@ -70,7 +70,7 @@ export const requestErrors = {
     'not-done',
     false,
     'A packet of a known kind has invalid fields.',
-    'Compare the packet with docs/protocol.md.'
+    'Compare the packet with docs/reference/protocol.md.'
   ),
   UNKNOWN_KIND: entry(
     23,
@@ -204,7 +204,7 @@ export const requestErrors = {
     'not-done',
     true,
     'The free space for the data folder of the leader is below `storage.reserveBytes`.',
-    'Free space, or lower `storage.reserveBytes`. See docs/troubleshooting.md.'
+    'Free space, or lower `storage.reserveBytes`. See docs/operate/troubleshooting.md.'
   ),
   BODY_TOO_LARGE: entry(
     80,
@@ -351,7 +351,7 @@ export const requestErrors = {
     'not-done',
     false,
     'An SDK call has a missing or invalid argument.',
-    'The message names the argument and its valid values. See docs/client.md.'
+    'The message names the argument and its valid values. See docs/build/client.md.'
   ),
   CONFIG_INVALID: entry(
     100,

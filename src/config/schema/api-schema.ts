@@ -14,7 +14,9 @@ export const apiRole = z
       tradeOff: 'Without it, the API is available only as HTTP with JSON.'
     })
   })
-  .meta({ description: 'A server of the [API for back ends](api.md). It has no durable state.' })
+  .meta({
+    description: 'A server of the [API for back ends](../build/api.md). It has no durable state.'
+  })
 
 export const api = z.strictObject({
   callsPerSecond: count(

@@ -4,7 +4,7 @@ import { absolutePath, settable, yesOrNo } from './fields.ts'
 export const webConsole = z.strictObject({
   enabled: settable(
     yesOrNo(true, {
-      about: 'The entry points serve the [web console](console.md) at `/console/`.',
+      about: 'The entry points serve the [web console](../operate/console.md) at `/console/`.',
       tradeOff:
         'With it, the password or token of an administrator is enough to change the cluster from any network that reaches an entry point.'
     })

@@ -8,7 +8,7 @@ export const directory = z.strictObject({
   }),
   unknownUsers: word(['auto', 'refuse', 'allow'], 'auto', {
     about:
-      'Whether users may write to a uid without a [profile](directory.md), or add it to a group. `auto` refuses with OpenID Connect and built-in accounts, and allows with the other sign-in methods.',
+      'Whether users may write to a uid without a [profile](../use/directory.md), or add it to a group. `auto` refuses with OpenID Connect and built-in accounts, and allows with the other sign-in methods.',
     tradeOff:
       'With `allow`, a message to a misspelled uid is stored and never read. With `refuse`, bots and users who have never signed in need a profile from you.'
   })

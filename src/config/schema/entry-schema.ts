@@ -50,7 +50,7 @@ const jwt = z.strictObject({
 
 const webhook = z.strictObject({
   url: webAddress({
-    about: 'Address of your own service that verifies credentials. See docs/entry-point.md.',
+    about: 'Address of your own service that verifies credentials. See docs/build/entry-point.md.',
     tradeOff: 'Sign-ins fail while it does not respond. It must be https, except on loopback.'
   }),
   secretFile: file({
@@ -78,7 +78,7 @@ const network = z.strictObject({
     tradeOff: 'The gateways of a zone with many clients need more capacity.'
   }),
   relays: relayIds(
-    'Id of a [relay](relays.md) for the clients of the network, best first.',
+    'Id of a [relay](../operate/relays.md) for the clients of the network, best first.',
     'Clients try the first two, and then connect directly.'
   )
 })
@@ -114,7 +114,7 @@ const rule = z.strictObject({
     tradeOff: 'None; a gateway must have this `pool`.'
   }),
   relays: relayIds(
-    'Id of a [relay](relays.md) for these users, best first.',
+    'Id of a [relay](../operate/relays.md) for these users, best first.',
     'Without any, the network of the client decides.'
   )
 })

@@ -40,7 +40,7 @@ const sink = z.strictObject({
     tradeOff: 'Each cluster needs its own.'
   }),
   types: listOf(z.string().max(64), 32, {
-    about: 'Filter: a [type of events](events.md#types), or a family such as `message.*`.',
+    about: 'Filter: a [type of events](../build/events.md#types), or a family such as `message.*`.',
     tradeOff: 'Without any, the sink gets all types. An archive has no filter.'
   }),
   prefixes: listOf(z.string().min(1).max(64), 100, {
@@ -79,7 +79,7 @@ export const events = z.strictObject({
       { initial: 0, min: 0, max: 365 * dayMs },
       {
         about:
-          'How long the [journal](events.md) keeps an event for `ringset events list` and for replays. With 0 and no sinks, there is no journal.',
+          'How long the [journal](../build/events.md) keeps an event for `ringset events list` and for replays. With 0 and no sinks, there is no journal.',
         tradeOff: 'An event takes about 40 bytes on each replica of its set.'
       }
     )

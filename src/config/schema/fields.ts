@@ -3,7 +3,7 @@ import { isAbsolute } from 'node:path'
 import { z } from 'zod'
 import { parseQuantity, sizeUnits, timeUnits, type Units } from '../../base/units/units.ts'
 
-/** Documentation of a field, for `ringset config explain` and docs/configuration.md. */
+/** Documentation of a field, for `ringset config explain` and docs/reference/configuration.md. */
 export interface FieldNote {
   /** One sentence that defines the field. */
   readonly about: string
@@ -32,7 +32,7 @@ const optionalMeta = (note: FieldNote) => ({ ...meta('text', note), optional: tr
 
 /**
  * Marks a field, or all fields of a section, as a cluster-wide setting: `ringset config set`
- * changes it while the nodes run. See "A limit" in docs/extending.md.
+ * changes it while the nodes run. See "A limit" in docs/internals/extending.md.
  */
 export const settable = <T extends z.ZodType>(schema: T): T =>
   schema.meta({ ...schema.meta(), settable: true })

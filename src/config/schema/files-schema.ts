@@ -44,7 +44,7 @@ const typePattern = z.string().regex(/^[a-z0-9.+-]{1,63}\/(\*|[a-z0-9.+_-]{1,127
 export const files = z.strictObject({
   enabled: settable(
     yesOrNo(true, {
-      about: 'Whether users may upload [files](files.md).',
+      about: 'Whether users may upload [files](../use/files.md).',
       tradeOff: 'The files that exist can still be downloaded.'
     })
   ),

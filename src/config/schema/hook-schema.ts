@@ -4,7 +4,7 @@ import { count, file, milliseconds, settable, webAddress, word, yesOrNo } from '
 export const hook = z.strictObject({
   url: webAddress({
     about:
-      'Address that is asked before a message of a user is stored. It allows, rewrites or refuses the message. See [hooks](hooks.md).',
+      'Address that is asked before a message of a user is stored. It allows, rewrites or refuses the message. See [hooks](../build/hooks.md).',
     tradeOff: 'Each message waits for it.'
   }),
   secretFile: file({

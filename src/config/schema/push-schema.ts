@@ -3,11 +3,11 @@ import { line, milliseconds, settable, yesOrNo } from './fields.ts'
 
 const dayMs = 86_400_000
 
-/** Push notifications: see docs/push.md. */
+/** Push notifications: see docs/use/push.md. */
 export const push = z.strictObject({
   enabled: settable(
     yesOrNo(true, {
-      about: 'Whether devices can subscribe to [push notifications](push.md), and get them.',
+      about: 'Whether devices can subscribe to [push notifications](../use/push.md), and get them.',
       tradeOff:
         'The push service of a browser learns when a user gets messages, but not their content.'
     })

@@ -7,7 +7,7 @@ export const relayIds = (about: string, tradeOff: string) =>
 
 export const relay = z.strictObject({
   id: id({
-    about: 'Name of a [relay](relays.md), and of its certificate.',
+    about: 'Name of a [relay](../operate/relays.md), and of its certificate.',
     tradeOff: 'Gateways close the links of a relay that is removed from the list.'
   }),
   host: text('127.0.0.1', 240, {

@@ -96,7 +96,7 @@ export const cluster = z.strictObject({
   isolateTenants: settable(
     yesOrNo(false, {
       about:
-        'Whether users can reach only the users, groups and rooms of [their own tenant](directory.md#tenants). Users without a tenant count as one more tenant.',
+        'Whether users can reach only the users, groups and rooms of [their own tenant](../use/directory.md#tenants). Users without a tenant count as one more tenant.',
       tradeOff: 'The names of groups and rooms must then begin with the prefix of the tenant.'
     })
   ),
@@ -116,7 +116,7 @@ export const cluster = z.strictObject({
   proxyProtocolFrom: settable(
     listOf(networkText, 100, {
       about:
-        'Address or network of a [load balancer](load-balancers.md) that sends the PROXY protocol to the gateways. The limits per address then apply to its clients.',
+        'Address or network of a [load balancer](../operate/load-balancers.md) that sends the PROXY protocol to the gateways. The limits per address then apply to its clients.',
       tradeOff:
         'Gateways refuse its connections without a header. It can claim any address for a client.'
     })
@@ -211,7 +211,8 @@ const transferRole = z
       tradeOff: 'Needed if clients know the node by another name, or if a proxy is in between.'
     }),
     relayPort: optionalPort({
-      about: 'Port for the links of [relays](relays.md). It requires their certificates.',
+      about:
+        'Port for the links of [relays](../operate/relays.md). It requires their certificates.',
       tradeOff: 'Without it, clients of relays connect to this gateway directly.'
     }),
     relayAddress: clientAddress(/^[^/@\s]{1,230}:\d{1,5}$/, {
@@ -233,7 +234,7 @@ const transferRole = z
     ),
     standby: yesOrNo(false, {
       about:
-        'The gateway gets clients only when no other gateway of its set accepts them. See [load-balancers.md](load-balancers.md#a-standby-gateway).',
+        'The gateway gets clients only when no other gateway of its set accepts them. See [load-balancers.md](../operate/load-balancers.md#a-standby-gateway).',
       tradeOff: 'Its capacity is unused until then. Its clients stay when the others return.'
     })
   })
@@ -318,7 +319,8 @@ export const node = z.strictObject({
     tradeOff: 'None; it must be free on the host.'
   }),
   monitorPort: optionalPort({
-    about: 'Port for `/metrics`, `/healthz` and `/readyz`. See [monitoring](monitoring.md).',
+    about:
+      'Port for `/metrics`, `/healthz` and `/readyz`. See [monitoring](../operate/monitoring.md).',
     tradeOff: 'Without it, metrics are available only through the control interface.'
   }),
   monitorHost: text('127.0.0.1', 240, {

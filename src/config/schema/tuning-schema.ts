@@ -321,7 +321,7 @@ const watermarkOf = (resource: string, initial: number) =>
   count(
     { initial, min: 1, max: 100 },
     {
-      about: `Percentage of ${resource} above which an [alert](monitoring.md#alerts) fires.`,
+      about: `Percentage of ${resource} above which an [alert](../operate/monitoring.md#alerts) fires.`,
       tradeOff: 'Less leaves more time to react, but also alerts when no action is needed.'
     }
   )

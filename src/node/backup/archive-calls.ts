@@ -1,6 +1,6 @@
 import { RingsetError, reasonOf } from '../../base/errors.ts'
 import { archiveOf } from '../../config/schema/events-schema.ts'
-import type { CallName, ControlCalls } from '../../operations/control/control-source.ts'
+import type { CallName, ControlCalls } from '../../services/control/control-source.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { ArchiveHandler } from './archive-handler.ts'

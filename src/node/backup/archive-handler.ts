@@ -1,10 +1,5 @@
 import { RingsetError } from '../../base/errors.ts'
 import type { SinkConfig } from '../../config/schema/events-schema.ts'
-import {
-  changeOf,
-  type RequestOf,
-  type ResponseOf
-} from '../../operations/control/control-source.ts'
 import { parseSession } from '../../protocol/session.ts'
 import { isProduction } from '../../protocol/table/lineage.ts'
 import { Archive } from '../../services/archive/archive.ts'
@@ -16,6 +11,7 @@ import { requestRefill } from '../../services/archive/router-archive.ts'
 import { checkServer } from '../../services/archive/schema.ts'
 import { afterErasure, fillGaps, replaceMessages } from '../../services/archive/store-messages.ts'
 import { fence, finish, sweep, whileFenced } from '../../services/archive/take-over.ts'
+import { changeOf, type RequestOf, type ResponseOf } from '../../services/control/control-source.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 

@@ -1,6 +1,6 @@
 import { RingsetError } from '../../base/errors.ts'
-import { type ControlCalls, changeOf } from '../../operations/control/control-source.ts'
 import { checkUid } from '../../protocol/session.ts'
+import { type ControlCalls, changeOf } from '../../services/control/control-source.ts'
 import type { Directory } from '../../services/directory/directory.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { RouteHandler } from './route-handler.ts'

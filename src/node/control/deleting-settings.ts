@@ -1,8 +1,8 @@
 import { RingsetError } from '../../base/errors.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { settableFields, withOverrides } from '../../config/settings.ts'
-import type { RequestOf, ResponseOf } from '../../operations/control/control-source.ts'
 import { policyFor, stricterJournal, stricterPolicy } from '../../protocol/stricter-limits.ts'
+import type { RequestOf, ResponseOf } from '../../services/control/control-source.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { NodeRoles } from '../roles.ts'
 

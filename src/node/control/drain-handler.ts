@@ -1,5 +1,5 @@
 import { RingsetError } from '../../base/errors.ts'
-import type { RequestOf, ResponseOf } from '../../operations/control/control-source.ts'
+import type { RequestOf, ResponseOf } from '../../services/control/control-source.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { NodeRoles } from '../roles.ts'
 

@@ -1,10 +1,10 @@
 import { RingsetError } from '../../base/errors.ts'
-import type { ControlCalls } from '../../operations/control/control-source.ts'
 import {
   eventLimits,
   type SetAsideEvent,
   type SlotPosition
 } from '../../protocol/packets/event-kinds.ts'
+import type { ControlCalls } from '../../services/control/control-source.ts'
 import { eventId as idOf, parseEventId, publicEvent } from '../../services/events/event-format.ts'
 import { JournalReader } from '../../services/events/journal-reader.ts'
 import type { NodeParts } from '../node-parts.ts'

@@ -1,7 +1,7 @@
 import { RingsetError } from '../../base/errors.ts'
 import { clientSchemes } from '../../base/host-port.ts'
-import type { RequestOf, ResponseOf } from '../../operations/control/control-source.ts'
 import { checkUid } from '../../protocol/session.ts'
+import type { RequestOf, ResponseOf } from '../../services/control/control-source.ts'
 import { ChoiceRules } from '../../services/entry/choice-rules.ts'
 import { chooseGateways, type RankedGateway } from '../../services/entry/gateway-choice.ts'
 import type { GatewayLoads } from '../../services/entry/gateway-loads.ts'

@@ -1,10 +1,10 @@
 import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
-import type { MemberChange, Members } from '../../operations/control/control-source.ts'
 import { successorOf, withLearner, without, withVoter } from '../../raft/operator-rules.ts'
 import type { RaftStatus, Refusal } from '../../raft/raft-api.ts'
 import type { ReplicaApi } from '../../raft/replica/replica-api.ts'
 import type { MembershipTarget, ReplicaId } from '../../raft/types.ts'
+import type { MemberChange, Members } from '../../services/control/control-source.ts'
 
 /** Result of a planned change of the leader. */
 export interface HandOver {

@@ -1,7 +1,7 @@
 import { RingsetError } from '../../base/errors.ts'
-import type { RequestOf, ResponseOf } from '../../operations/control/control-source.ts'
 import type { RoutingTable } from '../../protocol/table/table.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
+import type { RequestOf, ResponseOf } from '../../services/control/control-source.ts'
 import type { NodeParts } from '../node-parts.ts'
 
 const waitsMax = 64

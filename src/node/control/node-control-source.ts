@@ -1,14 +1,14 @@
 import { RingsetError } from '../../base/errors.ts'
 import { createToken, operatorOrigin } from '../../net/clients/token.ts'
+import { checkUid } from '../../protocol/session.ts'
+import { explainRoute } from '../../protocol/table/explain-route.ts'
+import { hasLevel } from '../../protocol/table/feature-level.ts'
 import {
   type ControlSource,
   changeOf,
   memberChanges,
   userChanges
-} from '../../operations/control/control-source.ts'
-import { checkUid } from '../../protocol/session.ts'
-import { explainRoute } from '../../protocol/table/explain-route.ts'
-import { hasLevel } from '../../protocol/table/feature-level.ts'
+} from '../../services/control/control-source.ts'
 import { archiveCalls } from '../backup/archive-calls.ts'
 import type { BackupHandler } from '../backup/backup-handler.ts'
 import { fileCalls } from '../backup/file-calls.ts'

@@ -1,10 +1,10 @@
 import { hostPort } from '../../base/host-port.ts'
-import type { NodeStatus } from '../../operations/control/control-source.ts'
 import { type EndpointId, observerEndpoint } from '../../protocol/endpoint.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
 import { type Packet, packet } from '../../protocol/packets/packet.ts'
 import type { Role, RoleEnv } from '../../protocol/role.ts'
 import { nodesInUse } from '../../protocol/table/table.ts'
+import type { NodeStatus } from '../../services/control/control-source.ts'
 import type { NodeParts } from '../node-parts.ts'
 
 const askEveryMs = 1_000

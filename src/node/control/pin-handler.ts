@@ -1,6 +1,5 @@
 import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
-import type { RequestOf, ResponseOf } from '../../operations/control/control-source.ts'
 import { checkUid } from '../../protocol/session.ts'
 import { pinNames, pinnedSlots, slotsOfPin } from '../../protocol/table/pins.ts'
 import type { GreyRule, RoutingTable } from '../../protocol/table/table.ts'
@@ -9,6 +8,7 @@ import type { TableView } from '../../protocol/table/table-view.ts'
 import { tenantNamed, tenantUnknown } from '../../protocol/table/tenants.ts'
 import type { Order } from '../../roles/arbiter/orders.ts'
 import type { Pinned } from '../../roles/arbiter/pins.ts'
+import type { RequestOf, ResponseOf } from '../../services/control/control-source.ts'
 
 /** Executes an order. Throws its error, with the text of `textOf` if there is one. */
 type Carry = (order: Order, textOf: (refusal: ErrorCode) => string | undefined) => Promise<void>

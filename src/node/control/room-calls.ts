@@ -1,9 +1,9 @@
 import { randomInt } from 'node:crypto'
 import { RingsetError } from '../../base/errors.ts'
-import type { ControlCalls } from '../../operations/control/control-source.ts'
 import { type RoomSettings, roomLimits } from '../../protocol/packets/room-kinds.ts'
 import { checkRoom } from '../../protocol/room.ts'
 import { checkUid } from '../../protocol/session.ts'
+import type { ControlCalls } from '../../services/control/control-source.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { RouteHandler } from './route-handler.ts'
 

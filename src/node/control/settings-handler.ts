@@ -7,10 +7,10 @@ import {
   valueIn,
   withOverrides
 } from '../../config/settings.ts'
-import type { RequestOf, ResponseOf } from '../../operations/control/control-source.ts'
 import type { Setting, Settings } from '../../protocol/table/table.ts'
 import { tableLimits, validSettings } from '../../protocol/table/table-rules.ts'
 import { commentBytes, type SettingsRevision } from '../../roles/arbiter/settings.ts'
+import type { RequestOf, ResponseOf } from '../../services/control/control-source.ts'
 import type { NodeParts } from '../node-parts.ts'
 import { refuseDeletion } from './deleting-settings.ts'
 

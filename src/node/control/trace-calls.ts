@@ -1,5 +1,5 @@
-import type { ControlCalls } from '../../operations/control/control-source.ts'
 import { checkUid } from '../../protocol/session.ts'
+import type { ControlCalls } from '../../services/control/control-source.ts'
 import type { NodeRoles } from '../roles.ts'
 
 /** The traces of the gateways of this node. */

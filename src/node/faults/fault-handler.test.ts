@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { FaultTime } from '../../../test/support/fault-time.ts'
 import { type LogFacts, silentLog } from '../../base/ports.ts'
-import type { SetFaultsRequest } from '../../operations/control/gen/ringset/control/v1/control.ts'
+import type { SetFaultsRequest } from '../../services/control/gen/ringset/control/v1/control.ts'
 import { FaultHandler } from './fault-handler.ts'
 import { NodeFaults } from './node-faults.ts'
 

@@ -1,7 +1,7 @@
 import { RingsetError } from '../../base/errors.ts'
 import type { Log } from '../../base/ports.ts'
 import type { LinkFault } from '../../net/faults/link-faults.ts'
-import type { RequestOf } from '../../operations/control/control-source.ts'
+import type { RequestOf } from '../../services/control/control-source.ts'
 import type { DiskFault } from '../../storage/disk-faults.ts'
 import type { NodeFaults } from './node-faults.ts'
 import type { Pressure } from './pressure-faults.ts'

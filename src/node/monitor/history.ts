@@ -1,5 +1,5 @@
-import type { ResponseOf } from '../../operations/control/control-source.ts'
-import { ackBoundsMs, historyPoints, historyStepMs } from '../../operations/control/history.ts'
+import type { ResponseOf } from '../../services/control/control-source.ts'
+import { ackBoundsMs, historyPoints, historyStepMs } from '../../services/control/history.ts'
 import type { NodeParts } from '../node-parts.ts'
 import { readHost } from '../observe/host-meter.ts'
 import type { NodeRoles } from '../roles.ts'

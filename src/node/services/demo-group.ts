@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { RingsetError } from '../../base/errors.ts'
-import { messageTypes } from '../../protocol/content.ts'
+import { messageTypes } from '../../protocol/content/message-check.ts'
 import { blankChange, type GroupChange } from '../../protocol/packets/group-layouts.ts'
 import { groupSession } from '../../protocol/session.ts'
 import { demoGroup } from '../../services/entry/user-verifier.ts'

@@ -2,6 +2,7 @@ import { constants } from 'node:zlib'
 import { counted } from '../../base/counted.ts'
 import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
+import { decodeMessage } from '../../protocol/content/stored-message.ts'
 import { messagesIn } from '../../protocol/eras.ts'
 import { ancestorsOf } from '../../protocol/table/lineage.ts'
 import { ownersOf } from '../../protocol/table/runs.ts'
@@ -9,10 +10,14 @@ import type { RoutingTable } from '../../protocol/table/table.ts'
 import { rowContent } from '../../raft/replica/row-format.ts'
 import type { SessionRange } from '../../roles/router/leader/retention/archive.ts'
 import { slotRowName } from '../../roles/router/state/rows/row-keys.ts'
-import { decodeMessage, timelineRows } from '../../roles/router/state/sessions/timelines.ts'
-import type { ClusterControl } from '../control/cluster-control.ts'
-import { type ClusterStatus, clusterStatus, listedSets } from '../control/cluster-status.ts'
-import type { ControlCalls, ResponseOf } from '../control/control-source.ts'
+import { timelineRows } from '../../roles/router/state/sessions/timelines.ts'
+import type { ClusterControl } from '../../services/control/cluster-control.ts'
+import {
+  type ClusterStatus,
+  clusterStatus,
+  listedSets
+} from '../../services/control/cluster-status.ts'
+import type { ControlCalls, ResponseOf } from '../../services/control/control-source.ts'
 import {
   type ArchivedMessage,
   archiveChunk,
@@ -56,7 +61,7 @@ export function isInPast({ reader }: VerifiedBackup, table: RoutingTable): boole
   return ancestorsOf(table).includes(clusterId) && atMs <= table.origin!.backupAtMs
 }
 
-/** Copies and repairs the archive through a node with a router: see docs/archive.md. */
+/** Copies and repairs the archive through a node with a router: see docs/operate/archive.md. */
 export class ArchiveOperator {
   readonly #control: ClusterControl
   readonly #nodes: string[]

@@ -3,8 +3,8 @@ import { rowContent } from '../../raft/replica/row-format.ts'
 import type { SessionRange } from '../../roles/router/leader/retention/archive.ts'
 import { baseFields, baseRows } from '../../roles/router/state/retention/retention.ts'
 import { slotRowName } from '../../roles/router/state/rows/row-keys.ts'
+import type { ResponseOf } from '../../services/control/control-source.ts'
 import { ChunkWriter, readChunk } from '../../storage/rows/snapshot-chunk.ts'
-import type { ResponseOf } from '../control/control-source.ts'
 import type { BackupReader } from './backup-folder.ts'
 
 /*

@@ -1,9 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
-import type { ClusterControl } from '../control/cluster-control.ts'
-import { type ClusterStatus, clusterStatus, listedSets } from '../control/cluster-status.ts'
-import type { ControlCalls, ResponseOf } from '../control/control-source.ts'
+import type { ClusterControl } from '../../services/control/cluster-control.ts'
+import {
+  type ClusterStatus,
+  clusterStatus,
+  listedSets
+} from '../../services/control/cluster-status.ts'
+import type { ControlCalls, ResponseOf } from '../../services/control/control-source.ts'
 
 export interface Snapshot extends ResponseOf<'openSnapshot'> {
   /** Empty for the arbiters. */

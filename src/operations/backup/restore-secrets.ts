@@ -10,8 +10,8 @@ import {
   secretText
 } from '../../config/secrets.ts'
 import { replaceFile } from '../../config/whole-file.ts'
-import { defaultDays, Pki } from '../pki/pki.ts'
-import { prepareSecrets } from '../pki/prepare-secrets.ts'
+import { defaultDays, Pki } from '../../services/pki/pki.ts'
+import { prepareSecrets } from '../../services/pki/prepare-secrets.ts'
 import type { Manifest } from './backup-folder.ts'
 
 /** `original`: the tokens of the original cluster are valid. `other`: users must sign in again. */

@@ -1,6 +1,6 @@
 import type { RoutingTable } from '../../protocol/table/table.ts'
-import type { ClusterControl } from '../control/cluster-control.ts'
-import type { ClusterStatus } from '../control/cluster-status.ts'
+import type { ClusterControl } from '../../services/control/cluster-control.ts'
+import type { ClusterStatus } from '../../services/control/cluster-status.ts'
 import type { VerifiedBackup } from './verify-backup.ts'
 
 /** The cluster that takes over. */

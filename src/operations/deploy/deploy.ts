@@ -21,7 +21,7 @@ import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
 import { readCredential } from '../../config/secrets.ts'
 import { replaceFile } from '../../config/whole-file.ts'
 import { Certificate, type CertificateFiles } from '../../net/certificate.ts'
-import { Pki } from '../pki/pki.ts'
+import { Pki } from '../../services/pki/pki.ts'
 import { clusterFile, composeFile, type Layout, nginxFile, render, unitFiles } from './templates.ts'
 
 export interface InitOptions extends Omit<Layout, 'proxies'> {
@@ -181,7 +181,7 @@ function certificateWarnings(directory: string, { entry }: ClusterConfig): strin
 /** The key of its authority is discarded, so trusting that authority allows nothing else. */
 async function writeTrialCertificate(directory: string, publicUrl: string): Promise<void> {
   const paths = pathsOf(directory)
-  const { createAuthority, issueCertificate } = await import('../pki/authority.ts')
+  const { createAuthority, issueCertificate } = await import('../../services/pki/authority.ts')
   const authority = await createAuthority()
   const subject = { role: 'node', name: 'ringset-trial', hosts: [hostOf(publicUrl)] } as const
   const { certificate, key } = await issueCertificate(authority, subject, trialDays)

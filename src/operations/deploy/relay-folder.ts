@@ -10,7 +10,7 @@ import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { readCredential } from '../../config/secrets.ts'
 import { replaceFile } from '../../config/whole-file.ts'
 import { Certificate, type CertificateFiles } from '../../net/certificate.ts'
-import { Pki } from '../pki/pki.ts'
+import { Pki } from '../../services/pki/pki.ts'
 import { render } from './templates.ts'
 
 export interface RelayFolderOptions {

@@ -1,5 +1,5 @@
 import { counted } from '../../base/counted.ts'
-import type { ClusterStatus } from '../control/cluster-status.ts'
+import type { ClusterStatus } from '../../services/control/cluster-status.ts'
 import { type Finding, fail, warn } from './finding.ts'
 
 const check = 'archive'
@@ -17,7 +17,7 @@ export function archiveChecks({ archive }: ClusterStatus): Finding[] {
       warn(
         check,
         text,
-        'put its sink back, or see "Moving or removing the archive" in docs/archive.md'
+        'put its sink back, or see "Moving or removing the archive" in docs/operate/archive.md'
       )
     )
   }

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import type { RoutingTable } from '../../protocol/table/table.ts'
-import type { ClusterSample } from '../control/cluster-control.ts'
-import type { NodeStatus } from '../control/control-source.ts'
-import { StatusResponse } from '../control/gen/ringset/control/v1/control.ts'
+import type { ClusterSample } from '../../services/control/cluster-control.ts'
+import type { NodeStatus } from '../../services/control/control-source.ts'
+import { StatusResponse } from '../../services/control/gen/ringset/control/v1/control.ts'
 import { attentionOf, clockSkew, clusterChecks, type Surroundings } from './cluster-checks.ts'
 import type { Finding } from './finding.ts'
 

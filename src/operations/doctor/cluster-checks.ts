@@ -1,7 +1,7 @@
 import { errorCodes } from '../../base/error-codes/error-codes.ts'
 import { hostPort } from '../../base/host-port.ts'
 import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
-import type { ClusterSample } from '../control/cluster-control.ts'
+import type { ClusterSample } from '../../services/control/cluster-control.ts'
 import {
   clusterStatus,
   diskShareOf,
@@ -9,9 +9,9 @@ import {
   listedSets,
   pendingLevel,
   scrubView
-} from '../control/cluster-status.ts'
-import { foreignTables, type IssuedTable } from '../control/issued-tables.ts'
-import { behindEntriesMax, problemsOf } from '../control/problems.ts'
+} from '../../services/control/cluster-status.ts'
+import { foreignTables, type IssuedTable } from '../../services/control/issued-tables.ts'
+import { behindEntriesMax, problemsOf } from '../../services/control/problems.ts'
 import { clientPorts, relayChecks } from './client-checks.ts'
 import { modeChecks } from './copy-checks.ts'
 import { deletionChecks } from './deletion-checks.ts'
@@ -131,7 +131,7 @@ export function nodeChecks({ nodes: all }: ClusterSample, living: ReadonlySet<st
       const remedy = lives
         ? `if it is paused: ringset node resume ${id}`
         : `if it does not run: ringset node start ${id}`
-      const onMachine = `${supervisorRemedy}; if its machine is lost, replace it (docs/machines.md)`
+      const onMachine = `${supervisorRemedy}; if its machine is lost, replace it (docs/operate/machines.md)`
       return [fail('nodes', text, `check its log; ${supervised ? onMachine : remedy}`)]
     }
     if (status.state === 'running') return []
@@ -321,7 +321,7 @@ function damage({ nodes: all }: ClusterSample): Finding[] {
     if (scrub.repairPending) {
       const text = `node ${id} has a damaged database file, and its groups cannot spare it for the repair yet`
       const remedy =
-        'start the other replicas of its groups: the repair starts half a minute after all of them are healthy; a group of one or two replicas first needs another one (docs/troubleshooting.md)'
+        'start the other replicas of its groups: the repair starts half a minute after all of them are healthy; a group of one or two replicas first needs another one (docs/operate/troubleshooting.md)'
       return [fail('damage', text, remedy)]
     }
     const text = `node ${id} had ${scrub.damagedFiles} damaged files, all repaired`
@@ -370,7 +370,7 @@ function invariants({ nodes: all }: ClusterSample): Finding[] {
     mustBeZero.flatMap(name => {
       const count = status?.metrics[name] ?? 0
       if (count === 0) return []
-      const remedy = 'keep the data and the logs, and see docs/troubleshooting.md'
+      const remedy = 'keep the data and the logs, and see docs/operate/troubleshooting.md'
       return [fail('invariants', `node ${id}: ${name} is ${count}`, remedy)]
     })
   )

@@ -2,7 +2,7 @@ import type { DataFolder } from '../../config/data-folder.ts'
 import { readPlacement } from '../../config/placement-file.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { modeOf, modeTexts } from '../../protocol/table/lineage.ts'
-import type { ClusterSample } from '../control/cluster-control.ts'
+import type { ClusterSample } from '../../services/control/cluster-control.ts'
 import { type Finding, fail, ok, warn } from './finding.ts'
 
 /** Empty unless folders of nodes on this machine were copied or moved. */

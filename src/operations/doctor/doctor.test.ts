@@ -6,10 +6,10 @@ import { testCredential } from '../../../test/support/credentials.ts'
 import { silentLog } from '../../base/ports.ts'
 import { dataFolder } from '../../config/data-folder.ts'
 import { constant } from '../../net/reloaded.ts'
-import { startControlServer } from '../control/control-server.ts'
-import type { ControlSource } from '../control/control-source.ts'
+import { startControlServer } from '../../services/control/control-server.ts'
+import type { ControlSource } from '../../services/control/control-source.ts'
+import { prepareSecrets } from '../../services/pki/prepare-secrets.ts'
 import { freePorts } from '../launch/free-ports.ts'
-import { prepareSecrets } from '../pki/prepare-secrets.ts'
 import { diagnose } from './doctor.ts'
 
 it('distinguishes nodes that reject the credential from stopped ones', async () => {

@@ -4,7 +4,7 @@ import { p2pSession } from '../../protocol/session.ts'
 import type { Attachment } from '../../sdk/client/api.ts'
 import { Files } from '../../sdk/client/files/files.ts'
 import { createClient } from '../../sdk/client/node/node.ts'
-import type { ClusterControl, ClusterSample } from '../control/cluster-control.ts'
+import type { ClusterControl, ClusterSample } from '../../services/control/cluster-control.ts'
 import { type Finding, fail, ok, warn } from './finding.ts'
 
 const check = 'files'
@@ -82,7 +82,7 @@ function uploadFindings(url: string, { code, message, facts }: RingsetError): Fi
   if (code === 'FEATURE_DISABLED' || code === 'FILE_UPLOADS_OFF') return []
   // The check `mode` reports it.
   if (code === 'NOT_IN_PRODUCTION') return []
-  if (code === 'FILE_STORE_MISSING') return [warn(check, message, 'see docs/files.md')]
+  if (code === 'FILE_STORE_MISSING') return [warn(check, message, 'see docs/use/files.md')]
   const text = `an upload through ${url} has failed: ${message}`
   if (code === 'FILE_STORE_FAILED') {
     return [fail(check, text, 'check the section files; `entry_failed` in the log has the reason')]
@@ -91,7 +91,9 @@ function uploadFindings(url: string, { code, message, facts }: RingsetError): Fi
     return [fail(check, text, 'mount or configure the right store, or see `ringset takeover`')]
   }
   if (facts.status === 413) {
-    return [fail(check, text, 'let the proxy pass large requests to /v1/files: see docs/files.md')]
+    return [
+      fail(check, text, 'let the proxy pass large requests to /v1/files: see docs/use/files.md')
+    ]
   }
   const remedy =
     'check the address and its proxy; for a private authority, set NODE_EXTRA_CA_CERTS=FILE'

@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { parseConfig } from '../../config/config.ts'
 import { dataFolder } from '../../config/data-folder.ts'
+import { prepareSecrets } from '../../services/pki/prepare-secrets.ts'
 import { OpenChanges } from '../launch/open-changes.ts'
 import { wholeClusterConfig } from '../launch/whole-cluster.ts'
-import { prepareSecrets } from '../pki/prepare-secrets.ts'
 import type { Finding } from './finding.ts'
 import {
   configuration,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { StatusResponse } from '../control/gen/ringset/control/v1/control.ts'
+import { StatusResponse } from '../../services/control/gen/ringset/control/v1/control.ts'
 import { nodeKeys } from './security-checks.ts'
 
 function findingsOf(...reports: Partial<StatusResponse>[]) {

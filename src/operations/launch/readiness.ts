@@ -1,7 +1,7 @@
 import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
-import type { ClusterSample } from '../control/cluster-control.ts'
-import { type ClusterStatus, clusterStatus } from '../control/cluster-status.ts'
-import type { NodeStatus } from '../control/control-source.ts'
+import type { ClusterSample } from '../../services/control/cluster-control.ts'
+import { type ClusterStatus, clusterStatus } from '../../services/control/cluster-status.ts'
+import type { NodeStatus } from '../../services/control/control-source.ts'
 
 export interface Readiness {
   readonly ready: boolean

@@ -5,7 +5,7 @@ import {
   type ClusterConfigInput,
   configSchema
 } from '../../config/schema/schema.ts'
-import type { ClusterSample, NodeSample } from '../control/cluster-control.ts'
+import type { ClusterSample, NodeSample } from '../../services/control/cluster-control.ts'
 
 type NodeInput = ClusterConfigInput['nodes'][number]
 type RoleInput = NodeInput['roles'][number]

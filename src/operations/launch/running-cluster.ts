@@ -7,10 +7,14 @@ import { checkConfigText, loadConfig } from '../../config/config.ts'
 import { type DataFolder, dataFolder } from '../../config/data-folder.ts'
 import { type ClusterConfig, type NodeConfig, withoutRolesOf } from '../../config/schema/schema.ts'
 import { readCredential, readSecrets } from '../../config/secrets.ts'
-import { ClusterControl, type ClusterSample, type NodePlace } from '../control/cluster-control.ts'
-import { type ClusterStatus, clusterStatus } from '../control/cluster-status.ts'
-import type { ControlClient } from '../control/control-client.ts'
-import { foreignTables, issuedTable } from '../control/issued-tables.ts'
+import {
+  ClusterControl,
+  type ClusterSample,
+  type NodePlace
+} from '../../services/control/cluster-control.ts'
+import { type ClusterStatus, clusterStatus } from '../../services/control/cluster-status.ts'
+import type { ControlClient } from '../../services/control/control-client.ts'
+import { foreignTables, issuedTable } from '../../services/control/issued-tables.ts'
 import { type ClusterRecord, readRecord, removeRecord, writeRecord } from './cluster-record.ts'
 import { programArguments } from './entry.ts'
 import { withLaunchLock } from './launch-lock.ts'

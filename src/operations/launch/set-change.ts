@@ -7,13 +7,13 @@ import { type DataFolder, dataFolder } from '../../config/data-folder.ts'
 import { withoutSet, withSet } from '../../config/edit-config.ts'
 import { type ClusterConfig, type NodeConfig, setOfRole } from '../../config/schema/schema.ts'
 import { replaceFile } from '../../config/whole-file.ts'
-import type { ClusterControl } from '../control/cluster-control.ts'
+import type { ClusterControl } from '../../services/control/cluster-control.ts'
 import type {
   CarriedSlots,
   NewSet,
   SetOperator,
   SetWork
-} from '../control/operators/set-operator.ts'
+} from '../../services/control/operators/set-operator.ts'
 import { withLaunchLock } from './launch-lock.ts'
 import { readiness } from './readiness.ts'
 import type { RunningCluster, StopReport } from './running-cluster.ts'

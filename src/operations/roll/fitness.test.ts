@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { parseConfig } from '../../config/config.ts'
 import type { RoutingTable } from '../../protocol/table/table.ts'
-import type { ClusterSample } from '../control/cluster-control.ts'
-import { StatusResponse } from '../control/gen/ringset/control/v1/control.ts'
+import type { ClusterSample } from '../../services/control/cluster-control.ts'
+import { StatusResponse } from '../../services/control/gen/ringset/control/v1/control.ts'
 import { nextNode, stopFault, wholenessFault } from './fitness.ts'
 
 const gateway = (n: number) => [

@@ -1,12 +1,12 @@
 import { RingsetError } from '../../base/errors.ts'
 import { type ClusterConfig, type NodeConfig, withoutRolesOf } from '../../config/schema/schema.ts'
-import type { ClusterSample } from '../control/cluster-control.ts'
+import type { ClusterSample } from '../../services/control/cluster-control.ts'
 import {
   clusterStatus,
   type GroupView,
   listedSets,
   type ReplicaView
-} from '../control/cluster-status.ts'
+} from '../../services/control/cluster-status.ts'
 import { readiness, unlistedSets } from '../launch/readiness.ts'
 
 /** A follower with a larger lag is not up to date. */

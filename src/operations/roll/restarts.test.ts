@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import type { ClusterControl } from '../control/cluster-control.ts'
-import { StatusResponse } from '../control/gen/ringset/control/v1/control.ts'
+import type { ClusterControl } from '../../services/control/cluster-control.ts'
+import { StatusResponse } from '../../services/control/gen/ringset/control/v1/control.ts'
 import { Restarts } from './restarts.ts'
 
 const before = StatusResponse.fromPartial({

@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError } from '../../base/errors.ts'
-import type { ClusterControl } from '../control/cluster-control.ts'
-import type { NodeStatus } from '../control/control-source.ts'
+import type { ClusterControl } from '../../services/control/cluster-control.ts'
+import type { NodeStatus } from '../../services/control/control-source.ts'
 import type { RunningCluster } from '../launch/running-cluster.ts'
 
 export interface RestartOptions {

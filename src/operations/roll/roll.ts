@@ -1,9 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError } from '../../base/errors.ts'
 import { type ClusterConfig, type NodeConfig, setOfRole } from '../../config/schema/schema.ts'
-import type { ClusterControl, ClusterSample } from '../control/cluster-control.ts'
-import type { NodeStatus } from '../control/control-source.ts'
-import { type DrainProgress, TransferOperator } from '../control/operators/transfer-operator.ts'
+import type { ClusterControl, ClusterSample } from '../../services/control/cluster-control.ts'
+import type { NodeStatus } from '../../services/control/control-source.ts'
+import {
+  type DrainProgress,
+  TransferOperator
+} from '../../services/control/operators/transfer-operator.ts'
 import { reportedConfig } from '../launch/reported-config.ts'
 import { groupFault, nextNode, stopFault, wholenessFault } from './fitness.ts'
 import { type RestartOptions, Restarts } from './restarts.ts'

@@ -3,7 +3,10 @@ import { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.t
 import { groupErrors } from '../../base/error-codes/group-errors.ts'
 import { RingsetError } from '../../base/errors.ts'
 
-/** Every code that a gateway sends to clients. docs/protocol.md says what a client does then. */
+/**
+ * Every code that a gateway sends to clients. docs/reference/protocol.md says what a client does
+ * then.
+ */
 export const clientErrorCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'INTERNAL',
   'TIMEOUT',

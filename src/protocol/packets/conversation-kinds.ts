@@ -17,7 +17,7 @@ const empty = struct({})
 const users = list(uid, 1_000)
 const addedUsers = added(optional(users), undefined)
 
-/** Requests about amendments, settings and privacy: see docs/messages.md. */
+/** Requests about amendments, settings and privacy: see docs/use/messages.md. */
 export const conversationKinds = {
   /**
    * Changes the user's own settings of a conversation. Without effect if `version` is not the

@@ -1,6 +1,6 @@
 import { bool, list, oneOf, optional, record, text, uint, type ValueOf } from '../../base/fields.ts'
 
-/** Limits of amendments and settings: see docs/limits.md. */
+/** Limits of amendments and settings: see docs/reference/limits.md. */
 export const conversationLimits = {
   /** Edits of one message. */
   edits: 50,

@@ -19,7 +19,7 @@ import { notification, notificationFields } from '../push/notification-kinds.ts'
 import { request } from './kind.ts'
 import { device, deviceId, hardLimits, name, session, storedMessage, uid } from './layouts.ts'
 
-/** Limits of the journal and its readers: see docs/limits.md. */
+/** Limits of the journal and its readers: see docs/reference/limits.md. */
 export const eventLimits = {
   /** A page ends at one of these two limits. It has at least one event. */
   pageEvents: 5_000,
@@ -137,7 +137,7 @@ export type SetAsideAction = (typeof setAsideActions)[number]
 const exporter = { sink: name, bootId: id48() }
 const fromNodes = { clients: false, gateways: false, users: false, waits: true } as const
 
-/** Requests to the leader of a set for its events; see docs/events.md. */
+/** Requests to the leader of a set for its events; see docs/build/events.md. */
 export const eventKinds = {
   /**
    * Takes or renews the right to export to a sink. `error`: of the last attempt. `warning`: of the

@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter } from '../../base/bytes.ts'
 import { bool, list, oneOf, optional, record, text, uint, type ValueOf } from '../../base/fields.ts'
 
-/** Limits of groups: see docs/limits.md. */
+/** Limits of groups: see docs/reference/limits.md. */
 export const groupLimits = {
   members: 5_000,
   /** Users that one change names. */

@@ -251,7 +251,9 @@ export const kinds = {
 
   // Router and router, arbiter and arbiter
   RAFT: kind(96, struct({ data: blob(hardLimits.frameBytes) })),
-  /** Requests data of a moving slot; sent by the new set. `part`: see docs/slot-moves.md. */
+  /**
+   * Requests data of a moving slot; sent by the new set. `part`: see docs/internals/slot-moves.md.
+   */
   SLOT_READ: kind(
     100,
     struct({

@@ -5,7 +5,7 @@ export const noSlot = 0xffff
 
 /**
  * The header of all packets. The last five fields are the stamp, the sender's routing information:
- * see docs/protocol.md.
+ * see docs/reference/protocol.md.
  */
 export interface PacketHeader {
   /** Number of hops between routers; more than 3 are refused. */

@@ -14,7 +14,7 @@ import {
 import { request } from './kind.ts'
 import { hardLimits } from './layouts.ts'
 
-/** Limits of records: see docs/limits.md. */
+/** Limits of records: see docs/reference/limits.md. */
 export const recordLimits = {
   ownerBytes: 256,
   /** With the name of the collection, and after `recordKey` has escaped it. */
@@ -91,7 +91,7 @@ export const recordWrite = {
 const records = list(stored, recordLimits.page)
 const fromServices = { clients: true, gateways: false, users: false, waits: true } as const
 
-/** The store of the services: see docs/records.md. */
+/** The store of the services: see docs/internals/records.md. */
 export const recordKinds = {
   /**
    * With `limit` 0, the record with this key. Otherwise the records whose keys begin with `key` and

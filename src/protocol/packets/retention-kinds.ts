@@ -4,7 +4,7 @@ import { kind, request } from './kind.ts'
 import { type Message, session, uid } from './layouts.ts'
 import { messageKinds } from './message-header.ts'
 
-/** Limits of a retention policy: see docs/limits.md. */
+/** Limits of a retention policy: see docs/reference/limits.md. */
 export const retentionLimits = { minAgeMs: 1_000, maxAgeMs: 3_153_600_000_000 } as const
 
 /** Messages expire at this age, or when this many newer content messages exist. 0 = no limit. */
@@ -59,7 +59,7 @@ export type SessionExtent = ValueOf<typeof sessionExtent>
 const fromNodes = { clients: false, gateways: false, users: false, waits: true } as const
 const fromAll = { clients: true, gateways: true, users: true, waits: true } as const
 
-/** Requests about retention: see docs/retention.md. */
+/** Requests about retention: see docs/operate/retention.md. */
 export const retentionKinds = {
   /**
    * Reads the policy of a conversation, and replaces it by `policy` if `version` is the current
@@ -89,3 +89,10 @@ export const retentionKinds = {
     fromAll
   )
 } as const
+
+/** The policy that a message of the kind `retention` announces. */
+export function policyIn({ header, body }: Message): RetentionPolicy | undefined {
+  return header?.kind === messageKinds.retention
+    ? retentionPolicy.read(new ByteReader(body))
+    : undefined
+}

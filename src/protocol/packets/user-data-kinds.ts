@@ -5,7 +5,7 @@ import { request } from './kind.ts'
 import { hardLimits, message, name, readState, session, uid } from './layouts.ts'
 import { roomMessage } from './room-kinds.ts'
 
-/** Limits of a search: see docs/limits.md. */
+/** Limits of a search: see docs/reference/limits.md. */
 export const searchLimits = {
   queryBytes: 256,
   /** Messages in one answer. */
@@ -27,7 +27,9 @@ const rowKey = text(hardLimits.rowKeyBytes)
 /** `conversations`: how many of them are done. `finishedAtMs`: of the last erasure; 0 for none. */
 const erasure = record({ isRunning: bool(), conversations: uint(), finishedAtMs: uint() })
 
-/** Requests that find, export and erase the data of a user: see docs/search.md and user-data.md. */
+/**
+ * Requests that find, export and erase the data of a user: see docs/use/search.md and user-data.md.
+ */
 export const userDataKinds = {
   /**
    * The messages that the user may read and that have all words, the newest first. `session`: empty

@@ -13,7 +13,7 @@ import {
 import { kind, request } from '../packets/kind.ts'
 import { deviceId, session, uid } from '../packets/layouts.ts'
 
-/** Limits of push notifications: see docs/limits.md. */
+/** Limits of push notifications: see docs/reference/limits.md. */
 export const notificationLimits = {
   /** A request to a push service, including its encryption. */
   payloadBytes: 4_096,
@@ -50,7 +50,7 @@ export const notification = record(
 )
 export type Notification = ValueOf<typeof notification>
 
-/** See docs/push.md. */
+/** See docs/use/push.md. */
 export const notificationKinds = {
   /** From a leader to a sender of push notifications, which answers when it has queued them. */
   WEB_PUSH: kind(202, struct({ items: list(notification, notificationLimits.items) })),

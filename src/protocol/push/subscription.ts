@@ -6,7 +6,7 @@ export const subscriptionRecords = {
   device: 'push-subscription'
 } as const
 
-/** Where the notifications of one signed-in device go: see docs/push.md. */
+/** Where the notifications of one signed-in device go: see docs/use/push.md. */
 export interface Subscription {
   readonly deviceId: string
   /** `web`: Web Push or UnifiedPush. The others get events, which a gateway delivers. */

@@ -12,7 +12,7 @@ interface Access {
 const read = ['backend', 'admin']
 const ofDirectory: Access = { read, write: ['admin'] }
 
-/** Collections that are not listed here are for nodes only: see docs/records.md. */
+/** Collections that are not listed here are for nodes only: see docs/internals/records.md. */
 const collections: ReadonlyMap<string, Access> = new Map([
   [profileCollection, ofDirectory],
   [pictureCollection, ofDirectory],

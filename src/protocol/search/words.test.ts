@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { encodeBody } from '../../sdk/client/content/content.ts'
+import { encodeBody } from '../content/content.ts'
 import { indexKeys, SearchQuery, searchedText } from './words.ts'
 
 test.each([

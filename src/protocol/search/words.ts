@@ -1,7 +1,7 @@
 import { RingsetError } from '../../base/errors.ts'
 import { platformBytes } from '../../base/platform-bytes.ts'
 import { emptyHash, extendHash, hashValue } from '../../base/text-hash.ts'
-import { messageTypes } from '../content.ts'
+import { messageTypes } from '../content/message-check.ts'
 import type { Message } from '../packets/layouts.ts'
 import { searchLimits } from '../packets/user-data-kinds.ts'
 import { normalized } from './normal-form.ts'

@@ -34,8 +34,8 @@ export function compileEncoded(encoded: Buffer): TableView {
 }
 
 /**
- * A keeper without a table. Implements rules E-2, E-3, E-7 and E-8 of docs/routing-table.md: only a
- * strictly newer epoch is adopted.
+ * A keeper without a table. Implements rules E-2, E-3, E-7 and E-8 of docs/internals/routing-
+ * table.md: only a strictly newer epoch is adopted.
  */
 export function createTableKeeper(options: TableKeeperOptions = {}): TableKeeper {
   return new Keeper(options)

@@ -3,7 +3,7 @@ import type { RoutingTable } from './table.ts'
 
 /**
  * The highest feature level that this program knows. A level stands for commands, rows, packets and
- * sections of the table that older programs cannot process: see docs/extending.md.
+ * sections of the table that older programs cannot process: see docs/internals/extending.md.
  *
  * - 1: version 0.2.0, the first that can be upgraded.
  * - 2: version 1.0.0.

@@ -43,7 +43,7 @@ export interface RoutingTable {
 }
 
 /**
- * What a cluster may do outside itself: see docs/backup.md.
+ * What a cluster may do outside itself: see docs/operate/backup.md.
  * - `production`: it owns the archive and the file store, and calls sinks and push services.
  * - `trial`: it was restored and has not taken over. It only reads the stores.
  * - `replaced`: another cluster has taken over. It has the limits of a trial.

@@ -6,9 +6,9 @@ import { Raft } from '../raft.ts'
 import type { RaftConfig, RaftStatus, Ready, Refusal } from '../raft-api.ts'
 import type { MembershipTarget } from '../types.ts'
 import {
-  type Entry,
   entryKinds,
   type HardState,
+  type LogEntry,
   type Membership,
   type RaftMessage,
   type ReplicaId,
@@ -70,7 +70,7 @@ class PendingProposals {
     this.#proposals.set(index, { term, done })
   }
 
-  applied({ index, term }: Entry, results: readonly unknown[]): void {
+  applied({ index, term }: LogEntry, results: readonly unknown[]): void {
     const proposal = this.#proposals.get(index)
     if (proposal === undefined) return
     this.#proposals.delete(index)
@@ -124,7 +124,7 @@ class Replica implements ReplicaApi {
 
   #abandoned = false
   #refounding = false
-  #applyQueue: Entry[] = []
+  #applyQueue: LogEntry[] = []
   readonly #rows: HeldRows
   #membership: Membership | undefined
 
@@ -299,7 +299,7 @@ class Replica implements ReplicaApi {
     const { id, commit, lastIndex, membership, term: own } = this.#raft.status()
     const term = Math.max(own, known) + 1
     const members = encodeMembership({ voters: [id], outgoing: [], learners })
-    const entries: Entry[] = [
+    const entries: LogEntry[] = [
       { index: commit + 1, term, kind: entryKinds.config, data: members },
       { index: commit + 2, term, kind: entryKinds.normal, data }
     ]
@@ -473,7 +473,7 @@ class Replica implements ReplicaApi {
     this.#reads.release(this.#applied)
   }
 
-  #apply(entry: Entry): void {
+  #apply(entry: LogEntry): void {
     assert(entry.index === this.#applied + 1, 'entries are applied in order', {
       index: entry.index,
       applied: this.#applied

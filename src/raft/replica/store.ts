@@ -1,4 +1,4 @@
-import type { Entry, HardState, Membership, SnapshotMeta, StandingRecord } from '../types.ts'
+import type { HardState, LogEntry, Membership, SnapshotMeta, StandingRecord } from '../types.ts'
 
 /**
  * What a replica needs of its disk. One store serves one group; the stores of one process share a
@@ -16,7 +16,7 @@ export interface GroupStore {
   /** Term of an entry; also of `firstIndex − 1` (kept at compaction). Undefined when unknown. */
   term(index: number): number | undefined
   /** Entries from ≤ index < to: at least one if there is one, then as many as fit in `maxBytes`. */
-  entries(from: number, to: number, maxBytes: number): Entry[]
+  entries(from: number, to: number, maxBytes: number): LogEntry[]
 
   // State machine rows. Keys compare by their UTF-8 bytes.
   getState(key: string): Buffer | undefined
@@ -117,7 +117,7 @@ export interface GroupWrite {
   /** Drop all entries from this index on before `entries` are added. */
   readonly truncateFrom?: number
   /** Contiguous, and following the last remaining entry. */
-  readonly entries?: readonly Entry[]
+  readonly entries?: readonly LogEntry[]
   /**
    * Rows that never change. They may be stored before the entry that created them is `applied`: it
    * writes them again.

@@ -1,11 +1,11 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { type Entry, entryKinds } from '../types.ts'
+import { entryKinds, type LogEntry } from '../types.ts'
 import { LogTrimmer } from './trim.ts'
 
 const overheadBytes = 24
 
-function entry(index: number, sizeBytes: number): Entry {
+function entry(index: number, sizeBytes: number): LogEntry {
   return { index, term: 1, kind: entryKinds.normal, data: Buffer.alloc(sizeBytes - overheadBytes) }
 }
 

@@ -1,4 +1,4 @@
-import type { Entry } from '../types.ts'
+import type { LogEntry } from '../types.ts'
 
 /** How much applied log is kept for followers that are slightly behind. Others get a snapshot. */
 export interface TrimLimits {
@@ -33,7 +33,7 @@ export class LogTrimmer {
     this.#spareBytes = spareBytes
   }
 
-  grown(entries: readonly Entry[]): void {
+  grown(entries: readonly LogEntry[]): void {
     for (const entry of entries) {
       this.#totalBytes += entry.data.length + 24
       const last = this.#marks.at(-1)

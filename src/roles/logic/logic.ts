@@ -1,7 +1,7 @@
 import { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
 import { Announcer, arbitersOf } from '../../protocol/announcer.ts'
-import { checkMessage } from '../../protocol/content.ts'
+import { checkMessage } from '../../protocol/content/message-check.ts'
 import type { EndpointId } from '../../protocol/endpoint.ts'
 import type { Hook } from '../../protocol/hook.ts'
 import { type PayloadOf, type RequestWith, requestsWith } from '../../protocol/packets/kinds.ts'

@@ -5,14 +5,14 @@ import { parseSession } from '../../protocol/session.ts'
 import type { RouteClient } from './route-client.ts'
 import type { RequestOptions, RouteEnv } from './route-types.ts'
 
-type Place = 'home' | 'copy'
+type HistorySource = 'home' | 'copy'
 
 interface Read {
   readonly range: PayloadOf<'HISTORY_READ'>
   readonly options: RequestOptions<'HISTORY_READ'>
   readonly deadlineAtMs: number
   readonly homeSet: string
-  readonly slots: Readonly<Record<Place, number>>
+  readonly slots: Readonly<Record<HistorySource, number>>
 }
 
 interface Silence {
@@ -59,7 +59,7 @@ export class HistoryReads {
   }
 
   /** Tries one place after the other until one answers; the last one may use the remaining time. */
-  #ask(read: Read, place: Place, ...others: readonly Place[]): void {
+  #ask(read: Read, place: HistorySource, ...others: readonly HistorySource[]): void {
     const { range, options, deadlineAtMs, homeSet, slots } = read
     const [next, ...rest] = others
     const leftMs = deadlineAtMs - this.#env.nowMs()

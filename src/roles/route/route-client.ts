@@ -40,8 +40,8 @@ const waitsForTable = new Set<ErrorCode>([
  * Routes requests directly to the router that can answer them, by the embedded table and cached
  * leader hints, without a proxy or a look-up call. Requests to one set share a window and, while
  * its leader is unknown, wait for a few probes (`SetFlow`). Retries carry one idempotency id and
- * are limited by the deadline and a budget; see docs/limits.md. Synchronous and free of I/O:
- * the driver calls it for packets, ticks (every ~10 ms), link events and tables.
+ * are limited by the deadline and a budget; see docs/reference/limits.md. Synchronous and free of
+ * I/O: the driver calls it for packets, ticks (every ~10 ms), link events and tables.
  */
 export class RouteClient {
   readonly #env: RouteEnv

@@ -9,7 +9,7 @@ export interface RetentionSettings extends Policies {
   readonly deduplicationMs: number
 }
 
-/** Limits of a router; see docs/limits.md. */
+/** Limits of a router; see docs/reference/limits.md. */
 export interface RouterLimits {
   /** Maximum length of a message body, in bytes. */
   readonly bodyBytes: number

@@ -3,9 +3,9 @@ import { codeOf } from '../../../test/support/codes.ts'
 import { message, route } from '../../../test/support/router-entries.ts'
 import { routerTable, twoSetTable, uidsOf } from '../../../test/support/router-table.ts'
 import { appendPayload, RouterWorld, type WorldNode } from '../../../test/support/router-world.ts'
+import { encodeMessage } from '../../protocol/content/stored-message.ts'
 import { noSlot, type Packet } from '../../protocol/packets/packet.ts'
 import { p2pSession } from '../../protocol/session.ts'
-import { encodeMessage } from './state/sessions/timelines.ts'
 
 const leader = 'router/s1/1'
 

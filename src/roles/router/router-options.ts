@@ -15,7 +15,7 @@ export interface RouterIdentity {
   readonly version: string
 }
 
-/** See docs/events.md. The values may change while the router runs. */
+/** See docs/build/events.md. The values may change while the router runs. */
 export interface EventOptions {
   /** How long the journal keeps an event. It is off if this is 0 and there are no sinks. */
   readonly keepMs: number

@@ -1,7 +1,7 @@
 import type { ClientScheme } from '../../base/host-port.ts'
+import type { ClientLinks } from '../../protocol/client-links.ts'
 import { type Packet, packet } from '../../protocol/packets/packet.ts'
 import type { RoleEnv } from '../../protocol/role.ts'
-import type { ClientLinks } from './connections/client-links.ts'
 import type { Connection } from './connections/connection.ts'
 import { addressesOf } from './gateway-addresses.ts'
 

@@ -1,6 +1,6 @@
 import { RingsetError } from '../../base/errors.ts'
 import { parseDialed } from '../../net/address.ts'
-import { addresses, type Rule } from '../client/arguments.ts'
+import { addresses, type Rule } from '../../protocol/arguments.ts'
 
 const secretBytes = 32
 

@@ -1,7 +1,7 @@
 import { createHash, randomInt } from 'node:crypto'
+import * as rules from '../../protocol/arguments.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
 import { roomLimits } from '../../protocol/packets/room-kinds.ts'
-import * as rules from '../client/arguments.ts'
 import type { RoomMessage, RoomSendOptions } from '../client/rooms/room-api.ts'
 import { roomContent, roomMessageType, roomName } from '../client/rooms/room-arguments.ts'
 import { shownMessage } from '../client/rooms/rooms.ts'

@@ -1,4 +1,5 @@
 import { RingsetError } from '../../base/errors.ts'
+import * as rules from '../../protocol/arguments.ts'
 import type { AnswerKind, PayloadOf, RequestKind } from '../../protocol/packets/kinds.ts'
 import {
   type Cursor,
@@ -15,7 +16,6 @@ import type { RouteClient } from '../../roles/route/route-client.ts'
 import type { RequestOptions, RouteCounters, RouteEnv } from '../../roles/route/route-types.ts'
 import { UserChanges } from '../../roles/route/user-changes.ts'
 import type { ConversationId, History, Sent } from '../client/api.ts'
-import * as rules from '../client/arguments.ts'
 import { sessionOf } from '../client/client-arguments.ts'
 import type { ReadPage } from '../client/conversations/page-before.ts'
 import { exchangeRetention } from '../client/conversations/retention.ts'
@@ -291,7 +291,7 @@ export class BackendCalls {
   }
 
   /**
-   * One page of the data of a user, in the format of docs/user-data.md.
+   * One page of the data of a user, in the format of docs/operate/user-data.md.
    * @param after `next` of the previous page.
    */
   async exportUser(uid: string, after = ''): Promise<ExportPage> {

@@ -4,6 +4,7 @@ import { type Log, noMetrics, silentLog } from '../../base/ports.ts'
 import { Prng } from '../../base/prng.ts'
 import { parseDialed } from '../../net/address.ts'
 import { PeerNetwork } from '../../net/peers/peer-network.ts'
+import * as rules from '../../protocol/arguments.ts'
 import { type EndpointId, routerEndpoint } from '../../protocol/endpoint.ts'
 import { hardLimits } from '../../protocol/packets/layouts.ts'
 import { createTableKeeper } from '../../protocol/table/create-table-keeper.ts'
@@ -11,8 +12,8 @@ import { SharedTables } from '../../protocol/table/shared-tables.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
 import { RouteClient } from '../../roles/route/route-client.ts'
 import type { RouteEnv } from '../../roles/route/route-types.ts'
-import * as rules from '../client/arguments.ts'
 import { notSent } from '../client/client-ended.ts'
+import { logRule } from '../client/safe-log.ts'
 import { routeTicker } from '../client/ticker.ts'
 import { nodeAddresses, pemText } from './backend-arguments.ts'
 import { clientCredential } from './client-credential.ts'
@@ -54,7 +55,7 @@ const optionFields = rules.fields({
   credential: rules.optional(pemText),
   credentialFile: rules.optional(rules.text(4_096)),
   name: rules.optional(rules.text(nameBytes)),
-  log: rules.optional(rules.log, silentLog),
+  log: rules.optional(logRule, silentLog),
   deadlineMs: rules.optional(rules.durationMs, 10_000)
 })
 /** Shared by all logic clients of this process. */

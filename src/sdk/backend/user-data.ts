@@ -1,5 +1,7 @@
 import { RingsetError } from '../../base/errors.ts'
-import { messageTypes } from '../../protocol/content.ts'
+import * as rules from '../../protocol/arguments.ts'
+import { decodeBody, type Encoded } from '../../protocol/content/content.ts'
+import { messageTypes } from '../../protocol/content/message-check.ts'
 import { isBreak, lastBefore } from '../../protocol/eras.ts'
 import type { AnswerKind, PayloadOf, RequestKind } from '../../protocol/packets/kinds.ts'
 import type { Message } from '../../protocol/packets/layouts.ts'
@@ -17,9 +19,7 @@ import {
   type StoredProfile
 } from '../../protocol/records/profile-record.ts'
 import { parseSession, peerOf } from '../../protocol/session.ts'
-import * as rules from '../client/arguments.ts'
-import { statusOf } from '../client/content/amendments.ts'
-import { decodeBody, type Encoded } from '../client/content/content.ts'
+import { statusOf } from '../client/conversations/amendments.ts'
 import { groupEventOf } from '../client/groups/group-state.ts'
 
 export interface UserDataCalls {
@@ -47,7 +47,9 @@ type UserJson = JsonObject & { readonly blocked: readonly string[] }
 type SessionJson = JsonObject & { readonly session: string }
 type RoomJson = JsonObject & { readonly room: string }
 
-/** A part of an export. The lists of all pages are joined. docs/user-data.md has the fields. */
+/**
+ * A part of an export. The lists of all pages are joined. docs/operate/user-data.md has the fields.
+ */
 export interface ExportPage {
   /** Only on the first page. */
   readonly user: UserJson | undefined

@@ -1,12 +1,12 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { RingsetError } from '../../base/errors.ts'
 import type { Log } from '../../base/ports.ts'
+import type { Body } from '../../protocol/content/content-types.ts'
 import type { DeviceClass } from '../../protocol/device-class.ts'
 import type { GroupEvent, GroupSummary } from './groups/group-api.ts'
 import type { ConversationCalls } from './live/live-api.ts'
 import type {
   AckableDelivery,
-  Body,
   CallOptions,
   ConversationId,
   ConversationSettings,
@@ -24,6 +24,7 @@ import type {
 import type { Room } from './rooms/room-api.ts'
 import type { ClientStore } from './store/store.ts'
 
+export type * from '../../protocol/content/content-types.ts'
 export type * from './message-api.ts'
 
 /**

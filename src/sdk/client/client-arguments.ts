@@ -1,14 +1,15 @@
 import { RingsetError } from '../../base/errors.ts'
+import * as rules from '../../protocol/arguments.ts'
+import { encodeBody } from '../../protocol/content/content.ts'
+import { sentTypes } from '../../protocol/content/message-types.ts'
 import { deviceClasses } from '../../protocol/device-class.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
 import { hardLimits } from '../../protocol/packets/layouts.ts'
 import { groupSession, p2pSession } from '../../protocol/session.ts'
 import type { ClientOptions, TokenSource } from './api.ts'
-import * as rules from './arguments.ts'
-import { encodeBody } from './content/content.ts'
-import { sentTypes } from './message-types.ts'
 import type { Platform } from './platform.ts'
 import { roomName } from './rooms/room-arguments.ts'
+import { logRule } from './safe-log.ts'
 import type { ClientStore } from './store/store.ts'
 
 const { fields, integer, invalid, oneOf, optional, text } = rules
@@ -71,7 +72,7 @@ const optionFields = (platform: Platform) =>
     keepUnsent: optional(rules.flag, platform.keepUnsent),
     startAt: optional(oneOf(['oldest', 'newest'] as const), platform.startAt),
     room: optional(roomName),
-    log: optional(rules.log, platform.log)
+    log: optional(logRule, platform.log)
   })
 
 export type CheckedOptions = ReturnType<ReturnType<typeof optionFields>>

@@ -1,6 +1,7 @@
 import { RingsetError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import { Prng } from '../../base/prng.ts'
+import { flag, integer } from '../../protocol/arguments.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
 import type * as api from './api.ts'
 import type {
@@ -10,7 +11,6 @@ import type {
   ClientOptions,
   ConnectionState
 } from './api.ts'
-import { flag, integer } from './arguments.ts'
 import type { CallAnswer, CallKind } from './calls.ts'
 import {
   type CheckedOptions,
@@ -38,7 +38,7 @@ import { Presence } from './conversations/presence.ts'
 import type { ClientState, CoreEnv, DialEvents } from './core-env.ts'
 import { Emitter } from './emitter.ts'
 import { LiveConversations } from './live/live-conversation.ts'
-import type { Network, Place, Platform } from './platform.ts'
+import type { DeviceEnv, Network, Platform } from './platform.ts'
 import { withTimeout } from './promises.ts'
 import type { MessageLoop } from './receiving/message-loop.ts'
 import { readHistory } from './receiving/received-message.ts'
@@ -105,7 +105,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
   readonly #options: CheckedOptions
   readonly #clock: Clock = { nowMs: () => performance.now(), wallMs: () => Date.now() }
   readonly #random = new Prng(Math.floor(Math.random() * Number.MAX_SAFE_INTEGER))
-  readonly #place: Place
+  readonly #place: DeviceEnv
   readonly #network: Network
   readonly #saved: SavedState | undefined
   readonly #book: AddressBook

@@ -1,9 +1,10 @@
+import * as rules from '../../protocol/arguments.ts'
+import type { Body } from '../../protocol/content/content-types.ts'
 import type { ConversationPatch } from '../../protocol/packets/conversation-layouts.ts'
 import { p2pSession } from '../../protocol/session.ts'
-import * as rules from './arguments.ts'
 import type { Call } from './calls.ts'
 import { callOptions, requireUid, sessionOf } from './client-arguments.ts'
-import { type AmendmentKind, emojiRule, encodeAmendment } from './content/amendments.ts'
+import { type AmendmentKind, emojiRule, encodeAmendment } from './conversations/amendments.ts'
 import type { Conversations } from './conversations/conversations.ts'
 import { settingsPatch } from './conversations/preferences.ts'
 import { exchangeRetention } from './conversations/retention.ts'
@@ -13,7 +14,6 @@ import type { Group } from './groups/group-api.ts'
 import type { ConversationCalls, LiveConversation } from './live/live-api.ts'
 import type { LiveConversations } from './live/live-conversation.ts'
 import type {
-  Body,
   CallOptions,
   ConversationId,
   ConversationSettings,

@@ -26,10 +26,14 @@ export interface Platform {
    * @param user identifies the user and the cluster.
    * @param onSignOut called when the user has signed out in another tab.
    */
-  open(store: string | false | ClientStore | undefined, user: string, onSignOut: () => void): Place
+  open(
+    store: string | false | ClientStore | undefined,
+    user: string,
+    onSignOut: () => void
+  ): DeviceEnv
 }
 
-export interface Place {
+export interface DeviceEnv {
   readonly network: Network
   readonly store: ClientStore | undefined
   /** Defined if `store` is the database of a browser, which all tabs share and which may fail. */

@@ -1,5 +1,6 @@
 import type { Log, LogFacts } from '../../base/ports.ts'
 import { visibleJson } from '../../base/visible-json.ts'
+import { instance, type Rule } from '../../protocol/arguments.ts'
 import { isThenable } from './promises.ts'
 
 const everyMs = 1_000
@@ -57,3 +58,10 @@ export function safeLog(log: Log): Log {
     error: guarded(log.error)
   }
 }
+
+/**
+ * The log of the application. Its exceptions are caught: thrown from a callback of a socket or a
+ * timer, they would end the process.
+ */
+export const logRule: Rule<Log> = (value, name) =>
+  safeLog(instance<Log>('debug', 'info', 'warn', 'error')(value, name))

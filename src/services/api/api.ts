@@ -37,7 +37,7 @@ export interface ApiServer {
 const deadlineMs = 10_000
 const closeGraceMs = 1_000
 
-/** Starts the server API of a node: see docs/api.md. Rejects with a `listenFailure`. */
+/** Starts the server API of a node: see docs/build/api.md. Rejects with a `listenFailure`. */
 export async function startApiServer(options: ApiServerOptions): Promise<ApiServer> {
   const { host, httpPort, grpcPort, config, clock, tokenKeys, table, request, metrics } = options
   const link = { ...options.link, deadlineMs, ready: async () => {}, isClosed: () => false }

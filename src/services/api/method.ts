@@ -95,14 +95,14 @@ export function oneOf<T>(fields: Readonly<Record<string, T | undefined>>): T {
 }
 
 /** The fields of a request that name a conversation. */
-export interface Place {
+export interface ConversationFields {
   readonly to?: string | undefined
   readonly group?: string | undefined
   readonly session?: string | undefined
 }
 
 /** The conversation as `uid` names it. Throws BAD_REQUEST, BAD_UID and BAD_SESSION. */
-export function sessionAt(uid: string, { to, group, session }: Place): string {
+export function sessionAt(uid: string, { to, group, session }: ConversationFields): string {
   const given = oneOf({ to, group, session })
   if (to !== undefined) return p2pSession(uid, to)
   return group === undefined ? given : groupSession(group)
@@ -114,6 +114,6 @@ export function ownsSession({ caller }: Call, session: string): boolean {
 }
 
 /** `names` of a request about one conversation. @param uid may be empty in a group. */
-export function namesAt(uid: string, place: Place): readonly string[] {
+export function namesAt(uid: string, place: ConversationFields): readonly string[] {
   return [...namesOfSession(sessionAt(uid, place)), ...(uid === '' ? [] : [uid])]
 }

@@ -4,7 +4,7 @@ import { RingsetError } from '../../base/errors.ts'
 export const answerLimits = { bytes: 32 * 1024 * 1024, ageMs: 86_400_000 } as const
 const entryBytes = 400
 
-interface Entry {
+interface RememberedAnswer {
   readonly contentId: string
   readonly atMs: number
   /** JSON. Undefined while the call is in progress. */
@@ -13,7 +13,7 @@ interface Entry {
 
 /** The entries of one API key, oldest first. */
 interface Share {
-  readonly entries: Map<string, Entry>
+  readonly entries: Map<string, RememberedAnswer>
   bytes: number
 }
 
@@ -49,7 +49,7 @@ export class RememberedAnswers {
     if (entry !== undefined && answer !== undefined) this.#add(owner, id, { ...entry, answer })
   }
 
-  #add(owner: string, id: string, entry: Entry): void {
+  #add(owner: string, id: string, entry: RememberedAnswer): void {
     const share = this.#shares.get(owner) ?? { entries: new Map(), bytes: 0 }
     this.#shares.set(owner, share)
     share.entries.set(id, entry)
@@ -63,7 +63,7 @@ export class RememberedAnswers {
     }
   }
 
-  #remove(owner: string, id: string): Entry | undefined {
+  #remove(owner: string, id: string): RememberedAnswer | undefined {
     const share = this.#shares.get(owner)
     const entry = share?.entries.get(id)
     if (share === undefined || entry === undefined) return undefined
@@ -75,4 +75,4 @@ export class RememberedAnswers {
   }
 }
 
-const sizeOf = ({ answer = '' }: Entry): number => entryBytes + answer.length
+const sizeOf = ({ answer = '' }: RememberedAnswer): number => entryBytes + answer.length

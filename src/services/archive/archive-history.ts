@@ -1,3 +1,4 @@
+import { decodeMessage, encodeMessage } from '../../protocol/content/stored-message.ts'
 import { breakAt } from '../../protocol/eras.ts'
 import { messageKinds } from '../../protocol/packets/message-header.ts'
 import type {
@@ -7,7 +8,6 @@ import type {
   SenderRange,
   SessionRange
 } from '../../roles/router/leader/retention/archive.ts'
-import { decodeMessage, encodeMessage } from '../../roles/router/state/sessions/timelines.ts'
 import type { Snapshot } from './archive.ts'
 import {
   explain,

@@ -22,8 +22,8 @@ export interface Snapshot {
 }
 
 /**
- * The messages of a cluster in PostgreSQL: see docs/archive.md. Each transaction checks the owner.
- * Calls reject with the errors of `checkOwner` and of the driver.
+ * The messages of a cluster in PostgreSQL: see docs/operate/archive.md. Each transaction checks the
+ * owner. Calls reject with the errors of `checkOwner` and of the driver.
  */
 export class Archive {
   readonly database: Database

@@ -1,7 +1,7 @@
 import { RingsetError } from '../../base/errors.ts'
+import { decodeMessage } from '../../protocol/content/stored-message.ts'
 import { eraMessages, isBreak, lastBefore } from '../../protocol/eras.ts'
 import type { SessionRange } from '../../roles/router/leader/retention/archive.ts'
-import { decodeMessage } from '../../roles/router/state/sessions/timelines.ts'
 import { arraysOf, type Sql } from './database.ts'
 
 /**

@@ -1,11 +1,10 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { readableText } from '../../protocol/content/content.ts'
+import { decodeMessage, encodeMessage, isRecalled } from '../../protocol/content/stored-message.ts'
 import type { Message } from '../../protocol/packets/layouts.ts'
 import { isContent, messageKinds } from '../../protocol/packets/message-header.ts'
 import { indexKeys, searchedText } from '../../protocol/search/words.ts'
 import type { SessionRange } from '../../roles/router/leader/retention/archive.ts'
-import { isRecalled } from '../../roles/router/state/conversations/amendments.ts'
-import { decodeMessage, encodeMessage } from '../../roles/router/state/sessions/timelines.ts'
-import { readableText } from '../../sdk/client/content/content.ts'
 import type { Sql } from './database.ts'
 import { givenRanges, rangeArrays } from './gaps.ts'
 

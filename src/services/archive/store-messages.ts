@@ -1,3 +1,4 @@
+import { decodeMessage, isRecalled } from '../../protocol/content/stored-message.ts'
 import { isBreak, lastBefore } from '../../protocol/eras.ts'
 import { messageKinds } from '../../protocol/packets/message-header.ts'
 import {
@@ -6,13 +7,12 @@ import {
   expiryIn
 } from '../../protocol/packets/retention-kinds.ts'
 import type { SessionRange } from '../../roles/router/leader/retention/archive.ts'
-import { erasedBy, isRecalled, voided } from '../../roles/router/state/conversations/amendments.ts'
+import { erasedBy, voided } from '../../roles/router/state/conversations/amendments.ts'
 import { stubOf } from '../../roles/router/state/retention/disappearance.ts'
 import {
   erasesReactions,
   isSenderTombstone
 } from '../../roles/router/state/retention/tombstones.ts'
-import { decodeMessage } from '../../roles/router/state/sessions/timelines.ts'
 import type { Sql } from './database.ts'
 import { gapsIn, recordDeletions, recordGaps } from './gaps.ts'
 import {

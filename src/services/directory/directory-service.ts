@@ -8,8 +8,8 @@ import { refusesUnknownUsers } from '../../config/schema/directory-schema.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { FailureLog } from '../../net/failure-log.ts'
 import type { HttpClient } from '../../net/http-client.ts'
+import type { OwnProfile, ProfileChange } from '../../protocol/records/profile.ts'
 import { p2pSession } from '../../protocol/session.ts'
-import type { OwnProfile, ProfileChange } from '../../sdk/client/directory/directory-api.ts'
 import type { ExamineField } from '../entry/service/examine-field.ts'
 import type { EntryService, ServiceContext } from '../entry/service/service.ts'
 import type { SigningIn } from '../entry/service/sign-in-hooks.ts'
@@ -62,7 +62,7 @@ const profileChange = z.strictObject({
   picture: z.base64().meta({ description: 'PNG, JPEG or WebP. Empty removes it.' }).optional()
 })
 
-/** The routes of docs/directory.md, and the profile at a sign-in. */
+/** The routes of docs/use/directory.md, and the profile at a sign-in. */
 export function directoryService(options: DirectoryServiceOptions): EntryService {
   return context => {
     addOwnProfile(context, options)

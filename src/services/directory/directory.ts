@@ -1,10 +1,10 @@
 import { RingsetError } from '../../base/errors.ts'
+import type { Profile, ProfileChange } from '../../protocol/records/profile.ts'
 import type { StoredProfile } from '../../protocol/records/profile-record.ts'
 import { nameWords } from '../../protocol/search/words.ts'
 import { checkUid, isUid } from '../../protocol/session.ts'
 import { tenantOf } from '../../protocol/table/slot-of.ts'
 import type { Tenant } from '../../protocol/table/table.ts'
-import type { Profile, ProfileChange } from '../../sdk/client/directory/directory-api.ts'
 import type { Records } from '../records/records.ts'
 import {
   checkedHandle,
@@ -50,7 +50,7 @@ export interface FullProfile extends Profile {
 type Viewer = string | undefined
 
 /**
- * Profiles, handles and the search for people: see docs/directory.md. Unless stated otherwise,
+ * Profiles, handles and the search for people: see docs/use/directory.md. Unless stated otherwise,
  * methods reject with the errors of the routers.
  */
 export class Directory {

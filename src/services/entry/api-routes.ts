@@ -43,7 +43,7 @@ const methods = {
   webhook: 'password'
 } as const
 
-/** The calls of clients, described in docs/entry-point.md. */
+/** The calls of clients, described in docs/build/entry-point.md. */
 export function addApiRoutes(context: ServiceContext, options: ApiOptions): void {
   const { routes, devices, verifier } = context
   const { app } = routes

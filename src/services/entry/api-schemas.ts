@@ -81,7 +81,7 @@ const signedIn = z.object({
 })
 
 const failure = z.object({
-  code: z.enum(httpCodes).describe('Stable name of the error; see docs/errors.md.'),
+  code: z.enum(httpCodes).describe('Stable name of the error; see docs/reference/errors.md.'),
   message: z.string(),
   remedy: z.string(),
   ticket: z.string().optional().describe('With SECOND_FACTOR_REQUIRED: continues the sign-in.'),

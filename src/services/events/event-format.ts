@@ -4,7 +4,9 @@ import {
   matchesType,
   type SinkConfig
 } from '../../config/schema/events-schema.ts'
-import { messageTypes } from '../../protocol/content.ts'
+import { readableText } from '../../protocol/content/content.ts'
+import { messageTypes } from '../../protocol/content/message-check.ts'
+import { decodeMessage, isRecalled } from '../../protocol/content/stored-message.ts'
 import { isBreak, lastBefore } from '../../protocol/eras.ts'
 import type { JournalEvent } from '../../protocol/packets/event-kinds.ts'
 import { decodeGroupEvent } from '../../protocol/packets/group-layouts.ts'
@@ -13,18 +15,15 @@ import { messageKinds } from '../../protocol/packets/message-header.ts'
 import {
   disappearanceIn,
   expiryIn,
-  hasDisappeared
+  hasDisappeared,
+  policyIn
 } from '../../protocol/packets/retention-kinds.ts'
 import type { Notification } from '../../protocol/push/notification-kinds.ts'
 import type { Subscription } from '../../protocol/push/subscription.ts'
 import { parseSession } from '../../protocol/session.ts'
-import { isRecalled } from '../../roles/router/state/conversations/amendments.ts'
-import { decodeMessage } from '../../roles/router/state/sessions/timelines.ts'
-import { readableText } from '../../sdk/client/content/content.ts'
-import { policyIn } from '../../sdk/client/conversations/retention.ts'
 import { payloadOf } from '../push/payload.ts'
 
-/** An event as receivers get it: see docs/events.md. */
+/** An event as receivers get it: see docs/build/events.md. */
 export interface PublicEvent {
   /** The same in each delivery: the slot and a number that rises within it. */
   readonly id: string

@@ -62,7 +62,7 @@ const address = z.object({
 /** A cluster without uploads and deletions notices a takeover of its store within this time. */
 const ownerPollMs = 10_000
 
-/** The routes of docs/files.md. The entry point also deletes the files whose time has come. */
+/** The routes of docs/use/files.md. The entry point also deletes the files whose time has come. */
 export function fileService(files: Files, examine?: ExamineField): EntryService {
   return context => {
     files.catalog.handleTasks()

@@ -58,7 +58,9 @@ const reservationMs = 120_000
 /** A transfer has certainly ended this long after its time limit. */
 const transferMarginMs = 120_000
 
-/** The files of messages: see docs/files.md. All calls also reject with the errors of routers. */
+/**
+ * The files of messages: see docs/use/files.md. All calls also reject with the errors of routers.
+ */
 export class Files {
   readonly catalog: FileCatalog
   /** Defined if the entry points serve the bytes. */

@@ -1,13 +1,13 @@
 import { RingsetError } from '../../base/errors.ts'
-import { messageTypes } from '../../protocol/content.ts'
+import { contentHeader, decodeBody, encodeBody } from '../../protocol/content/content.ts'
+import type { Content, MessageType } from '../../protocol/content/content-types.ts'
+import { messageTypes } from '../../protocol/content/message-check.ts'
 import { fileLimits } from '../../protocol/files.ts'
 import type { HookedField, HookedMessage, HookVerdict } from '../../protocol/hook.ts'
 import { groupLimits } from '../../protocol/packets/group-layouts.ts'
 import { parseSession, peerOf } from '../../protocol/session.ts'
-import { contentHeader, decodeBody, encodeBody } from '../../sdk/client/content/content.ts'
-import type { Content, MessageType } from '../../sdk/client/message-api.ts'
 
-/** What a hook gets: see docs/hooks.md. */
+/** What a hook gets: see docs/build/hooks.md. */
 export interface HookRequest {
   readonly kind: HookedMessage['kind']
   readonly field?: HookedField

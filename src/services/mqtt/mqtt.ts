@@ -24,7 +24,7 @@ export interface MqttService {
   accept(socket: Duplex): void
 }
 
-/** MQTT for the gateways of one node: see docs/mqtt.md. */
+/** MQTT for the gateways of one node: see docs/build/mqtt.md. */
 export function createMqttService(options: MqttOptions): MqttService {
   const { bootId, records, clock, log, metrics } = options
   const store = new SessionStore(records, clock.wallMs)

@@ -1,6 +1,6 @@
-import { messageTypes } from '../../protocol/content.ts'
+import { messageTypes } from '../../protocol/content/message-check.ts'
 import type { Notification } from '../../protocol/push/notification-kinds.ts'
-import type { PushPayload } from '../../sdk/client/push/push-api.ts'
+import type { PushPayload } from '../../protocol/push/payload.ts'
 
 const graphemes = new Intl.Segmenter()
 const ellipsis = '…'

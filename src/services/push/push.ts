@@ -81,7 +81,8 @@ export interface PushOptions
 }
 
 /**
- * The subscriptions of devices and the sender of Web Push, once for each node: see docs/push.md.
+ * The subscriptions of devices and the sender of Web Push, once for each node: see
+ * docs/use/push.md.
  */
 export class PushService {
   readonly #options: PushOptions

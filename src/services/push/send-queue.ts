@@ -1,6 +1,6 @@
 import type { Metrics } from '../../base/ports.ts'
 
-/** Limits of the sender of a node: see docs/limits.md. */
+/** Limits of the sender of a node: see docs/reference/limits.md. */
 export const queueLimits = {
   /** Notifications that wait. Above it, the oldest one of the host with the most is dropped. */
   waiting: 16_384,

@@ -84,8 +84,9 @@ export async function writeRecords(
 }
 
 /**
- * The records of one kind, with values in JSON: see docs/records.md. Reads are linearizable. All
- * methods reject with INVALID_ARGUMENT above `recordLimits`, and with the errors of the routers.
+ * The records of one kind, with values in JSON: see docs/internals/records.md. Reads are
+ * linearizable. All methods reject with INVALID_ARGUMENT above `recordLimits`, and with the errors
+ * of the routers.
  */
 export class Collection<T> {
   readonly name: string

@@ -36,7 +36,7 @@ const duePerPoll = 10_000
 
 type FindDue = (after: string) => Promise<PayloadOf<'RECORDS_DUE_OK'>>
 
-/** The durable store of the services: see docs/records.md. */
+/** The durable store of the services: see docs/internals/records.md. */
 export class Records {
   readonly #port: RecordPort
   readonly #handlers = new Map<string, (task: StoredRecord) => Promise<void>>()

@@ -18,9 +18,9 @@ import type { ClientLimits } from '../../net/clients/client-limits.ts'
 import { RelayLink } from '../../net/relay/relay-link.ts'
 import { constant } from '../../net/reloaded.ts'
 import { dialOptions } from '../../net/tls/tls-dial.ts'
-import { startControlServer } from '../../operations/control/control-server.ts'
-import { forEachCall } from '../../operations/control/control-source.ts'
 import { packet } from '../../protocol/packets/packet.ts'
+import { startControlServer } from '../control/control-server.ts'
+import { forEachCall } from '../control/control-source.ts'
 
 async function start(limits: Partial<ClientLimits> = {}): Promise<RelayHarness> {
   const folder = mkdtempSync(join(tmpdir(), 'ringset-relay-'))

@@ -26,7 +26,10 @@ export interface RelayStatus {
   readonly gateways: number
 }
 
-/** A process near distant users that carries their connections to the gateways: docs/relays.md. */
+/**
+ * A process near distant users that carries their connections to the gateways:
+ * docs/operate/relays.md.
+ */
 export class Relay {
   readonly config: RelayFile
   readonly #credential: Reloaded<Credential>

@@ -1,6 +1,6 @@
 import { ByteArena } from '../../base/byte-arena.ts'
 import { assert } from '../../base/errors.ts'
-import type { Entry } from '../../raft/types.ts'
+import type { LogEntry } from '../../raft/types.ts'
 import type { LogStart } from '../rows/state-rows.ts'
 import { chainOf, encodeRecord, type LogRecord, packedBytes } from './log-record.ts'
 
@@ -39,7 +39,7 @@ export class GroupLog {
   #start: LogStart
   #records: StoredRecord[] = []
   #runs: TermRun[] = []
-  #tail: Entry[] = []
+  #tail: LogEntry[] = []
   #tailFirst: number
   #tailBytes = 0
   /** Entries stay in memory for hours when there is little traffic. */
@@ -102,9 +102,9 @@ export class GroupLog {
   }
 
   /** Entries from ≤ index < to: at least one, then as many as fit in `maxBytes` of data. */
-  entries(from: number, to: number, maxBytes: number): Entry[] {
+  entries(from: number, to: number, maxBytes: number): LogEntry[] {
     const end = Math.min(to, this.#last + 1)
-    const found: Entry[] = []
+    const found: LogEntry[] = []
     let bytes = 0
     for (let index = Math.max(from, this.firstIndex()); index < end; index++) {
       const entry = this.#entry(index)
@@ -115,7 +115,7 @@ export class GroupLog {
     return found
   }
 
-  append(entries: readonly Entry[]): void {
+  append(entries: readonly LogEntry[]): void {
     for (const entry of entries) {
       assert(entry.index === this.#last + 1, 'appended entries are contiguous', {
         index: entry.index,
@@ -235,7 +235,7 @@ export class GroupLog {
     this.#trimTail()
   }
 
-  #push(entry: Entry): void {
+  #push(entry: LogEntry): void {
     const run = this.#runs.at(-1)
     const before = run?.term ?? this.#start.term
     assert(entry.term >= before, 'terms in the log never decrease', { term: entry.term, before })
@@ -266,7 +266,7 @@ export class GroupLog {
     this.#unpacked = undefined
   }
 
-  #entry(index: number): Entry {
+  #entry(index: number): LogEntry {
     if (index >= this.#tailFirst) return this.#tail[index - this.#tailFirst]!
     const { first, last } = this.#records[this.#recordOf(index)]!
     if (this.#unpacked?.entries[0]?.index !== first) this.#unpacked = this.#load(first)
@@ -313,6 +313,6 @@ export class GroupLog {
   }
 }
 
-function heldBytes(entry: Entry): number {
+function heldBytes(entry: LogEntry): number {
   return entry.data.length + entryOverheadBytes
 }

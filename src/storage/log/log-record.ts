@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib'
 import { assert } from '../../base/errors.ts'
-import type { Entry, EntryKind } from '../../raft/types.ts'
+import type { EntryKind, LogEntry } from '../../raft/types.ts'
 
 /**
  * One append of one group, packed: format u8 · first index u48 · count u32 · previous chain u32 ·
@@ -14,19 +14,19 @@ const trailerBytes = 4
 const maxKind = 2
 
 export interface LogRecord {
-  readonly entries: Entry[]
+  readonly entries: LogEntry[]
   readonly chainBefore: number
   readonly chain: number
 }
 
 /** Size of an entry in a record. */
-export function packedBytes(entry: Entry): number {
+export function packedBytes(entry: LogEntry): number {
   return entryHeaderBytes + entry.data.length
 }
 
 /** Packs entries[from … to). */
 export function encodeRecord(
-  entries: readonly Entry[],
+  entries: readonly LogEntry[],
   from: number,
   to: number,
   chainBefore: number
@@ -65,7 +65,7 @@ export function decodeRecord(value: Buffer): LogRecord | undefined {
   if (crc32(value.subarray(0, end)) !== chain) return undefined
   const first = value.readUIntBE(1, 6)
   const count = value.readUInt32BE(7)
-  const entries: Entry[] = []
+  const entries: LogEntry[] = []
   let at = headerBytes
   for (let i = 0; i < count; i++) {
     if (at + entryHeaderBytes > end) return undefined

@@ -1,8 +1,8 @@
 import { assert } from '../../base/errors.ts'
 import type { GroupWrite } from '../../raft/replica/store.ts'
 import type {
-  Entry,
   HardState,
+  LogEntry,
   Membership,
   SnapshotMeta,
   StandingRecord
@@ -26,7 +26,7 @@ export class GroupImage {
   hardState: HardState = { term: 0, vote: 0, commit: 0 }
   startIndex = 0
   startTerm = 0
-  entries: Entry[] = []
+  entries: LogEntry[] = []
   rows = new Map<string, Buffer>()
   applied = 0
   membership: Membership | undefined
@@ -131,7 +131,7 @@ export class GroupImage {
     if (from <= this.lastIndex) this.entries.length = from - this.startIndex - 1
   }
 
-  #append(entry: Entry): void {
+  #append(entry: LogEntry): void {
     assert(entry.index === this.lastIndex + 1, 'appended entries are contiguous', {
       index: entry.index,
       last: this.lastIndex

@@ -7,7 +7,7 @@ import type {
   RowRange,
   SnapshotSource
 } from '../../raft/replica/store.ts'
-import type { Entry, HardState, SnapshotMeta } from '../../raft/types.ts'
+import type { HardState, LogEntry, SnapshotMeta } from '../../raft/types.ts'
 import { ChunkWriter, readChunk } from '../rows/snapshot-chunk.ts'
 import { emptyImage, type GroupImage, type MemoryChange } from './memory-image.ts'
 
@@ -178,9 +178,9 @@ class MemoryGroupStore implements GroupStore {
     return index === startIndex ? startTerm : entries[index - startIndex - 1]?.term
   }
 
-  entries(from: number, to: number, maxBytes: number): Entry[] {
+  entries(from: number, to: number, maxBytes: number): LogEntry[] {
     const { startIndex, entries } = this.#image
-    const found: Entry[] = []
+    const found: LogEntry[] = []
     let bytes = 0
     for (let at = Math.max(from - startIndex - 1, 0); at < to - startIndex - 1; at++) {
       const entry = entries[at]

@@ -1,7 +1,7 @@
 import { textOf } from '../../config/text-of.ts'
-import type { ClusterControl, ClusterSample } from '../../operations/control/cluster-control.ts'
-import { clusterStatus } from '../../operations/control/cluster-status.ts'
-import type { NodeStatus } from '../../operations/control/control-source.ts'
+import type { ClusterControl, ClusterSample } from '../../services/control/cluster-control.ts'
+import { clusterStatus } from '../../services/control/cluster-status.ts'
+import type { NodeStatus } from '../../services/control/control-source.ts'
 
 /** Resources that the processes of one kind used in the measured period. */
 export interface RoleUsage {

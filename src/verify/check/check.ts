@@ -41,7 +41,7 @@ import {
   type UnregisterRequest
 } from './values.ts'
 
-/** The checks in the order of the report; docs/history-format.md explains each one. */
+/** The checks in the order of the report; docs/reference/history-format.md explains each one. */
 export const judgeNames = [
   'loss',
   'duplicates',

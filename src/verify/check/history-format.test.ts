@@ -3,9 +3,12 @@ import { describe, expect, it } from 'vitest'
 import { judge, judgeNames } from './check.ts'
 import { parseHistory } from './history.ts'
 
-const page = readFileSync(new URL('../../../docs/history-format.md', import.meta.url), 'utf8')
+const page = readFileSync(
+  new URL('../../../docs/reference/history-format.md', import.meta.url),
+  'utf8'
+)
 
-describe('docs/history-format.md', () => {
+describe('docs/reference/history-format.md', () => {
   it('has one row for each check, in the order of the report', () => {
     const table = page.slice(page.indexOf('## Checks'))
     expect([...table.matchAll(/^\| `([a-z-]+)` \|/gm)].map(row => row[1])).toEqual(judgeNames)

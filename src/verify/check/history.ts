@@ -22,7 +22,9 @@ const lineFormat = z.object({
   node: name.optional(),
   error: name.optional()
 })
-/** One line of a history. docs/history-format.md documents `key` and `value` for each `f`. */
+/**
+ * One line of a history. docs/reference/history-format.md documents `key` and `value` for each `f`.
+ */
 export type HistoryLine = Readonly<z.infer<typeof lineFormat>>
 export type LineType = HistoryLine['type']
 

@@ -4,11 +4,8 @@ import { entryPointsOf } from '../../../cmd/im-session.ts'
 import { sampleOf, withControl } from '../../../cmd/target.ts'
 import type { ClusterConfigInput } from '../../../src/config/schema/schema.ts'
 import { restoreBackup } from '../../../src/operations/backup/restore-backup.ts'
-import {
-  type ClusterStatus,
-  clusterStatus
-} from '../../../src/operations/control/cluster-status.ts'
 import type { BasicClient } from '../../../src/sdk/client/api.ts'
+import { type ClusterStatus, clusterStatus } from '../../../src/services/control/cluster-status.ts'
 import { CommandLine } from '../command-line.ts'
 import { eventually } from '../eventually.ts'
 import { smallNodes, TestCluster, withEntryPoint } from '../test-cluster.ts'

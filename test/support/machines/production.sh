@@ -1,5 +1,5 @@
 # The life of a production cluster under traffic, for world.sh with the spare machines d, x, y and
-# z. The steps are those of docs/three-machines.md and machines.md. restore.sh is from backup.md.
+# z. The steps are those of docs/operate/three-machines.md and machines.md. restore.sh is from backup.md.
 PS4='+ $SECONDS s: '
 install_all() {
   for host in $(ls "$1/machines"); do

@@ -49,7 +49,7 @@ export const backupErrors = {
     'not-done',
     false,
     'A store or the backup belongs to an unrelated cluster, or data would be missing.',
-    'Check the stores in the configuration, and name the backup with `--from`. See docs/backup.md.'
+    'Check the stores in the configuration, and name the backup with `--from`. See docs/operate/backup.md.'
   ),
   FOLDER_NOT_EMPTY: entry(
     380,

@@ -7,7 +7,7 @@ export const mqttErrors = {
     'not-done',
     false,
     'The MQTT topic or topic filter is not one of those that ringset has.',
-    'docs/mqtt.md lists the topics. In a name, write `%`, `/`, `+` and `#` as `%25`, `%2F`, `%2B` and `%23`.'
+    'docs/build/mqtt.md lists the topics. In a name, write `%`, `/`, `+` and `#` as `%25`, `%2F`, `%2B` and `%23`.'
   ),
   TOO_MANY_SUBSCRIPTIONS: entry(
     596,

@@ -35,7 +35,7 @@ export const operationErrors = {
     'not-done',
     false,
     'Checksum verification of the data folder failed.',
-    'Start the node again: the leader repairs the data. If the node does not start because no other replica exists, restore its `db` folder from a backup. In all other cases move the folder of the node away, but do not delete it. See docs/troubleshooting.md.'
+    'Start the node again: the leader repairs the data. If the node does not start because no other replica exists, restore its `db` folder from a backup. In all other cases move the folder of the node away, but do not delete it. See docs/operate/troubleshooting.md.'
   ),
   ROW_VERSION_UNKNOWN: entry(
     187,
@@ -168,7 +168,7 @@ export const operationErrors = {
     'not-done',
     true,
     'No replica of the set that holds data responds.',
-    'Start a node whose data folder still exists. If no data folder exists, see docs/troubleshooting.md.'
+    'Start a node whose data folder still exists. If no data folder exists, see docs/operate/troubleshooting.md.'
   ),
   SURVIVOR_BEHIND: entry(
     164,
@@ -189,14 +189,14 @@ export const operationErrors = {
     'not-done',
     false,
     'A line of the history has an invalid format.',
-    'Compare the line with docs/history-format.md. The last line may be incomplete if the run was interrupted.'
+    'Compare the line with docs/reference/history-format.md. The last line may be incomplete if the run was interrupted.'
   ),
   FAULT_CONTROL_OFF: entry(
     125,
     'not-done',
     false,
     'Fault injection is disabled on the node: `cluster.faultControl` is off.',
-    'A drill that starts its own cluster needs no preparation. For a running cluster see docs/chaos.md.'
+    'A drill that starts its own cluster needs no preparation. For a running cluster see docs/operate/chaos.md.'
   ),
   DRILL_UNABLE: entry(
     126,
@@ -371,7 +371,7 @@ export const operationErrors = {
     'not-done',
     false,
     'The configuration has no new set, and the console cannot start nodes on other machines.',
-    'Add the set and its roles to the configuration of all machines, and start or restart their nodes. Then add it here. See docs/machines.md.'
+    'Add the set and its roles to the configuration of all machines, and start or restart their nodes. Then add it here. See docs/operate/machines.md.'
   ),
   BACKUP_HAS_NO_ROOM: entry(
     585,

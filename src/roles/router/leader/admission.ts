@@ -47,7 +47,7 @@ export function isBehind({ env, machine, rows }: RouterParts): boolean {
 
 /**
  * Decides whether a request for a slot is proposed or refused: see the status matrix in
- * docs/routing-table.md. Commands are checked again when they are applied.
+ * docs/internals/routing-table.md. Commands are checked again when they are applied.
  */
 export class Admission {
   readonly #parts: RouterParts

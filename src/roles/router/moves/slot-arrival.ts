@@ -1,4 +1,5 @@
 import type { ByteWriter } from '../../../base/bytes.ts'
+import { encodeMessage } from '../../../protocol/content/stored-message.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { SessionRange } from '../../../protocol/packets/layouts.ts'
 import { isGroup } from '../../../protocol/session.ts'
@@ -14,7 +15,6 @@ import { decodeEra, encodeEra, eraKey } from '../state/eras.ts'
 import { journalLevel } from '../state/journal/journal-rows.ts'
 import { firstAfter } from '../state/retention/bases.ts'
 import { slotPrefix, slotRowName } from '../state/rows/row-keys.ts'
-import { encodeMessage } from '../state/sessions/timelines.ts'
 import type { BackgroundWork } from './background-work.ts'
 import { logSlotStep } from './step-proposal.ts'
 

@@ -33,7 +33,7 @@ export interface MoverPorts
 /**
  * Moves slots between sets, on the leader. It compares the table with the log for each slot in a
  * move, and takes the next step. Only the table tells whether a move is in progress, complete or
- * cancelled; see docs/slot-moves.md.
+ * cancelled; see docs/internals/slot-moves.md.
  */
 export class SlotMover {
   /** Answers requests of other sets. */

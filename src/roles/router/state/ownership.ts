@@ -12,8 +12,8 @@ import type { RowCache, RowCatalog } from './rows/row-kind.ts'
 import type { RowReader } from './rows/row-table.ts'
 
 /**
- * The state of a slot according to the group's own log; see docs/slot-moves.md. The order is part
- * of the row format.
+ * The state of a slot according to the group's own log; see docs/internals/slot-moves.md. The order
+ * is part of the row format.
  */
 export const slotStates = ['none', 'owned', 'sealed', 'importing', 'gone', 'imported'] as const
 export type SlotState = (typeof slotStates)[number]

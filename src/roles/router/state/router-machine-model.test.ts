@@ -18,12 +18,13 @@ import {
   unregister
 } from '../../../../test/support/router-entries.ts'
 import { oneSetTable } from '../../../../test/support/router-table.ts'
+import { decodeMessage } from '../../../protocol/content/stored-message.ts'
 import type { DeviceClass } from '../../../protocol/device-class.ts'
 import { firstKeyId } from '../../../protocol/message-key.ts'
 import { defaultWindow } from '../../../protocol/message-order.ts'
 import { p2pSession } from '../../../protocol/session.ts'
 import { RouterMachine } from './router-machine.ts'
-import { decodeMessage, getMessage } from './sessions/timelines.ts'
+import { getMessage } from './sessions/timelines.ts'
 
 const table = oneSetTable()
 const tiny = 1

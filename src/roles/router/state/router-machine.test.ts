@@ -18,6 +18,7 @@ import {
   unregister
 } from '../../../../test/support/router-entries.ts'
 import { oneSetTable, twoSetTable, uidsOf } from '../../../../test/support/router-table.ts'
+import { decodeMessage, encodeMessage } from '../../../protocol/content/stored-message.ts'
 import { nextOrBreak } from '../../../protocol/eras.ts'
 import { firstKeyId } from '../../../protocol/message-key.ts'
 import { defaultWindow } from '../../../protocol/message-order.ts'
@@ -26,13 +27,7 @@ import { slotOfKey } from '../../../protocol/table/slot-of.ts'
 import type { SlotRange } from '../../../protocol/table/table.ts'
 import { RouterMachine } from './router-machine.ts'
 import { keyWindow } from './sessions/dedup.ts'
-import {
-  decodeMessage,
-  encodeMessage,
-  getMessage,
-  putMessage,
-  timelineRow
-} from './sessions/timelines.ts'
+import { getMessage, putMessage, timelineRow } from './sessions/timelines.ts'
 
 class Bench {
   readonly rows = new MapRows()

@@ -1,8 +1,8 @@
 import type { ErrorCode } from '../../../base/error-codes/error-codes.ts'
+import type { ClientLinks } from '../../../protocol/client-links.ts'
 import { answer, type Packet, packet } from '../../../protocol/packets/packet.ts'
 import type { RoleEnv } from '../../../protocol/role.ts'
 import type { VerifyToken } from '../transfer-options.ts'
-import type { ClientLinks } from './client-links.ts'
 import type { Connection } from './connection.ts'
 
 /**

@@ -1,8 +1,8 @@
 import { errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import type { Clock } from '../../../base/ports.ts'
+import type { ClientLinks } from '../../../protocol/client-links.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
-import type { ClientLinks } from './client-links.ts'
 import type { Connection } from './connection.ts'
 import type { ConnectionTable } from './connection-table.ts'
 

@@ -1,8 +1,8 @@
 import type { Metrics } from '../../../base/ports.ts'
+import type { ClientLinks } from '../../../protocol/client-links.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { Notice } from '../../../protocol/packets/layouts.ts'
 import { packet, priorities } from '../../../protocol/packets/packet.ts'
-import type { ClientLinks } from '../connections/client-links.ts'
 import type { ConnectionTable } from '../connections/connection-table.ts'
 
 /**

@@ -1,8 +1,8 @@
 import type { Metrics } from '../../../base/ports.ts'
+import type { ClientLinks } from '../../../protocol/client-links.ts'
 import type { Page } from '../../../protocol/packets/layouts.ts'
 import { messageBytes } from '../../../protocol/packets/message-header.ts'
 import { type Packet, packet } from '../../../protocol/packets/packet.ts'
-import type { ClientLinks } from '../connections/client-links.ts'
 import type { Connection } from '../connections/connection.ts'
 
 const messageOverheadBytes = 48

@@ -1,5 +1,6 @@
 import { type ErrorCode, errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
+import type { ClientLinks } from '../../../protocol/client-links.ts'
 import { clientError } from '../../../protocol/packets/client-errors.ts'
 import {
   type AnswerKind,
@@ -14,7 +15,6 @@ import { answer, type Packet } from '../../../protocol/packets/packet.ts'
 import type { RoleEnv } from '../../../protocol/role.ts'
 import { isGroup } from '../../../protocol/session.ts'
 import type { RouteClient } from '../../route/route-client.ts'
-import type { ClientLinks } from '../connections/client-links.ts'
 import type { Connection } from '../connections/connection.ts'
 import type { FanOut } from '../delivery/fan-out.ts'
 import { Notices } from '../delivery/notices.ts'

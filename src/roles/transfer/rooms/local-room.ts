@@ -1,10 +1,10 @@
 import { type ErrorCode, errorCodes } from '../../../base/error-codes/error-codes.ts'
+import type { ClientLinks } from '../../../protocol/client-links.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import { answer, type Packet, packet, priorities } from '../../../protocol/packets/packet.ts'
 import { type RoomMessage, roomLimits } from '../../../protocol/packets/room-kinds.ts'
 import type { RoleEnv } from '../../../protocol/role.ts'
 import { newestWithin, sizeBytesOf } from '../../../protocol/room.ts'
-import type { ClientLinks } from '../connections/client-links.ts'
 import type { Connection, JoinedRoom } from '../connections/connection.ts'
 import type { FanOut, FanOutSource, Write } from '../delivery/fan-out.ts'
 

@@ -15,16 +15,16 @@ const requestsAtOnce = 64
 /** The rooms of this gateway that have their home in one set. */
 interface Home {
   /** The room with the oldest request comes first. */
-  readonly rooms: Set<Entry>
+  readonly rooms: Set<RoomLease>
   /** Rooms that need a request. */
-  readonly due: Set<Entry>
+  readonly due: Set<RoomLease>
   requests: number
   leaseId: number
   askedAtMs: number
   heardAtMs: number
 }
 
-interface Entry {
+interface RoomLease {
   readonly room: LocalRoom
   readonly slot: number
   slotEpoch: number
@@ -40,7 +40,7 @@ interface Entry {
 export class RoomLeases {
   readonly #env: RoleEnv
   readonly #route: RouteClient
-  readonly #entries = new Map<string, Entry>()
+  readonly #entries = new Map<string, RoomLease>()
   readonly #homes = new Map<string, Home>()
 
   constructor(env: RoleEnv, route: RouteClient) {
@@ -106,7 +106,7 @@ export class RoomLeases {
     }
   }
 
-  #placeOf(slot: number): Pick<Entry, 'home' | 'slotEpoch'> {
+  #placeOf(slot: number): Pick<RoomLease, 'home' | 'slotEpoch'> {
     const { setId = '', slotEpoch = 0 } = this.#env.table().owner(slot) ?? {}
     const nowMs = this.#env.nowMs()
     const home = this.#homes.get(setId) ?? {
@@ -121,7 +121,7 @@ export class RoomLeases {
     return { home, slotEpoch }
   }
 
-  #ask(entry: Entry, home: Home): void {
+  #ask(entry: RoomLease, home: Home): void {
     const { room, slot } = entry
     const listeners = room.size
     home.due.delete(entry)
@@ -142,7 +142,12 @@ export class RoomLeases {
     })
   }
 
-  #onResult(entry: Entry, asked: Home, listeners: number, result: RouteResult<'ROOM_LEASE'>): void {
+  #onResult(
+    entry: RoomLease,
+    asked: Home,
+    listeners: number,
+    result: RouteResult<'ROOM_LEASE'>
+  ): void {
     const { room, home } = entry
     const nowMs = this.#env.nowMs()
     // The slot has moved, and the room is due at its new home.
@@ -162,7 +167,7 @@ export class RoomLeases {
     else if (listeners === 0) home.due.add(entry)
   }
 
-  #drop(entry: Entry, code: ErrorCode): void {
+  #drop(entry: RoomLease, code: ErrorCode): void {
     entry.home.rooms.delete(entry)
     entry.home.due.delete(entry)
     this.#entries.delete(entry.room.name)

@@ -3,7 +3,7 @@ import type { ClientTransports } from '../../../net/clients/client-connection.ts
 import { WriteTurn } from '../../../net/packet-stream.ts'
 import { connectFirst } from '../connection/gateway-race.ts'
 import { openWebSocket } from '../connection/web-sockets.ts'
-import type { Network, Place, Platform } from '../platform.ts'
+import type { DeviceEnv, Network, Platform } from '../platform.ts'
 import { warningLog } from '../safe-log.ts'
 import { IndexedDbStore } from './indexed-db-store.ts'
 import { openChannel, TabNetwork } from './tab-network.ts'
@@ -34,7 +34,7 @@ export const browserPlatform: Platform = {
   checkAddress: address => {
     if (!/^wss?:$/.test(new URL(address).protocol)) throw new RingsetError('CONFIG_INVALID')
   },
-  open(store, user, onSignOut): Place {
+  open(store, user, onSignOut): DeviceEnv {
     const name = `ringset ${typeof store === 'string' ? store : user}`
     // Independent of the connection and of the store, so that it reaches every tab.
     const signOutName = `${name} sign-out`

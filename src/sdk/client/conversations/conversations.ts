@@ -18,7 +18,7 @@ import type { GroupEvent } from '../groups/group-api.ts'
 import { groupEventOf, summaryAfter } from '../groups/group-state.ts'
 import type { SavedState } from '../store/saved-state.ts'
 import type { StoredValues } from '../store/store.ts'
-import { Entry } from './entry.ts'
+import { KnownConversation } from './known-conversation.ts'
 import { Preferences } from './preferences.ts'
 import { ReadMarks, retryDelayMs } from './read-marks.ts'
 
@@ -72,9 +72,9 @@ export class Conversations {
   readonly preferences: Preferences
   readonly #options: ConversationsOptions
   readonly #marks: ReadMarks
-  readonly #entries = new Map<string, Entry>()
+  readonly #entries = new Map<string, KnownConversation>()
   /** Entries that have their newest message, the one that has not changed for longest first. */
-  readonly #entriesWithMessage = new Set<Entry>()
+  readonly #entriesWithMessage = new Set<KnownConversation>()
   readonly #followers = new Map<string, Follower>()
   readonly #outdatedEntries = new Map<string, Outdated>()
   #requests = 0
@@ -167,7 +167,7 @@ export class Conversations {
 
   /** What this device knows about a session. It may lack the newest message and the group. */
   of(session: string): Conversation {
-    return this.#conversationOf(this.#entries.get(session) ?? new Entry(session))
+    return this.#conversationOf(this.#entries.get(session) ?? new KnownConversation(session))
   }
 
   /** Keeps `of` up to date for one session. Returns a function that ends it. */
@@ -275,14 +275,14 @@ export class Conversations {
   }
 
   /** Whether the application shows the conversation, and follows its changes. */
-  #isListed(entry: Entry): boolean {
+  #isListed(entry: KnownConversation): boolean {
     return entry.isShown && this.#options.events.hasListener('conversation')
   }
 
-  #entry(session: string): Entry {
+  #entry(session: string): KnownConversation {
     let entry = this.#entries.get(session)
     if (entry === undefined) {
-      entry = new Entry(session)
+      entry = new KnownConversation(session)
       this.#entries.set(session, entry)
     }
     return entry
@@ -349,7 +349,11 @@ export class Conversations {
   }
 
   /** @param request the number of the list request that has returned it. */
-  #applyListEntry(entry: Entry, { state, message, group }: Listed, request: number): void {
+  #applyListEntry(
+    entry: KnownConversation,
+    { state, message, group }: Listed,
+    request: number
+  ): void {
     const { session } = state
     const outdated = this.#outdatedEntries.get(session)
     if ((outdated?.sinceRequest ?? 0) < request) this.#outdatedEntries.delete(session)
@@ -369,7 +373,7 @@ export class Conversations {
     this.#reportChanges(entry)
   }
 
-  #keepMessage(entry: Entry, message: ProtocolMessage): void {
+  #keepMessage(entry: KnownConversation, message: ProtocolMessage): void {
     entry.message = message
     this.#entriesWithMessage.delete(entry)
     this.#entriesWithMessage.add(entry)
@@ -380,7 +384,7 @@ export class Conversations {
   }
 
   /** Emits an event for each position of the other user that is higher than before. */
-  #mergeState(entry: Entry, state: ReadState): void {
+  #mergeState(entry: KnownConversation, state: ReadState): void {
     const { events } = this.#options
     const { session, peerReadTo, peerDeliveredTo } = state
     const before = entry.state
@@ -396,7 +400,7 @@ export class Conversations {
   }
 
   /** Emits the user's own cursor and the conversation, if they have changed. */
-  #reportChanges(entry: Entry): void {
+  #reportChanges(entry: KnownConversation): void {
     const { events, uid } = this.#options
     const { session } = entry.state
     const msgid = this.#readTo(entry)
@@ -417,11 +421,11 @@ export class Conversations {
     events.emit('conversation', conversation)
   }
 
-  #readTo({ state, sentTo }: Entry): number {
+  #readTo({ state, sentTo }: KnownConversation): number {
     return Math.max(state.readTo, sentTo, this.#marks.readTo(state.session))
   }
 
-  #conversationOf(entry: Entry): Conversation {
+  #conversationOf(entry: KnownConversation): Conversation {
     return entry.conversation(this.#options.uid(), this.#readTo(entry), this.preferences.blocked)
   }
 }

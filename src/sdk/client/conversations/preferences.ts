@@ -1,8 +1,8 @@
 import { RingsetError } from '../../../base/errors.ts'
+import { fields, flag, integer, oneOf, optional } from '../../../protocol/arguments.ts'
 import type { ConversationPatch } from '../../../protocol/packets/conversation-layouts.ts'
 import type { ReadState } from '../../../protocol/packets/layouts.ts'
 import { isGroup, parseSession, peerOf } from '../../../protocol/session.ts'
-import { fields, flag, integer, oneOf, optional } from '../arguments.ts'
 import type { Call, CallAnswer } from '../calls.ts'
 import type { CallOptions, Privacy } from '../message-api.ts'
 

@@ -1,14 +1,11 @@
-import { ByteReader } from '../../../base/bytes.ts'
+import { fields, integer, invalid, optional } from '../../../protocol/arguments.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
-import { messageKinds } from '../../../protocol/packets/message-header.ts'
 import {
   disappearanceIn,
   expiryIn,
-  retentionLimits,
-  retentionPolicy
+  retentionLimits
 } from '../../../protocol/packets/retention-kinds.ts'
-import { fields, integer, invalid, optional } from '../arguments.ts'
 import type { Patch, Retention, RetentionPolicy } from '../message-api.ts'
 
 type Ask = (
@@ -33,13 +30,6 @@ export async function exchangeRetention(
   const before = await ask({ version: 0, policy: undefined })
   const after = policy ? await ask({ version: before.version, policy }) : before
   return { ...after.policy, inherited: after.inherited }
-}
-
-/** The policy that a message of the kind `retention` announces. */
-export function policyIn({ header, body }: Message): RetentionPolicy | undefined {
-  return header?.kind === messageKinds.retention
-    ? retentionPolicy.read(new ByteReader(body))
-    : undefined
 }
 
 /** Which content messages a notice has removed from the routers. Undefined for other kinds. */

@@ -1,6 +1,6 @@
+import * as rules from '../../../protocol/arguments.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import { searchLimits } from '../../../protocol/packets/user-data-kinds.ts'
-import * as rules from '../arguments.ts'
 import { sessionOf } from '../client-arguments.ts'
 import type { Message, SearchPage, SearchRange } from '../message-api.ts'
 import { ReceivedMessage } from '../receiving/received-message.ts'

@@ -1,7 +1,7 @@
 import { RingsetError } from '../../../base/errors.ts'
+import type { OwnProfile, Profile, ProfileChange } from '../../../protocol/records/profile.ts'
 import type { EntryClient } from '../api.ts'
 import type { CallOptions } from '../message-api.ts'
-import type { OwnProfile, Profile, ProfileChange } from './directory-api.ts'
 
 /** Others see a change of a profile after at most this time. */
 const keptMs = 300_000
@@ -27,8 +27,8 @@ interface Batch {
 }
 
 /**
- * Profiles, and the search for people: see docs/directory.md. The client needs an entry point. Each
- * call can also reject with NO_ENTRY_POINT, RATE_LIMITED, UNREACHABLE and TIMEOUT.
+ * Profiles, and the search for people: see docs/use/directory.md. The client needs an entry point.
+ * Each call can also reject with NO_ENTRY_POINT, RATE_LIMITED, UNREACHABLE and TIMEOUT.
  */
 export class Directory {
   readonly #client: EntryClient

@@ -1,7 +1,8 @@
+import { attachments } from '../../../protocol/content/attachments.ts'
+import type { Attachment } from '../../../protocol/content/content-types.ts'
 import type { BasicClient } from '../api.ts'
 import { sessionOf } from '../client-arguments.ts'
-import type { Attachment, CallOptions, ConversationId } from '../message-api.ts'
-import { attachments } from './attachments.ts'
+import type { CallOptions, ConversationId } from '../message-api.ts'
 
 interface Copy {
   readonly from: ConversationId

@@ -1,4 +1,5 @@
-import type { Attachment, CallOptions, MediaDetails } from '../message-api.ts'
+import type { Attachment, MediaDetails } from '../../../protocol/content/content-types.ts'
+import type { CallOptions } from '../message-api.ts'
 
 export interface UploadProgress {
   /** Begins at 0 again if the upload is repeated after a failure of the network. */

@@ -1,11 +1,18 @@
 import { RingsetError } from '../../../base/errors.ts'
 import { platformBytes } from '../../../base/platform-bytes.ts'
+import * as rules from '../../../protocol/arguments.ts'
+import {
+  attachment,
+  fileId,
+  fileIdsOf,
+  mediaDetails,
+  pictureSize
+} from '../../../protocol/content/attachments.ts'
+import type { Attachment } from '../../../protocol/content/content-types.ts'
 import { fileLimits } from '../../../protocol/files.ts'
 import type { BasicClient, HttpSender } from '../api.ts'
-import * as rules from '../arguments.ts'
 import { callOptions, sessionOf } from '../client-arguments.ts'
-import type { Attachment, CallOptions, ConversationId } from '../message-api.ts'
-import { attachment, fileId, fileIdsOf, mediaDetails, pictureSize } from './attachments.ts'
+import type { CallOptions, ConversationId } from '../message-api.ts'
 import { copyFiles } from './copy-files.ts'
 import type { AddressOptions, FileAddress, FileLimits, FileRef, UploadOptions } from './file-api.ts'
 import { putBlob } from './put-blob.ts'
@@ -44,8 +51,9 @@ interface Part {
 }
 
 /**
- * Uploads and downloads the files of messages: see docs/files.md. The client needs an entry point.
- * Calls reject with the codes that begin with FILE, and with NO_ENTRY_POINT, CANCELLED and TIMEOUT.
+ * Uploads and downloads the files of messages: see docs/use/files.md. The client needs an entry
+ * point. Calls reject with the codes that begin with FILE, and with NO_ENTRY_POINT, CANCELLED and
+ * TIMEOUT.
  */
 export class Files {
   readonly #client: Pick<BasicClient, 'uid' | 'request' | 'entry'>

@@ -1,3 +1,4 @@
+import * as rules from '../../../protocol/arguments.ts'
 import {
   blankChange,
   type GroupChange,
@@ -5,7 +6,6 @@ import {
 } from '../../../protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import { groupSession } from '../../../protocol/session.ts'
-import * as rules from '../arguments.ts'
 import type { CallAnswer } from '../calls.ts'
 import type { CallOptions } from '../message-api.ts'
 import { freshStream } from '../sending/message-key.ts'

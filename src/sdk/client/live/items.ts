@@ -2,13 +2,13 @@ import { RingsetError } from '../../../base/errors.ts'
 import { isBreak } from '../../../protocol/eras.ts'
 import type { Message as ProtocolMessage } from '../../../protocol/packets/layouts.ts'
 import { isContent } from '../../../protocol/packets/message-header.ts'
+import { policyIn } from '../../../protocol/packets/retention-kinds.ts'
 import type { Conversation } from '../api.ts'
-import { policyIn } from '../conversations/retention.ts'
 import { groupEventOf } from '../groups/group-state.ts'
 import { ReceivedMessage } from '../receiving/received-message.ts'
 import type { UnsentItem } from '../sending/unsent-items.ts'
 import type { ConversationItem, MessageItem } from './live-api.ts'
-import type { Entry, Timeline } from './timeline.ts'
+import type { Timeline, TimelineMessage } from './timeline.ts'
 
 /** Everything besides its message that an item depends on. */
 export interface Surroundings {
@@ -28,7 +28,7 @@ export class Items {
   /** The same without `replied`, so that replies form no chains. */
   readonly #plain = new WeakMap<object, MessageItem>()
 
-  stored(entry: Entry, around: Surroundings): ConversationItem | undefined {
+  stored(entry: TimelineMessage, around: Surroundings): ConversationItem | undefined {
     const { key, message } = entry
     if (isContent(message) && !isBreak(message)) {
       return this.#withReply(message, this.#plainItem(entry, around), around)
@@ -73,7 +73,7 @@ export class Items {
     return isMessage ? this.#plainItem(entry, around) : 'unavailable'
   }
 
-  #plainItem({ key, message }: Entry, around: Surroundings): MessageItem {
+  #plainItem({ key, message }: TimelineMessage, around: Surroundings): MessageItem {
     const { msgid, from } = message
     const { peerReadTo, peerDeliveredTo } = around.conversation
     const reached = msgid <= peerReadTo ? 'read' : msgid <= peerDeliveredTo ? 'delivered' : 'sent'

@@ -1,13 +1,11 @@
 import type { RingsetError } from '../../../base/errors.ts'
+import type { Body, Content, MessageType } from '../../../protocol/content/content-types.ts'
 import type { Group, GroupEvent, GroupInfo, GroupMember } from '../groups/group-api.ts'
 import type {
-  Body,
   CallOptions,
-  Content,
   ConversationId,
   ConversationSettings,
   Message,
-  MessageType,
   Patch,
   Privacy,
   Reaction,

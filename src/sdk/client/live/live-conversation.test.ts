@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import { ModelCluster } from '../../../../test/support/model-cluster.ts'
+import { encodeBody } from '../../../protocol/content/content.ts'
 import type { BasicClient } from '../api.ts'
-import { encodeAmendment } from '../content/amendments.ts'
-import { encodeBody } from '../content/content.ts'
+import { encodeAmendment } from '../conversations/amendments.ts'
 import type { LiveConversation, MessageItem } from './live-api.ts'
 
 const session = 'p2p/ann/bob'

@@ -1,15 +1,15 @@
 import { RingsetError } from '../../../base/errors.ts'
+import { callable, flag, integer, invalid, oneOf, optional } from '../../../protocol/arguments.ts'
+import type { Body } from '../../../protocol/content/content-types.ts'
 import { groupLimits } from '../../../protocol/packets/group-layouts.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
 import { isGroup, parseSession, peerOf } from '../../../protocol/session.ts'
 import type { BasicClient, Signal } from '../api.ts'
-import { callable, flag, integer, invalid, oneOf, optional } from '../arguments.ts'
 import { sendArguments } from '../client-arguments.ts'
 import { Emitter } from '../emitter.ts'
 import { copyFiles } from '../files/copy-files.ts'
 import type { Group } from '../groups/group-api.ts'
 import type {
-  Body,
   CallOptions,
   ConversationSettings,
   Patch,

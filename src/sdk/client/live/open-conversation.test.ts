@@ -1,7 +1,7 @@
 import { afterEach, expect, it, vi } from 'vitest'
 import { breakAt, eraMessages } from '../../../protocol/eras.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
-import { amended, encodeAmendment } from '../content/amendments.ts'
+import { amended, encodeAmendment } from '../conversations/amendments.ts'
 import type { Group } from '../groups/group-api.ts'
 import { OpenConversation, type OpenEnv } from './open-conversation.ts'
 

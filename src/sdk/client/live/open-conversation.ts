@@ -2,9 +2,13 @@ import { RingsetError } from '../../../base/errors.ts'
 import { isBreak, isGap } from '../../../protocol/eras.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
 import { isContent } from '../../../protocol/packets/message-header.ts'
-import { expiryIn, type RetentionPolicy } from '../../../protocol/packets/retention-kinds.ts'
+import {
+  expiryIn,
+  policyIn,
+  type RetentionPolicy
+} from '../../../protocol/packets/retention-kinds.ts'
 import type { Call } from '../calls.ts'
-import { type Pins, pinsAfter } from '../content/amendments.ts'
+import { type Pins, pinsAfter } from '../conversations/amendments.ts'
 import type { Conversations } from '../conversations/conversations.ts'
 import {
   isArchiveFailure,
@@ -13,7 +17,7 @@ import {
   type ReadPage,
   withoutArchive
 } from '../conversations/page-before.ts'
-import { policyIn, removedBy } from '../conversations/retention.ts'
+import { removedBy } from '../conversations/retention.ts'
 import type { Group } from '../groups/group-api.ts'
 import { changesMembership, groupEventOf } from '../groups/group-state.ts'
 import type { UnsentItems } from '../sending/unsent-items.ts'

@@ -1,13 +1,13 @@
 import { isBreak, isNext } from '../../../protocol/eras.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
 import { isContent, messageKinds } from '../../../protocol/packets/message-header.ts'
-import { amended } from '../content/amendments.ts'
+import { amended } from '../conversations/amendments.ts'
 import type { Range } from '../conversations/page-before.ts'
 
 export const timelineLimits = { pageItems: 50, keptItems: 1_000 } as const
 
 /** A stored message that is an item of the list. */
-export interface Entry {
+export interface TimelineMessage {
   readonly key: string
   message: Message
 }
@@ -19,9 +19,9 @@ export function isItem(message: Message): boolean {
 
 /** A range of one session without gaps, and single messages outside it. Synchronous. */
 export class Timeline {
-  entries: Entry[] = []
+  entries: TimelineMessage[] = []
   /** Messages that replies and pins name. Undefined for one that the user cannot read. */
-  readonly others = new Map<number, Entry | undefined>()
+  readonly others = new Map<number, TimelineMessage | undefined>()
   loaded = false
   hasOlder = false
   /** The last msgid of the range, of any kind. */
@@ -39,7 +39,7 @@ export class Timeline {
     return this.loaded && this.newest > this.to
   }
 
-  find(msgid: number): Entry | undefined {
+  find(msgid: number): TimelineMessage | undefined {
     const { entries } = this
     let low = 0
     for (let high = entries.length; low < high; ) {
@@ -156,7 +156,7 @@ export class Timeline {
     if (this.entries[0]!.message.msgid > (this.unreadAfter ?? 0)) this.unreadAfter = undefined
   }
 
-  #entriesOf({ messages }: Range, after: number): Entry[] {
+  #entriesOf({ messages }: Range, after: number): TimelineMessage[] {
     return messages.flatMap(message => {
       if (message.msgid <= after || !isItem(message)) return []
       return { key: this.#keyOf(message), message }

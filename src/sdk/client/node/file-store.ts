@@ -1,7 +1,7 @@
 import { mkdir, open, readFile, readlink, realpath, rename, rm } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { RingsetError } from '../../../base/errors.ts'
-import { text } from '../arguments.ts'
+import { text } from '../../../protocol/arguments.ts'
 import { applyChanges, type ClientStore, type StoredValues } from '../store/store.ts'
 import { FileLock } from './file-lock.ts'
 import { processWarnings } from './process-warnings.ts'

@@ -1,13 +1,13 @@
 import { RingsetError } from '../../../base/errors.ts'
 import { platformBytes } from '../../../base/platform-bytes.ts'
-import { messageTypes } from '../../../protocol/content.ts'
+import { decodeBody } from '../../../protocol/content/content.ts'
+import { messageTypes } from '../../../protocol/content/message-check.ts'
+import type { PushPayload } from '../../../protocol/push/payload.ts'
 import type { BasicClient } from '../api.ts'
-import { decodeBody } from '../content/content.ts'
 import type { CallOptions } from '../message-api.ts'
 import type {
   PushDevice,
   PushMessage,
-  PushPayload,
   PushTarget,
   PushTestResult,
   SubscribeOptions
@@ -17,8 +17,8 @@ import type {
 const testTimeoutMs = 15_000
 
 /**
- * The push subscriptions of a user: see docs/push.md. The client needs an entry point. Calls reject
- * as `client.request` does, and with PUSH_DISABLED.
+ * The push subscriptions of a user: see docs/use/push.md. The client needs an entry point. Calls
+ * reject as `client.request` does, and with PUSH_DISABLED.
  */
 export class Push {
   readonly #client: Pick<BasicClient, 'request' | 'deviceId'>

@@ -2,7 +2,7 @@ import type { Cursor, Position } from '../../../protocol/packets/layouts.ts'
 
 /**
  * The position of a device in the log of its set. The set reports only the changes after it. See
- * "Heartbeats" in docs/protocol.md.
+ * "Heartbeats" in docs/reference/protocol.md.
  */
 export class DevicePosition {
   /** Undefined before the first connection. */

@@ -1,13 +1,13 @@
-import { messageTypes } from '../../../protocol/content.ts'
+import { decodeBody, type Encoded } from '../../../protocol/content/content.ts'
+import { messageTypes } from '../../../protocol/content/message-check.ts'
+import { textOf, typeName } from '../../../protocol/content/message-types.ts'
 import type { MessageStatus } from '../../../protocol/packets/conversation-layouts.ts'
 import type { Message as ProtocolMessage } from '../../../protocol/packets/layouts.ts'
 import { isContent } from '../../../protocol/packets/message-header.ts'
 import type { Content, Delivery, History, MessageType, Reaction } from '../api.ts'
-import { statusOf } from '../content/amendments.ts'
-import { decodeBody, type Encoded } from '../content/content.ts'
+import { statusOf } from '../conversations/amendments.ts'
 import { pageBefore, pageFrom, type ReadPage } from '../conversations/page-before.ts'
 import { groupEventOf } from '../groups/group-state.ts'
-import { textOf, typeName } from '../message-types.ts'
 
 /** A body as applications see it. A plain text is decoded only on request. */
 export class DecodedBody {

@@ -1,6 +1,6 @@
+import * as rules from '../../../protocol/arguments.ts'
+import { typeOf } from '../../../protocol/content/message-types.ts'
 import { checkRoom, checkRoomMessage } from '../../../protocol/room.ts'
-import * as rules from '../arguments.ts'
-import { typeOf } from '../message-types.ts'
 import type { RoomSendOptions } from './room-api.ts'
 
 export const roomName: rules.Rule<string> = (value, name) => {

@@ -1,12 +1,12 @@
 import { RingsetError } from '../../../base/errors.ts'
 import type { Log } from '../../../base/ports.ts'
+import * as rules from '../../../protocol/arguments.ts'
+import { textOf, typeName } from '../../../protocol/content/message-types.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
 import type { RoomMessage as ProtocolMessage } from '../../../protocol/packets/room-kinds.ts'
-import * as rules from '../arguments.ts'
 import type { Call } from '../calls.ts'
 import { aborted, notSent } from '../client-ended.ts'
 import { Emitter } from '../emitter.ts'
-import { textOf, typeName } from '../message-types.ts'
 import { Membership, type MembershipEnv } from './membership.ts'
 import type {
   Room,

@@ -1,5 +1,7 @@
 import { RingsetError } from '../../../base/errors.ts'
 import type { Clock } from '../../../base/ports.ts'
+import { invalid } from '../../../protocol/arguments.ts'
+import { contentHeader, decodeBody } from '../../../protocol/content/content.ts'
 import { firstKeyId } from '../../../protocol/message-key.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import { isContent } from '../../../protocol/packets/message-header.ts'
@@ -13,10 +15,8 @@ import type {
   OutgoingStatus,
   Sent
 } from '../api.ts'
-import { invalid } from '../arguments.ts'
 import { callOptions } from '../client-arguments.ts'
 import { aborted, notSent } from '../client-ended.ts'
-import { contentHeader, decodeBody } from '../content/content.ts'
 import { DecodedBody } from '../receiving/received-message.ts'
 import type { SavedState } from '../store/saved-state.ts'
 import type { StoredValues } from '../store/store.ts'

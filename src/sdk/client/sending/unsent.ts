@@ -1,5 +1,5 @@
 import { platformBytes } from '../../../base/platform-bytes.ts'
-import { messageTypes } from '../../../protocol/content.ts'
+import { messageTypes } from '../../../protocol/content/message-check.ts'
 import type { SavedState } from '../store/saved-state.ts'
 import type { StoredValues } from '../store/store.ts'
 import type { Outgoing } from './outbox.ts'

@@ -1,4 +1,5 @@
 import { RingsetError } from '../../../base/errors.ts'
+import type { Body } from '../../../protocol/content/content-types.ts'
 import { isFileId } from '../../../protocol/files.ts'
 import { isContent } from '../../../protocol/packets/message-header.ts'
 import { searchLimits } from '../../../protocol/packets/user-data-kinds.ts'
@@ -9,18 +10,18 @@ import {
   parseSession,
   peerOf
 } from '../../../protocol/session.ts'
-import type { Body, Message } from '../../../sdk/client/message-api.ts'
+import type { Message } from '../../../sdk/client/message-api.ts'
 import { ReceivedMessage } from '../../../sdk/client/receiving/received-message.ts'
 import type * as api from '../gen/ringset/api/v1/api_pb.ts'
 import {
   batchCost,
   type Call,
+  type ConversationFields,
   inRange,
   type Methods,
   namesAt,
   oneOf,
   ownsSession,
-  type Place,
   sessionAt
 } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
@@ -89,7 +90,8 @@ const names = (request: Pick<SendRequest, 'from' | 'to' | 'group' | 'session'>) 
   throw new RingsetError('BAD_REQUEST', 'from is required in a conversation of two')
 }
 
-const hasPlace = ({ to, group, session }: Place): boolean => (to ?? group ?? session) !== undefined
+const hasPlace = ({ to, group, session }: ConversationFields): boolean =>
+  (to ?? group ?? session) !== undefined
 
 export const messageMethods = {
   sendMessage: { names, run: (request, call) => send(request, call, call.idempotency?.id) },

@@ -5,7 +5,7 @@ const staleMs = 3_600_000
 /** Limit of the answers; the one that was requested longest ago is forgotten. */
 const answersMax = 20_000
 
-interface Entry<T> {
+interface RecentAnswer<T> {
   readonly answer: Promise<T>
   /** Infinite while the request is in progress. */
   freshUntilMs: number
@@ -15,7 +15,7 @@ interface Entry<T> {
 /** A short cache of answers of routers. Concurrent readers of a key share one request. */
 export class RecentAnswers<T> {
   readonly #nowMs: () => number
-  readonly #entries = new Map<string, Entry<T>>()
+  readonly #entries = new Map<string, RecentAnswer<T>>()
 
   constructor(nowMs: () => number) {
     this.#nowMs = nowMs
@@ -39,7 +39,11 @@ export class RecentAnswers<T> {
         throw error
       }
     )
-    const entry: Entry<T> = { answer, freshUntilMs: Number.POSITIVE_INFINITY, last: known?.last }
+    const entry: RecentAnswer<T> = {
+      answer,
+      freshUntilMs: Number.POSITIVE_INFINITY,
+      last: known?.last
+    }
     this.#entries.delete(key)
     this.#entries.set(key, entry)
     if (this.#entries.size > answersMax) this.#entries.delete(this.#entries.keys().next().value!)

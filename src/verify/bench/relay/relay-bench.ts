@@ -66,7 +66,7 @@ export async function benchRelay(options: RelayBenchOptions): Promise<BenchRepor
 }
 
 async function writeCertificate(folder: string) {
-  const pki = await import('../../../operations/pki/authority.ts')
+  const pki = await import('../../../services/pki/authority.ts')
   const authority = await pki.createAuthority()
   const subject = { role: 'node', name: 'bench', hosts: ['127.0.0.1'] } as const
   const pair = await pki.issueCertificate(authority, subject, 1)

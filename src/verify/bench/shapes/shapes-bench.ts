@@ -34,7 +34,7 @@ const restartMs = 1_000
 /** A message that takes longer is counted as delayed. */
 const delayedMs = 250
 
-/** The same load and the same crashes on four architectures: see docs/shapes.md. */
+/** The same load and the same crashes on four architectures: see docs/internals/shapes.md. */
 export async function benchShapes(options: ShapesOptions): Promise<BenchReport> {
   const runs: BenchRun[] = []
   for (const name of options.shapes) {

@@ -1,8 +1,8 @@
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
-import type { ClusterControl } from '../../../operations/control/cluster-control.ts'
-import type { ControlClient } from '../../../operations/control/control-client.ts'
 import type { OpenChanges } from '../../../operations/launch/open-changes.ts'
 import type { RunningCluster, WaitOptions } from '../../../operations/launch/running-cluster.ts'
+import type { ClusterControl } from '../../../services/control/cluster-control.ts'
+import type { ControlClient } from '../../../services/control/control-client.ts'
 import type { NodeDisks } from './node-disks.ts'
 
 /** The part of a cluster that a drill needs. */

@@ -67,7 +67,9 @@ describe('a scenario for a running cluster', () => {
       entry: { ...usual.entry, requestsPerMinutePerAddress: 1 }
     }
     const scenario = scenarioOf(kill)
-    const [, table = ''] = readFileSync('docs/chaos.md', 'utf8').split('least value for a drill |')
+    const [, table = ''] = readFileSync('docs/operate/chaos.md', 'utf8').split(
+      'least value for a drill |'
+    )
     const listed = [...table.matchAll(/^\| (`.+) \| ([\d,]+)(?: × .+ \+ (\d+))?/gm)].flatMap(
       ([, settings = '', first = '', more]) => {
         const value = Number(first.replaceAll(',', ''))

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import type { ClusterControl, ClusterSample } from '../../../operations/control/cluster-control.ts'
+import type { ClusterControl, ClusterSample } from '../../../services/control/cluster-control.ts'
 import { RemoteCluster } from './remote-cluster.ts'
 
 /**

@@ -1,11 +1,11 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { RingsetError } from '../../../base/errors.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
-import type { ClusterControl } from '../../../operations/control/cluster-control.ts'
-import type { ControlClient } from '../../../operations/control/control-client.ts'
 import { readiness } from '../../../operations/launch/readiness.ts'
 import { reportedConfig } from '../../../operations/launch/reported-config.ts'
 import type { WaitOptions } from '../../../operations/launch/running-cluster.ts'
+import type { ClusterControl } from '../../../services/control/cluster-control.ts'
+import type { ControlClient } from '../../../services/control/control-client.ts'
 import type { DrillCluster } from './arena.ts'
 
 const readyTimeoutMs = 60_000

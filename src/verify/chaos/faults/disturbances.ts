@@ -1,6 +1,6 @@
 import { hostPort } from '../../../base/host-port.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
-import type { RequestOf } from '../../../operations/control/control-source.ts'
+import type { RequestOf } from '../../../services/control/control-source.ts'
 import type { LinkAction, NodeAction, ScenarioFault } from '../scenario.ts'
 
 type LinkFault = RequestOf<'setFaults'>['links'][number]

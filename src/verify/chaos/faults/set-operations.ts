@@ -1,13 +1,10 @@
 import { RingsetError } from '../../../base/errors.ts'
 import { dataFolder } from '../../../config/data-folder.ts'
-import {
-  type CarriedSlots,
-  SetOperator
-} from '../../../operations/control/operators/set-operator.ts'
-import type { MovePace } from '../../../operations/control/operators/slot-operator.ts'
 import type { RunningCluster } from '../../../operations/launch/running-cluster.ts'
 import { enlistSet, placeSet, retireSet, startSet } from '../../../operations/launch/set-change.ts'
 import { freeSetId, newSetLayout } from '../../../operations/launch/set-layout.ts'
+import { type CarriedSlots, SetOperator } from '../../../services/control/operators/set-operator.ts'
+import type { MovePace } from '../../../services/control/operators/slot-operator.ts'
 
 const patienceMs = 60_000
 

@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { NodeConfig } from '../../../config/schema/schema.ts'
-import type { NodeSight } from '../../../operations/control/control-source.ts'
+import type { NodeSight } from '../../../services/control/control-source.ts'
 import type { HistoryRecorder } from '../../traffic/history-recorder.ts'
 import type { DrillCluster } from '../cluster/arena.ts'
 import { CommitWaits } from './commit-waits.ts'

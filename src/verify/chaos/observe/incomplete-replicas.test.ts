@@ -3,7 +3,7 @@ import type {
   ClusterStatus,
   GroupView,
   ReplicaView
-} from '../../../operations/control/cluster-status.ts'
+} from '../../../services/control/cluster-status.ts'
 import { commitsOf, incompleteReplicas } from './incomplete-replicas.ts'
 
 const replica = (id: number, change: Partial<ReplicaView> = {}): ReplicaView => {

@@ -31,7 +31,7 @@ export interface ProcessorMeterOptions {
 const fullBusyShare = 0.97
 /**
  * Processes that wake each other reach this share on two cores with idle time, so it counts only
- * without idle time. See docs/chaos.md for measurements.
+ * without idle time. See docs/operate/chaos.md for measurements.
  */
 const contendedWaitShare = 0.5
 /** Counts also with idle time: a quota or an affinity may keep the drill from using it. */

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import type { ClusterControl } from '../../../operations/control/cluster-control.ts'
-import { clusterStatus } from '../../../operations/control/cluster-status.ts'
-import { ReplicaOperator } from '../../../operations/control/operators/replica-operator.ts'
+import type { ClusterControl } from '../../../services/control/cluster-control.ts'
+import { clusterStatus } from '../../../services/control/cluster-status.ts'
+import { ReplicaOperator } from '../../../services/control/operators/replica-operator.ts'
 import type { ReadBack } from '../../traffic/read-back.ts'
 import { failureText } from '../failure-text.ts'
 

@@ -33,7 +33,7 @@ export interface Comparison {
 
 /**
  * Thresholds for a single run. Medians of one build differed by less on an idle machine; see
- * docs/chaos.md and docs/failover.md.
+ * docs/operate/chaos.md and docs/operate/failover.md.
  */
 const single = { times: 3, ms: 300 }
 /** Thresholds if both reports have at least `runs` runs and their values do not overlap. */

@@ -25,7 +25,7 @@ const entry = z.object({
 })
 export type GroupEntry = z.infer<typeof entry>
 
-/** The values of the observations about groups: see docs/history-format.md. */
+/** The values of the observations about groups: see docs/reference/history-format.md. */
 export const groupValues = {
   'group.device': z.object({ uid: name, device: name }),
   'group.result': z.object({ uid: name, id: name.optional(), msgid: count }),

@@ -15,7 +15,7 @@ class Observed {
   readonly states: (GroupValue<'group.state'> & { readonly line: number })[] = []
 }
 
-/** Counted mentions of a member: see docs/groups.md. */
+/** Counted mentions of a member: see docs/use/groups.md. */
 const mentionsMax = 256
 
 /**

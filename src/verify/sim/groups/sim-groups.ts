@@ -1,4 +1,5 @@
 import { Prng } from '../../../base/prng.ts'
+import { decodeMessage } from '../../../protocol/content/stored-message.ts'
 import { eraMessages } from '../../../protocol/eras.ts'
 import type { Cursor } from '../../../protocol/packets/layouts.ts'
 import { messageKinds } from '../../../protocol/packets/message-header.ts'
@@ -9,11 +10,7 @@ import { latestFor, type Member } from '../../../roles/router/state/groups/membe
 import { RowCatalog } from '../../../roles/router/state/rows/row-kind.ts'
 import type { RowReader } from '../../../roles/router/state/rows/row-table.ts'
 import { Sessions } from '../../../roles/router/state/sessions/sessions.ts'
-import {
-  decodeMessage,
-  getMessage,
-  msgidsOf
-} from '../../../roles/router/state/sessions/timelines.ts'
+import { getMessage, msgidsOf } from '../../../roles/router/state/sessions/timelines.ts'
 import type { ClusterContext } from '../cluster/sim-process.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 import { pick } from '../swarm.ts'

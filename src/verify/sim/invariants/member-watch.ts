@@ -3,7 +3,7 @@ import type { RaftStatus } from '../../../raft/raft-api.ts'
 import type { ReplicaApi } from '../../../raft/replica/replica-api.ts'
 import type { GroupStore } from '../../../raft/replica/store.ts'
 import type { MembershipTarget } from '../../../raft/types.ts'
-import { type Entry, entryKinds, type Membership, type ReplicaId } from '../../../raft/types.ts'
+import { entryKinds, type LogEntry, type Membership, type ReplicaId } from '../../../raft/types.ts'
 import type { MemoryDisk } from '../../../storage/memory/memory-store.ts'
 import type { ClusterContext } from '../cluster/sim-process.ts'
 import type { Site } from '../mutants/mutant.ts'
@@ -63,7 +63,7 @@ export class MemberWatch {
    * Entries are about to be written, before other replicas get them. A change is checked at the
    * replica that proposed it, because it is visible there first.
    */
-  written(entries: readonly Entry[], store: GroupStore, api: ReplicaApi, site: Site): void {
+  written(entries: readonly LogEntry[], store: GroupStore, api: ReplicaApi, site: Site): void {
     for (const entry of entries) {
       if (entry.kind !== entryKinds.config) continue
       const { proposed } = this.#of(site.group)
@@ -90,10 +90,10 @@ export class MemberWatch {
    * wherever one might miss the other.
    */
   #judgeChange(
-    { index, term }: Entry,
+    { index, term }: LogEntry,
     to: Membership,
     { membership: from, applied, commit }: RaftStatus,
-    log: readonly Entry[],
+    log: readonly LogEntry[],
     { process, group }: Site
   ): void {
     const broken = (rule: string): never => {
@@ -235,7 +235,7 @@ export function isMember({ voters, outgoing, learners }: Membership, id: Replica
   return voters.includes(id) || outgoing.includes(id) || learners.includes(id)
 }
 
-function unapplied(store: GroupStore, { applied }: RaftStatus): Entry[] {
+function unapplied(store: GroupStore, { applied }: RaftStatus): LogEntry[] {
   return store.entries(applied + 1, store.lastIndex() + 1, Number.MAX_SAFE_INTEGER)
 }
 

@@ -1,6 +1,6 @@
+import { decodeMessage, encodeMessage } from '../../../protocol/content/stored-message.ts'
 import type { Channels } from '../../../roles/router/state/channels.ts'
 import { RouterMachine } from '../../../roles/router/state/router-machine.ts'
-import { decodeMessage, encodeMessage } from '../../../roles/router/state/sessions/timelines.ts'
 import type { Mutant, Tampering } from './mutant.ts'
 
 const crossings = {

@@ -1,6 +1,6 @@
 import { RingsetError } from '../../../base/errors.ts'
 import { Prng } from '../../../base/prng.ts'
-import { messageTypes } from '../../../protocol/content.ts'
+import { messageTypes } from '../../../protocol/content/message-check.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
 import type { RoomMessage } from '../../../protocol/packets/room-kinds.ts'
 import type { ClientCore } from '../../../sdk/client/client-core.ts'

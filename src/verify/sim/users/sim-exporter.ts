@@ -1,9 +1,9 @@
 import { RingsetError } from '../../../base/errors.ts'
+import { decodeMessage } from '../../../protocol/content/stored-message.ts'
 import type { JournalEvent, SinkProgress } from '../../../protocol/packets/event-kinds.ts'
 import type { RoleEnv } from '../../../protocol/role.ts'
 import { RouteRole } from '../../../roles/route/route-role.ts'
 import type { EventOptions } from '../../../roles/router/router-options.ts'
-import { decodeMessage } from '../../../roles/router/state/sessions/timelines.ts'
 import { SimFailure } from '../invariants/invariants.ts'
 import type { Swarm } from '../swarm.ts'
 

@@ -1,10 +1,10 @@
-/** The page as an app: see "As an app" in docs/chat-page.md. */
+/** The page as an app: see "As an app" in docs/use/chat-page.md. */
 import { computed, effect, signal } from '@preact/signals'
 import { language } from '../language/language.ts'
 import type { Account } from '../model/account.ts'
 import { localValues } from '../model/browser-storage.ts'
 import type { Chat } from '../model/chat.ts'
-import { placeOfSession } from '../model/place.ts'
+import { placeOfSession } from '../model/destination.ts'
 import type { Remembered } from '../model/remembered.ts'
 import { goTo } from '../view/page-state.ts'
 import { Notifications, pushUserKey } from './notifications.ts'

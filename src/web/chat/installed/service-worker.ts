@@ -1,8 +1,8 @@
 /// <reference lib="webworker" />
-/** The service worker: see "As an app" in docs/chat-page.md. */
+/** The service worker: see "As an app" in docs/use/chat-page.md. */
 import { type PushPayload, readPush } from 'ringset/client'
 import { loadLanguage } from '../language/language.ts'
-import { pathOf, placeOfSession } from '../model/place.ts'
+import { pathOf, placeOfSession } from '../model/destination.ts'
 import { PageCache, type Release } from './page-cache.ts'
 import { type NotificationTarget, showNews, userParameter } from './shown-notifications.ts'
 import { pageUrl, type UnreadCounts, UserStore, updateBadge } from './user-store.ts'

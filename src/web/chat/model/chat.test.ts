@@ -2,14 +2,14 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { FakeClient } from '../../../../test/page/fake-client.ts'
 import { loadLanguage } from '../language/language.ts'
 import { Chat } from './chat.ts'
+import { type Destination, parsePath, pathOf } from './destination.ts'
 import { draftsInMemory } from './draft.ts'
 import { findConversations } from './finder.ts'
 import type { OpenConversation } from './open-conversation.ts'
-import { type Place, parsePath, pathOf } from './place.ts'
 
 await loadLanguage('en', [])
 
-function chatOfAnn(place: Place = { kind: 'user', name: 'bob' }) {
+function chatOfAnn(place: Destination = { kind: 'user', name: 'bob' }) {
   const fake = new FakeClient({ user: 'ann' })
   const chat = new Chat(fake.asClient(), 'ann', draftsInMemory())
   onTestFinished(() => chat.stop())
@@ -43,7 +43,7 @@ describe('the chat of a user', () => {
     expect(chat.draftSessions()).toEqual([])
   })
 
-  it.each<Place>([
+  it.each<Destination>([
     { kind: 'user', name: 'group/a' },
     { kind: 'user', name: 'room' },
     { kind: 'room', name: 'a/b %' },

@@ -3,6 +3,7 @@ import type { BasicClient, Message } from 'ringset/client'
 import { Connection } from './connection.ts'
 import { Contacts } from './contacts.ts'
 import { ConversationList } from './conversation-list.ts'
+import { type Destination, sessionOf } from './destination.ts'
 import { Draft, type DraftStore } from './draft.ts'
 import { Uploads } from './files/uploads.ts'
 import { Finder } from './finder.ts'
@@ -12,7 +13,6 @@ import { OpenConversation } from './open-conversation.ts'
 import { OpenRoom } from './open-room.ts'
 import { people } from './people/names.ts'
 import { People } from './people/people.ts'
-import { type Place, sessionOf } from './place.ts'
 
 /** Users whose presence is watched: those of the newest conversations. */
 const maxWatched = 100
@@ -38,7 +38,7 @@ export class Chat {
   readonly uploads: Uploads
   readonly joinRequests: JoinRequests
   readonly #effects: (() => void)[]
-  #place: Place | undefined
+  #place: Destination | undefined
 
   constructor(client: BasicClient, uid: string, drafts: DraftStore) {
     this.drafts = drafts
@@ -94,7 +94,7 @@ export class Chat {
   }
 
   /** Opens nothing if the place has an invalid name. */
-  openPlace(place: Place | undefined): void {
+  openPlace(place: Destination | undefined): void {
     const session = place && sessionOf(this.uid, place)
     if (session === (this.#place && sessionOf(this.uid, this.#place))) return
     this.#place = place
@@ -112,14 +112,14 @@ export class Chat {
   }
 
   /** Opens a conversation at a message. */
-  showMessage(place: Place, msgid: number): void {
+  showMessage(place: Destination, msgid: number): void {
     this.openPlace(place)
     const open = this.open.peek()
     if (open?.kind === 'conversation') void open.scrollTo(msgid)
   }
 
   /** Resolves with false if the cluster has refused it. */
-  join({ name, invitation }: Place): Promise<boolean> {
+  join({ name, invitation }: Destination): Promise<boolean> {
     return this.notices.attempt(() => this.client.group(name).join({ invitation }))
   }
 

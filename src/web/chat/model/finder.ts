@@ -2,10 +2,10 @@ import { batch, computed, effect, signal } from '@preact/signals'
 import type { Conversation } from 'ringset/client'
 import { bestMatches } from '../text/completion.ts'
 import { type ConversationList, unreadOf } from './conversation-list.ts'
+import { type Destination, placeOf, sessionOf, titleOf } from './destination.ts'
 import { loadNames, searchedNames } from './people/names.ts'
 import type { People } from './people/people.ts'
 import { PeopleSearch } from './people/people-search.ts'
-import { type Place, placeOf, sessionOf, titleOf } from './place.ts'
 
 /** The list shows this number of conversations, and as many more on each request. */
 const shownStep = 50
@@ -19,7 +19,7 @@ interface Found {
   /** Users with whom there is no conversation yet. The last one may be the typed uid. */
   readonly newPeers: readonly string[]
   /** What the return key opens: the best match. */
-  readonly chosen: Place | undefined
+  readonly chosen: Destination | undefined
 }
 
 /** The field above the conversations, and the part of the list that is shown below it. */

@@ -8,11 +8,11 @@ import type {
 import { t } from '../language/language.ts'
 import { mentionsIn } from '../text/markdown.ts'
 import type { Connection } from './connection.ts'
+import type { Destination } from './destination.ts'
 import { Draft, draftsInMemory } from './draft.ts'
 import type { Uploads } from './files/uploads.ts'
 import type { Notices } from './notices.ts'
 import { loadNames, mentionNames, nameOf } from './people/names.ts'
-import type { Place } from './place.ts'
 
 /** A message counts as recent for this time after its arrival. */
 const recentMs = 1_000
@@ -65,7 +65,7 @@ export class OpenConversation {
 
   constructor(
     live: LiveConversation,
-    place: Place,
+    place: Destination,
     draft: Draft,
     chat: { readonly notices: Notices; readonly connection: Connection; readonly uploads: Uploads }
   ) {

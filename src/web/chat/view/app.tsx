@@ -3,7 +3,7 @@ import { useLayoutEffect, useMemo, useRef } from 'preact/hooks'
 import { t } from '../language/language.ts'
 import type { Account } from '../model/account.ts'
 import type { Chat } from '../model/chat.ts'
-import type { Place } from '../model/place.ts'
+import type { Destination } from '../model/destination.ts'
 import { Announcer } from './announcer.tsx'
 import { Banner } from './banner.tsx'
 import { Conversation } from './conversation/conversation.tsx'
@@ -87,7 +87,7 @@ function Messenger({ account, chat }: MessengerProps) {
 }
 
 /** Removes the code from the address after the join, so that a reload does not join again. */
-async function followInvitation(chat: Chat, place: Place): Promise<void> {
+async function followInvitation(chat: Chat, place: Destination): Promise<void> {
   if (!(await chat.join(place)) || placeInAddress.peek() !== place) return
   replaceAddress({ kind: 'group', name: place.name })
 }

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
+import type { Destination } from '../model/destination.ts'
 import { handleOf, nameOf, people } from '../model/people/names.ts'
-import type { Place } from '../model/place.ts'
 import { RoomIcon } from './icons.tsx'
 
 const characters = new Intl.Segmenter()
@@ -8,7 +8,7 @@ const characters = new Intl.Segmenter()
 interface AvatarProps {
   /** The uid of a user; otherwise the title. */
   readonly name: string
-  readonly kind?: Place['kind']
+  readonly kind?: Destination['kind']
   /** The name is not looked up in the directory. */
   readonly isPlain?: boolean
   readonly online?: boolean | undefined

@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals'
-import { type Place, parsePath, pathOf } from '../model/place.ts'
+import { type Destination, parsePath, pathOf } from '../model/destination.ts'
 
 const readAttention = (): boolean => document.visibilityState === 'visible' && document.hasFocus()
 
@@ -73,29 +73,29 @@ export function leaveConversation(): void {
   history.replaceState(history.state, '', '#/')
 }
 
-export function addressOf(place: Place): string {
+export function addressOf(place: Destination): string {
   const path = pathOf(place)
   if (!hiddenPaths) return `#/${path}`
   if (!hiddenPaths.has(path)) hiddenPaths.set(path, hiddenPaths.size)
   return `#${hiddenPaths.get(path)}`
 }
 
-export function goTo(place: Place): void {
+export function goTo(place: Destination): void {
   location.hash = addressOf(place)
 }
 
 /** Changes the address without a new entry in the browser's history. */
-export function replaceAddress(place: Place): void {
+export function replaceAddress(place: Destination): void {
   history.replaceState(history.state, '', addressOf(place))
   placeInAddress.value = place
 }
 
 /** The whole address of a place, for other people. */
-export function linkTo(place: Place): string {
+export function linkTo(place: Destination): string {
   return `${location.origin}${location.pathname}#/${pathOf(place)}`
 }
 
-function readPlace(): Place | undefined {
+function readPlace(): Destination | undefined {
   const { hash } = location
   if (hash.startsWith('#/')) return parsePath(hash.slice(2))
   return parsePath([...(hiddenPaths ?? [])].find(([, number]) => hash === `#${number}`)?.[0] ?? '')

@@ -1,6 +1,6 @@
 import { useLayoutEffect } from 'preact/hooks'
 import { unreadOf } from '../model/conversation-list.ts'
-import { placeOf } from '../model/place.ts'
+import { placeOf } from '../model/destination.ts'
 import { lazyDialog } from './lazy.tsx'
 import { showOverlay } from './overlays/overlay.tsx'
 import { goTo, returnToList } from './page-state.ts'

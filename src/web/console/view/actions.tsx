@@ -1,7 +1,7 @@
 import { signal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import type { Action, Plan, Task } from '../../../operations/console/api/console-api.ts'
+import type { Action, Plan, Task } from '../../../console/api/console-api.ts'
 import { mayAct, overview, signOut } from '../model/cluster.ts'
 import { type Failure, failOver, write } from '../model/server.ts'
 import { type Answer, Dialog, FailureNote, IconButton, Loaded, Prose } from './parts.tsx'

@@ -1,4 +1,4 @@
-import type { Alert, Overview } from '../../../operations/console/api/console-api.ts'
+import type { Alert, Overview } from '../../../console/api/console-api.ts'
 import { duration, moment, sentence } from '../model/format.ts'
 import { Badge, Card, Loaded, Prose, Table, useRead } from './parts.tsx'
 

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect, useId, useRef, useState } from 'preact/hooks'
-import type { Reads } from '../../../operations/console/api/console-api.ts'
+import type { Reads } from '../../../console/api/console-api.ts'
 import { sentence } from '../model/format.ts'
 import { type Failure, read } from '../model/server.ts'
 

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { Overview } from '../../../operations/console/api/console-api.ts'
+import type { Overview } from '../../../console/api/console-api.ts'
 import { duration, moment, number } from '../model/format.ts'
 import { ActionButton } from './actions.tsx'
 import { Badge, Card, Loaded, Prose, Table, type Tone, useRead } from './parts.tsx'

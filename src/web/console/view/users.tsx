@@ -1,10 +1,5 @@
 import { useEffect } from 'preact/hooks'
-import type {
-  Overview,
-  Person,
-  Trace,
-  UserFacts
-} from '../../../operations/console/api/console-api.ts'
+import type { Overview, Person, Trace, UserFacts } from '../../../console/api/console-api.ts'
 import { bytes, clock, duration, moment, number } from '../model/format.ts'
 import { ActionButton, act } from './actions.tsx'
 import { Badge, Card, Facts, Loaded, Table, useRead } from './parts.tsx'

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
 import { uidsOf } from '../../../../../test/support/router-table.ts'
 import { brief, UserWorld } from '../../../../../test/support/user-world.ts'
+import { encodeMessage } from '../../../../protocol/content/stored-message.ts'
 import type { Position } from '../../../../protocol/packets/layouts.ts'
 import { probePrefix, profileKey } from '../../../../protocol/records/profile-record.ts'
 import { p2pSession } from '../../../../protocol/session.ts'
-import { encodeMessage } from '../../state/sessions/timelines.ts'
 
 const heartbeat = (world: UserWorld, uid: string, position: Position, session = '', msgid = 0) => {
   const cursors = session === '' ? [] : [{ session, msgid }]

@@ -1,7 +1,8 @@
+import { decodeMessage, isRecalled } from '../../../../protocol/content/stored-message.ts'
 import type { Privacy } from '../../../../protocol/packets/conversation-layouts.ts'
 import type { ReadState } from '../../../../protocol/packets/layouts.ts'
 import { isGroup, parseSession, peerOf } from '../../../../protocol/session.ts'
-import { isRecalled, viewerBit } from '../../state/conversations/amendments.ts'
+import { viewerBit } from '../../state/conversations/amendments.ts'
 import { MessageView } from '../../state/conversations/message-view.ts'
 import type { UserRef } from '../../state/conversations/user-settings.ts'
 import { countErased, type ErasedRun } from '../../state/erasure/erased-runs.ts'
@@ -14,7 +15,7 @@ import {
 import { readStateOf } from '../../state/sessions/read-cursors.ts'
 import { positionOf } from '../../state/sessions/session-state.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
-import { decodeMessage, firstMessage, readMessage } from '../../state/sessions/timelines.ts'
+import { firstMessage, readMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 
 /* What one user sees of a conversation, given the user's settings. */

@@ -1,3 +1,4 @@
+import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import {
   eventLimits,
   type JournalEvent,
@@ -10,7 +11,7 @@ import type { PlacedItem } from '../../state/journal/journal.ts'
 import { baseRows } from '../../state/retention/retention.ts'
 import { tombstoneRows } from '../../state/retention/tombstones.ts'
 import { slotRowName } from '../../state/rows/row-keys.ts'
-import { decodeMessage, getMessage, timelineRows } from '../../state/sessions/timelines.ts'
+import { getMessage, timelineRows } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 import { currentNotification } from '../notifications/notification-view.ts'
 

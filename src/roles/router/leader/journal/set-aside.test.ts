@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
 import { brief, UserWorld } from '../../../../../test/support/user-world.ts'
+import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import type { EventOutcome, SetAsideAction } from '../../../../protocol/packets/event-kinds.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { isContent } from '../../../../protocol/packets/message-header.ts'
 import { parseSession } from '../../../../protocol/session.ts'
 import { defaultRouterLimits } from '../../limits.ts'
-import { decodeMessage } from '../../state/sessions/timelines.ts'
 
 const sink = 'feed'
 

@@ -1,4 +1,5 @@
-import { messageTypes } from '../../../../protocol/content.ts'
+import { messageTypes } from '../../../../protocol/content/message-check.ts'
+import { isRecalled } from '../../../../protocol/content/stored-message.ts'
 import type { Message, ReadState } from '../../../../protocol/packets/layouts.ts'
 import { isContent } from '../../../../protocol/packets/message-header.ts'
 import {
@@ -8,7 +9,6 @@ import {
 } from '../../../../protocol/push/notification-kinds.ts'
 import type { Subscription } from '../../../../protocol/push/subscription.ts'
 import { isGroup } from '../../../../protocol/session.ts'
-import { isRecalled } from '../../state/conversations/amendments.ts'
 import { isPresent } from '../../state/groups/member.ts'
 import { positionOf } from '../../state/sessions/session-state.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'

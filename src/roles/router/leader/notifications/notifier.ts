@@ -1,5 +1,6 @@
 import { RingsetError } from '../../../../base/errors.ts'
 import { TimerWheel, type WheelEntry } from '../../../../base/timer-wheel.ts'
+import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import type { Packet } from '../../../../protocol/packets/packet.ts'
@@ -8,7 +9,7 @@ import type { Subscription } from '../../../../protocol/push/subscription.ts'
 import { isGroup, parseSession, readSession } from '../../../../protocol/session.ts'
 import type { RecordOwner } from '../../state/records/records.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
-import { decodeMessage, kindOf } from '../../state/sessions/timelines.ts'
+import { kindOf } from '../../state/sessions/timelines.ts'
 import type { Admission, NotificationOptions, RouterParts } from '../admission.ts'
 import { userOf } from '../conversations/user-views.ts'
 import type { Proposals } from '../proposals.ts'
@@ -59,7 +60,7 @@ interface NotifierPorts {
 }
 
 /**
- * Decides which devices get a push notification: see docs/push.md and ADR 121. A message only
+ * Decides which devices get a push notification: see docs/use/push.md and ADR 121. A message only
  * starts a timer. When that ends, the rows say what is still unread, so a notification covers all
  * messages until then.
  */

@@ -1,6 +1,7 @@
+import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import { changesPerBlock, ownPrefix } from '../../state/change-log.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
-import { decodeMessage, getMessage } from '../../state/sessions/timelines.ts'
+import { getMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 import { sessionRowOf } from '../conversations/user-views.ts'
 

@@ -1,4 +1,5 @@
 import { assert, RingsetError } from '../../../../base/errors.ts'
+import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { messageBytes } from '../../../../protocol/packets/message-header.ts'
@@ -8,7 +9,7 @@ import { placeholderFor } from '../../state/groups/member.ts'
 import type { MemberView } from '../../state/groups/member-view.ts'
 import { positionOf } from '../../state/sessions/session-state.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
-import { decodeMessage, firstMessage } from '../../state/sessions/timelines.ts'
+import { firstMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 import { messageViewOf, readStateFor, userOf } from '../conversations/user-views.ts'
 import { previewOf, summaryOf, viewOf } from '../groups/group-reads.ts'
@@ -25,12 +26,12 @@ const overheadBytes = 320
 const pinnedMs = 2 ** 48
 
 /** Where a session stands in the list: the pinned ones and the newest message first, then by id. */
-interface Place {
+interface ListPosition {
   readonly atMs: number
   readonly session: string
 }
 
-interface Listed extends Place {
+interface Listed extends ListPosition {
   readonly row: SessionRow
   /** The msgid of the message that is shown. */
   readonly preview: number
@@ -133,14 +134,14 @@ export class ConversationList {
 }
 
 /** The place that `after` names; undefined: the beginning. Throws BAD_PACKET. */
-export function placeOf(text: string): Place | undefined {
+export function placeOf(text: string): ListPosition | undefined {
   if (text === '') return undefined
   const found = /^(\d{1,16})\/(.+)$/s.exec(text)
   if (found === null) throw new RingsetError('BAD_PACKET', 'an invalid position in the list')
   return { atMs: Number(found[1]), session: found[2]! }
 }
 
-function isBefore(a: Place, b: Place): boolean {
+function isBefore(a: ListPosition, b: ListPosition): boolean {
   return a.atMs > b.atMs || (a.atMs === b.atMs && a.session < b.session)
 }
 

@@ -2,7 +2,7 @@ import type { ByteWriter } from '../../../../base/bytes.ts'
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../../base/errors.ts'
 import { FairQueue } from '../../../../base/fair-queue.ts'
-import { checkMessage } from '../../../../protocol/content.ts'
+import { checkMessage } from '../../../../protocol/content/message-check.ts'
 import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import {
   answerTo,
@@ -524,7 +524,7 @@ export class Requests {
 
   /**
    * Refuses a request that must not be executed here; see the status matrix in
-   * docs/routing-table.md.
+   * docs/internals/routing-table.md.
    */
   #admitted(from: EndpointId, request: Packet, slot: number): boolean {
     const code = this.#with.admission.refusal(request, slot)

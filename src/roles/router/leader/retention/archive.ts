@@ -26,7 +26,7 @@ export interface ArchivedPage {
 }
 
 /** Where a message stands in the results of a search: the newest first, then by session. */
-export interface Place {
+export interface SearchPosition {
   readonly atMs: number
   readonly session: string
   readonly msgid: number
@@ -39,7 +39,7 @@ export interface CandidateQuery {
   /** What the user may read. `horizon`: the last edit of the session that the user may know. */
   readonly ranges: readonly (SessionRange &
     Pick<ArchiveQuery, 'first'> & { readonly horizon: number })[]
-  readonly after: Place | undefined
+  readonly after: SearchPosition | undefined
   readonly limit: number
 }
 
@@ -47,7 +47,7 @@ export interface Candidates {
   /** Session → the newest message in the archive. */
   readonly archivedTo: ReadonlyMap<string, number>
   /** In the order of results. Each has one message, of which some version has all keys. */
-  readonly candidates: readonly (Place & Omit<ArchivedPage, 'isComplete'>)[]
+  readonly candidates: readonly (SearchPosition & Omit<ArchivedPage, 'isComplete'>)[]
   /** No further candidates follow. */
   readonly isComplete: boolean
   /** The archive has lost some of the messages that were to be searched. */

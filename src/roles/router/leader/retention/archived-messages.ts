@@ -1,3 +1,4 @@
+import { decodeMessage, encodeMessage } from '../../../../protocol/content/stored-message.ts'
 import { isBreak, isGap } from '../../../../protocol/eras.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
@@ -7,14 +8,7 @@ import { Amendments, voided } from '../../state/conversations/amendments.ts'
 import { MessageView, type Reader } from '../../state/conversations/message-view.ts'
 import { RowCatalog } from '../../state/rows/row-kind.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
-import {
-  decodeMessage,
-  encodeMessage,
-  messagesOf,
-  putMessage,
-  readMessage,
-  timelineRow
-} from '../../state/sessions/timelines.ts'
+import { messagesOf, putMessage, readMessage, timelineRow } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 import { sessionRowOf } from '../conversations/user-views.ts'
 import { messageOverheadBytes } from '../sync/message-pages.ts'

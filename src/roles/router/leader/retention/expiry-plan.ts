@@ -1,3 +1,4 @@
+import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import type { Expiry } from '../../../../protocol/packets/retention-kinds.ts'
@@ -5,7 +6,7 @@ import { isLimited } from '../../state/retention/retention.ts'
 import { isArchived, keptFrom, policyOf, retryMs } from '../../state/retention/schedule.ts'
 import { expiryStep, hasExpired, spentMessages } from '../../state/retention/timer-steps.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
-import { decodeMessage, firstMessage, readMessage } from '../../state/sessions/timelines.ts'
+import { firstMessage, readMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 
 const pauseMaxMs = 600_000

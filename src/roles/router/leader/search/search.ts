@@ -11,7 +11,7 @@ import { namesOfSession, parseSession } from '../../../../protocol/session.ts'
 import { unlessWithheld } from '../../state/conversations/message-view.ts'
 import type { RouterParts } from '../admission.ts'
 import { userOf } from '../conversations/user-views.ts'
-import type { Archive, Candidates, Place } from '../retention/archive.ts'
+import type { Archive, Candidates, SearchPosition } from '../retention/archive.ts'
 import { lacksErasure } from '../retention/archived-messages.ts'
 import { compare, parsePlace, placeText, SearchedSession, type Wait } from './searched-session.ts'
 
@@ -86,7 +86,7 @@ class Results {
 
   answer(
     sessions: readonly SearchedSession[],
-    next: Place | undefined,
+    next: SearchPosition | undefined,
     isPartial: boolean
   ): Answer {
     const reads = sessions.reduce((sum, { reads }) => sum + 1 + reads, 0)
@@ -172,10 +172,10 @@ function countUnarchived(sessions: readonly SearchedSession[], { archivedTo }: C
  */
 function* verify(
   sessions: readonly SearchedSession[],
-  after: Place | undefined,
+  after: SearchPosition | undefined,
   { archivedTo, candidates, isComplete }: Candidates,
   results: Results
-): Generator<Wait | undefined, Place | undefined> {
+): Generator<Wait | undefined, SearchPosition | undefined> {
   const end = isComplete ? undefined : candidates.at(-1)
   const places = new Map<string, Found>()
   for (const source of sessions) {
@@ -199,7 +199,10 @@ function* verify(
   return end
 }
 
-type Found = Place | Candidates['candidates'][number] | (Place & { readonly shown: Message })
+type Found =
+  | SearchPosition
+  | Candidates['candidates'][number]
+  | (SearchPosition & { readonly shown: Message })
 
 function* messageAt(
   source: SearchedSession,
@@ -242,17 +245,17 @@ function* unarchived(source: SearchedSession, archivedTo: number): Generator<Mes
 }
 
 /** The next message of a session. */
-interface Head extends Place {
+interface Head extends SearchPosition {
   readonly source: SearchedSession
 }
 
 /** Merges the stored timelines by time. @returns where the next page begins. */
 function* scan(
   sessions: readonly SearchedSession[],
-  after: Place | undefined,
+  after: SearchPosition | undefined,
   results: Results
-): Generator<undefined, Place | undefined> {
-  const headOf = (source: SearchedSession, place: Place | undefined): Head | undefined => {
+): Generator<undefined, SearchPosition | undefined> {
+  const headOf = (source: SearchedSession, place: SearchPosition | undefined): Head | undefined => {
     const message = source.following(place)
     return message && { ...source.placeOf(message), source }
   }

@@ -1,14 +1,15 @@
 import { RingsetError } from '../../../../base/errors.ts'
+import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import type { MsgidRange } from '../../../../protocol/packets/group-layouts.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { isGroup } from '../../../../protocol/session.ts'
 import type { MessageView } from '../../state/conversations/message-view.ts'
 import { endless, readableRanges } from '../../state/groups/member.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
-import { decodeMessage, firstMessage, readMessage } from '../../state/sessions/timelines.ts'
+import { firstMessage, readMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 import { messageViewOf, sessionRowOf } from '../conversations/user-views.ts'
-import type { ArchivedPage, Place } from '../retention/archive.ts'
+import type { ArchivedPage, SearchPosition } from '../retention/archive.ts'
 import {
   ArchivedMessages,
   mayLackAmendment,
@@ -18,15 +19,16 @@ import {
 /** A step of a long read may wait for an event. It calls `resume` once, in a later turn. */
 export type Wait = (resume: () => void) => void
 
-export function compare(a: Place, b: Place): number {
+export function compare(a: SearchPosition, b: SearchPosition): number {
   if (a.atMs !== b.atMs) return b.atMs - a.atMs
   return a.session === b.session ? b.msgid - a.msgid : a.session < b.session ? -1 : 1
 }
 
-export const placeText = ({ atMs, msgid, session }: Place): string => `${atMs}/${msgid}/${session}`
+export const placeText = ({ atMs, msgid, session }: SearchPosition): string =>
+  `${atMs}/${msgid}/${session}`
 
 /** Undefined for the empty text, which is the beginning. Throws BAD_SEARCH. */
-export function parsePlace(text: string): Place | undefined {
+export function parsePlace(text: string): SearchPosition | undefined {
   if (text === '') return undefined
   const found = /^(\d{1,14})\/(\d{1,16})\/([^\0]+)$/s.exec(text)
   if (found === null) throw new RingsetError('BAD_SEARCH', 'the position is not from a search')
@@ -75,7 +77,7 @@ export class SearchedSession {
     return hasExpired && this.ranges.some(({ from }) => from < this.row.first)
   }
 
-  placeOf({ atMs, msgid }: Message): Place {
+  placeOf({ atMs, msgid }: Message): SearchPosition {
     return { atMs, session: this.row.session, msgid }
   }
 
@@ -104,7 +106,7 @@ export class SearchedSession {
   }
 
   /** The newest stored and readable message that follows a place in the results. */
-  following(place: Place | undefined): Message | undefined {
+  following(place: SearchPosition | undefined): Message | undefined {
     const isOwn = place?.session === this.row.session
     const follows = (message: Message): boolean =>
       place === undefined || isOwn || compare(place, this.placeOf(message)) < 0

@@ -1,6 +1,11 @@
 import type { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
-import { messageTypes } from '../../../../protocol/content.ts'
+import { messageTypes } from '../../../../protocol/content/message-check.ts'
+import {
+  decodeMessage,
+  encodeMessage,
+  isRecalled
+} from '../../../../protocol/content/stored-message.ts'
 import { breakMessage, eraMessages, ordinalOf } from '../../../../protocol/eras.ts'
 import { fileLimits } from '../../../../protocol/files.ts'
 import { firstKeyId } from '../../../../protocol/message-key.ts'
@@ -23,7 +28,7 @@ import {
   type SenderRights,
   type Verdict
 } from '../conversations/amendment-rules.ts'
-import { isRecalled, voided } from '../conversations/amendments.ts'
+import { voided } from '../conversations/amendments.ts'
 import { lateLevel } from '../conversations/late-amendments.ts'
 import { rosterParts } from '../groups/group-events.ts'
 import { postRefusal } from '../groups/group-rules.ts'
@@ -31,16 +36,9 @@ import { MessageFiles, releaseFiles } from '../records/message-files.ts'
 import type { RouterState } from '../router-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import { advanceStream, orderRefusal } from '../sessions/streams.ts'
-import {
-  decodeMessage,
-  encodeMessage,
-  getMessage,
-  layTimelineRow,
-  type SentFields,
-  timelineRow
-} from '../sessions/timelines.ts'
+import { getMessage, layTimelineRow, type SentFields, timelineRow } from '../sessions/timelines.ts'
 import { applyMessage } from './apply-message.ts'
-import { type CommandError, commandError, type Entry, type Handler } from './command.ts'
+import { type AppliedEntry, type CommandError, commandError, type Handler } from './command.ts'
 
 export interface AppendResult {
   readonly msgid: number
@@ -180,7 +178,7 @@ function readAppend(reader: ByteReader, data: Buffer): Append {
 function executeAppend(
   state: RouterState,
   reader: ByteReader,
-  entry: Entry,
+  entry: AppliedEntry,
   archived?: ArchivedTarget
 ): AppendResult | CommandError {
   const { data, rows, wallMs } = entry
@@ -247,7 +245,7 @@ function isMarkedRecall(sent: Append): boolean {
 /** Binds the files of a message to its msgid. False if it may not have them; undefined for none. */
 function attachment(
   state: RouterState,
-  entry: Entry,
+  entry: AppliedEntry,
   row: SessionRow,
   sent: Append
 ): ((msgid: number) => void) | false | undefined {
@@ -262,7 +260,7 @@ function attachment(
 /** The home passes the newest message of a session to the outboxes, the journal and the files. */
 function announce(
   state: RouterState,
-  entry: Entry,
+  entry: AppliedEntry,
   row: SessionRow,
   message: Buffer,
   targetSets: readonly string[]
@@ -276,7 +274,7 @@ function announce(
 /** Whether the sender may send this message. @returns for an amendment, how it is stored. */
 function judge(
   state: RouterState,
-  { rows, wallMs }: Entry,
+  { rows, wallMs }: AppliedEntry,
   row: SessionRow,
   sent: Append,
   archived: ArchivedTarget | undefined
@@ -336,7 +334,7 @@ function duplicateResult(
  */
 export function beginEra(
   state: RouterState,
-  entry: Entry,
+  entry: AppliedEntry,
   row: SessionRow,
   targetSets: readonly string[]
 ): void {
@@ -349,7 +347,7 @@ export function beginEra(
 /** Continues a session in a new era, with a break message for all its members. */
 export function appendBreak(
   state: RouterState,
-  entry: Entry,
+  entry: AppliedEntry,
   row: SessionRow,
   era: number,
   targetSets: readonly string[]
@@ -375,7 +373,7 @@ interface OwnMessage extends Pick<Message, 'from' | 'clientMsgId' | 'type' | 'bo
 /** Appends a message that the router has made. It is not content. */
 export function appendOwnMessage(
   state: RouterState,
-  entry: Entry,
+  entry: AppliedEntry,
   row: SessionRow,
   { kind, target = 0, withheld, late, ...fields }: OwnMessage,
   targetSets: readonly string[]

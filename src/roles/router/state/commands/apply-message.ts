@@ -1,3 +1,4 @@
+import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import { type MessageHeader, messageKinds } from '../../../../protocol/packets/message-header.ts'
 import { disappearanceIn, expiryIn } from '../../../../protocol/packets/retention-kinds.ts'
 import { isGroup } from '../../../../protocol/session.ts'
@@ -9,15 +10,8 @@ import { applyDisappearance } from '../retention/disappearance.ts'
 import { scheduleNewest } from '../retention/schedule.ts'
 import type { RouterState } from '../router-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
-import {
-  decodeMessage,
-  firstMessage,
-  getMessage,
-  kindOf,
-  putMessage,
-  readMessage
-} from '../sessions/timelines.ts'
-import type { Entry } from './command.ts'
+import { firstMessage, getMessage, kindOf, putMessage, readMessage } from '../sessions/timelines.ts'
+import type { AppliedEntry } from './command.ts'
 
 /*
  * Every message enters a set through this file: from its sender, through a channel, pulled for a
@@ -32,7 +26,7 @@ import type { Entry } from './command.ts'
  */
 export function applyMessage(
   state: RouterState,
-  entry: Entry,
+  entry: AppliedEntry,
   row: SessionRow,
   localMembers: number,
   msgid: number,
@@ -50,7 +44,7 @@ export function applyMessage(
  */
 export function storeMessage(
   state: RouterState,
-  entry: Entry,
+  entry: AppliedEntry,
   row: SessionRow,
   msgid: number,
   stored: Buffer
@@ -65,7 +59,12 @@ export function storeMessage(
 }
 
 /** The effect of a message on earlier ones. */
-function changeEarlier(state: RouterState, entry: Entry, row: SessionRow, message: Buffer): void {
+function changeEarlier(
+  state: RouterState,
+  entry: AppliedEntry,
+  row: SessionRow,
+  message: Buffer
+): void {
   const kind = kindOf(message)
   if (kind === messageKinds.disappearance) {
     applyDisappearance(state, entry, row, disappearanceIn(decodeMessage(message))!)
@@ -75,7 +74,7 @@ function changeEarlier(state: RouterState, entry: Entry, row: SessionRow, messag
 /** The bodies of a message and of its edits are about to be erased. */
 function freeRecalled(
   state: RouterState,
-  entry: Entry,
+  entry: AppliedEntry,
   row: SessionRow,
   { target, late = [] }: MessageHeader
 ): void {
@@ -94,7 +93,7 @@ function freeRecalled(
  */
 export function publishMessage(
   state: RouterState,
-  entry: Entry,
+  entry: AppliedEntry,
   row: SessionRow,
   localMembers: number,
   msgid: number,
@@ -113,7 +112,7 @@ export function publishMessage(
 /** Publishes the messages up to `latest` that a slot move has stored, as far as they exist. */
 export function publishStored(
   state: RouterState,
-  entry: Entry,
+  entry: AppliedEntry,
   row: SessionRow,
   latest: number
 ): void {
@@ -126,7 +125,12 @@ export function publishStored(
   }
 }
 
-function changeGroup(state: RouterState, entry: Entry, row: SessionRow, message: Buffer): void {
+function changeGroup(
+  state: RouterState,
+  entry: AppliedEntry,
+  row: SessionRow,
+  message: Buffer
+): void {
   const { rows, space } = entry
   const at = { groups: state.groups, rows, group: row }
   const uids = applyToGroup(at, decodeMessage(message), space)
@@ -142,7 +146,7 @@ function changeGroup(state: RouterState, entry: Entry, row: SessionRow, message:
 /** Makes the stored messages up to `latest` visible. The caller counts them. */
 export function advanceSession(
   state: RouterState,
-  { rows }: Entry,
+  { rows }: AppliedEntry,
   row: SessionRow,
   latest: number
 ): void {
@@ -157,7 +161,7 @@ export function advanceSession(
  */
 export function acceptsIntroductions(
   { ownership }: RouterState,
-  { rows, space }: Entry,
+  { rows, space }: AppliedEntry,
   uid: string
 ): boolean {
   const state = ownership.state(rows, slotOfKey(uid, space))
@@ -170,7 +174,7 @@ export function acceptsIntroductions(
  */
 export function introduceMember(
   state: RouterState,
-  { rows, space }: Entry,
+  { rows, space }: AppliedEntry,
   row: SessionRow,
   uid: string
 ): boolean {
@@ -198,7 +202,7 @@ export function introduceMember(
  */
 export function introduceSession(
   state: RouterState,
-  { rows, space }: Entry,
+  { rows, space }: AppliedEntry,
   row: SessionRow,
   localMembers: number
 ): void {

@@ -1,5 +1,6 @@
 import { ByteReader, type ByteWriter } from '../../../../base/bytes.ts'
 import { list, struct, u16, uint } from '../../../../base/fields.ts'
+import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import { isNext } from '../../../../protocol/eras.ts'
 import { hardLimits, name, session } from '../../../../protocol/packets/layouts.ts'
 import { isGroup } from '../../../../protocol/session.ts'
@@ -14,14 +15,14 @@ import {
   stateMessage,
   takeMembers
 } from '../sessions/session-state.ts'
-import { decodeMessage, timelineRow } from '../sessions/timelines.ts'
+import { timelineRow } from '../sessions/timelines.ts'
 import {
   acceptsIntroductions,
   applyMessage,
   introduceMember,
   introduceSession
 } from './apply-message.ts'
-import { command, type Entry, type Handler, routing, sizedMessage } from './command.ts'
+import { type AppliedEntry, command, type Handler, routing, sizedMessage } from './command.ts'
 
 export interface ImportResult {
   /** Everything up to this position of the source's channel is applied. */
@@ -121,7 +122,7 @@ export function writeImport(
   }
 }
 
-function executeImport(state: RouterState, reader: ByteReader, entry: Entry): ImportResult {
+function executeImport(state: RouterState, reader: ByteReader, entry: AppliedEntry): ImportResult {
   const sourceSet = reader.string(hardLimits.nameBytes)
   const firstPosition = reader.varint()
   const count = reader.varint()
@@ -142,7 +143,7 @@ function executeImport(state: RouterState, reader: ByteReader, entry: Entry): Im
 
 function importItem(
   state: RouterState,
-  entry: Entry,
+  entry: AppliedEntry,
   copy: Copy,
   message: Buffer,
   sourceSet: string
@@ -160,7 +161,7 @@ function importItem(
  */
 function takeIntroduction(
   state: RouterState,
-  entry: Entry,
+  entry: AppliedEntry,
   { slot, localMembers }: Copy,
   { uid, session }: Introduction
 ): 'done' | 'wait' {
@@ -178,7 +179,7 @@ function takeIntroduction(
 /** Adds the next message to a copy. A later one leaves a gap. `wait`: it must be sent again. */
 function extendCopy(
   state: RouterState,
-  entry: Entry,
+  entry: AppliedEntry,
   copy: Copy,
   message: Buffer
 ): 'done' | 'wait' {
@@ -224,7 +225,7 @@ function extendCopy(
  */
 function mergePositions(
   state: RouterState,
-  { rows, space }: Entry,
+  { rows, space }: AppliedEntry,
   { slot, session, localMembers }: Copy,
   message: Buffer,
   sourceSet: string

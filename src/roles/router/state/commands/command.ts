@@ -8,7 +8,7 @@ import type { Rows } from '../../../../raft/replica/state-machine.ts'
 import type { RouterState } from '../router-state.ts'
 
 /** The log entry that is being applied. */
-export interface Entry {
+export interface AppliedEntry {
   readonly data: Buffer
   readonly rows: Rows
   /** Wall clock of the leader when it finished the entry. */
@@ -23,7 +23,7 @@ export interface Handler {
   /** The feature level that introduced it. A leader does not propose it below that level. */
   readonly level: number
   /** Reads the whole command, also if it has no effect. Returns an object or a `CommandError`. */
-  execute(state: RouterState, reader: ByteReader, entry: Entry): object
+  execute(state: RouterState, reader: ByteReader, entry: AppliedEntry): object
 }
 
 /** A command whose fields are decoded before it is applied. */
@@ -32,7 +32,7 @@ export interface Command<T> extends Handler {
 }
 
 interface Declaration<T> extends Omit<Command<T>, 'execute'> {
-  apply(state: RouterState, command: T, entry: Entry): object
+  apply(state: RouterState, command: T, entry: AppliedEntry): object
 }
 
 /** Declares a command. Its layout never changes after a release: logs keep the old bytes. */

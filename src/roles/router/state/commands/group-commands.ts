@@ -1,5 +1,6 @@
 import { id48, list, struct, u16, uint } from '../../../../base/fields.ts'
-import { messageTypes } from '../../../../protocol/content.ts'
+import { messageTypes } from '../../../../protocol/content/message-check.ts'
+import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import { firstKeyId } from '../../../../protocol/message-key.ts'
 import {
   encodeGroupEvent,
@@ -19,10 +20,10 @@ import type { RouterState } from '../router-state.ts'
 import { keyWindow } from '../sessions/dedup.ts'
 import { emptyState } from '../sessions/session-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
-import { decodeMessage, getMessage } from '../sessions/timelines.ts'
+import { getMessage } from '../sessions/timelines.ts'
 import { appendOwnMessage, beginEra } from './append.ts'
 import { acceptsIntroductions, introduceMember } from './apply-message.ts'
-import { command, commandError, type Entry, owned, ownerCommand } from './command.ts'
+import { type AppliedEntry, command, commandError, owned, ownerCommand } from './command.ts'
 
 /** The sets of some slots by the table of `epoch`. The name of this set is empty. */
 const placement = { epoch: uint(), owners: list(struct({ slot: u16(), setId: name })) }
@@ -91,7 +92,7 @@ const changeCommand = (number: number, level: number) =>
     }
   })
 
-/** The commands for groups: see docs/groups.md. */
+/** The commands for groups: see docs/use/groups.md. */
 export const groupCommands = {
   groupChange: changeCommand(32, 1),
   strictGroupChange: changeCommand(36, 2),
@@ -167,7 +168,7 @@ function resultFor(
 }
 
 function repeatedResult(
-  { rows }: Entry,
+  { rows }: AppliedEntry,
   { slot, session }: SessionRow,
   msgid: number,
   clientMsgId: number
@@ -178,7 +179,7 @@ function repeatedResult(
 
 function replaceInvitation(
   { groups }: RouterState,
-  { rows }: Entry,
+  { rows }: AppliedEntry,
   row: SessionRow,
   { invite, untilMs }: GroupChange
 ): boolean {
@@ -194,7 +195,7 @@ function replaceInvitation(
  */
 function introduce(
   state: RouterState,
-  entry: Entry,
+  entry: AppliedEntry,
   row: SessionRow,
   uids: readonly string[],
   owners: readonly SlotPlace[]

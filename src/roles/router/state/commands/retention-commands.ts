@@ -1,7 +1,7 @@
 import { ByteWriter } from '../../../../base/bytes.ts'
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import { bool, type Codec, list, struct, text, u16, uint } from '../../../../base/fields.ts'
-import { messageTypes } from '../../../../protocol/content.ts'
+import { messageTypes } from '../../../../protocol/content/message-check.ts'
 import { eraMessages } from '../../../../protocol/eras.ts'
 import { base, hardLimits, name, session, uid } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
@@ -25,12 +25,19 @@ import { hasSenderRows } from '../sessions/recent-senders.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import { appendOwnMessage, beginEra } from './append.ts'
 import { publishStored } from './apply-message.ts'
-import { command, commandError, type Entry, owned, ownerCommand, routing } from './command.ts'
+import {
+  type AppliedEntry,
+  command,
+  commandError,
+  owned,
+  ownerCommand,
+  routing
+} from './command.ts'
 
 const done = { done: true }
 const limits = { maxAgeMs: uint(), maxCount: uint() }
 
-/** The commands that delete old messages: see docs/retention.md. */
+/** The commands that delete old messages: see docs/operate/retention.md. */
 export const retentionCommands = {
   /** The policy of the cluster or the tenant for these slots, by the table of `tableEpoch`. */
   slotPolicies: command({
@@ -235,7 +242,7 @@ function policyCommand(
   level: number,
   change: (
     state: RouterState,
-    entry: Entry,
+    entry: AppliedEntry,
     row: SessionRow,
     policy: RetentionPolicy,
     announce: () => void
@@ -280,7 +287,12 @@ function policyCommand(
 }
 
 /** Continues a copy after the base of another one. False if the copy does not need that. */
-export function takeBase(state: RouterState, entry: Entry, row: SessionRow, base: Buffer): boolean {
+export function takeBase(
+  state: RouterState,
+  entry: AppliedEntry,
+  row: SessionRow,
+  base: Buffer
+): boolean {
   const home = state.ownership.state(entry.rows, row.slot)
   if (home === 'owned' || home === 'sealed') return false
   const last = firstAfter(base) - 1
@@ -294,7 +306,7 @@ export function takeBase(state: RouterState, entry: Entry, row: SessionRow, base
 /** A session of two must have a message, so that a policy cannot begin a conversation. */
 function policyRefusal(
   { groups }: RouterState,
-  { rows }: Entry,
+  { rows }: AppliedEntry,
   row: SessionRow,
   uid: string
 ): ErrorCode | undefined {
@@ -305,7 +317,7 @@ function policyRefusal(
 
 function appendNotice(
   state: RouterState,
-  entry: Entry,
+  entry: AppliedEntry,
   row: SessionRow,
   message: { from: string; kind: number; body: Buffer },
   targetSets: readonly string[]
@@ -317,7 +329,7 @@ function appendNotice(
 
 function scheduleSenders(
   { retention }: RouterState,
-  { rows, wallMs }: Entry,
+  { rows, wallMs }: AppliedEntry,
   row: SessionRow,
   afterMs: number
 ): void {

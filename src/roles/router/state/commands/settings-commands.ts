@@ -35,7 +35,7 @@ function settingsCommand(number: number, level: number, hasTask: boolean) {
   })
 }
 
-/** The commands for the settings of users: see docs/messages.md. */
+/** The commands for the settings of users: see docs/use/messages.md. */
 export const settingsCommands = {
   settings: settingsCommand(56, 1, false),
 

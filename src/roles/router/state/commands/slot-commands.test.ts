@@ -9,12 +9,13 @@ import {
   ownAll
 } from '../../../../../test/support/router-entries.ts'
 import { oneSetTable } from '../../../../../test/support/router-table.ts'
+import { encodeMessage } from '../../../../protocol/content/stored-message.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { p2pSession } from '../../../../protocol/session.ts'
 import { writeCommand } from '../commands.ts'
 import { RouterMachine } from '../router-machine.ts'
 import { newState } from '../sessions/sessions.ts'
-import { encodeMessage, timelineKey } from '../sessions/timelines.ts'
+import { timelineKey } from '../sessions/timelines.ts'
 
 /** Rows that record which of them are read. */
 class NotedRows extends MapRows {

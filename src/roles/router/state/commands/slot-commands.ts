@@ -9,6 +9,7 @@ import {
   uint,
   type ValueOf
 } from '../../../../base/fields.ts'
+import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import { eraMessages, isBreak, isNext } from '../../../../protocol/eras.ts'
 import {
   base,
@@ -27,10 +28,10 @@ import { noteImportedCopy } from '../sessions/imported-copies.ts'
 import { membersIn } from '../sessions/members.ts'
 import { takeCounts, takeMembers } from '../sessions/session-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
-import { decodeMessage, getMessage, kindOf, timelineRow } from '../sessions/timelines.ts'
+import { getMessage, kindOf, timelineRow } from '../sessions/timelines.ts'
 import { appendBreak } from './append.ts'
 import { advanceSession, applyMessage, publishStored, storeMessage } from './apply-message.ts'
-import { type Command, command, type Entry, sizedMessage } from './command.ts'
+import { type AppliedEntry, type Command, command, sizedMessage } from './command.ts'
 import { takeBase } from './retention-commands.ts'
 
 /** A slot that comes to this set, and the epoch of its move. */
@@ -52,7 +53,10 @@ const movedSession = struct({
 /** A session as known to the set that a slot leaves. */
 export type MovedSession = ValueOf<typeof movedSession>
 
-/** The commands that change the ownership of slots and move their rows: see docs/slot-moves.md. */
+/**
+ * The commands that change the ownership of slots and move their rows: see docs/internals/slot-
+ * moves.md.
+ */
 export const slotCommands = {
   own: command({
     number: 9,
@@ -194,7 +198,7 @@ export const slotCommands = {
 /** Declares a command that has an effect only while its slot arrives with its move. */
 function arrivalCommand<T extends ArrivingSlot>(
   declared: Omit<Command<T>, 'execute'> & {
-    apply(state: RouterState, command: T, entry: Entry): void
+    apply(state: RouterState, command: T, entry: AppliedEntry): void
   }
 ): Command<T> {
   return command<T>({
@@ -212,7 +216,7 @@ function arrivalCommand<T extends ArrivingSlot>(
 /** The copy of a group derives its roster from each message, which is too slow after the seal. */
 function importGroupMessage(
   state: RouterState,
-  entry: Entry,
+  entry: AppliedEntry,
   slot: number,
   row: SessionRow,
   stored: Buffer
@@ -230,7 +234,7 @@ function importGroupMessage(
 /** An existing copy is extended. A session whose home is here only gets the new member. */
 function importSession(
   state: RouterState,
-  entry: Entry,
+  entry: AppliedEntry,
   arrival: ArrivingSlot,
   moved: MovedSession
 ): void {
@@ -260,7 +264,7 @@ function importSession(
 /** Users wait for this, so only messages that are new to a member here are read. */
 function publishImported(
   state: RouterState,
-  entry: Entry,
+  entry: AppliedEntry,
   row: SessionRow,
   moved: MovedSession
 ): void {
@@ -281,7 +285,7 @@ function publishImported(
 /** Writes or deletes the stored form of a row, and keeps its cache and its counter correct. */
 function replaceRow(
   { catalog, counters }: RouterState,
-  { rows }: Entry,
+  { rows }: AppliedEntry,
   { key, kind: kindName, id }: SlotRowName,
   value: Buffer | undefined
 ): void {
@@ -297,7 +301,7 @@ function replaceRow(
 }
 
 /** @param slot the slot that left. The row may be a copy that one of its users needed. */
-function dropRow(state: RouterState, entry: Entry, slot: number, name: SlotRowName): void {
+function dropRow(state: RouterState, entry: AppliedEntry, slot: number, name: SlotRowName): void {
   const { move } = state.catalog.slotRows(name.kind).kind
   switch (move) {
     case 'copied':
@@ -326,7 +330,7 @@ function dropRow(state: RouterState, entry: Entry, slot: number, name: SlotRowNa
 
 function dropSession(
   state: RouterState,
-  { rows, space }: Entry,
+  { rows, space }: AppliedEntry,
   slot: number,
   row: SessionRow
 ): void {

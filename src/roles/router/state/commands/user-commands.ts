@@ -2,7 +2,7 @@ import { bool, id48, oneOf, struct, u8, uint, type ValueOf } from '../../../../b
 import type { DisconnectReason } from '../../../../protocol/packets/event-kinds.ts'
 import { name, route, signInIds, uid, userChanges } from '../../../../protocol/packets/layouts.ts'
 import type { RouterState } from '../router-state.ts'
-import { command, commandError, type Entry, owned, ownerCommand } from './command.ts'
+import { type AppliedEntry, command, commandError, owned, ownerCommand } from './command.ts'
 
 const registration = struct({ ...owned, uid, route, issuedAtMs: uint(), devicesMax: u8() })
 const userChange = struct({ ...owned, uid, change: oneOf(userChanges), after: uint() })
@@ -111,7 +111,11 @@ export const userCommands = {
   })
 }
 
-function changeUser(state: RouterState, entry: Entry, fields: ValueOf<typeof userChange>): object {
+function changeUser(
+  state: RouterState,
+  entry: AppliedEntry,
+  fields: ValueOf<typeof userChange>
+): object {
   const { slot, uid, change, after } = fields
   const { access, presence, listener } = state
   const { rows, wallMs } = entry
@@ -126,7 +130,11 @@ function changeUser(state: RouterState, entry: Entry, fields: ValueOf<typeof use
   return answer ?? commandError('USER_CHANGED')
 }
 
-function register(state: RouterState, entry: Entry, fields: ValueOf<typeof registration>): object {
+function register(
+  state: RouterState,
+  entry: AppliedEntry,
+  fields: ValueOf<typeof registration>
+): object {
   const { access, presence, listener } = state
   const { rows } = entry
   const { slot, uid, route, issuedAtMs, devicesMax } = fields
@@ -142,7 +150,7 @@ function register(state: RouterState, entry: Entry, fields: ValueOf<typeof regis
 /** Adds the changes of a user's connections to the journal. */
 function reportPresence(
   { journal, presence }: RouterState,
-  entry: Entry,
+  entry: AppliedEntry,
   user: { readonly slot: number; readonly uid: string },
   reason: DisconnectReason
 ): void {

@@ -1,6 +1,7 @@
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import { list, oneOf, struct, uint, type ValueOf } from '../../../../base/fields.ts'
 import { platformBytes } from '../../../../base/platform-bytes.ts'
+import { isRecalled } from '../../../../protocol/content/stored-message.ts'
 import { isBreak } from '../../../../protocol/eras.ts'
 import { conversationLimits } from '../../../../protocol/packets/conversation-layouts.ts'
 import { type Message, message as messageField } from '../../../../protocol/packets/layouts.ts'
@@ -16,7 +17,7 @@ import { mayRead } from '../groups/member.ts'
 import type { RowReader } from '../rows/row-table.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import { readMessage } from '../sessions/timelines.ts'
-import { type Amendments, isRecalled, viewerBit } from './amendments.ts'
+import { type Amendments, viewerBit } from './amendments.ts'
 
 interface Tables {
   readonly amendments: Amendments

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest'
 import { MapRows } from '../../../../../test/support/map-rows.ts'
 import { type CommandWriter, entryOf, message } from '../../../../../test/support/router-entries.ts'
+import { encodeMessage } from '../../../../protocol/content/stored-message.ts'
 import { messageKinds, plainHeader } from '../../../../protocol/packets/message-header.ts'
 import { writeImport } from '../commands/channel-commands.ts'
 import { writeCommand } from '../commands.ts'
 import { RouterMachine } from '../router-machine.ts'
 import { newState } from '../sessions/sessions.ts'
-import { encodeMessage } from '../sessions/timelines.ts'
 import { voided } from './amendments.ts'
 
 it('a recall also erases bodies that a channel delivers in the middle of a slot move', () => {

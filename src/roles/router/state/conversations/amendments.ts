@@ -1,6 +1,7 @@
 import { list, struct, u8, uint, type ValueOf } from '../../../../base/fields.ts'
 import { platformBytes } from '../../../../base/platform-bytes.ts'
-import { messageTypes } from '../../../../protocol/content.ts'
+import { messageTypes } from '../../../../protocol/content/message-check.ts'
+import { decodeMessage, isRecalled } from '../../../../protocol/content/stored-message.ts'
 import { isBreak } from '../../../../protocol/eras.ts'
 import { emoji, type MessageStatus } from '../../../../protocol/packets/conversation-layouts.ts'
 import { type Message, uid } from '../../../../protocol/packets/layouts.ts'
@@ -18,13 +19,7 @@ import { type ErasedRun, erasedRuns, withErased } from '../erasure/erased-runs.t
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 import { positionOf } from '../sessions/session-state.ts'
-import {
-  decodeMessage,
-  kindOf,
-  readMessage,
-  replaceMessage,
-  type SessionRef
-} from '../sessions/timelines.ts'
+import { kindOf, readMessage, replaceMessage, type SessionRef } from '../sessions/timelines.ts'
 import { LateAmendments } from './late-amendments.ts'
 
 /**
@@ -79,9 +74,6 @@ export const blankStatus: MessageStatus = {
 export function viewerBit(session: string, uid: string): number {
   return 1 << Math.max(positionOf(session, uid), 0)
 }
-
-/** Whether a message in its stored form was erased. No other stored message has a status. */
-export const isRecalled = ({ header }: Message): boolean => header?.status !== undefined
 
 /**
  * The results of edits, reactions and pins, which each copy derives from its timeline (ADR 85).

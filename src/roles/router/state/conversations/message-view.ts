@@ -1,3 +1,4 @@
+import { isRecalled } from '../../../../protocol/content/stored-message.ts'
 import {
   conversationLimits,
   type MessageStatus
@@ -17,7 +18,6 @@ import {
   type AmendedRow,
   type Amendments,
   blankStatus,
-  isRecalled,
   type TargetRow,
   viewerBit
 } from './amendments.ts'

@@ -1,16 +1,17 @@
 import { list, struct, u16, uint } from '../../../../base/fields.ts'
 import { platformBytes } from '../../../../base/platform-bytes.ts'
-import { messageTypes } from '../../../../protocol/content.ts'
+import { messageTypes } from '../../../../protocol/content/message-check.ts'
+import { decodeMessage, isRecalled } from '../../../../protocol/content/stored-message.ts'
 import { defaultConversationSettings } from '../../../../protocol/packets/conversation-layouts.ts'
 import { type Message, name, session, uid } from '../../../../protocol/packets/layouts.ts'
 import { isContent, messageKinds } from '../../../../protocol/packets/message-header.ts'
 import { erasureTask, recordKey } from '../../../../protocol/packets/record-kinds.ts'
 import { appendOwnMessage, beginEra } from '../commands/append.ts'
-import { commandError, type Entry, owned, ownerCommand } from '../commands/command.ts'
-import { isRecalled, noBody } from '../conversations/amendments.ts'
+import { type AppliedEntry, commandError, owned, ownerCommand } from '../commands/command.ts'
+import { noBody } from '../conversations/amendments.ts'
 import type { RouterState } from '../router-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
-import { decodeMessage, firstMessage } from '../sessions/timelines.ts'
+import { firstMessage } from '../sessions/timelines.ts'
 import { erasuresPerSlot } from './erasures.ts'
 
 /** One command examines the messages of a session up to one of these limits. */
@@ -26,7 +27,7 @@ const delayMs = { connected: 7_000, offline: 1_000 } as const
 const done = { done: true }
 const ofErasure = { ...owned, uid, beginsAtMs: uint() }
 
-/** The commands that erase a user: see docs/user-data.md. */
+/** The commands that erase a user: see docs/operate/user-data.md. */
 export const erasureCommands = {
   /** Bans the user. An erasure that is running begins again. `after`: as in `userChange`. */
   beginErasure: ownerCommand({
@@ -136,7 +137,7 @@ export const erasureCommands = {
 /** The amendment that undoes a message, if anything of it is left. */
 function withdrawalOf(
   { amendments }: RouterState,
-  { rows }: Entry,
+  { rows }: AppliedEntry,
   row: SessionRow,
   message: Message
 ):

@@ -6,7 +6,7 @@ import { slotOfKey } from '../../../../protocol/table/slot-of.ts'
 import { command, owned, ownerCommand } from '../commands/command.ts'
 import { journalLevel, journalSettings } from './journal-rows.ts'
 
-/** The commands for the journal: see docs/events.md. */
+/** The commands for the journal: see docs/build/events.md. */
 export const journalCommands = {
   configureJournal: command({
     number: 90,

@@ -1,11 +1,12 @@
+import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import { type FileRecord, fileCollections, messageFilesKey } from '../../../../protocol/files.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import { recordKey, recordLimits } from '../../../../protocol/packets/record-kinds.ts'
 import { expiryIn } from '../../../../protocol/packets/retention-kinds.ts'
 import { parseSession } from '../../../../protocol/session.ts'
-import type { Entry } from '../commands/command.ts'
+import type { AppliedEntry } from '../commands/command.ts'
 import type { RouterState } from '../router-state.ts'
-import { decodeMessage, kindOf, type SessionRef } from '../sessions/timelines.ts'
+import { kindOf, type SessionRef } from '../sessions/timelines.ts'
 import type { RecordOwner } from './records.ts'
 
 type Collection = keyof typeof fileCollections
@@ -19,11 +20,11 @@ const addedBytes = 64
  */
 export class MessageFiles {
   readonly #state: RouterState
-  readonly #entry: Entry
+  readonly #entry: AppliedEntry
   readonly #session: string
   readonly #at: RecordOwner
 
-  constructor(state: RouterState, entry: Entry, { slot, session }: SessionRef) {
+  constructor(state: RouterState, entry: AppliedEntry, { slot, session }: SessionRef) {
     this.#state = state
     this.#entry = entry
     this.#session = session
@@ -85,7 +86,7 @@ const keyOf = (collection: Collection, key: string): string =>
 /** The home has appended a message. Schedules the deletion of the files that it makes obsolete. */
 export function releaseFiles(
   state: RouterState,
-  entry: Entry,
+  entry: AppliedEntry,
   at: SessionRef,
   stored: Buffer
 ): void {

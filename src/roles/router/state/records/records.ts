@@ -54,7 +54,7 @@ interface WritesRow extends Row {
   writes: { id: number; atMs: number }[]
 }
 
-/** The records of the services (docs/records.md). Their rows are not cached. */
+/** The records of the services (docs/internals/records.md). Their rows are not cached. */
 export class Records {
   readonly #writes: SlotTable<WritesRow>
   readonly #listener: RecordListener

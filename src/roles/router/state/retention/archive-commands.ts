@@ -1,12 +1,13 @@
 import { bool, list, struct, u16, uint, type ValueOf } from '../../../../base/fields.ts'
-import { messageTypes } from '../../../../protocol/content.ts'
+import { messageTypes } from '../../../../protocol/content/message-check.ts'
+import { decodeMessage, encodeMessage } from '../../../../protocol/content/stored-message.ts'
 import { emoji } from '../../../../protocol/packets/conversation-layouts.ts'
 import { name, session, uid } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import { storedRow } from '../../../../raft/replica/row-format.ts'
 import { appendOwnMessage, beginEra } from '../commands/append.ts'
 import { command, owned, ownerCommand } from '../commands/command.ts'
-import { decodeMessage, encodeMessage, getMessage } from '../sessions/timelines.ts'
+import { getMessage } from '../sessions/timelines.ts'
 import { erasesReactions, senderTombstone, tombstoneKey, tombstoneRows } from './tombstones.ts'
 
 /** The feature level from which the archive has positions, and the routers have tombstones. */
@@ -18,7 +19,7 @@ export type Withdrawal = ValueOf<typeof withdrawal>
 
 const done = { done: true }
 
-/** The commands that keep routers and archive consistent: see docs/archive.md. */
+/** The commands that keep routers and archive consistent: see docs/operate/archive.md. */
 export const archiveCommands = {
   /** The archive is new to these slots, or lacks what their cursors of `generation` have passed. */
   refillArchive: command({

@@ -1,9 +1,10 @@
 import { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
 import { blob, list, struct, uint } from '../../../../base/fields.ts'
+import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import { hardLimits, sessionState, uid } from '../../../../protocol/packets/layouts.ts'
 import type { Expiry } from '../../../../protocol/packets/retention-kinds.ts'
 import { isGroup } from '../../../../protocol/session.ts'
-import type { Entry } from '../commands/command.ts'
+import type { AppliedEntry } from '../commands/command.ts'
 import {
   applyRosterPart,
   applyToGroup,
@@ -14,7 +15,7 @@ import type { RouterState } from '../router-state.ts'
 import type { RowReader } from '../rows/row-table.ts'
 import { countMessage, takeCounts, takeMembers } from '../sessions/session-state.ts'
 import { newState, type SessionRow } from '../sessions/sessions.ts'
-import { decodeMessage, firstMessage, getMessage, timelineKey } from '../sessions/timelines.ts'
+import { firstMessage, getMessage, timelineKey } from '../sessions/timelines.ts'
 
 /*
  * The base of a session is what a copy would have derived from the deleted messages: the counts,
@@ -38,7 +39,7 @@ function baseGroup({ groups }: RouterState, rows: RowReader, row: SessionRow): G
 /** Applies a message of the kind `expiry`. */
 export function deleteExpired(
   state: RouterState,
-  entry: Entry,
+  entry: AppliedEntry,
   row: SessionRow,
   { first, outcome }: Expiry
 ): void {
@@ -108,7 +109,7 @@ export const firstAfter = (base: Buffer): number => new ByteReader(base).varint(
 /** Replaces all messages of a copy by a base that is ahead of them. */
 export function installBase(
   state: RouterState,
-  entry: Entry,
+  entry: AppliedEntry,
   row: SessionRow,
   encoded: Buffer
 ): void {

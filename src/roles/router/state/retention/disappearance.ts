@@ -6,7 +6,7 @@ import {
   plainHeader
 } from '../../../../protocol/packets/message-header.ts'
 import { type Disappearance, hasDisappeared } from '../../../../protocol/packets/retention-kinds.ts'
-import type { Entry } from '../commands/command.ts'
+import type { AppliedEntry } from '../commands/command.ts'
 import { blankStatus, recipientsOf, voided, withoutContent } from '../conversations/amendments.ts'
 import { countErased, withErased } from '../erasure/erased-runs.ts'
 import type { RouterState } from '../router-state.ts'
@@ -34,7 +34,7 @@ export function stubOf(
 /** Applies a message of the kind `disappearance` to a copy. A repetition has no effect. */
 export function applyDisappearance(
   { amendments, retention, storedBytes }: RouterState,
-  entry: Entry,
+  entry: AppliedEntry,
   row: SessionRow,
   range: Disappearance
 ): void {

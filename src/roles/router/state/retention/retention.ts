@@ -95,7 +95,7 @@ const sessionFields = struct({
 })
 export const baseFields = struct({ first: uint(), readableFrom: uint(), state: sessionState })
 
-/** The policies, the schedule and the bases of sessions: see docs/retention.md. */
+/** The policies, the schedule and the bases of sessions: see docs/operate/retention.md. */
 export class Retention {
   readonly slots: SlotTable<SlotPolicyRow>
   readonly sessions: SlotTable<SessionPolicyRow>

@@ -1,10 +1,11 @@
+import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import type { RetentionPolicy } from '../../../../protocol/packets/retention-kinds.ts'
-import type { Entry } from '../commands/command.ts'
+import type { AppliedEntry } from '../commands/command.ts'
 import type { RouterState } from '../router-state.ts'
 import type { RowReader } from '../rows/row-table.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
-import { decodeMessage, firstMessage, kindOf, messagesOf } from '../sessions/timelines.ts'
+import { firstMessage, kindOf, messagesOf } from '../sessions/timelines.ts'
 import { isLimited, lowerLimit } from './retention.ts'
 import type { Timer } from './timers.ts'
 
@@ -39,7 +40,7 @@ export function keptFrom(state: RouterState, rows: RowReader, row: SessionRow): 
 /** When the leader should examine a session whose oldest message has this time; 0 = never. */
 function dueOf(
   state: RouterState,
-  { rows, wallMs }: Entry,
+  { rows, wallMs }: AppliedEntry,
   row: SessionRow,
   { maxAgeMs, maxCount, ordinal }: RetentionPolicy & Partial<Timer>,
   oldestMs: number
@@ -51,13 +52,13 @@ function dueOf(
   return maxAgeMs && oldestMs + maxAgeMs + Math.min(Math.ceil(maxAgeMs / 10), expirySlackMaxMs)
 }
 
-function setDue(state: RouterState, { rows }: Entry, row: SessionRow, dueMs: number): void {
+function setDue(state: RouterState, { rows }: AppliedEntry, row: SessionRow, dueMs: number): void {
   state.retention.schedule(rows, row, dueMs)
   if (dueMs > 0) state.listener.scheduled?.(dueMs)
 }
 
 /** A session has a new message. */
-export function scheduleNewest(state: RouterState, entry: Entry, row: SessionRow): void {
+export function scheduleNewest(state: RouterState, entry: AppliedEntry, row: SessionRow): void {
   const { rows, wallMs } = entry
   const policy = policyOf(state, rows, row)
   const timers = state.retention.runningTimers(rows, row)
@@ -79,7 +80,7 @@ export const retryMs = 1_000
 /** Computes the time of a session again, from its oldest message. */
 export function reschedule(
   state: RouterState,
-  entry: Entry,
+  entry: AppliedEntry,
   row: SessionRow,
   notBeforeMs = 0
 ): void {

@@ -20,7 +20,7 @@ export interface Row {
 }
 
 /**
- * What happens to a row when its slot moves to another set; see docs/slot-moves.md.
+ * What happens to a row when its slot moves to another set; see docs/internals/slot-moves.md.
  * - `copied`: copied unchanged after the seal, and deleted in the old set.
  * - `appended`: the same, but new rows have higher keys, so most are copied before the seal.
  * - `discarded`: deleted in the old set, and not copied.

@@ -9,6 +9,7 @@ import {
   ownAll
 } from '../../../../../test/support/router-entries.ts'
 import { oneSetTable } from '../../../../../test/support/router-table.ts'
+import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import { ordinalOf } from '../../../../protocol/eras.ts'
 import type { ReadState } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds, plainHeader } from '../../../../protocol/packets/message-header.ts'
@@ -17,7 +18,7 @@ import { writeCommand } from '../commands.ts'
 import { RouterMachine } from '../router-machine.ts'
 import { examinedMax, readStateOf } from './read-cursors.ts'
 import { positionOf } from './session-state.ts'
-import { decodeMessage, getMessage } from './timelines.ts'
+import { getMessage } from './timelines.ts'
 
 const table = oneSetTable()
 const session = p2pSession('ann', 'bob')

@@ -1,9 +1,10 @@
+import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import type { ReadState } from '../../../../protocol/packets/layouts.ts'
 import { isContent } from '../../../../protocol/packets/message-header.ts'
 import type { Rows } from '../../../../raft/replica/state-machine.ts'
 import { positionOf } from './session-state.ts'
 import type { SessionRow } from './sessions.ts'
-import { decodeMessage, firstMessage } from './timelines.ts'
+import { firstMessage } from './timelines.ts'
 
 /** One command examines this many messages at most. The leader repeats it until it is complete. */
 export const examinedMax = 512

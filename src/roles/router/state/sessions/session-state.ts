@@ -1,4 +1,5 @@
 import { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
+import { decodeMessage, encodeMessage } from '../../../../protocol/content/stored-message.ts'
 import {
   messageHeader,
   type SessionState,
@@ -8,7 +9,7 @@ import { isContent } from '../../../../protocol/packets/message-header.ts'
 import { parseSession } from '../../../../protocol/session.ts'
 import type { RowReader } from '../rows/row-table.ts'
 import { newState, type OwnState, type SessionRow } from './sessions.ts'
-import { decodeMessage, encodeMessage, getMessage } from './timelines.ts'
+import { getMessage } from './timelines.ts'
 
 /** A copy for a packet: packets never change. */
 export function copyOf(state: OwnState): SessionState {

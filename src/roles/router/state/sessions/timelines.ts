@@ -1,6 +1,7 @@
-import { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
+import { ByteReader } from '../../../../base/bytes.ts'
+import { decodeMessage, encodeMessage } from '../../../../protocol/content/stored-message.ts'
 import { eraMessages, nextEra } from '../../../../protocol/eras.ts'
-import { type Message, message as messageField } from '../../../../protocol/packets/layouts.ts'
+import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import { rowContent, storedRow } from '../../../../raft/replica/row-format.ts'
 import type { Rows } from '../../../../raft/replica/state-machine.ts'
@@ -121,16 +122,6 @@ export function* msgidsOf(
     yield found
     msgid = found
   }
-}
-
-export function decodeMessage(bytes: Buffer): Message {
-  return messageField.read(new ByteReader(bytes))
-}
-
-export function encodeMessage(message: Message): Buffer {
-  const writer = new ByteWriter(64 + message.body.length)
-  messageField.write(writer, message)
-  return writer.finish()
 }
 
 /** Where the fields of a message are in an append command, which has them in the same order. */

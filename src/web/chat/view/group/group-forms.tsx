@@ -1,8 +1,8 @@
 import type { Group, GroupSettings } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
+import { type Destination, parsePath, sessionOf } from '../../model/destination.ts'
 import { PageError } from '../../model/explanation.ts'
-import { type Place, parsePath, sessionOf } from '../../model/place.ts'
 import { ChoiceField, TextField } from '../overlays/fields.tsx'
 import { FormDialog } from '../overlays/overlay.tsx'
 import { goTo } from '../page-state.ts'
@@ -137,7 +137,7 @@ export function OpenPlaceDialog({
   const { title, action, hint } = t.groupForms.open[kind]
   const open = ({ name = '' }: Record<string, string>): void => {
     const linked = parsePath(/^https?:.*#\/(.*)/.exec(name.trim())?.[1] ?? '')
-    const place: Place = linked ?? { kind, name: placeName(chat, name) }
+    const place: Destination = linked ?? { kind, name: placeName(chat, name) }
     if (!sessionOf(chat.uid, place)) throw new PageError(t.groupForms.invalidName)
     goTo(place)
   }

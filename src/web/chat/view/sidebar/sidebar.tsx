@@ -3,9 +3,9 @@ import { t } from '../../language/language.ts'
 import type { Account } from '../../model/account.ts'
 import type { Chat } from '../../model/chat.ts'
 import { unreadOf } from '../../model/conversation-list.ts'
+import type { Destination } from '../../model/destination.ts'
 import type { Folder } from '../../model/finder.ts'
 import { labelOf, nameOf, searchedNames } from '../../model/people/names.ts'
-import type { Place } from '../../model/place.ts'
 import { isolated } from '../../text/event-text.ts'
 import { Avatar, Name } from '../avatar.tsx'
 import { IconButton } from '../icon-button.tsx'
@@ -99,7 +99,7 @@ function moveFocus(event: KeyboardEvent): void {
   stops[stops.indexOf(event.target as HTMLElement) + step]?.focus()
 }
 
-function openFound({ finder }: Chat, place: Place): void {
+function openFound({ finder }: Chat, place: Destination): void {
   finder.text = ''
   goTo(place)
   // The place may be open already.
@@ -225,7 +225,7 @@ function Conversations({ chat }: { readonly chat: Chat }) {
 }
 
 function NewConversation({ chat, uid }: { readonly chat: Chat; readonly uid: string }) {
-  const place: Place = { kind: 'user', name: uid }
+  const place: Destination = { kind: 'user', name: uid }
   // The typed name, which may be a uid without a profile.
   const isTyped = !chat.people.known(uid)
   const label = t.common.writeTo(isTyped ? isolated(uid) : labelOf(uid))

@@ -6,7 +6,7 @@ import type {
   Group,
   Member,
   Overview
-} from '../../../../operations/console/api/console-api.ts'
+} from '../../../../console/api/console-api.ts'
 import { colourOf, greeting, mayAct } from '../../model/cluster.ts'
 import { bytes, counted, duration, number } from '../../model/format.ts'
 import { ActionButton, act, ask } from '../actions.tsx'

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { Overview } from '../../../../operations/console/api/console-api.ts'
+import type { Overview } from '../../../../console/api/console-api.ts'
 import { failure, mayAct, ring } from '../../model/cluster.ts'
 import { clock, duration, number, sentence } from '../../model/format.ts'
 import { ActionButton, ask } from '../actions.tsx'

@@ -1195,7 +1195,7 @@ export const ExportUserRequestSchema: GenMessage<ExportUserRequest> = /*@__PURE_
   messageDesc(file_ringset_api_v1_api, 26);
 
 /**
- * A page of an export. It may be empty although more pages follow. docs/user-data.md describes the
+ * A page of an export. It may be empty although more pages follow. docs/operate/user-data.md describes the
  * objects, which are those of `ringset user export`.
  *
  * @generated from message ringset.api.v1.ExportUserResponse

@@ -1,0 +1,66 @@
+import { checkConfigText } from '../config/config.ts'
+import { dataFolder } from '../config/data-folder.ts'
+import type { ClusterConfig } from '../config/schema/schema.ts'
+import { readCredential } from '../config/secrets.ts'
+import { textOf } from '../config/text-of.ts'
+import type { RouteHandler } from '../node/control/route-handler.ts'
+import type { NodeParts } from '../node/node-parts.ts'
+import { placesOf } from '../operations/launch/running-cluster.ts'
+import { ClusterControl } from '../services/control/cluster-control.ts'
+import type { Directory } from '../services/directory/directory.ts'
+
+export interface PlaceOptions {
+  readonly parts: NodeParts
+  readonly routes: RouteHandler
+  readonly directory: Directory
+  readonly dataDirectory: string
+  readonly configFile: string
+  /** `ringset up` has started the nodes, so the console can start and stop them too. */
+  readonly isLocal: boolean
+}
+
+/** The node that serves the console, and its way to the others. */
+export class ConsoleHost {
+  readonly parts: NodeParts
+  readonly routes: RouteHandler
+  readonly directory: Directory
+  readonly folder
+  readonly isLocal: boolean
+  readonly configFile: string
+  #read: { readonly text: string; readonly config: ClusterConfig } | undefined
+
+  constructor({ parts, routes, directory, dataDirectory, configFile, isLocal }: PlaceOptions) {
+    this.parts = parts
+    this.routes = routes
+    this.directory = directory
+    this.folder = dataFolder(dataDirectory)
+    this.isLocal = isLocal
+    this.configFile = configFile
+  }
+
+  /** The file may have got sets and nodes since this node started. An invalid file is ignored. */
+  fileConfig(): ClusterConfig {
+    const text = textOf(this.configFile)
+    if (text !== undefined && text !== this.#read?.text) {
+      const { config = this.#read?.config ?? this.parts.config } = checkConfigText(text)
+      this.#read = { text, config }
+    }
+    return this.#read?.config ?? this.parts.config
+  }
+
+  /** Connects with the present certificate of this node. The caller closes the result. */
+  connect(options: { timeoutMs?: number; staleAfterMs?: number } = {}): ClusterControl {
+    const credential = readCredential(this.parts.secrets.credentialFile)
+    const nodes = placesOf(this.fileConfig())
+    return new ClusterControl({ nodes, credential, follow: true, timeoutMs: 2_000, ...options })
+  }
+
+  async withControl<T>(work: (control: ClusterControl) => Promise<T>): Promise<T> {
+    const control = this.connect()
+    try {
+      return await work(control)
+    } finally {
+      control.close()
+    }
+  }
+}

@@ -1,0 +1,142 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { reasonOf } from '../../base/errors.ts'
+import type { RunningCluster } from '../../operations/launch/running-cluster.ts'
+import type { ClusterStatus } from '../../services/control/cluster-status.ts'
+import type { NodeSight } from '../../services/control/control-source.ts'
+import { type Disturbances, linkDisturbances } from '../../verify/chaos/faults/disturbances.ts'
+import { LeasedFaults } from '../../verify/chaos/faults/leased-faults.ts'
+import { plainFault } from '../../verify/chaos/scenario.ts'
+import type { Fault, Incident } from '../api/console-api.ts'
+
+type Election = {
+  -readonly [Field in keyof Incident['elections'][number]]: Incident['elections'][number][Field]
+}
+
+/** An order that the lab has carried out. `startMs`: by `performance.now`. */
+export interface Injected {
+  readonly fault: Fault
+  readonly node: string
+  startMs: number
+  error: string
+  readonly elections: Election[]
+}
+
+/** The resolution of the time of an election. */
+const watchEveryMs = 10
+const watchMs = 10_000
+/** A fault does not wait longer for the nodes that report its effect. */
+const watchersReadyMs = 500
+
+/** Injects faults into the nodes of a local cluster, and measures the elections that follow. */
+export class LabFaults {
+  /** Node → its fault. */
+  readonly active = new Map<string, Fault>()
+  readonly #cluster: RunningCluster
+  readonly #leased: LeasedFaults
+  readonly #cuts = new Map<string, readonly Disturbances[]>()
+
+  constructor(cluster: RunningCluster) {
+    this.#cluster = cluster
+    this.#leased = new LeasedFaults(cluster)
+  }
+
+  /** Never rejects. `onStart` gets the result, whose fields are completed later. */
+  async inject(
+    fault: Fault,
+    node: string,
+    status: ClusterStatus,
+    onStart: (injected: Injected) => void
+  ): Promise<void> {
+    const injected: Injected = { fault, node, startMs: 0, error: '', elections: [] }
+    if (fault !== 'restore') await this.#watchElections(injected, status)
+    injected.startMs = performance.now()
+    onStart(injected)
+    try {
+      if (fault === 'restore') return await this.#restore(node)
+      if (fault === 'kill') await this.#cluster.killNode(node)
+      else if (fault === 'pause') this.#cluster.pauseNode(node)
+      else this.#cut(node)
+      this.active.set(node, fault)
+    } catch (error) {
+      injected.error = reasonOf(error)
+      injected.elections.length = 0
+    }
+  }
+
+  /** Whether a fault lasts that only this process knows of. */
+  get isHolding(): boolean {
+    return [...this.active.values()].some(fault => fault !== 'kill')
+  }
+
+  /** Forgets the nodes that another program has started or removed. */
+  refresh(): void {
+    for (const [node, fault] of this.active) {
+      const isKnown = this.#cluster.config.nodes.some(({ id }) => id === node)
+      if (!isKnown || (fault === 'kill' && this.#cluster.isRunning(node))) this.active.delete(node)
+    }
+  }
+
+  /** Ends pauses and cuts. Killed nodes stay down. */
+  async end(): Promise<void> {
+    for (const [node, fault] of this.active) {
+      if (fault !== 'kill' && this.#cluster.isRunning(node)) this.#cluster.resumeNode(node)
+    }
+    this.active.clear()
+    await this.#leased.end()
+  }
+
+  #cut(node: string): void {
+    if (this.#cuts.has(node)) return
+    const { config } = this.#cluster
+    const others = config.nodes.map(({ id }) => id).filter(id => id !== node)
+    const cuts = [others, undefined].map(to =>
+      linkDisturbances(plainFault('cut'), config, [node], to)
+    )
+    this.#cuts.set(node, cuts)
+    // A paused node would delay the result by its timeout.
+    for (const cut of cuts) void this.#leased.do(cut)
+  }
+
+  async #restore(node: string): Promise<void> {
+    for (const cut of this.#cuts.get(node) ?? []) void this.#leased.undo(cut)
+    this.#cuts.delete(node)
+    this.active.delete(node)
+    if (this.#cluster.isRunning(node)) this.#cluster.resumeNode(node)
+    else await this.#cluster.startNode(node)
+  }
+
+  /** Resolves when the other replicas of the groups that the node leads report their state. */
+  async #watchElections(injected: Injected, { arbiter, sets }: ClusterStatus): Promise<void> {
+    const groups = [
+      { set: '', ...arbiter },
+      ...sets.map(({ id, router }) => ({ set: id, ...router }))
+    ]
+    const firstSights: Promise<void>[] = []
+    for (const { set, term, replicas } of groups.filter(({ leader }) => leader === injected.node)) {
+      const election: Election = { set, leader: null, afterMs: null }
+      injected.elections.push(election)
+      const ended = new AbortController()
+      setTimeout(() => ended.abort(), watchMs).unref()
+      const onSight = (node: string, sight: NodeSight): void => {
+        const own = sight.replicas.find(one => one.set === set)
+        if (own === undefined || own.term <= term || own.leader !== own.replica) return
+        if (ended.signal.aborted || injected.startMs === 0) return
+        election.leader = node
+        election.afterMs = Math.round(performance.now() - injected.startMs)
+        ended.abort()
+      }
+      for (const { node, role } of replicas) {
+        if (node === injected.node || role === 'unreachable') continue
+        const firstSight = new Promise<void>(resolve => {
+          const watching = this.#cluster.node(node).watch(watchEveryMs, ended.signal, sight => {
+            resolve()
+            onSight(node, sight)
+          })
+          watching.catch(() => resolve())
+        })
+        firstSights.push(firstSight)
+      }
+    }
+    await Promise.race([Promise.all(firstSights), sleep(watchersReadyMs)])
+  }
+}

@@ -1,0 +1,139 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { isDeepStrictEqual } from 'node:util'
+import { checkUid, groupSession, parseSession, peerOf } from '../protocol/session.ts'
+import { SettingsOperator } from '../services/control/operators/settings-operator.ts'
+import type { Directory } from '../services/directory/directory.ts'
+import type {
+  ApiKeyFacts,
+  GroupFacts,
+  Person,
+  SettingsFacts,
+  UserFacts
+} from './api/console-api.ts'
+import type { ConsoleHost } from './console-host.ts'
+import type { Observer } from './observer.ts'
+import { withoutSecrets } from './overview.ts'
+
+// These functions copy named fields only. The answers of the cluster also have message bodies,
+// invitation codes and the hashes of keys.
+
+const listedConversations = 50
+const listedMembers = 200
+/** A list does not wait longer for names, because the sets of some users may be down. */
+const nameWaitMs = 1_000
+
+async function personOf(directory: Directory, uid: string): Promise<Person> {
+  const profile = directory.profile(uid).catch(() => undefined)
+  const { name = '', handle = '' } = (await Promise.race([profile, sleep(nameWaitMs)])) ?? {}
+  return { uid, name, handle }
+}
+
+/** The users with this uid or handle, and the listed users without a tenant who have this name. */
+export async function findPeople({ directory }: ConsoleHost, text: string): Promise<Person[]> {
+  const results = await Promise.allSettled([
+    directory.profile(text),
+    directory.resolve(text),
+    directory.search('', text)
+  ])
+  const found = results.flatMap(result => (result.status === 'fulfilled' && result.value) || [])
+  return [...new Map(found.map(({ uid, name, handle }) => [uid, { uid, name, handle }])).values()]
+}
+
+export async function userFacts(
+  { parts, routes, directory }: ConsoleHost,
+  uid: string
+): Promise<UserFacts> {
+  checkUid(uid)
+  const [person, user, { conversations, total }] = await Promise.all([
+    personOf(directory, uid),
+    routes.lookup(uid),
+    routes.call(uid, 'CONVERSATIONS', { uid, limit: listedConversations, after: '' })
+  ])
+  const view = parts.keeper.view()
+  const slot = view.slotOf(uid)
+  return {
+    ...person,
+    slot,
+    set: view.owner(slot)?.setId ?? '',
+    movingTo: view.table?.moves.find(move => move.slot === slot)?.to ?? '',
+    bannedAtMs: user.bannedSinceMs,
+    signedOutAtMs: user.notBeforeMs,
+    devices: user.routes.map(route => ({
+      id: route.deviceId,
+      class: route.class,
+      gateway: route.transferId,
+      connectedAtMs: route.sinceMs
+    })),
+    conversationCount: total,
+    conversations: await Promise.all(
+      conversations.map(async ({ state, message }) => {
+        const session = parseSession(state.session)
+        const peer = peerOf(session, uid)
+        return {
+          kind: peer === undefined ? 'group' : 'user',
+          name: peer ?? session.routingKey,
+          title: peer === undefined ? '' : (await personOf(directory, peer)).name,
+          unread: state.unread,
+          newestAtMs: message.atMs
+        }
+      })
+    )
+  }
+}
+
+export async function groupFacts(
+  { parts, routes, directory }: ConsoleHost,
+  name: string
+): Promise<GroupFacts> {
+  const session = groupSession(name)
+  const { routingKey } = parseSession(session)
+  const info = await routes.call(routingKey, 'GROUP_INFO', { uid: '', session, invite: '' })
+  const { members } = await routes.call(routingKey, 'GROUP_MEMBERS', { uid: '', session, after: 0 })
+  const { owner, createdAtMs, dissolved, memberCount } = info
+  const { title, joining, posting } = info.settings
+  const view = parts.keeper.view()
+  return {
+    ...{ name, title, owner, createdAtMs, dissolved, joining, posting, memberCount },
+    set: view.owner(view.slotOf(routingKey))?.setId ?? '',
+    members: await Promise.all(
+      members
+        .toSorted((a, b) => Number(a.role === 'member') - Number(b.role === 'member'))
+        .slice(0, listedMembers)
+        .map(async ({ uid, role, sinceMs }) => ({
+          ...(await personOf(directory, uid)),
+          role,
+          joinedAtMs: sinceMs
+        }))
+    )
+  }
+}
+
+export async function keyFacts(observer: Observer): Promise<ApiKeyFacts[]> {
+  const { apiKeys = [] } = (await observer.look()).sample.table ?? {}
+  return apiKeys.map(({ name, scopes, tenant, createdAtMs, expiresAtMs }) => {
+    return { name, scopes, tenant, createdAtMs, expiresAtMs }
+  })
+}
+
+export async function settingsFacts(observer: Observer): Promise<SettingsFacts> {
+  const operator = new SettingsOperator(observer.control, 1_000)
+  const [{ version, settings }, versions] = await Promise.all([
+    operator.get(),
+    operator.history().catch(() => undefined)
+  ])
+  const shown = (value: unknown): string => withoutSecrets(JSON.stringify(value))
+  const history = versions?.map(({ version, atMs, comment, values }, i) => {
+    const before = versions[i + 1]?.values ?? {}
+    const changes = Object.keys({ ...before, ...values })
+      .filter(name => !isDeepStrictEqual(values[name], before[name]))
+      .map(name => (name in values ? `${name} = ${shown(values[name])}` : `${name} as in the file`))
+    return { version, atMs, comment, changes }
+  })
+  return {
+    version,
+    settings: settings.map(({ name, value, fileValue, overridden }) => {
+      return { name, value: shown(value), fileValue: overridden ? shown(fileValue) : null }
+    }),
+    history: history ?? null
+  }
+}

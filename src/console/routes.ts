@@ -1,0 +1,167 @@
+import { existsSync } from 'node:fs'
+import { sep } from 'node:path'
+import files from '@fastify/static'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { z } from 'zod'
+import { errorCodes } from '../base/error-codes/error-codes.ts'
+import { RingsetError } from '../base/errors.ts'
+import { packagePath } from '../config/package-path.ts'
+import type { ClusterConfig } from '../config/schema/schema.ts'
+import { codedError, failureOf } from '../services/entry/http-errors.ts'
+import { refuseForeignHosts } from '../services/entry/known-hosts.ts'
+import type { Callers } from '../services/entry/service/callers.ts'
+import { failoverOrigins, type Operators, pagePolicy, refuseOtherPages } from './access.ts'
+import type { Action, Greeting, Operator, Reads, Writes } from './api/console-api.ts'
+
+const query = z.object({
+  /** A uid, the name of a group, or the id of the last entry of a page. */
+  name: z.string().max(256).default(''),
+  /** The epoch of the ring, or the time of the newest point, that the page has. */
+  known: z.coerce.number().min(0).default(0)
+})
+
+const id = z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/)
+const uid = z.string().min(1).max(64)
+const perSecond = z.number().min(1).max(10_000).optional()
+
+const action: z.ZodType<Action> = z.discriminatedUnion('do', [
+  // The names of its nodes and of their folders begin with the name of a new set.
+  z.strictObject({
+    do: z.literal('add-set'),
+    set: z
+      .string()
+      .regex(/^[A-Za-z0-9][A-Za-z0-9_-]{0,59}$/)
+      .optional(),
+    perSecond
+  }),
+  z.strictObject({ do: z.literal('remove-set'), set: id, perSecond }),
+  z.strictObject({ do: z.literal('move'), slots: z.string().max(200), set: id, perSecond }),
+  z.strictObject({ do: z.literal('rebalance'), perSecond }),
+  z.strictObject({
+    do: z.literal('lead'),
+    set: id.or(z.literal('')),
+    replica: z.int().min(1).max(255)
+  }),
+  z.strictObject({ do: z.enum(['drain', 'undrain']), gateway: id }),
+  z.strictObject({ do: z.literal('backup') }),
+  z.strictObject({ do: z.enum(['ban', 'unban', 'sign-out']), uid }),
+  z.strictObject({ do: z.literal('trace'), uid, minutes: z.int().min(0).max(15) }),
+  z.strictObject({ do: z.literal('revoke-key'), name: id }),
+  z.strictObject({ do: z.literal('traffic'), on: z.boolean() }),
+  z.strictObject({ do: z.enum(['kill', 'pause', 'cut', 'restore']), node: id })
+])
+
+const bodies = { plan: action, run: action, stop: z.object({ id: z.string().max(32) }) }
+
+/** What the routes call. */
+export interface ConsoleCalls {
+  readonly reads: {
+    readonly [Name in Exclude<keyof Reads, 'hello'>]: (
+      asked: z.output<typeof query>,
+      operator: Operator
+    ) => Promise<Reads[Name]>
+  }
+  readonly writes: {
+    readonly [Name in keyof Writes]: (
+      body: Writes[Name][0],
+      operator: Operator
+    ) => Promise<Writes[Name][1]>
+  }
+  /** The page of a drill report; undefined if the link is not valid. */
+  report(link: string): Promise<Buffer | undefined>
+}
+
+interface RouteOptions {
+  readonly config: ClusterConfig
+  readonly callers: Callers
+  readonly operators: Operators
+  readonly calls: ConsoleCalls
+}
+
+/** A report has styles, and nothing else that is active. */
+const reportPolicy =
+  "sandbox; default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'"
+
+/** Adds everything below `/console`. */
+export async function addConsoleRoutes(app: FastifyInstance, options: RouteOptions): Promise<void> {
+  const { config, callers, calls } = options
+  app.addHook('onRequest', async (_, reply) => {
+    if (!config.console.enabled) return reply.callNotFound()
+  })
+  if (config.entry.signIn === 'demo') refuseForeignHosts(app)
+  // Relative, because a proxy may serve the entry point below a path.
+  app.get('/console', { schema: { hide: true } }, (_, reply) => reply.redirect('console/'))
+  app.get<{ Params: { link: string } }>(
+    '/console/reports/:link',
+    { schema: { hide: true } },
+    async (request, reply) => {
+      callers.limitAddress(request)
+      const page = await calls.report(request.params.link)
+      if (page === undefined) return reply.callNotFound()
+      reply.header('content-security-policy', reportPolicy).header('cache-control', 'no-store')
+      return reply.type('text/html; charset=utf-8').send(page)
+    }
+  )
+  await app.register(api => addCalls(api, options), { prefix: '/console/api' })
+  const root = packagePath('dist', 'console')
+  if (!existsSync(root)) return
+  await app.register(files, {
+    root,
+    prefix: '/console/',
+    cacheControl: false,
+    preCompressed: true,
+    setHeaders: (reply, path) => {
+      const isHashed = path.startsWith(`${root}${sep}assets${sep}`)
+      reply.header('cache-control', isHashed ? 'public, max-age=31536000, immutable' : 'no-cache')
+      reply.header('content-security-policy', pagePolicy(config))
+      reply.header('cross-origin-opener-policy', 'same-origin')
+    }
+  })
+}
+
+async function addCalls(api: FastifyInstance, options: RouteOptions) {
+  const { config, callers, calls } = options
+  await refuseOtherPages(api, config)
+  api.addHook('onSend', async (_, reply) => {
+    reply.header('cache-control', 'no-store')
+  })
+  // Operators get the errors of the cluster as they are. The entry point handles all others.
+  api.setErrorHandler((error, _, reply) => {
+    if (!(error instanceof RingsetError) || error.code === 'INTERNAL') throw error
+    const { status } = codedError(error)
+    const isRefusal = status === 500 && !errorCodes[error.code].retry
+    return reply.code(isRefusal ? 409 : status).send(failureOf(error))
+  })
+  const schema = { hide: true }
+  api.get('/hello', { schema }, async (request): Promise<Greeting> => {
+    callers.limitAddress(request)
+    const origins = failoverOrigins(config)
+    const { signIn, oidc } = config.entry
+    return { cluster: config.cluster.name, signIn, provider: oidc.name, origins }
+  })
+  const operators = new WeakMap<FastifyRequest, Operator>()
+  const onRequest = async (request: FastifyRequest): Promise<void> => {
+    operators.set(request, await options.operators.of(request))
+  }
+  for (const [name, read] of Object.entries(calls.reads)) {
+    api.get(`/${name}`, { schema, onRequest }, async request =>
+      read(parsed(query, request.query), operators.get(request)!)
+    )
+  }
+  for (const [name, write] of Object.entries(calls.writes)) {
+    const body: z.ZodType<unknown> = bodies[name as keyof Writes]
+    // Also after the body, which a client can hold back until it has lost its role.
+    api.post(`/${name}`, { schema, onRequest, preHandler: onRequest }, async request => {
+      const given = parsed(body, request.body)
+      if (name === 'run') await options.operators.requireRecent(request, given as Action)
+      return write(given as never, operators.get(request)!)
+    })
+  }
+}
+
+function parsed<T>(schema: z.ZodType<T>, value: unknown): T {
+  const { data, error } = schema.safeParse(value)
+  if (error === undefined) return data
+  const field = error.issues[0]?.path.join('.') || 'the request'
+  throw new RingsetError('BAD_REQUEST', `${field} is missing or not valid`)
+}

@@ -1,0 +1,149 @@
+import { platformBytes } from '../../../base/platform-bytes.ts'
+import * as rules from '../../../protocol/arguments.ts'
+import {
+  contentHeader,
+  decodeBody,
+  type Encoded,
+  encodeBody
+} from '../../../protocol/content/content.ts'
+import { messageTypes } from '../../../protocol/content/message-check.ts'
+import { textOf } from '../../../protocol/content/message-types.ts'
+import {
+  conversationLimits,
+  type MessageStatus
+} from '../../../protocol/packets/conversation-layouts.ts'
+import type { Message } from '../../../protocol/packets/layouts.ts'
+import {
+  isContent,
+  type MessageHeader,
+  messageKinds,
+  plainHeader
+} from '../../../protocol/packets/message-header.ts'
+import type { MessageUpdate } from '../message-api.ts'
+
+export type AmendmentKind = MessageUpdate['kind']
+
+const kindNumbers: Readonly<Record<AmendmentKind, number>> = {
+  edit: messageKinds.edit,
+  recall: messageKinds.recall,
+  react: messageKinds.reaction,
+  unreact: messageKinds.unreaction,
+  pin: messageKinds.pin,
+  unpin: messageKinds.unpin
+}
+const kindNames = new Map(
+  Object.entries(kindNumbers).map(([name, number]) => [number, name as AmendmentKind])
+)
+
+const noStatus: MessageStatus = {
+  asOf: 0,
+  editedAtMs: 0,
+  recalledAtMs: 0,
+  recalledBy: '',
+  pinned: false,
+  reactions: []
+}
+
+export const emojiRule = rules.text(conversationLimits.emojiBytes)
+
+/**
+ * The message that amends another one. Throws INVALID_ARGUMENT, BODY_TOO_LARGE.
+ * @param given the new body of an edit, or the emoji of a reaction.
+ */
+export function encodeAmendment(
+  kind: AmendmentKind,
+  session: string,
+  msgid: unknown,
+  given?: unknown
+): Encoded & { readonly session: string; readonly header: MessageHeader } {
+  const target = rules.integer(1)(msgid, `${kind}.msgid`)
+  const emoji = kind === 'react' || kind === 'unreact' ? emojiRule(given, `${kind}.emoji`) : ''
+  const encoded = encodeBody(kind === 'edit' ? given : emoji, `${kind}.body`)
+  const { mentions } = contentHeader(session, encoded) ?? plainHeader
+  return {
+    session,
+    ...encoded,
+    header: { ...plainHeader, mentions, kind: kindNumbers[kind], target }
+  }
+}
+
+/** Undefined for a message that is not an amendment. */
+export function amendmentKind({ header }: Message): AmendmentKind | undefined {
+  return header && kindNames.get(header.kind)
+}
+
+/** An amendment as applications see it. */
+export function updateOf(session: string, message: Message): MessageUpdate | undefined {
+  const kind = amendmentKind(message)
+  if (kind === undefined) return undefined
+  const { msgid, from, atMs, body } = message
+  const common = { session, msgid, target: message.header!.target, from, atMs }
+  if (kind === 'react' || kind === 'unreact') return { ...common, kind, emoji: textOf(body) }
+  if (kind !== 'edit') return { ...common, kind }
+  const { type, content } = decodeBody(message)
+  return { ...common, kind, type, body, content, text: content.text }
+}
+
+export function statusOf({ header }: Pick<Message, 'header'>): MessageStatus {
+  return header?.status ?? noStatus
+}
+
+/**
+ * A message after a further one, as the cluster would return it to `uid`. It is the same object if
+ * the other one does not amend it, or is already included.
+ */
+export function amended(message: Message, amendment: Message, uid: string): Message {
+  const kind = amendmentKind(amendment)
+  const status = statusOf(message)
+  const { msgid: asOf, from, atMs, type, body, header } = amendment
+  const applies = kind !== undefined && header?.target === message.msgid && isContent(message)
+  if (!applies || status.recalledAtMs > 0) return message
+  const withStatus = (changes: Partial<MessageStatus>): Message => {
+    const merged = { ...status, asOf, ...changes }
+    return { ...message, header: { ...plainHeader, ...message.header, status: merged } }
+  }
+  if (kind === 'recall') {
+    const recalled = withStatus({ ...noStatus, asOf, recalledAtMs: atMs, recalledBy: from })
+    return { ...recalled, type: messageTypes.text, body: platformBytes.allocate(0) }
+  }
+  if (asOf <= status.asOf) return message
+  if (kind === 'edit') return { ...withStatus({ editedAtMs: atMs }), type, body }
+  if (kind === 'pin' || kind === 'unpin') return withStatus({ pinned: kind === 'pin' })
+  const change = { emoji: textOf(body), from, isOwn: from === uid, adds: kind === 'react' }
+  return withStatus({ reactions: reactionsAfter(status.reactions, change) })
+}
+
+function reactionsAfter(
+  reactions: MessageStatus['reactions'],
+  { emoji, from, isOwn, adds }: { emoji: string; from: string; isOwn: boolean; adds: boolean }
+): MessageStatus['reactions'] {
+  const known = reactions.find(reaction => reaction.emoji === emoji)
+  const { count, own, uids } = known ?? { count: 0, own: false, uids: [] as string[] }
+  const namesAll = uids.length === count
+  if (adds ? uids.includes(from) : namesAll && !uids.includes(from)) return reactions
+  const others = uids.filter(uid => uid !== from)
+  const changed = {
+    emoji,
+    count: count + (adds ? 1 : -1),
+    own: isOwn ? adds : own,
+    uids: adds ? [...others, from].slice(0, conversationLimits.namedUsers) : others
+  }
+  if (known === undefined) return [...reactions, changed]
+  return reactions.map(one => (one === known ? changed : one)).filter(one => one.count > 0)
+}
+
+/** The pinned messages of a session as of the msgid `asOf`, in ascending order. */
+export interface Pins {
+  readonly asOf: number
+  readonly msgids: readonly number[]
+}
+
+export function pinsAfter(pins: Pins, message: Message): Pins {
+  const kind = amendmentKind(message)
+  const changesPins = kind === 'pin' || kind === 'unpin' || kind === 'recall'
+  if (!changesPins || message.msgid <= pins.asOf) return pins
+  const { target } = message.header!
+  const others = pins.msgids.filter(msgid => msgid !== target)
+  const msgids = kind === 'pin' ? [...others, target].sort((a, b) => a - b) : others
+  return { asOf: message.msgid, msgids }
+}

@@ -1,0 +1,139 @@
+import { defaultConversationSettings } from '../../../protocol/packets/conversation-layouts.ts'
+import type { Message, ReadState } from '../../../protocol/packets/layouts.ts'
+import { isContent, isErasure, messageKinds } from '../../../protocol/packets/message-header.ts'
+import { isGroup, parseSession, peerOf } from '../../../protocol/session.ts'
+import type { Conversation } from '../api.ts'
+import type { GroupSummary } from '../groups/group-api.ts'
+import { changesMembership, groupEventOf, summaryAfter } from '../groups/group-state.ts'
+import { ReceivedMessage } from '../receiving/received-message.ts'
+import { amended, statusOf } from './amendments.ts'
+import { removedBy } from './retention.ts'
+
+/** Above this number of messages that were counted here, the cluster's count is read again. */
+const newerMax = 1_000
+
+/** What this device knows about one session. */
+export class KnownConversation {
+  /** The newest state from the cluster. */
+  state: ReadState
+  /** Whether the cluster has stated it since changes could last be missed. */
+  hasState = false
+  /** The preview. Undefined before the session was listed, and above the limit of kept messages. */
+  message: Message | undefined
+  group: GroupSummary | undefined
+  /** The list and the received messages cover the session up to this msgid. */
+  latestMsgid = 0
+  /** In a group, sending moves the read cursor. */
+  sentTo = 0
+  /** The application has listed the conversation, or expects an event for it. */
+  isShown = false
+  /** What the application got last: a summary of the conversation, and the user's own cursor. */
+  reported = ''
+  reportedReadTo = 0
+  /** A request for the state. */
+  reading: Promise<void> | undefined
+  isResettingMark = false
+  /** Unread messages above `state.latest`. */
+  #newer: { readonly msgid: number; mentionBy: string | undefined }[] = []
+
+  constructor(session: string) {
+    this.state = { session, latest: 0, unread: 0, readTo: 0, peerReadTo: 0, peerDeliveredTo: 0 }
+  }
+
+  get newestMsgid(): number {
+    return Math.max(this.latestMsgid, this.state.latest)
+  }
+
+  /** A notice can overtake an older answer. */
+  merge(state: ReadState): void {
+    const known = this.state
+    const isNewer =
+      state.readTo > known.readTo || (state.readTo === known.readTo && state.latest >= known.latest)
+    const laterVersion = (state.settings?.version ?? 0) - (known.settings?.version ?? 0)
+    const newest = (laterVersion === 0 ? isNewer : laterVersion > 0) ? state : known
+    this.state = {
+      ...(isNewer ? state : known),
+      settings: newest.settings,
+      isRequest: newest.isRequest,
+      peerReadTo: Math.max(known.peerReadTo, state.peerReadTo),
+      peerDeliveredTo: Math.max(known.peerDeliveredTo, state.peerDeliveredTo)
+    }
+    this.hasState = true
+    this.#newer = this.#newer.filter(({ msgid }) => msgid > this.state.latest)
+  }
+
+  /** Applies a message of any kind. Returns false if the entry has to be read again. */
+  apply(message: Message, uid: string): boolean {
+    const { msgid, from, header } = message
+    const { session, latest } = this.state
+    const follows = msgid <= this.newestMsgid + 1
+    this.latestMsgid = msgid
+    const event = groupEventOf(session, message)
+    if (event && this.group) this.group = summaryAfter(this.group, event, uid)
+    const isRemoved = removedBy(message)
+    if (isRemoved !== undefined) {
+      const isGone = this.message !== undefined && isRemoved(this.message.msgid)
+      // The notice keeps the place in the list, and is not shown.
+      if (isGone)
+        this.message = { ...message, msgid: this.message!.msgid, atMs: this.message!.atMs }
+      return follows && this.state.unread === 0 && this.#newer.length === 0
+    }
+    if (!isContent(message)) {
+      this.message &&= amended(this.message, message, uid)
+      const isCounted = header?.kind !== messageKinds.recall || this.#dropMention(header.target)
+      // The messages of an erased user are no longer unread.
+      const isUnread = isErasure(message) && msgid > latest && header!.target > this.state.readTo
+      return follows && isCounted && !isUnread && !(event && changesMembership(event, uid))
+    }
+    if (from === uid) {
+      if (isGroup(session)) this.sentTo = msgid
+      // An answer accepts a request.
+      if (this.state.isRequest) this.state = { ...this.state, isRequest: false }
+    } else if (msgid > latest && this.#newer.length < newerMax) {
+      this.#newer.push({ msgid, mentionBy: header?.mentions.includes(uid) ? from : undefined })
+    }
+    // Only the cluster knows whether a first message is a request.
+    return follows && latest > 0 && this.#newer.length < newerMax
+  }
+
+  /** False if only the cluster knows whether the recalled message was an unread mention. */
+  #dropMention(recalled: number): boolean {
+    const { mentions = 0, readTo, latest } = this.state
+    for (const one of this.#newer) if (one.msgid === recalled) one.mentionBy = undefined
+    return mentions === 0 || recalled <= readTo || recalled > latest
+  }
+
+  /** @param readTo includes a cursor that the cluster has not confirmed yet. */
+  conversation(uid: string, readTo: number, blockedUsers: ReadonlySet<string>): Conversation {
+    const { state, message, group } = this
+    const { session, peerReadTo, peerDeliveredTo, isRequest = false } = state
+    const { version, accepted, blocked, ...settings } =
+      state.settings ?? defaultConversationSettings
+    // Edits and events may follow the newest message.
+    const hasNewest = message !== undefined && this.latestMsgid >= state.latest
+    const hasReadAll = readTo >= state.latest || (hasNewest && readTo >= message.msgid)
+    // A cursor in the middle that is not confirmed yet: the exact number comes with the answer.
+    const known = hasReadAll ? undefined : state
+    const newer = this.#newer.filter(({ msgid }) => msgid > readTo)
+    const mentions = newer.filter(({ mentionBy }) => mentionBy && !blockedUsers.has(mentionBy))
+    const isVisible = message && isContent(message) && message.msgid > settings.clearedTo
+    return {
+      ...{ session, group, readTo, peerReadTo, peerDeliveredTo, settings, isRequest },
+      peer: peerOf(parseSession(session), uid) ?? '',
+      latest: isVisible ? new ReceivedMessage(session, message) : undefined,
+      atMs: message?.atMs ?? 0,
+      unread: blocked ? 0 : (known?.unread ?? 0) + newer.length,
+      unreadMentions: (known?.mentions ?? 0) + mentions.length,
+      isBlocked: blocked
+    }
+  }
+
+  /** Differs after each change of the conversation. */
+  summary({ latest, ...conversation }: Conversation): string {
+    return JSON.stringify([
+      latest?.msgid,
+      this.message && statusOf(this.message).asOf,
+      conversation
+    ])
+  }
+}

@@ -1,0 +1,179 @@
+import { randomBytes } from 'node:crypto'
+import { RingsetError } from '../../base/errors.ts'
+import { isWebSocket, sdkAddresses } from '../../base/host-port.ts'
+import type { RolledCluster } from '../../operations/roll/roll.ts'
+import { probePrefix } from '../../protocol/records/profile-record.ts'
+import { compileTable } from '../../protocol/table/compile-table.ts'
+import type { TableView } from '../../protocol/table/table-view.ts'
+import { violationsOf } from '../check/check.ts'
+import { HistoryRecorder, judgementText, onlyMessages } from './history-recorder.ts'
+import type { MessageSample } from './message-sample.ts'
+import { Workload } from './workload.ts'
+
+/** What the users of the probe experienced. */
+export interface Proof {
+  readonly acked: number
+  readonly lost: number
+  readonly duplicated: number
+  /** Operations that failed after all retries. */
+  readonly errors: number
+  /** The longest time from the due time of a message to its acknowledgement or delivery. */
+  readonly longestGapMs: number
+  /** No message was lost, duplicated, out of order or rejected. */
+  readonly ok: boolean
+  /** Descriptions of all problems. */
+  readonly findings: readonly string[]
+}
+
+const usersPerSet = 3
+const messagesPerUserAndSecond = 10
+const messagesPerSecondMax = 200
+const settleMs = 30_000
+const tokenSeconds = 7 * 86_400
+
+/**
+ * A few users in every set, on the public client library. They write to each other and record the
+ * outcome.
+ */
+export class Probe {
+  readonly #workload: Workload
+  readonly #history: HistoryRecorder
+
+  private constructor(workload: Workload, history: HistoryRecorder) {
+    this.#workload = workload
+    this.#history = history
+  }
+
+  /** Connects the users and starts their traffic. Throws connection errors. */
+  static async start({ control, config, hasSettings }: RolledCluster): Promise<Probe> {
+    const table = compileTable(await control.any(node => node.table()))
+    const history = new HistoryRecorder()
+    const uids = probeUids(table)
+    const tokens = new Map<string, string>()
+    for (const uid of uids) {
+      const request = { uid, ttlSeconds: tokenSeconds }
+      tokens.set(uid, (await control.any(({ calls }) => calls.issueToken(request))).token)
+    }
+    const gateways = table.table?.sets.flatMap(({ transfers }) => transfers) ?? []
+    const workload = new Workload({
+      config,
+      secret: undefined,
+      token: uid => tokens.get(uid)!,
+      table,
+      history,
+      seed: randomBytes(4).readUInt32BE(),
+      uids,
+      plan: {
+        users: uids.length,
+        tenants: 0,
+        secondDevices: 0,
+        messagesPerSecond: Math.min(uids.length * messagesPerUserAndSecond, messagesPerSecondMax),
+        reconnectsPerSecond: 0,
+        newDevicesPerSecond: 0,
+        newUsersPerSecond: 0,
+        webSocket: gateways.some(({ clientAddresses }) =>
+          sdkAddresses(clientAddresses).every(isWebSocket)
+        ),
+        largeMessages: hasSettings ? 0.01 : 0,
+        backends: 0,
+        backendOperationsPerSecond: 1
+      }
+    })
+    try {
+      await workload.connect()
+    } catch (error) {
+      await workload.close()
+      throw error
+    }
+    workload.start()
+    return new Probe(workload, history)
+  }
+
+  get acked(): number {
+    return this.#workload.acked
+  }
+
+  /** Messages that are due but not acknowledged yet. */
+  get waiting(): number {
+    return this.#workload.sent - this.#workload.acked
+  }
+
+  get errors(): number {
+    return sum(this.#workload.errors.values())
+  }
+
+  samples(): MessageSample[] {
+    return this.#workload.samples()
+  }
+
+  /**
+   * Ends the traffic, waits until all messages have arrived, and checks the history.
+   * @param wasDown whether a set was unavailable since a time of `performance.now`. A message that
+   * is missing after such a wait is not lost, so the wait is repeated.
+   */
+  async end(wasDown = (_sinceMs: number) => false): Promise<Proof> {
+    try {
+      await this.#workload.end()
+      for (;;) {
+        const startMs = performance.now()
+        const missing = await this.#workload.settle(settleMs)
+        if (missing.length === 0 || !wasDown(startMs)) return this.#proof(missing)
+      }
+    } finally {
+      await this.close()
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#workload.close()
+  }
+
+  #proof(missing: readonly string[]): Proof {
+    const { acked, errors: codes } = this.#workload
+    const judgement = this.#history.judge(onlyMessages)
+    const took = this.#workload
+      .samples()
+      .flatMap(({ dueMs, ackedMs, deliveredMs }) =>
+        [ackedMs, deliveredMs].filter(atMs => atMs > 0).map(atMs => atMs - dueMs)
+      )
+    const errors = sum(codes.values())
+    const sound = judgement.verdict === 'pass' && missing.length === 0
+    return {
+      acked,
+      lost: violationsOf(judgement, 'loss'),
+      duplicated: violationsOf(judgement, 'duplicates'),
+      errors,
+      longestGapMs: Math.round(took.reduce((most, ms) => Math.max(most, ms), 0)),
+      ok: sound && errors === 0,
+      findings: [
+        ...[...codes].map(([code, times]) => `${code} ${times} times`),
+        ...missing.map(text => `not delivered: ${text}`),
+        ...(sound ? [] : [judgementText(judgement)])
+      ]
+    }
+  }
+}
+
+/** `usersPerSet` users in every set that owns users. */
+function probeUids(table: TableView): string[] {
+  // Each name is used once, because a conversation is checked from its first message.
+  const name = randomBytes(5).toString('hex')
+  const owners = new Set(table.table?.runs.map(({ setId }) => setId))
+  const bySet = new Map([...owners].map(setId => [setId, [] as string[]]))
+  let missing = owners.size * usersPerSet
+  if (missing === 0) throw new RingsetError('NO_TABLE')
+  for (let i = 1; missing > 0; i++) {
+    const uid = `${probePrefix}${name}-${i}`
+    const uids = bySet.get(table.owner(table.slotOf(uid))?.setId ?? '')
+    if (uids === undefined || uids.length === usersPerSet) continue
+    uids.push(uid)
+    missing--
+  }
+  return [...bySet.values()].flat()
+}
+
+function sum(numbers: Iterable<number>): number {
+  let total = 0
+  for (const number of numbers) total += number
+  return total
+}
