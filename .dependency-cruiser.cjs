@@ -101,8 +101,7 @@ const layers = {
     'services/files',
     'services/events'
   ],
-  'services/control/gen': [],
-  'services/control': ['base', 'protocol/table', 'net', 'services/control/gen'],
+  'services/control': ['base', 'protocol/table', 'net'],
   'services/pki': ['base', 'config', 'net', 'services/control'],
   'operations/deploy': ['base', 'config', 'net', 'services/pki'],
   'operations/launch': ['base', 'config', 'services/control', 'services/pki'],
@@ -219,8 +218,8 @@ const layers = {
 const homes = {
   level: ['storage'],
   msgpackr: ['storage', 'protocol'],
-  '@grpc/grpc-js': ['services/api', 'services/control', 'services/control/gen'],
-  '@bufbuild/protobuf': ['services/api', 'services/control/gen', 'verify/bench'],
+  '@grpc/grpc-js': ['services/api', 'services/control'],
+  '@bufbuild/protobuf': ['services/api', 'services/control', 'net', 'verify/bench'],
   'mqtt-packet': ['services/mqtt'],
   '@simplewebauthn/server': ['services/accounts'],
   '@zxcvbn-ts/language-common': ['services/accounts'],

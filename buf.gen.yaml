@@ -1,20 +1,9 @@
 version: v2
 inputs:
   - directory: proto
-    exclude_paths:
-      - proto/ringset/api
 plugins:
-  - local: protoc-gen-ts_proto
-    out: src/services/control/gen
+  - local: protoc-gen-es
+    out: src/net/rpc/gen
     opt:
-      - outputServices=grpc-js
-      - outputJsonMethods=false
-      - outputPartialMethods=true
-      - env=node
-      - esModuleInterop=true
-      - importSuffix=.ts
-      - forceLong=number
-      - useExactTypes=false
-      - useOptionals=none
-      - removeEnumSuffix=true
-      - globalThisPolyfill=false
+      - target=ts
+      - import_extension=ts

@@ -5,7 +5,7 @@ import { RingsetError } from '../src/base/errors.ts'
 import { fail, ok, warn } from '../src/operations/doctor/finding.ts'
 import type { RoutingTable } from '../src/protocol/table/table.ts'
 import type { ClusterStatus } from '../src/services/control/cluster-status.ts'
-import { StatusResponse } from '../src/services/control/gen/ringset/control/v1/control.ts'
+import { statusWith } from '../test/support/control-messages.ts'
 import { findingLines } from './commands/cluster/doctor.ts'
 import { reportFailure } from './failure.ts'
 import { clusterEvents } from './output/cluster-events.ts'
@@ -291,7 +291,7 @@ describe('events and rates', () => {
           id: 'n1',
           controlAddress: '',
           error: undefined,
-          status: StatusResponse.fromPartial({ transfers: [{ ...transfers[0]!, acks, pushes }] })
+          status: statusWith({ transfers: [{ ...transfers[0]!, acks, pushes }] })
         }
       ]
     })
@@ -308,7 +308,7 @@ describe('events and rates', () => {
     const sample = (atMs: number, pid: number, commit: number, cpuMicros: number) => {
       const raft = { replica: 1, role: commit === 0 ? 'follower' : 'leader', term: 1, commit }
       const fields = { pid, process: { cpuMicros }, routers: [{ set: 's1', raft }] }
-      const status = StatusResponse.fromPartial(fields)
+      const status = statusWith(fields)
       const node = { id: 'n1', controlAddress: '', error: undefined, status }
       return { atMs, table: undefined, nodes: [node] }
     }

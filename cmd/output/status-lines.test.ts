@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { ClusterStatus, SetView } from '../../src/services/control/cluster-status.ts'
-import { StatusResponse } from '../../src/services/control/gen/ringset/control/v1/control.ts'
+import { statusWith } from '../../test/support/control-messages.ts'
 import { pictureOf } from './rates.ts'
 import { statusLines } from './status-lines.ts'
 import { topLine } from './top-lines.ts'
@@ -47,7 +47,7 @@ describe('status of three machines', () => {
         commit: 500,
         peers
       }
-      const status = StatusResponse.fromPartial({
+      const status = statusWith({
         ...{ nodeId: id, state: 'running', epoch: 1, pid: 1_234_567, uptimeMs: 1e9 },
         publicUrl: 'https://chat.example.com',
         nodes: [{ id, zone: `eu-central-1${replica}` }],

@@ -11,10 +11,10 @@ import {
   ScalarType
 } from '@bufbuild/protobuf'
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
+import { required, scope, values } from '../../src/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { isStruct } from '../../src/net/rpc/plain.ts'
 import { hasEffects, pathOf } from '../../src/services/api/dispatcher.ts'
-import { required, scope, values } from '../../src/services/api/gen/ringset/api/v1/api_pb.ts'
 import { statusCodes } from '../../src/services/api/problem.ts'
-import { isStruct } from '../../src/services/api/wire.ts'
 
 const root = join(import.meta.dirname, '../..')
 

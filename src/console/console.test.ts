@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
+import { statusWith } from '../../test/support/control-messages.ts'
 import { MemoryRecords } from '../../test/support/memory-records.ts'
 import { loadConfig } from '../config/config.ts'
 import type { RoutingTable } from '../protocol/table/table.ts'
 import type { ClusterControl, ClusterSample } from '../services/control/cluster-control.ts'
 import { clusterStatus } from '../services/control/cluster-status.ts'
-import { StatusResponse } from '../services/control/gen/ringset/control/v1/control.ts'
 import { ackQuantileMs, ClusterHistory } from '../services/control/history.ts'
 import { Records } from '../services/records/records.ts'
 import { alertRules } from './alert-rules.ts'
@@ -24,7 +24,7 @@ function sampleOf(count: number, down: readonly number[] = []): ClusterSample {
   const nodes = voters.map(replica => {
     const role = replica === 1 && 2 * down.length < count ? 'leader' : 'follower'
     const raft = { replica, role, term: 1, voters, membership: 'voter' }
-    const status = StatusResponse.fromPartial({
+    const status = statusWith({
       ...{ nodeId: `n${replica}`, state: 'running', epoch: 1, wallMs: Date.now() },
       ...{ routers: [{ set: 's1', raft }], arbiters: [{ raft }] },
       ...{ transfers: [{ set: 's1', state: 'up' }], logics: [{ set: 's1' }] },
@@ -49,7 +49,7 @@ describe('the verdict', () => {
 
   it('does not count a replica in quarantine', () => {
     const sample = sampleOf(3)
-    sample.nodes[2]!.status!.routers[0]!.raft!.quarantined = true
+    Object.assign(sample.nodes[2]!.status!.routers[0]!.raft!, { quarantined: true })
     expect(verdictOf(sample).level).toBe('exposed')
   })
 })

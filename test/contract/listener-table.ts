@@ -21,9 +21,9 @@ import { RouteClient } from '../../src/roles/route/route-client.ts'
 import { startApiServer } from '../../src/services/api/api.ts'
 import { startControlServer } from '../../src/services/control/control-server.ts'
 import { type ControlSource, forEachCall } from '../../src/services/control/control-source.ts'
-import { WatchResponse } from '../../src/services/control/gen/ringset/control/v1/control.ts'
 import { certificateFiles } from '../support/certificates.ts'
 import { startListener } from '../support/client-listener-harness.ts'
+import { sightWith } from '../support/control-messages.ts'
 import { testCredential } from '../support/credentials.ts'
 import { EntryHarness } from '../support/entry-harness.ts'
 import { FakeRoleEnv } from '../support/fake-role-env.ts'
@@ -304,7 +304,7 @@ const controlPort: Listener = {
   source: 'src/services/control/control-server.ts',
   start: async () => {
     const calls = forEachCall(() => () => Promise.reject(new Error('refused')))
-    const source = { ...calls, sight: () => WatchResponse.fromPartial({}) } as ControlSource
+    const source = { ...calls, sight: () => sightWith({}) } as ControlSource
     const credential = constant(await testCredential('node', 'n1'))
     return startControlServer({ host: '127.0.0.1', port: 0, credential, source, log: silentLog })
   },

@@ -2,13 +2,14 @@ import { once } from 'node:events'
 import { type ClientHttp2Session, connect as connectHttp2 } from 'node:http2'
 import { connect as connectTls } from 'node:tls'
 import { errorCodeOf } from '../../src/base/error-codes/error-codes.ts'
+import { NodeControl } from '../../src/net/rpc/gen/ringset/control/v1/control_pb.ts'
+import { grpcPathOf } from '../../src/net/rpc/plain.ts'
 import type { Credential } from '../../src/net/tls/credential.ts'
 import { dialOptions } from '../../src/net/tls/tls-dial.ts'
 import { type KindName, kinds } from '../../src/protocol/packets/kinds.ts'
 import { type Packet, packet } from '../../src/protocol/packets/packet.ts'
 import { recordKey } from '../../src/protocol/packets/record-kinds.ts'
 import { sharedCollections } from '../../src/protocol/records/record-access.ts'
-import { NodeControlService } from '../../src/services/control/gen/ringset/control/v1/control.ts'
 import { packetSamples } from './packet-samples.ts'
 import { helloFrame } from './raw-node.ts'
 import { frameOf, RawPeer } from './raw-peer.ts'
@@ -133,7 +134,7 @@ export async function tryControlPort(port: number, credential: Credential): Prom
   const session = await openSession(port, 'control', credential)
   if (session === undefined) return []
   const allowed: string[] = []
-  for (const { path } of Object.values(NodeControlService)) {
+  for (const path of NodeControl.methods.map(grpcPathOf)) {
     const stream = session.request({
       ':method': 'POST',
       ':path': path,

@@ -6,12 +6,10 @@ import { dataFolder } from '../../src/config/data-folder.ts'
 import type { ClusterConfig, RoleConfigOf } from '../../src/config/schema/schema.ts'
 import { constant } from '../../src/net/reloaded.ts'
 import { startControlServer } from '../../src/services/control/control-server.ts'
+import type { NodeStatus } from '../../src/services/control/control-source.ts'
 import { forEachCall } from '../../src/services/control/control-source.ts'
-import {
-  StatusResponse,
-  WatchResponse
-} from '../../src/services/control/gen/ringset/control/v1/control.ts'
 import { loadCredential } from '../../src/services/pki/pki.ts'
+import { sightWith, statusWith } from './control-messages.ts'
 
 /**
  * A process that behaves like a node towards the commands that start and watch it. Replica 1 of
@@ -43,7 +41,7 @@ const server = await startControlServer({
   source: {
     ...forEachCall(() => unsupported),
     status: async () => status(),
-    sight: () => WatchResponse.fromPartial({ pid: process.pid, epoch: epoch() }),
+    sight: () => sightWith({ pid: process.pid, epoch: epoch() }),
     table: async () => ({ epoch: epoch(), json: JSON.stringify(table(config)) })
   }
 })
@@ -64,7 +62,7 @@ function epoch(): number {
   return Math.floor(performance.timeOrigin + performance.now())
 }
 
-function status(): StatusResponse {
+function status(): NodeStatus {
   const rolesOf = <K extends 'router' | 'arbiter'>(kind: K) =>
     node.roles.filter((role): role is RoleConfigOf<K> => role.role === kind)
   const raft = (replica: number, set = '') => {
@@ -72,7 +70,7 @@ function status(): StatusResponse {
     const leads = replica === 1 && !fails && isListed(set)
     return { replica, role: leads ? 'leader' : 'follower', term: 1, leader: 1 }
   }
-  return StatusResponse.fromPartial({
+  return statusWith({
     nodeId: id,
     metrics: { arbiter_state_lost: hasForeignTable ? 1 : 0 },
     pid: process.pid,

@@ -51,24 +51,17 @@ describe('what is listed twice agrees', () => {
     expect(JSON.parse(read('package.json')).version).toBe(version)
   })
 
-  it('src/services/control/gen is what proto/ generates', () => {
+  it('src/net/rpc/gen is what proto/ generates', () => {
     const out = mkdtempSync(join(tmpdir(), 'ringset-gen-'))
     const bin = join(root, 'node_modules', '.bin')
     const env = { ...process.env, PATH: `${bin}:${process.env.PATH}` }
     try {
       execFileSync(join(bin, 'buf'), ['lint'], { cwd: root, env })
       execFileSync(join(bin, 'buf'), ['generate', '--output', out], { cwd: root, env })
-      const file = join(
-        'src',
-        'services',
-        'control',
-        'gen',
-        'ringset',
-        'control',
-        'v1',
-        'control.ts'
-      )
-      expect(readFileSync(join(out, file), 'utf8')).toBe(read(file))
+      for (const name of ['api', 'control']) {
+        const file = `src/net/rpc/gen/ringset/${name}/v1/${name}_pb.ts`
+        expect(readFileSync(join(out, file), 'utf8')).toBe(read(file))
+      }
     } finally {
       rmSync(out, { recursive: true, force: true })
     }

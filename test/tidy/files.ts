@@ -20,7 +20,7 @@ export function writtenFiles(): string[] {
   return [
     ...rootFiles,
     ...found
-      .filter(path => !/^src.services.(control|api).gen\b/.test(path))
+      .filter(path => !/^src.net.rpc.gen\b/.test(path))
       .filter(path => !/^test.releases.\d/.test(path))
       .filter(path => !/\.(png|webp)$/.test(path))
   ].sort()

@@ -94,7 +94,7 @@ async function listEvents(options: ListOptions): Promise<void> {
   const { from: fromMs = 0, follow, type: types, json } = options
   const signals = new StopSignals()
   let left = options.count ?? Number.POSITIVE_INFINITY
-  let positions: number[] = []
+  let positions: readonly number[] = []
   let hasBegun = false
   const readPage = async (control: ClusterControl): Promise<boolean> => {
     const page = await control.any(({ calls }) => calls.listEvents({ fromMs, positions }))

@@ -1,9 +1,6 @@
 import { isIP } from 'node:net'
 import { type Command, InvalidArgumentError } from 'commander'
-import type {
-  ChosenGateway,
-  ExplainGatewaysResponse
-} from '../../../src/services/control/gen/ringset/control/v1/control.ts'
+import type { ChosenGateway, ResponseOf } from '../../../src/services/control/control-source.ts'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { paint, print, printJson, tableLines } from '../../output/terminal.ts'
 import { withControl } from '../../target.ts'
@@ -56,7 +53,7 @@ function freeOf({ connections, capacity }: ChosenGateway): string {
   return capacity === 0 ? 'unknown' : `${capacity - connections} of ${capacity}`
 }
 
-function describe(uid: string, answer: ExplainGatewaysResponse): void {
+function describe(uid: string, answer: ResponseOf<'explainGateways'>): void {
   const { set, tenant, rule, pool, network, zone, gateways, fallbacks } = answer
   const whose = tenant === '' ? '' : ` of tenant ${tenant}`
   print(`${paint(uid, 'bold')}${whose} belongs to set ${paint(set, 'bold')}`)

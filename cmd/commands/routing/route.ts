@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import type { RouteResponse } from '../../../src/services/control/gen/ringset/control/v1/control.ts'
+import type { ResponseOf } from '../../../src/services/control/control-source.ts'
 import { type ClusterOptions, withCluster } from '../../options.ts'
 import { paint, print, printJson, tableLines } from '../../output/terminal.ts'
 import { withControl } from '../../target.ts'
@@ -18,7 +18,7 @@ async function route(uid: string, options: ClusterOptions): Promise<void> {
   else describe(answer)
 }
 
-function describe(answer: RouteResponse): void {
+function describe(answer: ResponseOf<'route'>): void {
   const { uid, slot, slotCount, slotEpoch, set, why, leader, online, epoch } = answer
   print(`${paint(uid, 'bold')} lives in set ${paint(set, 'bold')}: ${why}`)
   print(
@@ -36,7 +36,7 @@ function describe(answer: RouteResponse): void {
   for (const line of rows.length === 0 ? ['offline'] : tableLines(head, rows)) print(line)
 }
 
-function servedText({ version, rule, logics, asRuled }: RouteResponse): string {
+function servedText({ version, rule, logics, asRuled }: ResponseOf<'route'>): string {
   const names = logics.map(logic => `${logic.id} (${logic.version})`).join(', ')
   const served = `logic services: ${names || 'none is up'}`
   if (version !== '') {

@@ -3,7 +3,7 @@ import { RingsetError } from '../../../src/base/errors.ts'
 import { roomLimits } from '../../../src/protocol/packets/room-kinds.ts'
 import { checkRoom } from '../../../src/protocol/room.ts'
 import type { RoomMessage } from '../../../src/sdk/client/rooms/room-api.ts'
-import type { RoomSettings } from '../../../src/services/control/gen/ringset/control/v1/control.ts'
+import type { RoomSettings } from '../../../src/services/control/control-source.ts'
 import { asUser } from '../../im-session.ts'
 import {
   type ClusterOptions,

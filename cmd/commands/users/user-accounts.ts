@@ -4,8 +4,8 @@ import { Account } from '../../../src/sdk/client/accounts/accounts.ts'
 import type { ClusterControl } from '../../../src/services/control/cluster-control.ts'
 import type {
   Account as AccountRow,
-  ChangeAccountRequest
-} from '../../../src/services/control/gen/ringset/control/v1/control.ts'
+  RequestOf
+} from '../../../src/services/control/control-source.ts'
 import { withEntry } from '../../im-session.ts'
 import { type ClusterOptions, wholeNumber, wholeTime, withCluster } from '../../options.ts'
 import { note, print, printJson, tableLines } from '../../output/terminal.ts'
@@ -62,7 +62,7 @@ export function addAccountCommands(command: Command): void {
   withCluster(signIns, 'ringset user sign-ins ann').action(showSignIns)
 }
 
-function changeAccount(control: ClusterControl, request: Partial<ChangeAccountRequest>) {
+function changeAccount(control: ClusterControl, request: Partial<RequestOf<'changeAccount'>>) {
   const defaults = { user: '', change: '', name: '', role: '', ttlSeconds: 0 }
   return control.any(({ calls }) => calls.changeAccount({ ...defaults, ...request }))
 }

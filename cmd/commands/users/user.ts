@@ -1,7 +1,6 @@
 import type { Command } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
-import type { UserChange } from '../../../src/services/control/control-source.ts'
-import type { RouteResponse } from '../../../src/services/control/gen/ringset/control/v1/control.ts'
+import type { ResponseOf, UserChange } from '../../../src/services/control/control-source.ts'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'
 import { withControl } from '../../target.ts'
@@ -91,7 +90,7 @@ async function showUser(uid: string, options: ClusterOptions): Promise<void> {
   if (!options.json && signedOutAt) print(`tokens from before ${signedOutAt} are revoked`)
 }
 
-function onlineText({ online }: RouteResponse): string {
+function onlineText({ online }: ResponseOf<'route'>): string {
   const devices = `${online.length} ${online.length === 1 ? 'device' : 'devices'} online`
   return `may connect, ${devices}`
 }

@@ -32,7 +32,7 @@ export function roomCalls(
         throw new RingsetError('TOO_MANY_ROOM_BANS')
       }
       for (const uid of [...ban, ...unban]) checkUid(uid)
-      const request = { ...change, nonce: randomInt(2 ** 48 - 1) }
+      const request = { ...change, ban: [...ban], unban: [...unban], nonce: randomInt(2 ** 48 - 1) }
       return { settings: shown(await routes.call(room, 'ROOM_CHANGE', request)) }
     }
   }

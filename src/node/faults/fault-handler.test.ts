@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import { FaultTime } from '../../../test/support/fault-time.ts'
 import { type LogFacts, silentLog } from '../../base/ports.ts'
-import type { SetFaultsRequest } from '../../services/control/gen/ringset/control/v1/control.ts'
+import type { RequestOf } from '../../services/control/control-source.ts'
 import { FaultHandler } from './fault-handler.ts'
 import { NodeFaults } from './node-faults.ts'
 
@@ -25,7 +25,7 @@ const cut = {
   lossShare: 0,
   bytesPerSecond: 0
 }
-const order = (change: Partial<SetFaultsRequest>): SetFaultsRequest => {
+const order = (change: Partial<RequestOf<'setFaults'>>): RequestOf<'setFaults'> => {
   return {
     links: [],
     leaseMs: 5_000,
@@ -95,7 +95,7 @@ describe('faults of the control interface', () => {
     expect(faults.pressure.heldBytes).toBe(0)
   })
 
-  it.each<[Partial<SetFaultsRequest>, object]>([
+  it.each<[Partial<RequestOf<'setFaults'>>, object]>([
     [{ leaseMs: 0 }, {}],
     [{ leaseMs: 60_001 }, {}],
     [{}, { direction: 'up' }],

@@ -84,7 +84,7 @@ export class ArchiveOperator {
 
   /** With all gaps. Throws ARCHIVE_NOT_CONFIGURED, ARCHIVE_FOREIGN, ARCHIVE_UNAVAILABLE. */
   async state(checksServer = false): Promise<ArchiveState> {
-    const gaps: ArchiveState['gaps'] = []
+    const gaps: ArchiveState['gaps'][number][] = []
     for (;;) {
       const found = await this.call(calls => calls.getArchive({ after: gaps.at(-1), checksServer }))
       if (found.gaps.length === 0) return { ...found, gaps }

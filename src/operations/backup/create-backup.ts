@@ -100,7 +100,7 @@ async function write(
       clusterId: table.clusterId,
       atMs: Math.min(...snapshots.map(({ wallMs }) => wallMs)),
       secretFingerprint: snapshots[0]!.secretFingerprint,
-      namedFiles: snapshots[0]!.files,
+      namedFiles: [...snapshots[0]!.files],
       groups,
       ...(await new ArchiveOperator(control, status).copy(writer, archived.list(), options)),
       ...(await copyFiles({ control, cut, writer, files }, options))

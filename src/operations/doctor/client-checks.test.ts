@@ -4,15 +4,15 @@ import type { AddressInfo } from 'node:net'
 import { createServer, type Server } from 'node:tls'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { testAuthorities as ca, certificateFiles } from '../../../test/support/certificates.ts'
+import { statusWith } from '../../../test/support/control-messages.ts'
 import { parseConfig } from '../../config/config.ts'
 import type { ClusterSample } from '../../services/control/cluster-control.ts'
-import { StatusResponse } from '../../services/control/gen/ringset/control/v1/control.ts'
 import { wholeClusterConfig } from '../launch/whole-cluster.ts'
 import { certificates, clientFiles, clientPorts, encryptedAddresses } from './client-checks.ts'
 
-const sampleWith = (status: Parameters<typeof StatusResponse.fromPartial>[0]) =>
+const sampleWith = (status: Parameters<typeof statusWith>[0]) =>
   ({
-    nodes: [{ id: 'n1', status: StatusResponse.fromPartial(status) }]
+    nodes: [{ id: 'n1', status: statusWith(status) }]
   }) as unknown as ClusterSample
 
 describe('the checks of ports for clients', () => {

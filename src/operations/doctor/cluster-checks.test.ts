@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
+import { statusWith } from '../../../test/support/control-messages.ts'
 import type { RoutingTable } from '../../protocol/table/table.ts'
 import type { ClusterSample } from '../../services/control/cluster-control.ts'
 import type { NodeStatus } from '../../services/control/control-source.ts'
-import { StatusResponse } from '../../services/control/gen/ringset/control/v1/control.ts'
 import { attentionOf, clockSkew, clusterChecks, type Surroundings } from './cluster-checks.ts'
 import type { Finding } from './finding.ts'
 
@@ -26,7 +26,7 @@ function sampleOf({
     peers: replica === 1 ? [2, 3].map(peer => ({ replica: peer, match: 5_000, active: true })) : []
   })
   const nodes = [1, 2, 3].map(id => {
-    const status = StatusResponse.fromPartial({
+    const status = statusWith({
       ...{ nodeId: `n${id}`, state: 'running', epoch: 7, clusterId: 'c', version: '0.1.0' },
       tableHash: 70,
       routers: [{ set: 's1', raft: raft(id) }],
@@ -231,7 +231,7 @@ describe('the checks of a cluster', () => {
       { check: 'damage', level: 'warn', text: expect.stringMatching(/all repaired$/) }
     ])
     const eventLoopDelayMs = { count: 1, mean: 1, p50: 1, p99: 51, max: 99 }
-    const late = StatusResponse.fromPartial({ process: { eventLoopDelayMs } }).process
+    const late = statusWith({ process: { eventLoopDelayMs } }).process
     expect(wrong({ say: onNode(2, { process: late }) })).toMatchObject([
       { check: 'event-loops', text: expect.stringMatching(/: n2 51 ms$/) }
     ])

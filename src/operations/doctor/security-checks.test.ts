@@ -1,10 +1,11 @@
 import { expect, it } from 'vitest'
-import { StatusResponse } from '../../services/control/gen/ringset/control/v1/control.ts'
+import { statusWith } from '../../../test/support/control-messages.ts'
+import type { NodeStatus } from '../../services/control/control-source.ts'
 import { nodeKeys } from './security-checks.ts'
 
-function findingsOf(...reports: Partial<StatusResponse>[]) {
+function findingsOf(...reports: Partial<NodeStatus>[]) {
   const nodes = reports.map((report, i) => {
-    const status = StatusResponse.fromPartial(report)
+    const status = statusWith(report)
     return { id: `m${i + 1}`, controlAddress: '', status, error: undefined }
   })
   return nodeKeys({ atMs: 0, nodes, table: undefined })

@@ -12,11 +12,11 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it } from 'vitest'
+import { statusWith } from '../../../test/support/control-messages.ts'
 import { parseConfig } from '../../config/config.ts'
 import { dataFolder } from '../../config/data-folder.ts'
 import type { RoutingTable } from '../../protocol/table/table.ts'
 import type { ClusterSample } from '../../services/control/cluster-control.ts'
-import { StatusResponse } from '../../services/control/gen/ringset/control/v1/control.ts'
 import { prepareSecrets } from '../../services/pki/prepare-secrets.ts'
 import { readRecord, removeRecord, writeRecord } from './cluster-record.ts'
 import { programArguments } from './entry.ts'
@@ -68,7 +68,7 @@ interface Scene {
 
 function sampleOf(scene: Scene): ClusterSample {
   const { state = 'running', nodeId = 'n1', routerRole = 'leader', arbiterRole = 'leader' } = scene
-  const status = StatusResponse.fromPartial({
+  const status = statusWith({
     nodeId,
     state,
     bootId: 7,

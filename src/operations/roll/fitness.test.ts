@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
+import { statusWith } from '../../../test/support/control-messages.ts'
 import { parseConfig } from '../../config/config.ts'
 import type { RoutingTable } from '../../protocol/table/table.ts'
 import type { ClusterSample } from '../../services/control/cluster-control.ts'
-import { StatusResponse } from '../../services/control/gen/ringset/control/v1/control.ts'
 import { nextNode, stopFault, wholenessFault } from './fitness.ts'
 
 const gateway = (n: number) => [
@@ -73,7 +73,7 @@ function sampleOf(scene: Scene): ClusterSample {
     const kinds = roles.map(({ role }) => role)
     const routers = [{ set: 's1', raft: raft('n', replica, id === leader) }]
     const arbiters = [{ raft: raft('a', replica, id === 'a1') }]
-    const status = StatusResponse.fromPartial({
+    const status = statusWith({
       nodeId: id,
       state: scene.state?.[0] === id ? scene.state[1] : 'running',
       bootId: 7,

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
+import { statusWith } from '../../../test/support/control-messages.ts'
 import type { ClusterControl } from '../../services/control/cluster-control.ts'
-import { StatusResponse } from '../../services/control/gen/ringset/control/v1/control.ts'
 import { Restarts } from './restarts.ts'
 
-const before = StatusResponse.fromPartial({
+const before = statusWith({
   nodeId: 'm2',
   bootId: 1,
   state: 'running',

@@ -4,13 +4,14 @@ import { MethodOptions_IdempotencyLevel } from '@bufbuild/protobuf/wkt'
 import { RingsetError, reasonOf } from '../../base/errors.ts'
 import type { Log, Metrics } from '../../base/ports.ts'
 import { FailureLog } from '../../net/failure-log.ts'
+import { type Problem, scope } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
+import type { Plain } from '../../net/rpc/plain.ts'
 import { type Caller, Callers } from './callers.ts'
-import { type Problem, scope } from './gen/ringset/api/v1/api_pb.ts'
 import type { ApiPorts, Call, Idempotency, Method, MethodName } from './method.ts'
 import { methods } from './methods/methods.ts'
 import { problemOf } from './problem.ts'
 import { RememberedAnswers } from './remembered-answers.ts'
-import { jsonOf, type Plain } from './wire.ts'
+import { jsonOf } from './wire.ts'
 
 export const requestBytes = 1024 * 1024
 

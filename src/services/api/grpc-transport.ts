@@ -12,11 +12,12 @@ import {
 import { RingsetError } from '../../base/errors.ts'
 import { ClientOrigins } from '../../net/clients/client-origins.ts'
 import type { HttpServerOptions } from '../../net/clients/http-server.ts'
+import { type Problem, ServerApi } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { grpcPathOf, type Plain } from '../../net/rpc/plain.ts'
 import { ignoreError } from '../../net/transports/socket-transport.ts'
 import { type Dispatcher, requestBytes } from './dispatcher.ts'
-import { type Problem, ServerApi } from './gen/ringset/api/v1/api_pb.ts'
 import { retryAfterOf } from './problem.ts'
-import { binaryOf, type Plain, requestOfBinary } from './wire.ts'
+import { binaryOf, requestOfBinary } from './wire.ts'
 
 type Stream = ServerReadableStream<Buffer, Buffer>
 
@@ -61,8 +62,7 @@ export class GrpcTransport {
         this.#serve(method, stream, done)
       const same = (bytes: Buffer): Buffer => bytes
       // The bytes are those of a unary call, but the key is checked before the message is read.
-      const path = `/${ServerApi.typeName}/${method.name}`
-      this.#grpc.register(path, handler, same, same, 'clientStream')
+      this.#grpc.register(grpcPathOf(method), handler, same, same, 'clientStream')
     }
     const injector = this.#grpc.createConnectionInjector(ServerCredentials.createInsecure())
     this.server = createServer({ noDelay: true }, plain => {

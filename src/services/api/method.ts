@@ -3,14 +3,14 @@ import { RingsetError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import type { Current } from '../../net/reloaded.ts'
+import type { ServerApi } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
+import type { Plain } from '../../net/rpc/plain.ts'
 import type { AnswerKind, PayloadOf, RequestKind } from '../../protocol/packets/kinds.ts'
 import { groupSession, namesOfSession, p2pSession } from '../../protocol/session.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
 import type { BackendCalls } from '../../sdk/backend/logic-client.ts'
 import type { Directory } from '../directory/directory.ts'
 import type { Caller } from './callers.ts'
-import type { ServerApi } from './gen/ringset/api/v1/api_pb.ts'
-import type { Plain } from './wire.ts'
 
 /** What methods use of their node. */
 export interface ApiPorts {

@@ -1,7 +1,7 @@
 import { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
-import type { Problem } from './gen/ringset/api/v1/api_pb.ts'
-import type { Plain } from './wire.ts'
+import type { Problem } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
+import type { Plain } from '../../net/rpc/plain.ts'
 
 /** The codes by their HTTP status. Other codes follow from their entries: see `statusOf`. */
 export const statusCodes: Readonly<Record<number, readonly ErrorCode[]>> = {

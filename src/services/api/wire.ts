@@ -12,24 +12,8 @@ import {
   toBinary
 } from '@bufbuild/protobuf'
 import { RingsetError } from '../../base/errors.ts'
-import { required, values } from './gen/ringset/api/v1/api_pb.ts'
-
-/** A message of api.proto as methods see it: a plain object, with numbers instead of bigints. */
-export type Plain<T> = T extends bigint
-  ? number
-  : T extends string | number | boolean | Uint8Array | undefined
-    ? T
-    : T extends readonly (infer Item)[]
-      ? readonly Plain<Item>[]
-      : T extends Message
-        ? { readonly [K in keyof T as Exclude<K, '$typeName' | '$unknown'>]: PlainField<T, K> }
-        : Readonly<Record<string, unknown>>
-
-type PlainField<T, K extends keyof T> =
-  | Plain<T[K]>
-  | (object extends Pick<T, K> ? undefined : never)
-
-type Fields = Readonly<Record<string, unknown>>
+import { required, values } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { type Fields, isStruct } from '../../net/rpc/plain.ts'
 
 const utf8 = new TextDecoder('utf-8', { fatal: true })
 const shownChars = 300
@@ -56,10 +40,6 @@ function checked(schema: DescMessage, decode: () => Message): Fields {
 
 const malformed = (text: string): RingsetError => new RingsetError('BAD_REQUEST', text)
 
-/** Protobuf represents such a field by a JSON object. */
-export const isStruct = (field: DescField): boolean =>
-  field.message?.typeName === 'google.protobuf.Struct'
-
 function plainMessage(schema: DescMessage, message: Message, path: string): Fields {
   const unknown = message.$unknown?.[0]
   if (unknown !== undefined) throw malformed(`${schema.name} has no field number ${unknown.no}`)
@@ -78,6 +58,7 @@ function plainMessage(schema: DescMessage, message: Message, path: string): Fiel
 function plainValue(field: DescField, value: unknown, name: string): unknown {
   if (value === undefined || isStruct(field)) return value
   if (field.message !== undefined) return plainMessage(field.message, value as Message, `${name}.`)
+  if (value instanceof Uint8Array) return Buffer.from(value)
   if (typeof value === 'bigint') {
     if (value > Number.MAX_SAFE_INTEGER) throw malformed(`${name} is too large`)
     return Number(value)

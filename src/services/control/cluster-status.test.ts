@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
+import { statusWith } from '../../../test/support/control-messages.ts'
 import type { RoutingTable } from '../../protocol/table/table.ts'
 import type { ClusterSample, NodeSample } from './cluster-control.ts'
 import { clusterStatus } from './cluster-status.ts'
-import { StatusResponse } from './gen/ringset/control/v1/control.ts'
 import { problemsOf } from './problems.ts'
 
 const table: RoutingTable = {
@@ -63,7 +63,7 @@ type Raft = {
 }
 
 function node(id: string, routers: { set: string; users?: number; raft: Raft }[]): NodeSample {
-  const status = StatusResponse.fromPartial({ nodeId: id, state: 'running', cluster: 'c', routers })
+  const status = statusWith({ nodeId: id, state: 'running', cluster: 'c', routers })
   return { id, controlAddress: '', status, error: undefined }
 }
 
@@ -109,7 +109,7 @@ describe('cluster status', () => {
     const problemsWith = (state: string) => {
       const transfers = [{ id: down.id, set: 's1', state }]
       const roles = { transfers, logics: [{ id: 'l', set: 's1' }] }
-      const status = StatusResponse.fromPartial({ nodeId: 'n2', state: 'running', ...roles })
+      const status = statusWith({ nodeId: 'n2', state: 'running', ...roles })
       const running = sample({ ...node('n2', []), status })
       const problems = problemsOf(clusterStatus({ ...running, table: { ...table, sets } }))
       return problems.filter(text => text.includes('down in the routing table'))

@@ -9,13 +9,13 @@ import type {
   SetEntry
 } from '../../protocol/table/table.ts'
 import type { ClusterSample, NodeSample } from './cluster-control.ts'
-import type { NodeStatus } from './control-source.ts'
 import type {
   ArbiterStatus,
   ArchiveHealth,
+  NodeStatus,
   ReplicaStatus,
   RouterStatus
-} from './gen/ringset/control/v1/control.ts'
+} from './control-source.ts'
 
 export interface GroupView {
   /** Node id of the leader; null while there is none. */
@@ -357,7 +357,9 @@ function setView(
   table: RoutingTable | undefined
 ): SetView {
   const entry = table?.sets.find(set => set.id === id)
-  const ofSet = <T extends { set: string }>(pick: (status: NodeStatus) => T[]): Placed<T>[] =>
+  const ofSet = <T extends { set: string }>(
+    pick: (status: NodeStatus) => readonly T[]
+  ): Placed<T>[] =>
     answered.flatMap(status =>
       pick(status)
         .filter(own => own.set === id)

@@ -1,6 +1,9 @@
-import { connectivityState, type ServiceError } from '@grpc/grpc-js'
+import type { DescMethod } from '@bufbuild/protobuf'
+import { Client, connectivityState, type ServiceError } from '@grpc/grpc-js'
 import { RingsetError } from '../../base/errors.ts'
 import { parseDialed } from '../../net/address.ts'
+import { NodeControl } from '../../net/rpc/gen/ringset/control/v1/control_pb.ts'
+import { decodePlain, encodePlain, grpcPathOf } from '../../net/rpc/plain.ts'
 import type { RoutingTable } from '../../protocol/table/table.ts'
 import {
   type CallName,
@@ -10,7 +13,6 @@ import {
   type NodeStatus
 } from './control-source.ts'
 import { NodeCredentials } from './control-tls.ts'
-import { NodeControlClient, NodeControlService } from './gen/ringset/control/v1/control.ts'
 import { fromGrpcError } from './grpc-errors.ts'
 
 export interface ControlClientOptions {
@@ -85,7 +87,7 @@ export class ControlClient {
   readonly calls: ControlCalls
   readonly #timeoutMs: number
   readonly #credentials: NodeCredentials
-  #client: NodeControlClient
+  #client: Client
   #unconnectedSinceMs: number | undefined
 
   constructor({ address, nodeId, credential, timeoutMs = 5000 }: ControlClientOptions) {
@@ -95,12 +97,12 @@ export class ControlClient {
     this.#credentials = new NodeCredentials(credential, nodeId ?? dialed.nodeId)
     this.#client = this.#newClient()
     this.calls = forEachCall(name => {
-      return (request: unknown) => this.#call(name, request)
+      return (request: object) => this.#call(name, request)
     }) as unknown as ControlCalls
   }
 
-  #newClient(): NodeControlClient {
-    return new NodeControlClient(this.address, this.#credentials, {
+  #newClient(): Client {
+    return new Client(this.address, this.#credentials, {
       'grpc.max_receive_message_length': maxAnswerBytes,
       // The default of 64 KiB would limit a backup to that amount per round trip.
       'grpc-node.flow_control_window': 4 * 1024 * 1024,
@@ -130,7 +132,9 @@ export class ControlClient {
   ): Promise<void> {
     await this.#connected(Date.now() + this.#timeoutMs)
     if (signal.aborted) return
-    const call = this.#client.watch({ everyMs })
+    const call = this.#client.makeServerStreamRequest(...wireOf(NodeControl.method.watch), {
+      everyMs
+    })
     const cancel = (): void => call.cancel()
     signal.addEventListener('abort', cancel)
     try {
@@ -166,7 +170,7 @@ export class ControlClient {
     this.#credentials.close()
   }
 
-  async #call(name: CallName, request: unknown): Promise<unknown> {
+  async #call(name: CallName, request: object): Promise<unknown> {
     const timeoutMs = Math.max(
       this.#timeoutMs,
       changes.has(name) ? changeTimeoutMs : 0,
@@ -179,10 +183,12 @@ export class ControlClient {
         if (error === null) resolve(answer)
         else reject(fromGrpcError(error, this.address))
       }
-      const { path, requestSerialize, responseDeserialize } = NodeControlService[name]
-      const write = requestSerialize as (request: unknown) => Buffer
-      const options = { deadline }
-      this.#client.makeUnaryRequest(path, write, responseDeserialize, request, options, done)
+      this.#client.makeUnaryRequest(
+        ...wireOf(NodeControl.method[name]),
+        request,
+        { deadline },
+        done
+      )
     })
   }
 
@@ -232,4 +238,11 @@ export class ControlClient {
 
 function tableOf({ json }: { readonly json: string }): RoutingTable {
   return JSON.parse(json) as RoutingTable
+}
+
+/** The first arguments of a call of grpc-js. */
+function wireOf(method: DescMethod) {
+  const write = (request: object): Buffer => encodePlain(method.input, request)
+  const read = (bytes: Buffer): unknown => decodePlain(method.output, bytes)
+  return [grpcPathOf(method), write, read] as const
 }

@@ -1,12 +1,19 @@
-import { type handleUnaryCall, Server, ServerCredentials, type StatusObject } from '@grpc/grpc-js'
+import {
+  type handleUnaryCall,
+  Server,
+  ServerCredentials,
+  type StatusObject,
+  type UntypedServiceImplementation
+} from '@grpc/grpc-js'
 import { RingsetError } from '../../base/errors.ts'
 import type { Log } from '../../base/ports.ts'
 import type { Current } from '../../net/reloaded.ts'
+import { NodeControl } from '../../net/rpc/gen/ringset/control/v1/control_pb.ts'
+import { decodePlain, encodePlain, grpcPathOf } from '../../net/rpc/plain.ts'
 import type { Credential } from '../../net/tls/credential.ts'
 import { TlsListener } from '../../net/tls/tls-listener.ts'
 import { type CallName, type ControlSource, forEachCall, type RequestOf } from './control-source.ts'
 import { refusalFrames } from './control-tls.ts'
-import { type NodeControlServer, NodeControlService } from './gen/ringset/control/v1/control.ts'
 import { toGrpcError } from './grpc-errors.ts'
 import { WatchStreams } from './watch-streams.ts'
 
@@ -51,7 +58,16 @@ export async function startControlServer(options: ControlServerOptions): Promise
   const streams = new WatchStreams(options.source)
   /** The remote address of a connection, as gRPC writes it → the name of its admin. */
   const admins = new Map<string, string>()
-  server.addService(NodeControlService, handlers(options, streams, admins))
+  const served = handlers(options, streams, admins)
+  for (const method of NodeControl.methods) {
+    server.register(
+      grpcPathOf(method),
+      served[method.localName]!,
+      (answer: object) => encodePlain(method.output, answer),
+      bytes => decodePlain(method.input, bytes),
+      method.methodKind === 'unary' ? 'unary' : 'serverStream'
+    )
+  }
   // The listener has already done TLS on the connections that gRPC receives.
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure())
   const { credential, log, unauthenticatedConnections = unauthenticatedMax } = options
@@ -109,7 +125,7 @@ function handlers(
   options: ControlServerOptions,
   streams: WatchStreams,
   admins: ReadonlyMap<string, string>
-): NodeControlServer {
+): UntypedServiceImplementation {
   const { source, log } = options
   const refusal = (name: string, error: unknown): StatusObject => {
     const expected = error instanceof RingsetError && error.code !== 'INTERNAL'
@@ -131,14 +147,14 @@ function handlers(
       }
     }
   })
-  const watch: NodeControlServer['watch'] = call => {
+  const watch: WatchStreams['open'] = call => {
     try {
       streams.open(call)
     } catch (error) {
       call.emit('error', refusal('watch', error))
     }
   }
-  return { ...unary, watch } as NodeControlServer
+  return { ...unary, watch } as unknown as UntypedServiceImplementation
 }
 
 function mustBe(valid: boolean, text: string): void {

@@ -1,20 +1,16 @@
 import { RingsetError } from '../../base/errors.ts'
-import {
-  NodeControlService,
-  type StatusResponse,
-  type WatchResponse
-} from './gen/ringset/control/v1/control.ts'
+import type * as messages from '../../net/rpc/gen/ringset/control/v1/control_pb.ts'
+import { NodeControl } from '../../net/rpc/gen/ringset/control/v1/control_pb.ts'
+import type { InputOf, OutputOf, Plain } from '../../net/rpc/plain.ts'
 
-type Service = typeof NodeControlService
+type Service = typeof NodeControl.method
 export type CallName = Exclude<keyof Service, 'watch'>
 /**
  * The calls of the control interface that have one response. `control.proto` describes them. The
  * node implements them, and the client has the same functions.
  */
 export type ControlCalls = {
-  readonly [Name in CallName]: (
-    request: Parameters<Service[Name]['requestSerialize']>[0]
-  ) => Promise<ReturnType<Service[Name]['responseDeserialize']>>
+  readonly [Name in CallName]: (request: InputOf<Service[Name]>) => Promise<OutputOf<Service[Name]>>
 }
 export type RequestOf<Name extends CallName> = Parameters<ControlCalls[Name]>[0]
 export type ResponseOf<Name extends CallName> = Awaited<ReturnType<ControlCalls[Name]>>
@@ -26,13 +22,21 @@ export interface Callable<Name extends CallName> {
 
 /** One value for each call. */
 export function forEachCall<T>(of: (name: CallName) => T): Record<CallName, T> {
-  const names = Object.keys(NodeControlService).filter(name => name !== 'watch') as CallName[]
+  const names = Object.keys(NodeControl.method).filter(name => name !== 'watch') as CallName[]
   return Object.fromEntries(names.map(name => [name, of(name)])) as Record<CallName, T>
 }
 
-export type NodeStatus = StatusResponse
+export type NodeStatus = Plain<messages.StatusResponse>
 /** The state of a node, as `ControlClient.watch` reports it. */
-export type NodeSight = WatchResponse
+export type NodeSight = Plain<messages.WatchResponse>
+export type Account = Plain<messages.Account>
+export type ArbiterStatus = Plain<messages.ArbiterStatus>
+export type ArchiveHealth = Plain<messages.ArchiveHealth>
+export type ChosenGateway = Plain<messages.ChosenGateway>
+export type ReplicaStatus = Plain<messages.ReplicaStatus>
+export type RoomSettings = Plain<messages.RoomSettings>
+export type RouterStatus = Plain<messages.RouterStatus>
+export type TraceEvent = Plain<messages.TraceEvent>
 
 export const setChanges = ['add', 'drain', 'lose', 'remove'] as const
 
@@ -51,8 +55,8 @@ export function changeOf<T extends string>(changes: readonly T[], given: string)
 
 /** Numbers of the replicas of a group. */
 export interface Members {
-  readonly voters: number[]
-  readonly learners: number[]
+  readonly voters: readonly number[]
+  readonly learners: readonly number[]
 }
 
 /**

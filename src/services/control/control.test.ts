@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { connect as connectHttp2 } from 'node:http2'
 import { connect, createServer, type Socket } from 'node:net'
 import { afterEach, describe, expect, it, vi } from 'vitest'
+import { sightWith, statusWith } from '../../../test/support/control-messages.ts'
 import { credentialText, testCredential } from '../../../test/support/credentials.ts'
 import { startNetwork } from '../../../test/support/peer-network-harness.ts'
 import { RingsetError } from '../../base/errors.ts'
@@ -10,6 +11,7 @@ import { constant } from '../../net/reloaded.ts'
 import { ClusterControl } from './cluster-control.ts'
 import { ControlClient, type ControlClientOptions } from './control-client.ts'
 import { type ControlServer, startControlServer } from './control-server.ts'
+import type { RequestOf } from './control-source.ts'
 import {
   type CallName,
   type ControlSource,
@@ -17,12 +19,6 @@ import {
   forEachCall,
   userChanges
 } from './control-source.ts'
-import {
-  type RouteRequest,
-  StatusResponse,
-  type TableRequest,
-  WatchResponse
-} from './gen/ringset/control/v1/control.ts'
 
 const credential = await credentialText('admin', 'test')
 const closers: (() => unknown)[] = []
@@ -54,13 +50,13 @@ async function started(
       calls.push([name, request])
       return responses[name] ?? {}
     }),
-    status: async () => StatusResponse.fromPartial({ nodeId: 'n1', epoch: 7, bootId: 2 ** 47 + 1 }),
-    sight: () => WatchResponse.fromPartial({}),
-    table: async ({ epoch = 9, newerThan, waitMs }: TableRequest) => {
+    status: async () => statusWith({ nodeId: 'n1', epoch: 7, bootId: 2 ** 47 + 1 }),
+    sight: () => sightWith({}),
+    table: async ({ epoch = 9, newerThan, waitMs }: RequestOf<'table'>) => {
       if (newerThan !== undefined) calls.push(['table', newerThan, waitMs])
       return { epoch, json: JSON.stringify({ epoch }) }
     },
-    route: async ({ uid }: RouteRequest) => {
+    route: async ({ uid }: RequestOf<'route'>) => {
       throw new RingsetError('BAD_UID', `bad: ${uid}`)
     },
     ...overrides
@@ -311,7 +307,7 @@ describe('the nodes of a cluster', () => {
 
   it('are asked for a table one at a time, the newest first', async () => {
     const at = (epoch: number) => ({
-      status: async () => StatusResponse.fromPartial({ epoch }),
+      status: async () => statusWith({ epoch }),
       table: async () => ({ epoch, json: JSON.stringify({ epoch }) })
     })
     const [old, newest] = [await started(at(3)), await started(at(5), 'n2')]

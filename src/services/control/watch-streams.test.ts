@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events'
 import { afterEach, describe, expect, it } from 'vitest'
+import { sightWith } from '../../../test/support/control-messages.ts'
 import { credentialText, testCredential } from '../../../test/support/credentials.ts'
 import { until } from '../../../test/support/until.ts'
 import { silentLog } from '../../base/ports.ts'
@@ -7,7 +8,6 @@ import { constant } from '../../net/reloaded.ts'
 import { ControlClient } from './control-client.ts'
 import { startControlServer } from './control-server.ts'
 import type { ControlSource, NodeSight } from './control-source.ts'
-import { WatchResponse } from './gen/ringset/control/v1/control.ts'
 
 const credential = await credentialText('admin', 'test')
 const closers: (() => unknown)[] = []
@@ -20,7 +20,7 @@ afterEach(async () => {
 async function watched() {
   let looks = 0
   const source = {
-    sight: () => WatchResponse.fromPartial({ pid: 7, epoch: ++looks, replicas: [{ set: 's1' }] })
+    sight: () => sightWith({ pid: 7, epoch: ++looks, replicas: [{ set: 's1' }] })
   } as unknown as ControlSource
   const own = constant(await testCredential('node', 'n1'))
   const options = { host: '127.0.0.1', port: 0, credential: own, source, log: silentLog }

@@ -1,4 +1,6 @@
 import { RingsetError } from '../../../base/errors.ts'
+import type * as api from '../../../net/rpc/gen/ringset/api/v1/api_pb.ts'
+import type { Plain } from '../../../net/rpc/plain.ts'
 import type { Body } from '../../../protocol/content/content-types.ts'
 import { isFileId } from '../../../protocol/files.ts'
 import { isContent } from '../../../protocol/packets/message-header.ts'
@@ -12,7 +14,6 @@ import {
 } from '../../../protocol/session.ts'
 import type { Message } from '../../../sdk/client/message-api.ts'
 import { ReceivedMessage } from '../../../sdk/client/receiving/received-message.ts'
-import type * as api from '../gen/ringset/api/v1/api_pb.ts'
 import {
   batchCost,
   type Call,
@@ -26,7 +27,6 @@ import {
 } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
 import { problemOf } from '../problem.ts'
-import type { Plain } from '../wire.ts'
 
 type SendRequest = Plain<api.SendMessageRequest>
 
@@ -50,7 +50,7 @@ export function shownMessage(message: Message): Plain<api.Message> {
       type === 'structured'
         ? { ...content, mentions: content.mentions ?? [], files: content.files ?? [] }
         : undefined,
-    data: isOpaque ? message.body : undefined,
+    data: isOpaque ? Buffer.from(message.body) : undefined,
     notice: message.isNotice
   }
 }

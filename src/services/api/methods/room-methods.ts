@@ -14,7 +14,13 @@ export const roomMethods = {
       const info = await backend.roomInfo(room)
       const messages = info.messages.map(({ id, from, atMs, type, text, body }) => {
         const isText = type === 'text' || type === 'url'
-        return { id, from, atMs, text: isText ? text : '', data: isText ? undefined : body }
+        return {
+          id,
+          from,
+          atMs,
+          text: isText ? text : '',
+          data: isText ? undefined : Buffer.from(body)
+        }
       })
       return { settings: info, listeners: info.listeners, messages }
     }

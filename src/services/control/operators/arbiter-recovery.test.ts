@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
+import { statusWith } from '../../../../test/support/control-messages.ts'
 import type { RoutingTable } from '../../../protocol/table/table.ts'
-import { type ArbiterStatus, StatusResponse } from '../gen/ringset/control/v1/control.ts'
+import type { ArbiterStatus } from '../control-source.ts'
 import { planArbiterRecovery } from './arbiter-recovery.ts'
 
 type Said = Partial<ArbiterStatus['raft']> & { stateLost?: boolean; routeEpoch?: number }
@@ -13,7 +14,7 @@ function plan(reports: readonly (Said | undefined)[], from?: string) {
     const { stateLost = false, routeEpoch = 9, ...own } = said ?? {}
     const usual = { replica: i + 1, term: 3, commit: 20, lastIndex: 20, voters: [1, 2, 3] }
     const raft = { ...usual, membership: 'voter', ...own }
-    const status = StatusResponse.fromPartial({
+    const status = statusWith({
       nodeId: `n${i + 1}`,
       arbiters: [{ raft, stateLost, epoch: raft.commit > 1 ? 9 : 0 }],
       routers: [{ set: 's1', routeEpoch }]

@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest'
+import { statusWith } from '../../../../test/support/control-messages.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import type { RoutingTable } from '../../../protocol/table/table.ts'
 import type { ClusterSample } from '../cluster-control.ts'
-import { StatusResponse } from '../gen/ringset/control/v1/control.ts'
+import type { NodeStatus } from '../control-source.ts'
 import { arbiterGroup, type OperatedCluster, ReplicaOperator } from './replica-operator.ts'
 
 /**
@@ -38,14 +39,14 @@ class FakeCluster implements OperatedCluster {
     return { atMs: 0, nodes, table: table as unknown as RoutingTable }
   }
 
-  #status(replica: number): StatusResponse {
+  #status(replica: number): NodeStatus {
     const { voters, learners } = this
     const raft = (leader: number) => {
       const own = { replica, role: replica === leader ? 'leader' : 'follower', term: 1, leader }
       return replica === 4 ? { ...own, ...this.newcomer } : { ...own, voters, learners }
     }
     const arbiters = replica === 4 ? [] : [{ raft: raft(this.arbiterLeader) }]
-    return StatusResponse.fromPartial({
+    return statusWith({
       nodeId: `n${replica}`,
       peerAddress: `h:${replica}`,
       nodes: this.zones.map((zone, i) => ({ id: `n${i + 1}`, controlAddress: '', zone })),

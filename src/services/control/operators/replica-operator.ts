@@ -4,8 +4,14 @@ import { decisiveZone } from '../../../protocol/table/zones.ts'
 import type { ClusterSample } from '../cluster-control.ts'
 import { clusterStatus, type GroupView, zonesOf } from '../cluster-status.ts'
 import type { ControlClient } from '../control-client.ts'
-import type { Callable, MemberChange, Members, NodeStatus } from '../control-source.ts'
-import type { PlaceReplicaRequest, ReplicaStatus } from '../gen/ringset/control/v1/control.ts'
+import type {
+  Callable,
+  MemberChange,
+  Members,
+  NodeStatus,
+  ReplicaStatus,
+  RequestOf
+} from '../control-source.ts'
 import { atLeader } from '../leader-calls.ts'
 
 /** The part of `ClusterControl` that changes of replicas need. */
@@ -143,7 +149,7 @@ export class ReplicaOperator {
     return this.#atLeader(set, node => node.calls.changeReplica({ set, replica, change }))
   }
 
-  async #place(place: PlaceReplicaRequest): Promise<void> {
+  async #place(place: RequestOf<'placeReplica'>): Promise<void> {
     await this.#atLeader(arbiterGroup, node => node.calls.placeReplica(place)).catch(error => {
       if (!isCode(error, 'NO_LEADER') && !isCode(error, 'TIMEOUT')) throw error
       const text = `the arbiters did not add the change to the routing table: ${error.message}; repeat the command when they have a leader`

@@ -1,10 +1,11 @@
 import { describe, expect, it } from 'vitest'
+import { statusWith } from '../../../../test/support/control-messages.ts'
 import { routerTable } from '../../../../test/support/router-table.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { targetOwners } from '../../../protocol/table/ring/ring.ts'
 import { assignRuns, ownersOf, runsOf } from '../../../protocol/table/runs.ts'
 import type { RoutingTable } from '../../../protocol/table/table.ts'
-import { type ChangeSetRequest, StatusResponse } from '../gen/ringset/control/v1/control.ts'
+import type { RequestOf } from '../control-source.ts'
 import { type SetCluster, SetOperator } from './set-operator.ts'
 
 const ring = (...ids: string[]): string[] =>
@@ -22,7 +23,7 @@ const newSet = {
 /** A cluster that executes orders at the next read. */
 class FakeCluster implements SetCluster {
   table: RoutingTable
-  readonly orders: ChangeSetRequest[] = []
+  readonly orders: RequestOf<'changeSet'>[] = []
   /** Errors of the next orders, one each. */
   readonly refusals: ('SET_NOT_EMPTY' | 'BAD_PACKET' | 'SET_USED')[] = []
   /** Slots whose moves are aborted, with the number of times. */
@@ -70,7 +71,7 @@ class FakeCluster implements SetCluster {
   }
 
   async sample() {
-    const status = StatusResponse.fromPartial({
+    const status = statusWith({
       nodeId: 'n1',
       state: 'running',
       epoch: this.table.epoch,

@@ -4,8 +4,7 @@ import { pinName } from '../../../protocol/table/pins.ts'
 import { ownersOf } from '../../../protocol/table/runs.ts'
 import type { RoutingTable } from '../../../protocol/table/table.ts'
 import { ArbiterCalls, operatorTimeoutMs, pollMs, type TableCluster } from '../arbiter-calls.ts'
-import type { Callable } from '../control-source.ts'
-import type { ChangeSetRequest } from '../gen/ringset/control/v1/control.ts'
+import type { Callable, RequestOf } from '../control-source.ts'
 import { outboxWait, remainsOf } from './move-waits.ts'
 import { type RecoveryPlan, ReplicaReports } from './set-recovery.ts'
 import {
@@ -234,7 +233,7 @@ export class SetOperator {
     }
   }
 
-  async #change(order: ChangeSetRequest): Promise<void> {
+  async #change(order: RequestOf<'changeSet'>): Promise<void> {
     const { epoch } = await this.#arbiters.ask(({ calls }) => calls.changeSet(order))
     await this.#arbiters.table(epoch)
   }

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
+import { statusWith } from '../../../../test/support/control-messages.ts'
 import { routerTable } from '../../../../test/support/router-table.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { targetOwners } from '../../../protocol/table/ring/ring.ts'
 import { assignRuns, ownersOf, runsOf } from '../../../protocol/table/runs.ts'
 import type { RoutingTable, SetEntry } from '../../../protocol/table/table.ts'
-import type { ChangeSetRequest, ReplicaStatus } from '../gen/ringset/control/v1/control.ts'
-import { StatusResponse } from '../gen/ringset/control/v1/control.ts'
+import type { ReplicaStatus, RequestOf } from '../control-source.ts'
 import { type SetCluster, SetOperator } from './set-operator.ts'
 import { ReplicaReports } from './set-recovery.ts'
 
@@ -22,7 +22,7 @@ type Said = Partial<ReplicaStatus> | null
 class FakeCluster implements SetCluster {
   table: RoutingTable
   said: Said[]
-  readonly orders: ChangeSetRequest[] = []
+  readonly orders: RequestOf<'changeSet'>[] = []
   looks = 0
 
   constructor(said: Said[], change: Partial<SetEntry> = {}) {
@@ -78,7 +78,7 @@ class FakeCluster implements SetCluster {
 
   #node(id: string, more: object | null) {
     const status = { nodeId: id, state: 'running', epoch: this.table.epoch, ...more }
-    const answer = more === null ? undefined : StatusResponse.fromPartial(status)
+    const answer = more === null ? undefined : statusWith(status)
     return { id, controlAddress: '', status: answer, error: undefined }
   }
 }

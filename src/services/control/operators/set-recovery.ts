@@ -1,7 +1,7 @@
 import { RingsetError } from '../../../base/errors.ts'
 import type { SetEntry } from '../../../protocol/table/table.ts'
 import type { ClusterSample } from '../cluster-control.ts'
-import type { ReplicaStatus } from '../gen/ringset/control/v1/control.ts'
+import type { ReplicaStatus } from '../control-source.ts'
 import type { PlannedMove } from './slot-operator.ts'
 
 /** The end of the log of a router replica, as the replica reports it. */

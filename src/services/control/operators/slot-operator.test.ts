@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
+import { statusWith } from '../../../../test/support/control-messages.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { targetOwners } from '../../../protocol/table/ring/ring.ts'
 import { ownersOf, runsOf } from '../../../protocol/table/runs.ts'
 import { slotOfKey } from '../../../protocol/table/slot-of.ts'
 import type { Pin, RoutingTable, SlotMove } from '../../../protocol/table/table.ts'
 import type { ClusterSample } from '../cluster-control.ts'
-import { StatusResponse } from '../gen/ringset/control/v1/control.ts'
 import { type MoveProgress, type SlotCluster, SlotOperator } from './slot-operator.ts'
 
 const slotCount = 128
@@ -48,7 +48,7 @@ class FakeCluster implements SlotCluster {
     this.#goOn()
     const nodes = ['n1', 'n2'].map((id, i) => {
       const raft = { replica: i + 1, role: id === this.leader ? 'leader' : 'follower', term: 1 }
-      const status = StatusResponse.fromPartial({ nodeId: id, arbiters: [{ raft }] })
+      const status = statusWith({ nodeId: id, arbiters: [{ raft }] })
       return this.silent
         ? { id, controlAddress: '', status: undefined, error: 'UNREACHABLE' as const }
         : { id, controlAddress: '', status, error: undefined }

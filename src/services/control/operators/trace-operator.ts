@@ -1,6 +1,6 @@
 import { RingsetError } from '../../../base/errors.ts'
 import type { ClusterControl, ClusterSample } from '../cluster-control.ts'
-import type { TraceEvent } from '../gen/ringset/control/v1/control.ts'
+import type { TraceEvent } from '../control-source.ts'
 
 export interface UserTrace {
   /** End of the trace, in ms since 1970; 0 if there is none. */

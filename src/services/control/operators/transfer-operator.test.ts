@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest'
+import { statusWith } from '../../../../test/support/control-messages.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import type { RoutingTable } from '../../../protocol/table/table.ts'
 import type { ClusterSample } from '../cluster-control.ts'
-import { StatusResponse } from '../gen/ringset/control/v1/control.ts'
+import type { NodeStatus } from '../control-source.ts'
 import {
   type DrainedCluster,
   type DrainedNode,
@@ -63,11 +64,11 @@ class FakeCluster implements DrainedCluster {
     this.moved++
   }
 
-  #status(nodeId: string): StatusResponse {
+  #status(nodeId: string): NodeStatus {
     const { connections, moved } = this
     const state = this.draining ? 'draining' : 'up'
     const own = { id: 't1', set: 's1', state, connections, moved }
-    return StatusResponse.fromPartial({ nodeId, transfers: nodeId === 'n1' ? [own] : [] })
+    return statusWith({ nodeId, transfers: nodeId === 'n1' ? [own] : [] })
   }
 
   #table(): RoutingTable {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
+import { statusWith } from '../../../../test/support/control-messages.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { Prng } from '../../../base/prng.ts'
 import { OpenChanges } from '../../../operations/launch/open-changes.ts'
-import { StatusResponse } from '../../../services/control/gen/ringset/control/v1/control.ts'
 import { parseScenario } from '../scenario-files.ts'
 import { OperatorActions } from './operations.ts'
 import { putBack } from './put-back.ts'
@@ -46,7 +46,7 @@ function setUp(
     }
   }
   const raft = { replica: 1, role: 'leader', term: 1 }
-  const status = StatusResponse.fromPartial({ nodeId: 'a1', arbiters: [{ raft }] })
+  const status = statusWith({ nodeId: 'a1', arbiters: [{ raft }] })
   const control = {
     any: <T>(ask: (client: typeof node) => Promise<T>) => ask(node),
     node: () => node,
@@ -122,19 +122,19 @@ describe('a gateway that a drill drains', () => {
     let ineffective = 1
     const told: string[] = []
     const transfer = { id: 't1', set: 's1', state, connections: 0, moved: 0 }
-    const status = StatusResponse.fromPartial({ nodeId: 'n1', transfers: [transfer] })
+    const status = statusWith({ nodeId: 'n1', transfers: [transfer] })
     const node = {
       status: async () => status,
       calls: {
         drainTransfer: async () => {
-          status.transfers[0]!.state = 'draining'
+          Object.assign(status.transfers[0]!, { state: 'draining' })
           return { changed: true }
         },
         undrainTransfer: async ({ transfer: id }: { transfer: string }) => {
           told.push(id)
           const refusal = refusals.shift()
           if (refusal !== undefined) throw refusal
-          if (ineffective-- === 0) status.transfers[0]!.state = 'up'
+          if (ineffective-- === 0) Object.assign(status.transfers[0]!, { state: 'up' })
           return { changed: true, moved: 0, connections: 0 }
         }
       }

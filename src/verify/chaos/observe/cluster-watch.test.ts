@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
+import { sightWith } from '../../../../test/support/control-messages.ts'
 import { until } from '../../../../test/support/until.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import type { NodeSight } from '../../../services/control/control-source.ts'
-import { WatchResponse } from '../../../services/control/gen/ringset/control/v1/control.ts'
 import { HistoryRecorder } from '../../traffic/history-recorder.ts'
 import type { DrillCluster } from '../cluster/arena.ts'
 import { ClusterWatch } from './cluster-watch.ts'
@@ -23,7 +23,7 @@ function setUp() {
         onSight: (sight: NodeSight) => void
       ) => {
         asked.push(id)
-        onSight(WatchResponse.fromPartial(nodes.get(id)!))
+        onSight(sightWith(nodes.get(id)!))
         throw new RingsetError('CANCELLED')
       }
     })

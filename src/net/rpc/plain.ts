@@ -1,0 +1,73 @@
+import {
+  create,
+  type DescField,
+  type DescMessage,
+  type DescMethod,
+  fromBinary,
+  type JsonObject,
+  type Message,
+  type MessageShape,
+  toBinary
+} from '@bufbuild/protobuf'
+
+/** A protobuf message as a plain object, with numbers instead of bigints. All are below 2^53. */
+export type Plain<T> = T extends bigint
+  ? number
+  : T extends Uint8Array
+    ? Buffer
+    : T extends string | number | boolean | undefined
+      ? T
+      : T extends readonly (infer Item)[]
+        ? readonly Plain<Item>[]
+        : T extends Message
+          ? { readonly [K in keyof T as Exclude<K, '$typeName' | '$unknown'>]: PlainField<T, K> }
+          : JsonObject extends T
+            ? Fields
+            : Readonly<T>
+
+type PlainField<T, K extends keyof T> =
+  | Plain<T[K]>
+  | (object extends Pick<T, K> ? undefined : never)
+
+export type Fields = Readonly<Record<string, unknown>>
+
+export type InputOf<M extends { input: DescMessage }> = Plain<MessageShape<M['input']>>
+export type OutputOf<M extends { output: DescMessage }> = Plain<MessageShape<M['output']>>
+
+/** Protobuf represents such a field by a JSON object. */
+export const isStruct = (field: DescField): boolean =>
+  field.message?.typeName === 'google.protobuf.Struct'
+
+export const grpcPathOf = ({ parent, name }: DescMethod): string => `/${parent.typeName}/${name}`
+
+/** Absent fields get their defaults. */
+export function encodePlain(schema: DescMessage, plain: object): Buffer {
+  const { buffer, byteOffset, length } = toBinary(schema, create(schema, plain as Fields))
+  return Buffer.from(buffer, byteOffset, length)
+}
+
+/** Ignores unknown fields. Throws for malformed bytes, and for an integer beyond 2^53. */
+export function decodePlain<S extends DescMessage>(
+  schema: S,
+  bytes: Buffer
+): Plain<MessageShape<S>> {
+  return plainMessage(schema, fromBinary(schema, bytes)) as Plain<MessageShape<S>>
+}
+
+function plainMessage(schema: DescMessage, message: object): Fields {
+  const plain: Record<string, unknown> = {}
+  for (const field of schema.fields) {
+    plain[field.localName] = plainValue(field, (message as Fields)[field.localName])
+  }
+  return plain
+}
+
+function plainValue(field: DescField, value: unknown): unknown {
+  if (value === undefined || field.fieldKind === 'map' || isStruct(field)) return value
+  if (Array.isArray(value)) return value.map(item => plainValue(field, item))
+  if (field.message !== undefined) return plainMessage(field.message, value as object)
+  if (value instanceof Uint8Array) return Buffer.from(value.buffer, value.byteOffset, value.length)
+  if (typeof value !== 'bigint') return value
+  if (Number.isSafeInteger(Number(value))) return Number(value)
+  throw new RangeError(`${field.jsonName} is too large`)
+}

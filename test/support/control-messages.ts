@@ -1,0 +1,19 @@
+import {
+  StatusResponseSchema,
+  WatchResponseSchema
+} from '../../src/net/rpc/gen/ringset/control/v1/control_pb.ts'
+import { decodePlain, encodePlain } from '../../src/net/rpc/plain.ts'
+import type { NodeSight, NodeStatus } from '../../src/services/control/control-source.ts'
+
+type Part<T> = T extends readonly (infer Item)[]
+  ? readonly Part<Item>[]
+  : T extends object
+    ? { readonly [K in keyof T]?: Part<T[K]> | undefined }
+    : T
+
+/** A status as a client receives it. The other fields have their defaults. */
+export const statusWith = (fields: Part<NodeStatus>): NodeStatus =>
+  decodePlain(StatusResponseSchema, encodePlain(StatusResponseSchema, fields))
+
+export const sightWith = (fields: Part<NodeSight>): NodeSight =>
+  decodePlain(WatchResponseSchema, encodePlain(WatchResponseSchema, fields))
