@@ -1,4 +1,3 @@
-#!/usr/bin/env node
 import { reportFailure } from './failure.ts'
 import { outliveTerminal } from './output/terminal.ts'
 import { createProgram } from './program.ts'
@@ -15,17 +14,25 @@ async function main(words: readonly string[]): Promise<void> {
   else await program.parseAsync(words, { from: 'user' })
 }
 
+/** gRPC cannot cancel an attempt to connect, which lasts for minutes if the machine is gone. */
+function abandonConnecting(): void {
+  if (!process.getActiveResourcesInfo().includes('ConnectWrap')) return
+  process.stdout.write('', () => process.stderr.write('', () => process.exit()))
+}
+
 outliveTerminal()
 
 const words = process.argv.slice(2)
-try {
-  await main(words)
-} catch (error) {
-  process.exitCode = reportFailure(error, words.includes('--json'))
+/** Node's exit code for an `await` that never ends. Such a command must not report success. */
+const reportUnfinished = (): void => {
+  process.exitCode ??= 13
 }
-
-// gRPC cannot cancel an attempt to connect, which lasts for minutes if the machine is gone.
-setTimeout(() => {
-  if (!process.getActiveResourcesInfo().includes('ConnectWrap')) return
-  process.stdout.write('', () => process.stderr.write('', () => process.exit()))
-}, 100).unref()
+process.once('beforeExit', reportUnfinished)
+void main(words)
+  .catch(error => {
+    process.exitCode = reportFailure(error, words.includes('--json'))
+  })
+  .finally(() => {
+    process.off('beforeExit', reportUnfinished)
+    setTimeout(abandonConnecting, 100).unref()
+  })

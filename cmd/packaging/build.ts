@@ -1,49 +1,12 @@
 /** `npm run build`: builds the program, the SDK and the web pages into `dist/` (ADR 63). */
 import { execFile, spawnSync } from 'node:child_process'
-import { chmod } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { buildConsole, buildPage } from './build-page.ts'
+import { buildProgram } from './build-program.ts'
 import { updateDist } from './update-dist.ts'
 
 const root = join(import.meta.dirname, '../..')
-
-/** Packages with native code, or with files of their own that they find by their location. */
-const external = [
-  'level',
-  'msgpackr',
-  'pino',
-  'fastify',
-  '@fastify/*',
-  'jose',
-  'openid-client',
-  'pg'
-]
-
-/**
- * Joins the modules of the program, and those of its libraries, into a few files. A node then
- * starts with a third of the processor time (ADR 58).
- */
-async function buildProgram(outdir: string): Promise<void> {
-  const { build } = await import('esbuild')
-  await build({
-    absWorkingDir: root,
-    entryPoints: ['cmd/ringset.ts'],
-    outdir,
-    bundle: true,
-    splitting: true,
-    format: 'esm',
-    platform: 'node',
-    target: 'node20.19',
-    external,
-    // Libraries in CommonJS format load the modules of Node with `require`.
-    banner: {
-      js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);"
-    },
-    logLevel: 'warning'
-  })
-  await chmod(join(outdir, 'ringset.js'), 0o755)
-}
 
 /** Writes the modules and declarations of the package's exports. `npm run types` checks them. */
 async function buildSdk(outDir: string): Promise<void> {

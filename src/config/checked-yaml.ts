@@ -94,11 +94,11 @@ export function checkValue<T>(
   { schema, violations }: YamlRules<T>,
   locate: Locate = () => [0, 0]
 ): CheckedYaml<T> {
-  const parsed = schema.safeParse(raw)
+  const parsed = schema.safeParse(raw, { jitless: true })
   const issues = parsed.error?.issues ?? []
   // Unknown fields are removed: they would hide further problems beside them.
   const written = withoutUnknownKeys(raw, issues)
-  const rest = schema.safeParse(written)
+  const rest = schema.safeParse(written, { jitless: true })
   const unknown = issues.flatMap(issue =>
     issue.code === 'unrecognized_keys' ? unknownFields(issue, schema, raw, locate) : []
   )

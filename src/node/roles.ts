@@ -13,7 +13,7 @@ import { raftSettings } from '../config/raft-timing.ts'
 import { refusesUnknownUsers } from '../config/schema/directory-schema.ts'
 import { archiveOf } from '../config/schema/events-schema.ts'
 import type { RoleConfigOf } from '../config/schema/schema.ts'
-import { ClientListener, type ClientPort, type Translate } from '../net/clients/client-listener.ts'
+import type { ClientListener, ClientPort, Translate } from '../net/clients/client-listener.ts'
 import { verifyToken } from '../net/clients/token.ts'
 import type { RelayPort } from '../net/relay/relay-port.ts'
 import type { ClientEvents } from '../protocol/client-links.ts'
@@ -38,11 +38,13 @@ import type { ReplicaApi } from '../raft/replica/replica-api.ts'
 import type { StateMachine } from '../raft/replica/state-machine.ts'
 import type { GroupStore } from '../raft/replica/store.ts'
 import type { RaftMessage } from '../raft/types.ts'
-import { Arbiter } from '../roles/arbiter/arbiter.ts'
-import { Logic } from '../roles/logic/logic.ts'
+import type { Arbiter } from '../roles/arbiter/arbiter.ts'
+import type { Logic } from '../roles/logic/logic.ts'
 import { defaultLogicLimits } from '../roles/logic/logic-options.ts'
-import { Router } from '../roles/router/router.ts'
-import { Transfer } from '../roles/transfer/transfer.ts'
+
+import type { Router } from '../roles/router/router.ts'
+import type { Transfer } from '../roles/transfer/transfer.ts'
+
 import { defaultTransferLimits, defaultTransferTimes } from '../roles/transfer/transfer-options.ts'
 import { GatewayLoads } from '../services/entry/gateway-loads.ts'
 import type { HookService } from '../services/hooks/hooks.ts'
@@ -122,7 +124,7 @@ export async function buildRoles(parts: NodeParts, database: Database): Promise<
   for (const role of parts.node.roles) {
     if (role.role === 'router') await builder.router(role)
     else if (role.role === 'arbiter') await builder.arbiter(role)
-    else if (role.role === 'transfer') builder.transfer(role)
+    else if (role.role === 'transfer') await builder.transfer(role)
     else if (role.role === 'logic') await builder.logic(role)
   }
   builder.observer()
@@ -240,6 +242,7 @@ class RoleBuilder implements NodeRoles {
   }
 
   async router({ set, replica: replicaId }: RoleConfigOf<'router'>): Promise<void> {
+    const { Router } = await import('../roles/router/router.ts')
     const { config, disk, settings } = this.#parts
     const endpoint = routerEndpoint(set, replicaId)
     const store = await this.#database.group(routerGroup(set))
@@ -299,6 +302,7 @@ class RoleBuilder implements NodeRoles {
   }
 
   async arbiter({ replica: replicaId }: RoleConfigOf<'arbiter'>): Promise<void> {
+    const { Arbiter } = await import('../roles/arbiter/arbiter.ts')
     const { config, keeper } = this.#parts
     const endpoint = arbiterEndpoint(replicaId)
     const store = await this.#database.group(arbiterGroup)
@@ -329,7 +333,9 @@ class RoleBuilder implements NodeRoles {
     this.#add(endpoint, role)
   }
 
-  transfer(config: RoleConfigOf<'transfer'>): void {
+  async transfer(config: RoleConfigOf<'transfer'>): Promise<void> {
+    const { Transfer } = await import('../roles/transfer/transfer.ts')
+    const { ClientListener } = await import('../net/clients/client-listener.ts')
     const { node, secrets, clock, keeper, log, metrics, runner, faults, settings } = this.#parts
     const { cluster, limits, presence, arbiter, nodes } = this.#parts.config
     const descriptors = shareDescriptors(nodes.length)
@@ -411,6 +417,7 @@ class RoleBuilder implements NodeRoles {
   }
 
   async logic(config: RoleConfigOf<'logic'>): Promise<void> {
+    const { Logic } = await import('../roles/logic/logic.ts')
     const { arbiter, limits } = this.#parts.config
     const endpoint = logicEndpoint(config.id)
     const counts = new RoleMetrics(this.#parts.metrics)

@@ -1,3 +1,4 @@
+import { channel } from 'node:diagnostics_channel'
 import type { Command } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
 import { dataFolder } from '../../../src/config/data-folder.ts'
@@ -106,7 +107,6 @@ async function runHere(id: string, options: RunOptions): Promise<void> {
     )
   }
   const { limitHeapGrowth } = await import('../../../src/node/memory.ts')
-  limitHeapGrowth()
   const { runNode } = await import('../../../src/node/run-node.ts')
   let exitCode = 0
   const restart = (): void => {
@@ -125,6 +125,9 @@ async function runHere(id: string, options: RunOptions): Promise<void> {
       return startConsole({ parts, routes, directory, ...places, isLocal: !isSupervised() })
     }
   })
+  channel('ringset:started').publish(id)
+  // V8 accepts cached code only with the flags with which it was compiled.
+  limitHeapGrowth()
   recordStart(dataFolder(options.data), own, options.config, options.secrets)
   const { stop, hurry } = new StopSignals()
   stop.addEventListener('abort', () => void node.stop().catch(() => {}))

@@ -62,7 +62,8 @@ export async function startEntryServer(options: EntryServerOptions): Promise<Ent
     trustProxy: settings.trustedProxies.length > 0 && settings.trustedProxies,
     bodyLimit: maxBodyBytes,
     // A request with a field of the wrong type is an error; by default, Fastify converts it.
-    ajv: { customOptions: { coerceTypes: false } },
+    // zod has generated the schemas, so their validation would only delay the start.
+    ajv: { customOptions: { coerceTypes: false, validateSchema: false, meta: false } },
     // To a path that cannot be decoded.
     frameworkErrors: (thrown, _, reply) => {
       const { error, status } = codedError(thrown)

@@ -2,7 +2,8 @@ import { messageTypes } from '../../protocol/content/message-check.ts'
 import type { Notification } from '../../protocol/push/notification-kinds.ts'
 import type { PushPayload } from '../../protocol/push/payload.ts'
 
-const graphemes = new Intl.Segmenter()
+/** Created on demand: the first one of a process takes many milliseconds. */
+let graphemes: Intl.Segmenter | undefined
 const ellipsis = '…'
 
 /**
@@ -41,6 +42,7 @@ function cutText(text: string, roomBytes: number): string {
     if (leftBytes < 0) break
     end += character.length
   }
+  graphemes ??= new Intl.Segmenter()
   // An emoji or a letter with accents has several code points.
   return text.slice(0, graphemes.segment(text).containing(end)!.index) + ellipsis
 }

@@ -1,0 +1,70 @@
+import { chmod } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Plugin } from 'rolldown'
+
+const root = join(import.meta.dirname, '../..')
+
+const external = [
+  // They find native code by their own location.
+  'level',
+  'msgpackr',
+  'pg',
+  // Libraries name them for features that ringset does not use.
+  '@grpc/proto-loader',
+  'bufferutil',
+  'utf-8-validate'
+]
+
+const declaration = /^(?:(?:const|class|(?:async )?function\*?) |var (?=\S+ = class))([\w$]+)/gm
+const getter =
+  /^Object\.defineProperty\(exports, ["']([\w$]+)["'],[^;]+return ([\w$]+);\s+\}\s+\}\);/gm
+
+/** Exports constants as plain properties, so that a call into another file needs no getter. */
+const plainExports: Plugin = {
+  name: 'plain-exports',
+  renderChunk: code => {
+    const constants = new Set([...code.matchAll(declaration)].map(match => match[1]))
+    return code.replace(getter, (all, name, local) =>
+      constants.has(local) ? `exports.${name} = ${local};` : all
+    )
+  }
+}
+
+/**
+ * Joins the modules of the program, and those of its libraries, into files that are loaded on
+ * demand (ADR 58). They have the CommonJS format, for which Node 20 can cache code (ADR 166).
+ */
+export async function buildProgram(dir: string): Promise<void> {
+  const { build } = await import('rolldown')
+  const shared = {
+    cwd: root,
+    platform: 'node',
+    checks: { bundlerTimings: false, eval: false }
+  } as const
+  const target = 'node20.19'
+  const fileNames = '[name]-[hash].cjs'
+  const { output } = await build({
+    ...shared,
+    input: { main: 'cmd/ringset.ts' },
+    external,
+    plugins: [plainExports],
+    transform: { target },
+    output: {
+      dir,
+      format: 'cjs',
+      strict: true,
+      comments: { legal: true, annotation: false, jsdoc: false },
+      dynamicImportInCjs: false,
+      entryFileNames: fileNames,
+      chunkFileNames: fileNames
+    }
+  })
+  const file = join(dir, 'ringset.js')
+  await build({
+    ...shared,
+    input: 'cmd/packaging/start-program.ts',
+    transform: { target, define: { MAIN_FILE: JSON.stringify(output[0].fileName) } },
+    output: { file }
+  })
+  await chmod(file, 0o755)
+}

@@ -1,0 +1,90 @@
+import type { Script } from 'node:vm'
+
+// An `import` would also load the parts of these modules that Node loads on demand.
+const fs = process.getBuiltinModule('node:fs')
+const vm = process.getBuiltinModule('node:vm')
+const { createRequire } = process.getBuiltinModule('node:module')
+const { crc32 } = process.getBuiltinModule('node:zlib')
+
+const checksumBytes = 4
+
+/**
+ * Loads the CommonJS files of one folder, and keeps the code that V8 has compiled for the next
+ * process (ADR 166). A missing, damaged or read-only cache only costs time.
+ */
+export class CachingLoader {
+  readonly #folder: string
+  readonly #cacheFolder: string
+  readonly #require: (id: string) => unknown
+  readonly #modules = new Map<string, { exports: unknown }>()
+  readonly #unsaved: { name: string; script: Script; key: number }[] = []
+  /** Compiled code is valid for one build of Node and its flags. */
+  readonly #nodeKey = crc32(
+    [
+      process.version,
+      fs.statSync(process.execPath).size,
+      process.execArgv,
+      process.env.NODE_OPTIONS
+    ].join()
+  )
+
+  constructor(folder: string, cacheFolder: string) {
+    this.#folder = folder
+    this.#cacheFolder = cacheFolder
+    const outer = createRequire(`${folder}/`)
+    const require = (id: string) => (id.startsWith('./') ? this.load(id.slice(2)) : outer(id))
+    this.#require = Object.assign(require, outer)
+  }
+
+  /** Returns the exports of a file. */
+  load(name: string): unknown {
+    const known = this.#modules.get(name)
+    if (known !== undefined) return known.exports
+    const filename = `${this.#folder}/${name}`
+    const source = fs.readFileSync(filename)
+    const key = crc32(source, this.#nodeKey)
+    const cachedData = this.#read(name, key)
+    const code = `(function (exports, require, module, __filename, __dirname) {${source}\n})`
+    const script = new vm.Script(code, { filename, cachedData })
+    if (cachedData === undefined) this.#unsaved.push({ name, script, key })
+    const module = { exports: {} }
+    this.#modules.set(name, module)
+    try {
+      script.runInThisContext()(module.exports, this.#require, module, filename, this.#folder)
+    } catch (error) {
+      this.#modules.delete(name)
+      throw error
+    }
+    return module.exports
+  }
+
+  /** Writes the code of the files that had no cache, with all functions that have run so far. */
+  save(): void {
+    try {
+      for (const { name, script, key } of this.#unsaved.splice(0)) {
+        fs.mkdirSync(this.#cacheFolder, { recursive: true, mode: 0o755 })
+        const code = script.createCachedData()
+        const checksum = Buffer.alloc(checksumBytes)
+        checksum.writeUInt32BE(crc32(code, key))
+        fs.writeFileSync(this.#pathOf(name), Buffer.concat([code, checksum]), { mode: 0o644 })
+      }
+    } catch {
+      // The folder is read-only, or its disk is full.
+    }
+  }
+
+  /** V8 checks neither the content of its cache nor that of the source. */
+  #read(name: string, key: number): Buffer | undefined {
+    try {
+      const file = fs.readFileSync(this.#pathOf(name))
+      const code = file.subarray(0, -checksumBytes)
+      return file.readUInt32BE(code.length) === crc32(code, key) ? code : undefined
+    } catch {
+      return undefined
+    }
+  }
+
+  #pathOf(name: string): string {
+    return `${this.#cacheFolder}/${name}.v8`
+  }
+}
