@@ -17,7 +17,7 @@ const layers = {
   'roles/router': ['base', 'protocol/table', 'protocol', 'raft'],
   'roles/arbiter': ['base', 'protocol/table', 'protocol', 'raft'],
   'services/records': ['base', 'protocol', 'net'],
-  'services/audit': ['base', 'services/records'],
+  'services/audit': ['base', 'protocol', 'services/records'],
   'services/entry': ['base', 'protocol/table', 'protocol', 'net', 'config', 'services/records'],
   'services/directory': [
     'base',
@@ -51,6 +51,7 @@ const layers = {
   'services/archive': ['base', 'protocol/table', 'protocol', 'config', 'roles/router'],
   'services/push': ['base', 'protocol', 'net', 'config', 'services/records', 'services/entry'],
   'services/events': [
+    'roles/router',
     'base',
     'protocol/table',
     'protocol',
@@ -228,6 +229,7 @@ const homes = {
   'openid-client': ['services/accounts'],
   'web-push': ['services/push'],
   zod: [
+    'protocol',
     'services/push',
     'console',
     'services/audit',

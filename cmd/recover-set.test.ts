@@ -10,11 +10,18 @@ const silent = (replica: number): LogEnd => {
   return { replica, node, state: 'unreachable', lastIndex: 0, lastTerm: 0, applied: 0 }
 }
 const survivor: LogEnd = {
-  ...{ replica: 3, node: 'n3', state: 'sound' },
-  ...{ lastIndex: 812, lastTerm: 4, applied: 811 }
+  replica: 3,
+  node: 'n3',
+  state: 'sound',
+  lastIndex: 812,
+  lastTerm: 4,
+  applied: 811
 }
 const plan: RecoveryPlan = {
-  ...{ set: 's2', lost: false, survivor, others: [silent(1), silent(2)] },
+  set: 's2',
+  lost: false,
+  survivor,
+  others: [silent(1), silent(2)],
   moves: [
     { slot: 4, from: 's2', to: 's1' },
     { slot: 5, from: 's2', to: 's1' },
@@ -43,7 +50,9 @@ async function ran(options: RecoverOptions, sets = ['s1', 's2'], removed = true)
     }
   } as unknown as SetOperator
   const scene: SetScene = {
-    ...{ operator, slowOperator: operator, endProgress: () => {} },
+    operator,
+    slowOperator: operator,
+    endProgress: () => {},
     target: { control: undefined!, local: undefined, config: () => undefined! },
     work: { signal: new AbortController().signal }
   }
@@ -100,8 +109,13 @@ describe('ringset set recover', () => {
     expect([code, done]).toEqual(['done', ['plan s2 undefined', 'recover', 'drain', 'remove']])
     expect(err).toContain('read from replica 3 on n3, ends at entry 812 of term 4')
     expect(JSON.parse(out)).toMatchObject({
-      ...{ set: 's2', moved: 3, total: 3, aborted: [], removed: true },
-      ...{ survivor: { replica: 3 }, others: [{ replica: 1 }, { replica: 2 }] }
+      set: 's2',
+      moved: 3,
+      total: 3,
+      aborted: [],
+      removed: true,
+      survivor: { replica: 3 },
+      others: [{ replica: 1 }, { replica: 2 }]
     })
   })
 

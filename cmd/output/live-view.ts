@@ -1,3 +1,4 @@
+import { widthOf } from './wrap.ts'
 /** Redraws a few lines in place on a terminal. Earlier output stays visible. */
 export class LiveView {
   readonly #stream: NodeJS.WriteStream
@@ -24,7 +25,7 @@ export class LiveView {
   }
 }
 
-/** Shortens a line to `columns` visible characters. Colour codes do not count and are closed. */
+/** Shortens a line to `columns` columns. Colour codes do not count and are closed. */
 export function cutLine(line: string, columns: number): string {
   let shown = 0
   let cut = ''
@@ -32,8 +33,11 @@ export function cutLine(line: string, columns: number): string {
   for (const part of line.split(/(\u001b\[\d+m)/)) {
     if (part.startsWith('\u001b[')) cut += part
     else {
-      cut += part.slice(0, columns - shown)
-      shown = Math.min(columns, shown + part.length)
+      for (const character of part) {
+        shown += widthOf(character)
+        if (shown > columns) break
+        cut += character
+      }
     }
   }
   return cut

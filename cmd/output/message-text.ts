@@ -33,7 +33,11 @@ function base64Of(bytes: Uint8Array): string {
 export function messageJson(message: Message) {
   const { session, msgid, from, deviceId, clientMsgId, atMs, editedAtMs, reactions } = message
   return {
-    ...{ session, msgid, from, deviceId, clientMsgId },
+    session,
+    msgid,
+    from,
+    deviceId,
+    clientMsgId,
     ...bodyJson(message),
     at: new Date(atMs).toISOString(),
     ...(editedAtMs !== undefined && { editedAt: new Date(editedAtMs).toISOString() }),

@@ -1,4 +1,5 @@
 /** Line breaks for text with colour codes. */
+import stringWidth from 'string-width'
 
 /** Width of tables and help texts that do not go to a terminal. */
 const usualColumns = 80
@@ -13,10 +14,9 @@ export function columnsOf(stream: NodeJS.WriteStream = process.stdout): number {
   return Math.max(fewestColumns, columns)
 }
 
-/** Number of visible characters: colour codes do not count. */
+/** Columns in a terminal. Colour codes take none; Chinese characters and emoji take two. */
 export function widthOf(text: string): number {
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: the escape of a colour.
-  return text.replaceAll(/\u001b\[\d+m/g, '').length
+  return /^[ -~]*$/.test(text) ? text.length : stringWidth(text)
 }
 
 /**

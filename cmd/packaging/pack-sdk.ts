@@ -5,7 +5,7 @@
 import { execFileSync } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join, resolve } from 'node:path'
+import { basename, dirname, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build } from 'esbuild'
 
@@ -77,7 +77,9 @@ function write(folder: string): void {
   }
   writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest, undefined, 2))
   cpSync(join(root, 'LICENSE'), join(folder, 'LICENSE'))
-  cpSync(join(root, 'node_modules/msgpackr/LICENSE'), join(folder, 'LICENSE-msgpackr'))
+  for (const name of ['msgpackr', '@noble/hashes', 'ws', 'zod']) {
+    cpSync(join(root, 'node_modules', name, 'LICENSE'), join(folder, `LICENSE-${basename(name)}`))
+  }
   writeFileSync(join(folder, 'README.md'), readme())
   const needed = [entries.backend, entries.client].flatMap(entry => [
     ...declarations(join(dist, `${entry}.d.ts`))

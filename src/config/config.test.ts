@@ -35,7 +35,10 @@ nodes:
 /** Checks a configuration with the routers and arbiters in these zones. */
 function warningsIn(zones: string) {
   const nodes = [...zones].map((zone, i) => ({
-    ...{ id: `n${i}`, zone, peerPort: 7_100 + i, controlPort: 7_200 + i },
+    id: `n${i}`,
+    zone,
+    peerPort: 7_100 + i,
+    controlPort: 7_200 + i,
     roles: [
       { role: 'router', set: 's1', replica: i + 1 },
       ...(i < 3 ? [{ role: 'arbiter', replica: i + 1 }] : []),

@@ -55,7 +55,10 @@ export function relayFileText({ cluster, nodes, limits }: ClusterConfig, own: Re
     upstreams: relays.length > 0 ? relays : gateways.slice(0, firstGatewaysMax),
     limits: {
       connections: limits.connectionsPerTransfer,
-      ...{ connectionsPerAddress, connectionsPerSecondPerAddress, frameBytes, handshakeMs }
+      connectionsPerAddress,
+      connectionsPerSecondPerAddress,
+      frameBytes,
+      handshakeMs
     }
   }
   return `# Written by \`ringset relay init\` from the configuration of the cluster.\n${stringify(file)}`

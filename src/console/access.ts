@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import cors from '@fastify/cors'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { LRUCache } from 'lru-cache'
 import { RingsetError } from '../base/errors.ts'
 import { hostPort } from '../base/host-port.ts'
 import { isEncrypted } from '../config/node-ports.ts'
@@ -83,7 +84,7 @@ export class Operators {
   readonly #callers: Callers
   readonly #directory: Directory
   /** Token → the result of its last check, if that has succeeded. */
-  readonly #known = new Map<string, Operator>()
+  readonly #known = new LRUCache<string, Operator>({ max: knownMax })
 
   constructor(parts: NodeParts, callers: Callers, directory: Directory) {
     this.#parts = parts
@@ -142,7 +143,6 @@ export class Operators {
       const name =
         this.#known.get(token)?.name ?? (isOpaque ? await this.#directory.displayName(uid) : uid)
       this.#known.set(token, { uid, name, role })
-      if (this.#known.size > knownMax) this.#known.delete(this.#known.keys().next().value!)
       return { uid, name, role }
     } catch (error) {
       this.#known.delete(token)

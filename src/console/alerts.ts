@@ -1,22 +1,11 @@
-import { z } from 'zod'
 import type { ClusterConfig } from '../config/schema/schema.ts'
+import { operatorRecords } from '../protocol/records/operator-records.ts'
 import { auditKeepMs, operatorsOwner } from '../services/audit/audit-log.ts'
 import { type Collection, newestFirst } from '../services/records/collection.ts'
 import type { Records } from '../services/records/records.ts'
 import { alertRules } from './alert-rules.ts'
 import type { Alert } from './api/console-api.ts'
 import type { Observation } from './observer.ts'
-
-const storedAlert = z.object({
-  name: z.string(),
-  subject: z.string(),
-  severity: z.enum(['warning', 'critical']),
-  text: z.string(),
-  remedy: z.string(),
-  beganAtMs: z.number(),
-  firing: z.boolean(),
-  endedAtMs: z.number().optional()
-})
 
 const pastListed = 100
 /** A condition that was last seen longer ago may have ended in between. */
@@ -38,8 +27,8 @@ export class Alerts {
 
   constructor(records: Records) {
     this.#records = records
-    this.#open = records.collection({ name: 'open-alert', scope: 'shared', schema: storedAlert })
-    this.#past = records.collection({ name: 'past-alert', scope: 'shared', schema: storedAlert })
+    this.#open = records.collection(operatorRecords.openAlert)
+    this.#past = records.collection(operatorRecords.pastAlert)
   }
 
   /** Returns the current alerts. `stored` resolves when the records agree, or cannot be reached. */

@@ -116,7 +116,10 @@ class ConsoleService {
     const canCut = config.cluster.faultControl
     return {
       ...clusterFacts(observation, config, knownEpoch),
-      ...{ atMs: Date.now(), servedBy: node.id, operator, tasks },
+      atMs: Date.now(),
+      servedBy: node.id,
+      operator,
+      tasks,
       alerts: this.#alerts.evaluate(observation, config).alerts,
       lab: isLocal ? { ...new LabFiles(folder).state(), canCut } : null
     }

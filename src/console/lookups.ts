@@ -93,7 +93,14 @@ export async function groupFacts(
   const { title, joining, posting } = info.settings
   const view = parts.keeper.view()
   return {
-    ...{ name, title, owner, createdAtMs, dissolved, joining, posting, memberCount },
+    name,
+    title,
+    owner,
+    createdAtMs,
+    dissolved,
+    joining,
+    posting,
+    memberCount,
     set: view.owner(view.slotOf(routingKey))?.setId ?? '',
     members: await Promise.all(
       members

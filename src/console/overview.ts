@@ -45,7 +45,10 @@ export function clusterFacts(
     ring: sample.table && status.epoch !== knownEpoch ? ringOf(sample.table) : undefined,
     arbiters: arbitersOf(status),
     sets: status.sets.map(set => ({
-      ...{ id: set.id, state: set.state, slots: set.slots, users: set.users },
+      id: set.id,
+      state: set.state,
+      slots: set.slots,
+      users: set.users,
       ...groupFacts(set.router, status),
       acksPerSecond: rates.get(set.id) ?? 0,
       members: membersOf(set.router, set)
@@ -143,7 +146,10 @@ function arbitersOf(status: ClusterStatus): Group {
   const placed = new Set(all.map(({ node }) => node))
   const others = nodes.filter(({ id }) => !placed.has(id))
   return {
-    ...{ id: '', slots: 0, users: 0, acksPerSecond: 0 },
+    id: '',
+    slots: 0,
+    users: 0,
+    acksPerSecond: 0,
     state: arbiter.leader === null ? 'unavailable' : 'active',
     ...groupFacts(arbiter, status),
     members: [
@@ -190,7 +196,12 @@ function nodesOf({ sample, status, history }: Observation, config: ClusterConfig
     const connections =
       (metrics.transfer_connections ?? 0) / (metrics.transfer_connections_limit ?? 1)
     return {
-      ...{ id, state, zone, epoch, cores, rssBytes },
+      id,
+      state,
+      zone,
+      epoch,
+      cores,
+      rssBytes,
       version: own?.version ?? '',
       adoptedAtMs: metrics.table_adopted_time_ms ?? 0,
       services: (config.nodes.find(node => node.id === id)?.roles ?? []).flatMap(role =>

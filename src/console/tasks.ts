@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { z } from 'zod'
 import { RingsetError } from '../base/errors.ts'
-import { type AuditEntry, AuditLog, operatorsOwner } from '../services/audit/audit-log.ts'
+import { type AuditEntry, operatorRecords } from '../protocol/records/operator-records.ts'
+import { AuditLog, operatorsOwner } from '../services/audit/audit-log.ts'
 import type { Collection } from '../services/records/collection.ts'
 import type { Action, Plan, Task } from './api/console-api.ts'
 import type { ConsoleHost } from './console-host.ts'
@@ -50,7 +50,7 @@ export class Tasks {
     const { records } = place.routes
     this.#place = place
     this.#audit = new AuditLog(records, place.parts.log)
-    this.#stops = records.collection({ name: 'stopped-task', scope: 'shared', schema: z.boolean() })
+    this.#stops = records.collection(operatorRecords.stoppedTask)
   }
 
   /** Resolves when the action has started. Throws ACTION_IN_PROGRESS, OVERLOADED. */

@@ -210,7 +210,13 @@ class RoleBuilder implements NodeRoles {
     const { node, bootId, clock, keeper, log, metrics, network, secrets } = this.#parts
     const { createMqttService } = await import('../services/mqtt/mqtt.ts')
     const mqtt = createMqttService({
-      ...{ nodeId: node.id, credential: secrets.credential, bootId, records, clock, log, metrics },
+      nodeId: node.id,
+      credential: secrets.credential,
+      bootId,
+      records,
+      clock,
+      log,
+      metrics,
       table: () => keeper.view(),
       standbys: standbyGateways(this.#parts.config),
       adopt: (gatewayId, stream, translate) => {

@@ -1,3 +1,4 @@
+import { backoffMs } from '../base/backoff.ts'
 import { errorCodes } from '../base/error-codes/error-codes.ts'
 import { arbiterEndpoint, type EndpointId } from './endpoint.ts'
 import type { PayloadOf } from './packets/kinds.ts'
@@ -112,7 +113,10 @@ export class Announcer {
     if (elsewhere) this.#turnToNext()
     else this.#env.log.warn('announcer.refused', { arbiter: this.#arbiter, code })
     // Exponential backoff limits the load while the arbiters have no majority.
-    const waitMs = Math.max(leastWaitMs * 2 ** this.#failures++, retryAfterMs)
+    const waitMs = Math.max(
+      backoffMs(this.#failures++, leastWaitMs, this.#announceMs),
+      retryAfterMs
+    )
     this.#dueIn(Math.min(waitMs, this.#announceMs))
   }
 

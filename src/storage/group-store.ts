@@ -79,7 +79,11 @@ export class LevelGroupStore implements GroupStore, BatchSource {
     this.#state = state
     const { hardState, applied, membership, quarantine, standing, remains } = state
     this.recovered = {
-      ...{ hardState, applied, membership, quarantine, standing },
+      hardState,
+      applied,
+      membership,
+      quarantine,
+      standing,
       remains: remains && endOf(remains)
     }
     this.#dirty = new SmallRows(state, parts.meta, fresh)

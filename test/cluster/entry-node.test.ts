@@ -31,7 +31,9 @@ it('a node with only an entry point gets the routing table, and keeps it without
       sets: [{ id: set }],
       nodes: [
         {
-          ...{ id: 'n1', peerPort: a, controlPort: b },
+          id: 'n1',
+          peerPort: a,
+          controlPort: b,
           roles: [
             { role: 'arbiter', replica: 1 },
             { role: 'router', set, replica: 1 },

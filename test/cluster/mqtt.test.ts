@@ -114,7 +114,10 @@ it('carries structured content, edits and recalls in both directions', async () 
   const content = { text: 'warm', fields: { celsius: 21 } }
   const contentType = 'application/vnd.ringset.content+json'
   expect(await exchange('messages', JSON.stringify(content), { contentType })).toMatchObject({
-    ...{ topic: `json/inbox/users/${ann}/messages`, msgid: 1, from: ann, type: 'structured' },
+    topic: `json/inbox/users/${ann}/messages`,
+    msgid: 1,
+    from: ann,
+    type: 'structured',
     ...content
   })
   const update = { topic: `json/inbox/users/${ann}/updates`, target: 1 }

@@ -22,8 +22,11 @@ beforeAll(async () => {
   entry = `http://127.0.0.1:${httpPort}`
   endpoint = await PushEndpoint.start()
   test = await TestCluster.startIn(directory, {
-    ...{ cluster: { name: 'push' }, sets: [{ id: 's1' }], ...allowLoopback },
-    ...{ push: { delayMs: 0, pauseMs: 0 }, events: { keepMs: 60_000 } },
+    cluster: { name: 'push' },
+    sets: [{ id: 's1' }],
+    ...allowLoopback,
+    push: { delayMs: 0, pauseMs: 0 },
+    events: { keepMs: 60_000 },
     nodes: [
       {
         ...node('n1'),

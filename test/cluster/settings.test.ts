@@ -34,7 +34,10 @@ it('a limit changes on running nodes, in both directions, and invalid values do 
   await ann.connect()
   const send = (bytes: number) => ann.send({ to: 'bob' }, 'x'.repeat(bytes))
   expect(await cli.json('config', 'set', 'limits.bodyBytes', '100', '--comment', 'why')).toEqual({
-    ...{ version: 1, changed: true, pending: [], refused: [] },
+    version: 1,
+    changed: true,
+    pending: [],
+    refused: [],
     applied: ['arbiter', 'router', 'gateway']
   })
   await expect(send(101)).rejects.toMatchObject({ code: 'BODY_TOO_LARGE' })

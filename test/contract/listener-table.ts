@@ -339,7 +339,11 @@ function apiPort(protocol: 'http' | 'grpc' | 'grpc with TLS'): Listener {
       const isSecure = protocol === 'grpc with TLS'
       const { ports, close } = await startApiServer({
         confirmKeys: async () => {},
-        ...{ host: '127.0.0.1', httpPort: 0, grpcPort: 0, log: silentLog, metrics: noMetrics },
+        host: '127.0.0.1',
+        httpPort: 0,
+        grpcPort: 0,
+        log: silentLog,
+        metrics: noMetrics,
         certificate: isSecure ? new Certificate(certificateFiles('first'), silentLog) : undefined,
         limits: { ...new EntryHarness().limits, ...timeouts, connections: 10_000 },
         config: loadConfig('cluster-configs/single.yaml'),

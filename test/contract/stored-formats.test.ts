@@ -443,8 +443,13 @@ const arbiterScript: readonly ArbiterCommand[] = [
   {
     type: 'addKey',
     key: {
-      ...{ name: 'shop', hash: 'ab'.repeat(32), scopes: ['tokens'], tenant: '' },
-      ...{ createdAtMs: 1_000, expiresAtMs: 2_000, callsPerSecond: 5 }
+      name: 'shop',
+      hash: 'ab'.repeat(32),
+      scopes: ['tokens'],
+      tenant: '',
+      createdAtMs: 1_000,
+      expiresAtMs: 2_000,
+      callsPerSecond: 5
     }
   },
   { type: 'revokeKey', hash: 'ab'.repeat(32) },

@@ -52,7 +52,8 @@ beforeAll(async () => {
   url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}/`
   endpoint = await PushEndpoint.start()
   cluster = await TestCluster.startSmall({
-    ...{ ...allowLoopback, push: { delayMs: 0, pauseMs: 0 } },
+    ...allowLoopback,
+    push: { delayMs: 0, pauseMs: 0 },
     cluster: { name: 'test', origins: [new URL(url).origin] }
   })
   entry = (await cluster.status()).entries[0]!.url

@@ -41,9 +41,14 @@ it('an MQTT client and a browser chat in a group while the gateway of each is ki
     servers: gateways
       .filter(({ set }) => set === 's2')
       .map(({ mqttPort }) => ({ host: '127.0.0.1', port: mqttPort! })),
-    ...{ protocolVersion: 5, username: bot, password: cluster.token(bot) },
-    ...{ clientId: 'sensor', clean: false, properties: { sessionExpiryInterval: 600 } },
-    ...{ resubscribe: false, reconnectOnConnackError: true }
+    protocolVersion: 5,
+    username: bot,
+    password: cluster.token(bot),
+    clientId: 'sensor',
+    clean: false,
+    properties: { sessionExpiryInterval: 600 },
+    resubscribe: false,
+    reconnectOnConnackError: true
   })
   onTestFinished(() => client.endAsync(true))
   /** By msgid, because a crash repeats some messages. */
@@ -114,7 +119,9 @@ describe('the clients of Mosquitto, over TLS', () => {
       sets: [{ id: 's1' }],
       nodes: [
         {
-          ...{ id: 'n1', peerPort: ports.pop()!, controlPort: ports.pop()! },
+          id: 'n1',
+          peerPort: ports.pop()!,
+          controlPort: ports.pop()!,
           roles: [
             { role: 'arbiter', replica: 1 },
             { role: 'router', set: 's1', replica: 1 },

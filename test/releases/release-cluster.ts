@@ -46,7 +46,11 @@ export async function observe(client: BasicClient): Promise<unknown> {
     const { messages } = await client.history(session)
     const calls = group?.state === 'member' ? client.group(group.name) : undefined
     return {
-      ...{ session, unread, unreadMentions, settings, group },
+      session,
+      unread,
+      unreadMentions,
+      settings,
+      group,
       info: await calls?.info(),
       members: await calls?.members(),
       messages: messages.map(({ msgid, from, type, text, atMs, recalled, reactions, pinned }) => {

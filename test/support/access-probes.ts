@@ -9,7 +9,7 @@ import { dialOptions } from '../../src/net/tls/tls-dial.ts'
 import { type KindName, kinds } from '../../src/protocol/packets/kinds.ts'
 import { type Packet, packet } from '../../src/protocol/packets/packet.ts'
 import { recordKey } from '../../src/protocol/packets/record-kinds.ts'
-import { sharedCollections } from '../../src/protocol/records/record-access.ts'
+import { collections } from '../../src/protocol/records/collections.ts'
 import { packetSamples } from './packet-samples.ts'
 import { helloFrame } from './raw-node.ts'
 import { frameOf, RawPeer } from './raw-peer.ts'
@@ -100,7 +100,8 @@ function dial(port: number, kind: Parameters<typeof dialOptions>[1], credential:
 export async function tryPeerPort(port: number, credential: Credential): Promise<string[]> {
   const others = kindNames.filter(kind => kind !== 'RECORDS_READ' && kind !== 'RECORDS_WRITE')
   const packets = new Map<string, Packet>(others.map(kind => [kind, sampleOf(kind)]))
-  for (const name of [...sharedCollections, 'other-collections']) {
+  const shared = collections.filter(({ access }) => access).map(({ name }) => name)
+  for (const name of [...shared, 'other-collections']) {
     const at = { owner: 'ann', key: recordKey('user', name, '') }
     packets.set(`read ${name}`, packet('RECORDS_READ', { ...at, after: '', limit: 0 }))
     packets.set(`write ${name}`, packet('RECORDS_WRITE', { ...at, id: 1, changes: [at] }))

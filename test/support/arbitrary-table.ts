@@ -24,8 +24,12 @@ function sortedBy<T>(items: readonly T[], key: (item: T) => string | number): T[
 }
 
 const survivor = {
-  ...{ replicaId: 3, nodeId: 'n1', address: '', bootId: 0 },
-  ...{ role: 'voter' as const, state: 'down' as const }
+  replicaId: 3,
+  nodeId: 'n1',
+  address: '',
+  bootId: 0,
+  role: 'voter' as const,
+  state: 'down' as const
 }
 
 /** The number of the set makes process ids unique in the cluster. */

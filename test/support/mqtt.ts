@@ -10,16 +10,29 @@ import { realClock } from './peer-network-harness.ts'
 
 const position = { slotEpoch: 1, index: 1 }
 const welcome = {
-  ...{ heartbeatMinMs: 10_000, heartbeatMaxMs: 60_000, serverTimeMs: 0, bodyLimitBytes: 65_536 },
-  ...{ clusterId: 1, reconnectMs: 2_000, position, restoredEra: 0, editWindowMs: undefined }
+  heartbeatMinMs: 10_000,
+  heartbeatMaxMs: 60_000,
+  serverTimeMs: 0,
+  bodyLimitBytes: 65_536,
+  clusterId: 1,
+  reconnectMs: 2_000,
+  position,
+  restoredEra: 0,
+  editWindowMs: undefined
 }
 const pong = { serverTimeMs: 0, more: false, heads: [], reads: [], position, compare: false }
 
 /** MQTT ports of a gateway that accepts every user, and answers only CONNECT and PING. */
 export function startMqttListener(options: ListenerTestOptions = {}) {
   const { translate } = createMqttService({
-    ...{ nodeId: 'n1', bootId: 1, clock: realClock, log: silentLog, metrics: noMetrics },
-    ...{ credential: undefined as never, table: undefined as never, adopt: () => false },
+    nodeId: 'n1',
+    bootId: 1,
+    clock: realClock,
+    log: silentLog,
+    metrics: noMetrics,
+    credential: undefined as never,
+    table: undefined as never,
+    adopt: () => false,
     standbys: [],
     records: new MemoryRecords().records
   })

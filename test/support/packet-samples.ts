@@ -72,8 +72,15 @@ const sinkProgress = [{ slot: 627, slotEpoch: 3, generation: 1, position: 41, sc
 const readFact = { type: 'read', session, uid, msgid: 299 } as const
 const notified = { uid: 'bob', deviceId: 'phone', session: 'p2p/ann/bob', msgid: 7 }
 const notification = {
-  ...{ ...notified, subscription: '{}', from: 'ann', atMs, title: '', unread: 2 },
-  ...{ isMention: false, isWithdrawn: false, content: { type: 0, body: Buffer.from('hi') } }
+  ...notified,
+  subscription: '{}',
+  from: 'ann',
+  atMs,
+  title: '',
+  unread: 2,
+  isMention: false,
+  isWithdrawn: false,
+  content: { type: 0, body: Buffer.from('hi') }
 }
 const events = [{ slot: 627, position: 41, item: { atMs, era: 0, fact: readFact } }]
 const connection = { uid, route }

@@ -52,7 +52,9 @@ export class RelayHarness {
     const harness = new RelayHarness(folder, options)
     harness.gateway = await startListener({ limits: options.limits ?? {} })
     harness.port = new RelayPort({
-      ...{ log: silentLog, clock: realClock, timeoutMs: options.silenceMs },
+      log: silentLog,
+      clock: realClock,
+      timeoutMs: options.silenceMs,
       credential: constant(await testCredential('node', 'n1')),
       isListed: relay => harness.listed.includes(relay),
       directory: () => {
@@ -74,7 +76,12 @@ export class RelayHarness {
     const folder = join(this.#folder, id)
     const perAddress = { connectionsPerAddress: 100, connectionsPerSecondPerAddress: 100 }
     const file = {
-      ...{ cluster: 'test', id, listenHost: '127.0.0.1', tcpPort, wsPort, plaintext: !isEncrypted },
+      cluster: 'test',
+      id,
+      listenHost: '127.0.0.1',
+      tcpPort,
+      wsPort,
+      plaintext: !isEncrypted,
       ...(via ? { via: ['hub'], upstreams: [via.target] } : { linkPort, upstreams: [this.target] }),
       limits: { connections: 10_000, frameBytes: 2 ** 20, handshakeMs, ...perAddress }
     }

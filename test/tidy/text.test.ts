@@ -64,6 +64,12 @@ describe('what is written', () => {
     }
   })
 
+  it('has no spreads of literals, and declares all collections in the protocol', () => {
+    for (const file of files.filter(path => /^(src|cmd).*(?<!\.test)\.tsx?$/.test(path))) {
+      expect(/(?<!\{)\.\.\.\{.*|\.collection\(\{/.exec(readText(file))?.[0], file).toBeUndefined()
+    }
+  })
+
   it('has comments of at most 100 columns, which the formatter does not check', () => {
     const sources = files.filter(path => path.endsWith('.ts') || path.endsWith('.tsx'))
     expect(sources.length).toBeGreaterThan(500)

@@ -69,7 +69,13 @@ function describe(uid: string, answer: ResponseOf<'explainGateways'>): void {
   ]
   const head = ['order', 'gateway', 'state', 'pool', 'zone', 'weight', 'free', 'addresses']
   const cells = rows.map(row => [
-    ...[row.place, row.id, row.state, row.pool, row.zone, row.weight, freeOf(row)],
+    row.place,
+    row.id,
+    row.state,
+    row.pool,
+    row.zone,
+    row.weight,
+    freeOf(row),
     row.addresses.join(' ')
   ])
   const lines = rows.length === 0 ? ['no gateway has an address of these schemes'] : []

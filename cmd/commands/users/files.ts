@@ -56,7 +56,9 @@ async function upload(files: Files, session: string, path: string): Promise<Atta
   const name = basename(path)
   return await withProgress('Ctrl-C cancels', (line, signal) =>
     files.upload(session, data, {
-      ...{ name, type: typeOfName(name), signal },
+      name,
+      type: typeOfName(name),
+      signal,
       onProgress: ({ sentBytes }) => {
         if (sentBytes === data.size) return
         line.show(`${clean(name)}: ${bytesText(sentBytes)} of ${bytesText(data.size)}`)

@@ -172,8 +172,12 @@ async function list(options: UserOptions): Promise<void> {
   else if (groups.length === 0) print(`${options.as} has no groups`)
   else {
     const rows = groups.map(({ name, title, state, role, dissolved, ...counts }) => [
-      ...[name, title, dissolved ? 'dissolved' : state === 'member' ? role : state],
-      ...[counts.memberCount, counts.unread, counts.unreadMentions]
+      name,
+      title,
+      dissolved ? 'dissolved' : state === 'member' ? role : state,
+      counts.memberCount,
+      counts.unread,
+      counts.unreadMentions
     ])
     print(tableLines(['name', 'title', 'role', 'members', 'unread', 'mentions'], rows).join('\n'))
   }
@@ -191,7 +195,9 @@ async function show(name: string, options: GroupOptions): Promise<void> {
   }
   for (const line of infoLines(info)) print(clean(line))
   const rows = members.map(({ uid, role, sinceMs, mutedUntilMs }) => [
-    ...[uid, role, new Date(sinceMs).toISOString()],
+    uid,
+    role,
+    new Date(sinceMs).toISOString(),
     mutedUntilMs > Date.now() ? untilText(mutedUntilMs) : ''
   ])
   if (rows.length > 0)
@@ -203,7 +209,12 @@ function infoLines(info: GroupInfo): string[] {
   const size = info.dissolved ? 'dissolved' : counted(info.memberCount, 'member')
   const expiry = invitation?.expiresAtMs ? ` ${untilText(invitation.expiresAtMs)}` : ''
   const facts = {
-    ...{ title, description, joining, history, posting, adding },
+    title,
+    description,
+    joining,
+    history,
+    posting,
+    adding,
     invitation: invitation && invitation.code + expiry,
     requests: info.requests.join(', ')
   }

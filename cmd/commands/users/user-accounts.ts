@@ -144,7 +144,9 @@ async function showSignIns(uid: string, options: ClusterOptions & { end?: number
   else if (devices.length === 0) print(`${uid} is not signed in on any device`)
   else {
     const rows = devices.map(({ id, name, address, isOnline, lastUsedAtMs }) => [
-      ...[`${id}`, plain(name), plain(address)],
+      `${id}`,
+      plain(name),
+      plain(address),
       isOnline ? 'online' : timeOf(lastUsedAtMs)
     ])
     for (const line of tableLines(['id', 'device', 'address', 'last use'], rows)) print(line)

@@ -108,8 +108,11 @@ async function listDevices(uid: string, options: ClusterOptions): Promise<void> 
     return
   }
   const rows = online.map(one => [
-    ...[one.deviceId, one.class, new Date(one.sinceMs).toISOString()],
-    ...[one.transfer, set]
+    one.deviceId,
+    one.class,
+    new Date(one.sinceMs).toISOString(),
+    one.transfer,
+    set
   ])
   const head = ['device', 'class', 'connected since', 'gateway', 'set']
   for (const line of tableLines(head, rows)) print(line)

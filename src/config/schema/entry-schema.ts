@@ -90,7 +90,9 @@ const version = (about: string) =>
     .regex(/^\d+(\.\d+)*$/, { error: 'must be numbers with dots, such as 1.12.0' })
     .optional()
     .meta({
-      ...{ description: about, unit: 'text', optional: true },
+      description: about,
+      unit: 'text',
+      optional: true,
       tradeOff: 'Versions are compared by their numbers. A client without one counts as oldest.'
     })
 

@@ -1,4 +1,5 @@
 import type { TcpNetConnectOpts } from 'node:net'
+import { backoffMs, withJitter } from '../../base/backoff.ts'
 import { ByteWriter } from '../../base/bytes.ts'
 import type { Random } from '../../base/ports.ts'
 import type { EndpointId } from '../../protocol/endpoint.ts'
@@ -149,8 +150,8 @@ export class Dialer {
 
   #dialLater(firstMs: number): void {
     clearTimeout(this.#timer)
-    const fullMs = Math.min(lastDelayMs, firstMs * 2 ** Math.min(this.#failures - 1, 10))
-    const delayMs = fullMs * (0.5 + this.#random.float() / 2)
+    const fullMs = backoffMs(this.#failures - 1, firstMs, lastDelayMs)
+    const delayMs = withJitter(fullMs, this.#random.float())
     this.#timer = setTimeout(() => {
       this.#timer = undefined
       if (this.wanted) this.dialNow()

@@ -1,4 +1,5 @@
 import { RingsetError } from '../../base/errors.ts'
+import { userRoles } from '../../protocol/records/account-records.ts'
 import { checkUid } from '../../protocol/session.ts'
 import { type ControlCalls, changeOf } from '../../services/control/control-source.ts'
 import type { Directory } from '../../services/directory/directory.ts'
@@ -16,7 +17,6 @@ export function accountCalls(
 ): Pick<ControlCalls, 'changeAccount' | 'checkUser' | 'listAccounts'> {
   const load = async () => {
     const { Accounts, accountUid } = await import('../../services/accounts/accounts.ts')
-    const { userRoles } = await import('../../services/entry/service/callers.ts')
     return { accounts: new Accounts(routes.records, clock.wallMs), accountUid, userRoles }
   }
   let loadedDirectory: Promise<Directory> | undefined

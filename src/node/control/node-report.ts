@@ -118,7 +118,10 @@ export class NodeReport {
         ),
         moved: role.departure.moved ?? 0,
         relays: this.#parts.config.cluster.relays.map(relay => ({
-          ...{ id: relay.id, addresses: relayAddresses(relay), links: 0, connections: 0 },
+          id: relay.id,
+          addresses: relayAddresses(relay),
+          links: 0,
+          connections: 0,
           ...this.#roles.relayPorts.get(config.id)?.useBy(relay.id)
         }))
       }

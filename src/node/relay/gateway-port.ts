@@ -31,7 +31,9 @@ export async function openRelayPort(
   const encode = () => encodeDirectory(directoryOf(keeper.view(), relays(), standbys))
   let directory = encode()
   const port = new RelayPort({
-    ...{ clock, log, credential: secrets.credential },
+    clock,
+    log,
+    credential: secrets.credential,
     isListed: relay => config.cluster.relays.some(({ id }) => id === relay),
     directory: () => {
       if (directory.epoch !== keeper.view().epoch) directory = encode()

@@ -72,7 +72,14 @@ export class EntryPoints {
     const fileAddress = (await import('./open-files.ts')).backendAddresses(parts, routes)
     for (const { httpPort, grpcPort } of roles) {
       const server = await startApiServer({
-        ...{ httpPort, grpcPort, certificate, config, clock, log, metrics, fileAddress },
+        httpPort,
+        grpcPort,
+        certificate,
+        config,
+        clock,
+        log,
+        metrics,
+        fileAddress,
         host: listenHostOf(node),
         limits: parts.settings.derive(() => apiLimits(config, roles.length)),
         tokenKeys: secrets.tokenKeys,

@@ -1,6 +1,6 @@
 import { entriesOf } from '../../config/node-ports.ts'
-import { type FileRecord, fileCollections } from '../../protocol/files.ts'
-import { recordKey } from '../../protocol/packets/record-kinds.ts'
+import { decodeValue, keyIn } from '../../protocol/records/declaration.ts'
+import { fileRecords } from '../../protocol/records/file-records.ts'
 import { hasLevel } from '../../protocol/table/feature-level.ts'
 import { lineageLevel } from '../../protocol/table/lineage.ts'
 import { Files } from '../../services/files/files.ts'
@@ -40,14 +40,14 @@ async function someFiles(
 ): Promise<string[] | undefined> {
   const { table } = keeper.view()
   if (table === undefined || !hasLevel(table, lineageLevel)) return undefined
-  const key = recordKey('shared', fileCollections.file, '')
+  const key = keyIn(fileRecords.file)
   for (const { id: setId } of table.sets) {
     let after = ''
     do {
       const { records, next } = await routes.callSet(setId, 'RECORDS_SCAN', { key, after })
       const stored = records.filter(({ value }) => {
-        const { state, isLost }: FileRecord = JSON.parse(value.toString())
-        return state === 'attached' && !isLost
+        const file = decodeValue(fileRecords.file, value)
+        return file?.state === 'attached' && !file.isLost
       })
       if (stored.length > 0) return stored.map(record => record.key.slice(key.length))
       after = next

@@ -19,7 +19,11 @@ export function pushService(
       parts,
       new PushService(
         {
-          ...{ config, clock, log, metrics, nameOf },
+          config,
+          clock,
+          log,
+          metrics,
+          nameOf,
           isProduction: () => isProduction(parts.keeper.view().table),
           reread: async ref => (await routes.call(ref.uid, 'NOTIFICATION_READ', ref)).notification
         },
@@ -40,7 +44,11 @@ function listen({ node, network, runner }: NodeParts, service: PushService): Pus
   const ignore = (): void => {}
   network.addLocal(self)
   runner.add(self, {
-    ...{ start: ignore, tick: ignore, onPeer: ignore, onTable: ignore, flush: ignore },
+    start: ignore,
+    tick: ignore,
+    onPeer: ignore,
+    onTable: ignore,
+    flush: ignore,
     onPacket,
     stopping: () => true
   })

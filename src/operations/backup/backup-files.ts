@@ -2,14 +2,9 @@ import { type FileHandle, mkdir, open, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { storedFilePath } from '../../config/data-folder.ts'
 import { syncFolder } from '../../config/whole-file.ts'
-import {
-  type FileRecord,
-  fileCollections,
-  fileLimits,
-  isFileId,
-  isStored
-} from '../../protocol/files.ts'
-import { recordKey } from '../../protocol/packets/record-kinds.ts'
+import { fileLimits, isFileId } from '../../protocol/files.ts'
+import { decodeValue, keyIn } from '../../protocol/records/declaration.ts'
+import { type FileRecord, fileRecords, isStored } from '../../protocol/records/file-records.ts'
 import { readSession } from '../../protocol/session.ts'
 import {
   decodeRecord,
@@ -25,7 +20,7 @@ import type { BackupReader } from './backup-folder.ts'
  */
 export const filesName = 'files.gz'
 
-const keyPrefix = recordKey('shared', fileCollections.file, '')
+const keyPrefix = keyIn(fileRecords.file)
 
 export type NamedFile = Pick<FileRecord, 'session' | 'sizeBytes' | 'isLost'> & {
   readonly id: string
@@ -44,14 +39,9 @@ export class NamedFiles extends Map<string, NamedFile> {
   }
 }
 
-/** A back end can write any bytes into a record. They must not prevent backups. */
 function parseFile(value: Buffer): FileRecord | undefined {
-  try {
-    const file = JSON.parse(value.toString()) as FileRecord
-    return readSession(file.session) && file
-  } catch {
-    return undefined
-  }
+  const file = decodeValue(fileRecords.file, value)
+  return file && readSession(file.session) && file
 }
 
 /** By id, the size of each file in a backup. */

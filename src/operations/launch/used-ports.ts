@@ -23,7 +23,9 @@ export async function refuseUsedPorts({ nodes }: ClusterConfig, file: string): P
   const all = nodes.flatMap(node =>
     portsOf(node).map(
       ({ port, path, host = node.host }): Port => ({
-        ...{ host, port, node: node.id },
+        host,
+        port,
+        node: node.id,
         field: String(path.at(-1))
       })
     )

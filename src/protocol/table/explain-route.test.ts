@@ -86,8 +86,13 @@ describe('explainRoute', () => {
     const why = 'slot 3, 1 of 1 of tenant acme, belongs to set s1 since epoch 2'
     const route = explainRoute(viewWith({ pins, tenants }), 'acme-bob')
     expect(route).toMatchObject({
-      ...{ slot: 3, setId: 's1', pinnedTo: 's2', pinnedBy: ['acme-ann'], tenantPinned: true },
-      ...{ tenant: { id: 'acme' }, why: `${why}; it is pinned to set s2 by tenant acme and 1 more` }
+      slot: 3,
+      setId: 's1',
+      pinnedTo: 's2',
+      pinnedBy: ['acme-ann'],
+      tenantPinned: true,
+      tenant: { id: 'acme' },
+      why: `${why}; it is pinned to set s2 by tenant acme and 1 more`
     })
     const free = { tenant: { id: 'acme' }, tenantPinned: false, pinnedTo: undefined, why }
     expect(explainRoute(viewWith({ tenants }), 'acme-bob')).toMatchObject(free)

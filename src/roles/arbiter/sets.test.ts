@@ -79,7 +79,11 @@ describe('a set that is added', () => {
     scene.apply({ type: 'move', slot: scene.slotsOf('s1')[0]!, to: 's2' })
     const [move] = scene.table.moves
     const change = {
-      ...{ step: 'add' as const, setId: 's10', epoch: 0, zone: '', weight: 100 },
+      step: 'add' as const,
+      setId: 's10',
+      epoch: 0,
+      zone: '',
+      weight: 100,
       routers: routersOf('s10')
     }
     const results = scene.apply(

@@ -1,3 +1,4 @@
+import { backoffMs, withJitter } from '../../base/backoff.ts'
 import { type ErrorCode, errorCodeOf, errorCodes } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
 import { PendingTable } from '../../base/pending-table.ts'
@@ -305,10 +306,10 @@ export class RouteClient {
     flow.inFlight++
     pending.sent(to, replicaId, now, flow.term)
     const { firstAttemptMs, maxAttemptMs } = this.#options
-    const timeoutMs = firstAttemptMs * 2 ** Math.min(pending.failures, 16)
+    const timeoutMs = backoffMs(pending.failures, firstAttemptMs, maxAttemptMs)
     const young = pending.failures === 0 && pending.deadlineAtMs - now > firstAttemptMs
     if (young) this.#pending.wakeFirst(pending, now)
-    else this.#wake(pending, now + Math.min(timeoutMs, maxAttemptMs))
+    else this.#wake(pending, now + timeoutMs)
     return true
   }
 
@@ -400,15 +401,15 @@ export class RouteClient {
       }
       limitMs = maxProbeMs
     }
-    const exponential = minBackoffMs * 2 ** Math.min(pending.failures++, 16)
+    const ownMs = backoffMs(pending.failures++, minBackoffMs, limitMs)
     // The jitter halves the delay at most, so `retryAfterMs` is respected. The deadline limits the
     // delay that a faulty peer may request.
-    const delayMs = Math.max(Math.min(exponential, limitMs), retryAfterMs * 2)
+    const delayMs = Math.max(ownMs, retryAfterMs * 2)
     this.#wake(pending, this.#env.nowMs() + this.#jitter(delayMs))
   }
 
   #jitter(delayMs: number): number {
-    return delayMs * (0.5 + this.#env.random.float() / 2)
+    return withJitter(delayMs, this.#env.random.float())
   }
 
   #wake(pending: Pending, atMs: number): void {

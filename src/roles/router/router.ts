@@ -73,8 +73,18 @@ export class Router implements Role {
     const limits = withDefaults(defaultRouterLimits, options.limits)
     const lacksArchive = (): boolean => archive === undefined && !limits.retention.archiveRemoved
     const parts = {
-      ...{ env, setId, replicaId, replica, machine, rows, hints, calls },
-      ...{ archive, lacksArchive, notifications, diskLow }
+      env,
+      setId,
+      replicaId,
+      replica,
+      machine,
+      rows,
+      hints,
+      calls,
+      archive,
+      lacksArchive,
+      notifications,
+      diskLow
     }
     this.#parts = parts
     const admission = new Admission(parts)

@@ -6,18 +6,18 @@ import { isBreak, lastBefore } from '../../protocol/eras.ts'
 import type { AnswerKind, PayloadOf, RequestKind } from '../../protocol/packets/kinds.ts'
 import type { Message } from '../../protocol/packets/layouts.ts'
 import { isContent, messageKinds } from '../../protocol/packets/message-header.ts'
-import { parseRecordKey, recordKey, recordLimits } from '../../protocol/packets/record-kinds.ts'
+import {
+  parseRecordKey,
+  recordLimits,
+  type StoredRecord
+} from '../../protocol/packets/record-kinds.ts'
 import { userDataPage } from '../../protocol/packets/user-data-kinds.ts'
+import { collections } from '../../protocol/records/collections.ts'
 import {
-  accountCollection,
-  knownSourceCollection,
-  signInCollection
-} from '../../protocol/records/account-record.ts'
-import {
-  pictureCollection,
-  profileKey,
-  type StoredProfile
-} from '../../protocol/records/profile-record.ts'
+  type Declaration,
+  type ExportedRecords,
+  keyIn
+} from '../../protocol/records/declaration.ts'
 import { parseSession, peerOf } from '../../protocol/session.ts'
 import { statusOf } from '../client/conversations/amendments.ts'
 import { groupEventOf } from '../client/groups/group-state.ts'
@@ -165,11 +165,12 @@ async function userJson(
   const user = (await calls.call(uid, 'LOOKUP', { uids: [uid] })).users[0]!
   const { firstMessage, groupAdds, blocked } = privacy
   return {
-    ...{ uid, visible, firstMessage, groupAdds, blocked },
-    profile: await profileJson(calls, uid),
-    account: await accountJson(calls, uid),
-    knownNetworks: await knownNetworks(calls, uid),
-    signIns: await signInsJson(calls, uid),
+    uid,
+    visible,
+    firstMessage,
+    groupAdds,
+    blocked,
+    ...(await recordsJson(calls, uid)),
     bannedSince: timeOf(user.bannedSinceMs),
     signedOutAt: timeOf(user.notBeforeMs),
     erasedAt: timeOf(erasure.finishedAtMs),
@@ -181,69 +182,40 @@ async function userJson(
   }
 }
 
-async function profileJson(calls: UserDataCalls, owner: string): Promise<JsonObject | null> {
-  const read = async <T>(key: string): Promise<T | undefined> => {
-    const { records } = await calls.call(owner, 'RECORDS_READ', { owner, key, after: '', limit: 0 })
-    return records[0] && JSON.parse(records[0].value.toString())
+/** The fields that the declarations of the collections add to the export. */
+async function recordsJson(calls: UserDataCalls, owner: string): Promise<JsonObject> {
+  const stored = new Map<string, ExportedRecords<unknown>>()
+  for (const one of collections) {
+    if (one.erasure !== 'owner' || one.access === undefined) continue
+    stored.set(one.name, await readRecords(calls, owner, keyIn(one)))
   }
-  const stored = await read<StoredProfile>(profileKey)
-  if (stored === undefined) return null
-  const { name, handle, status, isListed, picture } = stored
-  const parts = Array.from({ length: picture?.parts ?? 0 }, (_, i) =>
-    read<string>(recordKey('user', pictureCollection, `${i}`))
-  )
-  const base64 = (await Promise.all(parts)).join('')
-  return {
-    name,
-    handle,
-    status,
-    isListed,
-    picture: picture ? { type: picture.type, base64 } : null
+  const recordsOf = <T>({ name }: Declaration<T>) => stored.get(name) as ExportedRecords<T>
+  const json: Record<string, unknown> = {}
+  for (const one of collections) {
+    if (typeof one.export === 'string') continue
+    json[one.export.field] = one.export.json(recordsOf(one), { timeOf, recordsOf })
   }
+  return json
 }
 
-/** Without the hashes of the password and of a link. */
-async function accountJson(calls: UserDataCalls, owner: string): Promise<JsonObject | null> {
-  const key = recordKey('user', accountCollection, '')
-  const { records } = await calls.call(owner, 'RECORDS_READ', { owner, key, after: '', limit: 0 })
-  if (records[0] === undefined) return null
-  const {
-    name,
-    role,
-    provider = null,
-    createdAtMs,
-    factors = []
-  } = JSON.parse(records[0].value.toString())
-  const secondFactors = (factors as { kind: string; name: string; createdAtMs: number }[]).map(
-    one => ({ kind: one.kind, name: one.name, createdAt: timeOf(one.createdAtMs) })
-  )
-  return { name, role, provider, secondFactors, createdAt: timeOf(createdAtMs) }
-}
-
-async function knownNetworks(calls: UserDataCalls, owner: string): Promise<string[]> {
-  const key = recordKey('user', knownSourceCollection, '')
-  const { records } = await calls.call(owner, 'RECORDS_READ', { owner, key, after: '', limit: 0 })
-  return records.flatMap(({ value }) => JSON.parse(value.toString()).networks)
-}
-
-async function signInsJson(calls: UserDataCalls, owner: string): Promise<JsonObject[]> {
-  const range = { owner, key: recordKey('user', signInCollection, ''), limit: recordLimits.page }
-  const signIns: JsonObject[] = []
-  for (let after: string | undefined = ''; after !== undefined; ) {
-    const page: PayloadOf<'RECORDS_READ_OK'> = await calls.call(owner, 'RECORDS_READ', {
-      ...range,
-      after
-    })
-    for (const { key, value } of page.records) {
-      const { name, address, lastUsedAtMs } = JSON.parse(value.toString())
-      // A sign-out empties the record before it is deleted.
-      if (lastUsedAtMs === 0) continue
-      const signedInAt = timeOf(Number(parseRecordKey(key).key))
-      signIns.push({ name, address, signedInAt, lastUsedAt: timeOf(lastUsedAtMs) })
-    }
-    after = page.more ? page.records.at(-1)?.key : undefined
+/** The values lack their secret fields, so the schema does not apply. */
+async function readRecords(
+  calls: UserDataCalls,
+  owner: string,
+  prefix: string
+): Promise<ExportedRecords<unknown>> {
+  const range = { owner, key: prefix, limit: recordLimits.page }
+  const records: StoredRecord[] = []
+  for (let hasMore = true; hasMore; ) {
+    const after = records.at(-1)?.key ?? ''
+    const page = await calls.call(owner, 'RECORDS_READ', { ...range, after })
+    records.push(...page.records)
+    hasMore = page.more
   }
-  return signIns
+  return records.map(({ key, value }) => ({
+    key: parseRecordKey(key).key,
+    value: JSON.parse(value.toString())
+  }))
 }
 
 function conversationJson(uid: string, { session, state, role }: Listed): SessionJson {

@@ -25,7 +25,7 @@ it('the client is small, and needs no Node modules in a browser', async () => {
   expect(gzipSync(outputFiles[0]!.contents).length).toBeLessThan(maxBytes)
   expect(Object.values(metafile.outputs).flatMap(({ imports }) => imports)).toEqual([])
   const packages = Object.keys(metafile.inputs).filter(path => path.includes('node_modules'))
-  expect(packages.filter(path => !path.includes('/msgpackr/'))).toEqual([])
+  expect(packages.filter(path => !/\/(msgpackr|@noble)\//.test(path))).toEqual([])
 })
 
 it('the client uses nothing that a bundle for browsers lacks', async () => {

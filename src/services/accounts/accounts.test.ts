@@ -239,7 +239,9 @@ describe('OpenID Connect', () => {
     const { user: uid, renewal } = await (await begin('ann')).finish()
     expect(await me(bases[0]!, renewal)).toEqual({ uid, role: 'administrator' })
     expect(begun.at(-1)).toEqual({
-      ...{ uid, name: 'Ann Lee', userName: 'ann' },
+      uid,
+      name: 'Ann Lee',
+      userName: 'ann',
       pictureUrl: profile.picture
     })
     const twin = await (await begin('twin')).finish()

@@ -1,13 +1,16 @@
 import { randomBytes } from 'node:crypto'
-import { z } from 'zod'
 import { RingsetError } from '../../base/errors.ts'
 import type { Clock, Log } from '../../base/ports.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { hardLimits } from '../../protocol/packets/layouts.ts'
-import { accountCollection } from '../../protocol/records/account-record.ts'
+import {
+  type Account,
+  accountRecords,
+  type Passkey,
+  type UserRole
+} from '../../protocol/records/account-records.ts'
 import { readUid } from '../../protocol/token-claim.ts'
 import { hashOf } from '../entry/guesses/known-sources.ts'
-import { type UserRole, userRoles } from '../entry/service/callers.ts'
 import type { Collection } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
 
@@ -20,49 +23,6 @@ export interface BuiltInOptions {
   /** Whether the cluster has this feature level. */
   hasLevel(level: number): boolean
 }
-
-export const factor = z.object({
-  id: z.string(),
-  kind: z.enum(['passkey', 'totp']),
-  name: z.string().describe('For a passkey: the browser that has added it.'),
-  createdAtMs: z.number()
-})
-export type Factor = z.output<typeof factor>
-
-const factorSecrets = z.looseObject({
-  /** Random, from the first factor on. Tickets and sign-ins store it when they prove a factor. */
-  epoch: z.string(),
-  totp: z.object({ secret: z.string(), usedStep: z.number() }).optional(),
-  /** Hashes of the unused recovery codes. */
-  recovery: z.array(z.string()),
-  wrongCodes: z.number(),
-  pausedUntilMs: z.number()
-})
-export type FactorSecrets = z.output<typeof factorSecrets>
-
-const passkey = z.object({
-  id: z.string(),
-  publicKey: z.string(),
-  counter: z.number(),
-  origin: z.string()
-})
-export type Passkey = z.output<typeof passkey>
-
-const account = z.looseObject({
-  /** For display, from the invitation or the provider. */
-  name: z.string().default(''),
-  role: z.enum(userRoles).catch('none'),
-  createdAtMs: z.number(),
-  /** Set for the users of an identity provider, who have no password. */
-  provider: z.object({ issuer: z.string(), subject: z.string() }).optional(),
-  passwordHash: z.string().optional(),
-  factors: z.array(factor).optional(),
-  /** Set while the account has a factor. */
-  factorSecrets: factorSecrets.optional(),
-  /** The link with which the user can choose a password. */
-  link: z.object({ hash: z.string(), expiresAtMs: z.number(), isReset: z.boolean() }).optional()
-})
-export type Account = z.output<typeof account>
 
 /** An account as operators see it. */
 export interface AccountView {
@@ -110,13 +70,9 @@ export class Accounts {
 
   constructor(records: Records, wallMs: () => number) {
     this.#wallMs = wallMs
-    this.#accounts = records.collection({ name: accountCollection, scope: 'user', schema: account })
-    this.passkeys = records.collection({ name: 'passkey', scope: 'user', schema: passkey })
-    this.#listed = records.collection({
-      name: 'account-list',
-      scope: 'shared',
-      schema: z.unknown()
-    })
+    this.#accounts = records.collection(accountRecords.account)
+    this.passkeys = records.collection(accountRecords.passkey)
+    this.#listed = records.collection(accountRecords.list)
   }
 
   async get(uid: string): Promise<Account | undefined> {

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { RingsetError } from '../../base/errors.ts'
+import { type Account, accountRecords, factor } from '../../protocol/records/account-records.ts'
 import { deviceKey } from '../entry/api-schemas.ts'
 import type { DeviceRequest } from '../entry/devices/devices.ts'
 import { reservedPath } from '../entry/guesses/guess-limits.ts'
@@ -8,7 +9,7 @@ import type { QueuePath } from '../entry/guesses/prefix-queue.ts'
 import type { Caller } from '../entry/service/callers.ts'
 import type { ServiceContext } from '../entry/service/service.ts'
 import type { VerifiedUser } from '../entry/user-verifier.ts'
-import { type Account, type Accounts, accountUid, type BuiltInOptions, factor } from './accounts.ts'
+import { type Accounts, accountUid, type BuiltInOptions } from './accounts.ts'
 import { addFactorRoutes, withTicket } from './factors/factor-routes.ts'
 import { Factors } from './factors/factors.ts'
 import { checkPassword, Passwords } from './passwords.ts'
@@ -56,14 +57,13 @@ export function addBuiltInAccounts(
   addInvitationRoutes(parts)
   addTicketRoutes(parts)
   addFactorRoutes(context.routes, factors)
-  const changes = context.records.collection({
-    name: 'password-change',
-    scope: 'user',
-    schema: z.object({})
-  })
+  const changes = context.records.collection(accountRecords.passwordChange)
   context.routes.add(
     {
-      ...{ method: 'POST', path: '/password', access: 'user', isRecovery: true },
+      method: 'POST',
+      path: '/password',
+      access: 'user',
+      isRecovery: true,
       summary: 'Change the password of the user, and sign the other devices out',
       body: z.object({ current: password, password: password.describe('The new password.') }),
       answer: z.object({
@@ -117,7 +117,9 @@ function addInvitationRoutes(parts: Parts): void {
   routes.add(
     {
       // Proxies log the URL of a GET request.
-      ...{ method: 'POST', path: '/invitation', access: 'public' },
+      method: 'POST',
+      path: '/invitation',
+      access: 'public',
       summary:
         'The account of a link from `ringset user invite` or `reset`, without using the link',
       body: z.object({ code }),
@@ -130,7 +132,9 @@ function addInvitationRoutes(parts: Parts): void {
   )
   routes.add(
     {
-      ...{ method: 'POST', path: '/invitation/accept', access: 'public' },
+      method: 'POST',
+      path: '/invitation/accept',
+      access: 'public',
       summary: 'Use a link: choose the password, and sign in',
       body: z.object({ code, password, deviceKey }),
       answer: begunSignIn
@@ -156,7 +160,10 @@ function addTicketRoutes(parts: Parts): void {
   const { routes, devices, verifier, accounts, factors, clock } = parts
   routes.add(
     {
-      ...{ method: 'GET', path: '/second-factor', access: 'user', isRecovery: true },
+      method: 'GET',
+      path: '/second-factor',
+      access: 'user',
+      isRecovery: true,
       summary: 'The second factors of the user',
       answer: z.object({ factors: z.array(factor) })
     },
@@ -164,7 +171,10 @@ function addTicketRoutes(parts: Parts): void {
   )
   routes.add(
     {
-      ...{ method: 'POST', path: '/second-factor/begin', access: 'user', isRecovery: true },
+      method: 'POST',
+      path: '/second-factor/begin',
+      access: 'user',
+      isRecovery: true,
       summary: 'Get a ticket with which the user changes the second factors',
       body: z.object({ password }),
       answer: withTicket
@@ -178,7 +188,9 @@ function addTicketRoutes(parts: Parts): void {
   )
   routes.add(
     {
-      ...{ method: 'POST', path: '/second-factor/finish', access: 'public' },
+      method: 'POST',
+      path: '/second-factor/finish',
+      access: 'public',
       summary: 'Sign in with a ticket that has proved a second factor, or added the first one',
       body: withTicket,
       answer: begunSignIn

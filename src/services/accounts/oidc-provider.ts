@@ -4,7 +4,7 @@ import * as oidc from 'openid-client'
 import { RingsetError } from '../../base/errors.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { readKeyFile } from '../../config/secrets.ts'
-import type { UserRole } from '../entry/service/callers.ts'
+import type { UserRole } from '../../protocol/records/account-records.ts'
 import { userClaims, type VerifiedUser } from '../entry/user-verifier.ts'
 
 type Settings = ClusterConfig['entry']['oidc']

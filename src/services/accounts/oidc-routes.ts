@@ -35,7 +35,9 @@ export function addOidcRoutes(
   const sessions = new OidcSessions(context, provider, tokenKeys, log)
   routes.add(
     {
-      ...{ method: 'POST', path: '/oidc/start', access: 'public' },
+      method: 'POST',
+      path: '/oidc/start',
+      access: 'public',
       summary: 'The address at which the user signs in with the identity provider',
       body: z.object({
         secret,
@@ -55,7 +57,9 @@ export function addOidcRoutes(
   )
   routes.add(
     {
-      ...{ method: 'GET', path: callbackPath, access: 'public' },
+      method: 'GET',
+      path: callbackPath,
+      access: 'public',
       summary: 'Redirects to the page, with the query of the provider after `#oidc=`'
     },
     async ({ request, reply }) => {
@@ -66,7 +70,9 @@ export function addOidcRoutes(
   )
   routes.add(
     {
-      ...{ method: 'POST', path: '/oidc/finish', access: 'public' },
+      method: 'POST',
+      path: '/oidc/finish',
+      access: 'public',
       summary: 'Sign in with the answer of the identity provider',
       body: z.object({
         secret,

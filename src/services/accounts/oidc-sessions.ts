@@ -5,6 +5,7 @@ import { reasonOf } from '../../base/errors.ts'
 import type { Log } from '../../base/ports.ts'
 import { FailureLog } from '../../net/failure-log.ts'
 import type { Current } from '../../net/reloaded.ts'
+import { accountRecords } from '../../protocol/records/account-records.ts'
 import type { DeviceRequest, SignInClaim } from '../entry/devices/devices.ts'
 import type { ServiceContext } from '../entry/service/service.ts'
 import type { Collection } from '../records/collection.ts'
@@ -34,11 +35,7 @@ export class OidcSessions {
     this.#provider = provider
     this.#keys = keys
     this.#failures = new FailureLog(log, 'sign_in_unchecked')
-    this.#users = context.records.collection({
-      name: 'provider-session',
-      scope: 'shared',
-      schema: z.string()
-    })
+    this.#users = context.records.collection(accountRecords.providerSession)
     context.devices.setRecheck((uid, proof) =>
       this.#recheck(uid, proof).catch(error => {
         this.#failures.warn('', { reason: reasonOf(error) })
@@ -88,7 +85,9 @@ export class OidcSessions {
     )
     routes.add(
       {
-        ...{ method: 'POST', path: '/oidc/logout', access: 'public' },
+        method: 'POST',
+        path: '/oidc/logout',
+        access: 'public',
         summary: 'Back-channel logout, which the identity provider sends as a form',
         body: z.object({ logout_token: z.string().max(8_192) }),
         answer: z.object({})

@@ -68,7 +68,9 @@ function findCandidates(sql: Sql, query: CandidateQuery): Promise<CandidateRow[]
      ORDER BY 3 DESC, 1, 2 DESC LIMIT $7`,
     [
       ...(['session', 'from', 'to', 'horizon'] as const).map(name => ranges.map(one => one[name])),
-      ...[keys, uid, limit],
+      keys,
+      uid,
+      limit,
       ...(after ? [new Date(after.atMs), after.session, after.msgid] : [])
     ]
   )

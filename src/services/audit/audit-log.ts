@@ -1,29 +1,10 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { z } from 'zod'
 import { RingsetError } from '../../base/errors.ts'
 import type { Log } from '../../base/ports.ts'
+import { type AuditEntry, operatorRecords } from '../../protocol/records/operator-records.ts'
 import { type Collection, newestFirst } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
-
-const entrySchema = z.object({
-  /** Its key. Later entries sort first. */
-  id: z.string(),
-  atMs: z.number(),
-  /** The last sign of life of a running action. */
-  updatedAtMs: z.number(),
-  actor: z.string(),
-  via: z.enum(['console', 'control']),
-  node: z.string(),
-  title: z.string(),
-  state: z.enum(['running', 'done', 'failed', 'stopped']),
-  text: z.string(),
-  share: z.number().optional(),
-  /** Of an action that can be stopped and continued. */
-  action: z.unknown().optional()
-})
-
-export type AuditEntry = z.output<typeof entrySchema>
 
 /** The owner of the records of the audit log and of the alerts. */
 export const operatorsOwner = 'ringset-operators'
@@ -49,8 +30,8 @@ export class AuditLog {
 
   constructor(records: Records, log: Log) {
     this.#records = records
-    this.#entries = records.collection({ name: 'audit', scope: 'shared', schema: entrySchema })
-    this.#head = records.collection({ name: 'audit-head', scope: 'shared', schema: z.string() })
+    this.#entries = records.collection(operatorRecords.audit)
+    this.#head = records.collection(operatorRecords.auditHead)
     this.#log = log
   }
 

@@ -1,6 +1,7 @@
+import { LRUCache } from 'lru-cache'
 import { RingsetError } from '../../base/errors.ts'
+import type { StoredProfile } from '../../protocol/records/directory-records.ts'
 import type { Profile, ProfileChange } from '../../protocol/records/profile.ts'
-import type { StoredProfile } from '../../protocol/records/profile-record.ts'
 import { nameWords } from '../../protocol/search/words.ts'
 import { checkUid, isUid } from '../../protocol/session.ts'
 import { tenantOf } from '../../protocol/table/slot-of.ts'
@@ -56,8 +57,10 @@ type Viewer = string | undefined
 export class Directory {
   readonly #options: DirectoryOptions
   readonly #store: ProfileStore
-  /** The oldest first. */
-  readonly #cache = new Map<string, { atMs: number; read: Promise<StoredProfile | undefined> }>()
+  readonly #cache = new LRUCache<
+    string,
+    { atMs: number; read: Promise<StoredProfile | undefined> }
+  >({ max: directoryLimits.cachedProfiles })
 
   constructor(options: DirectoryOptions) {
     this.#options = options
@@ -233,11 +236,7 @@ export class Directory {
     if (known && Math.abs(atMs - known.atMs) < directoryLimits.cachedMs) return known.read
     const read = this.#store.get(uid)
     read.catch(() => this.#cache.delete(uid))
-    this.#cache.delete(uid)
     this.#cache.set(uid, { atMs, read })
-    if (this.#cache.size > directoryLimits.cachedProfiles) {
-      this.#cache.delete(this.#cache.keys().next().value!)
-    }
     return read
   }
 

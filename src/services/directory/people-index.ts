@@ -1,5 +1,5 @@
-import { z } from 'zod'
 import type { RecordChange } from '../../protocol/packets/record-kinds.ts'
+import { directoryRecords } from '../../protocol/records/directory-records.ts'
 import { nameWords } from '../../protocol/search/words.ts'
 import type { Collection } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
@@ -52,7 +52,7 @@ export class PeopleIndex {
 
   constructor(records: Records) {
     this.#records = records
-    this.#entries = records.collection({ name: 'person', scope: 'shared', schema: z.literal(0) })
+    this.#entries = records.collection(directoryRecords.person)
   }
 
   /** Writes the entries of those `terms` that are `wanted`, and deletes the others. */

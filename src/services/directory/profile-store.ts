@@ -1,35 +1,20 @@
 import { createHash, randomUUID } from 'node:crypto'
-import { setTimeout as sleep } from 'node:timers/promises'
-import { z } from 'zod'
 import { RingsetError } from '../../base/errors.ts'
 import type { RecordChange } from '../../protocol/packets/record-kinds.ts'
 import {
-  pictureCollection,
-  profileCollection,
+  directoryRecords,
+  type Names,
   type StoredProfile
-} from '../../protocol/records/profile-record.ts'
+} from '../../protocol/records/directory-records.ts'
 import type { Collection, Item } from '../records/collection.ts'
+import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import { type Records, taskRetryMs } from '../records/records.ts'
 import { skeletonOf } from './names.ts'
 import { PeopleIndex, termsOf } from './people-index.ts'
 import { type Picture, pictureIdOf } from './pictures.ts'
 
-const profileSchema: z.ZodType<StoredProfile> = z.looseObject({
-  name: z.string(),
-  handle: z.string(),
-  status: z.string(),
-  isListed: z.boolean(),
-  picture: z.object({ id: z.string(), type: z.string(), parts: z.int() }).optional(),
-  provided: z.looseObject({ name: z.string().optional(), picture: z.string().optional() })
-})
-
-/** Names for which the index may have entries, and handles for which the user may have claims. */
-const namesSchema = z.array(z.object({ name: z.string(), handle: z.string() }))
-type Names = z.output<typeof namesSchema>
-
 /** Characters of Base64 in one record. */
 const partLength = 4_000
-const attemptsMax = 12
 
 export interface ProfileStoreOptions {
   readonly records: Records
@@ -54,23 +39,12 @@ export class ProfileStore {
 
   constructor(options: ProfileStoreOptions) {
     const { records } = options
-    const text = z.string()
     this.#options = options
     this.index = new PeopleIndex(records)
-    this.#profiles = records.collection({
-      name: profileCollection,
-      scope: 'user',
-      schema: profileSchema
-    })
-    this.#pictures = records.collection({ name: pictureCollection, scope: 'user', schema: text })
-    this.#claims = records.collection({ name: 'handle', scope: 'shared', schema: text })
-    // These tasks must outlive the erasure of their user.
-    this.#tasks = records.collection({
-      name: 'profile-change',
-      scope: 'shared',
-      schema: namesSchema,
-      hasTasks: true
-    })
+    this.#profiles = records.collection(directoryRecords.profile)
+    this.#pictures = records.collection(directoryRecords.picture)
+    this.#claims = records.collection(directoryRecords.handle)
+    this.#tasks = records.collection(directoryRecords.change)
     records.onDue(this.#tasks, ({ owner, value }) => this.#reconcile(owner, value))
   }
 
@@ -105,16 +79,15 @@ export class ProfileStore {
     edit: (profile: StoredProfile | undefined) => R,
     picture?: Picture
   ): Promise<R> {
-    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    return compareAndSet<R>(async () => {
       const stored = await this.#profiles.get(uid)
       const profile = edit(stored?.value)
       if (JSON.stringify(profile) === JSON.stringify(stored?.value)) return profile
       const needsClaim = profile?.handle && !holds(stored?.value, profile.handle)
       const mayWrite = !needsClaim || (await this.#claim(uid, profile.handle))
       if (mayWrite && (await this.#write(uid, stored, profile, picture))) return profile
-      await sleep(Math.random() * Math.min(2 ** (attempt + 2), 200))
-    }
-    throw new RingsetError('OVERLOADED', 'too many concurrent changes of a profile')
+      return conflict
+    })
   }
 
   /** False after a concurrent change. */
@@ -202,7 +175,7 @@ export class ProfileStore {
     const prefix = this.#options.prefixOf(uid)
     const touched = new Set(names.flatMap(termsOf))
     let profile = await this.get(uid)
-    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    return compareAndSet<void>(async () => {
       const wanted = profile?.isListed ? termsOf(profile) : []
       for (const term of wanted) touched.add(term)
       const unused = names.filter(({ handle }) => handle !== '' && !holds(profile, handle))
@@ -212,8 +185,8 @@ export class ProfileStore {
       const present = await this.get(uid)
       if (derivedFrom(present) === derivedFrom(profile) && !released.includes(false)) return
       profile = present
-    }
-    throw new RingsetError('OVERLOADED', 'too many concurrent changes of a profile')
+      return conflict
+    })
   }
 }
 

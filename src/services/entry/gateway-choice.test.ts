@@ -34,7 +34,8 @@ function tableWith(gateways: readonly Partial<TransferEntry>[]): TableView {
   const [s1, s2] = table!.sets
   const transfers = gateways.map((gateway, i) => ({
     ...s1!.transfers[0]!,
-    ...{ id: `g${i}`, clientAddresses: [`tcp://h${i}:1`, `ws://h${i}:2`] },
+    id: `g${i}`,
+    clientAddresses: [`tcp://h${i}:1`, `ws://h${i}:2`],
     ...gateway
   }))
   const tenants = [{ id: 'acme', prefix: 'acme-', first: 60, count: 4 }]

@@ -12,8 +12,17 @@ type JwtSettings = ClusterConfig['entry']['jwt']
 
 const secretAlgorithms = ['HS256', 'HS384', 'HS512']
 const keyAlgorithms = [
-  ...['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512'],
-  ...['ES256', 'ES384', 'ES512', 'EdDSA', 'Ed25519']
+  'RS256',
+  'RS384',
+  'RS512',
+  'PS256',
+  'PS384',
+  'PS512',
+  'ES256',
+  'ES384',
+  'ES512',
+  'EdDSA',
+  'Ed25519'
 ]
 /** Tolerated difference between the clocks of the issuer and this machine. */
 const clockToleranceSeconds = 30

@@ -1,5 +1,5 @@
+import type { UserRole } from '../../protocol/records/account-records.ts'
 import type { QueuePath } from './guesses/prefix-queue.ts'
-import type { UserRole } from './service/callers.ts'
 import type { UserClaims } from './service/sign-in-hooks.ts'
 
 export interface Credentials {

@@ -19,7 +19,7 @@ import {
   policyIn
 } from '../../protocol/packets/retention-kinds.ts'
 import type { Notification } from '../../protocol/push/notification-kinds.ts'
-import type { Subscription } from '../../protocol/push/subscription.ts'
+import type { Subscription } from '../../protocol/records/device-records.ts'
 import { parseSession } from '../../protocol/session.ts'
 import { payloadOf } from '../push/payload.ts'
 

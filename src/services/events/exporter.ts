@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { backoffMs, withJitter } from '../../base/backoff.ts'
 import { RingsetError } from '../../base/errors.ts'
 import type { Log } from '../../base/ports.ts'
 import type { SinkConfig } from '../../config/schema/events-schema.ts'
@@ -45,7 +46,7 @@ const renewMs = 1_000
 /** The pause after a small batch, in which the next one grows. */
 const gatherMs = 50
 const idleMaxMs = 400
-const backoffMs = { min: 200, max: 30_000, asked: 300_000 } as const
+const retryMs = { min: 200, max: 30_000, asked: 300_000 } as const
 /** The pause between checks of a receiver grows to the first value while they fail. */
 const checkEveryMs = { failed: 60_000, passed: 3_600_000 } as const
 const errorCharacters = 150
@@ -133,10 +134,10 @@ export class Exporter {
         const isScan = (batch.events.at(-1)?.position ?? 0) === 0
         pauseMs = isScan || batch.events.length >= limit / 2 ? 0 : gatherMs
       } else {
-        const ownMs = Math.min(backoffMs.min * 2 ** failures++, backoffMs.max)
+        const ownMs = backoffMs(failures++, retryMs.min, retryMs.max)
         pauseMs = Math.max(
-          ownMs * (0.5 + Math.random() / 2),
-          Math.min(result.askedMs, backoffMs.asked)
+          withJitter(ownMs, Math.random()),
+          Math.min(result.askedMs, retryMs.asked)
         )
       }
     }

@@ -1,13 +1,11 @@
 import { randomBytes } from 'node:crypto'
-import { z } from 'zod'
 import type { Clock, Metrics } from '../../base/ports.ts'
+import { recordLimits } from '../../protocol/packets/record-kinds.ts'
 import {
   type FileRecord,
-  fileCollections,
-  fileStates,
+  fileRecords,
   messageFilesKey
-} from '../../protocol/files.ts'
-import { recordLimits } from '../../protocol/packets/record-kinds.ts'
+} from '../../protocol/records/file-records.ts'
 import { parseSession } from '../../protocol/session.ts'
 import type { Collection, Item } from '../records/collection.ts'
 import { type Records, taskRetryMs } from '../records/records.ts'
@@ -28,18 +26,6 @@ export interface CatalogOptions {
   store(): FileStore
 }
 
-const fileRecord = z.looseObject({
-  session: z.string(),
-  uid: z.string(),
-  state: z.enum(fileStates),
-  msgid: z.int(),
-  name: z.string(),
-  sizeBytes: z.int(),
-  type: z.string(),
-  inlineType: z.string(),
-  isLost: z.boolean().optional()
-})
-
 const ownerOf = (session: string): string => parseSession(session).routingKey
 
 /**
@@ -50,18 +36,16 @@ export class FileCatalog {
   readonly quota: FileQuota
   readonly #options: CatalogOptions
   readonly #files: Collection<FileRecord>
-  readonly #messages: Collection<{ ids: string[] }>
+  readonly #messages: Collection<{ ids: readonly string[] }>
   readonly #sweeps: Collection<{ before: number }>
 
   constructor(options: CatalogOptions) {
     const { records } = options
-    const tasks = <T>(name: string, schema: z.ZodType<T>) =>
-      records.collection({ name, schema, scope: 'shared', hasTasks: true })
     this.#options = options
     this.quota = new FileQuota(records)
-    this.#files = tasks<FileRecord>(fileCollections.file, fileRecord)
-    this.#messages = tasks(fileCollections.message, z.object({ ids: z.array(z.string()) }))
-    this.#sweeps = tasks(fileCollections.sweep, z.object({ before: z.int() }))
+    this.#files = records.collection(fileRecords.file)
+    this.#messages = records.collection(fileRecords.message)
+    this.#sweeps = records.collection(fileRecords.sweep)
   }
 
   /** Makes this process delete the files whose time has come. */

@@ -1,6 +1,7 @@
 import { PassThrough } from 'node:stream'
 import { RingsetError } from '../../base/errors.ts'
-import { isFileId, isStored } from '../../protocol/files.ts'
+import { isFileId } from '../../protocol/files.ts'
+import { isStored } from '../../protocol/records/file-records.ts'
 import type { FileRef } from './file-catalog.ts'
 import type { Files } from './files.ts'
 

@@ -137,7 +137,11 @@ function addUploads(
   )
   routes.add(
     {
-      ...{ method: 'POST', path: '/files/:id/copies', access, params: withId, answer: withId },
+      method: 'POST',
+      path: '/files/:id/copies',
+      access,
+      params: withId,
+      answer: withId,
       summary: 'Make an upload to another conversation from a file that the user may read',
       body: z.object({ session, to: session })
     },
@@ -172,7 +176,10 @@ function addDownloads(context: ServiceContext, files: Files): void {
   const budget = new DownloadBudget(files.settings, () => performance.now())
   routes.add(
     {
-      ...{ method: 'GET', path: '/files/:id/content', access: 'custom', params: withId },
+      method: 'GET',
+      path: '/files/:id/content',
+      access: 'custom',
+      params: withId,
       summary: 'The content of a file, at a signed address',
       query: z.object({
         type: text,

@@ -48,7 +48,10 @@ class FileWorld extends UserWorld {
     const wallMs = () => this.leader('s1').env.wallMs()
     this.#records = new Records({ call: call as never, wallMs })
     this.files = new Files({
-      ...{ call, records: this.#records, clock: { wallMs }, metrics: noMetrics },
+      call,
+      records: this.#records,
+      clock: { wallMs },
+      metrics: noMetrics,
       config: { files: schema.parse({ reserveBytes: 0, ...settings }), nodes },
       table: () => ({ ...this.view.table!, ...this.identity }),
       onTakenOver: () => {},

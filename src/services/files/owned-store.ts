@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import type { Readable } from 'node:stream'
 import { z } from 'zod'
 import { RingsetError } from '../../base/errors.ts'
+import { fileRecords } from '../../protocol/records/file-records.ts'
 import { familyOf, mustBeProduction } from '../../protocol/table/lineage.ts'
 import type { RoutingTable } from '../../protocol/table/table.ts'
 import type { Collection } from '../records/collection.ts'
@@ -50,11 +51,7 @@ export class OwnedStore implements FileStore {
     this.raw = raw
     this.isShared = isShared
     this.#options = options
-    this.#terms = options.records.collection({
-      name: 'file-store',
-      scope: 'shared',
-      schema: z.int()
-    })
+    this.#terms = options.records.collection(fileRecords.store)
     this.#key = createHash('sha256').update(raw.location).digest('hex')
   }
 

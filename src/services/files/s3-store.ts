@@ -33,8 +33,13 @@ const retryDelaysMs = [100, 400, 1_600]
 /** Healthy stores also fail in these ways at times, and expect a repetition. */
 const temporaryStatuses = [408, 429, 500, 502, 503, 504]
 const temporaryCodes = [
-  ...['InternalError', 'SlowDown', 'RequestTimeout'],
-  ...['ECONNREFUSED', 'ECONNRESET', 'EPIPE', 'EAI_AGAIN']
+  'InternalError',
+  'SlowDown',
+  'RequestTimeout',
+  'ECONNREFUSED',
+  'ECONNRESET',
+  'EPIPE',
+  'EAI_AGAIN'
 ]
 const temporary = { retryAfterMs: 500 }
 

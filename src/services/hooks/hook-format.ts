@@ -42,7 +42,11 @@ export function requestOf(message: HookedMessage): HookRequest {
   const { type, content } = decodeBody(message)
   const isOpaque = type === 'bytes' || type === 'other'
   return {
-    ...{ kind, from: uid, ...placeOf(message), ...(target > 0 && { target }), type },
+    kind,
+    from: uid,
+    ...placeOf(message),
+    ...(target > 0 && { target }),
+    type,
     ...(field && { field }),
     text: isOpaque ? '' : content.text,
     ...(type === 'structured' && { content }),

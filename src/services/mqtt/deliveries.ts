@@ -216,7 +216,11 @@ export class Deliveries {
 function packetOf(publication: Publication, { isJson, qos, ids }: Match): IPublishPacket {
   const { payload, properties } = publication.render(isJson)
   return {
-    ...{ cmd: 'publish', qos, dup: false, retain: false, payload },
+    cmd: 'publish',
+    qos,
+    dup: false,
+    retain: false,
+    payload,
     topic: isJson ? jsonPrefix + publication.topic : publication.topic,
     properties: ids.length === 0 ? properties! : { ...properties, subscriptionIdentifier: ids }
   }

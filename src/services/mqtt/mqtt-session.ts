@@ -76,7 +76,9 @@ export class MqttSession {
     const outbox = new Outbox(clock.nowMs(), freshStream(), 1, 1, defaultOutboxOptions)
     this.#core = new ClientCore(
       {
-        ...{ random, nowMs: clock.nowMs, wallMs: clock.wallMs },
+        random,
+        nowMs: clock.nowMs,
+        wallMs: clock.wallMs,
         token: done => done(request.token),
         dial: (_, events) => {
           this.#gateway = events

@@ -1,8 +1,13 @@
 import { randomInt } from 'node:crypto'
-import { z } from 'zod'
 import { RingsetError } from '../../base/errors.ts'
 import type { Cursor } from '../../protocol/packets/layouts.ts'
 import { type RecordChange, recordLimits } from '../../protocol/packets/record-kinds.ts'
+import type { ValueOfCollection } from '../../protocol/records/declaration.ts'
+import {
+  type MqttSubscription,
+  mqttRecords,
+  type SessionValue
+} from '../../protocol/records/device-records.ts'
 import type { Collection, Item } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
 
@@ -13,45 +18,20 @@ const chunkBytes = 1024
 /** A connected session renews its expiry after a tenth of its lifetime, but not more often. */
 const renewMs = 600_000
 
-const subscriptionSchema = z.object({
-  filter: z.string(),
-  qos: z.union([z.literal(0), z.literal(1)]),
-  /** In a room: without the messages of the client's own user. */
-  noLocal: z.boolean().optional(),
-  /** The Subscription Identifier of MQTT 5. */
-  id: z.number().optional()
-})
-export type Subscription = z.infer<typeof subscriptionSchema>
-
-const sessionSchema = z.object({
-  /** Random for each session. The keys of its cursors begin with it. */
-  id: z.number(),
-  /** Random for each connection. Only the newest one may write. */
-  writer: z.number(),
-  /** 0 while the cursors are incomplete. The record's own time is postponed by its task. */
-  expiresAtMs: z.number(),
-  subscriptions: z.array(subscriptionSchema)
-})
-type SessionValue = z.infer<typeof sessionSchema>
-
-const chunkSchema = z.array(z.tuple([z.string(), z.number()]))
-
 const randomId = (): number => randomInt(1, 2 ** 48)
 
 /** The persistent MQTT sessions of all users, by uid and device. */
 export class SessionStore {
   readonly records: Records
   readonly sessions: Collection<SessionValue>
-  readonly chunks: Collection<z.infer<typeof chunkSchema>>
+  readonly chunks: Collection<ValueOfCollection<typeof mqttRecords.cursors>>
   readonly wallMs: () => number
 
   constructor(records: Records, wallMs: () => number) {
     this.records = records
     this.wallMs = wallMs
-    const scope = 'user'
-    const session = { name: 'mqtt-session', scope, schema: sessionSchema, hasTasks: true } as const
-    this.sessions = records.collection(session)
-    this.chunks = records.collection({ name: 'mqtt-cursors', scope, schema: chunkSchema })
+    this.sessions = records.collection(mqttRecords.session)
+    this.chunks = records.collection(mqttRecords.cursors)
   }
 
   /** For entry points: deletes the cursors of expired sessions. */
@@ -144,7 +124,7 @@ export class StoredSession {
     this.#version = found?.version ?? 0
   }
 
-  get subscriptions(): readonly Subscription[] {
+  get subscriptions(): readonly MqttSubscription[] {
     return this.#value.subscriptions
   }
 
@@ -191,13 +171,13 @@ export class StoredSession {
    * session, and with the errors of records; the next save then stores the same changes.
    * @param isLast the connection has ended, and the lifetime begins.
    */
-  save(subscriptions: Subscription[], isLast = false): Promise<void> {
+  save(subscriptions: MqttSubscription[], isLast = false): Promise<void> {
     const saved = this.#saving.then(() => this.#save(subscriptions, isLast))
     this.#saving = saved.catch(() => undefined)
     return saved
   }
 
-  async #save(subscriptions: Subscription[], isLast: boolean): Promise<void> {
+  async #save(subscriptions: MqttSubscription[], isLast: boolean): Promise<void> {
     const { chunks, wallMs } = this.#store
     const changed = [...this.#changed]
     this.#changed.clear()

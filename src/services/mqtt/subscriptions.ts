@@ -1,9 +1,9 @@
 import { RingsetError } from '../../base/errors.ts'
 import type { Packet } from '../../protocol/packets/packet.ts'
 import type { RoomMessage } from '../../protocol/packets/room-kinds.ts'
+import type { MqttSubscription } from '../../protocol/records/device-records.ts'
 import { Membership, type MembershipEnv } from '../../sdk/client/rooms/membership.ts'
 import { violation } from './reasons.ts'
-import type { Subscription } from './stored-session.ts'
 import { TopicFilter } from './topics.ts'
 
 /** Limits of the subscriptions of a session. They are stored in one record. */
@@ -28,7 +28,7 @@ export interface RoomEvents {
 export class Subscriptions {
   readonly #env: MembershipEnv
   readonly #events: RoomEvents
-  readonly #byFilter = new Map<string, readonly [Subscription, TopicFilter]>()
+  readonly #byFilter = new Map<string, readonly [MqttSubscription, TopicFilter]>()
   readonly #rooms = new Map<string, Membership>()
 
   constructor(env: MembershipEnv, events: RoomEvents) {
@@ -36,12 +36,12 @@ export class Subscriptions {
     this.#events = events
   }
 
-  get all(): Subscription[] {
+  get all(): MqttSubscription[] {
     return [...this.#byFilter.values()].map(([subscription]) => subscription)
   }
 
   /** Continues the subscriptions of a stored session. */
-  restore(subscriptions: readonly Subscription[]): void {
+  restore(subscriptions: readonly MqttSubscription[]): void {
     for (const subscription of subscriptions) {
       const filter = new TopicFilter(subscription.filter)
       this.#byFilter.set(filter.text, [subscription, filter])
@@ -53,7 +53,7 @@ export class Subscriptions {
    * Adds or replaces a subscription. Resolves with its QoS: rooms have only 0. Rejects with
    * BAD_TOPIC, UNSUPPORTED, TOO_MANY_SUBSCRIPTIONS, and the errors of a room.
    */
-  async add(wanted: Subscription, wantsKept: boolean): Promise<0 | 1> {
+  async add(wanted: MqttSubscription, wantsKept: boolean): Promise<0 | 1> {
     if (wanted.filter.startsWith('$share/')) {
       throw violation('sharedUnsupported', 'shared subscriptions are not supported')
     }

@@ -17,8 +17,17 @@ import { PushService } from './push.ts'
 import { subscriptionsPerUser } from './subscriptions.ts'
 
 const notification: Notification = {
-  ...{ uid: 'bob', deviceId: 'phone', session: 'p2p/ann/bob', msgid: 1, subscription: '' },
-  ...{ from: 'ann', atMs: 1, title: '', unread: 1, isMention: false, isWithdrawn: false },
+  uid: 'bob',
+  deviceId: 'phone',
+  session: 'p2p/ann/bob',
+  msgid: 1,
+  subscription: '',
+  from: 'ann',
+  atMs: 1,
+  title: '',
+  unread: 1,
+  isMention: false,
+  isWithdrawn: false,
   content: undefined
 }
 

@@ -6,7 +6,7 @@ import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { PublicHttpClient } from '../../net/http-client.ts'
 import { hardLimits } from '../../protocol/packets/layouts.ts'
 import type { Notification } from '../../protocol/push/notification-kinds.ts'
-import type { Subscription } from '../../protocol/push/subscription.ts'
+import type { Subscription } from '../../protocol/records/device-records.ts'
 import type { Caller } from '../entry/service/callers.ts'
 import type { ServiceContext } from '../entry/service/service.ts'
 import { PushSender, type SenderOptions } from './push-sender.ts'
@@ -126,7 +126,10 @@ export class PushService {
     })
     routes.add(
       {
-        ...{ method: 'GET', path: '/push/key', access, answer: z.object({ key: z.string() }) },
+        method: 'GET',
+        path: '/push/key',
+        access,
+        answer: z.object({ key: z.string() }),
         summary: 'The public VAPID key, with which a browser subscribes'
       },
       async () => {
@@ -136,7 +139,10 @@ export class PushService {
     )
     routes.add(
       {
-        ...{ method: 'GET', path: '/push/subscriptions', access, answer: z.array(described) },
+        method: 'GET',
+        path: '/push/subscriptions',
+        access,
+        answer: z.array(described),
         summary: 'The push subscriptions of the user'
       },
       async ({ caller }) => (await this.#inForce(caller.uid)).map(describe)
@@ -161,7 +167,10 @@ export class PushService {
     )
     routes.add(
       {
-        ...{ method: 'POST', path: '/push/test', access, answer: z.array(tested) },
+        method: 'POST',
+        path: '/push/test',
+        access,
+        answer: z.array(tested),
         summary: 'Sends a test notification to the devices of the user'
       },
       ({ caller }) => this.#test(caller.uid)

@@ -1,26 +1,14 @@
 import { createHash } from 'node:crypto'
-import { z } from 'zod'
-import { RingsetError } from '../../base/errors.ts'
 import type { RecordChange } from '../../protocol/packets/record-kinds.ts'
-import { type Subscription, subscriptionRecords } from '../../protocol/push/subscription.ts'
+import type { ValueOfCollection } from '../../protocol/records/declaration.ts'
+import { pushRecords, type Subscription } from '../../protocol/records/device-records.ts'
 import type { Collection } from '../records/collection.ts'
+import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import type { Records } from '../records/records.ts'
 
 /** A further subscription of a user replaces the one that expires first. */
 export const subscriptionsPerUser = 10
-const attemptsMax = 8
 
-const subscription = z.object({
-  deviceId: z.string(),
-  service: z.enum(['web', 'apns', 'fcm']),
-  address: z.string(),
-  keys: z.object({ p256dh: z.string(), auth: z.string() }).optional(),
-  showsText: z.boolean(),
-  signInId: z.number(),
-  expiresAtMs: z.number()
-})
-const holder = z.object({ uid: z.string(), atMs: z.number().default(0) })
-const claim = z.object({ address: z.string(), atMs: z.number() })
 /** A claim that its request has not completed is due after this time. */
 const claimMs = 5_000
 
@@ -35,31 +23,19 @@ export class Subscriptions {
   readonly #records: Records
   readonly #lists: Collection<string[]>
   readonly #devices: Collection<Subscription>
-  readonly #holders: Collection<z.output<typeof holder>>
+  readonly #holders: Collection<ValueOfCollection<typeof pushRecords.holder>>
   /** By device: its address has yet to be taken from its previous user. */
-  readonly #claims: Collection<z.output<typeof claim>>
+  readonly #claims: Collection<ValueOfCollection<typeof pushRecords.claim>>
   readonly #wallMs: () => number
 
   constructor(records: Records, wallMs: () => number) {
     this.#wallMs = wallMs
-    const { list, device } = subscriptionRecords
     this.#records = records
-    // As a task, a list that has expired can be read, with its version, until it is deleted.
-    this.#lists = records.collection({
-      name: list,
-      scope: 'user',
-      schema: z.array(z.string()),
-      hasTasks: true
-    })
-    this.#devices = records.collection({ name: device, scope: 'user', schema: subscription })
-    this.#holders = records.collection({ name: 'push-address', scope: 'shared', schema: holder })
+    this.#lists = records.collection(pushRecords.list)
+    this.#devices = records.collection(pushRecords.device)
+    this.#holders = records.collection(pushRecords.holder)
     records.onDue(this.#lists, async () => {})
-    this.#claims = records.collection({
-      name: 'push-claim',
-      scope: 'user',
-      schema: claim,
-      hasTasks: true
-    })
+    this.#claims = records.collection(pushRecords.claim)
     records.onDue(this.#claims, async ({ owner, value: { address, atMs } }) => {
       const own = (await this.of(owner)).find(one => one.address === address)
       if (own !== undefined) await this.#claim(owner, own, atMs, true)
@@ -134,7 +110,7 @@ export class Subscriptions {
     change: (all: Subscription[]) => Subscription[],
     others: readonly RecordChange[] = []
   ): Promise<Subscription[]> {
-    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    return compareAndSet<Subscription[]>(async () => {
       const list = await this.#lists.get(uid)
       const before = list === undefined ? [] : await this.of(uid)
       const after = change(before)
@@ -155,7 +131,7 @@ export class Subscriptions {
         ...added.map(one => this.#devices.putting(one.deviceId, one, { dueAtMs: one.expiresAtMs }))
       ])
       if (isApplied) return removed
-    }
-    throw new RingsetError('OVERLOADED', 'too many concurrent changes of subscriptions')
+      return conflict
+    })
   }
 }

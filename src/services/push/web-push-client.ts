@@ -1,11 +1,11 @@
 import { createHmac } from 'node:crypto'
-import { z } from 'zod'
 import type { Clock } from '../../base/ports.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import type { HttpAnswer, HttpClient } from '../../net/http-client.ts'
 import { notificationLimits } from '../../protocol/push/notification-kinds.ts'
 import type { PushPayload } from '../../protocol/push/payload.ts'
-import type { Subscription } from '../../protocol/push/subscription.ts'
+import type { Subscription } from '../../protocol/records/device-records.ts'
+import { type KeyPair, pushRecords } from '../../protocol/records/device-records.ts'
 import { RecentAnswers } from '../entry/service/recent-answers.ts'
 import type { Collection } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
@@ -20,8 +20,6 @@ const signaturesMax = 1_000
 /** Apple refuses a request without a subject, or with `localhost` in it. */
 const placeholderContact = 'mailto:operator@example.org'
 
-const keyPair = z.object({ publicKey: z.string(), privateKey: z.string() })
-type KeyPair = z.output<typeof keyPair>
 const keysOwner = 'push/keys'
 
 export interface WebPushOptions {
@@ -41,11 +39,7 @@ export class WebPushClient {
 
   constructor(options: WebPushOptions) {
     this.#options = options
-    this.#stored = options.records.collection({
-      name: 'push-keys',
-      scope: 'shared',
-      schema: keyPair
-    })
+    this.#stored = options.records.collection(pushRecords.keys)
     this.#keys = new RecentAnswers(options.clock.nowMs)
   }
 

@@ -1,15 +1,14 @@
 import { randomInt } from 'node:crypto'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError } from '../../base/errors.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
 import {
   parseRecordKey,
   type RecordChange,
-  type RecordScope,
-  recordKey,
   recordLimits,
   type StoredRecord
 } from '../../protocol/packets/record-kinds.ts'
+import { type CollectionFormat, encodeValue, keyIn } from '../../protocol/records/declaration.ts'
+import { compareAndSet, conflict } from './compare-and-set.ts'
 
 /** How records reach the routers. The calls reject with the code of the error. */
 export interface RecordPort {
@@ -33,19 +32,6 @@ export interface Item<T> {
   readonly dueAtMs: number
 }
 
-export interface CollectionOptions<T> {
-  /** Unique in the cluster: lower-case letters and hyphens. It is part of the stored keys. */
-  readonly name: string
-  readonly scope: RecordScope
-  /** Checks stored values; a schema of zod, for example. It should accept unknown fields. */
-  readonly schema: { parse(value: unknown): T }
-  /**
-   * The due records are tasks for a handler (`Records.onDue`), and can be read until it succeeds.
-   * Otherwise `dueAtMs` is an expiry: a due record is no longer returned.
-   */
-  readonly hasTasks?: boolean
-}
-
 export interface WriteOptions {
   /** The version that the record must have; 0 if it must not exist. By default, any. */
   readonly version?: number | undefined
@@ -60,9 +46,6 @@ export interface ListOptions {
   /** At most `recordLimits.page`, which is the default. */
   readonly limit?: number
 }
-
-/** Attempts of `update` before it rejects with OVERLOADED. */
-const updateAttempts = 12
 
 /** A part of a key by which later times come first. */
 export const newestFirst = (atMs: number): string =>
@@ -91,12 +74,12 @@ export async function writeRecords(
 export class Collection<T> {
   readonly name: string
   readonly #port: RecordPort
-  readonly #options: CollectionOptions<T>
+  readonly #format: CollectionFormat<T>
 
-  constructor(port: RecordPort, options: CollectionOptions<T>) {
-    this.name = options.name
+  constructor(port: RecordPort, format: CollectionFormat<T>) {
+    this.name = format.name
     this.#port = port
-    this.#options = options
+    this.#format = format
   }
 
   async get(owner: string, key = ''): Promise<Item<T> | undefined> {
@@ -155,7 +138,7 @@ export class Collection<T> {
     change: (value: T | undefined) => R | Promise<R>,
     dueAtMs?: number
   ): Promise<R> {
-    for (let attempt = 0; attempt < updateAttempts; attempt++) {
+    return compareAndSet<R>(async () => {
       const stored = await this.#stored(owner, key)
       const before = stored && this.#isLive(stored) ? this.decode(stored) : undefined
       const json = JSON.stringify(before?.value)
@@ -168,16 +151,15 @@ export class Collection<T> {
           ? this.deleting(key, version)
           : this.putting(key, value, { version, dueAtMs: dueAtMs ?? before?.dueAtMs })
       if (await writeRecords(this.#port, owner, [write])) return value
-      await sleep(Math.random() * Math.min(2 ** (attempt + 1), 200))
-    }
-    throw new RingsetError('OVERLOADED', 'too many concurrent changes of a record')
+      return conflict
+    })
   }
 
   /** A change for `Records.write`. */
   putting(key: string, value: T, { version, dueAtMs = 0 }: WriteOptions = {}): RecordChange {
-    const json = Buffer.from(JSON.stringify(value))
+    const json = encodeValue(value)
     checkSize('the value of a record', json.length, recordLimits.valueBytes)
-    const isTask = this.#options.hasTasks === true
+    const isTask = this.#format.hasTasks === true
     const content = { value: json, dueAtMs: Math.ceil(dueAtMs), isTask }
     return { key: this.#keyOf(key), version, content }
   }
@@ -188,7 +170,7 @@ export class Collection<T> {
   }
 
   decode({ owner, key, value, version, dueAtMs }: StoredRecord): Item<T> {
-    const parsed = this.#options.schema.parse(JSON.parse(value.toString()))
+    const parsed = this.#format.schema.parse(JSON.parse(value.toString()))
     return { owner, key: parseRecordKey(key).key, value: parsed, version, dueAtMs }
   }
 
@@ -206,7 +188,7 @@ export class Collection<T> {
   }
 
   #keyOf(key: string): string {
-    const stored = recordKey(this.#options.scope, this.name, key)
+    const stored = keyIn(this.#format, key)
     checkSize('the key of a record', stored.length, recordLimits.keyBytes)
     return stored
   }

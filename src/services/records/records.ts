@@ -11,13 +11,8 @@ import {
   type StoredRecord,
   scopePrefix
 } from '../../protocol/packets/record-kinds.ts'
-import {
-  Collection,
-  type CollectionOptions,
-  type Item,
-  type RecordPort,
-  writeRecords
-} from './collection.ts'
+import type { CollectionFormat } from '../../protocol/records/declaration.ts'
+import { Collection, type Item, type RecordPort, writeRecords } from './collection.ts'
 import { TaskLanes } from './task-lanes.ts'
 
 /** Where the due records are found. */
@@ -47,8 +42,9 @@ export class Records {
     this.#handlers.set(erasureTask, ({ owner }) => this.#erase(owner))
   }
 
-  collection<T>(options: CollectionOptions<T>): Collection<T> {
-    return new Collection(this.#port, options)
+  /** @param format a declaration in `protocol/records`. */
+  collection<T>(format: CollectionFormat<T>): Collection<T> {
+    return new Collection(this.#port, format)
   }
 
   /**

@@ -201,7 +201,9 @@ it.each([
 it('the certificate of a relay opens neither a peer port nor a control port', async () => {
   const { network, address } = await startNetwork({ nodeId: 'n1' })
   const control = await startControlServer({
-    ...{ host: '127.0.0.1', port: 0, log: silentLog },
+    host: '127.0.0.1',
+    port: 0,
+    log: silentLog,
     credential: constant(await testCredential('node', 'n1')),
     source: forEachCall(() => () => Promise.reject(new Error('refused'))) as never
   })

@@ -71,7 +71,10 @@ export class Relay {
     this.#upstreams = new Upstreams({ ...env, upstreams, areRelays, credential, behind })
     const connections = Math.min(limits.connections, shareDescriptors(upstreams.length).clients)
     this.#clients = new ClientPorts({
-      ...{ ...env, id, upstreams: this.#upstreams, certificate: this.#certificate },
+      ...env,
+      id,
+      upstreams: this.#upstreams,
+      certificate: this.#certificate,
       limits: { ...limits, connections, exemptNetworks: ['127.0.0.1', '::1'] }
     })
     this.#linkPort = linkPort === undefined ? undefined : this.#newLinkPort(env)
@@ -94,7 +97,9 @@ export class Relay {
 
   #newLinkPort({ clock, log }: RelayEnv): RelayPort {
     return new RelayPort({
-      ...{ clock, log, credential: this.#credential },
+      clock,
+      log,
+      credential: this.#credential,
       isListed: relay => this.#upstreams.isListed(relay),
       directory: () => encodeDirectory(this.#upstreams.reachable()),
       onClient: (client, transport) => {

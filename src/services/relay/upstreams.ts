@@ -1,4 +1,5 @@
 import { randomInt } from 'node:crypto'
+import { backoffMs } from '../../base/backoff.ts'
 import type { Log, Metrics } from '../../base/ports.ts'
 import { FailureLog } from '../../net/failure-log.ts'
 import type { Directory, ListedGateway } from '../../net/relay/link-protocol.ts'
@@ -52,7 +53,7 @@ interface Upstream {
   /** All gateways share one. Each relay has its own, with the gateways that it reaches. */
   readonly copy: DirectoryCopy
   readonly links: Set<RelayLink>
-  retryMs: number
+  failures: number
   retryTimer: NodeJS.Timeout | undefined
 }
 
@@ -120,7 +121,7 @@ export class Upstreams {
     if (this.#upstreams.has(target)) return
     const copy = this.#options.areRelays ? new DirectoryCopy() : this.#ofGateways
     const links = new Set<RelayLink>()
-    const upstream = { target, copy, links, retryMs: retryMinMs, retryTimer: undefined }
+    const upstream = { target, copy, links, failures: 0, retryTimer: undefined }
     this.#upstreams.set(target, upstream)
     this.#dial(upstream)
   }
@@ -148,13 +149,14 @@ export class Upstreams {
   }
 
   #onFailed(upstream: Upstream, link: RelayLink, reason: string): void {
-    const { target, retryMs } = upstream
+    const { target } = upstream
+    const retryMs = backoffMs(upstream.failures, retryMinMs, retryMaxMs)
     this.#options.metrics.count('relay_link_failures_total')
     this.#failures.warn(target, { target, reason })
     upstream.links.delete(link)
     if (upstream.retryTimer === undefined) {
       upstream.retryTimer = setTimeout(() => this.#dial(upstream), retryMs)
-      upstream.retryMs = Math.min(2 * retryMs, retryMaxMs)
+      upstream.failures++
     }
     if (link.roundTripMs === 0 || this.links().length > 0) return
     // The cluster may return with other gateways, or from a backup with an earlier epoch.
@@ -166,7 +168,7 @@ export class Upstreams {
   #onHeartbeat(upstream: Upstream, link: RelayLink, epoch: number, etag: string): void {
     const { areRelays, log, metrics } = this.#options
     const { copy } = upstream
-    upstream.retryMs = retryMinMs
+    upstream.failures = 0
     metrics.observe('relay_round_trip_ms', link.roundTripMs)
     const isOlder = !areRelays && epoch < Math.max(1, copy.directory.epoch)
     if (etag === copy.etag || isOlder || copy.isFetching) return

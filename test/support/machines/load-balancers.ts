@@ -56,8 +56,14 @@ async function startCluster(): Promise<void> {
     { role: 'logic', id: 'l1', set }
   ]
   const nodes = [1, 2, 10].map(n => ({
-    ...{ id: `m${n}`, host: `10.0.0.${n}`, listenHost: '0.0.0.0', monitorHost: '0.0.0.0' },
-    ...{ peerPort: 7001, controlPort: 7011, monitorPort: 7041, roles: n === 10 ? core : gateway(n) }
+    id: `m${n}`,
+    host: `10.0.0.${n}`,
+    listenHost: '0.0.0.0',
+    monitorHost: '0.0.0.0',
+    peerPort: 7001,
+    controlPort: 7011,
+    monitorPort: 7041,
+    roles: n === 10 ? core : gateway(n)
   }))
   const file = join(folder, 'cluster.yaml')
   const cluster = { name: 'balanced', proxyProtocolFrom: ['10.0.0.10'] }

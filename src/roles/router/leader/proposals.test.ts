@@ -48,7 +48,13 @@ function bench(
   }
   const headers = () => logged.map(data => readEntryHeader(new ByteReader(data)))
   return {
-    ...{ env, proposals, logged, results, outcomes, propose, headers },
+    env,
+    proposals,
+    logged,
+    results,
+    outcomes,
+    propose,
+    headers,
     knowNoTable: () => {
       view = emptyTableView
     },

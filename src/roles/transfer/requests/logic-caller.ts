@@ -1,3 +1,4 @@
+import { backoffMs, withJitter } from '../../../base/backoff.ts'
 import { type ErrorCode, errorCodeOf, errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { type PendingEntry, PendingTable } from '../../../base/pending-table.ts'
@@ -284,7 +285,7 @@ export class LogicCaller {
     const uid = uidOf(call)
     const to = this.#picker.pick(uid, call.avoid)
     const { attemptMs } = this.#options
-    const leastMs = attemptMs * 2 ** Math.min(call.failures, 2)
+    const leastMs = backoffMs(call.failures, attemptMs, 4 * attemptMs)
     const measuredMs = call.set.load.roundTrip.timeoutMs(leastMs, 4 * attemptMs)
     const timeoutMs = Math.min(measuredMs, call.deadlineAtMs - now)
     const sent = packet(call.kind, call.payload as PayloadOf<LogicRequest>, {
@@ -326,9 +327,9 @@ export class LogicCaller {
 
   #backOff(call: Call, retryAfterMs: number): void {
     this.#settle(call)
-    const exponential = minBackoffMs * 2 ** Math.min(call.failures++, 16)
-    const delayMs = Math.max(Math.min(exponential, maxBackoffMs), retryAfterMs * 2)
-    this.#wake(call, this.#env.nowMs() + delayMs * (0.5 + this.#env.random.float() / 2))
+    const ownMs = backoffMs(call.failures++, minBackoffMs, maxBackoffMs)
+    const delayMs = Math.max(ownMs, retryAfterMs * 2)
+    this.#wake(call, this.#env.nowMs() + withJitter(delayMs, this.#env.random.float()))
   }
 
   #wake(call: Call, atMs: number): void {

@@ -1,3 +1,4 @@
+import { backoffMs, withJitter } from '../../../base/backoff.ts'
 import type { ErrorCode } from '../../../base/error-codes/error-codes.ts'
 import type { RingsetError } from '../../../base/errors.ts'
 import type { Random } from '../../../base/ports.ts'
@@ -67,7 +68,7 @@ export class ReconnectDelay {
     // After a stable connection the first delay is short but random: many clients reconnect at
     // once.
     if (this.#attempts === 0) return leastMs + this.#spreadMs * jitter
-    const backoffMs = Math.min(firstMs * 2 ** Math.min(this.#attempts - 1, 10), maxMs)
-    return Math.max(backoffMs * (0.5 + jitter / 2), leastMs * (1 + jitter))
+    const delayMs = backoffMs(this.#attempts - 1, firstMs, maxMs)
+    return Math.max(withJitter(delayMs, jitter), leastMs * (1 + jitter))
   }
 }

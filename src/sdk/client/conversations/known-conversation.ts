@@ -118,7 +118,13 @@ export class KnownConversation {
     const mentions = newer.filter(({ mentionBy }) => mentionBy && !blockedUsers.has(mentionBy))
     const isVisible = message && isContent(message) && message.msgid > settings.clearedTo
     return {
-      ...{ session, group, readTo, peerReadTo, peerDeliveredTo, settings, isRequest },
+      session,
+      group,
+      readTo,
+      peerReadTo,
+      peerDeliveredTo,
+      settings,
+      isRequest,
       peer: peerOf(parseSession(session), uid) ?? '',
       latest: isVisible ? new ReceivedMessage(session, message) : undefined,
       atMs: message?.atMs ?? 0,

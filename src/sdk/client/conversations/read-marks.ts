@@ -1,3 +1,4 @@
+import { backoffMs, withJitter } from '../../../base/backoff.ts'
 import type { RingsetError } from '../../../base/errors.ts'
 import type { Clock } from '../../../base/ports.ts'
 import type { HistoryPage, ReadState } from '../../../protocol/packets/layouts.ts'
@@ -54,7 +55,7 @@ export function readIntervalMs(memberCount: number): number {
 
 /** Pause after this number of failed requests in a row. Random, so that devices spread. */
 export function retryDelayMs(failures: number): number {
-  return Math.min(firstRetryMs * 2 ** (failures - 1), maxRetryMs) * (0.5 + Math.random() / 2)
+  return withJitter(backoffMs(failures - 1, firstRetryMs, maxRetryMs), Math.random())
 }
 
 /**

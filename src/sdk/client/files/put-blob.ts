@@ -67,7 +67,9 @@ async function putStream(request: BlobRequest): Promise<TextAnswer> {
     body: data.stream().pipeThrough(counter),
     signal,
     // Otherwise `fetch` keeps a copy of the body for a redirection.
-    ...{ redirect: 'error', window: null, duplex: 'half' }
+    redirect: 'error',
+    window: null,
+    duplex: 'half'
   })
   return { status: response.status, text: await response.text() }
 }

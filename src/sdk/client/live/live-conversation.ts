@@ -279,7 +279,13 @@ class Live implements LiveConversation {
       .filter(item => typeof item === 'object')
     opened?.keepNamed(named)
     return {
-      ...{ pinned, unread, unreadMentions, readTo, settings, isRequest, isBlocked },
+      pinned,
+      unread,
+      unreadMentions,
+      readTo,
+      settings,
+      isRequest,
+      isBlocked,
       items: [...stored, ...unsent.filter(({ msgid = timeline.to + 1 }) => msgid > timeline.to)],
       loaded: timeline.loaded,
       loading: range?.running !== undefined,

@@ -26,8 +26,12 @@ async function open(history: Message[], state: string, restoredFrom: number) {
     preferences: { loadBlocked: () => {} }
   }
   const env = {
-    ...{ call, conversations, unsent: { removeSent: () => {} } },
-    ...{ uid: () => 'ann', consume: () => () => {}, restoredFrom: () => restoredFrom }
+    call,
+    conversations,
+    unsent: { removeSent: () => {} },
+    uid: () => 'ann',
+    consume: () => () => {},
+    restoredFrom: () => restoredFrom
   } as unknown as OpenEnv
   const group = { info: async () => ({ state }) } as unknown as Group
   const opened = new OpenConversation(session, group, env, () => {})

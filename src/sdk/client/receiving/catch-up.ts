@@ -1,3 +1,4 @@
+import { backoffMs } from '../../../base/backoff.ts'
 import type { Random } from '../../../base/ports.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { Cursor, Position } from '../../../protocol/packets/layouts.ts'
@@ -56,7 +57,7 @@ export class CatchUp {
   #phase = 1
   /** End of the pause; infinite: no pause. */
   #pausedUntilMs = Number.POSITIVE_INFINITY
-  #pauseMs = minPauseMs
+  #pauses = 0
   /** Sequence of the unanswered PING; 0: none. */
   #sequence = 0
   #sentAtMs = 0
@@ -95,7 +96,7 @@ export class CatchUp {
     const { heartbeatMinMs, heartbeatMaxMs, bodyLimitBytes, position } = welcome
     this.#heartbeat.bounds(heartbeatMinMs, heartbeatMaxMs)
     this.#limitBytes = Math.max(cursorBytes.min, Math.min(bodyLimitBytes, cursorBytes.max))
-    this.#pauseMs = minPauseMs
+    this.#pauses = 0
     this.#receivedAtMs = nowMs
     // Spreads the heartbeats of devices that connect together.
     this.#phase = 1 - 0.9 * this.#env.random.float()
@@ -193,7 +194,7 @@ export class CatchUp {
     const hasProgress = this.#progress > this.#progressAtPing
     const hasNewGaps = inbox.hasGaps && !this.#hadGapsAtPing
     if (!unfinished && isComplete) this.#finishStart()
-    if (!unfinished || hasProgress) this.#pauseMs = minPauseMs
+    if (!unfinished || hasProgress) this.#pauses = 0
     if (unfinished ? (more && hasProgress) || hasNewGaps : !isComplete || hasBacklog)
       this.#ping(nowMs)
     else if (unfinished) this.#pause(nowMs, 0)
@@ -312,8 +313,8 @@ export class CatchUp {
   }
 
   #pause(nowMs: number, retryAfterMs: number): void {
-    const delayMs = Math.max(this.#pauseMs * (0.5 + this.#env.random.float()), retryAfterMs)
-    this.#pauseMs = Math.min(this.#pauseMs * 2, maxPauseMs)
+    const pauseMs = backoffMs(this.#pauses++, minPauseMs, maxPauseMs)
+    const delayMs = Math.max(pauseMs * (0.5 + this.#env.random.float()), retryAfterMs)
     this.#pausedUntilMs = nowMs + delayMs
   }
 }

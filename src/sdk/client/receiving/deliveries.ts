@@ -1,3 +1,4 @@
+import { backoffMs } from '../../../base/backoff.ts'
 import type { Log, LogFacts } from '../../../base/ports.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
 import { isContent } from '../../../protocol/packets/message-header.ts'
@@ -178,7 +179,7 @@ export class Deliveries {
 
   #onRunFailure(pending: Pending, run: Run, error: unknown): void {
     const { attempt } = run
-    const retryInMs = Math.min(firstRetryMs * 2 ** Math.min(attempt - 1, 10), maxRetryMs)
+    const retryInMs = backoffMs(attempt - 1, firstRetryMs, maxRetryMs)
     run.running = false
     run.dueAtMs = this.#options.nowMs() + retryInMs
     if (this.#consumers.has(run.consumer)) {

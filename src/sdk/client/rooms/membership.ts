@@ -1,3 +1,4 @@
+import { backoffMs } from '../../../base/backoff.ts'
 import { errorCodeOf, errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import type { Random } from '../../../base/ports.ts'
@@ -118,7 +119,7 @@ export class Membership {
   #failed(error: RingsetError): void {
     // The gateway cancels a join if another tab has left the room in the meantime.
     if (errorCodes[error.code].retry || error.code === 'CANCELLED') {
-      const pauseMs = Math.min(shortestPauseMs * 2 ** this.#failures++, longestPauseMs)
+      const pauseMs = backoffMs(this.#failures++, shortestPauseMs, longestPauseMs)
       this.#enter('joining', error, this.#env.nowMs() + pauseMs * (0.5 + this.#env.random.float()))
     } else this.leave(error)
   }

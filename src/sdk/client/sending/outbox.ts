@@ -1,3 +1,4 @@
+import { backoffMs } from '../../../base/backoff.ts'
 import { type ErrorCode, errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { TimerWheel, type WheelEntry } from '../../../base/timer-wheel.ts'
@@ -275,10 +276,10 @@ export class Outbox {
       this.#makeDue(item)
       return true
     }
-    const backoffMs = Math.min(minBackoffMs * 2 ** Math.min(item.failures++, 10), maxBackoffMs)
+    const ownMs = backoffMs(item.failures++, minBackoffMs, maxBackoffMs)
     this.#queues.get(item.session)!.window.failed(item, 'backoff')
     item.refusedWith = code
-    const atMs = nowMs + Math.max(backoffMs, retryAfterMs)
+    const atMs = nowMs + Math.max(ownMs, retryAfterMs)
     this.#wheel.schedule(item, Math.min(atMs, item.deadlineAtMs))
     return true
   }

@@ -1,6 +1,7 @@
 import { Secret, TOTP } from 'otpauth'
+import { backoffMs } from '../../../base/backoff.ts'
+import type { FactorSecrets } from '../../../protocol/records/account-records.ts'
 import { hashOf } from '../../entry/guesses/known-sources.ts'
-import type { FactorSecrets } from '../accounts.ts'
 
 const stepMs = 30_000
 /** Wrong codes in a row before the first pause. Each further one doubles the pause. */
@@ -52,7 +53,7 @@ export function afterCode(
 
 export function afterWrongCode(secrets: FactorSecrets, wallMs: number): FactorSecrets {
   const wrongCodes = secrets.wrongCodes + 1
-  const pauseMs = Math.min(stepMs * 2 ** (wrongCodes - wrongCodesMax), pauseMaxMs)
+  const pauseMs = backoffMs(wrongCodes - wrongCodesMax, stepMs, pauseMaxMs)
   return {
     ...secrets,
     wrongCodes,

@@ -1,12 +1,13 @@
-import { z } from 'zod'
 import { RingsetError } from '../../../base/errors.ts'
+import type { Account, Factor, FactorSecrets } from '../../../protocol/records/account-records.ts'
+import { accountRecords, type TicketFacts } from '../../../protocol/records/account-records.ts'
 import { deviceNameOf } from '../../entry/devices/device-name.ts'
 import type { DeviceRequest } from '../../entry/devices/devices.ts'
 import { hashOf } from '../../entry/guesses/known-sources.ts'
 import type { Caller } from '../../entry/service/callers.ts'
 import type { ServiceContext } from '../../entry/service/service.ts'
 import type { Collection } from '../../records/collection.ts'
-import type { Account, Accounts, BuiltInOptions, Factor, FactorSecrets } from '../accounts.ts'
+import type { Accounts, BuiltInOptions } from '../accounts.ts'
 import {
   afterCode,
   afterWrongCode,
@@ -16,7 +17,7 @@ import {
   totpUri
 } from './codes.ts'
 import { passkeyOptions, verifyNewPasskey, verifyPasskey } from './passkeys.ts'
-import { expired, type Ticket, type TicketFacts, Tickets } from './tickets.ts'
+import { expired, type Ticket, Tickets } from './tickets.ts'
 
 const factorsMax = 8
 /** An account has one authenticator app. */
@@ -48,7 +49,7 @@ export class Factors {
     this.#accounts = accounts
     this.#options = options
     this.tickets = new Tickets(records)
-    this.#proofs = records.collection({ name: 'factor-proof', scope: 'user', schema: z.string() })
+    this.#proofs = records.collection(accountRecords.factorProof)
     signIns.onEnd(async ({ uid, signInId }) => void (await this.#proofs.delete(uid, `${signInId}`)))
     signIns.onCancelPending(uid => this.tickets.endAll(uid))
     callers.setCondition(caller => this.#mayContinue(caller))
@@ -88,7 +89,9 @@ export class Factors {
     )
     const known = passkeys.flatMap(item => item?.value ?? [])
     return {
-      ...{ uid, factors, needsProof: !mayChange(account, ticket) },
+      uid,
+      factors,
+      needsProof: !mayChange(account, ticket),
       isRequired: this.#isRequired(uid, account),
       recoveryCodesLeft: factorSecrets?.recovery.length ?? 0,
       totp: { secret, uri: totpUri(secret, this.#options.cluster, uid) },

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
 import type { AuthenticationResponseJSON, RegistrationResponseJSON } from '@simplewebauthn/server'
 import { RingsetError } from '../../../base/errors.ts'
-import type { Passkey } from '../accounts.ts'
+import type { Passkey } from '../../../protocol/records/account-records.ts'
 
 /** EdDSA, ES256 and RS256. */
 const algorithms = [-8, -7, -257]

@@ -1,6 +1,10 @@
 import { randomBytes } from 'node:crypto'
-import { z } from 'zod'
 import { RingsetError } from '../../../base/errors.ts'
+import {
+  accountRecords,
+  type StoredTicket,
+  type TicketFacts
+} from '../../../protocol/records/account-records.ts'
 import { readUid } from '../../../protocol/token-claim.ts'
 import { hashOf } from '../../entry/guesses/known-sources.ts'
 import type { Collection, Item } from '../../records/collection.ts'
@@ -10,35 +14,16 @@ import { newTotpSecret } from './codes.ts'
 const ticketMs = 900_000
 const endedAtOnce = 16
 
-const facts = z.object({
-  /** The ticket ends with this password. */
-  passwordHash: z.string(),
-  issuedAtMs: z.number(),
-  /** Set if the user is signed in, and only changes the factors. */
-  signInId: z.number().optional(),
-  deviceName: z.string().optional(),
-  deviceKey: z.string().optional()
-})
-export type TicketFacts = z.output<typeof facts>
-
-const stored = facts.extend({
-  /** That of the account after a proof. Until then random: a first factor gives it the account. */
-  epoch: z.string(),
-  challenge: z.string(),
-  /** For a new authenticator app. */
-  totpSecret: z.string()
-})
-type Stored = z.output<typeof stored>
-export type Ticket = Item<Stored>
+export type Ticket = Item<StoredTicket>
 
 const randomText = (): string => randomBytes(24).toString('base64url')
 
 /** A ticket proves that its holder has given the password. Methods reject with TICKET_EXPIRED. */
 export class Tickets {
-  readonly #tickets: Collection<Stored>
+  readonly #tickets: Collection<StoredTicket>
 
   constructor(records: Records) {
-    this.#tickets = records.collection({ name: 'ticket', scope: 'user', schema: stored })
+    this.#tickets = records.collection(accountRecords.ticket)
   }
 
   /** Resolves with the secret, of which only the hash is stored. */

@@ -44,7 +44,15 @@ export function shownMessage(message: Message): Plain<api.Message> {
   const isOpaque = type === 'bytes' || type === 'other'
   const { content } = message
   return {
-    ...{ session, msgid, from, atMs, type, editedAtMs, recalled, pinned, reactions },
+    session,
+    msgid,
+    from,
+    atMs,
+    type,
+    editedAtMs,
+    recalled,
+    pinned,
+    reactions,
     text: isOpaque || type === 'break' ? '' : message.text,
     content:
       type === 'structured'
@@ -182,7 +190,10 @@ export const messageMethods = {
           const parts = parseSession(session)
           const latest = isContent(message) ? new ReceivedMessage(session, message) : undefined
           return {
-            ...{ session, unread, readTo, title: group?.title },
+            session,
+            unread,
+            readTo,
+            title: group?.title,
             peer: peerOf(parts, uid),
             group: isGroup(session) ? parts.routingKey : undefined,
             latest: latest && shownMessage(latest)

@@ -100,8 +100,12 @@ describe('the surviving replica of a set without a majority', () => {
     const silent = { state: 'unreachable', lastIndex: 0, lastTerm: 0, applied: 0 }
     expect(plan).toMatchObject({ set: 's2', lost: false })
     expect(plan.survivor).toEqual({
-      ...{ replica: 2, node: 'n2', state: 'sound' },
-      ...{ lastIndex: 100, lastTerm: 4, applied: 97 }
+      replica: 2,
+      node: 'n2',
+      state: 'sound',
+      lastIndex: 100,
+      lastTerm: 4,
+      applied: 97
     })
     expect(plan.others).toEqual([
       { replica: 1, node: 'n1', ...silent },

@@ -1,5 +1,6 @@
 import { z } from 'zod'
-import { refusalOf, type UserAccess, userRoles } from '../service/callers.ts'
+import { userRoles } from '../../../protocol/records/account-records.ts'
+import { refusalOf, type UserAccess } from '../service/callers.ts'
 import type { ServiceContext } from '../service/service.ts'
 import { deviceSchema } from './devices.ts'
 
@@ -12,7 +13,9 @@ export function addDeviceRoutes(
 ): void {
   routes.add(
     {
-      ...{ method: 'GET', path: '/me', access: 'user' },
+      method: 'GET',
+      path: '/me',
+      access: 'user',
       summary: 'The user of the token',
       answer: z.object({ uid: z.string(), role: z.enum(userRoles) })
     },
@@ -20,7 +23,10 @@ export function addDeviceRoutes(
   )
   routes.add(
     {
-      ...{ method: 'GET', path: '/devices', access: 'user', isRecovery: true },
+      method: 'GET',
+      path: '/devices',
+      access: 'user',
+      isRecovery: true,
       summary: 'The devices on which the user is signed in',
       answer: z.object({ devices: z.array(deviceSchema) })
     },
@@ -28,7 +34,10 @@ export function addDeviceRoutes(
   )
   routes.add(
     {
-      ...{ method: 'DELETE', path: '/devices/:id', access: 'user', isRecovery: true },
+      method: 'DELETE',
+      path: '/devices/:id',
+      access: 'user',
+      isRecovery: true,
       summary: 'Sign a device out: end its renewal secret, its tokens and its connections',
       params: z.object({
         id: z
@@ -49,7 +58,9 @@ export function addDeviceRoutes(
   )
   routes.add(
     {
-      ...{ method: 'POST', path: '/logout', access: 'public' },
+      method: 'POST',
+      path: '/logout',
+      access: 'public',
       summary: 'Sign this device out, also after its token has expired',
       body: z.object({ renewal: z.string().max(1_024).describe('`renewal` of the sign-in.') }),
       answer: signedOut

@@ -4,23 +4,19 @@ import { RingsetError } from '../../../base/errors.ts'
 import type { Log } from '../../../base/ports.ts'
 import { createToken, verifyToken } from '../../../net/clients/token.ts'
 import { signInLimits } from '../../../protocol/packets/layouts.ts'
-import { signInCollection } from '../../../protocol/records/account-record.ts'
+import {
+  accountRecords,
+  type Generation,
+  type StoredSignIn,
+  type UserRole
+} from '../../../protocol/records/account-records.ts'
 import type { Collection } from '../../records/collection.ts'
 import type { Records } from '../../records/records.ts'
-import {
-  type Caller,
-  type CallerOptions,
-  refusalOf,
-  type UserAccess,
-  type UserRole,
-  userRoles
-} from '../service/callers.ts'
+import { type Caller, type CallerOptions, refusalOf, type UserAccess } from '../service/callers.ts'
 import type { SignInHooks } from '../service/sign-in-hooks.ts'
 import type { VerifiedUser } from '../user-verifier.ts'
 import { deviceNameOf } from './device-name.ts'
 import {
-  type Generation,
-  generationSchema,
   generationText,
   isReplaced,
   isSettled,
@@ -34,19 +30,6 @@ const signInsMax = 100
 const useStepMs = 60_000
 /** Lifetime of a token whose renewal secret could not be compared with its record. */
 const uncheckedTokenMs = 60_000
-
-const stored = z.object({
-  name: z.string(),
-  address: z.string(),
-  lastUsedAtMs: z.number(),
-  /** From the latest claims. */
-  role: z.enum(userRoles).catch('none'),
-  isRoleWithdrawn: z.boolean().optional(),
-  used: generationSchema.optional(),
-  proof: z.string().optional(),
-  session: z.string().optional()
-})
-type Stored = z.output<typeof stored>
 
 export const deviceSchema = z.object({
   id: z.int().describe('Identifies the sign-in among those of the user.'),
@@ -95,7 +78,7 @@ export interface DeviceOptions extends CallerOptions {
 export class Devices {
   readonly #options: DeviceOptions
   readonly #hooks: SignInHooks
-  readonly #list: Collection<Stored>
+  readonly #list: Collection<StoredSignIn>
   readonly #onEnded: (uid: string) => void
   #recheck: Recheck = async () => ({})
 
@@ -105,12 +88,7 @@ export class Devices {
     this.#options = options
     this.#hooks = hooks
     this.#onEnded = onEnded
-    this.#list = records.collection({
-      name: signInCollection,
-      scope: 'user',
-      schema: stored,
-      hasTasks: true
-    })
+    this.#list = records.collection(accountRecords.signIn)
     records.onDue(this.#list, ({ owner, key }) => hooks.end({ uid: owner, signInId: Number(key) }))
   }
 
@@ -173,7 +151,7 @@ export class Devices {
     const item = await this.#list.get(uid, `${signInId}`).catch(() => null)
     if (item === null) return unchecked
     const use = this.#useOf(request)
-    const before: Stored = item?.value ?? { ...use, role: 'none' }
+    const before: StoredSignIn = item?.value ?? { ...use, role: 'none' }
     if (hasEnded(before)) throw new RingsetError('TOKEN_REVOKED')
     if (isReplaced(generation, before.used)) await this.revoke(claim, 'reuse', request)
     const nowMs = clock.wallMs()
@@ -301,7 +279,7 @@ export class Devices {
       const some = ids.slice(at, at + signInLimits.endedAtOnce)
       await this.#options.endSignIns(uid, some)
       this.#onEnded(uid)
-      const ended: Stored = { name: '', address: '', lastUsedAtMs: 0, role: 'none' }
+      const ended: StoredSignIn = { name: '', address: '', lastUsedAtMs: 0, role: 'none' }
       const due = { dueAtMs: clock.wallMs() }
       const tasks = some.map(id => this.#list.putting(`${id}`, ended, due))
       await records.write(uid, tasks)
@@ -309,10 +287,10 @@ export class Devices {
   }
 
   /** Resolves with a free id near that of `claim`. */
-  async #add(claim: SignInClaim, value: Stored, access: UserAccess): Promise<number> {
+  async #add(claim: SignInClaim, value: StoredSignIn, access: UserAccess): Promise<number> {
     const { uid, untilMs: dueAtMs } = claim
     const known = await this.#valid(uid, access)
-    const lastUse = ([id, { lastUsedAtMs }]: [number, Stored]): number =>
+    const lastUse = ([id, { lastUsedAtMs }]: [number, StoredSignIn]): number =>
       access.routeSignIns?.includes(id) ? Number.MAX_SAFE_INTEGER : lastUsedAtMs
     const excess = [...known].sort((a, b) => lastUse(b) - lastUse(a)).slice(signInsMax - 1)
     await this.end(
@@ -327,8 +305,8 @@ export class Devices {
     }
   }
 
-  async #valid(uid: string, access: UserAccess): Promise<Map<number, Stored>> {
-    const valid = new Map<number, Stored>()
+  async #valid(uid: string, access: UserAccess): Promise<Map<number, StoredSignIn>> {
+    const valid = new Map<number, StoredSignIn>()
     for await (const { key, value, dueAtMs } of this.#list.all(uid)) {
       const isOver = dueAtMs <= this.#options.clock.wallMs() || refusalOf(access, Number(key))
       if (!isOver) valid.set(Number(key), value)
@@ -336,7 +314,7 @@ export class Devices {
     return valid
   }
 
-  #useOf({ ip, headers }: DeviceRequest): Omit<Stored, 'role'> {
+  #useOf({ ip, headers }: DeviceRequest): Omit<StoredSignIn, 'role'> {
     const lastUsedAtMs = this.#options.clock.wallMs()
     return { name: deviceNameOf(headers['user-agent']), address: ip.slice(0, 45), lastUsedAtMs }
   }
@@ -350,7 +328,7 @@ export class Devices {
   }
 }
 
-const hasEnded = ({ lastUsedAtMs }: Stored): boolean => lastUsedAtMs === 0
+const hasEnded = ({ lastUsedAtMs }: StoredSignIn): boolean => lastUsedAtMs === 0
 
 function requireValid(access: UserAccess, signInId: number): void {
   const code = refusalOf(access, signInId)

@@ -1,9 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { z } from 'zod'
-
-/** The place of a renewal secret among those of its sign-in (ADR 145). */
-export const generationSchema = z.object({ step: z.number(), id: z.string(), atMs: z.number() })
-export type Generation = z.output<typeof generationSchema>
+import type { Generation } from '../../../protocol/records/account-records.ts'
 
 export const firstGeneration: Generation = { step: 0, id: '', atMs: 0 }
 

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
-import { z } from 'zod'
 import { networkOf } from '../../../base/rate-limit.ts'
-import { knownSourceCollection } from '../../../protocol/records/account-record.ts'
+import { accountRecords } from '../../../protocol/records/account-records.ts'
+import type { ValueOfCollection } from '../../../protocol/records/declaration.ts'
 import type { Collection } from '../../records/collection.ts'
 import type { Records } from '../../records/records.ts'
 
@@ -9,13 +9,6 @@ import type { Records } from '../../records/records.ts'
 const knownMax = 10
 /** After the last sign-in of the user. */
 const keepMs = 365 * 86_400_000
-
-/** The newest first. Devices and names are hashes. */
-const known = z.looseObject({
-  devices: z.array(z.string()),
-  networks: z.array(z.string()),
-  names: z.array(z.string())
-})
 
 /** Where a sign-in comes from. */
 export interface Source {
@@ -26,15 +19,15 @@ export interface Source {
 
 /** The devices and networks from which users have signed in. Methods reject as `Collection`. */
 export class KnownSources {
-  readonly #known: Collection<z.output<typeof known>>
+  readonly #known: Collection<ValueOfCollection<typeof accountRecords.knownSource>>
   /** The uid of each user name that a service of the operator has accepted. */
   readonly #uids: Collection<string>
   readonly #wallMs: () => number
 
   constructor(records: Records, wallMs: () => number) {
     this.#wallMs = wallMs
-    this.#known = records.collection({ name: knownSourceCollection, scope: 'user', schema: known })
-    this.#uids = records.collection({ name: 'known-name', scope: 'shared', schema: z.string() })
+    this.#known = records.collection(accountRecords.knownSource)
+    this.#uids = records.collection(accountRecords.knownName)
   }
 
   async uidOf(nameKey: string): Promise<string | undefined> {

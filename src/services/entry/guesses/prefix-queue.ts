@@ -1,3 +1,4 @@
+import { LRUCache } from 'lru-cache'
 import { RingsetError } from '../../../base/errors.ts'
 import { networkOf } from '../../../base/rate-limit.ts'
 
@@ -31,7 +32,7 @@ export function prefixesOf(address: string): QueuePath {
  */
 export class PrefixQueue {
   readonly #waiting = new Set<Waiting>()
-  readonly #turns = new Map<string, number>()
+  readonly #turns = new LRUCache<string, number>({ max: turnsMax })
   readonly #refusal: 'OVERLOADED' | 'RATE_LIMITED'
   #turn = 0
 
@@ -72,9 +73,7 @@ export class PrefixQueue {
     if (next === undefined) return undefined
     this.#turn++
     for (const group of next.groups) {
-      this.#turns.delete(group)
       this.#turns.set(group, this.#turn)
-      if (this.#turns.size > turnsMax) this.#turns.delete(this.#turns.keys().next().value!)
     }
     next.end()
     return next.groups[0]
@@ -90,7 +89,7 @@ export class PrefixQueue {
     const groupOf = ({ groups }: Waiting): string => groups[level] ?? ''
     const sizes = new Map<string, number>()
     for (const group of requests.map(groupOf)) sizes.set(group, (sizes.get(group) ?? 0) + 1)
-    const rank = (group: string): number => rankOf(sizes.get(group)!, this.#turns.get(group) ?? 0)
+    const rank = (group: string): number => rankOf(sizes.get(group)!, this.#turns.peek(group) ?? 0)
     const best = [...sizes.keys()].reduce((a, b) => (rank(b) > rank(a) ? b : a))
     const members = requests.filter(request => groupOf(request) === best)
     return this.#highest(members, rankOf, level + 1)

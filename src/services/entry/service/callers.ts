@@ -4,6 +4,7 @@ import { networkOf, RateLimit } from '../../../base/rate-limit.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import { operatorOrigin, verifyToken } from '../../../net/clients/token.ts'
 import type { Current } from '../../../net/reloaded.ts'
+import { type UserRole, userRoles } from '../../../protocol/records/account-records.ts'
 import { RecentAnswers } from './recent-answers.ts'
 
 /** The owner of a connect token. */
@@ -19,10 +20,6 @@ export interface Caller {
    */
   readonly isSignedIn?: boolean
 }
-
-/** Ordered by their rights. */
-export const userRoles = ['none', 'viewer', 'administrator'] as const
-export type UserRole = (typeof userRoles)[number]
 
 /** What the set of a user knows about the validity of the user's tokens. */
 export interface UserAccess {

@@ -1,3 +1,5 @@
+import { LRUCache } from 'lru-cache'
+
 /** An answer is used for this time without a new request. */
 const freshMs = 2_000
 /** While requests fail, an answer is used up to this age. */
@@ -15,7 +17,7 @@ interface RecentAnswer<T> {
 /** A short cache of answers of routers. Concurrent readers of a key share one request. */
 export class RecentAnswers<T> {
   readonly #nowMs: () => number
-  readonly #entries = new Map<string, RecentAnswer<T>>()
+  readonly #entries = new LRUCache<string, RecentAnswer<T>>({ max: answersMax })
 
   constructor(nowMs: () => number) {
     this.#nowMs = nowMs
@@ -44,9 +46,7 @@ export class RecentAnswers<T> {
       freshUntilMs: Number.POSITIVE_INFINITY,
       last: known?.last
     }
-    this.#entries.delete(key)
     this.#entries.set(key, entry)
-    if (this.#entries.size > answersMax) this.#entries.delete(this.#entries.keys().next().value!)
     return answer
   }
 

@@ -97,7 +97,9 @@ export class ServiceRoutes {
           await this.#requireAccess(caller, access)
         }
         const call = {
-          ...{ caller, request, reply },
+          caller,
+          request,
+          reply,
           params: parse(params, request.params, 'params'),
           query: parse(query, request.query, 'querystring'),
           body: parse(body, request.body, 'body')

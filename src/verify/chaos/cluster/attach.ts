@@ -12,7 +12,7 @@ import {
   readDrill
 } from '../../../operations/launch/open-changes.ts'
 import type { RunningCluster } from '../../../operations/launch/running-cluster.ts'
-import { probePrefix } from '../../../protocol/records/profile-record.ts'
+import { probePrefix } from '../../../protocol/records/directory-records.ts'
 import { createToken } from '../../../sdk/backend/create-token.ts'
 import { ClusterControl } from '../../../services/control/cluster-control.ts'
 import type { Callable } from '../../../services/control/control-source.ts'

@@ -53,7 +53,9 @@ export class PresenceLog {
       for (const { transferId: transfer, transferBootId: bootId } of routes) {
         const key = `${transfer} ${bootId}`
         const life = this.#lives.get(key) ?? {
-          ...{ transfer, firstMs: answeredMs, lastAskedMs: askedMs },
+          transfer,
+          firstMs: answeredMs,
+          lastAskedMs: askedMs,
           groups: new Set()
         }
         this.#lives.set(key, life)

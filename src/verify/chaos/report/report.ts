@@ -32,8 +32,21 @@ import { readChecks, sendingOrder, userChecks, usualWaits } from './user-checks.
 
 /** A failure of these checks is final, because later events cannot correct it. */
 const safety = [
-  ...['duplicates', 'order', 'reassigned', 'phantoms', 'content', 'recipients', 'session-log'],
-  ...['reads', 'sequences', 'ownership', 'epochs', 'terms', 'leaders', 'history', 'processes']
+  'duplicates',
+  'order',
+  'reassigned',
+  'phantoms',
+  'content',
+  'recipients',
+  'session-log',
+  'reads',
+  'sequences',
+  'ownership',
+  'epochs',
+  'terms',
+  'leaders',
+  'history',
+  'processes'
 ]
 /** These checks describe the state at the end, so an earlier result has no meaning. */
 const ofTheEnd = ['loss', 'settled', 'serving']

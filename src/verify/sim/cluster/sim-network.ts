@@ -1,3 +1,4 @@
+import { backoffMs, withJitter } from '../../../base/backoff.ts'
 import { ByteWriter } from '../../../base/bytes.ts'
 import { Prng } from '../../../base/prng.ts'
 import type { EndpointId } from '../../../protocol/endpoint.ts'
@@ -288,8 +289,8 @@ export class SimNetwork {
     link.dialing = false
     link.a.waiting = []
     link.b.waiting = []
-    const delayMs = Math.min(lastRedialMs, firstRedialMs * 2 ** Math.min(link.failures++, 10))
-    this.#dialSoon(link, delayMs * (0.5 + this.#random.float() / 2))
+    const delayMs = backoffMs(link.failures++, firstRedialMs, lastRedialMs)
+    this.#dialSoon(link, withJitter(delayMs, this.#random.float()))
   }
 
   #dial(link: Link): void {

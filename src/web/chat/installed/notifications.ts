@@ -140,7 +140,11 @@ export class Notifications {
     if (this.#isStopped || !this.isOn.peek() || msgid <= (listed?.readTo ?? 0)) return
     const place = placeOfSession(uid, session)
     await showNews(this.#registration, {
-      ...{ type: 'message', uid, session, msgid, atMs },
+      type: 'message',
+      uid,
+      session,
+      msgid,
+      atMs,
       sender: from && nameOf(from),
       group: place.kind === 'group' ? listed?.group?.title || place.name : undefined,
       unread: (listed?.settings.muted ? listed.unreadMentions : listed?.unread) ?? 1,

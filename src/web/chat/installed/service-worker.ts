@@ -52,7 +52,13 @@ async function showPush(payload: PushPayload): Promise<void> {
   await loadLanguage(await store.get('language'), navigator.languages)
   const place = session === '' ? undefined : placeOfSession(uid, session)
   await showNews(self.registration, {
-    ...{ type, uid, session, msgid, atMs, unread, content: message.content },
+    type,
+    uid,
+    session,
+    msgid,
+    atMs,
+    unread,
+    content: message.content,
     sender: message.fromName ?? message.from ?? '',
     group: place?.kind === 'group' ? (message.title ?? place.name) : undefined,
     isMention: message.mentioned === true

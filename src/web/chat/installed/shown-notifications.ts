@@ -34,8 +34,13 @@ export async function showNews(registration: ServiceWorkerRegistration, news: Ne
   const isNew = type === 'test' || (type === 'message' && shown?.data.msgid !== msgid)
   const name = (sender && group ? t.notifications.inGroup(sender, group) : group) || sender
   const options = {
-    ...{ tag, body: bodyOf(news), timestamp: news.atMs, renotify: isNew, silent: !isNew },
-    ...{ icon: `${pageUrl}icon-192.png`, badge: `${pageUrl}icon-badge.png` },
+    tag,
+    body: bodyOf(news),
+    timestamp: news.atMs,
+    renotify: isNew,
+    silent: !isNew,
+    icon: `${pageUrl}icon-192.png`,
+    badge: `${pageUrl}icon-badge.png`,
     data: { uid, session, msgid } satisfies NotificationTarget
   }
   const title = unread > 1 ? `${name || 'ringset'} (${unread})` : name || 'ringset'

@@ -196,8 +196,12 @@ describe('copies to bring up to date with their home set', () => {
     page.string(session)
     let state: SlotState = 'owned'
     const ownership = {
-      ...{ routeEpoch: () => 0, unsettled: () => [1], state: () => state },
-      ...{ move: () => 1, slotEpoch: () => 1, count: () => 0 }
+      routeEpoch: () => 0,
+      unsettled: () => [1],
+      state: () => state,
+      move: () => 1,
+      slotEpoch: () => 1,
+      count: () => 0
     }
     Object.assign(stage.parts.machine, { ownership })
     Object.assign(stage.parts.replica, {

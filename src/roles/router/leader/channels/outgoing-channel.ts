@@ -1,3 +1,4 @@
+import { backoffMs, withJitter } from '../../../../base/backoff.ts'
 import { assert } from '../../../../base/errors.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { RouterLimits } from '../../limits.ts'
@@ -41,7 +42,7 @@ export class OutgoingChannel {
   /** Redirections are in progress. */
   redirecting = false
   #retryAtMs = 0
-  #backoffMs = firstBackoffMs
+  #failures = 0
   /** After a failure the channel sends one small batch at a time, until one is acknowledged. */
   #probing = false
   #fresh: ChannelItem[] = []
@@ -95,7 +96,7 @@ export class OutgoingChannel {
     const progress = position > this.acked
     this.acked = Math.max(this.acked, position)
     for (const known of this.redirected) if (known <= position) this.redirected.delete(known)
-    if (progress) this.#backoffMs = firstBackoffMs
+    if (progress) this.#failures = 0
     if (flight !== undefined && position < flight.last) {
       // An earlier batch was lost: continue from the target's position.
       this.rewind(progress ? nowMs : nowMs + this.#nextBackoff())
@@ -125,9 +126,8 @@ export class OutgoingChannel {
   }
 
   #nextBackoff(): number {
-    const waitMs = this.#backoffMs * (0.75 + 0.5 * this.#parts.env.random.float())
-    this.#backoffMs = Math.min(this.#backoffMs * 2, backoffMaxMs)
-    return waitMs
+    const waitMs = backoffMs(this.#failures++, firstBackoffMs, backoffMaxMs)
+    return withJitter(waitMs, this.#parts.env.random.float())
   }
 
   #collect(first: number, count: number): ChannelItem[] {

@@ -3,7 +3,7 @@ import { uidsOf } from '../../../../../test/support/router-table.ts'
 import { brief, UserWorld } from '../../../../../test/support/user-world.ts'
 import { encodeMessage } from '../../../../protocol/content/stored-message.ts'
 import type { Position } from '../../../../protocol/packets/layouts.ts'
-import { probePrefix, profileKey } from '../../../../protocol/records/profile-record.ts'
+import { probePrefix, profileKey } from '../../../../protocol/records/directory-records.ts'
 import { p2pSession } from '../../../../protocol/session.ts'
 
 const heartbeat = (world: UserWorld, uid: string, position: Position, session = '', msgid = 0) => {

@@ -21,7 +21,10 @@ function setUp(maxCount = 0) {
       .payload as PayloadOf<'EVENTS_PULL_OK'>
   }
   return {
-    ...{ world, ann, session, key },
+    world,
+    ann,
+    session,
+    key,
     /** Delivers one batch, and confirms it twice. The receiver refuses the text `bad`. */
     deliver(): string[] {
       world.ask(world.leaderOf(key), 'EVENTS_LEASE', { sink, bootId: 1, error: '' })

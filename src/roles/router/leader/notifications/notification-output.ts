@@ -5,7 +5,7 @@ import {
   type NotificationRef,
   notificationLimits
 } from '../../../../protocol/push/notification-kinds.ts'
-import type { Subscription } from '../../../../protocol/push/subscription.ts'
+import type { Subscription } from '../../../../protocol/records/device-records.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { RouterParts } from '../admission.ts'
 import type { Proposals } from '../proposals.ts'

@@ -7,7 +7,7 @@ import {
   type NotificationRef,
   notificationLimits
 } from '../../../../protocol/push/notification-kinds.ts'
-import type { Subscription } from '../../../../protocol/push/subscription.ts'
+import type { Subscription } from '../../../../protocol/records/device-records.ts'
 import { isGroup } from '../../../../protocol/session.ts'
 import { isPresent } from '../../state/groups/member.ts'
 import { positionOf } from '../../state/sessions/session-state.ts'
@@ -98,8 +98,12 @@ export class NotificationView {
     if (!isWithdrawn && (stored === undefined || (settings?.muted && !isMention))) return undefined
     const shown = stored && messageViewOf(this.#parts, this.#row, this.#uid).show(stored)
     return {
-      ...{ uid: this.#uid, deviceId: subscription.deviceId, session, msgid },
-      ...{ isMention, isWithdrawn },
+      uid: this.#uid,
+      deviceId: subscription.deviceId,
+      session,
+      msgid,
+      isMention,
+      isWithdrawn,
       subscription: JSON.stringify(subscription),
       from: stored?.from ?? '',
       atMs: Math.floor(stored?.atMs ?? env.wallMs()),

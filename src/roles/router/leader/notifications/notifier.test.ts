@@ -6,7 +6,7 @@ import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { answer } from '../../../../protocol/packets/packet.ts'
 import { recordKey } from '../../../../protocol/packets/record-kinds.ts'
 import type { Notification } from '../../../../protocol/push/notification-kinds.ts'
-import { type Subscription, subscriptionRecords } from '../../../../protocol/push/subscription.ts'
+import { pushRecords, type Subscription } from '../../../../protocol/records/device-records.ts'
 import { groupSession, p2pSession } from '../../../../protocol/session.ts'
 
 const delayMs = 200
@@ -50,10 +50,10 @@ class PushWorld extends UserWorld {
       version: undefined,
       content: { value: Buffer.from(JSON.stringify(value)), dueAtMs: 0, isTask: false }
     })
-    const { list, device } = subscriptionRecords
+    const { list, device } = pushRecords
     const changes = [
-      change(list, '', [subscription.deviceId]),
-      change(device, subscription.deviceId, subscription)
+      change(list.name, '', [subscription.deviceId]),
+      change(device.name, subscription.deviceId, subscription)
     ]
     const write = { owner: uid, id: ++this.#writes, changes }
     this.ask(this.leaderOf(uid), 'RECORDS_WRITE', write, this.routedBy(uid), 'control/n1')

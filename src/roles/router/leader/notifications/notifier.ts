@@ -5,7 +5,7 @@ import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import type { Packet } from '../../../../protocol/packets/packet.ts'
 import type { NotificationRef } from '../../../../protocol/push/notification-kinds.ts'
-import type { Subscription } from '../../../../protocol/push/subscription.ts'
+import type { Subscription } from '../../../../protocol/records/device-records.ts'
 import { isGroup, parseSession, readSession } from '../../../../protocol/session.ts'
 import type { RecordOwner } from '../../state/records/records.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
@@ -213,8 +213,15 @@ export class Notifier {
       this.#watches.delete(keyOf(oldest))
     }
     const watch: Watch = {
-      ...{ uid, session, from: noMessage, notified: new Map(), silent: [] },
-      ...{ recheckAtMs: 0, pausedUntilMs: 0, wakeAtMs: 0, wakeTick: -1 }
+      uid,
+      session,
+      from: noMessage,
+      notified: new Map(),
+      silent: [],
+      recheckAtMs: 0,
+      pausedUntilMs: 0,
+      wakeAtMs: 0,
+      wakeTick: -1
     }
     this.#watches.set(keyOf(watch), watch)
     return watch

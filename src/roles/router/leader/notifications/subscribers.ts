@@ -1,5 +1,5 @@
-import { recordKey } from '../../../../protocol/packets/record-kinds.ts'
-import { type Subscription, subscriptionRecords } from '../../../../protocol/push/subscription.ts'
+import { type Declaration, decodeValue, keyIn } from '../../../../protocol/records/declaration.ts'
+import { pushRecords, type Subscription } from '../../../../protocol/records/device-records.ts'
 import type { UserRef } from '../../state/conversations/user-settings.ts'
 import type { GroupRef } from '../../state/groups/groups.ts'
 import type { NotificationOptions, RouterParts } from '../admission.ts'
@@ -14,17 +14,16 @@ export const cachedUsersMax = 200_000
 /** Members that one tick looks up, or passes on. */
 const stepsPerTick = 512
 
-const listKey = recordKey('user', subscriptionRecords.list, '')
+const listKey = keyIn(pushRecords.list)
 
 /** The subscriptions of a user that are in force. */
 export function subscriptionsOf(parts: RouterParts, user: UserRef): Subscription[] {
   const { env, machine, rows } = parts
   const { slot, uid } = user
-  const devices = readRecord<string[]>(parts, user, listKey)
-  if (!Array.isArray(devices) || machine.access.bannedSinceMs(rows, slot, uid) > 0) return []
+  const devices = readRecord(parts, user, pushRecords.list)
+  if (devices === undefined || machine.access.bannedSinceMs(rows, slot, uid) > 0) return []
   return devices
-    .map(id => recordKey('user', subscriptionRecords.device, `${id}`))
-    .flatMap(key => readRecord<Subscription>(parts, user, key) ?? [])
+    .flatMap(id => readRecord(parts, user, pushRecords.device, id) ?? [])
     .filter(({ expiresAtMs }) => expiresAtMs > env.wallMs())
     .filter(({ signInId }) => !machine.access.isRevoked(rows, slot, uid, signInId))
 }
@@ -32,17 +31,13 @@ export function subscriptionsOf(parts: RouterParts, user: UserRef): Subscription
 function readRecord<T>(
   { machine, rows }: RouterParts,
   { slot, uid }: UserRef,
-  key: string
+  collection: Declaration<T>,
+  key = ''
 ): T | undefined {
   const state = machine.ownership.state(rows, slot)
   if (state !== 'owned' && state !== 'sealed') return undefined
-  const stored = machine.records.get(rows, { slot, owner: uid }, key)
-  try {
-    return stored && JSON.parse(stored.value.toString())
-  } catch {
-    // A back end can write any record, and that must not stop the leader.
-    return undefined
-  }
+  const stored = machine.records.get(rows, { slot, owner: uid }, keyIn(collection, key))
+  return stored && decodeValue(collection, stored.value)
 }
 
 /** Which users may have a subscription. A message costs one look-up in its cache. */
@@ -61,7 +56,8 @@ export class Subscribers {
     if (ownership.changes !== this.#ownershipChanges) this.clear()
     const known = this.#young.get(uid)
     if (known !== undefined) return known
-    const read = () => readRecord(this.#parts, userOf(this.#parts, uid), listKey) !== undefined
+    const read = () =>
+      readRecord(this.#parts, userOf(this.#parts, uid), pushRecords.list) !== undefined
     return this.#set(uid, this.#old.get(uid) ?? read())
   }
 
@@ -230,8 +226,14 @@ export class GroupRounds {
       return undefined
     }
     const audience: Audience = {
-      ...{ slot, session, shards: this.#shardsOf({ slot, session }), from: undefined, dueAtMs: 0 },
-      ...{ subscribers: new Set(), unread: new Set(), round: undefined }
+      slot,
+      session,
+      shards: this.#shardsOf({ slot, session }),
+      from: undefined,
+      dueAtMs: 0,
+      subscribers: new Set(),
+      unread: new Set(),
+      round: undefined
     }
     this.#audiences.set(session, audience)
     this.#cached++

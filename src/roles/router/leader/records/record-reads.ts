@@ -1,7 +1,7 @@
 import { RingsetError } from '../../../../base/errors.ts'
 import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
-import { withoutSecrets } from '../../../../protocol/records/record-access.ts'
+import { withoutSecrets } from '../../../../protocol/records/collections.ts'
 import type { RowPage } from '../../../../raft/replica/store.ts'
 import { decodeRecord, recordRowPrefix, recordSeparator } from '../../state/records/records.ts'
 import type { RouterParts } from '../admission.ts'

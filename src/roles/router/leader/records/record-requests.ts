@@ -1,7 +1,6 @@
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../../base/errors.ts'
 import type { EndpointId } from '../../../../protocol/endpoint.ts'
-import { fileCollections } from '../../../../protocol/files.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { Packet } from '../../../../protocol/packets/packet.ts'
 import {
@@ -10,6 +9,8 @@ import {
   recordLimits,
   type StoredRecord
 } from '../../../../protocol/packets/record-kinds.ts'
+import { keyIn } from '../../../../protocol/records/declaration.ts'
+import { fileRecords } from '../../../../protocol/records/file-records.ts'
 import type { RowPage } from '../../../../raft/replica/store.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
@@ -43,9 +44,11 @@ const duePageBytes = 8 * 1024
 const scanPageBytes = 16 * 1024
 
 /** These tasks complete a deletion that is already decided, so they need no trusted clock. */
-const followUps = [erasureTask, fileCollections.message, fileCollections.sweep].map(name =>
-  recordKey('shared', name, '')
-)
+const followUps = [
+  recordKey('shared', erasureTask, ''),
+  keyIn(fileRecords.message),
+  keyIn(fileRecords.sweep)
+]
 /** While the clock is not trusted, they are searched among the records of this last time. */
 const followUpMs = 600_000
 

@@ -1,15 +1,19 @@
 import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
-import { type FileRecord, fileCollections, messageFilesKey } from '../../../../protocol/files.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
-import { recordKey, recordLimits } from '../../../../protocol/packets/record-kinds.ts'
+import { recordLimits } from '../../../../protocol/packets/record-kinds.ts'
 import { expiryIn } from '../../../../protocol/packets/retention-kinds.ts'
+import {
+  type Declaration,
+  encodeValue,
+  keyIn,
+  recordFields
+} from '../../../../protocol/records/declaration.ts'
+import { fileRecords, messageFilesKey } from '../../../../protocol/records/file-records.ts'
 import { parseSession } from '../../../../protocol/session.ts'
 import type { AppliedEntry } from '../commands/command.ts'
 import type { RouterState } from '../router-state.ts'
 import { kindOf, type SessionRef } from '../sessions/timelines.ts'
 import type { RecordOwner } from './records.ts'
-
-type Collection = keyof typeof fileCollections
 
 /** A value leaves this much room for the fields that are added here. */
 const addedBytes = 64
@@ -34,54 +38,54 @@ export class MessageFiles {
   /** Whether all are complete uploads of the user to this session that no message has. */
   areAttachable(ids: readonly string[], uid: string): boolean {
     return ids.every(id => {
-      const file = this.#read<FileRecord>('file', id)
+      const file = this.#read(fileRecords.file, id)
       return file?.state === 'ready' && file.uid === uid && file.session === this.#session
     })
   }
 
   attach(ids: readonly string[], msgid: number): void {
     for (const id of ids) {
-      this.#write('file', id, { ...this.#read('file', id), state: 'attached', msgid })
+      this.#write(fileRecords.file, id, {
+        ...this.#read(fileRecords.file, id),
+        state: 'attached',
+        msgid
+      })
     }
-    this.#write('message', messageFilesKey(this.#session, msgid), { ids })
-    this.#write('session', this.#session, { latest: msgid })
+    this.#write(fileRecords.message, messageFilesKey(this.#session, msgid), { ids })
+    this.#write(fileRecords.session, this.#session, { latest: msgid })
   }
 
   release(msgid: number): void {
     const key = messageFilesKey(this.#session, msgid)
-    const files = this.#read('message', key)
-    if (files !== undefined) this.#write('message', key, files, this.#entry.wallMs)
+    const files = this.#read(fileRecords.message, key)
+    if (files !== undefined) this.#write(fileRecords.message, key, files, this.#entry.wallMs)
   }
 
   /** Also those of messages in the archive. A command cannot list records, so a task does that. */
   releaseBefore(msgid: number): void {
-    const { latest } = this.#read<{ latest: number }>('session', this.#session) ?? {}
+    const { latest } = this.#read(fileRecords.session, this.#session) ?? {}
     if (latest === undefined) return
-    this.#write('sweep', this.#session, { before: msgid }, this.#entry.wallMs)
-    if (latest < msgid) this.#write('session', this.#session, undefined)
+    this.#write(fileRecords.sweep, this.#session, { before: msgid }, this.#entry.wallMs)
+    if (latest < msgid) this.#write(fileRecords.session, this.#session, undefined)
   }
 
-  /** Back ends of 1.0.0 could write any bytes into a record. They must not stop the replicas. */
-  #read<T extends object>(collection: Collection, key: string): Partial<T> | undefined {
-    const record = this.#state.records.get(this.#entry.rows, this.#at, keyOf(collection, key))
-    if (record === undefined) return undefined
-    try {
-      const value = { ...JSON.parse(record.value.toString()) }
-      const fits = Buffer.byteLength(JSON.stringify(value)) + addedBytes <= recordLimits.valueBytes
-      return fits ? value : undefined
-    } catch {
-      return undefined
-    }
+  #read<T>(collection: Declaration<T>, key: string): Partial<T> | undefined {
+    const record = this.#state.records.get(this.#entry.rows, this.#at, keyIn(collection, key))
+    const value = record && recordFields(collection, record.value)
+    const fits = value && encodeValue(value).length + addedBytes <= recordLimits.valueBytes
+    return fits ? value : undefined
   }
 
-  #write(collection: Collection, key: string, value: object | undefined, dueAtMs = 0): void {
-    const content = value && { value: Buffer.from(JSON.stringify(value)), dueAtMs, isTask: true }
-    this.#state.records.put(this.#entry, this.#at, keyOf(collection, key), content)
+  #write<T>(
+    collection: Declaration<T>,
+    key: string,
+    value: Partial<NoInfer<T>> | undefined,
+    dueAtMs = 0
+  ): void {
+    const content = value && { value: encodeValue(value), dueAtMs, isTask: true }
+    this.#state.records.put(this.#entry, this.#at, keyIn(collection, key), content)
   }
 }
-
-const keyOf = (collection: Collection, key: string): string =>
-  recordKey('shared', fileCollections[collection], key)
 
 /** The home has appended a message. Schedules the deletion of the files that it makes obsolete. */
 export function releaseFiles(

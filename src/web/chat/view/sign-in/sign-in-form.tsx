@@ -33,7 +33,10 @@ export function useFormState(account: Account, firstProblem: string): FormState 
   const staysSignedIn = useSignal(true)
   const ticket = useSignal('')
   return {
-    ...{ problem, isBusy, staysSignedIn, ticket },
+    problem,
+    isBusy,
+    staysSignedIn,
+    ticket,
     deviceKey: () => (staysSignedIn.value ? deviceKey() : undefined),
     attempt: async action => {
       isBusy.value = true

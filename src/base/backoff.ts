@@ -1,0 +1,13 @@
+/**
+ * Exponential backoff: `firstMs`, doubled for each earlier failure, and at most `maxMs`.
+ * @param failures 0 for the first delay.
+ */
+export const backoffMs = (failures: number, firstMs: number, maxMs: number): number =>
+  Math.min(firstMs * 2 ** Math.min(failures, 32), maxMs)
+
+/**
+ * Between half of a delay and all of it, so that callers that failed together do not retry
+ * together.
+ * @param random uniform in [0, 1).
+ */
+export const withJitter = (delayMs: number, random: number): number => delayMs * (0.5 + random / 2)

@@ -1,0 +1,197 @@
+import { z } from 'zod'
+import { collection, exporters } from './declaration.ts'
+
+/** Ordered by their rights. */
+export const userRoles = ['none', 'viewer', 'administrator'] as const
+
+export type UserRole = (typeof userRoles)[number]
+
+export const factor = z.object({
+  id: z.string(),
+  kind: z.enum(['passkey', 'totp']),
+  name: z.string().describe('For a passkey: the browser that has added it.'),
+  createdAtMs: z.number()
+})
+
+export type Factor = z.output<typeof factor>
+
+const factorSecrets = z.looseObject({
+  /** Random, from the first factor on. Tickets and sign-ins store it when they prove a factor. */
+  epoch: z.string(),
+  totp: z.object({ secret: z.string(), usedStep: z.number() }).optional(),
+  /** Hashes of the unused recovery codes. */
+  recovery: z.array(z.string()),
+  wrongCodes: z.number(),
+  pausedUntilMs: z.number()
+})
+
+export type FactorSecrets = z.output<typeof factorSecrets>
+
+const passkey = z.object({
+  id: z.string(),
+  publicKey: z.string(),
+  counter: z.number(),
+  origin: z.string()
+})
+
+export type Passkey = z.output<typeof passkey>
+
+const account = z.looseObject({
+  /** For display, from the invitation or the provider. */
+  name: z.string().default(''),
+  role: z.enum(userRoles).catch('none'),
+  createdAtMs: z.number(),
+  /** Set for the users of an identity provider, who have no password. */
+  provider: z.object({ issuer: z.string(), subject: z.string() }).optional(),
+  passwordHash: z.string().optional(),
+  factors: z.array(factor).optional(),
+  /** Set while the account has a factor. */
+  factorSecrets: factorSecrets.optional(),
+  /** The link with which the user can choose a password. */
+  link: z.object({ hash: z.string(), expiresAtMs: z.number(), isReset: z.boolean() }).optional()
+})
+
+export type Account = z.output<typeof account>
+
+const ticketFacts = z.object({
+  /** The ticket ends with this password. */
+  passwordHash: z.string(),
+  issuedAtMs: z.number(),
+  /** Set if the user is signed in, and only changes the factors. */
+  signInId: z.number().optional(),
+  deviceName: z.string().optional(),
+  deviceKey: z.string().optional()
+})
+
+export type TicketFacts = z.output<typeof ticketFacts>
+
+const ticket = ticketFacts.extend({
+  /** That of the account after a proof. Until then random: a first factor gives it the account. */
+  epoch: z.string(),
+  challenge: z.string(),
+  /** For a new authenticator app. */
+  totpSecret: z.string()
+})
+
+export type StoredTicket = z.output<typeof ticket>
+
+/** The place of a renewal secret among those of its sign-in (ADR 145). */
+export const generationSchema = z.object({ step: z.number(), id: z.string(), atMs: z.number() })
+
+export type Generation = z.output<typeof generationSchema>
+
+const signIn = z.object({
+  name: z.string(),
+  address: z.string(),
+  lastUsedAtMs: z.number(),
+  /** From the latest claims. */
+  role: z.enum(userRoles).catch('none'),
+  isRoleWithdrawn: z.boolean().optional(),
+  used: generationSchema.optional(),
+  proof: z.string().optional(),
+  session: z.string().optional()
+})
+
+export type StoredSignIn = z.output<typeof signIn>
+
+/** The newest first. Devices and names are hashes. */
+const knownSources = z.looseObject({
+  devices: z.array(z.string()),
+  networks: z.array(z.string()),
+  names: z.array(z.string())
+})
+
+/** The collections of accounts and sign-ins. */
+export const accountRecords = {
+  /** One record for each user. */
+  account: collection({
+    name: 'account',
+    schema: account,
+    access: { read: exporters, fields: ['name', 'role', 'provider', 'createdAtMs', 'factors'] },
+    erasure: 'owner',
+    export: {
+      field: 'account',
+      json([record], { timeOf }) {
+        if (record === undefined) return null
+        const { name, role, provider = null, createdAtMs, factors = [] } = record.value
+        const secondFactors = factors.map(one => ({
+          kind: one.kind,
+          name: one.name,
+          createdAt: timeOf(one.createdAtMs)
+        }))
+        return { name, role, provider, secondFactors, createdAt: timeOf(createdAtMs) }
+      }
+    }
+  }),
+  /** The keys are the uids that have an account. */
+  list: collection({
+    name: 'account-list',
+    schema: z.unknown(),
+    erasure: 'service',
+    export: 'derived'
+  }),
+  /** By the id of their factor. */
+  passkey: collection({ name: 'passkey', schema: passkey, erasure: 'owner', export: 'secret' }),
+  /** Exists while the password is being changed. */
+  passwordChange: collection({
+    name: 'password-change',
+    schema: z.object({}),
+    erasure: 'owner',
+    export: 'operational'
+  }),
+  /** The epoch of the factors that each sign-in has proved. */
+  factorProof: collection({
+    name: 'factor-proof',
+    schema: z.string(),
+    erasure: 'owner',
+    export: 'secret'
+  }),
+  /** A password that was accepted, while the second factor is missing. */
+  ticket: collection({ name: 'ticket', schema: ticket, erasure: 'owner', export: 'secret' }),
+  /** The uid by the session at the identity provider. */
+  providerSession: collection({
+    name: 'provider-session',
+    schema: z.string(),
+    erasure: 'service',
+    export: 'operational'
+  }),
+  /** One record: the devices and networks from which the user has signed in. */
+  knownSource: collection({
+    name: 'known-source',
+    schema: knownSources,
+    access: { read: exporters, fields: ['networks'] },
+    erasure: 'owner',
+    export: {
+      field: 'knownNetworks',
+      json: records => records.flatMap(({ value }) => value.networks)
+    }
+  }),
+  /** The uid of each user name that a service of the operator has accepted. */
+  knownName: collection({
+    name: 'known-name',
+    schema: z.string(),
+    erasure: 'service',
+    export: 'derived'
+  }),
+  /** A record for each device. Its key is the time of the sign-in. */
+  signIn: collection({
+    name: 'sign-in',
+    schema: signIn,
+    hasTasks: true,
+    access: { read: exporters, fields: ['name', 'address', 'lastUsedAtMs'] },
+    erasure: 'owner',
+    export: {
+      field: 'signIns',
+      json: (records, { timeOf }) =>
+        records
+          // A sign-out empties the record before it is deleted.
+          .filter(({ value }) => value.lastUsedAtMs > 0)
+          .map(({ key, value }) => ({
+            name: value.name,
+            address: value.address,
+            signedInAt: timeOf(Number(key)),
+            lastUsedAt: timeOf(value.lastUsedAtMs)
+          }))
+    }
+  })
+}

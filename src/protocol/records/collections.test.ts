@@ -1,0 +1,51 @@
+import { expect, it } from 'vitest'
+import { collections, mayUseRecord } from './collections.ts'
+import { exporters, keyIn } from './declaration.ts'
+
+it('the stored keys of the collections do not change', () => {
+  expect(collections.map(one => keyIn(one)).join('\n')).toMatchInlineSnapshot(`
+    "u/profile/
+    u/profile-picture/
+    s/profile-change/
+    s/handle/
+    s/person/
+    u/account/
+    s/account-list/
+    u/passkey/
+    u/password-change/
+    u/factor-proof/
+    u/ticket/
+    s/provider-session/
+    u/known-source/
+    s/known-name/
+    u/sign-in/
+    s/file/
+    s/file-message/
+    s/file-session/
+    s/file-sweep/
+    u/own-file/
+    u/file-usage/
+    s/file-store/
+    u/push-devices/
+    u/push-subscription/
+    s/push-address/
+    u/push-claim/
+    s/push-keys/
+    u/mqtt-session/
+    u/mqtt-cursors/
+    s/audit/
+    s/audit-head/
+    s/open-alert/
+    s/past-alert/
+    s/stopped-task/"
+  `)
+  expect(new Set(collections.map(({ name }) => name)).size).toBe(collections.length)
+})
+
+it.each(exporters)('%s can read what is exported, and no secrets', role => {
+  for (const one of collections) {
+    const mayRead = mayUseRecord(role, 'read', keyIn(one))
+    if (typeof one.export === 'object') expect([mayRead, one.erasure]).toEqual([true, 'owner'])
+    if (one.export === 'secret') expect(mayRead, one.name).toBe(false)
+  }
+})

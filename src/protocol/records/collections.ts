@@ -1,0 +1,35 @@
+import { accountRecords } from './account-records.ts'
+import { type Declaration, encodeValue, recordFields } from './declaration.ts'
+import { mqttRecords, pushRecords } from './device-records.ts'
+import { directoryRecords } from './directory-records.ts'
+import { fileRecords } from './file-records.ts'
+import { operatorRecords } from './operator-records.ts'
+
+/** All collections of records. Access and the export of a user follow from this list. */
+export const collections = [
+  directoryRecords,
+  accountRecords,
+  fileRecords,
+  pushRecords,
+  mqttRecords,
+  operatorRecords
+].flatMap(group => Object.values<Declaration<unknown>>(group))
+
+const byName = new Map(collections.map(one => [one.name, one]))
+
+/** A prefix that ends within the name of a collection would list others too. */
+const collectionOf = (key: string): Declaration<unknown> | undefined =>
+  byName.get(/^[su]\/([^/]+)\//.exec(key)?.[1] ?? '')
+
+/** @param key of a record, or a prefix of such keys. */
+export function mayUseRecord(role: string, operation: 'read' | 'write', key: string): boolean {
+  return role === 'node' || collectionOf(key)?.access?.[operation]?.includes(role) === true
+}
+
+/** The value of a record for a reader that is no node. */
+export function withoutSecrets(key: string, value: Buffer): Buffer {
+  const collection = collectionOf(key)
+  if (collection?.access?.fields === undefined) return value
+  const stored: Record<string, unknown> = recordFields(collection, value) ?? {}
+  return encodeValue(Object.fromEntries(collection.access.fields.map(name => [name, stored[name]])))
+}

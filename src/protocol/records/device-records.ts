@@ -1,0 +1,109 @@
+import { z } from 'zod'
+import { collection } from './declaration.ts'
+
+const mqttSubscription = z.object({
+  filter: z.string(),
+  qos: z.union([z.literal(0), z.literal(1)]),
+  /** In a room: without the messages of the client's own user. */
+  noLocal: z.boolean().optional(),
+  /** The Subscription Identifier of MQTT 5. */
+  id: z.number().optional()
+})
+
+export type MqttSubscription = z.infer<typeof mqttSubscription>
+
+const mqttSession = z.object({
+  /** Random for each session. The keys of its cursors begin with it. */
+  id: z.number(),
+  /** Random for each connection. Only the newest one may write. */
+  writer: z.number(),
+  /** 0 while the cursors are incomplete. The record's own time is postponed by its task. */
+  expiresAtMs: z.number(),
+  subscriptions: z.array(mqttSubscription)
+})
+
+export type SessionValue = z.infer<typeof mqttSession>
+
+const chunkSchema = z.array(z.tuple([z.string(), z.number()]))
+
+const keyPair = z.object({ publicKey: z.string(), privateKey: z.string() })
+
+export type KeyPair = z.output<typeof keyPair>
+
+const holder = z.object({ uid: z.string(), atMs: z.number().default(0) })
+
+const claim = z.object({ address: z.string(), atMs: z.number() })
+
+/** Where the notifications of one signed-in device go: see docs/use/push.md. */
+const subscription = z.object({
+  deviceId: z.string(),
+  /** `web`: Web Push or UnifiedPush. The others get events, which a gateway delivers. */
+  service: z.enum(['web', 'apns', 'fcm']),
+  /** The endpoint, or the token of APNs or FCM. */
+  address: z.string(),
+  /** For `web`: the keys of RFC 8291. */
+  keys: z.object({ p256dh: z.string(), auth: z.string() }).optional(),
+  showsText: z.boolean(),
+  /** When the user was authenticated. A later sign-out or ban ends the subscription. */
+  signInId: z.number(),
+  expiresAtMs: z.number()
+})
+export type Subscription = z.output<typeof subscription>
+
+/** The collections of push notifications. Leaders read the first two. */
+export const pushRecords = {
+  /**
+   * One record: the devices that may have a subscription. As a task, a list that has expired can be
+   * read, with its version, until it is deleted.
+   */
+  list: collection({
+    name: 'push-devices',
+    schema: z.array(z.string()),
+    hasTasks: true,
+    erasure: 'owner',
+    export: 'operational'
+  }),
+  /** By device. */
+  device: collection({
+    name: 'push-subscription',
+    schema: subscription,
+    erasure: 'owner',
+    export: 'secret'
+  }),
+  /** The user who has subscribed with an address most recently. */
+  holder: collection({
+    name: 'push-address',
+    schema: holder,
+    erasure: 'service',
+    export: 'operational'
+  }),
+  /** By device: its address has yet to be taken from its previous user. */
+  claim: collection({
+    name: 'push-claim',
+    schema: claim,
+    hasTasks: true,
+    erasure: 'owner',
+    export: 'secret'
+  }),
+  /** The key pair with which the cluster signs its requests (RFC 8292). */
+  keys: collection({ name: 'push-keys', schema: keyPair, erasure: 'kept', export: 'operational' })
+}
+
+/** The collections of persistent MQTT sessions. */
+export const mqttRecords = {
+  /** By device. */
+  session: collection({
+    name: 'mqtt-session',
+    schema: mqttSession,
+    hasTasks: true,
+    erasure: 'owner',
+    export: 'operational'
+  }),
+  /** The positions of a session in its conversations, in chunks. */
+  cursors: collection({
+    name: 'mqtt-cursors',
+    schema: chunkSchema,
+    erasure: 'owner',
+    export: 'operational'
+  })
+}

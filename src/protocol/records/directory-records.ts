@@ -1,0 +1,98 @@
+import { z } from 'zod'
+import { collection, exporters, keyIn } from './declaration.ts'
+/** Reserved for the test users of `ringset roll` and of drills, who need no profile. */
+export const probePrefix = 'ringset-probe-'
+
+export interface StoredProfile {
+  name: string
+  /** Empty until the first one is claimed. */
+  handle: string
+  status: string
+  isListed: boolean
+  picture?: { id: string; type: string; parts: number } | undefined
+  /**
+   * What the last sign-in has provided, unless the user has replaced it: the name, and a hash of
+   * the address of the picture.
+   */
+  provided: { name?: string | undefined; picture?: string | undefined }
+}
+
+const profileSchema: z.ZodType<StoredProfile> = z.looseObject({
+  name: z.string(),
+  handle: z.string(),
+  status: z.string(),
+  isListed: z.boolean(),
+  picture: z.object({ id: z.string(), type: z.string(), parts: z.int() }).optional(),
+  provided: z.looseObject({ name: z.string().optional(), picture: z.string().optional() })
+})
+
+/** Names for which the index may have entries, and handles for which the user may have claims. */
+const namesSchema = z.array(z.object({ name: z.string(), handle: z.string() }))
+
+export type Names = z.output<typeof namesSchema>
+
+const access = { read: exporters, write: ['admin'] }
+
+/** A picture in Base64, divided into texts with the keys 0, 1, 2 … */
+const picture = collection({
+  name: 'profile-picture',
+  schema: z.string(),
+  access,
+  erasure: 'owner',
+  export: 'derived'
+})
+
+/** The collections of the directory. */
+export const directoryRecords = {
+  /** One record for each user. Routers check that it exists. */
+  profile: collection({
+    name: 'profile',
+    schema: profileSchema,
+    access,
+    erasure: 'owner',
+    export: {
+      field: 'profile',
+      json([record], { recordsOf }) {
+        if (record === undefined) return null
+        const { name, handle, status, isListed, picture: stored } = record.value
+        const parts = new Map(recordsOf(picture).map(({ key, value }) => [Number(key), value]))
+        const base64 = Array.from({ length: stored?.parts ?? 0 }, (_, i) => parts.get(i)).join('')
+        return {
+          name,
+          handle,
+          status,
+          isListed,
+          picture: stored ? { type: stored.type, base64 } : null
+        }
+      }
+    }
+  }),
+  picture,
+  /** Tasks that update the index and the claims. They must outlive the erasure of their user. */
+  change: collection({
+    name: 'profile-change',
+    schema: namesSchema,
+    hasTasks: true,
+    access,
+    erasure: 'service',
+    export: 'derived'
+  }),
+  /** The uid that has claimed the skeleton of a handle. */
+  handle: collection({
+    name: 'handle',
+    schema: z.string(),
+    access,
+    erasure: 'service',
+    export: 'derived'
+  }),
+  /** The index of the search for people. All information is in the keys. */
+  person: collection({
+    name: 'person',
+    schema: z.literal(0),
+    access,
+    erasure: 'service',
+    export: 'derived'
+  })
+}
+
+export const profileKey = keyIn(directoryRecords.profile)

@@ -1,0 +1,66 @@
+import { z } from 'zod'
+import { collection } from './declaration.ts'
+
+const storedAlert = z.object({
+  name: z.string(),
+  subject: z.string(),
+  severity: z.enum(['warning', 'critical']),
+  text: z.string(),
+  remedy: z.string(),
+  beganAtMs: z.number(),
+  firing: z.boolean(),
+  endedAtMs: z.number().optional()
+})
+
+const entrySchema = z.object({
+  /** Its key. Later entries sort first. */
+  id: z.string(),
+  atMs: z.number(),
+  /** The last sign of life of a running action. */
+  updatedAtMs: z.number(),
+  actor: z.string(),
+  via: z.enum(['console', 'control']),
+  node: z.string(),
+  title: z.string(),
+  state: z.enum(['running', 'done', 'failed', 'stopped']),
+  text: z.string(),
+  share: z.number().optional(),
+  /** Of an action that can be stopped and continued. */
+  action: z.unknown().optional()
+})
+
+export type AuditEntry = z.output<typeof entrySchema>
+
+/** The collections of the audit log and of the console. */
+export const operatorRecords = {
+  /** By id. An entry expires, but an erasure does not remove it. */
+  audit: collection({ name: 'audit', schema: entrySchema, erasure: 'kept', export: 'operational' }),
+  /** One record, written with each entry. */
+  auditHead: collection({
+    name: 'audit-head',
+    schema: z.string(),
+    erasure: 'kept',
+    export: 'operational'
+  }),
+  /** Alerts whose condition holds. */
+  openAlert: collection({
+    name: 'open-alert',
+    schema: storedAlert,
+    erasure: 'kept',
+    export: 'operational'
+  }),
+  /** Alerts that have ended. */
+  pastAlert: collection({
+    name: 'past-alert',
+    schema: storedAlert,
+    erasure: 'kept',
+    export: 'operational'
+  }),
+  /** The key is the id of an action that another entry point asks to stop. */
+  stoppedTask: collection({
+    name: 'stopped-task',
+    schema: z.boolean(),
+    erasure: 'kept',
+    export: 'operational'
+  })
+}
