@@ -12,7 +12,10 @@ const group = { leader: null, term: 3, commit: 0, joint: false }
 const noUsers = { slots: 7, users: 0, sessions: 0, appends: 0, leaving: 0, outboxes: [] }
 const lost = (...roles: string[]): SetView => ({
   ...noUsers,
-  ...{ id: 's2', state: 'lost', transfers: [], logics: [] },
+  id: 's2',
+  state: 'lost',
+  transfers: [],
+  logics: [],
   router: { ...group, replicas: roles.map((role, i) => replica(i + 1, role)) }
 })
 const pictureWith = (set: SetView) => {
@@ -48,7 +51,11 @@ describe('status of three machines', () => {
         peers
       }
       const status = statusWith({
-        ...{ nodeId: id, state: 'running', epoch: 1, pid: 1_234_567, uptimeMs: 1e9 },
+        nodeId: id,
+        state: 'running',
+        epoch: 1,
+        pid: 1_234_567,
+        uptimeMs: 1e9,
         publicUrl: 'https://chat.example.com',
         nodes: [{ id, zone: `eu-central-1${replica}` }],
         arbiters: [{ raft }],

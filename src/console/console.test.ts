@@ -18,16 +18,24 @@ function sampleOf(count: number, down: readonly number[] = []): ClusterSample {
   const voters = Array.from({ length: count }, (_, i) => i + 1)
   const entries = voters.map(id => ({ replicaId: id, nodeId: `n${id}`, role: 'voter' }))
   const table = {
-    ...{ epoch: 1, moves: [], arbiters: entries, runs: [{ first: 0, count: 16, setId: 's1' }] },
+    epoch: 1,
+    moves: [],
+    arbiters: entries,
+    runs: [{ first: 0, count: 16, setId: 's1' }],
     sets: [{ id: 's1', state: 'active', routers: entries, transfers: [], logics: [] }]
   } as unknown as RoutingTable
   const nodes = voters.map(replica => {
     const role = replica === 1 && 2 * down.length < count ? 'leader' : 'follower'
     const raft = { replica, role, term: 1, voters, membership: 'voter' }
     const status = statusWith({
-      ...{ nodeId: `n${replica}`, state: 'running', epoch: 1, wallMs: Date.now() },
-      ...{ routers: [{ set: 's1', raft }], arbiters: [{ raft }] },
-      ...{ transfers: [{ set: 's1', state: 'up' }], logics: [{ set: 's1' }] },
+      nodeId: `n${replica}`,
+      state: 'running',
+      epoch: 1,
+      wallMs: Date.now(),
+      routers: [{ set: 's1', raft }],
+      arbiters: [{ raft }],
+      transfers: [{ set: 's1', state: 'up' }],
+      logics: [{ set: 's1' }],
       metrics: { backup_last_success_timestamp_seconds: Date.now() / 1_000 }
     })
     const place = { id: status.nodeId, controlAddress: `host${replica}:1`, error: undefined }

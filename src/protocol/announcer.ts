@@ -1,5 +1,5 @@
-import { backoffMs } from '../base/backoff.ts'
 import { errorCodes } from '../base/error-codes/error-codes.ts'
+import { backoffMs } from '../base/retry/backoff.ts'
 import { arbiterEndpoint, type EndpointId } from './endpoint.ts'
 import type { PayloadOf } from './packets/kinds.ts'
 import { type Packet, packet } from './packets/packet.ts'

@@ -1,7 +1,7 @@
 import type { TcpNetConnectOpts } from 'node:net'
-import { backoffMs, withJitter } from '../../base/backoff.ts'
 import { ByteWriter } from '../../base/bytes.ts'
 import type { Random } from '../../base/ports.ts'
+import { backoffMs, withJitter } from '../../base/retry/backoff.ts'
 import type { EndpointId } from '../../protocol/endpoint.ts'
 import { encodeFrame } from '../../protocol/packets/frame.ts'
 import type { Packet } from '../../protocol/packets/packet.ts'

@@ -21,13 +21,23 @@ function sampleOf({
   lostWith
 }: Shape = {}): ClusterSample {
   const raft = (replica: number) => ({
-    ...{ replica, term: 1, leader: 1, commit: 5_000, membership: 'voter', voters: [1, 2, 3] },
-    ...{ role: replica === 1 ? 'leader' : 'follower', lastIndex: 5_000 },
+    replica,
+    term: 1,
+    leader: 1,
+    commit: 5_000,
+    membership: 'voter',
+    voters: [1, 2, 3],
+    role: replica === 1 ? 'leader' : 'follower',
+    lastIndex: 5_000,
     peers: replica === 1 ? [2, 3].map(peer => ({ replica: peer, match: 5_000, active: true })) : []
   })
   const nodes = [1, 2, 3].map(id => {
     const status = statusWith({
-      ...{ nodeId: `n${id}`, state: 'running', epoch: 7, clusterId: 'c', version: '0.1.0' },
+      nodeId: `n${id}`,
+      state: 'running',
+      epoch: 7,
+      clusterId: 'c',
+      version: '0.1.0',
       tableHash: 70,
       routers: [{ set: 's1', raft: raft(id) }],
       arbiters: [{ raft: raft(id) }],

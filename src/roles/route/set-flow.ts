@@ -1,7 +1,7 @@
 import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import { FairQueue } from '../../base/fair-queue.ts'
 import type { PendingEntry } from '../../base/pending-table.ts'
-import { RoundTrip } from '../../base/round-trip.ts'
+import { RoundTrip } from '../../base/retry/round-trip.ts'
 import { type EndpointId, routerEndpoint } from '../../protocol/endpoint.ts'
 import type { PayloadOf, RequestKind } from '../../protocol/packets/kinds.ts'
 import type { LeaderHint } from '../../protocol/packets/layouts.ts'

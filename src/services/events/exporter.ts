@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { backoffMs, withJitter } from '../../base/backoff.ts'
 import { RingsetError } from '../../base/errors.ts'
 import type { Log } from '../../base/ports.ts'
+import { backoffMs, withJitter } from '../../base/retry/backoff.ts'
 import type { SinkConfig } from '../../config/schema/events-schema.ts'
 import type { EventOutcome, SinkProgress } from '../../protocol/packets/event-kinds.ts'
 import type { AnswerKind, PayloadOf, RequestKind } from '../../protocol/packets/kinds.ts'

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { backoffMs } from '../../base/backoff.ts'
 import { RingsetError } from '../../base/errors.ts'
+import { backoffMs } from '../../base/retry/backoff.ts'
 
 /** The result of an attempt whose conditional write has found another version. */
 export const conflict = Symbol('conflict')

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
-import { backoffMs } from '../../base/backoff.ts'
 import type { Log, Metrics } from '../../base/ports.ts'
+import { backoffMs } from '../../base/retry/backoff.ts'
 import { FailureLog } from '../../net/failure-log.ts'
 import type { Directory, ListedGateway } from '../../net/relay/link-protocol.ts'
 import { RelayLink } from '../../net/relay/relay-link.ts'

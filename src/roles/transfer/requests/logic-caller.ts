@@ -1,7 +1,7 @@
-import { backoffMs, withJitter } from '../../../base/backoff.ts'
 import { type ErrorCode, errorCodeOf, errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { type PendingEntry, PendingTable } from '../../../base/pending-table.ts'
+import { backoffMs, withJitter } from '../../../base/retry/backoff.ts'
 import type { EndpointId } from '../../../protocol/endpoint.ts'
 import { answerTo, type PayloadOf, type RequestWith } from '../../../protocol/packets/kinds.ts'
 import { messageBytes } from '../../../protocol/packets/message-header.ts'

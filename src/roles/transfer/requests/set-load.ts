@@ -1,4 +1,4 @@
-import { RoundTrip } from '../../../base/round-trip.ts'
+import { RoundTrip } from '../../../base/retry/round-trip.ts'
 import { emptyHash, extendHash, hashValue } from '../../../base/text-hash.ts'
 
 /** Queueing delays above which signals are dropped, and sign-ins and reads wait. */

@@ -1,6 +1,6 @@
-import { backoffMs, withJitter } from '../../../base/backoff.ts'
 import type { RingsetError } from '../../../base/errors.ts'
 import type { Clock } from '../../../base/ports.ts'
+import { backoffMs, withJitter } from '../../../base/retry/backoff.ts'
 import type { HistoryPage, ReadState } from '../../../protocol/packets/layouts.ts'
 import { isGroup } from '../../../protocol/session.ts'
 import type { SavedState } from '../store/saved-state.ts'

@@ -1,5 +1,5 @@
-import { backoffMs } from '../../../base/backoff.ts'
 import type { Random } from '../../../base/ports.ts'
+import { backoffMs } from '../../../base/retry/backoff.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { Cursor, Position } from '../../../protocol/packets/layouts.ts'
 import { shareAfter, wholeShare } from '../../../protocol/share.ts'

@@ -1,5 +1,5 @@
-import { backoffMs } from '../../../base/backoff.ts'
 import type { Log, LogFacts } from '../../../base/ports.ts'
+import { backoffMs } from '../../../base/retry/backoff.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
 import { isContent } from '../../../protocol/packets/message-header.ts'
 import type { Delivery } from '../api.ts'

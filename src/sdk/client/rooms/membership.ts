@@ -1,7 +1,7 @@
-import { backoffMs } from '../../../base/backoff.ts'
 import { errorCodeOf, errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import type { Random } from '../../../base/ports.ts'
+import { backoffMs } from '../../../base/retry/backoff.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import { type Packet, packet } from '../../../protocol/packets/packet.ts'
 import type { RoomMessage } from '../../../protocol/packets/room-kinds.ts'

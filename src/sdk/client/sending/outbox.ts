@@ -1,6 +1,6 @@
-import { backoffMs } from '../../../base/backoff.ts'
 import { type ErrorCode, errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
+import { backoffMs } from '../../../base/retry/backoff.ts'
 import { TimerWheel, type WheelEntry } from '../../../base/timer-wheel.ts'
 import type { MessageOrder } from '../../../protocol/message-order.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'

@@ -1,5 +1,5 @@
 import { Secret, TOTP } from 'otpauth'
-import { backoffMs } from '../../../base/backoff.ts'
+import { backoffMs } from '../../../base/retry/backoff.ts'
 import type { FactorSecrets } from '../../../protocol/records/account-records.ts'
 import { hashOf } from '../../entry/guesses/known-sources.ts'
 

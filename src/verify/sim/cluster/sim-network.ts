@@ -1,6 +1,6 @@
-import { backoffMs, withJitter } from '../../../base/backoff.ts'
 import { ByteWriter } from '../../../base/bytes.ts'
 import { Prng } from '../../../base/prng.ts'
+import { backoffMs, withJitter } from '../../../base/retry/backoff.ts'
 import type { EndpointId } from '../../../protocol/endpoint.ts'
 import { decodeFrame, encodeFrame } from '../../../protocol/packets/frame.ts'
 import { answer, isUrgent, type Packet, packet } from '../../../protocol/packets/packet.ts'

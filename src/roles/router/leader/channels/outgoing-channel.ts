@@ -1,5 +1,5 @@
-import { backoffMs, withJitter } from '../../../../base/backoff.ts'
 import { assert } from '../../../../base/errors.ts'
+import { backoffMs, withJitter } from '../../../../base/retry/backoff.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { RouterLimits } from '../../limits.ts'
 import type { OutboxItem } from '../../state/channels.ts'
