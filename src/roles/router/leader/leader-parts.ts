@@ -21,6 +21,7 @@ import { type BalanceOptions, LeaderBalancer } from './leader-balancer.ts'
 import { Leases } from './leases.ts'
 import { Notifier } from './notifications/notifier.ts'
 import { Proposals } from './proposals.ts'
+import { Proposer } from './proposer.ts'
 import { RecordRequests } from './records/record-requests.ts'
 import type { Replies } from './replies.ts'
 import { Reads } from './requests/reads.ts'
@@ -88,7 +89,8 @@ export function createLeaderParts(ports: LeaderPorts) {
   })
   const clock = new DeletionClock(parts, limits, proposals)
   const journalLimits = new JournalLimits(parts, limits, proposals, ports.events)
-  const shared = { parts, admission, routes, proposals, replies, clock }
+  const proposer = new Proposer(admission, proposals, replies)
+  const shared = { parts, admission, routes, proposals, proposer, replies, clock }
   const notices: Notices = new Notices(parts, routes, (uid, session) =>
     receipts.deliveredTo(uid, session)
   )

@@ -1,8 +1,9 @@
 import { isContent } from '../../../protocol/packets/message-header.ts'
 import { hasDisappeared } from '../../../protocol/packets/retention-kinds.ts'
 import { isGroup, parseSession } from '../../../protocol/session.ts'
+import { PairParticipant } from '../../../roles/router/state/participants/pair-participant.ts'
+import { readStateOf } from '../../../roles/router/state/participants/participant.ts'
 import { RouterState } from '../../../roles/router/state/router-state.ts'
-import { readStateOf } from '../../../roles/router/state/sessions/read-cursors.ts'
 import {
   getMessage,
   msgidsOf,
@@ -50,7 +51,7 @@ export function expiryProblem(world: World): string | undefined {
     for (const [position, uid] of isGroup(session) ? [] : uids.entries()) {
       const copy = copyIn(world, setOf(uid), slot, session)
       if (copy === undefined) continue
-      const { unread, readTo } = readStateOf(copy.row, position)
+      const { unread, readTo } = readStateOf(new PairParticipant(copy.row, position))
       const { length } = copy.content.filter(
         ({ msgid, from, header }) => msgid > readTo && from !== uid && !header?.withheld
       )

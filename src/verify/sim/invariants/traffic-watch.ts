@@ -5,8 +5,10 @@ import { noSlot, type Packet } from '../../../protocol/packets/packet.ts'
 import { parseSession } from '../../../protocol/session.ts'
 import type { ReplicaApi } from '../../../raft/replica/replica-api.ts'
 import type { StateMachine } from '../../../raft/replica/state-machine.ts'
+import { PairParticipant } from '../../../roles/router/state/participants/pair-participant.ts'
+import { readStateOf } from '../../../roles/router/state/participants/participant.ts'
 import { RouterMachine } from '../../../roles/router/state/router-machine.ts'
-import { isContact, readStateOf } from '../../../roles/router/state/sessions/read-cursors.ts'
+import { isContact } from '../../../roles/router/state/sessions/read-cursors.ts'
 import { positionOf } from '../../../roles/router/state/sessions/session-state.ts'
 import type { SessionRow } from '../../../roles/router/state/sessions/sessions.ts'
 import { sameConnection } from '../../../roles/router/state/users/presence.ts'
@@ -69,7 +71,7 @@ export class TrafficWatch {
   /** A session as the leader of its member's set has it; undefined: there is no leader. */
   readStateOf(session: string, uid: string): ReadState | undefined {
     const row = this.#rowOf(session, uid)
-    return row && readStateOf(row, positionOf(session, uid))
+    return row && readStateOf(new PairParticipant(row, positionOf(session, uid)))
   }
 
   /** Whether the receipts of the other member are shown to the user. */

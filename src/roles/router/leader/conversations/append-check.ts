@@ -6,9 +6,8 @@ import { firstKeyId } from '../../../../protocol/message-key.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { isAmendment, messageKinds } from '../../../../protocol/packets/message-header.ts'
-import { isGroup } from '../../../../protocol/session.ts'
 import { type ArchivedTarget, judgeAmendment } from '../../state/conversations/amendment-rules.ts'
-import { postRefusal } from '../../state/groups/group-rules.ts'
+import { rulesOf } from '../../state/participants/session-rules.ts'
 import { readMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 import type { SessionRoute } from '../session-routes.ts'
@@ -55,7 +54,7 @@ export function checkAppend(
   const kind = header?.kind ?? messageKinds.content
   const atMs = env.wallMs()
   const at = { groups: machine.groups, rows, group: row }
-  const refusal = isGroup(session) ? postRefusal(at, uid, kind, atMs) : undefined
+  const refusal = rulesOf(session).postRefusal(at, uid, kind, atMs)
   if (refusal !== undefined) return refusal
   if (blocksAtHome(parts, route, sent)[0]) return 'USER_BLOCKED'
   if (!isAmendment(kind)) return {}

@@ -3,16 +3,16 @@ import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { messageBytes } from '../../../../protocol/packets/message-header.ts'
 import { probePrefix, profileKey } from '../../../../protocol/records/directory-records.ts'
-import { isGroup, p2pSession } from '../../../../protocol/session.ts'
+import { p2pSession } from '../../../../protocol/session.ts'
 import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import type { RouterLimits } from '../../limits.ts'
 import type { MessageView } from '../../state/conversations/message-view.ts'
-import { latestFor } from '../../state/groups/member.ts'
+import { rulesOf } from '../../state/participants/session-rules.ts'
 import { positionOf } from '../../state/sessions/session-state.ts'
 import { readMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 import { isInArchive, readOneArchived } from '../retention/archived-messages.ts'
-import { messageViewOf, sessionRowOf, userOf } from './user-views.ts'
+import { messageViewOf, participantOf, sessionRowOf, userOf } from './user-views.ts'
 
 /* The answers to PINS, REACTIONS and MAY_ADD, from the set of their users. */
 
@@ -35,8 +35,7 @@ export function readPins(
     if (messages.length > 0 && bytes > limitBytes) break
     messages.push(message)
   }
-  const { member } = view.reader
-  return { asOf: member ? latestFor(member, row.latest) : row.latest, msgids, messages }
+  return { asOf: participantOf(parts, row, uid)!.latest, msgids, messages }
 }
 
 /** @param done may be called at once. */
@@ -56,9 +55,9 @@ export function readReactions(
 }
 
 function viewOfMember(parts: RouterParts, uid: string, session: string): MessageView | ErrorCode {
-  if (!isGroup(session) && positionOf(session, uid) < 0) return 'FORBIDDEN'
-  const view = messageViewOf(parts, sessionRowOf(parts, session), uid)
-  return isGroup(session) && view.reader.member === undefined ? 'NOT_MEMBER' : view
+  const row = sessionRowOf(parts, session)
+  if (participantOf(parts, row, uid) === undefined) return rulesOf(session).strangerError
+  return messageViewOf(parts, row, uid)
 }
 
 export function findAddRefusals(

@@ -1,18 +1,15 @@
 import { decodeMessage, isRecalled } from '../../../../protocol/content/stored-message.ts'
 import type { Privacy } from '../../../../protocol/packets/conversation-layouts.ts'
 import type { ReadState } from '../../../../protocol/packets/layouts.ts'
-import { isGroup, parseSession, peerOf } from '../../../../protocol/session.ts'
+import { parseSession, peerOf, readSession } from '../../../../protocol/session.ts'
 import { viewerBit } from '../../state/conversations/amendments.ts'
 import { MessageView } from '../../state/conversations/message-view.ts'
 import type { UserRef } from '../../state/conversations/user-settings.ts'
 import { countErased, type ErasedRun } from '../../state/erasure/erased-runs.ts'
-import {
-  groupReadState,
-  memberView,
-  ordinalAt,
-  unreadMentions
-} from '../../state/groups/member-view.ts'
-import { readStateOf } from '../../state/sessions/read-cursors.ts'
+import type { Participant } from '../../state/participants/participant.ts'
+import { readStateOf } from '../../state/participants/participant.ts'
+import { rulesOf } from '../../state/participants/session-rules.ts'
+import { ordinalAt } from '../../state/sessions/ordinals.ts'
 import { positionOf } from '../../state/sessions/session-state.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import { firstMessage, readMessage } from '../../state/sessions/timelines.ts'
@@ -44,32 +41,53 @@ export function privacyOf(parts: RouterParts, uid: string): Privacy {
   return { version, firstMessage, groupAdds, blocked }
 }
 
-/** The read state of a user of this set; undefined for a group that is not listed for the user. */
+/** Works in the set of the user, and in the home of the session. */
+export function participantOf(
+  parts: RouterParts,
+  row: SessionRow,
+  uid: string
+): Participant | undefined {
+  return rulesOf(row.session).participant(parts.machine, parts.rows, row, userOf(parts, uid))
+}
+
+/** A user of this set in one of the user's conversations. Keeps the row of the session uncached. */
+export function listedParticipant(
+  parts: RouterParts,
+  uid: string,
+  session: string
+): Participant | undefined {
+  const { env, machine, rows } = parts
+  const id = readSession(session)
+  if (id === undefined) return undefined
+  const row = machine.sessions.peek(rows, env.table().slotOf(id.routingKey), session)
+  const participant = participantOf(parts, row, uid)
+  return participant?.isListed ? participant : undefined
+}
+
+/** The read state of a user of this set; undefined if the conversation is not one of the user's. */
 export function readStateFor(
   parts: RouterParts,
   uid: string,
   session: string
 ): ReadState | undefined {
-  const { machine, rows } = parts
-  const row = sessionRowOf(parts, session)
-  if (!isGroup(session)) return withSettings(parts, uid, readStateOf(row, positionOf(session, uid)))
-  const view = memberView(machine, rows, row, userOf(parts, uid).slot, uid)
-  return view && withSettings(parts, uid, groupReadState(machine, rows, view))
+  const participant = listedParticipant(parts, uid, session)
+  return participant && shownState(parts, uid, participant)
 }
 
 /**
- * Adds the settings of a user of this set, and their effects, to a read state. Removes the messages
- * of erased users, and those that have disappeared, from its counts.
+ * The read state with the settings of a user of this set, and their effects. Its counts omit the
+ * messages of erased users, and those that have disappeared.
  */
-export function withSettings(parts: RouterParts, uid: string, stored: ReadState): ReadState {
+export function shownState(parts: RouterParts, uid: string, participant: Participant): ReadState {
   const { machine, rows } = parts
-  const state = stored.unread === 0 ? stored : withoutErased(parts, uid, stored)
+  const { row } = participant
+  const stored = readStateOf(participant)
+  const state = stored.unread === 0 ? stored : withoutErased(parts, row, uid, stored)
   const user = userOf(parts, uid)
   const privacy = machine.settings.privacy(rows, user)
   const { settingsCount, firstMessage, requestsSinceMs, blocked } = privacy
   const hasMentions = (state.mentions ?? 0) > 0
   if (settingsCount === 0 && firstMessage === 'allow' && !hasMentions) return state
-  const row = sessionRowOf(parts, state.session)
   const settings = machine.settings.of(rows, user, state.session)
   const mayBeRequest = firstMessage === 'request' && settings?.accepted !== true
   const isRead =
@@ -77,14 +95,18 @@ export function withSettings(parts: RouterParts, uid: string, stored: ReadState)
   return {
     ...state,
     ...(isRead && { unread: 0 }),
-    ...(hasMentions && { mentions: countMentions(parts, row, uid, state, blocked) }),
+    ...(hasMentions && { mentions: countMentions(parts, row, participant.mentions()!, blocked) }),
     ...(settings && { settings }),
     ...(mayBeRequest && isUnanswered(parts, row, uid, requestsSinceMs) && { isRequest: true })
   }
 }
 
-function withoutErased(parts: RouterParts, uid: string, state: ReadState): ReadState {
-  const row = sessionRowOf(parts, state.session)
+function withoutErased(
+  parts: RouterParts,
+  row: SessionRow,
+  uid: string,
+  state: ReadState
+): ReadState {
   const { machine, rows } = parts
   const { readTo, latest } = state
   const isOwn = ({ viewers }: ErasedRun): boolean => (viewers & viewerBit(row.session, uid)) !== 0
@@ -103,14 +125,13 @@ function withoutErased(parts: RouterParts, uid: string, state: ReadState): ReadS
 function countMentions(
   { machine, rows }: RouterParts,
   row: SessionRow,
-  uid: string,
-  state: ReadState,
+  mentions: readonly number[],
   blocked: readonly string[]
 ): number {
   const hasStubs = machine.retention.timers.stubs(rows, row).length > 0
   const isAmended = (msgid: number): boolean =>
     machine.amendments.ofMessage(rows, row, msgid).asOf > 0
-  return unreadMentions(machine, rows, row, uid, state).filter(msgid => {
+  return mentions.filter(msgid => {
     const mayBeVoid = hasStubs || blocked.length > 0 || isAmended(msgid)
     const message = mayBeVoid ? readMessage(rows, row, msgid) : undefined
     return message === undefined || !(isRecalled(message) || blocked.includes(message.from))
@@ -140,7 +161,7 @@ export function messageViewOf(parts: RouterParts, row: SessionRow, uid: string):
     machine.ownership.state(rows, user.slot) === 'owned'
       ? machine.settings.of(rows, user, session)
       : machine.settings.restriction(rows, row.slot, session, uid)
-  const member = isGroup(session) ? machine.groups.member(rows, row, uid) : undefined
+  const member = rulesOf(session).member({ groups: machine.groups, rows, group: row }, uid)
   const reader = { uid, member, clearedTo: restriction?.clearedTo ?? 0 }
   return new MessageView(machine.amendments, rows, row, reader)
 }

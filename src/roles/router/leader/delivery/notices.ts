@@ -12,7 +12,7 @@ import { positionOf } from '../../state/sessions/session-state.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import { instanceId } from '../../state/users/transfers.ts'
 import type { RouterParts } from '../admission.ts'
-import { blocks, isBlocked, readStateFor, sessionRowOf } from '../conversations/user-views.ts'
+import { blocks, isBlocked, listedParticipant, shownState } from '../conversations/user-views.ts'
 import type { SessionRoutes } from '../session-routes.ts'
 import { keyOf, UnsentChanges } from './unsent-changes.ts'
 
@@ -199,11 +199,10 @@ export class Notices {
   }
 
   #stateOf(uid: string, session: string): ReadState | undefined {
-    const state = readStateFor(this.#parts, uid, session)
-    if (state === undefined || isGroup(session)) return state
-    const row = sessionRowOf(this.#parts, session)
-    const isShown = isContact(row, positionOf(session, uid))
-    const deliveredTo = isShown ? this.#deliveredTo(uid, session) : 0
+    const participant = listedParticipant(this.#parts, uid, session)
+    if (participant === undefined) return undefined
+    const state = shownState(this.#parts, uid, participant)
+    const deliveredTo = participant.peer ? this.#deliveredTo(uid, session) : 0
     return { ...state, peerDeliveredTo: Math.max(state.peerDeliveredTo, deliveredTo) }
   }
 

@@ -1,5 +1,4 @@
 import type { ByteWriter } from '../../../../base/bytes.ts'
-import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../../base/errors.ts'
 import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import { blankChange } from '../../../../protocol/packets/group-layouts.ts'
@@ -13,7 +12,7 @@ import { keepingRoomRows } from '../../state/rooms/rooms.ts'
 import { slotRowKey, slotRowName } from '../../state/rows/row-keys.ts'
 import type { Admission, RouterParts } from '../admission.ts'
 import type { GroupRequests } from '../groups/group-requests.ts'
-import type { Proposals } from '../proposals.ts'
+import type { Proposer } from '../proposer.ts'
 import type { Replies } from '../replies.ts'
 import type { SenderPage } from '../retention/archive.ts'
 import type { SessionRoutes } from '../session-routes.ts'
@@ -25,7 +24,7 @@ interface Ports {
   readonly parts: RouterParts
   readonly admission: Admission
   readonly routes: SessionRoutes
-  readonly proposals: Proposals
+  readonly proposer: Proposer
   readonly replies: Replies
   readonly groups: GroupRequests
   readonly eraser: Eraser
@@ -55,9 +54,10 @@ export class ErasureRequests {
       // A leader that was replaced must not report that a slot has no messages.
       const refusal = parts.replica.read(confirmed => {
         if (confirmed) this.#readRooms(from, request)
-        else this.#refuse(from, request, 'NO_LEADER')
+        else this.#ports.proposer.refuse(from, request, 'NO_LEADER')
       })
-      if (refusal !== undefined) this.#refuse(from, request, admission.leadership() ?? 'OVERLOADED')
+      if (refusal !== undefined)
+        this.#ports.proposer.refuse(from, request, admission.leadership() ?? 'OVERLOADED')
     } else if (request.payload.session === '') this.#begin(from, request)
     else if (request.payload.inArchive) this.#eraseArchived(from, request)
     else if (!this.#leaves(from, request)) this.#eraseMessages(from, request)
@@ -78,7 +78,7 @@ export class ErasureRequests {
     const { slot, slotEpoch, payload } = request
     const command = { slot, slotEpoch, uid: payload.uid, after: payload.from }
     const write = (writer: ByteWriter): void => writeCommand(writer, 'beginErasure', command)
-    this.#propose(from, request, write, () => {
+    this.#ports.proposer.propose(from, request, write, () => {
       this.#ports.eraser.examine(slot)
       this.#ports.replies.ok(from, request, 'ERASE_OK', { next: 0, latest: 0 })
     })
@@ -96,18 +96,16 @@ export class ErasureRequests {
     const payload = { uid, session, id: parts.env.random.id48(), change }
     const isProposed = groups.propose({ ...request, kind: 'GROUP_CHANGE', payload }, result => {
       const answer = { next: request.payload.from, latest: row.latest }
-      if (isCommandError(result)) this.#refuse(from, request, result.error)
+      if (isCommandError(result)) this.#ports.proposer.refuse(from, request, result.error)
       else replies.ok(from, request, 'ERASE_OK', answer)
     })
-    if (!isProposed) this.#refuse(from, request, 'OVERLOADED')
+    if (!isProposed) this.#ports.proposer.refuse(from, request, 'OVERLOADED')
     return true
   }
 
   #targetSets({ slot, slotEpoch, payload: { session } }: Packet<'ERASE'>): readonly string[] {
     const { groups, routes } = this.#ports
-    return isGroup(session)
-      ? groups.targetSets({ slot, session }, slotEpoch)
-      : routes.route(session).targetSets
+    return groups.routing(routes, { slot, slotEpoch, session }).targetSets
   }
 
   #eraseMessages(from: EndpointId, request: Packet<'ERASE'>): void {
@@ -116,7 +114,7 @@ export class ErasureRequests {
     const targetSets = this.#targetSets(request)
     const command = { slot, slotEpoch, targetSets, ...payload }
     const write = (writer: ByteWriter): void => writeCommand(writer, 'eraseMessages', command)
-    this.#propose<PayloadOf<'ERASE_OK'>>(from, request, write, answer =>
+    this.#ports.proposer.propose<PayloadOf<'ERASE_OK'>>(from, request, write, answer =>
       replies.ok(from, request, 'ERASE_OK', answer)
     )
   }
@@ -130,7 +128,7 @@ export class ErasureRequests {
     const answer = (next: number, latest = 0): void =>
       replies.ok(from, request, 'ERASE_OK', { next, latest })
     const onPage = (page: SenderPage | undefined): void => {
-      if (page === undefined) this.#refuse(from, request, 'ARCHIVE_UNAVAILABLE')
+      if (page === undefined) this.#ports.proposer.refuse(from, request, 'ARCHIVE_UNAVAILABLE')
       else if (page.withdrawals.length === 0 && !page.hasGaps) answer(page.next)
       else if (this.#admitted(from, request, slot)) {
         const command = {
@@ -142,7 +140,7 @@ export class ErasureRequests {
           targetSets: this.#targetSets(request)
         }
         const write = (writer: ByteWriter): void => writeCommand(writer, 'eraseArchived', command)
-        this.#propose<{ latest: number }>(from, request, write, ({ latest }) =>
+        this.#ports.proposer.propose<{ latest: number }>(from, request, write, ({ latest }) =>
           answer(page.next, latest)
         )
         parts.env.flushIn(0)
@@ -194,36 +192,12 @@ export class ErasureRequests {
     const write = (writer: ByteWriter): void =>
       writeCommand(writer, 'eraseRoomMessages', { slot, slotEpoch, rooms, uid })
     if (rooms.length === 0) answer()
-    else this.#propose(from, request, write, answer)
-  }
-
-  #propose<T>(
-    from: EndpointId,
-    request: Request,
-    write: (writer: ByteWriter) => void,
-    onApplied: (result: T) => void
-  ): void {
-    const { proposals } = this.#ports
-    const writer = proposals.open()
-    if (writer === undefined) {
-      this.#refuse(from, request, 'OVERLOADED')
-      return
-    }
-    write(writer)
-    proposals.own(result => {
-      if (isCommandError(result)) this.#refuse(from, request, result.error)
-      else onApplied(result as T)
-    })
+    else this.#ports.proposer.propose(from, request, write, answer)
   }
 
   #admitted(from: EndpointId, request: Request, slot: number): boolean {
     const refusal = this.#ports.admission.refusal(request, slot)
-    if (refusal !== undefined) this.#refuse(from, request, refusal)
+    if (refusal !== undefined) this.#ports.proposer.refuse(from, request, refusal)
     return refusal === undefined
-  }
-
-  #refuse(to: EndpointId, request: Request, code: ErrorCode): void {
-    const { admission, replies } = this.#ports
-    replies.error(to, request, code, admission.hint(code, request.slot))
   }
 }

@@ -1,7 +1,6 @@
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
-import { isPresent } from '../../state/groups/member.ts'
 import type { RouterParts } from '../admission.ts'
-import { privacyOf, readStateFor, sessionRowOf, userOf } from '../conversations/user-views.ts'
+import { listedParticipant, privacyOf, shownState, userOf } from '../conversations/user-views.ts'
 
 /** The answer to USER_DATA, from the set of the user. */
 export function userDataOf(
@@ -13,10 +12,9 @@ export function userDataOf(
   const conversations: PayloadOf<'USER_DATA_OK'>['conversations'] = []
   for (const session of machine.users.ofType(rows, user.slot, uid, groups, skip)) {
     if (conversations.length >= limit) break
-    const row = sessionRowOf(parts, session)
-    const member = groups ? machine.groups.member(rows, row, uid) : undefined
-    const role = isPresent(member) ? member!.role : undefined
-    conversations.push({ session, state: readStateFor(parts, uid, session), role })
+    const participant = listedParticipant(parts, uid, session)
+    const role = participant?.isPresent ? participant.member?.role : undefined
+    conversations.push({ session, state: participant && shownState(parts, uid, participant), role })
   }
   const running = machine.erasures.of(rows, user)
   const erasure = {

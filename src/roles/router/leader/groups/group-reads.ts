@@ -1,54 +1,13 @@
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
-import {
-  decodeGroupEvent,
-  type GroupMember,
-  type GroupSummary,
-  groupLimits
-} from '../../../../protocol/packets/group-layouts.ts'
+import { type GroupMember, groupLimits } from '../../../../protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
-import type { Message } from '../../../../protocol/packets/layouts.ts'
-import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import type { GroupRows } from '../../state/groups/group-events.ts'
 import { exclusionOf, isInvitation, mayAdd, memberRefusal } from '../../state/groups/group-rules.ts'
-import { isPresent, lastInterval, stateOf, wasMemberAt } from '../../state/groups/member.ts'
-import { type MemberView, memberView, readCursorOf } from '../../state/groups/member-view.ts'
+import { isPresent, stateOf, wasMemberAt } from '../../state/groups/member.ts'
+import { GroupParticipant } from '../../state/participants/group-participant.ts'
 import type { RouterParts } from '../admission.ts'
+import { sessionRowOf, userOf } from '../conversations/user-views.ts'
 import type { SessionRoutes } from '../session-routes.ts'
-
-/** The group of a user in this set, or undefined. The session is that of a group. */
-export function viewOf(
-  { env, machine, rows }: RouterParts,
-  routes: SessionRoutes,
-  session: string,
-  uid: string
-): MemberView | undefined {
-  const row = machine.sessions.get(rows, routes.homeSlot(session), session)
-  return memberView(machine, rows, row, env.table().slotOf(uid), uid)
-}
-
-/** The message that stands for a group in the conversation list, and its time. */
-export function previewOf({ row, member }: MemberView): { msgid: number; atMs: number } {
-  const { from, to } = lastInterval(member)
-  if (!isPresent(member)) return { msgid: to, atMs: member.changedAtMs }
-  const { preview, atMs } = row.state
-  return preview > from ? { msgid: preview, atMs } : { msgid: from, atMs: member.changedAtMs }
-}
-
-/** @param preview see `previewOf`. For a former member it has the last title. */
-export function summaryOf(
-  { machine, rows }: RouterParts,
-  { row, member }: MemberView,
-  preview: Message
-): GroupSummary {
-  const own = { state: stateOf(member), role: member.role }
-  if (isPresent(member)) {
-    const { settings, memberCount, dissolved } = machine.groups.info(rows, row)
-    return { title: settings.title, memberCount, dissolved, ...own }
-  }
-  const isEvent = preview.header?.kind === messageKinds.membership
-  const event = isEvent ? decodeGroupEvent(preview.body) : undefined
-  return { title: event?.title ?? '', memberCount: 0, dissolved: event?.owner === '', ...own }
-}
 
 /** Answers the reads about groups. */
 export class GroupReads {
@@ -115,13 +74,11 @@ export class GroupReads {
   readers({ session, msgid, uids }: PayloadOf<'GROUP_READERS'>): PayloadOf<'GROUP_READERS_OK'> {
     const { machine, rows } = this.#parts
     const answer = { read: [] as string[], unread: [] as string[] }
+    const row = sessionRowOf(this.#parts, session)
     for (const uid of uids) {
-      const view = viewOf(this.#parts, this.#routes, session, uid)
-      if (view === undefined || !wasMemberAt(view.member, msgid)) continue
-      // A later join moves the cursor, although the member has not read the message.
-      const isEarlier = msgid < lastInterval(view.member).from
-      const readTo = isEarlier ? view.readTo : readCursorOf(machine, rows, view)
-      answer[readTo >= msgid ? 'read' : 'unread'].push(uid)
+      const reader = GroupParticipant.of(machine, rows, row, userOf(this.#parts, uid))
+      if (!reader?.isListed || !wasMemberAt(reader.member, msgid)) continue
+      answer[reader.hasRead(msgid) ? 'read' : 'unread'].push(uid)
     }
     return answer
   }

@@ -4,13 +4,12 @@ import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import { eventLimits, type SinkProgress } from '../../../../protocol/packets/event-kinds.ts'
 import type { Packet } from '../../../../protocol/packets/packet.ts'
 import { hasLevel } from '../../../../protocol/table/feature-level.ts'
-import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
 import { archiveLevel } from '../../state/retention/archive-commands.ts'
 import { slotRowKey, slotRowName } from '../../state/rows/row-keys.ts'
 import { timelineRows } from '../../state/sessions/timelines.ts'
 import type { Admission, RouterParts } from '../admission.ts'
-import type { Proposals } from '../proposals.ts'
+import type { Proposer } from '../proposer.ts'
 import type { Replies } from '../replies.ts'
 import { scannedKinds } from '../retention/archive-position.ts'
 import { EventPage, mergedEvents } from './event-pages.ts'
@@ -39,7 +38,7 @@ type Scan = SinkProgress & { readonly scanAfter: string }
 interface EventSourcePorts {
   readonly parts: RouterParts
   readonly admission: Admission
-  readonly proposals: Proposals
+  readonly proposer: Proposer
   readonly replies: Replies
 }
 
@@ -94,7 +93,7 @@ export class EventSource {
     if (!kinds.has(received.kind as EventRequest['kind'])) return false
     const request = received as EventRequest
     const refusal = this.#refusal(request)
-    if (refusal !== undefined) this.#refuse(from, request, refusal)
+    if (refusal !== undefined) this.#ports.proposer.refuse(from, request, refusal)
     else if (request.kind === 'EVENTS_LEASE') this.#lease(from, request)
     else if (request.kind === 'EVENTS_PULL') this.#pull(from, request)
     else if (request.kind === 'EVENTS_READ') this.#read(from, request)
@@ -139,11 +138,6 @@ export class EventSource {
     return isBadLane ? 'BAD_PACKET' : undefined
   }
 
-  #refuse(from: EndpointId, request: Packet, code: ErrorCode): void {
-    const { admission, replies } = this.#ports
-    replies.error(from, request, code, admission.hint(code, request.slot))
-  }
-
   #stateOf(sink: string): SinkState {
     const { machine, rows } = this.#ports.parts
     const { ownership, journal } = machine
@@ -181,7 +175,7 @@ export class EventSource {
       outcomes.length === 0
         ? writeCommand(writer, 'advanceSink', { sink, delivered })
         : writeCommand(writer, 'settleBatch', { sink, delivered, outcomes })
-    this.#propose(from, request, write, () => this.#nextBatch(from, request))
+    this.#ports.proposer.propose(from, request, write, () => this.#nextBatch(from, request))
   }
 
   #nextBatch(from: EndpointId, request: Pull): void {
@@ -274,7 +268,7 @@ export class EventSource {
       // The position of an archive counts only from the start of a scan.
       .map(cursor => (journal.isArchive(parts.rows, sink) ? { ...cursor, position: 0 } : cursor))
     const write = (writer: ByteWriter): void => writeCommand(writer, 'moveSink', { sink, cursors })
-    this.#propose(from, request, write, result =>
+    this.#ports.proposer.propose(from, request, write, result =>
       replies.ok(from, request, 'EVENTS_REPLAY_OK', result as { slots: number[] })
     )
   }
@@ -307,26 +301,9 @@ export class EventSource {
     else {
       const write = (writer: ByteWriter): void =>
         writeCommand(writer, 'changeSetAside', { sink, action, positions: changed })
-      this.#propose(from, request, write, result => answer((result as { absent: number[] }).absent))
+      this.#ports.proposer.propose(from, request, write, result =>
+        answer((result as { absent: number[] }).absent)
+      )
     }
-  }
-
-  #propose(
-    from: EndpointId,
-    request: Packet,
-    write: (writer: ByteWriter) => void,
-    onApplied: (result: unknown) => void
-  ): void {
-    const { proposals } = this.#ports
-    const writer = proposals.open()
-    if (writer === undefined) {
-      this.#refuse(from, request, 'OVERLOADED')
-      return
-    }
-    write(writer)
-    proposals.own(result => {
-      if (isCommandError(result)) this.#refuse(from, request, result.error)
-      else onApplied(result)
-    })
   }
 }

@@ -8,17 +8,16 @@ import {
   notificationLimits
 } from '../../../../protocol/push/notification-kinds.ts'
 import type { Subscription } from '../../../../protocol/records/device-records.ts'
-import { isGroup } from '../../../../protocol/session.ts'
-import { isPresent } from '../../state/groups/member.ts'
-import { positionOf } from '../../state/sessions/session-state.ts'
+import type { Participant } from '../../state/participants/participant.ts'
+import { rulesOf } from '../../state/participants/session-rules.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import { readMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 import {
   blocks,
+  listedParticipant,
   messageViewOf,
-  readStateFor,
-  sessionRowOf,
+  shownState,
   userOf
 } from '../conversations/user-views.ts'
 import { subscriptionsOf } from './subscribers.ts'
@@ -34,27 +33,27 @@ export class NotificationView {
   readonly #uid: string
   readonly #row: SessionRow
   readonly #state: ReadState
+  readonly #mentions: readonly number[]
   /** The user has read or cleared the messages up to this one. */
   readonly #seenTo: number
 
   /** Undefined for a request, a blocked user, and a group that the user has left. */
   static of(parts: RouterParts, uid: string, session: string): NotificationView | undefined {
-    const state = readStateFor(parts, uid, session)
-    if (state === undefined || state.isRequest || state.settings?.blocked) return undefined
-    const row = sessionRowOf(parts, session)
-    const hasLeft =
-      isGroup(session) && !isPresent(parts.machine.groups.member(parts.rows, row, uid))
-    return hasLeft ? undefined : new NotificationView(parts, uid, row, state)
+    const participant = listedParticipant(parts, uid, session)
+    if (!participant?.isPresent) return undefined
+    const state = shownState(parts, uid, participant)
+    if (state.isRequest || state.settings?.blocked) return undefined
+    return new NotificationView(parts, uid, participant, state)
   }
 
-  private constructor(parts: RouterParts, uid: string, row: SessionRow, state: ReadState) {
+  private constructor(parts: RouterParts, uid: string, participant: Participant, state: ReadState) {
     this.#parts = parts
     this.#uid = uid
-    this.#row = row
+    this.#row = participant.row
+    this.#mentions = participant.mentions() ?? []
     this.#state = state
     // A user who writes has seen the earlier messages.
-    const written = row.state.members[positionOf(row.session, uid)]?.newest ?? 0
-    this.#seenTo = Math.max(state.readTo, state.settings?.clearedTo ?? 0, written)
+    this.#seenTo = Math.max(state.readTo, state.settings?.clearedTo ?? 0, participant.sentTo)
   }
 
   get latest(): number {
@@ -66,7 +65,7 @@ export class NotificationView {
     const oldest = Math.max(from, this.#seenTo + 1)
     const sinceMs = this.#parts.env.wallMs() - newsAgeMs
     const isNews = (msgid: number): boolean => (this.#wanted(msgid)?.atMs ?? 0) > sinceMs
-    const mentions = this.#mentions().slice(-examinedMessagesMax)
+    const mentions = this.#mentions.slice(-examinedMessagesMax)
     const mention = mentions.findLast(msgid => msgid >= oldest && isNews(msgid))
     if (mention !== undefined || this.#state.settings?.muted) return mention
     const { preview } = this.#row.state
@@ -94,7 +93,7 @@ export class NotificationView {
     const { session, settings, unread, mentions = 0 } = this.#state
     const isWithdrawn = this.isWithdrawn(msgid)
     const stored = isWithdrawn ? undefined : this.#wanted(msgid)
-    const isMention = stored !== undefined && this.#mentions().includes(msgid)
+    const isMention = stored !== undefined && this.#mentions.includes(msgid)
     if (!isWithdrawn && (stored === undefined || (settings?.muted && !isMention))) return undefined
     const shown = stored && messageViewOf(this.#parts, this.#row, this.#uid).show(stored)
     return {
@@ -107,16 +106,10 @@ export class NotificationView {
       subscription: JSON.stringify(subscription),
       from: stored?.from ?? '',
       atMs: Math.floor(stored?.atMs ?? env.wallMs()),
-      title: isGroup(session) ? machine.groups.info(rows, this.#row).settings.title : '',
+      title: rulesOf(session).title({ groups: machine.groups, rows, group: this.#row }),
       unread: settings?.muted ? mentions : unread,
       content: shown && mayShowText && subscription.showsText ? contentOf(shown) : undefined
     }
-  }
-
-  #mentions(): readonly number[] {
-    const { machine, rows } = this.#parts
-    if (!this.#state.mentions) return []
-    return machine.groups.activity(rows, this.#row, this.#uid).mentions
   }
 
   /** An unread message of another user, with its content. */

@@ -12,7 +12,6 @@ import {
 import { keyIn } from '../../../../protocol/records/declaration.ts'
 import { fileRecords } from '../../../../protocol/records/file-records.ts'
 import type { RowPage } from '../../../../raft/replica/store.ts'
-import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
 import { decodeRecord, duePrefix, recordRows } from '../../state/records/records.ts'
 import {
@@ -23,7 +22,7 @@ import {
   sortable
 } from '../../state/rows/row-keys.ts'
 import type { Admission, RouterParts } from '../admission.ts'
-import type { Proposals } from '../proposals.ts'
+import type { Proposer } from '../proposer.ts'
 import type { Replies } from '../replies.ts'
 import type { DeletionClock } from '../retention/deletion-clock.ts'
 import { checkRecordNames } from './record-reads.ts'
@@ -34,7 +33,7 @@ type Due = Packet<'RECORDS_DUE'>
 interface Ports {
   readonly parts: RouterParts
   readonly admission: Admission
-  readonly proposals: Proposals
+  readonly proposer: Proposer
   readonly replies: Replies
   readonly clock: DeletionClock
 }
@@ -75,7 +74,7 @@ export class RecordRequests {
   take(from: EndpointId, request: Write | Due): void {
     const refusal =
       request.kind === 'RECORDS_WRITE' ? this.#write(from, request) : this.#findDue(from, request)
-    if (refusal !== undefined) this.#refuse(from, request, refusal)
+    if (refusal !== undefined) this.#ports.proposer.refuse(from, request, refusal)
   }
 
   /** Answers RECORDS_SCAN with one page of rows. */
@@ -84,7 +83,7 @@ export class RecordRequests {
     const { key, after } = request.payload
     const refusal = admission.leadership()
     if (refusal !== undefined) {
-      this.#refuse(from, request, refusal)
+      this.#ports.proposer.refuse(from, request, refusal)
       return
     }
     const range = { after, before: groupPrefix, maxBytes: scanPageBytes }
@@ -102,7 +101,7 @@ export class RecordRequests {
   }
 
   #write(from: EndpointId, request: Write): ErrorCode | undefined {
-    const { admission, parts, proposals, replies } = this.#ports
+    const { admission, parts, proposer, replies } = this.#ports
     const { slot, slotEpoch, payload } = request
     const { owner, id, changes } = payload
     const keys = changes.map(({ key }) => key)
@@ -113,13 +112,12 @@ export class RecordRequests {
       admission.refusal(request, parts.env.table().slotOf(owner)) ??
       (adds ? admission.room() : undefined)
     if (refusal !== undefined) return refusal
-    const writer = proposals.open()
-    if (writer === undefined) return 'OVERLOADED'
-    writeCommand(writer, 'writeRecords', { slot, slotEpoch, ...payload })
-    proposals.own(result => {
-      if (isCommandError(result)) this.#refuse(from, request, result.error)
-      else replies.ok(from, request, 'RECORDS_WRITE_OK', result as PayloadOf<'RECORDS_WRITE_OK'>)
-    })
+    proposer.propose<PayloadOf<'RECORDS_WRITE_OK'>>(
+      from,
+      request,
+      writer => writeCommand(writer, 'writeRecords', { slot, slotEpoch, ...payload }),
+      answer => replies.ok(from, request, 'RECORDS_WRITE_OK', answer)
+    )
     return undefined
   }
 
@@ -166,11 +164,6 @@ export class RecordRequests {
       if (!isHeld || followUps.some(prefix => record.key.startsWith(prefix))) records.push(record)
     }
     return { records, next: page.more ? next : '' }
-  }
-
-  #refuse(to: EndpointId, request: Packet, code: ErrorCode): void {
-    const { admission, replies } = this.#ports
-    replies.error(to, request, code, admission.hint(code, request.slot))
   }
 }
 

@@ -3,17 +3,18 @@ import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { messageBytes } from '../../../../protocol/packets/message-header.ts'
-import { isGroup } from '../../../../protocol/session.ts'
 import type { RouterLimits } from '../../limits.ts'
 import { placeholderFor } from '../../state/groups/member.ts'
-import type { MemberView } from '../../state/groups/member-view.ts'
-import { positionOf } from '../../state/sessions/session-state.ts'
+import type { Participant } from '../../state/participants/participant.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import { firstMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
-import { messageViewOf, readStateFor, userOf } from '../conversations/user-views.ts'
-import { previewOf, summaryOf, viewOf } from '../groups/group-reads.ts'
-import type { SessionRoutes } from '../session-routes.ts'
+import {
+  listedParticipant,
+  messageViewOf,
+  shownState,
+  userOf
+} from '../conversations/user-views.ts'
 
 type Answer = PayloadOf<'CONVERSATIONS_OK'>
 
@@ -32,21 +33,18 @@ interface ListPosition {
 }
 
 interface Listed extends ListPosition {
-  readonly row: SessionRow
-  /** The msgid of the message that is shown. */
-  readonly preview: number
-  readonly group: MemberView | undefined
+  readonly participant: Participant
+  /** The message that is shown. */
+  readonly msgid: number
 }
 
 /** Reads the sessions of a user in the order of their newest content messages, in pages. */
 export class ConversationList {
   readonly #parts: RouterParts
-  readonly #routes: SessionRoutes
   readonly #limits: RouterLimits
 
-  constructor(parts: RouterParts, routes: SessionRoutes, limits: RouterLimits) {
+  constructor(parts: RouterParts, limits: RouterLimits) {
     this.#parts = parts
-    this.#routes = routes
     this.#limits = limits
   }
 
@@ -74,27 +72,9 @@ export class ConversationList {
   }
 
   #listed(uid: string, session: string): Listed | undefined {
-    if (isGroup(session)) {
-      const group = viewOf(this.#parts, this.#routes, session, uid)
-      if (group === undefined) return undefined
-      const { msgid, atMs } = previewOf(group)
-      return { atMs, session, row: group.row, preview: msgid, group }
-    }
-    const { machine, rows } = this.#parts
-    const row = machine.sessions.get(rows, this.#routes.homeSlot(session), session)
-    const { atMs, preview, members } = row.state
-    const { newest } = members[positionOf(session, uid)]!
-    // The user's own newest message is withheld from the other member.
-    if (newest > preview) {
-      return {
-        atMs: this.#preview(row, newest, atMs).atMs,
-        session,
-        row,
-        preview: newest,
-        group: undefined
-      }
-    }
-    return preview === 0 ? undefined : { atMs, session, row, preview, group: undefined }
+    const participant = listedParticipant(this.#parts, uid, session)
+    const preview = participant?.preview(this.#parts.rows)
+    return participant && preview && { ...preview, session, participant }
   }
 
   #answer(uid: string, listed: readonly Listed[], following: number, total: number): Answer {
@@ -104,15 +84,16 @@ export class ConversationList {
       // Entries may have been applied since the session was examined.
       const current = this.#listed(uid, session)
       if (current === undefined) break
-      const { row, preview, group, atMs } = current
-      const stored = this.#preview(row, preview, atMs)
+      const { participant, msgid, atMs } = current
+      const { row } = participant
+      const stored = this.#preview(row, msgid, atMs)
       const view = messageViewOf(this.#parts, row, uid)
       const message = view.show(stored)
       bytes += overheadBytes + messageBytes(message) + view.takeWorkBytes()
       if (conversations.length > 0 && bytes > this.#limits.pageBytes) break
-      const state = readStateFor(this.#parts, uid, session)!
-      const summary = group && { group: summaryOf(this.#parts, group, stored) }
-      conversations.push({ state, message, ...summary })
+      const state = shownState(this.#parts, uid, participant)
+      const group = participant.summary(stored)
+      conversations.push({ state, message, ...(group && { group }) })
     }
     const last = listed[conversations.length - 1]
     const more = last !== undefined && following > conversations.length

@@ -8,12 +8,13 @@ import { checkUid, isGroup, parseSession } from '../../../../protocol/session.ts
 import type { RouterLimits } from '../../limits.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { ArchivedTarget } from '../../state/conversations/amendment-rules.ts'
-import { latestFor, readableRanges } from '../../state/groups/member.ts'
+import { allMessages } from '../../state/participants/pair-participant.ts'
+import { rulesOf } from '../../state/participants/session-rules.ts'
 import { encodeBase } from '../../state/retention/bases.ts'
 import type { Admission, RouterParts } from '../admission.ts'
 import { checkAppend } from '../conversations/append-check.ts'
 import { findAddRefusals, readPins, readReactions } from '../conversations/conversation-reads.ts'
-import { privacyOf } from '../conversations/user-views.ts'
+import { participantOf, privacyOf } from '../conversations/user-views.ts'
 import type { Receipts } from '../delivery/receipts.ts'
 import { userDataOf } from '../erasure/user-data.ts'
 import { GroupReads } from '../groups/group-reads.ts'
@@ -133,7 +134,7 @@ export class Reads {
     this.#receipts = receipts
     this.#pages = new MessagePages(parts, limits)
     this.#sync = new DeviceSync(parts, routes, limits, receipts, this.#pages)
-    this.#conversations = new ConversationList(parts, routes, limits)
+    this.#conversations = new ConversationList(parts, limits)
     this.#contacts = new Contacts(parts, routes)
     this.#targets = new ArchivedTargets(parts)
     this.#groups = new GroupReads(parts, routes)
@@ -421,7 +422,7 @@ export class Reads {
   #checkHistory(request: Packet<'HISTORY_READ'>): { code: ErrorCode | undefined; slot: number } {
     const { uid, session, copy } = request.payload
     const route = this.#routes.route(session)
-    if (!route.members.includes(uid) && !isGroup(session)) {
+    if (!rulesOf(session).mayInclude(session, uid)) {
       checkUid(uid)
       throw new RingsetError('FORBIDDEN')
     }
@@ -545,18 +546,18 @@ export class Reads {
       const { page } = this.#pages.page(row, session, from, limit, pageBytes)
       return { ...page, stale, ...(base && { base }) }
     }
-    if (uid === '' || !isGroup(session)) {
-      return { ...this.#pages.ofUser(row, uid, from, limit, pageBytes).page, stale }
-    }
-    const member = machine.groups.member(rows, row, uid)
-    if (member === undefined) {
+    const reader =
+      uid === ''
+        ? { row, latest: row.latest, readable: allMessages, member: undefined }
+        : participantOf(this.#parts, row, uid)
+    if (reader === undefined) {
       // The join may be on its way to the copy.
       if (stale) return { session, first: 0, latest: 0, messages: [], stale, readable: [] }
       return machine.groups.info(rows, row).version === 0 ? 'GROUP_NOT_FOUND' : 'NOT_MEMBER'
     }
-    const latest = latestFor(member, row.latest)
-    const readable = readableRanges(member).map(one => ({ ...one, to: Math.min(one.to, latest) }))
-    const { page } = this.#pages.ofMember({ row, member, latest }, readable, from, limit, pageBytes)
+    const { page } = this.#pages.ofUser(uid, reader, reader.readable, from, limit, pageBytes)
+    if (reader.member === undefined) return { ...page, stale }
+    const readable = reader.readable.map(one => ({ ...one, to: Math.min(one.to, reader.latest) }))
     return { ...page, stale, readable }
   }
 

@@ -1,4 +1,3 @@
-import type { ByteWriter } from '../../../../base/bytes.ts'
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../../base/errors.ts'
 import { FairQueue } from '../../../../base/fair-queue.ts'
@@ -26,6 +25,7 @@ import { type AppendRouting, writeAppend } from '../../state/commands/append.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { ArchivedTarget } from '../../state/conversations/amendment-rules.ts'
+import { rulesOf } from '../../state/participants/session-rules.ts'
 import { isLimited } from '../../state/retention/retention.ts'
 import { positionOf } from '../../state/sessions/session-state.ts'
 import type { Registration } from '../../state/users/presence.ts'
@@ -40,11 +40,12 @@ import {
   isSettingsRequest,
   type SettingsRequest
 } from '../conversations/settings-requests.ts'
-import { blocks, readStateFor, withSettings } from '../conversations/user-views.ts'
+import { blocks, readStateFor } from '../conversations/user-views.ts'
 import { ChangeBudget } from '../groups/change-budget.ts'
 import { checkChange, type GroupRequests } from '../groups/group-requests.ts'
 import type { Leases } from '../leases.ts'
 import type { Proposals } from '../proposals.ts'
+import type { Proposer } from '../proposer.ts'
 import type { Replies } from '../replies.ts'
 import { ArchivedTargets } from '../retention/archived-targets.ts'
 import { checkRetention, needsQuota, retentionOf } from '../retention/policy-requests.ts'
@@ -58,6 +59,7 @@ interface RequestHandlers {
   readonly admission: Admission
   readonly routes: SessionRoutes
   readonly proposals: Proposals
+  readonly proposer: Proposer
   readonly replies: Replies
   readonly leases: Leases
   readonly sequences: SequenceAllocator
@@ -202,7 +204,7 @@ export class Requests {
     const route = this.#with.routes.route(session)
     if (route.members.includes(uid)) return route
     checkUid(uid)
-    if (isGroup(session)) return route
+    if (rulesOf(session).mayInclude(session, uid)) return route
     throw new RingsetError('FORBIDDEN')
   }
 
@@ -258,7 +260,7 @@ export class Requests {
     const header = withheld ? { ...(payload.header ?? plainHeader), withheld } : payload.header
     const message = withheld ? { ...payload, header } : payload
     if (archived !== undefined) this.#fetched.add(request)
-    this.#propose(from, request, writer =>
+    this.#with.proposer.propose(from, request, writer =>
       writeAppend(writer, route.slot, request.slotEpoch, routing, message, rights)
     )
   }
@@ -309,7 +311,7 @@ export class Requests {
     const { admission, parts, replies } = this.#with
     if (!this.#admitted(from, request, this.#slotOf(checkedKey(request)))) return
     const refusal = admission.isBanned(from, request.payload.uid) ? 'BANNED' : admission.room()
-    if (refusal === undefined) this.#propose(from, request, commandOf(parts, request))
+    if (refusal === undefined) this.#with.proposer.propose(from, request, commandOf(parts, request))
     else replies.error(from, request, refusal)
   }
 
@@ -344,7 +346,7 @@ export class Requests {
     // Below level 3 a policy would delete earlier messages, so it can only be turned off.
     const isTimer = isLimited(policy) || hasLevel(this.#with.parts.env.table().table, 3)
     const name = isTimer ? 'sessionTimer' : 'sessionPolicy'
-    this.#propose(from, request, writer => writeCommand(writer, name, command))
+    this.#with.proposer.propose(from, request, writer => writeCommand(writer, name, command))
   }
 
   #onGroupChange(from: EndpointId, request: Packet<'GROUP_CHANGE'>): void {
@@ -371,17 +373,6 @@ export class Requests {
     replies.error(from, request, 'OVERLOADED')
   }
 
-  /** Adds one command for the request to the next log entry; `settle` answers it. */
-  #propose(from: EndpointId, request: Packet, write: (writer: ByteWriter) => void): void {
-    const writer = this.#with.proposals.open()
-    if (writer === undefined) {
-      this.#with.replies.error(from, request, 'OVERLOADED')
-      return
-    }
-    write(writer)
-    this.#with.proposals.request(from, request)
-  }
-
   #slotOf(key: string): number {
     return this.#with.parts.env.table().slotOf(key)
   }
@@ -397,7 +388,7 @@ export class Requests {
       return
     }
     const { slot, slotEpoch, payload } = request
-    this.#propose(from, request, writer => {
+    this.#with.proposer.propose(from, request, writer => {
       if (request.kind === 'REGISTER') {
         const devicesMax = this.#with.limits.devices[route.class]
         const hasSignIns = hasLevel(this.#with.parts.env.table().table, 2)
@@ -412,7 +403,7 @@ export class Requests {
     checkUid(uid)
     if (!this.#admitted(from, request, this.#slotOf(uid))) return
     const { slot, slotEpoch } = request
-    this.#propose(from, request, writer => {
+    this.#with.proposer.propose(from, request, writer => {
       if (request.kind === 'USER_CHANGE') {
         const revokes =
           ['sign-out', 'ban'].includes(request.payload.change) &&
@@ -433,7 +424,7 @@ export class Requests {
     const { slot, slotEpoch, payload } = request
     if (this.#with.admission.isBanned(from, uid)) this.#refuse(from, request, slot, 'BANNED')
     else {
-      this.#propose(from, request, writer =>
+      this.#with.proposer.propose(from, request, writer =>
         writeCommand(writer, 'visibility', { slot, slotEpoch, ...payload })
       )
     }
@@ -447,9 +438,11 @@ export class Requests {
     if (this.#with.admission.isBanned(from, uid)) this.#refuse(from, request, slot, 'BANNED')
     else if (isGroup(session)) {
       const command = { slot, slotEpoch, homeSlot: route.slot, ...payload }
-      this.#propose(from, request, writer => writeCommand(writer, 'groupRead', command))
+      this.#with.proposer.propose(from, request, writer =>
+        writeCommand(writer, 'groupRead', command)
+      )
     } else {
-      this.#propose(from, request, writer => {
+      this.#with.proposer.propose(from, request, writer => {
         const { localMembers, targetSets, slot: homeSlot } = route
         const position = positionOf(session, uid)
         const routing = { localMembers, targetSets, homeSlot, position }
@@ -497,8 +490,7 @@ export class Requests {
     const { parts, replies } = this.#with
     const { uid, session, msgid } = request.payload
     // Later commands of the entry may have changed the rows from which mentions are counted.
-    const state =
-      (isGroup(session) && readStateFor(parts, uid, session)) || withSettings(parts, uid, stored)
+    const state = readStateFor(parts, uid, session) ?? stored
     if (state.readTo < msgid && msgid <= state.latest && state.settings?.blocked !== true) {
       this.#onRead(caller, request)
       parts.env.flushIn(0)
@@ -534,9 +526,8 @@ export class Requests {
   }
 
   #refuse(to: EndpointId, request: Packet, slot: number, code: ErrorCode): void {
-    const { parts, admission, replies } = this.#with
-    replies.error(to, request, code, admission.hint(code, slot))
-    const { env } = parts
+    this.#with.proposer.refuse(to, request, code, slot)
+    const { env } = this.#with.parts
     if (code === 'ROUTER_BEHIND' && request.epoch > env.table().epoch) {
       env.send(to, packet('TABLE_PULL', {}))
     }

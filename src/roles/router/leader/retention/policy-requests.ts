@@ -5,9 +5,9 @@ import {
   type RetentionPolicy,
   retentionLimits
 } from '../../../../protocol/packets/retention-kinds.ts'
-import { checkUid, isGroup, parseSession } from '../../../../protocol/session.ts'
+import { checkUid, parseSession } from '../../../../protocol/session.ts'
 import type { RouterLimits } from '../../limits.ts'
-import { memberRefusal } from '../../state/groups/group-rules.ts'
+import { rulesOf } from '../../state/participants/session-rules.ts'
 import { isLimited } from '../../state/retention/retention.ts'
 import type { RouterParts } from '../admission.ts'
 import { sessionRowOf } from '../conversations/user-views.ts'
@@ -48,7 +48,7 @@ export function retentionOf(
   const { machine, rows } = parts
   const row = sessionRowOf(parts, session)
   const at = { groups: machine.groups, rows, group: row }
-  const refusal = isGroup(session) ? memberRefusal(at, uid) : undefined
+  const refusal = rulesOf(session).memberRefusal(at, uid)
   if (refusal !== undefined && refusal !== 'GROUP_DISSOLVED') return refusal
   const { version } = machine.retention.ofSession(rows, row)
   const inherited = inheritedPolicy(parts, limits, row.slot)

@@ -7,11 +7,10 @@ import { type Packet, packet } from '../../../../protocol/packets/packet.ts'
 import type { RoomMessage, RoomSettings } from '../../../../protocol/packets/room-kinds.ts'
 import { checkRoom, checkRoomMessage, leastCostBytes } from '../../../../protocol/room.ts'
 import { checkUid } from '../../../../protocol/session.ts'
-import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
 import { type Published, senderRefusal } from '../../state/rooms/room-commands.ts'
 import type { Admission, RouterParts } from '../admission.ts'
-import type { Proposals } from '../proposals.ts'
+import type { Proposer } from '../proposer.ts'
 import type { Replies } from '../replies.ts'
 import { type Audience, Subscriptions } from './subscriptions.ts'
 
@@ -34,7 +33,7 @@ type RoomRequest = Packet<typeof kinds extends Set<infer K> ? K : never>
 interface RoomHomePorts {
   readonly parts: RouterParts
   readonly admission: Admission
-  readonly proposals: Proposals
+  readonly proposer: Proposer
   readonly replies: Replies
 }
 
@@ -72,7 +71,7 @@ export class RoomHome {
     const { room } = request.payload
     checkRoom(room)
     const refusal = admission.refusal(request, parts.env.table().slotOf(room))
-    if (refusal !== undefined) this.#refuse(from, request, refusal)
+    if (refusal !== undefined) this.#ports.proposer.refuse(from, request, refusal)
     else if (request.kind === 'ROOM_PUBLISH') this.#publish(from, request)
     else if (request.kind === 'ROOM_CHECK') this.#check(from, request)
     else if (request.kind === 'ROOM_CHANGE') this.#change(from, request)
@@ -127,12 +126,12 @@ export class RoomHome {
     }
     const refusal = this.#messageRefusal(from, request)
     if (refusal !== undefined) {
-      this.#refuse(from, request, refusal)
+      this.#ports.proposer.refuse(from, request, refusal)
       return
     }
     const command = { slot, slotEpoch, ...payload, isFromUser: isFromUser(from) }
     const write = (writer: ByteWriter): void => writeCommand(writer, 'roomPublish', command)
-    this.#propose<Published>(from, request, write, ({ id, atMs, isNew }) => {
+    this.#ports.proposer.propose<Published>(from, request, write, ({ id, atMs, isNew }) => {
       replies.ok(from, request, 'ROOM_PUBLISH_OK', { id, atMs })
       if (!isNew) return
       parts.env.metrics.count('router_room_messages_total')
@@ -148,7 +147,7 @@ export class RoomHome {
     const stored = parts.machine.rooms.earlier(parts.rows, { slot, ...payload })
     const refusal = stored === undefined ? this.#messageRefusal(from, request) : undefined
     if (refusal === undefined) replies.ok(from, request, 'ROOM_CHECK_OK', { stored })
-    else this.#refuse(from, request, refusal)
+    else this.#ports.proposer.refuse(from, request, refusal)
   }
 
   /** The rate comes last, so that refused senders do not use up the input of the room. */
@@ -175,7 +174,7 @@ export class RoomHome {
     for (const uid of payload.ban) checkUid(uid)
     const command = { slot, slotEpoch, ...payload }
     const write = (writer: ByteWriter): void => writeCommand(writer, 'roomChange', command)
-    this.#propose<RoomSettings>(from, request, write, settings => {
+    this.#ports.proposer.propose<RoomSettings>(from, request, write, settings => {
       this.#ports.replies.ok(from, request, 'ROOM_CHANGE_OK', settings)
       const news = this.#newsOf(payload.room)
       if (news !== undefined) news.banned = settings.banned
@@ -186,7 +185,7 @@ export class RoomHome {
     if (!from.startsWith('transfer/')) throw new RingsetError('FORBIDDEN')
     const leaseId = this.#subscriptions.report(from, request)
     if (leaseId === undefined) {
-      this.#refuse(from, request, 'OVERLOADED')
+      this.#ports.proposer.refuse(from, request, 'OVERLOADED')
       return
     }
     const { machine, rows } = this.#ports.parts
@@ -213,25 +212,6 @@ export class RoomHome {
     })
   }
 
-  #propose<T>(
-    from: EndpointId,
-    request: Packet,
-    write: (writer: ByteWriter) => void,
-    onApplied: (result: T) => void
-  ): void {
-    const { proposals } = this.#ports
-    const writer = proposals.open()
-    if (writer === undefined) {
-      this.#refuse(from, request, 'OVERLOADED')
-      return
-    }
-    write(writer)
-    proposals.own(result => {
-      if (isCommandError(result)) this.#refuse(from, request, result.error)
-      else onApplied(result as T)
-    })
-  }
-
   /** Schedules a broadcast. Undefined for a room without listeners. */
   #newsOf(room: string): News | undefined {
     const audience = this.#subscriptions.of(room)
@@ -239,11 +219,6 @@ export class RoomHome {
     const news = this.#news.get(audience) ?? { messages: [], banned: [] }
     this.#news.set(audience, news)
     return news
-  }
-
-  #refuse(to: EndpointId, request: Packet, code: ErrorCode): void {
-    const { admission, replies } = this.#ports
-    replies.error(to, request, code, admission.hint(code, request.slot))
   }
 }
 

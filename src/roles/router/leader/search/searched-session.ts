@@ -2,13 +2,11 @@ import { RingsetError } from '../../../../base/errors.ts'
 import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import type { MsgidRange } from '../../../../protocol/packets/group-layouts.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
-import { isGroup } from '../../../../protocol/session.ts'
 import type { MessageView } from '../../state/conversations/message-view.ts'
-import { endless, readableRanges } from '../../state/groups/member.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import { firstMessage, readMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
-import { messageViewOf, sessionRowOf } from '../conversations/user-views.ts'
+import { messageViewOf, participantOf, sessionRowOf } from '../conversations/user-views.ts'
 import type { ArchivedPage, SearchPosition } from '../retention/archive.ts'
 import {
   ArchivedMessages,
@@ -52,12 +50,11 @@ export class SearchedSession {
     this.row = sessionRowOf(parts, session)
     this.#first = this.row.first
     this.view = messageViewOf(parts, this.row, uid)
-    const { member, clearedTo } = this.view.reader
+    const { clearedTo } = this.view.reader
     const { retention } = parts.machine
     const hasBase = retention.hasBase(parts.rows, this.row)
     const readableFrom = hasBase ? retention.base(parts.rows, this.row).readableFrom : 1
-    const ofMember = member === undefined ? [] : readableRanges(member)
-    this.ranges = (isGroup(session) ? ofMember : [{ from: 1, to: endless }])
+    this.ranges = (participantOf(parts, this.row, uid)?.readable ?? [])
       .map(({ from, to }) => ({
         from: Math.max(from, clearedTo + 1, readableFrom),
         to: Math.min(to, this.row.latest)

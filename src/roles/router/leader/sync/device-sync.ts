@@ -1,20 +1,15 @@
 import { eraMessages } from '../../../../protocol/eras.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { Cursor, Page, Position, ReadState } from '../../../../protocol/packets/layouts.ts'
-import { isGroup, readSession } from '../../../../protocol/session.ts'
 import { isInShare } from '../../../../protocol/share.ts'
 import type { RouterLimits } from '../../limits.ts'
-import { isPresent } from '../../state/groups/member.ts'
-import { groupReadState } from '../../state/groups/member-view.ts'
-import { isContact, readStateOf } from '../../state/sessions/read-cursors.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import type { RouterParts } from '../admission.ts'
-import { withSettings } from '../conversations/user-views.ts'
+import { listedParticipant, shownState } from '../conversations/user-views.ts'
 import type { Receipts } from '../delivery/receipts.ts'
-import { viewOf } from '../groups/group-reads.ts'
 import type { SessionRoute, SessionRoutes } from '../session-routes.ts'
 import { ChangeIndex } from './change-index.ts'
-import { type MessagePages, messageOverheadBytes, type ReadPage } from './message-pages.ts'
+import { type MessagePages, messageOverheadBytes } from './message-pages.ts'
 
 type Request = PayloadOf<'SYNC'>
 type Answer = PayloadOf<'SYNC_OK'>
@@ -29,15 +24,6 @@ interface Found {
   more: boolean
   costBytes: number
   roomBytes: number
-}
-
-/** What a set has of a session for a device. */
-interface Source {
-  readonly latest: number
-  readonly cursor: number
-  readonly lacksReceipt: boolean
-  /** The messages after the cursor of the device, which is below `latest`. */
-  page(count: number, limitBytes: number): ReadPage
 }
 
 /**
@@ -137,21 +123,13 @@ export class DeviceSync {
     for (const session of new Set([...(sessions ?? []), ...groups])) {
       yield
       found.costBytes += sessionCostBytes
-      if (isGroup(session)) {
-        const view = viewOf(this.#parts, this.#routes, session, uid)
-        if (view === undefined || !(isPresent(view.member) || sessions!.has(session))) continue
-        found.reads.push(withSettings(this.#parts, uid, groupReadState(machine, rows, view)))
-        const { latest } = view
-        if (latest !== (reported.get(session) ?? 0)) found.heads.push({ session, msgid: latest })
-        continue
-      }
-      const route = this.#routes.route(session)
-      const row = machine.sessions.peek(rows, route.slot, session)
-      const member = route.members.indexOf(uid)
-      const state = withSettings(this.#parts, uid, readStateOf(row, member))
-      if (isContact(row, member) || state.settings !== undefined) found.reads.push(state)
+      const participant = listedParticipant(this.#parts, uid, session)
+      // A former member learns nothing about later messages.
+      if (participant === undefined || !(participant.isPresent || sessions!.has(session))) continue
+      const state = shownState(this.#parts, uid, participant)
+      if (participant.isInformed || state.settings !== undefined) found.reads.push(state)
       // Also for a reported session: this part may end before it is compared.
-      const { latest } = row
+      const { latest } = participant
       if (latest !== (reported.get(session) ?? 0)) found.heads.push({ session, msgid: latest })
     }
   }
@@ -184,13 +162,13 @@ export class DeviceSync {
    * It reports that cursor only if the session also has a head.
    */
   #compare(found: Found, { uid, fromNewest }: Request, session: string, reported: number): void {
-    const source = isGroup(session)
-      ? this.#ofGroup(uid, session, reported)
-      : this.#ofPair(uid, session, reported)
-    if (source === undefined) return
-    const { latest, cursor } = source
+    const participant = listedParticipant(this.#parts, uid, session)
+    if (participant === undefined) return
+    const { row, latest } = participant
+    const cursor = this.#cursorOf(reported, latest)
+    const needsReceipt = this.#takeReceipt(uid, row, cursor)
     const skips = fromNewest && cursor === 0 && found.roomBytes > 0
-    if ((latest !== cursor && !skips) || source.lacksReceipt) {
+    if ((latest !== cursor && !skips) || needsReceipt) {
       found.heads.push({ session, msgid: latest })
     }
     if (latest <= cursor) return
@@ -199,7 +177,10 @@ export class DeviceSync {
       found.pages.push({ session, first: latest + 1, latest, messages: [] })
       found.roomBytes -= messageOverheadBytes
     } else {
-      const read = source.page(this.#limits.pageMessages, found.roomBytes)
+      // A page has one period of membership. Its `first` moves the cursor to that period.
+      const next = [participant.received.find(({ to }) => to > cursor)!]
+      const count = this.#limits.pageMessages
+      const read = this.#pages.ofUser(uid, participant, next, cursor + 1, count, found.roomBytes)
       found.pages.push(read.page)
       found.roomBytes -= read.bytes
       found.more ||= !read.whole
@@ -212,35 +193,13 @@ export class DeviceSync {
     return reported < era * eraMessages ? Math.min(reported, latest) : reported
   }
 
-  #ofPair(uid: string, session: string, reported: number): Source | undefined {
-    const { machine, rows } = this.#parts
+  /** A cursor is a receipt for the other member of two. True if the device must report it again. */
+  #takeReceipt(uid: string, row: SessionRow, msgid: number): boolean {
+    const { session } = row
     const route = this.#routes.ofMember(session, uid)
-    if (route === undefined) return undefined
-    const row = machine.sessions.peek(rows, route.slot, session)
-    const cursor = this.#cursorOf(reported, row.latest)
-    this.#receipts.addFromHeartbeat({ uid, session, msgid: cursor }, route, row)
-    return {
-      latest: row.latest,
-      cursor,
-      lacksReceipt: lacksReceipt(row, route, uid) && !this.#receipts.isFrozen(uid, route),
-      page: (count, limitBytes) => this.#pages.ofUser(row, uid, cursor + 1, count, limitBytes)
-    }
-  }
-
-  /** A page has one interval of membership. Its `first` moves the cursor to that interval. */
-  #ofGroup(uid: string, session: string, reported: number): Source | undefined {
-    const view = readSession(session) && viewOf(this.#parts, this.#routes, session, uid)
-    if (view === undefined) return undefined
-    const cursor = this.#cursorOf(reported, view.latest)
-    return {
-      latest: view.latest,
-      cursor,
-      lacksReceipt: false,
-      page: (count, limitBytes) => {
-        const next = view.member.intervals.find(({ to }) => to > cursor)!
-        return this.#pages.ofMember(view, [next], cursor + 1, count, limitBytes)
-      }
-    }
+    if (route === undefined) return false
+    this.#receipts.addFromHeartbeat({ uid, session, msgid }, route, row)
+    return lacksReceipt(row, route, uid) && !this.#receipts.isFrozen(uid, route)
   }
 }
 

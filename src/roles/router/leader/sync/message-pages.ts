@@ -5,9 +5,8 @@ import type { Page } from '../../../../protocol/packets/layouts.ts'
 import { messageBytes } from '../../../../protocol/packets/message-header.ts'
 import type { RouterLimits } from '../../limits.ts'
 import type { MessageView } from '../../state/conversations/message-view.ts'
-import { endless } from '../../state/groups/member.ts'
-import type { MemberView } from '../../state/groups/member-view.ts'
-import type { SessionRow } from '../../state/sessions/sessions.ts'
+import { allMessages } from '../../state/participants/pair-participant.ts'
+import type { Participant } from '../../state/participants/participant.ts'
 import { firstMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
 import { messageViewOf } from '../conversations/user-views.ts'
@@ -22,8 +21,6 @@ export interface ReadPage {
   readonly bytes: number
   readonly whole: boolean
 }
-
-const everything: readonly MsgidRange[] = [{ from: 1, to: endless }]
 
 /** Reads messages from the rows, in pages of bounded size. */
 export class MessagePages {
@@ -46,7 +43,7 @@ export class MessagePages {
     from: number,
     limit: number,
     limitBytes: number,
-    ranges = everything,
+    ranges = allMessages,
     view?: MessageView
   ): ReadPage {
     const { machine, rows } = this.#parts
@@ -77,21 +74,16 @@ export class MessagePages {
     return { page, bytes, whole: true }
   }
 
-  /** The same as a member of a session of two sees it. */
-  ofUser(row: SessionRow, uid: string, from: number, limit: number, limitBytes: number): ReadPage {
-    const view = messageViewOf(this.#parts, row, uid)
-    return this.page(row, row.session, from, limit, limitBytes, everything, view)
-  }
-
-  /** The same as a member of a group may see it. @param ranges not empty. */
-  ofMember(
-    { row, member, latest }: Omit<MemberView, 'readTo'>,
+  /** The same as a user may see it. @param ranges not empty. */
+  ofUser(
+    uid: string,
+    { row, latest }: Pick<Participant, 'row' | 'latest'>,
     ranges: readonly MsgidRange[],
     from: number,
     limit: number,
     limitBytes: number
   ): ReadPage {
-    const view = messageViewOf(this.#parts, row, member.uid)
+    const view = messageViewOf(this.#parts, row, uid)
     const { page, bytes, whole } = this.page(
       row,
       row.session,
@@ -103,7 +95,7 @@ export class MessagePages {
     )
     const { messages } = page
     // A former member learns nothing about later messages, also not that they have expired.
-    const first = Math.max(Math.min(page.first, latest + 1), ranges[0]!.from)
+    const first = page.first && Math.max(Math.min(page.first, latest + 1), ranges[0]!.from)
     const shown = { session: row.session, first, latest, messages }
     return { page: shown, bytes, whole: whole && ranges.at(-1)!.to >= latest }
   }

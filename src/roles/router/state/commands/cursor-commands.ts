@@ -1,7 +1,9 @@
 import { struct, u8, u16, uint } from '../../../../base/fields.ts'
 import { session } from '../../../../protocol/packets/layouts.ts'
 import { parseSession } from '../../../../protocol/session.ts'
-import { advanceCursor, readStateOf } from '../sessions/read-cursors.ts'
+import { PairParticipant } from '../participants/pair-participant.ts'
+import { readStateOf } from '../participants/participant.ts'
+import { advanceCursor } from '../sessions/read-cursors.ts'
 import { stateMessage } from '../sessions/session-state.ts'
 import { commandError, owned, ownerCommand, routing } from './command.ts'
 
@@ -29,7 +31,8 @@ export const cursorCommands = {
       const { msgid } = command
       const member = row.state.members[position]!
       // A cursor above the newest message is not lowered: each retry would read further messages.
-      if (msgid <= member.readTo || msgid > row.latest) return readStateOf(row, position)
+      if (msgid <= member.readTo || msgid > row.latest)
+        return readStateOf(new PairParticipant(row, position))
       // The other member may be on the way to another set, which would miss the change.
       if (state.members.sealed(rows, session, localMembers, space)) {
         return commandError('SLOT_SEALED')
@@ -43,7 +46,7 @@ export const cursorCommands = {
         state.journal.add(entry, command.slot, { type: 'read', ...fact })
       }
       if (targetSets.length > 0) state.queue(rows, row, 0, stateMessage(row), targetSets)
-      return readStateOf(row, position)
+      return readStateOf(new PairParticipant(row, position))
     }
   }),
 

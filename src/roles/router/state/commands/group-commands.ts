@@ -14,7 +14,8 @@ import { introductionId } from '../groups/group-copies.ts'
 import type { GroupRows } from '../groups/group-events.ts'
 import { decide, updateOutsiders } from '../groups/group-rules.ts'
 import { mayRead } from '../groups/member.ts'
-import { groupReadState, memberView } from '../groups/member-view.ts'
+import { GroupParticipant } from '../participants/group-participant.ts'
+import { readStateOf } from '../participants/participant.ts'
 import { MessageFiles } from '../records/message-files.ts'
 import type { RouterState } from '../router-state.ts'
 import { keyWindow } from '../sessions/dedup.ts'
@@ -128,18 +129,17 @@ export const groupCommands = {
     apply(state, { slot, homeSlot, session, uid, msgid }, entry): ReadState {
       const { rows } = entry
       const row = state.sessions.get(rows, homeSlot, session)
-      const view = memberView(state, rows, row, slot, uid)
+      const reader = GroupParticipant.of(state, rows, row, { slot, uid })
       // The join may be on its way here.
-      if (view === undefined) {
+      if (!reader?.isListed) {
         return { session, latest: 0, unread: 0, readTo: 0, peerReadTo: 0, peerDeliveredTo: 0 }
       }
-      const before = groupReadState(state, rows, view)
-      if (msgid <= before.readTo || msgid > view.latest) return before
+      if (msgid <= reader.readTo || msgid > reader.latest) return readStateOf(reader)
       const listing = state.copies.listing(rows, slot, uid, session)
       state.copies.listings.touch(Object.assign(listing, { readTo: msgid }))
       state.ownChanged(row, uid)
       state.journal.add(entry, slot, { type: 'read', session, uid, msgid })
-      return groupReadState(state, rows, { ...view, readTo: msgid })
+      return readStateOf(reader)
     }
   }),
 

@@ -1,5 +1,4 @@
 import { ByteWriter } from '../../../../base/bytes.ts'
-import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import { bool, type Codec, list, struct, text, u16, uint } from '../../../../base/fields.ts'
 import { messageTypes } from '../../../../protocol/content/message-check.ts'
 import { eraMessages } from '../../../../protocol/eras.ts'
@@ -13,7 +12,7 @@ import {
   retentionPolicy
 } from '../../../../protocol/packets/retention-kinds.ts'
 import { isGroup } from '../../../../protocol/session.ts'
-import { memberRefusal } from '../groups/group-rules.ts'
+import { rulesOf } from '../participants/session-rules.ts'
 import { MessageFiles } from '../records/message-files.ts'
 import { firstAfter, installBase } from '../retention/bases.ts'
 import { isLimited, scheduleKey } from '../retention/retention.ts'
@@ -256,7 +255,10 @@ function policyCommand(
       const { retention } = state
       const { rows } = entry
       const row = state.sessions.get(rows, slot, session)
-      const refusal = policyRefusal(state, entry, row, uid)
+      const refusal = rulesOf(session).policyRefusal(
+        { groups: state.groups, rows, group: row },
+        uid
+      )
       if (refusal !== undefined) return commandError(refusal)
       const own = retention.ofSession(rows, row)
       if (version !== own.version) return done
@@ -301,18 +303,6 @@ export function takeBase(
   if (row.latest >= last) return false
   installBase(state, entry, row, base)
   return true
-}
-
-/** A session of two must have a message, so that a policy cannot begin a conversation. */
-function policyRefusal(
-  { groups }: RouterState,
-  { rows }: AppliedEntry,
-  row: SessionRow,
-  uid: string
-): ErrorCode | undefined {
-  if (!isGroup(row.session)) return row.latest === 0 ? 'CONVERSATION_EMPTY' : undefined
-  const refusal = memberRefusal({ groups, rows, group: row }, uid)
-  return refusal ?? (groups.member(rows, row, uid)?.role === 'member' ? 'NOT_ADMIN' : undefined)
 }
 
 function appendNotice(

@@ -11,9 +11,9 @@ import {
   messageKinds
 } from '../../../../protocol/packets/message-header.ts'
 import { hasDisappeared } from '../../../../protocol/packets/retention-kinds.ts'
-import { isGroup } from '../../../../protocol/session.ts'
 import type { Groups } from '../groups/groups.ts'
 import { mayRead } from '../groups/member.ts'
+import { rulesOf } from '../participants/session-rules.ts'
 import type { RowReader } from '../rows/row-table.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import { readMessage } from '../sessions/timelines.ts'
@@ -66,7 +66,7 @@ export function judgeAmendment(
 ): Verdict | ErrorCode {
   const { from, atMs } = message
   const { kind, target: msgid, withheld = false } = message.header!
-  const member = isGroup(row.session) ? groups.member(rows, row, from) : undefined
+  const member = rulesOf(row.session).member({ groups, rows, group: row }, from)
   const isReadable = msgid <= row.latest && (member === undefined || mayRead(member, msgid))
   const target = isReadable ? (archived?.target ?? readMessage(rows, row, msgid)) : undefined
   if (target === undefined || !isContent(target) || isBreak(target)) return 'MESSAGE_NOT_FOUND'

@@ -15,8 +15,10 @@ import type { ReadState } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds, plainHeader } from '../../../../protocol/packets/message-header.ts'
 import { p2pSession } from '../../../../protocol/session.ts'
 import { writeCommand } from '../commands.ts'
+import { PairParticipant } from '../participants/pair-participant.ts'
+import { readStateOf } from '../participants/participant.ts'
 import { RouterMachine } from '../router-machine.ts'
-import { examinedMax, readStateOf } from './read-cursors.ts'
+import { examinedMax } from './read-cursors.ts'
 import { positionOf } from './session-state.ts'
 import { getMessage } from './timelines.ts'
 
@@ -65,7 +67,7 @@ class Group {
 
   state(uid: string): ReadState {
     const row = this.machine.sessions.get(this.rows, slot, session)
-    return readStateOf(row, positionOf(session, uid))
+    return readStateOf(new PairParticipant(row, positionOf(session, uid)))
   }
 }
 

@@ -1,5 +1,4 @@
 import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
-import type { ReadState } from '../../../../protocol/packets/layouts.ts'
 import { isContent } from '../../../../protocol/packets/message-header.ts'
 import type { Rows } from '../../../../raft/replica/state-machine.ts'
 import { positionOf } from './session-state.ts'
@@ -16,25 +15,6 @@ export const examinedMax = 512
  */
 export function isContact({ state }: SessionRow, position: number): boolean {
   return state.members[1 - position]!.sent > 0
-}
-
-/**
- * The read state of a session for the member at `position`. Unread messages are the content
- * messages of the other member above the read cursor.
- */
-export function readStateOf(row: SessionRow, position: number): ReadState {
-  const { session, latest, state } = row
-  const { readTo, seen } = state.members[position]!
-  const peer = state.members[1 - position]!
-  const isShown = isContact(row, position)
-  return {
-    session,
-    latest,
-    unread: Math.max(peer.sent - seen, 0),
-    readTo,
-    peerReadTo: isShown ? peer.readTo : 0,
-    peerDeliveredTo: isShown ? peer.deliveredTo : 0
-  }
 }
 
 /**
