@@ -303,6 +303,19 @@ export function record<const S extends Record<string, Field<never> | Field<unkno
   }
 }
 
+/** A field whose values have another form in the program than on the wire. */
+export function converted<Wire, T>(
+  field: Field<Wire>,
+  toWire: (value: T) => Wire,
+  fromWire: (value: Wire) => T
+): Field<T> {
+  return {
+    ...field,
+    write: (w, value) => field.write(w, toWire(value)),
+    read: r => fromWire(field.read(r))
+  }
+}
+
 type VariantOf<S> = { [K in keyof S]: { readonly type: K } & ValueOf<S[K]> }[keyof S]
 
 /**

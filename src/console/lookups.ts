@@ -90,7 +90,7 @@ export async function groupFacts(
   const info = await routes.call(routingKey, 'GROUP_INFO', { uid: '', session, invite: '' })
   const { members } = await routes.call(routingKey, 'GROUP_MEMBERS', { uid: '', session, after: 0 })
   const { owner, createdAtMs, dissolved, memberCount } = info
-  const { title, joining, posting } = info.settings
+  const { title, description: _, ...choices } = info.settings
   const view = parts.keeper.view()
   return {
     name,
@@ -98,8 +98,7 @@ export async function groupFacts(
     owner,
     createdAtMs,
     dissolved,
-    joining,
-    posting,
+    choices,
     memberCount,
     set: view.owner(view.slotOf(routingKey))?.setId ?? '',
     members: await Promise.all(

@@ -1,3 +1,4 @@
+import { defaultGroupSettings } from '../../src/protocol/group-settings.ts'
 import { groupSession, p2pSession } from '../../src/protocol/session.ts'
 import type { ConversationSettings, GroupInfo } from '../../src/sdk/client/sdk.ts'
 import type { FakeConversation } from './fake-conversation.ts'
@@ -80,13 +81,12 @@ function addGroup(uid: string, lake: FakeConversation): void {
   lake.markRead()
   lake.add('Carla Fernández', { text: `@${uid} can you pick up @dora?`, mentions: [uid, 'dora'] })
   const group: GroupInfo = {
+    ...defaultGroupSettings,
     name: 'lake',
     title: 'Weekend at the lake',
     description: 'Who brings what, and when we leave.',
     joining: 'approval',
     history: 'all',
-    posting: 'members',
-    adding: 'admins',
     owner: uid,
     memberCount: uids.length,
     createdAtMs: 0,

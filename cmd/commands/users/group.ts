@@ -1,5 +1,10 @@
 import { Argument, type Command, Option } from 'commander'
 import { counted } from '../../../src/base/counted.ts'
+import {
+  defaultGroupSettings,
+  groupChoiceFacts,
+  mapChoices
+} from '../../../src/protocol/group-settings.ts'
 import { groupSession } from '../../../src/protocol/session.ts'
 import type {
   Group,
@@ -112,20 +117,20 @@ function subcommand(parent: Command, usage: string, about: string, example: stri
 }
 
 function withSettings(command: Command): Command {
-  const choice = (flag: string, about: string, ...choices: string[]): Option =>
-    new Option(flag, about).choices(choices)
-  return command
+  command
     .option('--title <text>', 'the name that members see')
     .option('--description <text>', 'what the group is about')
-    .addOption(choice('--joining <rule>', 'joins without invitation', 'closed', 'approval', 'open'))
-    .addOption(choice('--history <part>', 'what new members may read', 'joined', 'all'))
-    .addOption(choice('--posting <who>', 'who may write', 'members', 'admins'))
-    .addOption(choice('--adding <who>', 'who may add users', 'admins', 'members'))
+  const choices = mapChoices((values, name) => {
+    const flag = name.replace(/[A-Z]/g, letter => `-${letter.toLowerCase()}`)
+    return new Option(`--${flag} <value>`, groupChoiceFacts[name].help).choices(values)
+  })
+  for (const option of Object.values(choices)) command.addOption(option)
+  return command
 }
 
-function settingsOf(options: GroupOptions): Patch<GroupSettings> {
-  const { title, description, joining, history, posting, adding } = options
-  return { title, description, joining, history, posting, adding }
+function settingsOf(source: Patch<GroupSettings>): Patch<GroupSettings> {
+  const names = Object.keys(defaultGroupSettings) as (keyof GroupSettings)[]
+  return Object.fromEntries(names.map(name => [name, source[name]]))
 }
 
 function endOf(options: GroupOptions): number | undefined {
@@ -205,16 +210,11 @@ async function show(name: string, options: GroupOptions): Promise<void> {
 }
 
 function infoLines(info: GroupInfo): string[] {
-  const { name, title, description, joining, history, posting, adding, invitation } = info
+  const { name, invitation } = info
   const size = info.dissolved ? 'dissolved' : counted(info.memberCount, 'member')
   const expiry = invitation?.expiresAtMs ? ` ${untilText(invitation.expiresAtMs)}` : ''
   const facts = {
-    title,
-    description,
-    joining,
-    history,
-    posting,
-    adding,
+    ...settingsOf(info),
     invitation: invitation && invitation.code + expiry,
     requests: info.requests.join(', ')
   }

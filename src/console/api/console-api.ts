@@ -299,8 +299,8 @@ export interface GroupFacts {
   readonly owner: string
   readonly createdAtMs: number
   readonly dissolved: boolean
-  readonly joining: string
-  readonly posting: string
+  /** The settings other than title and description. */
+  readonly choices: Readonly<Record<string, string>>
   readonly memberCount: number
   /** The first ones. */
   readonly members: readonly (Person & { readonly role: string; readonly joinedAtMs: number })[]

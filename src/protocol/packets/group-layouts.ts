@@ -1,5 +1,20 @@
 import { ByteReader, ByteWriter } from '../../base/bytes.ts'
-import { bool, list, oneOf, optional, record, text, uint, type ValueOf } from '../../base/fields.ts'
+import {
+  added,
+  bool,
+  converted,
+  type Field,
+  list,
+  oneOf,
+  optional,
+  record,
+  struct,
+  text,
+  uint,
+  type ValueOf
+} from '../../base/fields.ts'
+import type { GroupChoice, GroupSettings } from '../group-settings.ts'
+import { defaultGroupSettings, groupChoices } from '../group-settings.ts'
 
 /** Limits of groups: see docs/reference/limits.md. */
 export const groupLimits = {
@@ -41,41 +56,64 @@ export const memberStates = ['none', 'member', 'left', 'removed', 'requested'] a
 export type MemberState = (typeof memberStates)[number]
 export const memberState = oneOf(memberStates, 'none')
 
-/** Who may join without an invitation: no user, any user after approval, or any user. */
-const joining = oneOf(['closed', 'approval', 'open'])
-/** What a new member may read: the messages from the join on, or all. */
-const history = oneOf(['joined', 'all'])
+/** The settings that change. */
+export type SettingsPatch = { [K in keyof GroupSettings]?: GroupSettings[K] | undefined }
+
 const allowedTo = oneOf(['members', 'admins'])
 
-/** `posting`: who may send messages. `adding`: who may add users and see the invitation. */
-export const groupSettings = record(
-  { title, description, joining, history, posting: allowedTo, adding: allowedTo },
-  'groupSettings'
-)
-export type GroupSettings = ValueOf<typeof groupSettings>
-
-export const defaultGroupSettings: GroupSettings = {
-  title: '',
-  description: '',
-  joining: 'closed',
-  history: 'joined',
-  posting: 'members',
-  adding: 'admins'
+/** The settings of version 1.0.0. All later ones are written with their names (ADR 163). */
+const positional = {
+  title,
+  description,
+  joining: oneOf(groupChoices.joining),
+  history: oneOf(groupChoices.history),
+  posting: allowedTo,
+  adding: allowedTo
 }
 
-/** The settings that change. */
-export const settingsPatch = record(
-  {
-    title: optional(title),
-    description: optional(description),
-    joining: optional(joining),
-    history: optional(history),
-    posting: optional(allowedTo),
-    adding: optional(allowedTo)
-  },
-  'settingsPatch'
+const namedList = added(list(struct({ name: text(32), value: text(32) }), 32), [])
+/** An empty list has no bytes, so all versions store the same for a group without such settings. */
+const named: typeof namedList = {
+  ...namedList,
+  write: (writer, items) => items.length > 0 && namedList.write(writer, items)
+}
+
+function namedIn(settings: SettingsPatch, defaults: SettingsPatch = {}): ValueOf<typeof named> {
+  return Object.entries(settings).flatMap(([name, value]) =>
+    Object.hasOwn(positional, name) ||
+    value === undefined ||
+    value === defaults[name as GroupChoice]
+      ? []
+      : { name, value }
+  )
+}
+
+/** Keeps the settings that this version does not know, so that they reach the leader. */
+function settingsRecord<T extends SettingsPatch>(
+  fields: object,
+  name: string,
+  defaults: T
+): Field<T> {
+  return converted(
+    record({ ...fields, named }, name),
+    (settings: T) => ({ ...settings, named: namedIn(settings, defaults) }),
+    ({ named, ...rest }) => ({
+      ...defaults,
+      ...Object.fromEntries(named.map(({ name, value }) => [name, value])),
+      ...rest
+    })
+  )
+}
+
+export const groupSettings = settingsRecord(positional, 'groupSettings', defaultGroupSettings)
+
+export const settingsPatch = settingsRecord<SettingsPatch>(
+  Object.fromEntries(
+    Object.entries(positional).map(([name, field]) => [name, optional<string>(field)])
+  ),
+  'settingsPatch',
+  {}
 )
-export type SettingsPatch = ValueOf<typeof settingsPatch>
 
 /**
  * | action | fields | effect |
@@ -116,12 +154,30 @@ const changeFields = {
   untilMs: uint()
 }
 
-/** A change that a user or a back end requests. */
-export const groupChange = record(
-  { action: oneOf(groupActions), ...changeFields, invite: inviteCode },
+/**
+ * An action with named settings has a `+`. Version 1.0.0 refuses these words. Otherwise it would
+ * drop the settings, and report success. The word of a new action must follow them.
+ */
+const sentChange = record(
+  {
+    action: oneOf<string[]>([...groupActions, 'create+', 'update+']),
+    ...changeFields,
+    invite: inviteCode
+  },
   'groupChange'
 )
-export type GroupChange = ValueOf<typeof groupChange>
+
+/** A change that a user or a back end requests. */
+export type GroupChange = ValueOf<typeof sentChange> & { action: (typeof groupActions)[number] }
+
+export const groupChange = converted(
+  sentChange,
+  (change: GroupChange) =>
+    ['create', 'update'].includes(change.action) && namedIn(change.settings).length > 0
+      ? { ...change, action: `${change.action}+` }
+      : change,
+  sent => ({ ...sent, action: sent.action.replace('+', '') }) as GroupChange
+)
 
 /** The fields that an action does not use. */
 export const blankChange: Omit<GroupChange, 'action'> = {

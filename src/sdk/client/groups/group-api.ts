@@ -1,3 +1,4 @@
+import type { GroupSettings } from '../../../protocol/group-settings.ts'
 import type { CallOptions, Patch } from '../message-api.ts'
 
 /** A group has exactly one owner. */
@@ -6,20 +7,7 @@ export type GroupRole = 'member' | 'admin' | 'owner'
 /** The relation of a user to a group. `requested`: a request to join waits for approval. */
 export type MemberState = 'none' | 'member' | 'left' | 'removed' | 'requested'
 
-export interface GroupSettings {
-  /** At most 128 bytes. Empty by default: show the name then. */
-  readonly title: string
-  /** At most 1,024 bytes. */
-  readonly description: string
-  /** Who may join without an invitation: no user (default), any after approval, or any. */
-  readonly joining: 'closed' | 'approval' | 'open'
-  /** What a new member may read: the messages from the join on (default), or all. */
-  readonly history: 'joined' | 'all'
-  /** Who may send messages. Default: `members`. */
-  readonly posting: 'members' | 'admins'
-  /** Who may add users and see the invitation. Default: `admins`. */
-  readonly adding: 'members' | 'admins'
-}
+export type { GroupSettings }
 
 /** A group as one user sees it. Users who are not members get only settings and `memberCount`. */
 export interface GroupInfo extends GroupSettings {

@@ -1,4 +1,6 @@
 import * as rules from '../../../protocol/arguments.ts'
+import type { GroupChoice, GroupSettings } from '../../../protocol/group-settings.ts'
+import { mapChoices } from '../../../protocol/group-settings.ts'
 import {
   blankChange,
   type GroupChange,
@@ -35,14 +37,12 @@ const textOrEmpty =
   (limitBytes: number): rules.Rule<string> =>
   (value, name) =>
     value === '' ? value : rules.text(limitBytes)(value, name)
-const allowedTo = optional(oneOf(['members', 'admins'] as const))
 const settingFields = {
   title: optional(textOrEmpty(groupLimits.titleBytes)),
   description: optional(textOrEmpty(groupLimits.descriptionBytes)),
-  joining: optional(oneOf(['closed', 'approval', 'open'] as const)),
-  history: optional(oneOf(['joined', 'all'] as const)),
-  posting: allowedTo,
-  adding: allowedTo
+  ...(mapChoices(values => optional(oneOf(values))) as {
+    [K in GroupChoice]: rules.Rule<GroupSettings[K] | undefined>
+  })
 }
 const users = rules.list(rules.uid, 0, groupLimits.members)
 const newGroup = fields({ ...settingFields, members: optional(users, []) })

@@ -385,13 +385,6 @@ export const chinese: Texts = {
     title: '标题',
     titleHint: name => `代替名称“${name}”显示。`,
     description: '简介',
-    posting: '谁可以发言',
-    adding: '谁可以添加成员',
-    allowedTo: { members: '所有成员', admins: '仅管理员' },
-    joining: '谁可以加入',
-    joiningChoices: { closed: '受邀的人', approval: '任何人，需审批', open: '任何人' },
-    history: '新成员可见',
-    historyChoices: { joined: '仅新消息', all: '所有消息' },
     addPeople: '添加成员',
     add: '添加',
     people: '成员',
@@ -445,15 +438,34 @@ export const chinese: Texts = {
     declined: users => `拒绝了 ${users} 的申请`,
     withdrew: '撤回了入群申请',
     title: title => (title ? `将群组改名为“${title}”` : '删除了标题'),
-    description: '修改了简介',
+    description: '修改了简介'
+  },
+
+  groupChoices: {
     joining: {
-      closed: '将群组设为仅限邀请',
-      approval: '允许任何人申请加入',
-      open: '允许任何人加入'
+      label: '谁可以加入',
+      values: { closed: '受邀的人', approval: '任何人，需审批', open: '任何人' },
+      events: {
+        closed: '将群组设为仅限邀请',
+        approval: '允许任何人申请加入',
+        open: '允许任何人加入'
+      }
     },
-    history: { joined: '对新成员隐藏了历史消息', all: '允许新成员查看历史消息' },
-    posting: { members: '允许所有成员发言', admins: '仅允许管理员发言' },
-    adding: { members: '允许所有成员添加成员', admins: '仅允许管理员添加成员' }
+    history: {
+      label: '新成员可见',
+      values: { joined: '仅新消息', all: '所有消息' },
+      events: { joined: '对新成员隐藏了历史消息', all: '允许新成员查看历史消息' }
+    },
+    posting: {
+      label: '谁可以发言',
+      values: { members: '所有成员', admins: '仅管理员' },
+      events: { members: '允许所有成员发言', admins: '仅允许管理员发言' }
+    },
+    adding: {
+      label: '谁可以添加成员',
+      values: { members: '所有成员', admins: '仅管理员' },
+      events: { members: '允许所有成员添加成员', admins: '仅允许管理员添加成员' }
+    }
   },
 
   room: {

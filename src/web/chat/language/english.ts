@@ -405,13 +405,6 @@ export const english = {
     title: 'Title',
     titleHint: (name: string) => `Shown instead of the name “${name}”.`,
     description: 'Description',
-    posting: 'Who may write',
-    adding: 'Who may add people',
-    allowedTo: { members: 'All members', admins: 'Only admins' },
-    joining: 'Who may join',
-    joiningChoices: { closed: 'Invited people', approval: 'Anyone, if approved', open: 'Anyone' },
-    history: 'New members see',
-    historyChoices: { joined: 'Only new messages', all: 'All messages' },
     addPeople: 'Add people',
     add: 'Add',
     people: 'People',
@@ -467,18 +460,37 @@ export const english = {
     declined: (users: string) => `declined the request of ${users}`,
     withdrew: 'withdrew the request to join',
     title: (title: string) => (title ? `renamed the group to “${title}”` : 'removed the title'),
-    description: 'changed the description',
+    description: 'changed the description'
+  },
+
+  groupChoices: {
     joining: {
-      closed: 'closed the group',
-      approval: 'let anyone ask to join',
-      open: 'opened the group to anyone'
+      label: 'Who may join',
+      values: { closed: 'Invited people', approval: 'Anyone, if approved', open: 'Anyone' },
+      events: {
+        closed: 'closed the group',
+        approval: 'let anyone ask to join',
+        open: 'opened the group to anyone'
+      }
     },
     history: {
-      joined: 'hid earlier messages from new members',
-      all: 'showed earlier messages to new members'
+      label: 'New members see',
+      values: { joined: 'Only new messages', all: 'All messages' },
+      events: {
+        joined: 'hid earlier messages from new members',
+        all: 'showed earlier messages to new members'
+      }
     },
-    posting: { members: 'let all members write', admins: 'let only admins write' },
-    adding: { members: 'let all members add people', admins: 'let only admins add people' }
+    posting: {
+      label: 'Who may write',
+      values: { members: 'All members', admins: 'Only admins' },
+      events: { members: 'let all members write', admins: 'let only admins write' }
+    },
+    adding: {
+      label: 'Who may add people',
+      values: { members: 'All members', admins: 'Only admins' },
+      events: { members: 'let all members add people', admins: 'let only admins add people' }
+    }
   },
 
   room: {

@@ -1,5 +1,6 @@
 import type { GroupEvent, RetentionItem } from 'ringset/client'
 import { locale, t } from '../language/language.ts'
+import { groupChoiceTexts } from './group-choices.ts'
 
 const maxNames = 4
 
@@ -60,15 +61,12 @@ function predicateOf(event: GroupEvent, uid: string, labelOf: LabelOf): string {
 }
 
 function changesOf({ settings }: GroupEvent): string[] {
-  const { title, description, joining, history, posting, adding } = settings
+  const { title, description } = settings
   const texts = t.groupEvents
   return [
     title !== undefined && texts.title(title),
     description !== undefined && texts.description,
-    joining && texts.joining[joining],
-    history && texts.history[history],
-    posting && texts.posting[posting],
-    adding && texts.adding[adding]
+    ...groupChoiceTexts().map(([name, { events }]) => events[settings[name] ?? ''])
   ].filter(text => typeof text === 'string')
 }
 

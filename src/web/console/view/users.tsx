@@ -260,8 +260,10 @@ function Group({ name }: { readonly name: string }) {
                 ['Home set', group.set],
                 ['Members', number(group.memberCount)],
                 ['Created', moment(group.createdAtMs)],
-                ['Joining', group.joining],
-                ['May write', group.posting]
+                ...Object.entries(group.choices).map(([name, value]): [string, string] => [
+                  name[0]!.toUpperCase() + name.slice(1),
+                  value
+                ])
               ]}
             />
             <h3>

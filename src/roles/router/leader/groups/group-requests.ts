@@ -1,4 +1,6 @@
 import { RingsetError } from '../../../../base/errors.ts'
+import { levelOfSetting } from '../../../../protocol/group-settings.ts'
+import type { SettingsPatch } from '../../../../protocol/packets/group-layouts.ts'
 import { groupLimits } from '../../../../protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { Packet } from '../../../../protocol/packets/packet.ts'
@@ -164,5 +166,14 @@ export function checkChange({ uid, change }: PayloadOf<'GROUP_CHANGE'>): void {
   if (controlCharacters.test(settings.title ?? '')) refuse('a title has no control characters')
   if (action === 'invite' && invite !== '' && invite.length < groupLimits.inviteMinBytes) {
     refuse('the code of an invitation has at least 16 characters')
+  }
+}
+
+/** Throws FEATURE_DISABLED for a setting that not all nodes know. */
+export function checkSettingLevels({ env }: RouterParts, settings: SettingsPatch): void {
+  for (const [name, value] of Object.entries(settings)) {
+    if (value !== undefined && !hasLevel(env.table().table, levelOfSetting(name, value))) {
+      throw new RingsetError('FEATURE_DISABLED')
+    }
   }
 }

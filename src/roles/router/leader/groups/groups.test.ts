@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { far, GroupWorld, msgidsOf, near } from '../../../../../test/support/group-world.ts'
+import { groupChoices } from '../../../../protocol/group-settings.ts'
 import {
   blankChange,
   decodeGroupEvent,
@@ -451,4 +452,20 @@ it('the answer to READ is one state, also if a message of the reader follows it 
   world.pass(20)
   const { unread, mentions } = world.answer(read).payload as ReadState
   expect(mentions).toBe(unread)
+})
+
+describe('the settings of a group', () => {
+  it.each(Object.entries(groupChoices))('store each value of %s', (name, values) => {
+    const made = world()
+    for (const value of values.toReversed()) {
+      expect(made.change(owner, 'update', { settings: { [name]: value } })).toBe('changed')
+      const event = made.history(bob, true).messages.at(-1)!
+      expect(decodeGroupEvent(event.body).settings).toEqual({ [name]: value })
+    }
+  })
+
+  it.each(['later', 'constructor', '__proto__'])('refuse the unknown name %s', name => {
+    const settings = { title: 'Team', [name]: 'yes' }
+    expect(world().change(owner, 'update', { settings })).toBe('FEATURE_DISABLED')
+  })
 })

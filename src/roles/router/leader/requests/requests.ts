@@ -42,7 +42,7 @@ import {
 } from '../conversations/settings-requests.ts'
 import { blocks, readStateFor } from '../conversations/user-views.ts'
 import { ChangeBudget } from '../groups/change-budget.ts'
-import { checkChange, type GroupRequests } from '../groups/group-requests.ts'
+import { checkChange, checkSettingLevels, type GroupRequests } from '../groups/group-requests.ts'
 import type { Leases } from '../leases.ts'
 import type { Proposals } from '../proposals.ts'
 import type { Proposer } from '../proposer.ts'
@@ -355,6 +355,7 @@ export class Requests {
     if (!isGroup(session)) throw new RingsetError('BAD_SESSION')
     checkChange(request.payload)
     if (!this.#admitted(from, request, routes.homeSlot(session))) return
+    checkSettingLevels(this.#with.parts, request.payload.change.settings)
     const refusal = admission.isBanned(from, uid) ? 'BANNED' : admission.room()
     const isUser = from.startsWith('logic/')
     const charge =

@@ -3,7 +3,6 @@ import { optional, struct, u8 } from '../../../../base/fields.ts'
 import {
   decodeGroupEvent,
   type GroupEvent,
-  type GroupSettings,
   groupLimits,
   type SettingsPatch
 } from '../../../../protocol/packets/group-layouts.ts'
@@ -108,7 +107,7 @@ function applyEvent(
   return joins || leaves ? uids : []
 }
 
-export function patched(settings: GroupSettings, patch: SettingsPatch): GroupSettings {
+export function patched<T extends SettingsPatch>(settings: T, patch: SettingsPatch): T {
   const given = Object.entries(patch).filter(([, value]) => value !== undefined)
   return { ...settings, ...Object.fromEntries(given) }
 }

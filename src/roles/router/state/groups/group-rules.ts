@@ -1,11 +1,12 @@
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
+import type { GroupSettings } from '../../../../protocol/group-settings.ts'
+import { defaultGroupSettings, levelOfSetting } from '../../../../protocol/group-settings.ts'
+import type { SettingsPatch } from '../../../../protocol/packets/group-layouts.ts'
 import {
   blankChange,
-  defaultGroupSettings,
   type GroupChange,
   type GroupEvent,
   type GroupRole,
-  type GroupSettings,
   groupLimits,
   groupRoles
 } from '../../../../protocol/packets/group-layouts.ts'
@@ -23,6 +24,11 @@ export const membersPerShard = 1_024
 
 /** Each request to join is an event for all members, so a user must pause between two. */
 export const requestPauseMs = 60_000
+
+/** The event of a new group states these. It must have the same bytes in all versions. */
+const statedDefaults: SettingsPatch = Object.fromEntries(
+  Object.entries(defaultGroupSettings).filter(([name, value]) => levelOfSetting(name, value) === 1)
+)
 
 const rankOf = (role: GroupRole): number => groupRoles.indexOf(role)
 const adminRank = rankOf('admin')
@@ -166,7 +172,7 @@ function create({ uid, uids: others, info, change, member }: Context): Draft {
   const owner = uid || others[0]!
   const uids = [owner, ...others.filter(other => other !== owner)]
   if (info.version === 0) {
-    return { uids, owner, settings: patched(defaultGroupSettings, change.settings) }
+    return { uids, owner, settings: patched(statedDefaults, change.settings) }
   }
   const isSame =
     info.owner === owner &&

@@ -1,10 +1,7 @@
 import { crc32OfString } from '../../../../base/crc32.ts'
 import { bool, list, struct, u8, u16, uint, type ValueOf } from '../../../../base/fields.ts'
-import {
-  defaultGroupSettings,
-  groupSettings,
-  inviteCode
-} from '../../../../protocol/packets/group-layouts.ts'
+import { defaultGroupSettings } from '../../../../protocol/group-settings.ts'
+import { groupSettings, inviteCode } from '../../../../protocol/packets/group-layouts.ts'
 import { uid } from '../../../../protocol/packets/layouts.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'

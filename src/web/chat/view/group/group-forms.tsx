@@ -3,19 +3,14 @@ import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { type Destination, parsePath, sessionOf } from '../../model/destination.ts'
 import { PageError } from '../../model/explanation.ts'
+import { groupChoiceTexts } from '../../text/group-choices.ts'
 import { ChoiceField, TextField } from '../overlays/fields.tsx'
 import { FormDialog } from '../overlays/overlay.tsx'
 import { goTo } from '../page-state.ts'
 import { PeopleField, uidsIn } from './people-field.tsx'
 
-const defaults: GroupSettings = {
-  title: '',
-  description: '',
-  joining: 'closed',
-  history: 'joined',
-  posting: 'members',
-  adding: 'admins'
-}
+/** The settings that the form of a new group offers. */
+const defaults: Partial<GroupSettings> = { joining: 'closed', history: 'joined' }
 
 /** In an isolated tenant, the name of a group or room begins with its prefix. */
 function placeName({ people }: Chat, typed: string): string {
@@ -73,37 +68,25 @@ export function GroupSettingsDialog({ group, settings }: GroupSettingsProps) {
         defaultValue={settings.description}
       />
       <Rules settings={settings} />
-      <ChoiceField
-        label={t.groupForms.posting}
-        name="posting"
-        choices={t.groupForms.allowedTo}
-        value={settings.posting}
-      />
-      <ChoiceField
-        label={t.groupForms.adding}
-        name="adding"
-        choices={t.groupForms.allowedTo}
-        value={settings.adding}
-      />
     </FormDialog>
   )
 }
 
-function Rules({ settings }: { readonly settings: GroupSettings }) {
+function Rules({ settings }: { readonly settings: Partial<GroupSettings> }) {
   return (
     <>
-      <ChoiceField
-        label={t.groupForms.joining}
-        name="joining"
-        choices={t.groupForms.joiningChoices}
-        value={settings.joining}
-      />
-      <ChoiceField
-        label={t.groupForms.history}
-        name="history"
-        choices={t.groupForms.historyChoices}
-        value={settings.history}
-      />
+      {groupChoiceTexts().map(
+        ([name, { label, values }]) =>
+          settings[name] && (
+            <ChoiceField
+              key={name}
+              label={label}
+              name={name}
+              choices={values}
+              value={settings[name]}
+            />
+          )
+      )}
     </>
   )
 }

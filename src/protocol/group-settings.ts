@@ -1,0 +1,62 @@
+/*
+ * The settings of a group. Packets, commands, rows, the checks of the SDK and the options of the
+ * command line follow from this file: see "A setting of groups" in docs/internals/extending.md.
+ */
+
+export interface GroupSettings {
+  /** At most 128 bytes. Empty by default: show the name then. */
+  readonly title: string
+  /** At most 1,024 bytes. */
+  readonly description: string
+  /** Who may join without an invitation: no user (default), any after approval, or any. */
+  readonly joining: 'closed' | 'approval' | 'open'
+  /** What a new member may read: the messages from the join on (default), or all. */
+  readonly history: 'joined' | 'all'
+  /** Who may send messages. Default: `members`. */
+  readonly posting: 'members' | 'admins'
+  /** Who may add users and see the invitation. Default: `admins`. */
+  readonly adding: 'members' | 'admins'
+}
+
+/** A setting whose value is one of a few words. */
+export type GroupChoice = Exclude<keyof GroupSettings, 'title' | 'description'>
+
+/** The values of each choice, the default first. They never change after a release. */
+export const groupChoices: { readonly [K in GroupChoice]: readonly GroupSettings[K][] } = {
+  joining: ['closed', 'approval', 'open'],
+  history: ['joined', 'all'],
+  posting: ['members', 'admins'],
+  adding: ['admins', 'members']
+}
+
+/** What the SDK does not need: the feature level of each choice, and its line in `--help`. */
+export const groupChoiceFacts: Record<GroupChoice, { level: number; help: string }> = {
+  joining: { level: 1, help: 'joins without invitation' },
+  history: { level: 1, help: 'what new members may read' },
+  posting: { level: 1, help: 'who may write' },
+  adding: { level: 1, help: 'who may add users' }
+}
+
+/** An object with one property for each choice. */
+export function mapChoices<T>(
+  make: (values: readonly string[], name: GroupChoice) => T
+): Record<GroupChoice, T> {
+  return Object.fromEntries(
+    Object.entries(groupChoices).map(([name, values]) => [name, make(values, name as GroupChoice)])
+  ) as Record<GroupChoice, T>
+}
+
+export const defaultGroupSettings = {
+  title: '',
+  description: '',
+  ...mapChoices(values => values[0])
+} as GroupSettings
+
+/** The feature level that a value needs. Infinite if this version does not know it. */
+export function levelOfSetting(name: string, value: string): number {
+  if (name === 'title' || name === 'description') return 1
+  const choice = name as GroupChoice
+  const isKnown =
+    Object.hasOwn(groupChoices, name) && groupChoices[choice].some(one => one === value)
+  return isKnown ? groupChoiceFacts[choice].level : Number.POSITIVE_INFINITY
+}
