@@ -213,6 +213,7 @@ export const kinds = {
   ...conversationKinds,
   ...retentionKinds,
   ...roomKinds,
+  // Only servers exchange these. `browser` in package.json omits them from bundles.
   ...eventKinds,
   ...notificationKinds,
   ...userDataKinds,

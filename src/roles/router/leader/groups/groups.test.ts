@@ -6,7 +6,7 @@ import {
   decodeGroupEvent,
   groupLimits
 } from '../../../../protocol/packets/group-layouts.ts'
-import type { Position, ReadState } from '../../../../protocol/packets/layouts.ts'
+import type { Page, Position, ReadState } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds, plainHeader } from '../../../../protocol/packets/message-header.ts'
 import type { RouterLimits } from '../../limits.ts'
 import { requestPauseMs } from '../../state/groups/group-rules.ts'
@@ -459,7 +459,7 @@ describe('the settings of a group', () => {
     const made = world()
     for (const value of values.toReversed()) {
       expect(made.change(owner, 'update', { settings: { [name]: value } })).toBe('changed')
-      const event = made.history(bob, true).messages.at(-1)!
+      const event = (made.history(bob, true) as Page).messages.at(-1)!
       expect(decodeGroupEvent(event.body).settings).toEqual({ [name]: value })
     }
   })
