@@ -5,13 +5,18 @@ import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { brotliCompressSync, gzipSync } from 'node:zlib'
-import type { Plugin } from 'vite'
+import type { InlineConfig, Plugin } from 'vite'
 
 const root = join(import.meta.dirname, '../..')
 const page = join(root, 'src/web/chat')
 
+export const fontFile = join(
+  root,
+  'node_modules/@fontsource-variable/hanken-grotesk/files/hanken-grotesk-latin-wght-normal.woff2'
+)
+
 /** `ringset/client` in the page: the sources of the SDK, so that it need not be built first. */
-const sdk = join(root, 'src/sdk/client/browser/browser.ts')
+export const sdk = join(root, 'src/sdk/client/browser/browser.ts')
 
 /**
  * Builds the page into `outDir`, which is emptied first.
@@ -71,6 +76,17 @@ async function bundleWorker(outDir: string): Promise<void> {
   })
 }
 
+/** What the build and `npm run dev` have in common. */
+export function viteOptions(source: string, alias: Record<string, string>): InlineConfig {
+  return {
+    configFile: false,
+    root: source,
+    logLevel: 'warn',
+    resolve: { alias },
+    oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } }
+  }
+}
+
 async function bundle(
   source: string,
   outDir: string,
@@ -78,13 +94,9 @@ async function bundle(
 ): Promise<void> {
   const { build } = await import('vite')
   await build({
-    configFile: false,
-    root: source,
+    ...viteOptions(source, alias),
     base: './',
-    logLevel: 'warn',
-    resolve: { alias },
     plugins: [withoutRemedies],
-    oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
     build: {
       outDir,
       emptyOutDir: true,
@@ -124,13 +136,12 @@ async function fontSubset(): Promise<Buffer> {
       characters += String.fromCodePoint(code)
     }
   }
-  const file = '@fontsource-variable/hanken-grotesk/files/hanken-grotesk-latin-wght-normal.woff2'
   const options = {
     targetFormat: 'woff2' as const,
     keepFeatures: ['kern', 'liga', 'tnum'],
     variationAxes: { wght: { min: 400, max: 700 } }
   }
-  return await subsetFont(readFileSync(join(root, 'node_modules', file)), characters, options)
+  return await subsetFont(readFileSync(fontFile), characters, options)
 }
 
 /** The remedy of an error code is for developers and operators. The page has its own texts. */

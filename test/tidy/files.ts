@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url'
 
 export const root = fileURLToPath(new URL('../..', import.meta.url))
 
-const folders = ['src', 'cmd', 'test', 'docs', 'proto', 'cluster-configs']
+const folders = ['src', 'cmd', 'test', 'docs', 'proto', 'cluster-configs', '.github']
 const rootFiles = ['README.md', 'CHANGELOG.md', 'package.json', 'vitest.config.ts']
 
 /**

@@ -53,7 +53,7 @@ describe('names in the pages', () => {
     expect(seen).toBeGreaterThan(100)
   })
 
-  it('of metrics and events in docs/operate/monitoring.md are in the code', () => {
+  it('of metrics and events in docs/reference/metrics.md are in the code', () => {
     const watch = readText('docs/operate/monitoring.md')
       .split('## What to watch')[1]!
       .split('\n## ')[0]!

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { describe, expect, it } from 'vitest'
+import { errorCodes } from '../../src/base/error-codes/error-codes.ts'
 import { prose, readText, root, writtenFiles } from './files.ts'
 import { withLayers } from './pages.ts'
 
@@ -68,6 +69,15 @@ describe('what is written', () => {
     for (const file of files.filter(path => /^(src|cmd).*(?<!\.test)\.tsx?$/.test(path))) {
       expect(/(?<!\{)\.\.\.\{.*|\.collection\(\{/.exec(readText(file))?.[0], file).toBeUndefined()
     }
+  })
+
+  it('names existing error codes after `@throws`', () => {
+    const named = files
+      .filter(path => path.startsWith('src'))
+      .flatMap(file => readText(file).match(/(?<=@throws )[A-Z_,\s*]+/g) ?? [])
+      .flatMap(list => list.match(/[A-Z_]{4,}/g) ?? [])
+    expect(named.length).toBeGreaterThan(100)
+    expect(named.filter(code => !(code in errorCodes))).toEqual([])
   })
 
   it('has comments of at most 100 columns, which the formatter does not check', () => {

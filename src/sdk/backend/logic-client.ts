@@ -122,6 +122,12 @@ export class BackendCalls {
    * Adds a message to a session on behalf of a user. Each call sends a new message, unless it has
    * an identity (`AppendOptions.key` or `clientMsgId`). The messages to one session are stored in
    * the order of the calls, also if the calls are not awaited.
+   * @throws BAD_UID, BODY_TOO_LARGE, GROUP_NOT_FOUND, NOT_MEMBER, MESSAGE_ID_REUSED,
+   * DUPLICATE_EXPIRED
+   * @example
+   * ```ts
+   * await logic.append({ uid: 'shop', to: 'ann', body: 'Shipped', key: 'order-17-shipped' })
+   * ```
    */
   async append(options: AppendOptions): Promise<Sent> {
     const message = this.#identity.message(options)
@@ -131,13 +137,19 @@ export class BackendCalls {
     return { session, msgid, duplicate, atMs }
   }
 
-  /** Replaces the content of a message. */
+  /**
+   * Replaces the content of a message.
+   * @throws MESSAGE_NOT_FOUND, NOT_AUTHOR, MESSAGE_RECALLED, BODY_TOO_LARGE
+   */
   async edit(options: EditOptions): Promise<void> {
     const message = this.#identity.amendment('edit', options)
     await this.#start<'APPEND'>(call => this.#appends.append(message, call))
   }
 
-  /** Erases a message for all members. */
+  /**
+   * Erases a message for all members.
+   * @throws MESSAGE_NOT_FOUND, NOT_AUTHOR
+   */
   async recall(options: RecallOptions): Promise<void> {
     const message = this.#identity.amendment('recall', options)
     await this.#start<'APPEND'>(call => this.#appends.append(message, call))
@@ -162,17 +174,26 @@ export class BackendCalls {
     return new GroupHandle(name, call)
   }
 
-  /** When the messages of a session expire. */
+  /**
+   * When the messages of a session expire.
+   * @throws BAD_SESSION
+   */
   retention(session: string): Promise<Retention> {
     return this.#retention(session, undefined)
   }
 
-  /** Like `Client.setRetention`, but also where users may not. */
+  /**
+   * Like `Client.setRetention`, but also where users may not.
+   * @throws BAD_SESSION, CONVERSATION_EMPTY, GROUP_NOT_FOUND, TOO_MANY_TIMERS
+   */
   setRetention(session: string, policy: Patch<RetentionPolicy>): Promise<Retention> {
     return this.#retention(session, policy ?? {})
   }
 
-  /** The size of a user's messages on the routers, and the quota. */
+  /**
+   * The size of a user's messages on the routers, and the quota.
+   * @throws BAD_UID
+   */
   async storage(uid: string): Promise<StorageUsage> {
     return (await this.#call(rules.uid(uid, 'storage.uid'), 'STORAGE', { uid })).payload
   }
@@ -187,7 +208,10 @@ export class BackendCalls {
     }, policy)
   }
 
-  /** The newest msgid of each session; 0 for a session without messages. */
+  /**
+   * The newest msgid of each session; 0 for a session without messages.
+   * @throws BAD_SESSION
+   */
   async latest(sessions: readonly string[]): Promise<Cursor[]> {
     const checked = rules.list(rules.session, 0, hardLimits.listItems)(sessions, 'latest.sessions')
     const keys = checked.map(session => parseSession(session).routingKey)
@@ -201,7 +225,10 @@ export class BackendCalls {
     )
   }
 
-  /** The connections of the devices of each user. */
+  /**
+   * The connections of the devices of each user.
+   * @throws BAD_UID
+   */
   async lookup(uids: readonly string[]): Promise<UserRoutes[]> {
     const checked = rules.list(rules.uid, 0, hardLimits.listItems)(uids, 'lookup.uids')
     const answers = await this.#callPerSlot(checked, checked, (group, key) =>
@@ -216,7 +243,10 @@ export class BackendCalls {
     )
   }
 
-  /** Closes all connections of a user, who may reconnect. Returns their number. */
+  /**
+   * Closes all connections of a user, who may reconnect. Returns their number.
+   * @throws BAD_UID, USER_CHANGED
+   */
   async kick(uid: string): Promise<number> {
     return (await this.#changeUser(uid, 'kick')).connections
   }
@@ -224,6 +254,7 @@ export class BackendCalls {
   /**
    * Closes all connections of a user with SIGNED_OUT, and revokes the tokens and renewal secrets
    * issued so far. The user can sign in again. Returns the number of connections.
+   * @throws BAD_UID, USER_CHANGED
    */
   async signOut(uid: string): Promise<number> {
     return (await this.#changeUser(uid, 'sign-out')).connections
@@ -232,12 +263,16 @@ export class BackendCalls {
   /**
    * Like `signOut`, and rejects new connections with BANNED until `unban`. Returns false when
    * the user was already banned. `append` and `history` on behalf of the user still work.
+   * @throws BAD_UID, USER_CHANGED
    */
   async ban(uid: string): Promise<boolean> {
     return (await this.#changeUser(uid, 'ban')).changed
   }
 
-  /** Returns false when the user was not banned. */
+  /**
+   * Returns false when the user was not banned.
+   * @throws BAD_UID, USER_CHANGED
+   */
   async unban(uid: string): Promise<boolean> {
     return (await this.#changeUser(uid, 'unban')).changed
   }
@@ -245,12 +280,16 @@ export class BackendCalls {
   /**
    * Messages of a session from msgid `from`, as the member `uid` may read them. `stale`: the home
    * set of the session did not respond, and the newest messages may be missing.
+   * @throws BAD_UID, NOT_MEMBER, ARCHIVE_UNAVAILABLE
    */
   async history(uid: string, to: ConversationId, from: number, limit: number): Promise<History> {
     return await this.#readHistory(uid, to, historyFields({ uid, from, limit }, 'history'))
   }
 
-  /** Like `history`, but the newest `limit` messages before the msgid `before`. */
+  /**
+   * Like `history`, but the newest `limit` messages before the msgid `before`.
+   * @throws BAD_UID, NOT_MEMBER, ARCHIVE_UNAVAILABLE
+   */
   async historyBefore(
     uid: string,
     to: ConversationId,
@@ -277,6 +316,7 @@ export class BackendCalls {
   /**
    * Like `Client.search`, in the messages that the user `uid` may read.
    * @param prefix of a tenant: searches only conversations whose group, or both users, have it.
+   * @throws BAD_SEARCH
    */
   async search(
     uid: string,
@@ -293,6 +333,7 @@ export class BackendCalls {
   /**
    * One page of the data of a user, in the format of docs/operate/user-data.md.
    * @param after `next` of the previous page.
+   * @throws BAD_UID, ARCHIVE_UNAVAILABLE
    */
   async exportUser(uid: string, after = ''): Promise<ExportPage> {
     return await exportPage(this.#userData, rules.uid(uid, 'exportUser.uid'), after)
@@ -301,13 +342,17 @@ export class BackendCalls {
   /**
    * Bans a user, and begins to erase the user's messages and settings. The cluster continues by
    * itself, also after a crash: `erasure` shows when it has finished. It cannot be undone.
+   * @throws BAD_UID, USER_CHANGED
    */
   async eraseUser(uid: string): Promise<Erasure> {
     await beginErasure(this.#userData, rules.uid(uid, 'eraseUser.uid'))
     return await this.erasure(uid)
   }
 
-  /** The progress of `eraseUser`. */
+  /**
+   * The progress of `eraseUser`.
+   * @throws BAD_UID
+   */
   async erasure(uid: string): Promise<Erasure> {
     return await readErasure(this.#userData, rules.uid(uid, 'erasure.uid'))
   }
@@ -321,13 +366,19 @@ export class BackendCalls {
     return (await this.#call(publication.room, 'ROOM_PUBLISH', publication)).payload
   }
 
-  /** Changes the settings of a room, and returns them. A lower `keep` deletes messages. */
+  /**
+   * Changes the settings of a room, and returns them. A lower `keep` deletes messages.
+   * @throws BAD_ROOM
+   */
   async configureRoom(room: string, change: rooms.RoomChange): Promise<rooms.RoomSettings> {
     const request = rooms.roomChangeOf(room, change)
     return rooms.roomSettingsOf((await this.#call(room, 'ROOM_CHANGE', request)).payload)
   }
 
-  /** The settings, the listeners and the kept messages of a room. */
+  /**
+   * The settings, the listeners and the kept messages of a room.
+   * @throws BAD_ROOM
+   */
   async roomInfo(name: string): Promise<rooms.RoomInfo> {
     const room = roomName(name, 'roomInfo.room')
     return rooms.roomInfoOf(room, (await this.#call(room, 'ROOM_READ', { room })).payload)
@@ -336,6 +387,10 @@ export class BackendCalls {
   /**
    * Reserves `count` numbers of the named sequence: `first` … `first + count − 1`. Numbers are
    * never reused but may have gaps.
+   * @example
+   * ```ts
+   * const { first } = await logic.sequence('orders', 100)
+   * ```
    */
   async sequence(name: string, count = 1): Promise<NumberRange> {
     const wanted = sequenceFields({ name, count }, 'sequence')
@@ -431,6 +486,14 @@ export class BackendCalls {
  * without a proxy or a look-up call. After a change of the table or of a leader, a request may need
  * one more hop. Every method rejects with a RingsetError whose `outcome` tells whether the call may
  * have taken effect. It is safe to repeat an `append` with the same ids.
+ * Besides the codes that it names, each can have INVALID_ARGUMENT, TIMEOUT, CANCELLED and
+ * OVERLOADED.
+ * @example
+ * ```ts
+ * const credentialFile = '.ringset/credential'
+ * const logic = new LogicClient({ addresses: ['127.0.0.1:7101'], credentialFile })
+ * await logic.ready()
+ * ```
  */
 export class LogicClient extends BackendCalls {
   readonly #links: NodeLinks

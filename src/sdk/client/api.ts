@@ -298,6 +298,9 @@ export interface EntryClient {
 /**
  * A client for one device of one user. It stays connected, sends each message once, and delivers
  * each message once and in order.
+ * Calls reject with a `RingsetError`. Besides the codes that it names, each can have
+ * INVALID_ARGUMENT, TIMEOUT, CANCELLED, OVERLOADED and RATE_LIMITED, and CLIENT_CLOSED after
+ * `close`.
  */
 export interface BasicClient extends ConversationCalls, EntryClient, AsyncDisposable {
   /** Empty until the first sign-in with `user` and `password` has succeeded. */
@@ -329,6 +332,7 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
    * Resolves after the first connection. The client then reconnects automatically. Rejects and
    * closes the client when it is refused, or after `timeoutMs` (default 30 s, or 2 minutes with a
    * password).
+   * @throws SIGN_IN_REFUSED, SECOND_FACTOR_REQUIRED, BAD_TOKEN, BANNED, NO_ENTRY_POINT, NO_GATEWAY
    */
   connect(options?: CallOptions): Promise<void>
 
@@ -341,6 +345,10 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
   /**
    * Adds a listener and returns a function that removes it. `signal` removes it too. Without any
    * `message` listener or `messages()` loop, messages wait.
+   * @example
+   * ```ts
+   * const stop = client.on('message', ({ from, text }) => console.log(from, text))
+   * ```
    */
   on<E extends keyof ClientEvents>(
     event: E,
@@ -351,6 +359,13 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
   /**
    * The messages of the `message` event, to be acknowledged one by one. The loop ends when the
    * client is closed, and throws the error if there was one, such as KICKED.
+   * @example
+   * ```ts
+   * for await (const message of client.messages()) {
+   *   await save(message)
+   *   message.ack()
+   * }
+   * ```
    */
   messages(options?: {
     readonly signal?: AbortSignal | undefined
@@ -360,6 +375,14 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
    * Resolves when a majority of the message's home set has stored it. Waits for a connection and
    * retries across reconnects. `outcome` of the error tells whether the message may have been sent
    * (TIMEOUT, CANCELLED) or certainly was not (FORBIDDEN, BODY_TOO_LARGE …).
+   * @throws BODY_TOO_LARGE, MESSAGE_REFUSED, HOOK_FAILED, USER_UNKNOWN, USER_BLOCKED,
+   * GROUP_NOT_FOUND, NOT_MEMBER, MEMBER_MUTED, GROUP_MUTED, FILE_NOT_ATTACHABLE,
+   * STORAGE_QUOTA_EXCEEDED, MESSAGE_ID_REUSED
+   * @example
+   * ```ts
+   * const { msgid } = await client.send({ to: 'bob' }, 'hello')
+   * await client.send({ group: 'team' }, { text: 'hello @bob', mentions: ['bob'] })
+   * ```
    */
   send(to: ConversationId, body: Body, options?: SendOptions): Promise<Sent>
 
@@ -381,9 +404,24 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
    */
   countUnsent(): Promise<number>
 
-  /** Default: the newest 100 messages. */
+  /**
+   * Default: the newest 100 messages.
+   * @throws BAD_SESSION, FORBIDDEN, NOT_MEMBER, ARCHIVE_UNAVAILABLE
+   * @example
+   * ```ts
+   * const { messages } = await client.history({ to: 'bob' }, { newest: 20 })
+   * ```
+   */
   history(to: ConversationId, range?: HistoryRange, options?: CallOptions): Promise<History>
 
+  /**
+   * One page of the user's conversations.
+   * @example
+   * ```ts
+   * const first = await client.conversations({ limit: 20 })
+   * if (first.next) await client.conversations({ limit: 20, after: first.next })
+   * ```
+   */
   conversations(range?: ConversationRange, options?: CallOptions): Promise<ConversationPage>
 
   /**
@@ -407,7 +445,15 @@ export interface BasicClient extends ConversationCalls, EntryClient, AsyncDispos
    */
   sendSignal(to: ConversationId, name: string): void
 
-  /** The same object for each call with this name. Does not join the room. Throws BAD_ROOM. */
+  /**
+   * The same object for each call with this name. Does not join the room. Throws BAD_ROOM.
+   * @example
+   * ```ts
+   * const lobby = client.room('lobby')
+   * await lobby.join()
+   * await lobby.send('hello, all')
+   * ```
+   */
   room(name: string): Room
 
   /**

@@ -76,6 +76,13 @@ export class Files {
    * within a day. After a temporary failure of the network or the store, the upload begins again,
    * up to three times. Three uploads run at once; further ones wait.
    * @param data in Node, `fs.openAsBlob` makes a `Blob` of a file.
+   * @throws FILE_TOO_LARGE, FILE_TYPE_REFUSED, FILE_QUOTA_EXCEEDED, FILE_UPLOADS_OFF,
+   * FILE_STORE_FAILED
+   * @example
+   * ```ts
+   * const file = await new Files(client).upload({ to: 'bob' }, blob)
+   * await client.send({ to: 'bob' }, { text: 'the plan', files: [file] })
+   * ```
    */
   async upload(to: ConversationId, data: Blob, options: UploadOptions = {}): Promise<Attachment> {
     const session = sessionOf(this.#client.uid, to, 'upload.to')
@@ -113,6 +120,7 @@ export class Files {
   /**
    * The address of a file or a thumbnail, if the user may read its message now. It is valid for
    * minutes, and is remembered for the first half of that time: ask again for each use.
+   * @throws FILE_NOT_FOUND
    */
   async address(
     place: ConversationId,
@@ -144,7 +152,10 @@ export class Files {
     return { url: known.url, expiresAtMs: known.expiresAtMs }
   }
 
-  /** The content of a file or a thumbnail, as a `Response` whose body is not read yet. */
+  /**
+   * The content of a file or a thumbnail, as a `Response` whose body is not read yet.
+   * @throws FILE_NOT_FOUND
+   */
   async download(
     place: ConversationId,
     file: FileRef,

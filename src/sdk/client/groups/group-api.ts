@@ -100,51 +100,105 @@ export interface InvitedOptions extends CallOptions {
 /**
  * The operations on one group, which need not exist yet. Each can be repeated safely. More than 200
  * users are changed in several steps, so an error can leave the first ones changed.
+ * Besides the codes that they name, calls reject with GROUP_NOT_FOUND, GROUP_DISSOLVED and
+ * NOT_MEMBER.
+ * @example
+ * ```ts
+ * const club = client.group('club')
+ * await club.create({ title: 'Chess club', members: ['bob'] })
+ * await club.setRole(['bob'], 'admin')
+ * ```
  */
 export interface Group {
   /** Unique in the cluster; 1 to 64 bytes. It never changes, unlike the title. */
   readonly name: string
   readonly session: string
 
-  /** The caller becomes the owner; for a back end, the first of `members`. */
+  /**
+   * The caller becomes the owner; for a back end, the first of `members`.
+   * @throws GROUP_EXISTS, TOO_MANY_NEW_GROUPS, USER_UNKNOWN, MESSAGE_REFUSED
+   */
   create(
     group?: Patch<GroupSettings> & { readonly members?: readonly string[] | undefined },
     options?: CallOptions
   ): Promise<GroupResult>
-  /** With an invitation, a user who is not a member can see a closed group. */
+  /**
+   * With an invitation, a user who is not a member can see a closed group.
+   * @throws INVITE_INVALID, MEMBER_REMOVED
+   */
   info(options?: InvitedOptions): Promise<GroupInfo>
   /** All members: the owner, the admins, then the others, each sorted by uid. */
   members(options?: CallOptions): Promise<GroupMember[]>
+  /**
+   * Changes the given settings.
+   * @throws NOT_ADMIN, MESSAGE_REFUSED
+   */
   update(settings: Patch<GroupSettings>, options?: CallOptions): Promise<GroupResult>
-  /** Also approves the requests of these users. */
+  /**
+   * Also approves the requests of these users.
+   * @throws NOT_ADMIN, GROUP_FULL, USER_UNKNOWN
+   */
   add(uids: readonly string[], options?: CallOptions): Promise<GroupResult>
+  /**
+   * Removes members. Only the owner can remove an admin.
+   * @throws NOT_ADMIN, NOT_OWNER, TARGET_IS_OWNER
+   */
   remove(uids: readonly string[], options?: CallOptions): Promise<GroupResult>
-  /** Resolves with `requested` if an admin must approve. */
+  /**
+   * Resolves with `requested` if an admin must approve.
+   * @throws GROUP_CLOSED, GROUP_FULL, INVITE_INVALID, MEMBER_REMOVED, REQUEST_TOO_SOON,
+   * TOO_MANY_JOINS
+   */
   join(options?: InvitedOptions): Promise<'member' | 'requested'>
   /** Also withdraws a request. If the owner leaves, the group passes to another member. */
   leave(options?: CallOptions): Promise<GroupResult>
-  /** Refuses the requests of these users. */
+  /**
+   * Refuses the requests of these users.
+   * @throws NOT_ADMIN
+   */
   decline(uids: readonly string[], options?: CallOptions): Promise<GroupResult>
+  /**
+   * Makes members admins, or ordinary members again.
+   * @throws NOT_OWNER, TARGET_NOT_MEMBER, TARGET_IS_OWNER
+   */
   setRole(
     uids: readonly string[],
     role: 'member' | 'admin',
     options?: CallOptions
   ): Promise<GroupResult>
-  /** Makes a member the owner. The former owner becomes an admin. */
+  /**
+   * Makes a member the owner. The former owner becomes an admin.
+   * @throws NOT_OWNER, TARGET_NOT_MEMBER
+   */
   transfer(uid: string, options?: CallOptions): Promise<GroupResult>
   /**
    * The members cannot write until `untilMs` (since 1970; default: until `unmute`). To mute all but
    * the admins, set `posting`.
+   * @throws NOT_ADMIN, NOT_OWNER, TARGET_NOT_MEMBER, TARGET_IS_OWNER
    */
   mute(
     uids: readonly string[],
     options?: CallOptions & { readonly untilMs?: number | undefined }
   ): Promise<GroupResult>
+  /**
+   * Lets muted members write again.
+   * @throws NOT_ADMIN, NOT_OWNER
+   */
   unmute(uids: readonly string[], options?: CallOptions): Promise<GroupResult>
-  /** Creates an invitation with a random code. The previous one becomes invalid. */
+  /**
+   * Creates an invitation with a random code. The previous one becomes invalid.
+   * @throws NOT_ADMIN
+   */
   invite(options?: CallOptions & { readonly expiresAtMs?: number | undefined }): Promise<Invitation>
+  /**
+   * Makes the present invitation invalid.
+   * @throws NOT_ADMIN
+   */
   revokeInvitation(options?: CallOptions): Promise<GroupResult>
-  /** Ends the group for all members. They can still read their history. */
+  /**
+   * Ends the group for all members. They can still read their history.
+   * @throws NOT_OWNER
+   */
   dissolve(options?: CallOptions): Promise<GroupResult>
   /** Which members have read a message. Only in groups of up to 100 members. */
   readBy(

@@ -220,20 +220,40 @@ export interface ConversationCalls {
   /** Throws BAD_SESSION for an invalid name. */
   group(name: string): Group
 
-  /** Replaces the content of an own message, within the time limit of the cluster. */
+  /**
+   * Replaces the content of an own message, within the time limit of the cluster.
+   * @throws MESSAGE_NOT_FOUND, NOT_AUTHOR, MESSAGE_RECALLED, EDIT_WINDOW_OVER, TOO_MANY_EDITS,
+   * MESSAGE_REFUSED
+   * @example
+   * ```ts
+   * const { msgid } = await client.send({ to: 'bob' }, 'at five')
+   * await client.edit({ to: 'bob' }, msgid, 'at six')
+   * ```
+   */
   edit(to: ConversationId, msgid: number, body: Body, options?: CallOptions): Promise<void>
 
   /**
    * Erases an own message for all members, within the time limit of the cluster. Admins of a group
    * may recall any message at any time.
+   * @throws MESSAGE_NOT_FOUND, NOT_AUTHOR, EDIT_WINDOW_OVER
    */
   recall(to: ConversationId, msgid: number, options?: CallOptions): Promise<void>
 
-  /** Adds or removes a reaction of this user. */
+  /**
+   * Adds a reaction of this user.
+   * @throws MESSAGE_NOT_FOUND, MESSAGE_RECALLED, TOO_MANY_REACTIONS
+   */
   react(to: ConversationId, msgid: number, emoji: string, options?: CallOptions): Promise<void>
+  /**
+   * Removes a reaction of this user.
+   * @throws MESSAGE_NOT_FOUND
+   */
   unreact(to: ConversationId, msgid: number, emoji: string, options?: CallOptions): Promise<void>
 
-  /** All users who have reacted to a message with this emoji, the earliest first. */
+  /**
+   * All users who have reacted to a message with this emoji, the earliest first.
+   * @throws NOT_MEMBER, ARCHIVE_UNAVAILABLE
+   */
   reactors(
     to: ConversationId,
     msgid: number,
@@ -241,11 +261,21 @@ export interface ConversationCalls {
     options?: CallOptions
   ): Promise<string[]>
 
-  /** Pins or unpins a message for all members. In groups only admins may. */
+  /**
+   * Pins a message for all members. In groups only admins may.
+   * @throws MESSAGE_NOT_FOUND, MESSAGE_RECALLED, NOT_ADMIN, TOO_MANY_PINS
+   */
   pin(to: ConversationId, msgid: number, options?: CallOptions): Promise<void>
+  /**
+   * Removes a pin.
+   * @throws MESSAGE_NOT_FOUND
+   */
   unpin(to: ConversationId, msgid: number, options?: CallOptions): Promise<void>
 
-  /** The pinned messages, oldest first. */
+  /**
+   * The pinned messages, oldest first.
+   * @throws NOT_MEMBER
+   */
   pinned(to: ConversationId, options?: CallOptions): Promise<Message[]>
 
   /**
@@ -254,17 +284,26 @@ export interface ConversationCalls {
    */
   search(words: string, range?: SearchRange, options?: CallOptions): Promise<SearchPage>
 
-  /** Changes the user's own settings of a conversation, on all devices. Returns all of them. */
+  /**
+   * Changes the user's own settings of a conversation, on all devices. Returns all of them.
+   * @throws NOT_MEMBER, TOO_MANY_SETTINGS
+   */
   updateSettings(
     to: ConversationId,
     settings: Patch<ConversationSettings>,
     options?: CallOptions
   ): Promise<ConversationSettings>
 
-  /** Hides all present messages of a conversation from this user, on all devices. */
+  /**
+   * Hides all present messages of a conversation from this user, on all devices.
+   * @throws NOT_MEMBER, TOO_MANY_SETTINGS
+   */
   clear(to: ConversationId, options?: CallOptions): Promise<void>
 
-  /** When the messages of a conversation expire. */
+  /**
+   * When the messages of a conversation expire.
+   * @throws NOT_MEMBER
+   */
   retention(to: ConversationId, options?: CallOptions): Promise<Retention>
 
   /**
@@ -285,13 +324,21 @@ export interface ConversationCalls {
   /** Accepts a conversation that is a request. An answer accepts it too; to refuse it, `block`. */
   accept(to: ConversationId, options?: CallOptions): Promise<void>
 
-  /** This user gets no messages and signals of the other user, who cannot detect that. */
+  /**
+   * This user gets no messages and signals of the other user, who cannot detect that.
+   * @throws BAD_UID, TOO_MANY_SETTINGS
+   */
   block(uid: string, options?: CallOptions): Promise<void>
+  /**
+   * Ends a block. The messages from its time stay hidden.
+   * @throws BAD_UID
+   */
   unblock(uid: string, options?: CallOptions): Promise<void>
 
   /** The users whom this user has blocked. */
   blocked(options?: CallOptions): Promise<string[]>
 
+  /** Who may write to this user first, and who may add this user to groups. */
   privacy(options?: CallOptions): Promise<Privacy>
   /** Returns all settings. */
   updatePrivacy(settings: Patch<Privacy>, options?: CallOptions): Promise<Privacy>

@@ -18,6 +18,12 @@ export interface NodeSettings {
  * Signs a user in and connects. Rejects with SIGN_IN_REFUSED, BAD_TOKEN or BANNED if the user is
  * refused, with NO_ENTRY_POINT or NO_GATEWAY after `timeoutMs` (default 30 s), and with
  * INVALID_ARGUMENT.
+ * @example
+ * ```ts
+ * const ann = await connect({ entry: 'http://127.0.0.1:7080', user: 'ann' })
+ * await ann.send({ to: 'bob' }, 'hello')
+ * await ann.close()
+ * ```
  */
 export function connect(options: ClientOptions & CallOptions & NodeSettings): Promise<BasicClient> {
   const { ca, ...given } = options ?? {}

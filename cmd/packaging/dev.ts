@@ -1,0 +1,60 @@
+/**
+ * `npm run dev`: runs `single.yaml` from the sources, and restarts it when one of them changes.
+ * Vite serves the chat page and the console, and passes their requests on to the entry point.
+ */
+
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { createServer as createHttpServer } from 'node:http'
+import { join } from 'node:path'
+import { createServer, type ViteDevServer } from 'vite'
+import { loadConfig } from '../../src/config/config.ts'
+import { readSecrets } from '../../src/config/secrets.ts'
+import { consoleSecret } from '../../src/net/clients/token.ts'
+import { prepareSecrets } from '../../src/services/pki/prepare-secrets.ts'
+import { fontFile, sdk, viteOptions } from './build-page.ts'
+
+const root = join(import.meta.dirname, '../..')
+const data = join(root, '.ringset-dev')
+const configFile = join(root, 'cluster-configs/single.yaml')
+const port = 7070
+const entryPoint = { target: 'http://127.0.0.1:7080' }
+
+const server = createHttpServer((request, response) => {
+  const { middlewares } = request.url?.startsWith('/console/') ? webConsole : chatPage
+  middlewares(request, response)
+})
+
+function serve(name: string, base: string, proxied: string): Promise<ViteDevServer> {
+  const alias = { 'ringset/client': sdk, 'font-subset.woff2': fontFile }
+  return createServer({
+    ...viteOptions(join(root, 'src/web', name), alias),
+    base,
+    cacheDir: join(root, 'node_modules/.cache/dev', name),
+    server: {
+      middlewareMode: true,
+      hmr: { server },
+      proxy: { [proxied]: entryPoint },
+      // The data folder has the secrets of the cluster.
+      fs: { allow: [join(root, 'src'), join(root, 'node_modules')] }
+    }
+  })
+}
+
+const chatPage = await serve('chat', '/', '/v1/')
+const webConsole = await serve('console', '/console/', '^/console/(api|reports)/')
+await once(server.listen(port, '127.0.0.1'), 'listening')
+
+await prepareSecrets(data, loadConfig(configFile), {})
+const secret = consoleSecret(readSecrets(data).secret)
+console.log(`chat page: http://127.0.0.1:${port}/`)
+console.log(`console:   http://127.0.0.1:${port}/console/#secret=${secret}`)
+
+const watch = ['node_modules/tsx/dist/cli.mjs', 'watch', '--clear-screen=false']
+const command = ['cmd/ringset.ts', 'node', 'run', 'n1', '-c', configFile]
+const node = spawn(process.execPath, [...watch, ...command, '--data', data], {
+  cwd: root,
+  stdio: 'inherit'
+})
+for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => node.kill(signal))
+node.on('exit', code => process.exit(code ?? 0))
