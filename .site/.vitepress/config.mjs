@@ -27,6 +27,7 @@ const sdk = {
 const markdown = {
   html: false,
   attrs: { disable: true },
+  languageAlias: { hex: 'ini' },
   anchor: {
     slugify: heading => heading.toLowerCase().replaceAll(/[^\p{L}\p{N}\s_-]/gu, '').replaceAll(' ', '-')
   },

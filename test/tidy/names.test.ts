@@ -54,7 +54,7 @@ describe('names in the pages', () => {
   })
 
   it('of metrics and events in docs/reference/metrics.md are in the code', () => {
-    const watch = readText('docs/operate/monitoring.md')
+    const watch = readText('docs/reference/metrics.md')
       .split('## What to watch')[1]!
       .split('\n## ')[0]!
     const rows = [...watch.matchAll(/^\| (`[^|]+`) \|/gm)].flatMap(row => [
