@@ -46,6 +46,8 @@ const layers = {
     'config',
     'sdk/client',
     'sdk/backend',
+    'services/accounts',
+    'services/audit',
     'services/directory'
   ],
   'services/archive': ['base', 'protocol/table', 'protocol', 'config', 'roles/router'],

@@ -1,24 +1,7 @@
 import type { Command } from 'commander'
-import type { Directory } from '../src/services/directory/directory.ts'
+import { RingsetError } from '../src/base/errors.ts'
+import type { ApiCalls } from '../src/net/rpc/api-calls.ts'
 import type { TargetOptions } from './options.ts'
-
-/** Runs `work` with the directory, as an operator. It needs the peer ports. */
-export async function withDirectory<T>(
-  options: TargetOptions,
-  work: (directory: Directory) => Promise<T>
-): Promise<T> {
-  const [{ withBackend }, { Directory }, { Records }] = await Promise.all([
-    import('./target.ts'),
-    import('../src/services/directory/directory.ts'),
-    import('../src/services/records/records.ts')
-  ])
-  return await withBackend(options, async backend => {
-    const tenants = await backend.tenants()
-    const records = new Records(backend.recordPort)
-    const cluster = { isolateTenants: false }
-    return await work(new Directory({ records, cluster, tenants: () => tenants, wallMs: Date.now }))
-  })
-}
 
 /** An argument or an option that names users. */
 interface UserValue {
@@ -35,10 +18,10 @@ interface UserValue {
 export async function resolveHandles(command: Command): Promise<void> {
   const values = userValuesOf(command).sort((a, b) => Number(b.isActor) - Number(a.isActor))
   const names = values.flatMap(({ value }) => value)
-  const replaceAll = async (directory: Directory | undefined): Promise<void> => {
+  const replaceAll = async (api: ApiCalls | undefined): Promise<void> => {
     let actor: string | undefined
     const uidOf = async (name: unknown): Promise<unknown> => {
-      if (isHandle(name)) return (await directory!.resolve(name, actor)).uid
+      if (isHandle(name)) return await holderOf(api!, name, actor)
       return typeof name === 'string' ? name.replace(/^@@/, '@') : name
     }
     for (const { isActor, value, set } of values) {
@@ -47,8 +30,15 @@ export async function resolveHandles(command: Command): Promise<void> {
       set(uids)
     }
   }
-  if (names.some(isHandle)) await withDirectory(command.opts<TargetOptions>(), replaceAll)
-  else await replaceAll(undefined)
+  if (!names.some(isHandle)) return await replaceAll(undefined)
+  const { withApi } = await import('./target.ts')
+  await withApi(command.opts<TargetOptions>(), replaceAll)
+}
+
+async function holderOf(api: ApiCalls, handle: string, actor: string | undefined): Promise<string> {
+  const [found] = (await api.findProfiles({ uid: actor, handle })).profiles
+  if (found !== undefined) return found.uid
+  throw new RingsetError('USER_UNKNOWN', `no user has the handle ${handle}`)
 }
 
 function isHandle(name: unknown): name is string {

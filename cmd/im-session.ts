@@ -91,7 +91,7 @@ export async function withEntry<T>(
 
 async function tokenOf(control: ClusterControl, uid: string): Promise<string> {
   const request = { uid, ttlSeconds: tokenSeconds }
-  return (await control.any(({ calls }) => calls.issueToken(request))).token
+  return (await control.api.issueToken(request)).token
 }
 
 /** URLs of the entry points that run; undefined if there is none. */

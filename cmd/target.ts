@@ -1,8 +1,8 @@
 import { RingsetError } from '../src/base/errors.ts'
 import { readCredential } from '../src/config/secrets.ts'
+import type { ApiCalls } from '../src/net/rpc/api-calls.ts'
 import { localNodes } from '../src/operations/launch/launch.ts'
 import { secretsFolder } from '../src/operations/launch/supervised.ts'
-import type { LogicClient } from '../src/sdk/backend/logic-client.ts'
 import { ClusterControl, type ClusterSample } from '../src/services/control/cluster-control.ts'
 import type { TargetOptions } from './options.ts'
 
@@ -43,15 +43,10 @@ export async function withControl<T>(
   }
 }
 
-/** Runs `work` with a client that has the permissions of a back end. It needs the peer ports. */
-export async function withBackend<T>(
+/** Runs `work` with the server API, through the control port. */
+export function withApi<T>(
   options: TargetOptions,
-  work: (backend: LogicClient) => Promise<T>
+  work: (api: ApiCalls) => Promise<T>
 ): Promise<T> {
-  const { sets } = await withControl(options, control => control.any(node => node.table()))
-  const addresses = sets.flatMap(({ routers }) => routers.flatMap(({ address }) => address || []))
-  const { LogicClient } = await import('../src/sdk/backend/logic-client.ts')
-  const credential = readCredential(credentialFileOf(options))
-  const backend = new LogicClient({ addresses, credential })
-  return await work(backend).finally(() => backend.close())
+  return withControl(options, control => work(control.api))
 }

@@ -75,7 +75,12 @@ export function openApiText(): string {
   ])
   const description = {
     openapi: '3.1.0',
-    info: { title: 'ringset server API', version: '1', description: comments(6, 0) },
+    info: {
+      title: 'ringset server API',
+      version: '1',
+      description: comments(6, 0),
+      license: { name: 'Apache-2.0', identifier: 'Apache-2.0' }
+    },
     servers: [{ url: '.', description: 'The folder from which this description is served.' }],
     security: [{ key: [] }],
     paths: Object.fromEntries(paths),

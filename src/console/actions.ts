@@ -40,6 +40,7 @@ type Of<Name extends Action['do']> = Action & { readonly do: Name }
 interface Scene {
   readonly place: ConsoleHost
   readonly observer: Observer
+  readonly actor: string
 }
 
 /** For changes in progress: a slow machine must not interrupt them. */
@@ -316,27 +317,35 @@ const sizeText = (bytes: number): string =>
   bytes < 2 ** 20 ? `${Math.ceil(bytes / 1_024)} KiB` : `${(bytes / 2 ** 20).toFixed(1)} MiB`
 
 const userChanges = {
-  ban: ['Ban', 'Closes all connections of the user, revokes their tokens, and refuses new ones.'],
-  unban: ['Unban', 'The user may sign in again.'],
-  'sign-out': ['Sign out', 'Closes all connections of the user, who must sign in again.']
+  ban: [
+    'banUser',
+    'Ban',
+    'Closes all connections of the user, revokes their tokens, and refuses new ones.'
+  ],
+  unban: ['unbanUser', 'Unban', 'The user may sign in again.'],
+  'sign-out': [
+    'signOutUser',
+    'Sign out',
+    'Closes all connections of the user, who must sign in again.'
+  ]
 } as const
 
-async function changeUser({ place }: Scene, action: Of<keyof typeof userChanges>): Preparation {
+async function changeUser(
+  { place, actor }: Scene,
+  action: Of<keyof typeof userChanges>
+): Preparation {
   const { uid, do: change } = action
   checkUid(uid)
-  const [verb, effect] = userChanges[change]
-  const found = await place
-    .withControl(control => control.node(place.parts.node.id).calls.checkUser({ uid }))
-    .catch(() => undefined)
+  const [method, verb, effect] = userChanges[change]
+  const found = await (await place.api(actor)).checkUser({ uid }).catch(() => undefined)
   const advice = found?.similarUid ? ` Did you mean ${found.similarUid}?` : ''
   const warnings = found?.unknown ? [`${uid} has no account and no profile.${advice}`] : []
   return {
     title: `${verb} ${uid}`,
     effects: [...warnings, effect],
-    run: async () => {
-      const { connections } = await place.withControl(control =>
-        control.node(place.parts.node.id).calls.changeUser({ uid, change })
-      )
+    run: async ({ api }) => {
+      // The user has confirmed the plan with its warning.
+      const { connections } = await api[method]({ uid, exact: found !== undefined })
       return change === 'unban' ? effect : `${counted(connections, 'connection')} closed.`
     }
   }

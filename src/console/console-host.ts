@@ -3,8 +3,10 @@ import { dataFolder } from '../config/data-folder.ts'
 import type { ClusterConfig } from '../config/schema/schema.ts'
 import { readCredential } from '../config/secrets.ts'
 import { textOf } from '../config/text-of.ts'
+import type { ApiCalls } from '../net/rpc/api-calls.ts'
 import type { RouteHandler } from '../node/control/route-handler.ts'
 import type { NodeParts } from '../node/node-parts.ts'
+import type { Administration } from '../node/services/administration.ts'
 import { placesOf } from '../operations/launch/running-cluster.ts'
 import { ClusterControl } from '../services/control/cluster-control.ts'
 import type { Directory } from '../services/directory/directory.ts'
@@ -13,6 +15,7 @@ export interface PlaceOptions {
   readonly parts: NodeParts
   readonly routes: RouteHandler
   readonly directory: Directory
+  readonly administration: Administration
   readonly dataDirectory: string
   readonly configFile: string
   /** `ringset up` has started the nodes, so the console can start and stop them too. */
@@ -27,15 +30,31 @@ export class ConsoleHost {
   readonly folder
   readonly isLocal: boolean
   readonly configFile: string
+  readonly #administration: Administration
   #read: { readonly text: string; readonly config: ClusterConfig } | undefined
 
-  constructor({ parts, routes, directory, dataDirectory, configFile, isLocal }: PlaceOptions) {
+  constructor({
+    parts,
+    routes,
+    directory,
+    administration,
+    dataDirectory,
+    configFile,
+    isLocal
+  }: PlaceOptions) {
     this.parts = parts
     this.routes = routes
     this.directory = directory
+    this.#administration = administration
     this.folder = dataFolder(dataDirectory)
     this.isLocal = isLocal
     this.configFile = configFile
+  }
+
+  /** The server API, for a user whose role the console has checked. */
+  async api(name: string, { hasAuditEntry = false } = {}): Promise<ApiCalls> {
+    const dispatcher = await this.#administration.dispatcher()
+    return dispatcher.callsOf({ name, via: 'console', isPerson: true, hasAuditEntry })
   }
 
   /** The file may have got sets and nodes since this node started. An invalid file is ignored. */

@@ -60,8 +60,8 @@ class ConsoleService {
     const [place, observer, tasks] = [this.#place, this.#observer, this.#tasks]
     const reports = new Reports(place)
     // The code of the actions is loaded with the first one.
-    const prepare = async (action: Action) =>
-      (await import('./actions.ts')).prepare({ place, observer }, action)
+    const prepare = async (action: Action, operator: Operator) =>
+      (await import('./actions.ts')).prepare({ place, observer, actor: actorOf(operator) }, action)
     return {
       reads: {
         overview: ({ known }, operator) => this.#overview(known, operator),
@@ -82,11 +82,12 @@ class ConsoleService {
         reports: async () => ({ folder: place.folder.reportsFolder, reports: await reports.list() })
       },
       writes: {
-        plan: async asked => {
-          const { title, effects, action } = await prepare(asked)
+        plan: async (asked, operator) => {
+          const { title, effects, action } = await prepare(asked, operator)
           return { title, effects, action }
         },
-        run: async (action, operator) => tasks.start(actorOf(operator), await prepare(action)),
+        run: async (action, operator) =>
+          tasks.start(actorOf(operator), await prepare(action, operator)),
         stop: ({ id }, operator) => tasks.stop(id, actorOf(operator)).then(() => ({}))
       },
       report: link => reports.page(link)

@@ -1,13 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError } from '../base/errors.ts'
+import type { ApiCalls } from '../net/rpc/api-calls.ts'
 import { type AuditEntry, operatorRecords } from '../protocol/records/operator-records.ts'
-import { AuditLog, operatorsOwner } from '../services/audit/audit-log.ts'
+import { AuditLog, failureText, operatorsOwner } from '../services/audit/audit-log.ts'
 import type { Collection } from '../services/records/collection.ts'
 import type { Action, Plan, Task } from './api/console-api.ts'
 import type { ConsoleHost } from './console-host.ts'
 
 export interface Progress {
   readonly signal: AbortSignal
+  /** The server API, as the user who has started the action. */
+  readonly api: ApiCalls
   /** @param share from 0 to 1, if it is known. */
   show(text: string, share?: number): void
 }
@@ -127,7 +130,7 @@ export class Tasks {
     try {
       const version = await this.#audit.version()
       if (version !== this.#stored?.version) {
-        this.#stored = { version, entries: await this.#audit.list(pageCount) }
+        this.#stored = { version, entries: await this.#audit.ofOperators(pageCount) }
       }
     } catch {
       // The overview reports a set that is unavailable.
@@ -151,7 +154,8 @@ export class Tasks {
     }, heartbeatMs)
     void this.#audit.write(own.entry)
     try {
-      const text = await run({ signal, show: (text, share) => change({ text, share }) })
+      const api = await this.#place.api(own.entry.actor, { hasAuditEntry: true })
+      const text = await run({ signal, api, show: (text, share) => change({ text, share }) })
       change({ state: 'done', text, share: undefined })
     } catch (error) {
       change(signal.aborted ? { state: 'stopped' } : { state: 'failed', text: failureText(error) })
@@ -169,9 +173,4 @@ function taskOf({ updatedAtMs, action, ...entry }: AuditEntry): Task {
   const isSilent = entry.state === 'running' && Date.now() - updatedAtMs > silenceMs
   const again = entry.state === 'done' ? undefined : (action as Action | undefined)
   return { ...entry, state: isSilent ? 'interrupted' : entry.state, again }
-}
-
-function failureText(error: unknown): string {
-  const { message, code = 'INTERNAL' } = error as Partial<RingsetError>
-  return `${message} (${code})`
 }

@@ -19,7 +19,6 @@ import { createTableKeeper } from '../protocol/table/create-table-keeper.ts'
 import { highestLevel, levelFault } from '../protocol/table/feature-level.ts'
 import type { TableKeeper } from '../protocol/table/table-keeper.ts'
 import type { TableView } from '../protocol/table/table-view.ts'
-import { AuditLog } from '../services/audit/audit-log.ts'
 import { type ControlServer, startControlServer } from '../services/control/control-server.ts'
 import { type Database, openDatabase } from '../storage/database.ts'
 import { AddressBook } from './address-book.ts'
@@ -48,6 +47,7 @@ import { ProcessMeter } from './observe/process-meter.ts'
 import { Placement } from './placement.ts'
 import { RoleRunner, type TurnLinks } from './role-runner.ts'
 import { buildRoles, type NodeRoles } from './roles.ts'
+import { Administration } from './services/administration.ts'
 import { EntryPoints, type StartConsole } from './services/entry-points.ts'
 import { EventExports } from './services/event-exports.ts'
 import { soleGroups } from './sole-groups.ts'
@@ -123,7 +123,7 @@ export class Node implements RunningNode {
   #monitor: MonitorPort | undefined
   #control: ControlServer | undefined
   #backups: BackupHandler | undefined
-  #audit: AuditLog | undefined
+  #administration: Administration | undefined
   #settle!: { resolve(): void; reject(error: unknown): void }
   #stopping: Promise<void> | undefined
   #closing: Promise<void> | undefined
@@ -339,7 +339,8 @@ export class Node implements RunningNode {
       this.#runner.start()
       const routes = new RouteHandler(this.#parts)
       await this.#roles.listen(routes.records)
-      await this.#entryPoints.start(this.#parts, this.#roles, routes)
+      this.#administration = new Administration(this.#parts, routes)
+      await this.#entryPoints.start(this.#parts, this.#roles, routes, this.#administration)
       this.#exports = new EventExports(this.#parts)
       await this.#exports.start(routes)
       this.#control = await this.#startControl(routes, history)
@@ -382,14 +383,15 @@ export class Node implements RunningNode {
     const lastBackupFile = dataFolder(dataDirectory).lastBackupFile(node.id)
     this.#backups = new BackupHandler(this.#parts, this.#roles!, lastBackupFile)
     const services = { routes, backups: this.#backups, exports: this.#exports!, history }
-    this.#audit = new AuditLog(routes.records, log)
+    const administration = this.#administration!
     return startControlServer({
       host: listenHostOf(node),
       port: node.controlPort,
       unauthenticatedConnections: shareDescriptors(config.nodes.length).unauthenticated,
       credential: secrets.credential,
       log,
-      onAdminCall: auditCalls(this.#audit, node.id),
+      onAdminCall: auditCalls(administration.audit, node.id),
+      serveApi: async (operator, call) => (await administration.dispatcher()).serve(operator, call),
       source: nodeControlSource(this.#parts, this.#roles!, services, this.#meter, {
         state: () => (this.#stopping === undefined ? 'running' : 'stopping'),
         supervised: onRestart !== undefined,
@@ -450,10 +452,10 @@ export class Node implements RunningNode {
     this.#guards?.stop()
     await this.#control?.close()
     this.#backups?.close()
-    this.#audit?.close()
     this.#parts.faults?.stop()
     this.#exports?.close()
     await this.#entryPoints.close()
+    this.#administration?.audit.close()
     await this.#roles?.close()
     this.#parts.certificate?.close()
     this.#parts.secrets.close()

@@ -31,7 +31,7 @@ async function startOne(entry: ClusterConfigInput['entry']) {
         .end(JSON.stringify(body))
     })
   const call = async (uid: string, name: string, body?: object) => {
-    const { token } = await test.cluster.node('n1').calls.issueToken({ uid, ttlSeconds: 600 })
+    const { token } = await test.cluster.control.api.issueToken({ uid, ttlSeconds: 600 })
     const headers = withToken(entry?.signIn === 'demo' ? consoleSecret(test.secret) : token)
     return send(`/console/api/${name}`, headers, body)
   }

@@ -18,6 +18,7 @@ import {
   tryRelayPort
 } from '../support/access-probes.ts'
 import { credentialText } from '../support/credentials.ts'
+import { openApiProblems } from '../support/openapi-lint.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 /** The compiler requires a new call of the console here. */
@@ -66,8 +67,7 @@ async function post(port: 'entry' | 'api', path: string, body: object, bearer?: 
 }
 
 async function signIn(user: string): Promise<string | undefined> {
-  const invitation = { user, change: 'invite', name: '', role: '', ttlSeconds: 0 }
-  const { code } = await cluster.cluster.control.any(({ calls }) => calls.changeAccount(invitation))
+  const { code } = await cluster.cluster.control.api.inviteAccount({ uid: user })
   const { renewal } = await post('entry', 'invitation/accept', {
     code,
     password: 'nine quiet herons wade'
@@ -195,7 +195,9 @@ function overHttp(port: 'entry' | 'api', prefix: string, operations: readonly st
 }
 
 async function entryRoutes(): Promise<string[]> {
-  const { paths } = (await (await fetch(`${originOf('entry')}/v1/openapi.json`)).json()) as {
+  const description = await (await fetch(`${originOf('entry')}/v1/openapi.json`)).text()
+  expect(await openApiProblems(description)).toEqual([])
+  const { paths } = JSON.parse(description) as {
     paths: Record<string, object>
   }
   return Object.entries(paths).flatMap(([path, methods]) =>

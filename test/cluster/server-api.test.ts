@@ -4,9 +4,11 @@ import { Client, credentials, Metadata, type ServiceError, status } from '@grpc/
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { openApiText } from '../../cmd/packaging/openapi.ts'
 import { silentLog } from '../../src/base/ports.ts'
+import { pagesOf } from '../../src/net/rpc/api-calls.ts'
 import { required, ServerApi, scope } from '../../src/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { type ApiKey, apiScopes } from '../../src/protocol/table/api-keys.ts'
 import { pathOf } from '../../src/services/api/dispatcher.ts'
+import { reflectionPaths } from '../../src/services/api/reflection.ts'
 import { KeyOperator } from '../../src/services/control/operators/key-operator.ts'
 import { type ApiCluster, startApiCluster } from '../support/api-cluster.ts'
 import { eventually } from '../support/eventually.ts'
@@ -47,7 +49,7 @@ const textsOf = async (place: object) =>
   (await call('list-messages', place)).messages.map(({ text }: { text: string }) => text)
 
 beforeAll(async () => {
-  cluster = await startApiCluster()
+  cluster = await startApiCluster({ entry: { signIn: 'accounts', administrators: ['root'] } })
   keys = new KeyOperator(cluster.test.cluster.control)
   admin = await createKey('admin')
   tenant = await createKey('acme', { tenant: 'acme' })
@@ -90,9 +92,9 @@ describe('the server API', () => {
       { online: true, devices: [{ deviceId: 'phone' }] },
       { online: false, devices: [] }
     ])
-    expect(await call('ban-user', { uid: 'cy' })).toEqual({ changed: true })
+    expect(await call('ban-user', { uid: 'cy' })).toEqual({ changed: true, connections: 1 })
     expect((await call('get-users', { uids: ['cy'] })).users[0].bannedSinceMs).toBeGreaterThan(0)
-    expect(await call('unban-user', { uid: 'cy' })).toEqual({ changed: true })
+    expect(await call('unban-user', { uid: 'cy' })).toEqual({ changed: true, connections: 0 })
   })
 
   it('manages groups and rooms', async () => {
@@ -220,12 +222,11 @@ describe('the server API', () => {
     const client = new Client(cluster.grpcAddress, credentials.createInsecure())
     const { input, output } = ServerApi.method.sendMessage
     const bytes = toBinary(input, create(input, { from: 'gil', to: 'bob', text: 'grpc' }))
-    const send = (request: Buffer, key: string) =>
+    const send = (request: Buffer, key: string, path = '/ringset.api.v1.ServerApi/SendMessage') =>
       new Promise<Buffer>((resolve, reject) => {
         const metadata = new Metadata()
         metadata.set('authorization', `Bearer ${key}`)
         const same = (value: Buffer) => value
-        const path = '/ringset.api.v1.ServerApi/SendMessage'
         client.makeUnaryRequest(path, same, same, request, metadata, (error, answer) =>
           error ? reject(error) : resolve(answer!)
         )
@@ -237,13 +238,134 @@ describe('the server API', () => {
     const unknownField = Buffer.from([...bytes, 15 << 3, 1])
     await expect(send(unknownField, admin)).rejects.toMatchObject({ code: status.INVALID_ARGUMENT })
     await expect(send(unknownField, 'x')).rejects.toMatchObject({ code: status.UNAUTHENTICATED })
+    const [reflection] = reflectionPaths
+    const listServices = Buffer.from([(7 << 3) | 2, 0])
+    expect(`${await send(listServices, tenant, reflection)}`).toContain(ServerApi.typeName)
+    const symbol = Buffer.from(ServerApi.typeName)
+    const findSymbol = Buffer.from([(4 << 3) | 2, symbol.length, ...symbol])
+    expect(`${await send(findSymbol, tenant, reflection)}`).toContain('SendMessageRequest')
+    await expect(send(listServices, 'x', reflection)).rejects.toMatchObject({
+      code: status.UNAUTHENTICATED
+    })
     client.close()
+  })
+})
+
+describe('administration', () => {
+  const operator = () => cluster.test.cluster.control.api
+
+  async function atEntry(path: string, body: object) {
+    const headers = { 'content-type': 'application/json' }
+    const request = { method: 'POST', headers, body: JSON.stringify(body) }
+    return (await (await fetch(`${cluster.entry}/v1/${path}`, request)).json()) as {
+      token: string
+      renewal: string
+    }
+  }
+
+  it('refuses a user name that is not the uid, and records all callers', async () => {
+    const typed = { uid: 'Dana@example.org' }
+    const { uid } = await operator().inviteAccount(typed)
+    await call('update-profile', typed)
+    for (const method of ['ban-user', 'erase-user', 'sign-out-user', 'export-user']) {
+      const refusal = { code: 'USER_UNKNOWN', detail: expect.stringContaining(uid) }
+      expect((await post(method, typed)).body).toMatchObject(refusal)
+    }
+    expect(await codeOf('update-room', { room: 'r', ban: [typed.uid] })).toBe('USER_UNKNOWN')
+    await expect(operator().banUser(typed)).rejects.toMatchObject({ code: 'USER_UNKNOWN' })
+    await call('kick-user', { ...typed, exact: true })
+    await call('issue-token', { uid: 'routine' })
+    await operator().issueToken({ uid })
+    await call('ban-user', { uid })
+    await call('erase-user', { uid })
+    await operator().eraseUser({ uid })
+
+    const { code } = await call('invite-account', { uid: 'root' })
+    const { renewal } = await atEntry('invitation/accept', { code, password: 'nine herons wade' })
+    const { token } = await atEntry('token', { renewal })
+    const headers = { authorization: `Bearer ${token}`, 'x-ringset-console': '1' }
+    const lines = async () => {
+      const answer = await fetch(`${cluster.entry}/console/api/audit`, { headers })
+      const entries = (await answer.json()) as Record<string, string>[]
+      return entries.map(({ via, state, title }) => `${via} ${state}: ${title}`)
+    }
+    await expect
+      .poll(lines, { timeout: 30_000 })
+      .toEqual(
+        expect.arrayContaining([
+          `control done: Invite ${uid}`,
+          `api failed: Ban ${typed.uid}`,
+          `control done: Issue a token for ${uid}`,
+          `api done: Ban ${uid}`,
+          `api done: Erase ${uid}`,
+          `control done: Erase ${uid}`
+        ])
+      )
+    expect((await lines()).join()).not.toContain('routine')
+  })
+
+  it('gives a narrow key no way to a role, and no unrecorded export', async () => {
+    const key = await createKey('hr', { scopes: ['accounts:write'] })
+    await call('invite-account', { uid: 'plain' }, key)
+    await call('reset-account', { uid: 'Plain' }, key)
+    await call('set-account-role', { uid: 'plain', role: 'viewer' })
+    for (const method of ['invite-account', 'reset-account']) {
+      for (const uid of ['plain', ' ROOT'])
+        expect(await codeOf(method, { uid }, key)).toBe('SCOPE_MISSING')
+      expect(await codeOf(method, { uid: 'acme-x' }, tenant)).toBe('TENANT_NOT_ISOLATED')
+    }
+    const promotion = { uid: 'acme-x', role: 'administrator' }
+    expect(await codeOf('invite-account', promotion, key)).toBe('SCOPE_MISSING')
+    expect(await codeOf('invite-account', { uid: 'plain', role: 'none' }, key)).toBe(
+      'SCOPE_MISSING'
+    )
+    expect(await codeOf('set-account-role', promotion, tenant)).toBe('SCOPE_MISSING')
+    const { nextPageToken: pageToken } = await call('export-user', { uid: 'ann' })
+    expect(await codeOf('export-user', { uid: 'bob', pageToken })).toBe('BAD_REQUEST')
+  })
+
+  it('lists each user, group and account once, and for a tenant only its own', async () => {
+    const members = Array.from({ length: 450 }, (_, i) => `acme-${['m', '李', '😀'][i % 3]}${i}`)
+    await call('create-group', { group: 'acme-all', owner: 'outsider', members })
+    await call('create-group', { group: 'others', owner: 'outsider' })
+    for (const uid of ['acme-m0', 'acme-new']) await call('update-profile', { uid })
+    for (const uid of ['acme-new', 'zoe']) await call('invite-account', { uid })
+    const listed = async (what: string, key: string) => {
+      const names: string[] = []
+      for await (const page of pagesOf(request => call(`list-${what}`, request, key))) {
+        for (const { uid, group } of page[what]) names.push(uid ?? group)
+      }
+      return names.sort()
+    }
+    const own = await createKey('own-lists', { tenant: 'acme', callsPerSecond: 1e6 })
+    const all = await createKey('all-lists', { callsPerSecond: 1e6 })
+    await expect
+      .poll(() => listed('users', own), { timeout: 30_000 })
+      .toEqual([...members, 'acme-new'].sort())
+    expect(await listed('users', all)).toEqual(expect.arrayContaining([...members, 'outsider']))
+    expect(await listed('groups', own)).toEqual(['acme-all'])
+    expect(await listed('groups', all)).toContain('others')
+    expect(await listed('accounts', own)).toEqual(['acme-new'])
+    expect(await listed('accounts', all)).toContain('zoe')
+  })
+
+  it('adds, lists and removes reactions', async () => {
+    const { msgid, session } = await call('send-message', { from: 'rita', to: 'rob', text: 'x' })
+    const reaction = { uid: 'rob', session, msgid, emoji: '👍' }
+    await call('add-reaction', reaction)
+    expect(await call('list-reactors', reaction)).toEqual({ uids: ['rob'] })
+    expect((await post('add-reaction', { ...reaction, uid: 'eve' })).status).toBe(403)
+    await call('remove-reaction', reaction)
+    expect(await call('list-reactors', reaction)).toEqual({ uids: [] })
   })
 })
 
 const nameFields = ['uid', 'uids', 'from', 'to', 'owner', 'members', 'group', 'room', 'session']
 /** A tenant may restrict other users in its own groups. */
 const restrictions = /^(Remove|Mute|Unmute)GroupMembers|^DeclineGroupRequests/
+
+/** Other tests cover these. */
+const withoutNames = /^(GetKey|SetAccountRole|List(Users|Groups|Accounts))$/
 
 /** A request within the tenant, except for the field `foreign`. */
 function requestOf({ fields }: DescMessage, foreign?: string): object {
@@ -275,7 +397,7 @@ describe('a key', () => {
   })
 
   it('with a tenant is refused for a foreign name in any field of any method', async () => {
-    for (const method of ServerApi.methods.filter(({ name }) => name !== 'GetKey')) {
+    for (const method of ServerApi.methods.filter(({ name }) => !withoutNames.test(name))) {
       const inner = method.input.fields.find(({ name }) => name === 'messages')?.message
       const names = (inner ?? method.input).fields
         .map(({ jsonName }) => jsonName)

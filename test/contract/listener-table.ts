@@ -17,8 +17,8 @@ import {
 } from '../../src/net/tls/tls-dial.ts'
 import { openMonitorPort } from '../../src/node/monitor/monitor-port.ts'
 import { packet } from '../../src/protocol/packets/packet.ts'
-import { RouteClient } from '../../src/roles/route/route-client.ts'
 import { startApiServer } from '../../src/services/api/api.ts'
+import { Dispatcher } from '../../src/services/api/dispatcher.ts'
 import { startControlServer } from '../../src/services/control/control-server.ts'
 import { type ControlSource, forEachCall } from '../../src/services/control/control-source.ts'
 import { certificateFiles } from '../support/certificates.ts'
@@ -26,7 +26,6 @@ import { startListener } from '../support/client-listener-harness.ts'
 import { sightWith } from '../support/control-messages.ts'
 import { testCredential } from '../support/credentials.ts'
 import { EntryHarness } from '../support/entry-harness.ts'
-import { FakeRoleEnv } from '../support/fake-role-env.ts'
 import { startMqttListener } from '../support/mqtt.ts'
 import { startNetwork } from '../support/peer-network-harness.ts'
 import { helloFrame } from '../support/raw-node.ts'
@@ -332,28 +331,32 @@ function apiPort(protocol: 'http' | 'grpc' | 'grpc with TLS'): Listener {
     name: `server API (${protocol})`,
     source: `src/services/api/${protocol === 'http' ? 'api' : 'grpc-transport'}.ts`,
     start: async () => {
-      const env = new FakeRoleEnv('api/a', 1)
       const rights = { name: 'test', scopes: [], tenant: '', expiresAtMs: 0, callsPerSecond: 1e6 }
       const table = { tenants: [], apiKeys: [{ ...rights, hash: hashOfApiKey('rsk_test') }] }
       const timeouts = { requestMs: timeoutMs, idleMs: timeoutMs, responseMs: timeoutMs }
       const isSecure = protocol === 'grpc with TLS'
+      const clock = { nowMs: () => performance.now(), wallMs: Date.now }
+      const used = {
+        clock,
+        config: loadConfig('cluster-configs/single.yaml'),
+        table: () => ({ table })
+      }
+      const dispatcher = new Dispatcher(used as never, {
+        nodeId: 'n1',
+        audit: undefined as never,
+        log: silentLog,
+        metrics: noMetrics,
+        confirmKeys: async () => {}
+      })
       const { ports, close } = await startApiServer({
-        confirmKeys: async () => {},
+        dispatcher,
+        clock,
         host: '127.0.0.1',
         httpPort: 0,
         grpcPort: 0,
-        log: silentLog,
         metrics: noMetrics,
         certificate: isSecure ? new Certificate(certificateFiles('first'), silentLog) : undefined,
-        limits: { ...new EntryHarness().limits, ...timeouts, connections: 10_000 },
-        config: loadConfig('cluster-configs/single.yaml'),
-        clock: { nowMs: () => performance.now(), wallMs: Date.now },
-        tokenKeys: constant([]),
-        link: { env, route: new RouteClient(env) },
-        directory: undefined as never,
-        table: () => ({ table }) as never,
-        fileAddress: () => Promise.reject(new Error('no files')),
-        request: () => Promise.reject(new Error('refused'))
+        limits: { ...new EntryHarness().limits, ...timeouts, connections: 10_000 }
       })
       return { port: ports[protocol === 'http' ? 0 : 1]!, close }
     },

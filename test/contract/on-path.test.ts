@@ -48,9 +48,9 @@ async function link(purpose: 'node' | 'logic-client'): Promise<Path> {
 async function control(): Promise<Path> {
   const arrived: string[] = []
   const source = {
-    issueToken: async ({ uid }: { uid: string }) => {
+    route: async ({ uid }: { uid: string }) => {
       arrived.push(uid)
-      return { token: `token of ${uid}`, expiresAtMs: 1 }
+      return { uid: `token of ${uid}` }
     }
   } as unknown as ControlSource
   const credential = constant(await testCredential('node', 'server'))
@@ -60,7 +60,7 @@ async function control(): Promise<Path> {
   const [attacker, address] = await attackerOf(server.port)
   const client = new ControlClient({ address, credential: await credentialText('admin', 'client') })
   onTestFinished(() => client.close())
-  const send = (uid: string) => void client.calls.issueToken({ uid, ttlSeconds: 1 }).catch(() => {})
+  const send = (uid: string) => void client.calls.route({ uid }).catch(() => {})
   return { attacker, arrived, send }
 }
 

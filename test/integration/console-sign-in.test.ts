@@ -17,9 +17,8 @@ describe('the sign-in to the console', { timeout: 60_000 }, () => {
     const { test, port } = await startSingleConsole({ signIn: 'accounts' })
     onTestFinished(() => test.close())
     const entry = `http://127.0.0.1:${port}`
-    const { calls } = test.cluster.node('n1')
-    const account = { user: 'ann', name: 'Ann Lee', ttlSeconds: 0 }
-    const { code } = await calls.changeAccount({ ...account, change: 'invite', role: 'viewer' })
+    const { api } = test.cluster.control
+    const { code } = await api.inviteAccount({ uid: 'ann', name: 'Ann Lee', role: 'viewer' })
     const password = 'seven green bottles'
     const page = await browser.newPage()
     await page.request.post(`${entry}/v1/invitation/accept`, { data: { code, password } })
@@ -30,7 +29,7 @@ describe('the sign-in to the console', { timeout: 60_000 }, () => {
     await see(page, 'ann, viewer')
     expect(await page.getByRole('button', { name: 'Back up' }).count()).toBe(0)
 
-    await calls.changeAccount({ ...account, change: 'role', role: 'administrator' })
+    await api.setAccountRole({ uid: 'ann', role: 'administrator' })
     await page.getByRole('button', { name: 'Back up' }).waitFor()
     const headers = (await page.waitForRequest(/overview/)).headers()
     await page.getByRole('link', { name: 'Audit log' }).click()

@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { type ClientHttp2Session, connect as connectHttp2 } from 'node:http2'
 import { connect as connectTls } from 'node:tls'
 import { errorCodeOf } from '../../src/base/error-codes/error-codes.ts'
+import { ServerApi } from '../../src/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { NodeControl } from '../../src/net/rpc/gen/ringset/control/v1/control_pb.ts'
 import { grpcPathOf } from '../../src/net/rpc/plain.ts'
 import type { Credential } from '../../src/net/tls/credential.ts'
@@ -130,12 +131,12 @@ function openSession(
   })
 }
 
-/** The requests cannot be decoded, for which gRPC has the status 13. */
+/** The requests cannot be decoded, for which gRPC has the status 13, and the server API 3. */
 export async function tryControlPort(port: number, credential: Credential): Promise<string[]> {
   const session = await openSession(port, 'control', credential)
   if (session === undefined) return []
   const allowed: string[] = []
-  for (const path of NodeControl.methods.map(grpcPathOf)) {
+  for (const path of [...NodeControl.methods, ...ServerApi.methods].map(grpcPathOf)) {
     const stream = session.request({
       ':method': 'POST',
       ':path': path,
@@ -146,6 +147,7 @@ export async function tryControlPort(port: number, credential: Credential): Prom
       'response'
     )
     if (headers['grpc-status'] === '13') allowed.push(path.split('/').at(-1)!)
+    if (headers['grpc-status'] === '3' && !allowed.includes('ServerApi')) allowed.push('ServerApi')
   }
   session.destroy()
   return allowed

@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError } from 'commander'
-import { type ApiKey, apiScopes } from '../../../src/protocol/table/api-keys.ts'
+import { type ApiKey, apiScopes, rolesScope } from '../../../src/protocol/table/api-keys.ts'
 import {
   type KeyChange,
   KeyOperator
@@ -38,7 +38,10 @@ export function configureKey(command: Command): void {
 
 function scopes(text: string, before: readonly string[] = []): string[] {
   const known = Object.keys(apiScopes)
-  const given = text === 'all' ? known : text.split(',').map(one => one.trim())
+  const given =
+    text === 'all'
+      ? known.filter(one => one !== rolesScope)
+      : text.split(',').map(one => one.trim())
   if (given.every(one => known.includes(one))) return [...before, ...given]
   throw new InvalidArgumentError(`The scopes are ${known.join(', ')}.`)
 }

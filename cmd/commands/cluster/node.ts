@@ -119,10 +119,17 @@ async function runHere(id: string, options: RunOptions): Promise<void> {
     dataDirectory: options.data,
     secretsDirectory: options.secrets,
     onRestart,
-    startConsole: async (parts, routes, directory) => {
+    startConsole: async (parts, routes, directory, administration) => {
       const { startConsole } = await import('../../../src/console/console.ts')
       const places = { dataDirectory: options.data, configFile: options.config }
-      return startConsole({ parts, routes, directory, ...places, isLocal: !isSupervised() })
+      return startConsole({
+        parts,
+        routes,
+        directory,
+        administration,
+        ...places,
+        isLocal: !isSupervised()
+      })
     }
   })
   channel('ringset:started').publish(id)

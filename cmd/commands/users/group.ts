@@ -1,5 +1,6 @@
 import { Argument, type Command, Option } from 'commander'
 import { counted } from '../../../src/base/counted.ts'
+import { type ApiResponse, pagesOf } from '../../../src/net/rpc/api-calls.ts'
 import {
   defaultGroupSettings,
   groupChoiceFacts,
@@ -13,10 +14,11 @@ import type {
   GroupSettings
 } from '../../../src/sdk/client/groups/group-api.ts'
 import type { Patch } from '../../../src/sdk/client/message-api.ts'
+import { operatorGroup } from '../../operator-group.ts'
 import { type ClusterOptions, seconds, withCluster, withExample } from '../../options.ts'
 import { untilText } from '../../output/message-text.ts'
 import { clean, print, printJson, tableLines } from '../../output/terminal.ts'
-import { withBackend } from '../../target.ts'
+import { withApi } from '../../target.ts'
 import { allConversations } from './conversation.ts'
 import { msgidArgument, type UserOptions, uidList, withClient, withUser } from './user-options.ts'
 
@@ -59,8 +61,11 @@ export function configureGroup(command: Command): void {
 }
 
 function configureReads(command: Command): void {
-  const listing = command.command('list').description('list the groups of a user')
-  withCluster(withUser(listing), 'ringset group list --as ann').action(list)
+  const listing = command.command('list').description('list all groups, or those of a user')
+  listing.option('--as <uid>', 'uid of the user')
+  withCluster(listing, 'ringset group list --as ann').action(({ as, ...options }: GroupOptions) =>
+    as === undefined ? listAll(options) : list({ ...options, as })
+  )
   subcommand(command, 'show <name>', 'show the settings and the members', 'team')
     .option('--invitation <code>', 'shows a closed group to a user who is not a member')
     .action(show)
@@ -144,13 +149,13 @@ function withGroup<T>(
 ): Promise<T> {
   groupSession(name)
   const { as } = options
-  if (as === undefined) return withBackend(options, backend => work(backend.group(name)))
+  if (as === undefined) return withApi(options, api => work(operatorGroup(api, name)))
   return withClient({ ...options, as }, client => work(client.group(name)))
 }
 
 function onChange(command: Command, change: Change): void {
   command.action(async () => {
-    const [name = '', ...operands] = command.args
+    const [name = '', ...operands] = command.processedArgs.flat() as string[]
     const options = command.opts<GroupOptions>()
     const result = await withGroup(name, options, group => change(group, operands, options))
     if (options.json) printJson({ group: name, ...result })
@@ -167,6 +172,26 @@ async function invite(name: string, options: GroupOptions): Promise<void> {
   })
   if (options.json) printJson({ group: name, invitation })
   else print(invitation?.code ?? `${name} has no invitation now`)
+}
+
+async function listAll(options: ClusterOptions): Promise<void> {
+  const all: ApiResponse<'getGroup'>[] = []
+  await withApi(options, async api => {
+    for await (const page of pagesOf(api.listGroups)) all.push(...page.groups)
+  })
+  const groups = all
+    .sort((a, b) => (a.group < b.group ? -1 : 1))
+    .map(({ group: name, settings, owner, memberCount, dissolved }) => {
+      return { name, title: settings?.title ?? '', owner, memberCount, dissolved }
+    })
+  if (options.json) return printJson(groups)
+  const rows = groups.map(one => [
+    one.name,
+    one.title,
+    one.owner,
+    one.dissolved ? 'dissolved' : one.memberCount
+  ])
+  print(tableLines(['name', 'title', 'owner', 'members'], rows).join('\n'))
 }
 
 async function list(options: UserOptions): Promise<void> {

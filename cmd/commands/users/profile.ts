@@ -1,10 +1,12 @@
 import { readFile } from 'node:fs/promises'
 import type { Command } from 'commander'
 import { RingsetError, reasonOf } from '../../../src/base/errors.ts'
-import type { FullProfile } from '../../../src/services/directory/directory.ts'
-import { withDirectory } from '../../handles.ts'
+import { type ApiResponse, pagesOf } from '../../../src/net/rpc/api-calls.ts'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { clean, print, printJson, tableLines } from '../../output/terminal.ts'
+import { withApi } from '../../target.ts'
+
+type Profile = ApiResponse<'getProfiles'>['profiles'][number]
 
 interface SetOptions extends ClusterOptions {
   readonly name?: string
@@ -38,7 +40,7 @@ export function configureProfile(command: Command): void {
 }
 
 async function show(uid: string, options: ClusterOptions): Promise<void> {
-  const profile = await withDirectory(options, directory => directory.fullProfile(uid))
+  const [profile] = (await withApi(options, api => api.getProfiles({ uids: [uid] }))).profiles
   if (profile === undefined) throw new RingsetError('USER_UNKNOWN', `${clean(uid)} has no profile`)
   printProfile(profile, options)
 }
@@ -47,11 +49,12 @@ async function set(uid: string, options: SetOptions): Promise<void> {
   const { name, handle, status, listed: isListed, picture: file } = options
   const picture = file === undefined ? undefined : await readPicture(file)
   const change = { name, handle, status, isListed, picture }
-  printProfile(await withDirectory(options, directory => directory.update(uid, change)), options)
+  const { profile } = await withApi(options, api => api.updateProfile({ uid, ...change }))
+  printProfile(profile!, options)
 }
 
-async function readPicture(file: string | false): Promise<Uint8Array> {
-  if (file === false) return new Uint8Array()
+async function readPicture(file: string | false): Promise<Buffer> {
+  if (file === false) return Buffer.alloc(0)
   return await readFile(file).catch(cause => {
     throw new RingsetError('USAGE', `cannot read ${file}: ${reasonOf(cause)}`)
   })
@@ -61,12 +64,10 @@ async function search(
   text: string | undefined,
   options: ClusterOptions & { as?: string }
 ): Promise<void> {
-  const profiles = await withDirectory(options, async directory => {
-    const prefix = directory.prefixOf(options.as ?? '')
-    if (text !== undefined) return await directory.search(prefix, text)
-    const pages = [await directory.list(prefix)]
-    for (const { next } of pages) if (next) pages.push(await directory.list(prefix, next))
-    return pages.flatMap(page => page.profiles)
+  const profiles: Profile[] = []
+  await withApi(options, async api => {
+    const pages = pagesOf(page => api.findProfiles({ ...page, uid: options.as, text }))
+    for await (const page of pages) profiles.push(...page.profiles)
   })
   if (options.json) return printJson(profiles)
   if (profiles.length === 0) return print('no listed user matches')
@@ -76,7 +77,7 @@ async function search(
   for (const line of tableLines(['handle', 'name', 'uid'], rows)) print(line)
 }
 
-function printProfile(profile: FullProfile, { json }: ClusterOptions): void {
+function printProfile(profile: Profile, { json }: ClusterOptions): void {
   const { uid, name, handle, status, pictureId, isListed } = profile
   if (json) printJson(profile)
   else {

@@ -1,9 +1,10 @@
 import { type Command, Option } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
+import type { ApiResponse } from '../../../src/net/rpc/api-calls.ts'
 import { roomLimits } from '../../../src/protocol/packets/room-kinds.ts'
 import { checkRoom } from '../../../src/protocol/room.ts'
+import { compileTable } from '../../../src/protocol/table/compile-table.ts'
 import type { RoomMessage } from '../../../src/sdk/client/rooms/room-api.ts'
-import type { RoomSettings } from '../../../src/services/control/control-source.ts'
 import { asUser } from '../../im-session.ts'
 import {
   type ClusterOptions,
@@ -15,7 +16,7 @@ import {
 import { roomMessageJson, roomMessageLine } from '../../output/message-text.ts'
 import { clean, note, print, printJson, printJsonLine } from '../../output/terminal.ts'
 import { StopSignals } from '../../stop-signals.ts'
-import { withControl } from '../../target.ts'
+import { withApi, withControl } from '../../target.ts'
 import { waited } from './listen.ts'
 
 interface UserOptions extends ClusterOptions {
@@ -31,6 +32,7 @@ interface SetOptions extends ClusterOptions {
   readonly keep?: number
   readonly senders?: 'everyone' | 'backends'
   readonly ban?: string[]
+  readonly exact?: boolean
   readonly unban?: string[]
 }
 
@@ -61,6 +63,7 @@ export function configureRoom(command: Command): void {
     .addOption(new Option('--senders <who>', 'who may send').choices(['everyone', 'backends']))
     .option('--ban <uids>', 'users who may neither listen nor send, separated by commas', uids)
     .option('--unban <uids>', 'users whose ban ends', uids)
+    .option('--exact', 'ban a uid even if it looks like a mistake for another user')
   withCluster(set, 'ringset room set lobby --keep 50 --ban eve').action(setRoom)
 }
 
@@ -112,9 +115,13 @@ async function sendTo(name: string, text: string, options: UserOptions): Promise
 }
 
 async function showRoom(room: string, options: ClusterOptions): Promise<void> {
-  const { settings, ...facts } = await withControl(options, control =>
-    control.any(({ calls }) => calls.readRoom({ room }))
-  )
+  checkRoom(room)
+  const { settings, ...facts } = await withControl(options, async control => {
+    const { settings, listeners, gateways, messages } = await control.api.getRoom({ room })
+    const table = compileTable(await control.any(node => node.table()))
+    const set = table.owner(table.slotOf(room))?.setId ?? ''
+    return { settings, set, listeners, gateways, kept: messages.length }
+  })
   if (options.json) {
     printJson({ room, ...facts, ...settings })
     return
@@ -132,14 +139,13 @@ async function setRoom(room: string, options: SetOptions): Promise<void> {
     throw new RingsetError('USAGE', 'give --keep, --senders, --ban or --unban')
   }
   const readOnly = senders && senders === 'backends'
-  const { settings } = await withControl(options, control =>
-    control.any(({ calls }) => calls.changeRoom({ room, keep, readOnly, ban, unban }))
-  )
+  const change = { room, keep, readOnly, ban, unban, exact: options.exact }
+  const settings = await withApi(options, api => api.updateRoom(change))
   if (options.json) printJson({ room, ...settings })
-  else printSettings(settings!)
+  else printSettings(settings)
 }
 
-function printSettings({ keep, readOnly, banned }: RoomSettings): void {
+function printSettings({ keep, readOnly, banned }: ApiResponse<'updateRoom'>): void {
   print(`keep: ${keep}`)
   print(`senders: ${readOnly ? 'backends' : 'everyone'}`)
   print(`banned: ${banned.length === 0 ? 'none' : clean(banned.join(', '))}`)

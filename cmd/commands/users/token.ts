@@ -22,7 +22,7 @@ export function configureToken(command: Command): void {
 
 async function token(uid: string, options: TokenOptions): Promise<void> {
   const issued = await withControl(options, control =>
-    control.any(({ calls }) => calls.issueToken({ uid, ttlSeconds: options.ttl }))
+    control.api.issueToken({ uid, ttlSeconds: options.ttl })
   )
   const expires = new Date(issued.expiresAtMs).toISOString()
   if (options.json) printJson({ token: issued.token, expires })

@@ -1,15 +1,12 @@
 import { Argument, type Command, Option } from 'commander'
 import { counted } from '../../../src/base/counted.ts'
+import { type ApiResponse, pagesOf } from '../../../src/net/rpc/api-calls.ts'
 import { Account } from '../../../src/sdk/client/accounts/accounts.ts'
 import type { ClusterControl } from '../../../src/services/control/cluster-control.ts'
-import type {
-  Account as AccountRow,
-  RequestOf
-} from '../../../src/services/control/control-source.ts'
 import { withEntry } from '../../im-session.ts'
 import { type ClusterOptions, wholeNumber, wholeTime, withCluster } from '../../options.ts'
 import { note, print, printJson, tableLines } from '../../output/terminal.ts'
-import { withControl } from '../../target.ts'
+import { withApi, withControl } from '../../target.ts'
 
 interface LinkOptions extends ClusterOptions {
   readonly name?: string
@@ -36,7 +33,10 @@ export function addAccountCommands(command: Command): void {
   invite.action((user: string, options: LinkOptions) => createLink('invite', user, options))
 
   const list = command.command('list').description('list the accounts, with their roles')
-  withCluster(list, 'ringset user list').action(listAccounts)
+  list.option('--all', 'list the users with a profile or a conversation instead')
+  withCluster(list, 'ringset user list').action((options: ClusterOptions & { all?: true }) =>
+    options.all ? listUsers(options) : listAccounts(options)
+  )
 
   const reset = command
     .command('reset <name>')
@@ -44,9 +44,7 @@ export function addAccountCommands(command: Command): void {
     .option('--second-factor', 'also delete passkeys, authenticator app and recovery codes')
     .addOption(lifetime('resetLinkMs'))
   withCluster(reset, 'ringset user reset ann')
-  reset.action((user: string, options: LinkOptions) =>
-    createLink(options.secondFactor ? 'reset-factors' : 'reset', user, options)
-  )
+  reset.action((user: string, options: LinkOptions) => createLink('reset', user, options))
 
   const role = command
     .command('role')
@@ -62,17 +60,18 @@ export function addAccountCommands(command: Command): void {
   withCluster(signIns, 'ringset user sign-ins ann').action(showSignIns)
 }
 
-function changeAccount(control: ClusterControl, request: Partial<RequestOf<'changeAccount'>>) {
-  const defaults = { user: '', change: '', name: '', role: '', ttlSeconds: 0 }
-  return control.any(({ calls }) => calls.changeAccount({ ...defaults, ...request }))
-}
-
-async function createLink(change: string, user: string, options: LinkOptions): Promise<void> {
-  const { name = '', role = '', hours = 0 } = options
-  const request = { change, user, name, role, ttlSeconds: hours * 3_600 }
+async function createLink(
+  change: 'invite' | 'reset',
+  user: string,
+  options: LinkOptions
+): Promise<void> {
+  const { name, role, hours, secondFactor: secondFactors } = options
+  const request = { uid: user, ttlSeconds: hours && hours * 3_600 }
   const { uid, code, expiresAtMs, page } = await withControl(options, async control => ({
     page: await pageOf(control),
-    ...(await changeAccount(control, request))
+    ...(await (change === 'invite'
+      ? control.api.inviteAccount({ ...request, name, role })
+      : control.api.resetAccount({ ...request, secondFactors })))
   }))
   const link = `${page}/#invitation=${code}`
   const expires = new Date(expiresAtMs).toISOString()
@@ -97,22 +96,15 @@ async function pageOf(control: ClusterControl): Promise<string> {
 }
 
 async function changeRole(user: string, role: string, options: ClusterOptions): Promise<void> {
-  const { uid } = await withControl(options, control =>
-    changeAccount(control, { change: 'role', user, role })
-  )
+  const { uid } = await withApi(options, api => api.setAccountRole({ uid: user, role }))
   if (options.json) printJson({ uid, role })
   else print(role === 'none' ? `${uid} has no role` : `${uid} has the role ${role}`)
 }
 
 async function listAccounts(options: ClusterOptions): Promise<void> {
-  const all: AccountRow[] = []
-  await withControl(options, async control => {
-    let after = ''
-    do {
-      const page = await control.any(({ calls }) => calls.listAccounts({ after }))
-      all.push(...page.accounts)
-      after = page.next
-    } while (after !== '')
+  const all: ApiResponse<'listAccounts'>['accounts'][number][] = []
+  await withApi(options, async api => {
+    for await (const page of pagesOf(api.listAccounts)) all.push(...page.accounts)
   })
   const accounts = all.map(({ createdAtMs, ...one }) => ({ ...one, created: timeOf(createdAtMs) }))
   if (options.json) printJson({ accounts })
@@ -129,6 +121,21 @@ async function listAccounts(options: ClusterOptions): Promise<void> {
     const titles = ['uid', 'name', 'role', 'state', 'second factor', 'created']
     for (const line of tableLines(titles, rows)) print(line)
   }
+}
+
+async function listUsers(options: ClusterOptions): Promise<void> {
+  const users: { uid: string; state: string }[] = []
+  await withApi(options, async api => {
+    for await (const page of pagesOf(api.listUsers)) {
+      for (const { uid, online, bannedSinceMs } of page.users) {
+        users.push({ uid, state: bannedSinceMs ? 'banned' : online ? 'online' : 'offline' })
+      }
+    }
+  })
+  users.sort((a, b) => (a.uid < b.uid ? -1 : 1))
+  if (options.json) return printJson({ users })
+  const rows = users.map(({ uid, state }) => [plain(uid), state])
+  for (const line of tableLines(['uid', 'state'], rows)) print(line)
 }
 
 async function showSignIns(uid: string, options: ClusterOptions & { end?: number }): Promise<void> {

@@ -4,13 +4,17 @@ import type { Command } from 'commander'
 import { counted } from '../../../src/base/counted.ts'
 import { RingsetError } from '../../../src/base/errors.ts'
 import { visibleJson } from '../../../src/base/visible-json.ts'
+import type { ApiCalls } from '../../../src/net/rpc/api-calls.ts'
 import { checkUid } from '../../../src/protocol/session.ts'
-import type { LogicClient } from '../../../src/sdk/backend/logic-client.ts'
 import { type ClusterOptions, withCluster } from '../../options.ts'
 import { clean, note, print, printJson } from '../../output/terminal.ts'
-import { withBackend } from '../../target.ts'
+import { withApi } from '../../target.ts'
 
-interface EraseOptions extends ClusterOptions {
+export interface UidOptions extends ClusterOptions {
+  readonly exact?: boolean
+}
+
+interface EraseOptions extends UidOptions {
   readonly yes?: boolean
   readonly wait: boolean
 }
@@ -22,8 +26,8 @@ const progressMs = 5_000
 export function addUserDataCommands(user: Command): void {
   const exporting = user.command('export <uid>').description('print the data of a user as JSON')
   withCluster(exporting, 'ringset user export ann')
-  exporting.action((uid: string, options: ClusterOptions) =>
-    withBackend(options, backend => printExport(backend, uid))
+  exporting.action((uid: string, options: UidOptions) =>
+    withApi(options, api => printExport(api, uid, options))
   )
   const erasing = user
     .command('erase <uid>')
@@ -34,21 +38,21 @@ export function addUserDataCommands(user: Command): void {
 }
 
 /** Prints one document, with a line for each entry. Only one page is in memory at a time. */
-async function printExport(backend: LogicClient, uid: string): Promise<void> {
+async function printExport(api: ApiCalls, uid: string, { exact }: UidOptions): Promise<void> {
   const write = async (text: string): Promise<void> => {
     if (!process.stdout.write(text)) await once(process.stdout, 'drain')
   }
-  let page = await backend.exportUser(uid)
+  let page = await api.exportUser({ uid, exact })
   const exportedAt = new Date().toISOString()
   const head = { format: 'ringset-user-export', version: 1, exportedAt, user: page.user }
   await write(visibleJson(head).slice(0, -1))
   const lists = ['conversations', 'messages', 'roomMessages'] as const
   for (const [i, name] of lists.entries()) {
     await write(`,\n"${name}":[`)
-    for (let count = 0; ; page = await backend.exportUser(uid, page.next)) {
+    for (let count = 0; ; page = await api.exportUser({ uid, pageToken: page.nextPageToken })) {
       await write(page[name].map(one => `${count++ > 0 ? ',' : ''}\n${visibleJson(one)}`).join(''))
       const hasLaterList = lists.slice(i + 1).some(later => page[later].length > 0)
-      if (hasLaterList || page.next === undefined) break
+      if (hasLaterList || page.nextPageToken === undefined) break
     }
     await write('\n]')
   }
@@ -61,12 +65,12 @@ async function erase(uid: string, options: EraseOptions): Promise<void> {
     const text = `this erases all messages of ${clean(uid)} and cannot be undone; add --yes`
     throw new RingsetError('USAGE', text)
   }
-  const { state, finishedAtMs } = await withBackend(options, async backend => {
-    let erasure = await backend.eraseUser(uid)
+  const { state, finishedAtMs } = await withApi(options, async api => {
+    let erasure = await api.eraseUser({ uid, exact: options.exact })
     if (!options.json) note(`${clean(uid)} is banned; the erasure continues if this command ends`)
     for (let polls = 1; options.wait && erasure.state === 'running'; polls++) {
       await delay(pollMs)
-      erasure = await backend.erasure(uid)
+      erasure = await api.getErasure({ uid })
       if (options.json || erasure.state !== 'running' || polls % (progressMs / pollMs) > 0) continue
       note(`${counted(erasure.conversations, 'conversation')} done`)
     }

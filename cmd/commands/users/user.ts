@@ -1,11 +1,12 @@
 import type { Command } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
-import type { ResponseOf, UserChange } from '../../../src/services/control/control-source.ts'
+import type { UserChange } from '../../../src/protocol/packets/layouts.ts'
+import type { ResponseOf } from '../../../src/services/control/control-source.ts'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'
-import { withControl } from '../../target.ts'
+import { withApi, withControl } from '../../target.ts'
 import { addAccountCommands } from './user-accounts.ts'
-import { addUserDataCommands } from './user-data.ts'
+import { addUserDataCommands, type UidOptions } from './user-data.ts'
 import { addTraceCommand } from './user-trace.ts'
 
 const changes: readonly { readonly change: UserChange; readonly about: string }[] = [
@@ -14,6 +15,13 @@ const changes: readonly { readonly change: UserChange; readonly about: string }[
   { change: 'ban', about: 'sign a user out and reject new connections' },
   { change: 'unban', about: 'allow a banned user to connect again' }
 ]
+
+const methods = {
+  kick: 'kickUser',
+  'sign-out': 'signOutUser',
+  ban: 'banUser',
+  unban: 'unbanUser'
+} as const
 
 export function configureUser(command: Command): void {
   withExample(command, 'ringset user invite ann', 'ringset user ban ann', 'ringset user show ann')
@@ -41,24 +49,22 @@ export function configureUser(command: Command): void {
 }
 
 /**
- * Any uid can be banned or erased, so a mistyped one would succeed and leave the user signed in.
- * Rejects with USER_UNKNOWN. A check that fails does not prevent the command.
+ * The cluster refuses a change for a mistaken uid. This adds a warning for an unknown one, and
+ * covers the commands that only read. Rejects with USER_UNKNOWN.
  */
-async function checkUser(uid: string, options: ClusterOptions & { exact?: boolean }) {
+async function checkUser(uid: string, options: UidOptions) {
   if (options.exact) return
-  const found = await withControl(options, control =>
-    control.any(({ calls }) => calls.checkUser({ uid }))
-  ).catch(() => undefined)
+  const found = await withApi(options, api => api.checkUser({ uid })).catch(() => undefined)
   if (!found?.unknown) return
   const text = `${clean(uid)} has no account and no profile`
-  if (found.similarUid === '') return note(`warning: ${text}; see \`ringset user list\``)
+  if (found.similarUid === undefined) return note(`warning: ${text}; see \`ringset user list\``)
   const advice = `did you mean ${clean(found.similarUid)}? If not, add --exact`
   throw new RingsetError('USER_UNKNOWN', `${text}; ${advice}`)
 }
 
-async function changeUser(uid: string, change: UserChange, options: ClusterOptions): Promise<void> {
-  const { changed, connections } = await withControl(options, control =>
-    control.any(({ calls }) => calls.changeUser({ uid, change }))
+async function changeUser(uid: string, change: UserChange, options: UidOptions): Promise<void> {
+  const { changed, connections } = await withApi(options, api =>
+    api[methods[change]]({ uid, exact: options.exact })
   )
   if (options.json) printJson({ uid, change, changed, connections })
   else print(changeText(uid, change, changed, connections))

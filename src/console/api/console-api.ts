@@ -163,7 +163,7 @@ export interface Task {
   readonly id: string
   readonly atMs: number
   readonly actor: string
-  readonly via: 'console' | 'control'
+  readonly via: 'console' | 'control' | 'api'
   /** The node that has run it. */
   readonly node: string
   readonly title: string

@@ -6,15 +6,9 @@ const capital = (text: string): string => text.charAt(0).toUpperCase() + text.sl
 
 /** The calls that change the cluster. */
 const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => string } = {
-  changeUser: ({ uid, change }) => `${capital(change.replace('-', ' '))} ${uid}`,
-  changeAccount: ({ user, change, role }) =>
-    change === 'role'
-      ? `Give ${user} the role ${role}`
-      : `${capital(change.replace('-factors', ' the second factors of'))} ${user}${role && ` with the role ${role}`}`,
   fillArchive: () => 'Write messages of a backup to the archive',
   takeArchive: () => 'Take over the archive',
   acceptArchiveLoss: () => 'Accept the loss of archived messages',
-  changeRoom: ({ room }) => `Change room ${room}`,
   resolveRefusedEvents: ({ sink, discard }) =>
     `${discard ? 'Discard' : 'Resend'} refused events of sink ${sink}`,
   replayEvents: ({ sink }) => `Replay the events of sink ${sink}`,

@@ -1,13 +1,10 @@
 import { RingsetError } from '../../base/errors.ts'
-import { createToken, operatorOrigin } from '../../net/clients/token.ts'
 import { checkUid } from '../../protocol/session.ts'
 import { explainRoute } from '../../protocol/table/explain-route.ts'
-import { hasLevel } from '../../protocol/table/feature-level.ts'
 import {
   type ControlSource,
   changeOf,
-  memberChanges,
-  userChanges
+  memberChanges
 } from '../../services/control/control-source.ts'
 import { archiveCalls } from '../backup/archive-calls.ts'
 import type { BackupHandler } from '../backup/backup-handler.ts'
@@ -18,7 +15,6 @@ import type { NodeParts } from '../node-parts.ts'
 import type { ProcessMeter } from '../observe/process-meter.ts'
 import type { NodeRoles } from '../roles.ts'
 import type { EventExports } from '../services/event-exports.ts'
-import { accountCalls } from './account-calls.ts'
 import { measureSettings } from './deleting-settings.ts'
 import { DrainHandler } from './drain-handler.ts'
 import { eventCalls } from './event-calls.ts'
@@ -26,7 +22,6 @@ import { explainGateways } from './explain-gateways.ts'
 import { GroupOperator } from './group-operator.ts'
 import { KeptTables } from './kept-tables.ts'
 import { NodeReport, type Steering } from './node-report.ts'
-import { roomCalls } from './room-calls.ts'
 import type { RouteHandler } from './route-handler.ts'
 import { TableHandler } from './table-handler.ts'
 import { traceCalls } from './trace-calls.ts'
@@ -64,23 +59,8 @@ export function nodeControlSource(
     table: request => tables.read(request),
     route: ({ uid }) => routeOf(parts, routes, uid),
     explainGateways: question => explainGateways(parts, roles.loads, question),
-    changeUser: async ({ uid, change }) => {
-      checkUid(uid)
-      return routes.changeUser(uid, changeOf(userChanges, change))
-    },
-    ...accountCalls(parts, routes),
     ...archiveCalls(parts, routes),
-    ...roomCalls(parts, routes),
     ...eventCalls(parts, routes, exports),
-    issueToken: async ({ uid, ttlSeconds }) => {
-      const expiresAtMs = parts.clock.wallMs() + ttlSeconds * 1_000
-      const [secret] = parts.secrets.tokenKeys.value
-      const origin = hasLevel(parts.keeper.view().table, 3) ? operatorOrigin : undefined
-      return {
-        token: createToken(secret!, uid, expiresAtMs, parts.clock.wallMs(), origin),
-        expiresAtMs
-      }
-    },
     stop: async ({ graceful, restart }) => {
       if (restart && !steering.supervised) throw new RingsetError('NOT_SUPERVISED')
       steering.stop(graceful, restart)

@@ -3,7 +3,6 @@ import { RingsetError } from '../../base/errors.ts'
 import { Prng } from '../../base/prng.ts'
 import { arbiterEndpoint, type EndpointId } from '../../protocol/endpoint.ts'
 import type { AnswerKind, PayloadOf, RequestKind } from '../../protocol/packets/kinds.ts'
-import type { UserChange } from '../../protocol/packets/layouts.ts'
 import { type Packet, packet } from '../../protocol/packets/packet.ts'
 import { hasLevel } from '../../protocol/table/feature-level.ts'
 import type { RouteClient } from '../../roles/route/route-client.ts'
@@ -14,7 +13,6 @@ import type {
   RouteResult,
   RouteTarget
 } from '../../roles/route/route-types.ts'
-import { UserChanges } from '../../roles/route/user-changes.ts'
 import type { CallSet } from '../../services/events/exporter.ts'
 import { Records } from '../../services/records/records.ts'
 import type { NodeParts } from '../node-parts.ts'
@@ -34,7 +32,6 @@ export class RouteHandler extends RouteRole {
   readonly link: { readonly env: RouteEnv; readonly route: RouteClient }
   readonly records: Records
   readonly #parts: NodeParts
-  readonly #users: UserChanges
   /** An epoch that the leading arbiter had after the start of this process. */
   #newestEpoch = Number.POSITIVE_INFINITY
   #confirmation: Promise<void> | undefined
@@ -57,7 +54,6 @@ export class RouteHandler extends RouteRole {
       wallMs: clock.wallMs
     })
     this.#parts = parts
-    this.#users = new UserChanges(env, this.route)
     network.addLocal(self)
     runner.add(self, this)
   }
@@ -104,21 +100,14 @@ export class RouteHandler extends RouteRole {
     return answer.payload.users[0]!
   }
 
-  /** Rejects with the code of the error. */
-  async changeUser(uid: string, change: UserChange): Promise<PayloadOf<'USER_CHANGE_OK'>> {
-    const answer = await this.#ask<'USER_CHANGE'>(changeMs, options =>
-      this.#users.change(uid, change, options)
-    )
-    return answer.payload
-  }
-
-  /** Sends a request to the set that owns the slot of `key`. Rejects with the code of the error. */
+  /** Sends a request to the set that owns a slot or a key. Rejects with the code of the error. */
   async call<K extends RequestKind>(
-    key: string,
+    key: string | number,
     kind: K,
     payload: PayloadOf<K>
   ): Promise<PayloadOf<AnswerKind<K>>> {
-    return this.#call({ slot: this.#parts.keeper.view().slotOf(key) }, kind, payload)
+    const slot = typeof key === 'number' ? key : this.#parts.keeper.view().slotOf(key)
+    return this.#call({ slot }, kind, payload)
   }
 
   readonly callSet: CallSet = (setId, kind, payload) => this.#call({ setId }, kind, payload)

@@ -14,6 +14,7 @@ import type { GatewayLoads } from '../../services/entry/gateway-loads.ts'
 import type { HookService } from '../../services/hooks/hooks.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
+import type { Administration } from './administration.ts'
 import { ensureDemoGroup } from './demo-group.ts'
 
 /** The check of a token waits this long for the set of its user. */
@@ -23,7 +24,8 @@ const lookupMs = 1_000
 export type StartConsole = (
   parts: NodeParts,
   routes: RouteHandler,
-  directory: Directory
+  directory: Directory,
+  administration: Administration
 ) => Promise<{ readonly addRoutes: EntryExtension; close(): Promise<void> }>
 
 interface SharedWithRoles {
@@ -34,60 +36,45 @@ interface SharedWithRoles {
 /** The entry points and the API servers of one node. */
 export class EntryPoints {
   readonly #servers: { close(): Promise<void> }[] = []
-  #directory: Directory | undefined
   readonly #startConsole: StartConsole | undefined
 
   constructor(startConsole: StartConsole | undefined) {
     this.#startConsole = startConsole
   }
 
-  async start(parts: NodeParts, shared: SharedWithRoles, routes: RouteHandler): Promise<void> {
-    await this.#startEntries(parts, shared, routes)
-    await this.#startApis(parts, routes)
+  async start(
+    parts: NodeParts,
+    shared: SharedWithRoles,
+    routes: RouteHandler,
+    administration: Administration
+  ): Promise<void> {
+    await this.#startEntries(parts, shared, routes, administration)
+    await this.#startApis(parts, routes, administration)
   }
 
-  /** The servers of a node share it. */
-  async #directoryOf(
-    { config, clock, keeper }: NodeParts,
-    routes: RouteHandler
-  ): Promise<Directory> {
-    const { Directory } = await import('../../services/directory/directory.ts')
-    this.#directory ??= new Directory({
-      records: routes.records,
-      cluster: config.cluster,
-      wallMs: clock.wallMs,
-      tenants: () => keeper.view().table?.tenants
-    })
-    return this.#directory
-  }
-
-  async #startApis(parts: NodeParts, routes: RouteHandler): Promise<void> {
-    const { certificate, config, node, secrets, clock, keeper, log, metrics } = parts
+  async #startApis(
+    parts: NodeParts,
+    routes: RouteHandler,
+    administration: Administration
+  ): Promise<void> {
+    const { certificate, config, node, clock, metrics } = parts
     const roles = node.roles.filter(role => role.role === 'api')
     if (roles.length === 0) return
     followArbiters(parts)
     // The arbiters may be down at the first call. After a failure, each call asks again.
     routes.confirmTable().catch(() => {})
     const { startApiServer } = await import('../../services/api/api.ts')
-    const fileAddress = (await import('./open-files.ts')).backendAddresses(parts, routes)
+    const dispatcher = await administration.dispatcher()
     for (const { httpPort, grpcPort } of roles) {
       const server = await startApiServer({
         httpPort,
         grpcPort,
         certificate,
-        config,
         clock,
-        log,
         metrics,
-        fileAddress,
+        dispatcher,
         host: listenHostOf(node),
-        limits: parts.settings.derive(() => apiLimits(config, roles.length)),
-        tokenKeys: secrets.tokenKeys,
-        link: routes.link,
-        confirmKeys: () => routes.confirmTable(),
-        directory: await this.#directoryOf(parts, routes),
-        table: () => keeper.view(),
-        request: (name, kind, payload) => routes.call(name, kind, payload)
+        limits: parts.settings.derive(() => apiLimits(config, roles.length))
       })
       this.#servers.push(server)
     }
@@ -96,7 +83,8 @@ export class EntryPoints {
   async #startEntries(
     parts: NodeParts,
     shared: SharedWithRoles,
-    routes: RouteHandler
+    routes: RouteHandler,
+    administration: Administration
   ): Promise<void> {
     const { certificate, config, node, secrets, clock, keeper, log, metrics } = parts
     const roles = node.roles.filter(role => role.role === 'entry')
@@ -106,9 +94,9 @@ export class EntryPoints {
     // The HTTP libraries take several megabytes, which other nodes do not need.
     const { startEntryServer } = await import('../../services/entry/entry-server.ts')
     const { entryServices } = await import('./entry-services.ts')
-    const directory = await this.#directoryOf(parts, routes)
+    const directory = await administration.directory()
     const hook = await shared.hookService()
-    const webConsole = await this.#startConsole?.(parts, routes, directory)
+    const webConsole = await this.#startConsole?.(parts, routes, directory, administration)
     if (webConsole !== undefined) this.#servers.push(webConsole)
     for (const { httpPort } of roles) {
       const server = await startEntryServer({

@@ -27,8 +27,7 @@ export async function fileChecks(
     ({ status }) => status?.entries.map(({ url }) => status.publicUrl || url) ?? []
   )
   if (urls.length === 0) return []
-  const token = async () =>
-    (await control.any(({ calls }) => calls.issueToken({ uid, ttlSeconds: 300 }))).token
+  const token = async () => (await control.api.issueToken({ uid, ttlSeconds: 300 })).token
   const clients = [...new Set(urls)].map(entry => createClient({ uid, token, entry }))
   const places = clients.map(client => ({ url: client.entry!, files: new Files(client) }))
   const { url, files } = places[0]!

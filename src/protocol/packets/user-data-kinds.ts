@@ -14,6 +14,9 @@ export const searchLimits = {
   textLength: 16_384
 } as const
 
+/** Users or groups in one NAMES. */
+export const namesPage = 100
+
 /** Conversations in one USER_DATA. */
 export const userDataPage = 100
 
@@ -97,5 +100,13 @@ export const userDataKinds = {
       next: rowKey
     }),
     fromBackEnds
+  ),
+  /** A page of the users or the groups of a slot. `next`: empty at the end. */
+  ...request(
+    'NAMES',
+    244,
+    struct({ slot: u16(), groups: bool(), after: rowKey }),
+    struct({ names: list(uid, namesPage), next: rowKey }),
+    { ...fromBackEnds, clients: false }
   )
 } as const

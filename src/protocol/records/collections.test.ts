@@ -34,6 +34,7 @@ it('the stored keys of the collections do not change', () => {
     u/mqtt-session/
     u/mqtt-cursors/
     s/audit/
+    s/audit-api/
     s/audit-head/
     s/open-alert/
     s/past-alert/

@@ -19,7 +19,7 @@ const entrySchema = z.object({
   /** The last sign of life of a running action. */
   updatedAtMs: z.number(),
   actor: z.string(),
-  via: z.enum(['console', 'control']),
+  via: z.enum(['console', 'control', 'api']),
   node: z.string(),
   title: z.string(),
   state: z.enum(['running', 'done', 'failed', 'stopped']),
@@ -35,6 +35,13 @@ export type AuditEntry = z.output<typeof entrySchema>
 export const operatorRecords = {
   /** By id. An entry expires, but an erasure does not remove it. */
   audit: collection({ name: 'audit', schema: entrySchema, erasure: 'kept', export: 'operational' }),
+  /** Apart, so that they cannot hide a running action, and because version 1.0.0 refuses them. */
+  auditOfKeys: collection({
+    name: 'audit-api',
+    schema: entrySchema,
+    erasure: 'kept',
+    export: 'operational'
+  }),
   /** One record, written with each entry. */
   auditHead: collection({
     name: 'audit-head',

@@ -20,16 +20,22 @@ export interface ApiKey {
 export const apiScopes = {
   tokens: 'issue connect tokens, and so act as any user',
   'messages:read': 'read and search histories, and list conversations',
-  'messages:write': 'send, edit and recall messages and notices',
-  'users:read': 'see online states, devices and profiles',
+  'messages:write': 'send, edit and recall messages and notices, and react',
+  'users:read': 'list users, and see online states, devices and profiles',
   'users:write': 'kick, sign out and ban users, and change profiles',
   'users:export': 'export all data of users',
   'users:erase': 'erase users',
+  'accounts:read': 'list accounts',
+  'accounts:write': 'invite and reset accounts, and so act as users without a role',
+  'accounts:roles': 'give roles, and so control the cluster; not part of `all`',
   'groups:read': 'see groups and their members',
   'groups:write': 'create, change and dissolve groups',
   'rooms:read': 'see rooms and their kept messages',
   'rooms:write': 'send to rooms, and change them'
 } as const
+
+/** It makes its holder an administrator, so an operator must name it. */
+export const rolesScope: keyof typeof apiScopes = 'accounts:roles'
 
 export const apiKeyLimits = { keys: 256, scopes: 64 } as const
 

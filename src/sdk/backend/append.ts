@@ -37,6 +37,11 @@ export interface RecallOptions extends MemberPlace {
   readonly key?: string | undefined
 }
 
+/** `uid` must be a member of the conversation. */
+export interface ReactionOptions extends RecallOptions {
+  readonly emoji: string
+}
+
 /** A message that a backend sends on behalf of a user. */
 export interface AppendOptions extends MemberPlace {
   /** A string is encoded as UTF-8. */
@@ -68,7 +73,10 @@ const placeFields = {
   group: later,
   session: rules.optional(rules.session)
 }
+const reactionFields = rules.fields({ ...placeFields, uid: rules.uid, msgid: later, emoji: later })
 const amendFields = {
+  react: reactionFields,
+  unreact: reactionFields,
   edit: rules.fields({ ...placeFields, msgid: later, body: later }),
   recall: rules.fields({ ...placeFields, msgid: later })
 }
@@ -95,9 +103,17 @@ export class AppendIdentity {
   #lastId = 0
 
   /** Throws like `message`. */
-  amendment(kind: 'edit' | 'recall', options: RecallOptions & { body?: Body }): BackendMessage {
+  amendment(
+    kind: keyof typeof amendFields,
+    options: RecallOptions & { body?: Body; emoji?: string }
+  ): BackendMessage {
     const { uid, msgid, key, ...place } = amendFields[kind](options, kind)
-    const amendment = encodeAmendment(kind, sessionAt(uid, place, kind), msgid, options.body)
+    const amendment = encodeAmendment(
+      kind,
+      sessionAt(uid, place, kind),
+      msgid,
+      options.emoji ?? options.body
+    )
     const clientMsgId = key === undefined ? ++this.#lastId : idOfKey(key)
     return { ...amendment, uid, deviceId: this.#deviceId, clientMsgId }
   }

@@ -16,7 +16,7 @@ export type {
 } from '../client/api.ts'
 export type * from '../client/groups/group-api.ts'
 export type { RoomMessage, RoomSent } from '../client/rooms/room-api.ts'
-export type { AppendOptions, EditOptions, RecallOptions } from './append.ts'
+export type { AppendOptions, EditOptions, ReactionOptions, RecallOptions } from './append.ts'
 export type { PublishOptions, RoomChange, RoomInfo, RoomSettings } from './backend-rooms.ts'
 export { createToken } from './create-token.ts'
 export {

@@ -38,6 +38,7 @@ import {
   AppendIdentity,
   type AppendOptions,
   type EditOptions,
+  type ReactionOptions,
   type RecallOptions
 } from './append.ts'
 import * as rooms from './backend-rooms.ts'
@@ -142,8 +143,7 @@ export class BackendCalls {
    * @throws MESSAGE_NOT_FOUND, NOT_AUTHOR, MESSAGE_RECALLED, BODY_TOO_LARGE
    */
   async edit(options: EditOptions): Promise<void> {
-    const message = this.#identity.amendment('edit', options)
-    await this.#start<'APPEND'>(call => this.#appends.append(message, call))
+    await this.#amend('edit', options)
   }
 
   /**
@@ -151,7 +151,21 @@ export class BackendCalls {
    * @throws MESSAGE_NOT_FOUND, NOT_AUTHOR
    */
   async recall(options: RecallOptions): Promise<void> {
-    const message = this.#identity.amendment('recall', options)
+    await this.#amend('recall', options)
+  }
+
+  /** Adds the reaction of a member. Rejects with MESSAGE_NOT_FOUND and TOO_MANY_REACTIONS. */
+  async react(options: ReactionOptions): Promise<void> {
+    await this.#amend('react', options)
+  }
+
+  /** Removes the reaction of a member. Rejects with MESSAGE_NOT_FOUND. */
+  async unreact(options: ReactionOptions): Promise<void> {
+    await this.#amend('unreact', options)
+  }
+
+  async #amend(...amendment: Parameters<AppendIdentity['amendment']>): Promise<void> {
+    const message = this.#identity.amendment(...amendment)
     await this.#start<'APPEND'>(call => this.#appends.append(message, call))
   }
 
@@ -248,7 +262,7 @@ export class BackendCalls {
    * @throws BAD_UID, USER_CHANGED
    */
   async kick(uid: string): Promise<number> {
-    return (await this.#changeUser(uid, 'kick')).connections
+    return (await this.changeUser(uid, 'kick')).connections
   }
 
   /**
@@ -257,7 +271,7 @@ export class BackendCalls {
    * @throws BAD_UID, USER_CHANGED
    */
   async signOut(uid: string): Promise<number> {
-    return (await this.#changeUser(uid, 'sign-out')).connections
+    return (await this.changeUser(uid, 'sign-out')).connections
   }
 
   /**
@@ -266,7 +280,7 @@ export class BackendCalls {
    * @throws BAD_UID, USER_CHANGED
    */
   async ban(uid: string): Promise<boolean> {
-    return (await this.#changeUser(uid, 'ban')).changed
+    return (await this.changeUser(uid, 'ban')).changed
   }
 
   /**
@@ -274,7 +288,7 @@ export class BackendCalls {
    * @throws BAD_UID, USER_CHANGED
    */
   async unban(uid: string): Promise<boolean> {
-    return (await this.#changeUser(uid, 'unban')).changed
+    return (await this.changeUser(uid, 'unban')).changed
   }
 
   /**
@@ -402,7 +416,8 @@ export class BackendCalls {
     this.#appends.close()
   }
 
-  async #changeUser(uid: string, change: UserChange): Promise<PayloadOf<'USER_CHANGE_OK'>> {
+  /** `kick`, `signOut`, `ban` or `unban`, with both of their results. */
+  async changeUser(uid: string, change: UserChange): Promise<PayloadOf<'USER_CHANGE_OK'>> {
     const user = rules.uid(uid, `${change}.uid`)
     return (await this.#start<'USER_CHANGE'>(options => this.#users.change(user, change, options)))
       .payload

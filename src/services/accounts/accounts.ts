@@ -40,6 +40,9 @@ export interface Invitation {
   readonly role?: UserRole | undefined
 }
 
+/** Sees the role of an account in the same write that changes it, and throws to refuse that. */
+export type AccountGuard = (role: UserRole | undefined) => void
+
 /** The secret part of a link. */
 export interface Link {
   readonly code: string
@@ -80,10 +83,16 @@ export class Accounts {
   }
 
   /** Creates an account, or replaces its unused link. Rejects with ACCOUNT_EXISTS. */
-  async invite(uid: string, { name, role }: Invitation, lifetimeMs: number): Promise<Link> {
+  async invite(
+    uid: string,
+    { name, role }: Invitation,
+    lifetimeMs: number,
+    guard?: AccountGuard
+  ): Promise<Link> {
     const { link, secret } = this.#newLink(uid, lifetimeMs)
     await this.#listed.put(listOwner, uid, {})
     await this.#accounts.update(uid, '', before => {
+      guard?.(before?.role)
       if (before?.passwordHash ?? before?.provider) throw new RingsetError('ACCOUNT_EXISTS')
       const known = before ?? { name: '', role: 'none' as const, createdAtMs: this.#wallMs() }
       const isReset = before?.link?.isReset ?? false
@@ -93,9 +102,15 @@ export class Accounts {
   }
 
   /** Deletes the password. The caller then signs the user out. Rejects with ACCOUNT_NOT_FOUND. */
-  async reset(uid: string, lifetimeMs: number, withFactors = false): Promise<Link> {
+  async reset(
+    uid: string,
+    lifetimeMs: number,
+    withFactors = false,
+    guard?: AccountGuard
+  ): Promise<Link> {
     const { link, secret } = this.#newLink(uid, lifetimeMs)
     await this.change(uid, ({ passwordHash, ...rest }) => {
+      guard?.(rest.role)
       const isReset = passwordHash !== undefined || rest.link?.isReset === true
       const deleted = withFactors && { factors: [], factorSecrets: undefined }
       return { ...rest, ...deleted, link: { ...link, isReset } }
@@ -148,8 +163,15 @@ export class Accounts {
   }
 
   /** Ascending by uid. @param after `next` of the previous page. */
-  async list(after?: string): Promise<{ accounts: AccountView[]; next: string | undefined }> {
-    const { items, next } = await this.#listed.list(listOwner, { after, limit: pageAccounts })
+  async list(
+    after?: string,
+    prefix = ''
+  ): Promise<{ accounts: AccountView[]; next: string | undefined }> {
+    const { items, next } = await this.#listed.list(listOwner, {
+      prefix,
+      after,
+      limit: pageAccounts
+    })
     const found = await Promise.all(items.map(({ key }) => this.#accounts.get(key)))
     const accounts = found.flatMap(item => {
       if (item === undefined) return []

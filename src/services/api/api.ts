@@ -1,17 +1,16 @@
 import { once } from 'node:events'
 import type { AddressInfo, Server } from 'node:net'
-import type { Log, Metrics } from '../../base/ports.ts'
+import type { Clock, Metrics } from '../../base/ports.ts'
 import { listenFailure } from '../../net/address.ts'
 import type { Certificate } from '../../net/certificate.ts'
 import { type HttpLimits, HttpServer } from '../../net/clients/http-server.ts'
-import { BackendCalls } from '../../sdk/backend/logic-client.ts'
-import type { BackendLink } from '../../sdk/backend/node-links.ts'
-import { Dispatcher } from './dispatcher.ts'
+import type { Dispatcher } from './dispatcher.ts'
 import { GrpcTransport } from './grpc-transport.ts'
 import { httpTransport } from './http-transport.ts'
-import type { ApiPorts } from './method.ts'
 
-export interface ApiServerOptions extends Omit<ApiPorts, 'backend'> {
+export interface ApiServerOptions {
+  readonly dispatcher: Dispatcher
+  readonly clock: Clock
   readonly host: string
   readonly httpPort: number
   readonly grpcPort?: number | undefined
@@ -19,10 +18,6 @@ export interface ApiServerOptions extends Omit<ApiPorts, 'backend'> {
   readonly certificate?: Certificate | undefined
   /** Of each port. */
   readonly limits: HttpLimits
-  readonly link: Pick<BackendLink, 'env' | 'route'>
-  /** Resolves when the table has no key that was revoked before the start of this process. */
-  confirmKeys(): Promise<void>
-  readonly log: Log
   readonly metrics: Metrics
 }
 
@@ -33,18 +28,11 @@ export interface ApiServer {
   close(): Promise<void>
 }
 
-/** Time limit of a request to the routers, with all its retries. */
-const deadlineMs = 10_000
 const closeGraceMs = 1_000
 
 /** Starts the server API of a node: see docs/build/api.md. Rejects with a `listenFailure`. */
 export async function startApiServer(options: ApiServerOptions): Promise<ApiServer> {
-  const { host, httpPort, grpcPort, config, clock, tokenKeys, table, request, metrics } = options
-  const link = { ...options.link, deadlineMs, ready: async () => {}, isClosed: () => false }
-  const backend = new BackendCalls(link)
-  const { directory, fileAddress } = options
-  const ports = { config, clock, tokenKeys, table, request, backend, directory, fileAddress }
-  const dispatcher = new Dispatcher(ports, options.log, metrics, options.confirmKeys)
+  const { host, httpPort, grpcPort, dispatcher, metrics } = options
   const accepting = { ...options, onRefused: () => metrics.count('api_connections_refused_total') }
   const http = new HttpServer(accepting, httpTransport(dispatcher))
   const grpc = grpcPort === undefined ? undefined : new GrpcTransport(accepting, dispatcher)

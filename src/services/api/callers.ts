@@ -3,7 +3,8 @@ import type { Clock } from '../../base/ports.ts'
 import { rateOf, TokenBucket } from '../../base/token-bucket.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { hashOfApiKey } from '../../net/clients/token.ts'
-import type { ApiKey } from '../../protocol/table/api-keys.ts'
+import type { ApiOperator } from '../../net/rpc/api-calls.ts'
+import { type ApiKey, rolesScope } from '../../protocol/table/api-keys.ts'
 import type { RoutingTable, Tenant } from '../../protocol/table/table.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
 
@@ -12,8 +13,28 @@ export const callsPerKey = 256
 /** The calls of this time may arrive at once. */
 const burstMs = 2_000
 
+/** An API key, the holder of a certificate, or a user of the console. */
+export interface Caller extends Omit<ApiOperator, 'via'> {
+  readonly via: ApiOperator['via'] | 'api'
+  /** Operators have none. */
+  readonly key?: ApiKey
+  readonly tenant?: Tenant | undefined
+  /** Whether it may use this uid, group or room. */
+  owns(name: string): boolean
+  hasScope(scope: string): boolean
+  /** Counts further calls for its rate limit. */
+  charge(calls: number): void
+}
+
+export function operatorCaller(operator: ApiOperator): Caller {
+  return { ...operator, owns: () => true, hasScope: () => true, charge: () => {} }
+}
+
 /** A key, and its use of this server. */
-export class Caller {
+export class KeyCaller implements Caller {
+  readonly via = 'api'
+  readonly isPerson = false
+  readonly name: string
   readonly key: ApiKey
   readonly tenant: Tenant | undefined
   readonly #config: ClusterConfig
@@ -22,6 +43,7 @@ export class Caller {
   #calls = 0
 
   constructor(key: ApiKey, table: RoutingTable, config: ClusterConfig, clock: Clock) {
+    this.name = key.name
     this.key = key
     this.tenant = table.tenants.find(({ id }) => id === key.tenant)
     this.#config = config
@@ -36,13 +58,14 @@ export class Caller {
     return this.key.callsPerSecond || this.#config.api.callsPerSecond
   }
 
-  /** Whether the key may use this uid, group or room. */
   owns(name: string): boolean {
     if (this.key.tenant === '') return true
     return this.tenant !== undefined && name.startsWith(this.tenant.prefix)
   }
 
   hasScope(scope: string): boolean {
+    // A role in the console is not limited to a tenant.
+    if (scope === rolesScope && this.key.tenant !== '') return false
     return this.key.scopes.includes(scope)
   }
 
@@ -74,7 +97,7 @@ export class Callers {
   readonly #config: ClusterConfig
   readonly #clock: Clock
   #table: RoutingTable | undefined
-  #byHash = new Map<string, Caller>()
+  #byHash = new Map<string, KeyCaller>()
 
   constructor(view: () => TableView, config: ClusterConfig, clock: Clock) {
     this.#view = view
@@ -83,7 +106,7 @@ export class Callers {
   }
 
   /** Throws API_KEY_INVALID, API_KEY_EXPIRED and NO_TABLE. */
-  authenticate(authorization: string | undefined): Caller {
+  authenticate(authorization: string | undefined): KeyCaller {
     const secret = /^Bearer +(\S{1,200})$/i.exec(authorization ?? '')?.[1]
     if (secret === undefined) {
       throw new RingsetError('API_KEY_INVALID', 'the header `Authorization: Bearer KEY` is missing')
@@ -102,10 +125,10 @@ export class Callers {
     if (table === undefined) throw new RingsetError('NO_TABLE')
     if (table === this.#table) return
     this.#table = table
-    const callerOf = (key: ApiKey): Caller => {
+    const callerOf = (key: ApiKey): KeyCaller => {
       const known = this.#byHash.get(key.hash)
       const isSame = JSON.stringify(known?.key) === JSON.stringify(key)
-      return isSame ? known! : new Caller(key, table, this.#config, this.#clock)
+      return isSame ? known! : new KeyCaller(key, table, this.#config, this.#clock)
     }
     this.#byHash = new Map((table.apiKeys ?? []).map(key => [key.hash, callerOf(key)]))
   }

@@ -4,14 +4,25 @@ import { MethodOptions_IdempotencyLevel } from '@bufbuild/protobuf/wkt'
 import { RingsetError, reasonOf } from '../../base/errors.ts'
 import type { Log, Metrics } from '../../base/ports.ts'
 import { FailureLog } from '../../net/failure-log.ts'
+import {
+  type ApiCalls,
+  type ApiOperator,
+  apiCalls,
+  type EncodedCall,
+  idempotencyHeader,
+  type MethodName
+} from '../../net/rpc/api-calls.ts'
 import { type Problem, scope } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
 import type { Plain } from '../../net/rpc/plain.ts'
-import { type Caller, Callers } from './callers.ts'
-import type { ApiPorts, Call, Idempotency, Method, MethodName } from './method.ts'
+import { decodePlain, encodePlain } from '../../net/rpc/plain.ts'
+import type { AuditLog } from '../audit/audit-log.ts'
+import { type Caller, Callers, type KeyCaller, operatorCaller } from './callers.ts'
+import type { ApiPorts, Call, Idempotency, Method } from './method.ts'
 import { methods } from './methods/methods.ts'
+import { refuseMistakenUids } from './mistaken-uids.ts'
 import { problemOf } from './problem.ts'
 import { RememberedAnswers } from './remembered-answers.ts'
-import { jsonOf } from './wire.ts'
+import { binaryOf, jsonOf, requestOfBinary } from './wire.ts'
 
 export const requestBytes = 1024 * 1024
 
@@ -23,9 +34,12 @@ export interface Incoming {
   read(schema: DescMessage): Promise<object>
 }
 
-export type Outcome =
-  | { readonly answer: JsonObject; readonly isReplayed?: boolean }
-  | { readonly problem: Plain<Problem> }
+interface Answered {
+  readonly answer: JsonObject
+  readonly isReplayed?: boolean
+}
+
+export type Outcome = Answered | { readonly problem: Plain<Problem> }
 
 export const hasEffects = ({ idempotency }: DescMethod): boolean =>
   idempotency !== MethodOptions_IdempotencyLevel.NO_SIDE_EFFECTS
@@ -34,19 +48,32 @@ export const hasEffects = ({ idempotency }: DescMethod): boolean =>
 export const pathOf = ({ localName }: DescMethod): string =>
   `/v1/${localName.replaceAll(/[A-Z]/g, letter => `-${letter.toLowerCase()}`)}`
 
-/** Authorizes and executes the calls of both transports. No method can be reached otherwise. */
+export interface DispatcherOptions {
+  readonly nodeId: string
+  readonly audit: AuditLog
+  readonly log: Log
+  readonly metrics: Metrics
+  /** Resolves when the table has no key that was revoked before the start of this process. */
+  confirmKeys(): Promise<void>
+}
+
+/**
+ * Checks, executes and records the calls of API keys, of the command line and of the console. No
+ * method can be reached otherwise (ADR 158).
+ */
 export class Dispatcher {
   readonly #ports: ApiPorts
   readonly #log: Log
   readonly #metrics: Metrics
   readonly #callers: Callers
-  readonly #confirmKeys: () => Promise<void>
+  readonly #options: DispatcherOptions
   readonly #answers = new RememberedAnswers()
   readonly #failures: FailureLog
   readonly #bugs: FailureLog
 
-  constructor(ports: ApiPorts, log: Log, metrics: Metrics, confirmKeys: () => Promise<void>) {
-    this.#confirmKeys = confirmKeys
+  constructor(ports: ApiPorts, options: DispatcherOptions) {
+    const { log, metrics } = options
+    this.#options = options
     this.#ports = ports
     this.#log = log
     this.#metrics = metrics
@@ -55,15 +82,38 @@ export class Dispatcher {
     this.#bugs = new FailureLog(log, 'api_failed', 'error')
   }
 
-  /** Never rejects. */
+  /** The methods, for an operator in this process. They reject like `serve`. */
+  callsOf(operator: ApiOperator): ApiCalls {
+    return apiCalls(async (method, given) => {
+      const request = encodePlain(method.input, given)
+      return decodePlain(method.output, await this.serve(operator, { method, request }))
+    })
+  }
+
+  /** A call of an authenticated operator. Rejects with the errors of the cluster as they are. */
+  async serve(
+    operator: ApiOperator,
+    { method, request, idempotencyKey }: EncodedCall
+  ): Promise<Buffer> {
+    const given = requestOfBinary(method.input, request)
+    const { answer } = await this.#execute(operatorCaller(operator), method, given, idempotencyKey)
+    return binaryOf(method.output, answer)
+  }
+
+  /** Rejects with API_KEY_INVALID, API_KEY_EXPIRED and NO_TABLE. */
+  async authenticate(authorization: string | undefined): Promise<KeyCaller> {
+    await this.#options.confirmKeys()
+    return this.#callers.authenticate(authorization)
+  }
+
+  /** A call with an API key. Never rejects. */
   async dispatch(incoming: Incoming): Promise<Outcome> {
     const startMs = this.#ports.clock.nowMs()
     const method = incoming.method.name
     let key: string | undefined
     this.#metrics.count('api_calls_total')
     try {
-      await this.#confirmKeys()
-      const caller = this.#callers.authenticate(incoming.header('authorization'))
+      const caller = await this.authenticate(incoming.header('authorization'))
       key = caller.key.name
       caller.enter()
       const outcome = await this.#authorize(incoming, caller).finally(() => caller.leave())
@@ -90,23 +140,40 @@ export class Dispatcher {
     const request = await incoming.read(described.input)
     // The key may have been revoked while a slow request arrived.
     this.#callers.authenticate(incoming.header('authorization'))
+    return await this.#execute(caller, described, request, incoming.header(idempotencyHeader))
+  }
+
+  async #execute(
+    caller: Caller,
+    described: DescMethod,
+    given: object,
+    idempotencyKey: string | undefined
+  ): Promise<Answered> {
     const method = methods[described.localName as MethodName] as Method<object, object>
+    const request = method.resolve?.(given) ?? given
     caller.charge((method.cost?.(request) ?? 1) - 1)
     if (!method.names(request).every(name => caller.owns(name))) {
       const text = `the key may use only names that begin with ${caller.tenant?.prefix}`
       throw new RingsetError('OUTSIDE_TENANT', text)
     }
-    const idempotency = idempotencyOf(incoming, request)
+    const idempotency = idempotencyOf(described, request, idempotencyKey)
     const call: Call = { ...this.#ports, caller, idempotency, isPartial: false }
-    return await this.#once(call, async () => {
+    const run = async (): Promise<JsonObject> => {
+      const isExact = 'exact' in request && request.exact === true
+      if (method.targets && !isExact) await refuseMistakenUids(call, method.targets(request))
       return jsonOf(described.output, await method.run(request, call))
-    })
+    }
+    const title = auditTitle(method, request, caller)
+    if (title === undefined) return await this.#once(call, run)
+    const { audit, nodeId: node } = this.#options
+    const facts = { actor: caller.name, via: caller.via, node, title }
+    return await this.#once(call, () => audit.record(facts, run))
   }
 
-  async #once(call: Call, run: () => Promise<JsonObject>): Promise<Outcome> {
+  async #once(call: Call, run: () => Promise<JsonObject>): Promise<Answered> {
     if (call.idempotency === undefined) return { answer: await run() }
     const { id, contentId } = call.idempotency
-    const owner = call.caller.key.hash
+    const owner = call.caller.key?.hash ?? 'operators'
     const earlier = this.#answers.begin(owner, id, contentId, call.clock.nowMs())
     if (earlier !== undefined) return { answer: JSON.parse(earlier), isReplayed: true }
     let answer: JsonObject | undefined
@@ -119,9 +186,22 @@ export class Dispatcher {
   }
 }
 
-function idempotencyOf({ method, header }: Incoming, request: object): Idempotency | undefined {
+function auditTitle(
+  { audit }: Method<object, object>,
+  request: object,
+  caller: Caller
+): string | undefined {
+  if (audit === undefined || caller.hasAuditEntry) return undefined
+  return audit.of === 'all' || caller.isPerson ? audit.title(request) : undefined
+}
+
+function idempotencyOf(
+  method: DescMethod,
+  request: object,
+  header: string | undefined
+): Idempotency | undefined {
   // The draft of the IETF writes the value in quotes, and most clients do not.
-  const given = header('idempotency-key')?.replace(/^"(.*)"$/, '$1')
+  const given = header?.replace(/^"(.*)"$/, '$1')
   if (given === undefined || !hasEffects(method)) return undefined
   if (!/^[ -~]{1,255}$/.test(given)) {
     throw new RingsetError('BAD_REQUEST', 'an Idempotency-Key has 1 to 255 ASCII characters')

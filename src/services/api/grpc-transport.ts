@@ -4,6 +4,7 @@ import {
   Metadata,
   Server,
   ServerCredentials,
+  type ServerDuplexStream,
   type ServerReadableStream,
   type StatusObject,
   type sendUnaryData,
@@ -16,7 +17,8 @@ import { type Problem, ServerApi } from '../../net/rpc/gen/ringset/api/v1/api_pb
 import { grpcPathOf, type Plain } from '../../net/rpc/plain.ts'
 import { ignoreError } from '../../net/transports/socket-transport.ts'
 import { type Dispatcher, requestBytes } from './dispatcher.ts'
-import { retryAfterOf } from './problem.ts'
+import { problemOf, retryAfterOf } from './problem.ts'
+import { reflect, reflectionPaths } from './reflection.ts'
 import { binaryOf, requestOfBinary } from './wire.ts'
 
 type Stream = ServerReadableStream<Buffer, Buffer>
@@ -25,6 +27,8 @@ const callsPerConnection = 100
 /** Time for the first call of a connection with a valid key, and for the message of a call. */
 const requestMs = 10_000
 const idleMs = 600_000
+
+const same = (bytes: Buffer): Buffer => bytes
 
 const grpcStatuses: Readonly<Record<number, status>> = {
   400: status.INVALID_ARGUMENT,
@@ -60,9 +64,11 @@ export class GrpcTransport {
     for (const method of ServerApi.methods) {
       const handler = (stream: Stream, done: sendUnaryData<Buffer>) =>
         this.#serve(method, stream, done)
-      const same = (bytes: Buffer): Buffer => bytes
       // The bytes are those of a unary call, but the key is checked before the message is read.
       this.#grpc.register(grpcPathOf(method), handler, same, same, 'clientStream')
+    }
+    for (const path of reflectionPaths) {
+      this.#grpc.register(path, this.#reflect.bind(this), same, same, 'bidi')
     }
     const injector = this.#grpc.createConnectionInjector(ServerCredentials.createInsecure())
     this.server = createServer({ noDelay: true }, plain => {
@@ -113,6 +119,24 @@ export class GrpcTransport {
       this.#origins.leave(origin)
     })
     return true
+  }
+
+  /** Each request counts as a call of the key. The next one is read when its answer is sent. */
+  async #reflect(stream: ServerDuplexStream<Buffer, Buffer>): Promise<void> {
+    const authorization = stream.metadata.get('authorization')[0]?.toString()
+    try {
+      await this.#dispatcher.authenticate(authorization)
+      this.#anonymous.delete(stream.getPeer())
+      for await (const request of stream.iterator({ destroyOnReturn: false })) {
+        const caller = await this.#dispatcher.authenticate(authorization)
+        caller.enter()
+        caller.leave()
+        await new Promise(resolve => stream.write(reflect(request), resolve))
+      }
+      stream.end()
+    } catch (error) {
+      stream.emit('error', statusOf(problemOf(error)))
+    }
   }
 
   async #serve(method: DescMethod, stream: Stream, done: sendUnaryData<Buffer>): Promise<void> {

@@ -1,14 +1,14 @@
-import type { MessageShape } from '@bufbuild/protobuf'
 import { RingsetError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import type { Current } from '../../net/reloaded.ts'
-import type { ServerApi } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
-import type { Plain } from '../../net/rpc/plain.ts'
+import type { ApiRequest, ApiResponse, MethodName } from '../../net/rpc/api-calls.ts'
 import type { AnswerKind, PayloadOf, RequestKind } from '../../protocol/packets/kinds.ts'
 import { groupSession, namesOfSession, p2pSession } from '../../protocol/session.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
-import type { BackendCalls } from '../../sdk/backend/logic-client.ts'
+import { BackendCalls } from '../../sdk/backend/logic-client.ts'
+import type { BackendLink } from '../../sdk/backend/node-links.ts'
+import type { Accounts } from '../accounts/accounts.ts'
 import type { Directory } from '../directory/directory.ts'
 import type { Caller } from './callers.ts'
 
@@ -22,15 +22,24 @@ export interface ApiPorts {
   /** The calls of `LogicClient`, with all permissions. */
   readonly backend: BackendCalls
   readonly directory: Directory
+  readonly accounts: Accounts
   table(): TableView
   /** A signed URL of a file of a message. Rejects with FILE_NOT_FOUND. */
   fileAddress(session: string, id: string): Promise<{ url: string; expiresInMs: number }>
-  /** Sends a request to the set of a uid, group or room. */
+  /** Sends a request to the set of a uid, group, room or slot. */
   request<K extends RequestKind>(
-    name: string,
+    name: string | number,
     kind: K,
     payload: PayloadOf<K>
   ): Promise<PayloadOf<AnswerKind<K>>>
+}
+
+/** Time limit of a request to the routers, with all its retries. */
+const deadlineMs = 10_000
+
+/** `ApiPorts.backend`, on the links of a node. */
+export function backendOf(link: Pick<BackendLink, 'env' | 'route'>): BackendCalls {
+  return new BackendCalls({ ...link, deadlineMs, ready: async () => {}, isClosed: () => false })
 }
 
 /** One authorized call. */
@@ -50,8 +59,16 @@ export interface Idempotency {
   readonly contentId: string
 }
 
-type Descriptions = (typeof ServerApi)['method']
-export type MethodName = keyof Descriptions
+/** How the audit log records the calls of a method. */
+export interface Audit<Request> {
+  /**
+   * `people`: only the calls of operators. For the daily work of back ends, which would fill the
+   * log.
+   */
+  readonly of: 'all' | 'people'
+  /** Undefined for a call that continues a recorded one. It must not contain a secret. */
+  title(request: Request): string | undefined
+}
 
 export interface Method<Request, Response> {
   /**
@@ -59,6 +76,12 @@ export interface Method<Request, Response> {
    * all. Data that the request does not name must be filtered with `call.caller.owns`.
    */
   names(request: Request): readonly string[]
+  /** Required for a method with effects. */
+  readonly audit?: Audit<Request>
+  /** Converts the names in a request to their stored form, before anything else sees them. */
+  resolve?(request: Request): Request
+  /** The uids for which a mistake would look like a success: see `refuseMistakenUids`. */
+  targets?(request: Request): readonly string[]
   /** The number of calls that it counts as for the rate limit. Default: 1. */
   cost?(request: Request): number
   run(request: Request, call: Call): Promise<Response>
@@ -66,14 +89,20 @@ export interface Method<Request, Response> {
 
 /** An implementation for each method of api.proto. */
 export type Methods = {
-  readonly [Name in MethodName]: Method<
-    Plain<MessageShape<Descriptions[Name]['input']>>,
-    Plain<MessageShape<Descriptions[Name]['output']>>
-  >
+  readonly [Name in MethodName]: Method<ApiRequest<Name>, ApiResponse<Name>>
 }
 
 /** Limit of the messages or users of one call. */
 export const batchItems = 500
+
+/** The cost of a page of users, accounts or groups. */
+export const pageCost = (): number => 100
+
+/** A key that can act as a user could reach the other tenants. Throws TENANT_NOT_ISOLATED. */
+export function requireIsolation({ caller, config }: Call): void {
+  if (caller.key?.tenant && !config.cluster.isolateTenants)
+    throw new RingsetError('TENANT_NOT_ISOLATED')
+}
 
 /** The cost of a batch. Throws BAD_REQUEST. */
 export function batchCost(name: string, items: readonly unknown[]): number {

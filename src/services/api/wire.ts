@@ -97,7 +97,8 @@ function withBase64(value: unknown): JsonValue {
   if (value instanceof Uint8Array) return Buffer.from(value).toString('base64')
   if (Array.isArray(value)) return value.map(withBase64)
   if (typeof value !== 'object' || value === null) return value as JsonValue
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, withBase64(item)]))
+  const present = Object.entries(value).filter(([, item]) => item !== undefined)
+  return Object.fromEntries(present.map(([key, item]) => [key, withBase64(item)]))
 }
 
 export function binaryOf(schema: DescMessage, json: JsonObject): Buffer {

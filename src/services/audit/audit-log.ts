@@ -6,11 +6,18 @@ import { type AuditEntry, operatorRecords } from '../../protocol/records/operato
 import { type Collection, newestFirst } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
 
+type AuditFacts = Pick<AuditEntry, 'actor' | 'via' | 'node' | 'title' | 'action'>
+
 /** The owner of the records of the audit log and of the alerts. */
 export const operatorsOwner = 'ringset-operators'
 export const auditKeepMs = 90 * 86_400_000
 /** Entries that wait for their set. */
-const unstoredMax = 100
+const unstoredMax = 10_000
+/** API keys are refused at this number, so that they cannot displace an entry. */
+export const unstoredOfKeysMax = 5_000
+const entriesPerWrite = 32
+/** A call waits this long for its entry. */
+const storeWaitMs = 1_000
 const retryMs = 1_000
 const textMax = 400
 
@@ -21,6 +28,7 @@ const textMax = 400
 export class AuditLog {
   readonly #records: Records
   readonly #entries: Collection<AuditEntry>
+  readonly #ofKeys: Collection<AuditEntry>
   /** Its one record is written with each entry. Reading it is cheaper than a list. */
   readonly #head: Collection<string>
   readonly #log: Log
@@ -31,26 +39,47 @@ export class AuditLog {
   constructor(records: Records, log: Log) {
     this.#records = records
     this.#entries = records.collection(operatorRecords.audit)
+    this.#ofKeys = records.collection(operatorRecords.auditOfKeys)
     this.#head = records.collection(operatorRecords.auditHead)
     this.#log = log
   }
 
   /** A running entry. It is not written yet. */
-  begin(facts: Pick<AuditEntry, 'actor' | 'via' | 'node' | 'title' | 'action'>): AuditEntry {
+  begin(facts: AuditFacts): AuditEntry {
     const atMs = Date.now()
     const id = newestFirst(atMs) + randomBytes(4).toString('hex')
-    const title = facts.title.slice(0, textMax)
+    const title = shortened(facts.title)
     this.#log.info('operator_action', { id, actor: facts.actor, via: facts.via, title })
     return { ...facts, id, title, atMs, updatedAtMs: atMs, state: 'running', text: '' }
   }
 
   /** Adds or replaces an entry. Resolves when all are stored or given up, and never rejects. */
   write(entry: AuditEntry): Promise<void> {
-    const text = entry.text.slice(0, textMax)
+    const text = shortened(entry.text)
     this.#unstored.set(entry.id, { ...entry, text, updatedAtMs: Date.now() })
-    if (this.#unstored.size > unstoredMax) this.#unstored.delete([...this.#unstored.keys()][0]!)
+    if (this.#unstored.size > unstoredMax)
+      this.#unstored.delete(this.#unstored.keys().next().value!)
     this.#storing ??= this.#store()
     return this.#storing
+  }
+
+  /** Runs a short action, and records its result. Also rejects with OVERLOADED. */
+  async record<T>(facts: AuditFacts, action: () => Promise<T>): Promise<T> {
+    if (facts.via === 'api' && this.#unstored.size >= unstoredOfKeysMax) {
+      throw new RingsetError('OVERLOADED', 'the audit log cannot store its entries')
+    }
+    let entry: AuditEntry = { ...this.begin(facts), state: 'done' }
+    try {
+      return await action()
+    } catch (error) {
+      entry = { ...entry, state: 'failed', text: failureText(error) }
+      throw error
+    } finally {
+      // With a backlog, the set of the log may be down.
+      const isIdle = this.#storing === undefined
+      const stored = this.write(entry)
+      if (isIdle) await Promise.race([stored, sleep(storeWaitMs, undefined, { ref: false })])
+    }
   }
 
   /** Changes whenever an entry is written. */
@@ -58,10 +87,29 @@ export class AuditLog {
     return (await this.#head.get(operatorsOwner))?.version ?? 0
   }
 
+  /** The newest entries, without those of API keys. */
+  async ofOperators(limit: number): Promise<AuditEntry[]> {
+    const { items } = await this.#entries.list(operatorsOwner, { limit })
+    return items.map(({ value }) => value)
+  }
+
   /** Newest first. @param after the id of the last entry of the previous page. */
   async list(limit: number, after?: string): Promise<AuditEntry[]> {
-    const { items } = await this.#entries.list(operatorsOwner, { limit, after })
-    return items.map(({ value }) => value)
+    const read = async (collection: Collection<AuditEntry>): Promise<AuditEntry[]> => {
+      const entries: AuditEntry[] = []
+      let next = after
+      do {
+        const page = await collection.list(operatorsOwner, { limit, after: next })
+        entries.push(...page.items.map(({ value }) => value))
+        next = page.next
+      } while (next !== undefined && entries.length < limit)
+      return entries
+    }
+    const both = await Promise.all([read(this.#entries), read(this.#ofKeys)])
+    return both
+      .flat()
+      .sort((a, b) => (a.id < b.id ? -1 : 1))
+      .slice(0, limit)
   }
 
   close(): void {
@@ -70,23 +118,38 @@ export class AuditLog {
 
   async #store(): Promise<void> {
     do {
-      const [entry] = this.#unstored.values()
-      const isSettled = await this.#put(entry!).then(
+      const batch = [...this.#unstored.values()].slice(0, entriesPerWrite)
+      const isSettled = await this.#put(batch).then(
         () => true,
         error => error instanceof RingsetError && finalErrors.includes(error.code)
       )
       if (!isSettled) await sleep(retryMs, undefined, { ref: false })
-      else if (this.#unstored.get(entry!.id) === entry) this.#unstored.delete(entry!.id)
+      else
+        for (const one of batch)
+          if (this.#unstored.get(one.id) === one) this.#unstored.delete(one.id)
     } while (this.#unstored.size > 0 && !this.#isClosed)
     this.#storing = undefined
   }
 
-  async #put(entry: AuditEntry): Promise<void> {
-    await this.#records.write(operatorsOwner, [
-      this.#entries.putting(entry.id, entry, { dueAtMs: entry.atMs + auditKeepMs }),
-      this.#head.putting('', entry.id)
-    ])
+  async #put(batch: readonly AuditEntry[]): Promise<void> {
+    const changes = batch.map(entry => {
+      const collection = entry.via === 'api' ? this.#ofKeys : this.#entries
+      return collection.putting(entry.id, entry, { dueAtMs: entry.atMs + auditKeepMs })
+    })
+    await this.#records.write(operatorsOwner, [...changes, this.#head.putting('', batch[0]!.id)])
   }
+}
+
+/** At most 3 bytes for each character in JSON, so that an entry always fits into a record. */
+const shortened = (text: string): string =>
+  text
+    .slice(0, textMax)
+    .toWellFormed()
+    .replaceAll(/\p{Cc}/gu, ' ')
+
+export function failureText(error: unknown): string {
+  const { message, code = 'INTERNAL' } = error as Partial<RingsetError>
+  return `${message} (${code})`
 }
 
 /** A cluster has no records before feature level 2. */

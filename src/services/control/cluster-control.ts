@@ -1,6 +1,8 @@
+import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
+import { apiCalls } from '../../net/rpc/api-calls.ts'
 import { nodesInUse, type RoutingTable } from '../../protocol/table/table.ts'
 import { ControlClient } from './control-client.ts'
 import type { NodeStatus } from './control-source.ts'
@@ -51,9 +53,16 @@ interface ClusterControlOptions {
 const discoverMs = 2_000
 /** Time for a node that has left the cluster. Configurations may list its dead machine for long. */
 const absentMs = 100
+/** If a set is down, each node would wait for it in turn. */
+const apiTimeoutsMax = 2
 
 /** The control clients of all nodes of a cluster. */
 export class ClusterControl {
+  /** The server API, through any node. All attempts of a call have one idempotency key. */
+  readonly api = apiCalls((method, request) => {
+    const key = randomUUID()
+    return this.any(node => node.callApi(method, request, key), apiTimeoutsMax)
+  })
   /** Node id → a client for each known address. The one that responded last is first. */
   readonly #clients = new Map<string, ControlClient[]>()
   readonly #follows: boolean
@@ -234,13 +243,18 @@ export class ClusterControl {
   }
 
   /** The first response of any node, or the error of the last one when all fail. */
-  async any<T>(ask: (client: ControlClient) => Promise<T>): Promise<T> {
+  async any<T>(
+    ask: (client: ControlClient) => Promise<T>,
+    timeoutsMax = Number.POSITIVE_INFINITY
+  ): Promise<T> {
+    let timeouts = 0
     let last: unknown = new RingsetError('UNREACHABLE', 'the cluster has no nodes')
     for (const client of [...this.#clients.values()].flat()) {
       try {
         return await ask(client)
       } catch (error) {
         if (!worthAnother(error)) throw error
+        if ((error as RingsetError).code === 'TIMEOUT' && ++timeouts >= timeoutsMax) throw error
         last = error
       }
     }

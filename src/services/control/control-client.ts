@@ -1,7 +1,8 @@
 import type { DescMethod } from '@bufbuild/protobuf'
-import { Client, connectivityState, type ServiceError } from '@grpc/grpc-js'
+import { Client, connectivityState, Metadata, type ServiceError } from '@grpc/grpc-js'
 import { RingsetError } from '../../base/errors.ts'
 import { parseDialed } from '../../net/address.ts'
+import { formerTokenPath, idempotencyHeader } from '../../net/rpc/api-calls.ts'
 import { NodeControl } from '../../net/rpc/gen/ringset/control/v1/control_pb.ts'
 import { decodePlain, encodePlain, grpcPathOf } from '../../net/rpc/plain.ts'
 import type { RoutingTable } from '../../protocol/table/table.ts'
@@ -28,9 +29,6 @@ export interface ControlClientOptions {
 
 /** These calls respond when the change is complete or has failed. */
 const changes: ReadonlySet<CallName> = new Set([
-  'changeUser',
-  'changeAccount',
-  'listAccounts',
   'listEvents',
   'replayEvents',
   'listRefusedEvents',
@@ -41,8 +39,6 @@ const changes: ReadonlySet<CallName> = new Set([
   'fillArchive',
   'takeArchive',
   'acceptArchiveLoss',
-  'readRoom',
-  'changeRoom',
   'transferLeadership',
   'changeReplica',
   'placeReplica',
@@ -70,6 +66,8 @@ const storeCalls: ReadonlySet<CallName> = new Set([
   'takeFileStore'
 ])
 const storeTimeoutMs = 30_000
+/** Longer than the time for which a node repeats a request to the routers. */
+const apiTimeoutMs = 30_000
 const maxAnswerBytes = 16 * 1024 * 1024
 /**
  * gRPC has no timeout for an attempt to connect. At the former address of a node, the attempt lasts
@@ -178,17 +176,36 @@ export class ControlClient {
     )
     const deadline = Date.now() + timeoutMs
     await this.#connected(deadline)
+    return await this.#unary(wireOf(NodeControl.method[name]), request, deadline)
+  }
+
+  /** A method of the server API. See `ClusterControl.api`. */
+  async callApi(method: DescMethod, request: object, idempotencyKey: string): Promise<unknown> {
+    await this.#connected(Date.now() + this.#timeoutMs)
+    const isToken = method.name === 'IssueToken'
+    const deadline = Date.now() + (isToken ? changeTimeoutMs : apiTimeoutMs)
+    const metadata = new Metadata()
+    metadata.set(idempotencyHeader, idempotencyKey)
+    return await this.#unary(wireOf(method), request, deadline, metadata).catch(error => {
+      if (error.code !== 'UNSUPPORTED') throw error
+      if (isToken) return this.#unary(wireOf(method, formerTokenPath), request, deadline)
+      const text = `${this.address} runs an older version, whose control port lacks ${method.name}`
+      throw new RingsetError('UNSUPPORTED', text, error.facts, error)
+    })
+  }
+
+  #unary(
+    wire: ReturnType<typeof wireOf>,
+    request: object,
+    deadline: number,
+    metadata = new Metadata()
+  ): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const done = (error: ServiceError | null, answer: unknown): void => {
         if (error === null) resolve(answer)
         else reject(fromGrpcError(error, this.address))
       }
-      this.#client.makeUnaryRequest(
-        ...wireOf(NodeControl.method[name]),
-        request,
-        { deadline },
-        done
-      )
+      this.#client.makeUnaryRequest(...wire, request, metadata, { deadline }, done)
     })
   }
 
@@ -241,8 +258,8 @@ function tableOf({ json }: { readonly json: string }): RoutingTable {
 }
 
 /** The first arguments of a call of grpc-js. */
-function wireOf(method: DescMethod) {
+function wireOf(method: DescMethod, path = grpcPathOf(method)) {
   const write = (request: object): Buffer => encodePlain(method.input, request)
   const read = (bytes: Buffer): unknown => decodePlain(method.output, bytes)
-  return [grpcPathOf(method), write, read] as const
+  return [path, write, read] as const
 }

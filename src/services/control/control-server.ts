@@ -8,6 +8,13 @@ import {
 import { RingsetError } from '../../base/errors.ts'
 import type { Log } from '../../base/ports.ts'
 import type { Current } from '../../net/reloaded.ts'
+import {
+  type ApiOperator,
+  type EncodedCall,
+  formerTokenPath,
+  idempotencyHeader
+} from '../../net/rpc/api-calls.ts'
+import { ServerApi } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { NodeControl } from '../../net/rpc/gen/ringset/control/v1/control_pb.ts'
 import { decodePlain, encodePlain, grpcPathOf } from '../../net/rpc/plain.ts'
 import type { Credential } from '../../net/tls/credential.ts'
@@ -26,6 +33,8 @@ export interface ControlServerOptions {
   readonly unauthenticatedConnections?: number
   readonly source: ControlSource
   readonly log: Log
+  /** Executes a call of the server API. Without it, the port has only `source`. */
+  readonly serveApi?: (operator: ApiOperator, call: EncodedCall) => Promise<Buffer>
   /** A call with the credential of an admin has succeeded. */
   readonly onAdminCall?: (name: CallName, request: never, admin: string) => void
 }
@@ -39,7 +48,6 @@ export interface ControlServer {
 /** The largest request has a position in the journal of each slot. */
 const maxRequestBytes = 2 * 1024 * 1024
 const maxConcurrentCalls = 100
-const maxTokenSeconds = 31_536_000
 const maxDrainMs = 86_400_000
 const maxWaitMs = 10_000
 /** Limit per call. */
@@ -56,9 +64,9 @@ export async function startControlServer(options: ControlServerOptions): Promise
     'grpc.max_connection_idle_ms': 600_000
   })
   const streams = new WatchStreams(options.source)
-  /** The remote address of a connection, as gRPC writes it → the name of its admin. */
-  const admins = new Map<string, string>()
-  const served = handlers(options, streams, admins)
+  /** The remote address of a connection, as gRPC writes it → the holder of its certificate. */
+  const operators = new Map<string, ApiOperator>()
+  const served = handlers(options, streams, operators)
   for (const method of NodeControl.methods) {
     server.register(
       grpcPathOf(method),
@@ -68,6 +76,7 @@ export async function startControlServer(options: ControlServerOptions): Promise
       method.methodKind === 'unary' ? 'unary' : 'serverStream'
     )
   }
+  addApi(server, options, operators)
   // The listener has already done TLS on the connections that gRPC receives.
   const injector = server.createConnectionInjector(ServerCredentials.createInsecure())
   const { credential, log, unauthenticatedConnections = unauthenticatedMax } = options
@@ -83,11 +92,9 @@ export async function startControlServer(options: ControlServerOptions): Promise
       if (role === 'backend') {
         throw new RingsetError('UNAUTHENTICATED', `backend ${name} may not use the control port`)
       }
-      if (role === 'admin') {
-        const peer = `${socket.remoteAddress}:${socket.remotePort}`
-        admins.set(peer, name)
-        socket.once('close', () => admins.delete(peer))
-      }
+      const peer = `${socket.remoteAddress}:${socket.remotePort}`
+      operators.set(peer, { name, via: 'control', isPerson: role === 'admin' })
+      socket.once('close', () => operators.delete(peer))
       injector.injectConnection(socket)
     },
     refusal: refusalFrames
@@ -106,10 +113,6 @@ export async function startControlServer(options: ControlServerOptions): Promise
 /** Limits of requests. Each function throws USAGE. */
 const checks: { readonly [Name in CallName]?: (request: RequestOf<Name>) => void } = {
   table: ({ waitMs }) => mustBe(waitMs <= maxWaitMs, `a wait is at most ${maxWaitMs} ms`),
-  issueToken: ({ ttlSeconds }) => {
-    const valid = ttlSeconds >= 1 && ttlSeconds <= maxTokenSeconds
-    mustBe(valid, `a token lasts 1 to ${maxTokenSeconds} seconds`)
-  },
   changeReplica: mustBeReplica,
   placeReplica: mustBeReplica,
   recoverArbiters: ({ term }) => mustBe(term < 2 ** 31, 'the term is too high'),
@@ -124,26 +127,20 @@ const checks: { readonly [Name in CallName]?: (request: RequestOf<Name>) => void
 function handlers(
   options: ControlServerOptions,
   streams: WatchStreams,
-  admins: ReadonlyMap<string, string>
+  operators: ReadonlyMap<string, ApiOperator>
 ): UntypedServiceImplementation {
   const { source, log } = options
-  const refusal = (name: string, error: unknown): StatusObject => {
-    const expected = error instanceof RingsetError && error.code !== 'INTERNAL'
-    if (expected) log.debug('control_refused', { call: name, code: error.code })
-    else log.error('control_failed', { call: name, error })
-    return toGrpcError(error)
-  }
   const unary = forEachCall((name): handleUnaryCall<never, unknown> => {
     return async (call, callback) => {
       const { request } = call
-      const admin = admins.get(call.getPeer())
+      const operator = operators.get(call.getPeer())
       try {
         checks[name]?.(request)
         const answer = await source[name](request)
-        if (admin !== undefined) options.onAdminCall?.(name, request, admin)
+        if (operator?.isPerson) options.onAdminCall?.(name, request, operator.name)
         callback(null, answer)
       } catch (error) {
-        callback(refusal(name, error))
+        callback(refusal(log, name, error))
       }
     }
   })
@@ -151,10 +148,43 @@ function handlers(
     try {
       streams.open(call)
     } catch (error) {
-      call.emit('error', refusal('watch', error))
+      call.emit('error', refusal(log, 'watch', error))
     }
   }
   return { ...unary, watch } as unknown as UntypedServiceImplementation
+}
+
+function addApi(
+  server: Server,
+  { serveApi, log }: ControlServerOptions,
+  operators: ReadonlyMap<string, ApiOperator>
+): void {
+  if (serveApi === undefined) return
+  const same = (bytes: Buffer): Buffer => bytes
+  const byPath = new Map(ServerApi.methods.map(method => [grpcPathOf(method), method]))
+  for (const [path, method] of byPath.set(formerTokenPath, ServerApi.method.issueToken)) {
+    const handler: handleUnaryCall<Buffer, Buffer> = async (call, callback) => {
+      const operator = operators.get(call.getPeer())
+      const idempotencyKey = call.metadata.get(idempotencyHeader)[0]?.toString()
+      try {
+        if (operator === undefined) throw new RingsetError('UNAUTHENTICATED')
+        callback(null, await serveApi(operator, { method, request: call.request, idempotencyKey }))
+      } catch (error) {
+        // The remedy of BAD_REQUEST is about HTTP.
+        const isUsage = error instanceof RingsetError && error.code === 'BAD_REQUEST'
+        const shown = isUsage ? new RingsetError('USAGE', error.message) : error
+        callback(refusal(log, method.localName, shown))
+      }
+    }
+    server.register(path, handler, same, same, 'unary')
+  }
+}
+
+function refusal(log: Log, call: string, error: unknown): StatusObject {
+  const expected = error instanceof RingsetError && error.code !== 'INTERNAL'
+  if (expected) log.debug('control_refused', { call, code: error.code })
+  else log.error('control_failed', { call, error })
+  return toGrpcError(error)
 }
 
 function mustBe(valid: boolean, text: string): void {

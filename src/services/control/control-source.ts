@@ -29,19 +29,14 @@ export function forEachCall<T>(of: (name: CallName) => T): Record<CallName, T> {
 export type NodeStatus = Plain<messages.StatusResponse>
 /** The state of a node, as `ControlClient.watch` reports it. */
 export type NodeSight = Plain<messages.WatchResponse>
-export type Account = Plain<messages.Account>
 export type ArbiterStatus = Plain<messages.ArbiterStatus>
 export type ArchiveHealth = Plain<messages.ArchiveHealth>
 export type ChosenGateway = Plain<messages.ChosenGateway>
 export type ReplicaStatus = Plain<messages.ReplicaStatus>
-export type RoomSettings = Plain<messages.RoomSettings>
 export type RouterStatus = Plain<messages.RouterStatus>
 export type TraceEvent = Plain<messages.TraceEvent>
 
 export const setChanges = ['add', 'drain', 'lose', 'remove'] as const
-
-export const userChanges = ['kick', 'ban', 'unban', 'sign-out'] as const
-export type UserChange = (typeof userChanges)[number]
 
 export const memberChanges = ['add', 'promote', 'remove'] as const
 export type MemberChange = (typeof memberChanges)[number]

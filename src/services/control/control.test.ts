@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { connect as connectHttp2 } from 'node:http2'
 import { connect, createServer, type Socket } from 'node:net'
+import { Server } from '@grpc/grpc-js'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { sightWith, statusWith } from '../../../test/support/control-messages.ts'
 import { credentialText, testCredential } from '../../../test/support/credentials.ts'
@@ -8,6 +9,7 @@ import { startNetwork } from '../../../test/support/peer-network-harness.ts'
 import { RingsetError } from '../../base/errors.ts'
 import type { Log } from '../../base/ports.ts'
 import { constant } from '../../net/reloaded.ts'
+import { ServerApi } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { ClusterControl } from './cluster-control.ts'
 import { ControlClient, type ControlClientOptions } from './control-client.ts'
 import { type ControlServer, startControlServer } from './control-server.ts'
@@ -17,7 +19,7 @@ import {
   type ControlSource,
   changeOf,
   forEachCall,
-  userChanges
+  memberChanges
 } from './control-source.ts'
 
 const credential = await credentialText('admin', 'test')
@@ -39,7 +41,6 @@ async function started(
   const calls: unknown[][] = []
   const logged: string[] = []
   const responses: Partial<Record<CallName, unknown>> = {
-    changeUser: { changed: true, connections: 2 },
     transferLeadership: { from: 1, to: 2, term: 7, gapMs: 12.5 },
     moveSlots: { epoch: 12 },
     abortMoves: { epoch: 13 },
@@ -68,6 +69,7 @@ async function started(
     port: 0,
     credential: constant(await testCredential('node', nodeId)),
     source,
+    serveApi: async (_, { request }) => request,
     log
   })
   closers.push(() => server.close())
@@ -94,20 +96,31 @@ describe('control', () => {
     expect([status.nodeId, status.epoch, status.bootId]).toEqual(['n1', 7, 2 ** 47 + 1])
     expect((await node.table()).epoch).toBe(9)
     expect((await node.table(3)).epoch).toBe(3)
-    const ban = { uid: 'ann', change: 'ban' }
     const rule = { version: '0.2.0', hundredths: 5, uids: ['ann'], prefixes: ['vip-', 'é'] }
-    expect(await node.calls.changeUser(ban)).toEqual({ changed: true, connections: 2 })
     await node.stop(false)
     await node.calls.transferLeadership({ set: 's1', to: undefined })
     await node.calls.transferLeadership({ set: '', to: 2 })
     expect(await node.calls.setGrey(rule)).toEqual({ epoch: 17, changed: true })
     expect(server.calls).toEqual([
-      ['changeUser', ban],
       ['stop', { graceful: false, restart: false }],
       ['transferLeadership', { set: 's1', to: undefined }],
       ['transferLeadership', { set: '', to: 2 }],
       ['setGrey', rule]
     ])
+  })
+
+  it('gets a token from a node that has only the call of version 1.0.0', async () => {
+    const { register } = Server.prototype
+    const older = vi.spyOn(Server.prototype, 'register').mockImplementation(function (
+      this: Server,
+      ...call
+    ) {
+      return call[0].startsWith('/ringset.control.') && register.apply(this, call)
+    })
+    const node = client((await started().finally(() => older.mockRestore())).port)
+    const { issueToken, banUser } = ServerApi.method
+    expect(await node.callApi(issueToken, { uid: 'ann' }, 'k')).toMatchObject({ token: 'ann' })
+    await expect(node.callApi(banUser, { uid: 'ann' }, 'k')).rejects.toThrow('an older version')
   })
 
   it('waits for a table', async () => {
@@ -139,13 +152,10 @@ describe('control', () => {
     expect(await codeOf(calls.moveSlots({ slots: tooMany, to: 's2' }))).toBe('USAGE')
     expect(await codeOf(calls.moveSlots({ slots: [], to: 's2' }))).toBe('USAGE')
     expect(await codeOf(calls.abortMoves({ slots: tooMany }))).toBe('USAGE')
-    expect(await codeOf(calls.issueToken({ uid: 'ann', ttlSeconds: 0 }))).toBe('USAGE')
     const change = { set: 's1', replica: 256, change: 'add' }
     expect(await codeOf(calls.changeReplica(change))).toBe('USAGE')
     expect(server.calls).toHaveLength(2)
-    expect(() => changeOf(userChanges, 'erase')).toThrow(
-      'the changes are kick, ban, unban, sign-out'
-    )
+    expect(() => changeOf(memberChanges, 'erase')).toThrow('the changes are add, promote, remove')
   })
 
   it('rejects calls without the right credential before they reach the source', async () => {

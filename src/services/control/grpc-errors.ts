@@ -45,7 +45,7 @@ export function toGrpcError(error: unknown): StatusObject {
   metadata.set(codeKey, known.code)
   return {
     code: toStatus[known.code] ?? status.FAILED_PRECONDITION,
-    details: known.message.slice(0, 1000),
+    details: known.message.slice(0, 1000).toWellFormed(),
     metadata
   }
 }

@@ -77,7 +77,11 @@ export function addApiRoutes(context: ServiceContext, options: ApiOptions): void
     return { uid, token, expiresInMs, renewal, renewableForMs: untilMs - nowMs, ...choice }
   }
 
-  app.get('/openapi.json', { schema: { hide: true } }, async () => app.swagger())
+  app.get('/openapi.json', { schema: { hide: true } }, async () => ({
+    ...app.swagger(),
+    // Relative, because a proxy may serve the entry point below a path.
+    servers: [{ url: '..' }]
+  }))
   app.get('/sign-in', { schema: routeSchemas.signInMethod }, async (): Promise<SignInMethod> => {
     const { signIn, jwt, oidc, accounts } = settings
     return {

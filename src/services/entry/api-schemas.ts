@@ -152,10 +152,18 @@ export const routeSchemas = {
 } satisfies Record<string, FastifySchema & { readonly security?: unknown }>
 
 /** The answers of a route. */
-export function answers(success: z.ZodType | undefined): Record<string, unknown> {
+export function answers(
+  success: z.ZodType | undefined,
+  statuses: Readonly<Record<number, string>> = success ? { 200: 'Success.' } : {}
+): Record<string, unknown> {
+  const body = success ? jsonSchema(success) : { type: 'null' }
+  const successes = Object.entries(statuses).map(([status, description]) => [
+    status,
+    { description, ...body }
+  ])
   const refused = { description: 'The request has failed.', ...jsonSchema(failure) }
   return {
-    ...(success && { 200: { description: 'Success.', ...jsonSchema(success) } }),
+    ...Object.fromEntries(successes),
     '4xx': refused,
     '5xx': refused
   }

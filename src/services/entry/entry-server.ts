@@ -87,9 +87,19 @@ export async function startEntryServer(options: EntryServerOptions): Promise<Ent
     })
   }
   await app.register(swagger, {
+    transform: ({ schema, url, route }) => ({
+      url,
+      schema: { ...schema, operationId: operationIdOf(`${route.method}`, url) }
+    }),
     openapi: {
       openapi: '3.1.0',
-      info: { title: 'ringset entry point', version: options.version },
+      info: {
+        title: 'ringset entry point',
+        version: options.version,
+        license: { name: 'Apache-2.0', identifier: 'Apache-2.0' }
+      },
+      // Routes that need a token say so.
+      security: [],
       components: { securitySchemes: { token: { type: 'http', scheme: 'bearer' } } }
     }
   })
@@ -182,4 +192,10 @@ function handleErrors(app: FastifyInstance, log: Log, metrics: Metrics): void {
       .code(404)
       .send(failureOf(new RingsetError('BAD_REQUEST', 'there is nothing at this path')))
   )
+}
+
+/** `GET /v1/files/:id` is `getFilesById`. */
+function operationIdOf(method: string, url: string): string {
+  const path = url.replace(/^\/v1/, '').replaceAll(':', 'by-')
+  return method.toLowerCase() + path.replaceAll(/\W+(\w?)/g, (_, first) => first.toUpperCase())
 }

@@ -111,6 +111,7 @@ function addUploads(
     {
       ...ofFile,
       method: 'PUT',
+      statuses: { 204: 'The content is stored.' },
       summary: 'Send the content of an upload, as application/octet-stream'
     },
     async ({ caller, params, query, request, reply }) => {
@@ -129,7 +130,12 @@ function addUploads(
     }
   )
   routes.add(
-    { ...ofFile, method: 'DELETE', summary: 'Delete an own upload that no message has' },
+    {
+      ...ofFile,
+      method: 'DELETE',
+      statuses: { 204: 'It is deleted.' },
+      summary: 'Delete an own upload that no message has'
+    },
     async ({ caller, params, query, reply }) => {
       await files.discard(caller.uid, { ...params, ...query })
       return reply.code(204).send()
@@ -178,6 +184,7 @@ function addDownloads(context: ServiceContext, files: Files): void {
     {
       method: 'GET',
       path: '/files/:id/content',
+      statuses: { 200: 'The bytes of the file.', 206: 'The requested range.' },
       access: 'custom',
       params: withId,
       summary: 'The content of a file, at a signed address',

@@ -159,7 +159,12 @@ export class PushService {
         describe(await this.#subscribe(caller, params.deviceId, body))
     )
     routes.add(
-      { ...ofOne, method: 'DELETE', summary: 'Ends the subscription of a device' },
+      {
+        ...ofOne,
+        method: 'DELETE',
+        summary: 'Ends the subscription of a device',
+        answer: z.object({})
+      },
       async ({ caller, params }) => {
         await subscriptions.remove(caller.uid, one => one.deviceId === params.deviceId)
         return {}

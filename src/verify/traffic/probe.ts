@@ -52,7 +52,7 @@ export class Probe {
     const tokens = new Map<string, string>()
     for (const uid of uids) {
       const request = { uid, ttlSeconds: tokenSeconds }
-      tokens.set(uid, (await control.any(({ calls }) => calls.issueToken(request))).token)
+      tokens.set(uid, (await control.api.issueToken(request)).token)
     }
     const gateways = table.table?.sets.flatMap(({ transfers }) => transfers) ?? []
     const workload = new Workload({

@@ -22,7 +22,7 @@ export const apiErrors = {
   ),
   TENANT_NOT_ISOLATED: refusal(
     534,
-    'A key with a tenant may issue tokens only while tenants are isolated.',
+    'A key with a tenant may issue tokens and links only while tenants are isolated.',
     'Run `ringset config set cluster.isolateTenants true`, or use a key without a tenant.'
   ),
   METHOD_UNKNOWN: refusal(

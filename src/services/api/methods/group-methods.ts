@@ -1,6 +1,7 @@
 import { RingsetError } from '../../../base/errors.ts'
 import type { Group, GroupSettings } from '../../../sdk/client/groups/group-api.ts'
-import type { Call, Methods } from '../method.ts'
+import { type Call, type Methods, pageCost } from '../method.ts'
+import { namePage } from '../name-pages.ts'
 
 interface OfGroup {
   readonly group: string
@@ -22,8 +23,21 @@ function groupOf({ group }: OfGroup, { backend, idempotency }: Call, uid?: strin
   return backend.group(group, { uid, key: idempotency?.contentId })
 }
 
+async function shownGroup(request: OfGroup, call: Call) {
+  const group = groupOf(request, call)
+  const info = await group.info()
+  // The code lets its holder change the members.
+  const invitation = call.caller.hasScope('groups:write') ? info.invitation : undefined
+  return { ...info, group: group.name, session: group.session, settings: info, invitation }
+}
+
+/** For the audit log. */
+const some = (uids: readonly string[]): string =>
+  uids.length > 3 ? `${uids.length} users` : uids.join(', ')
+
 export const groupMethods = {
   createGroup: {
+    audit: { of: 'people', title: ({ group }) => `Create group ${group}` },
     names: ({ group, owner, members }) => [group, owner, ...members],
     cost: ({ members }) => costOf(members),
     run(request, call) {
@@ -31,14 +45,14 @@ export const groupMethods = {
       return groupOf(request, call).create({ ...(request.settings as GroupSettings), members })
     }
   },
-  getGroup: {
-    names: groupName,
-    async run(request, call) {
-      const group = groupOf(request, call)
-      const info = await group.info()
-      // The code lets its holder change the members.
-      const invitation = call.caller.hasScope('groups:write') ? info.invitation : undefined
-      return { ...info, group: group.name, session: group.session, settings: info, invitation }
+  getGroup: { names: groupName, run: shownGroup },
+  listGroups: {
+    names: () => [],
+    cost: pageCost,
+    async run({ pageToken }, call) {
+      const { names, nextPageToken } = await namePage(call, 'groups', pageToken)
+      const groups = await Promise.all(names.map(group => shownGroup({ group }, call)))
+      return { groups, nextPageToken }
     }
   },
   listGroupMembers: {
@@ -50,35 +64,45 @@ export const groupMethods = {
     run: (request, call) => groupOf(request, call).readBy(request.msgid)
   },
   updateGroup: {
+    audit: { of: 'people', title: ({ group }) => `Change group ${group}` },
     names: groupName,
     run: (request, call) => groupOf(request, call).update(request.settings as GroupSettings)
   },
   addGroupMembers: {
+    audit: { of: 'people', title: ({ uids, group }) => `Add ${some(uids)} to group ${group}` },
     names: withUsers,
     cost,
     run: (request, call) => groupOf(request, call).add(request.uids)
   },
   removeGroupMembers: {
+    audit: { of: 'people', title: ({ uids, group }) => `Remove ${some(uids)} from group ${group}` },
     names: groupName,
     cost,
     run: (request, call) => groupOf(request, call).remove(request.uids)
   },
   declineGroupRequests: {
+    audit: { of: 'people', title: ({ uids, group }) => `Decline ${some(uids)} in group ${group}` },
     names: groupName,
     cost,
     run: (request, call) => groupOf(request, call).decline(request.uids)
   },
   joinGroup: {
+    audit: { of: 'people', title: ({ uid, group }) => `Let ${uid} join group ${group}` },
     names: withUser,
     run: async (request, call) => ({
       state: await groupOf(request, call, request.uid).join({ invitation: request.invitation })
     })
   },
   leaveGroup: {
+    audit: { of: 'people', title: ({ uid, group }) => `Let ${uid} leave group ${group}` },
     names: withUser,
     run: (request, call) => groupOf(request, call, request.uid).leave()
   },
   setGroupRole: {
+    audit: {
+      of: 'people',
+      title: ({ uids, group, role }) => `Make ${some(uids)} ${role} of group ${group}`
+    },
     names: withUsers,
     cost,
     async run(request, call) {
@@ -90,23 +114,31 @@ export const groupMethods = {
     }
   },
   muteGroupMembers: {
+    audit: { of: 'people', title: ({ uids, group }) => `Mute ${some(uids)} in group ${group}` },
     names: groupName,
     cost,
     run: (request, call) => groupOf(request, call).mute(request.uids, { untilMs: request.untilMs })
   },
   unmuteGroupMembers: {
+    audit: { of: 'people', title: ({ uids, group }) => `Unmute ${some(uids)} in group ${group}` },
     names: groupName,
     cost,
     run: (request, call) => groupOf(request, call).unmute(request.uids)
   },
   createGroupInvitation: {
+    audit: { of: 'people', title: ({ group }) => `Create an invitation to group ${group}` },
     names: groupName,
     // Without the key: a retry has another random code, which must be stored.
     run: ({ group, expiresAtMs }, { backend }) => backend.group(group).invite({ expiresAtMs })
   },
   revokeGroupInvitation: {
+    audit: { of: 'people', title: ({ group }) => `Revoke the invitation to group ${group}` },
     names: groupName,
     run: (request, call) => groupOf(request, call).revokeInvitation()
   },
-  dissolveGroup: { names: groupName, run: (request, call) => groupOf(request, call).dissolve() }
+  dissolveGroup: {
+    audit: { of: 'all', title: ({ group }) => `Dissolve group ${group}` },
+    names: groupName,
+    run: (request, call) => groupOf(request, call).dissolve()
+  }
 } satisfies Partial<Methods>

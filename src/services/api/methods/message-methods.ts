@@ -12,6 +12,7 @@ import {
   parseSession,
   peerOf
 } from '../../../protocol/session.ts'
+import { emojiRule } from '../../../sdk/client/conversations/amendments.ts'
 import type { Message } from '../../../sdk/client/message-api.ts'
 import { ReceivedMessage } from '../../../sdk/client/receiving/received-message.ts'
 import {
@@ -101,9 +102,30 @@ const names = (request: Pick<SendRequest, 'from' | 'to' | 'group' | 'session'>) 
 const hasPlace = ({ to, group, session }: ConversationFields): boolean =>
   (to ?? group ?? session) !== undefined
 
+function reacting(kind: 'react' | 'unreact'): Methods['addReaction'] {
+  return {
+    audit: { of: 'people', title: ({ uid }) => `Change a reaction of ${uid}` },
+    names: request => namesAt(request.uid, request),
+    async run(request, { backend, idempotency }) {
+      const { uid, msgid, emoji } = request
+      const session = sessionAt(uid, request)
+      await backend[kind]({ uid, session, msgid, emoji, key: idempotency?.id })
+      return {}
+    }
+  }
+}
+
 export const messageMethods = {
-  sendMessage: { names, run: (request, call) => send(request, call, call.idempotency?.id) },
+  sendMessage: {
+    audit: {
+      of: 'people',
+      title: request => `Send a message in ${sessionAt(request.from, request)}`
+    },
+    names,
+    run: (request, call) => send(request, call, call.idempotency?.id)
+  },
   sendMessages: {
+    audit: { of: 'people', title: ({ messages }) => `Send ${messages.length} messages` },
     names: ({ messages }) => messages.flatMap(names),
     cost: ({ messages }) => batchCost('messages', messages),
     async run({ messages }, call) {
@@ -122,6 +144,10 @@ export const messageMethods = {
     }
   },
   editMessage: {
+    audit: {
+      of: 'people',
+      title: request => `Edit a message in ${sessionAt(request.from, request)}`
+    },
     names,
     async run(request, { backend, idempotency }) {
       const { from: uid, msgid } = request
@@ -131,11 +157,31 @@ export const messageMethods = {
     }
   },
   recallMessage: {
+    audit: {
+      of: 'people',
+      title: request => `Recall a message in ${sessionAt(request.from, request)}`
+    },
     names,
     async run(request, { backend, idempotency }) {
       const { from: uid, msgid } = request
       await backend.recall({ uid, session: sessionAt(uid, request), msgid, key: idempotency?.id })
       return {}
+    }
+  },
+  addReaction: reacting('react'),
+  removeReaction: reacting('unreact'),
+  listReactors: {
+    names: request => namesAt(request.uid, request),
+    async run(request, call) {
+      const { uid, msgid } = request
+      checkUid(uid)
+      const emoji = emojiRule(request.emoji, 'emoji')
+      return await call.request(uid, 'REACTIONS', {
+        uid,
+        session: sessionAt(uid, request),
+        msgid,
+        emoji
+      })
     }
   },
   listMessages: {

@@ -1,4 +1,5 @@
 import type { Methods } from '../method.ts'
+import { accountMethods } from './account-methods.ts'
 import { groupMethods } from './group-methods.ts'
 import { messageMethods } from './message-methods.ts'
 import { profileMethods } from './profile-methods.ts'
@@ -7,6 +8,7 @@ import { userMethods } from './user-methods.ts'
 
 export const methods: Methods = {
   ...userMethods,
+  ...accountMethods,
   ...messageMethods,
   ...groupMethods,
   ...profileMethods,

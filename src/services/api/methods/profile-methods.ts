@@ -1,6 +1,8 @@
 import { RingsetError } from '../../../base/errors.ts'
 import { checkUid } from '../../../protocol/session.ts'
 import { batchCost, type Methods, oneOf } from '../method.ts'
+import { ignoreUnknownUser } from '../mistaken-uids.ts'
+import { pageTokenOf, positionOf } from '../page-token.ts'
 
 export const profileMethods = {
   getProfiles: {
@@ -12,6 +14,7 @@ export const profileMethods = {
     }
   },
   updateProfile: {
+    audit: { of: 'people', title: ({ uid }) => `Change the profile of ${uid}` },
     names: ({ uid }) => [uid],
     run: async ({ uid, ...change }, { directory }) => ({
       profile: await directory.update(uid, change)
@@ -19,16 +22,20 @@ export const profileMethods = {
   },
   findProfiles: {
     names: ({ uid }) => [uid],
-    async run({ uid, text, handle }, { caller, directory }) {
-      checkUid(uid)
+    async run({ uid, text, handle, pageToken }, call) {
+      const { caller, directory } = call
+      if (uid !== '') checkUid(uid)
+      if (text === undefined && handle === undefined) {
+        const after = positionOf(call, pageToken, 'people') || undefined
+        const { profiles, next } = await directory.list(directory.prefixOf(uid), after)
+        return { profiles, nextPageToken: next && pageTokenOf(call, next, 'people') }
+      }
       const wanted = oneOf({ text, handle })
       if (wanted.length > 256) throw new RingsetError('BAD_REQUEST', 'the text is too long')
       if (text !== undefined) {
         return { profiles: await directory.search(directory.prefixOf(uid), text) }
       }
-      const found = await directory.resolve(wanted, uid).catch(error => {
-        if (error?.code !== 'USER_UNKNOWN') throw error
-      })
+      const found = await directory.resolve(wanted, uid || undefined).catch(ignoreUnknownUser)
       return { profiles: found && caller.owns(found.uid) ? [found] : [] }
     }
   }

@@ -1,7 +1,9 @@
+import { roomLimits } from '../../../protocol/packets/room-kinds.ts'
 import { type Methods, oneOf } from '../method.ts'
 
 export const roomMethods = {
   sendRoomMessage: {
+    audit: { of: 'people', title: ({ from, room }) => `Send to room ${room} as ${from}` },
     names: ({ room, from }) => [room, from],
     async run({ room, from, text, data }, { backend, idempotency }) {
       const body = oneOf<string | Uint8Array>({ text, data })
@@ -22,12 +24,16 @@ export const roomMethods = {
           data: isText ? undefined : Buffer.from(body)
         }
       })
-      return { settings: info, listeners: info.listeners, messages }
+      return { settings: info, listeners: info.listeners, gateways: info.gateways, messages }
     }
   },
   updateRoom: {
+    audit: { of: 'people', title: ({ room }) => `Change room ${room}` },
     // A tenant may ban any user from its own rooms.
     names: ({ room }) => [room],
-    run: ({ room, ...change }, { backend }) => backend.configureRoom(room, change)
+    // A longer list is refused anyway.
+    targets: ({ ban }) => (ban.length > roomLimits.bannedUsers ? [] : ban),
+    cost: ({ ban }) => Math.min(ban.length, roomLimits.bannedUsers) || 1,
+    run: ({ room, exact: _, ...change }, { backend }) => backend.configureRoom(room, change)
   }
 } satisfies Partial<Methods>

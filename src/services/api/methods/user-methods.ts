@@ -1,75 +1,121 @@
 import { RingsetError } from '../../../base/errors.ts'
-import { createToken } from '../../../net/clients/token.ts'
-import { batchCost, inRange, type Methods, ownsSession } from '../method.ts'
+import { createToken, operatorOrigin } from '../../../net/clients/token.ts'
+import type { UserChange } from '../../../protocol/packets/layouts.ts'
+import { hasLevel } from '../../../protocol/table/feature-level.ts'
+import { KeyCaller } from '../callers.ts'
+import {
+  batchCost,
+  type Call,
+  inRange,
+  type Methods,
+  ownsSession,
+  pageCost,
+  requireIsolation
+} from '../method.ts'
+import { checkUser } from '../mistaken-uids.ts'
+import { namePage } from '../name-pages.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
 
 const ttlSecondsMax = 31_536_000
 
 const names = ({ uid }: { readonly uid: string }): string[] => [uid]
 
+function changing(change: UserChange, verb: string): Methods['banUser'] {
+  return {
+    audit: { of: 'all', title: ({ uid }) => `${verb} ${uid}` },
+    names,
+    targets: names,
+    run: ({ uid }, { backend }) => backend.changeUser(uid, change)
+  }
+}
+
+async function usersOf({ backend }: Call, uids: readonly string[]) {
+  return (await backend.lookup(uids)).map(({ uid, routes, bannedSinceMs }) => ({
+    uid,
+    online: routes.length > 0,
+    devices: routes.map(route => ({ ...route, deviceClass: route.class })),
+    bannedSinceMs: bannedSinceMs || undefined
+  }))
+}
+
 export const userMethods = {
   getKey: {
     names: () => [],
-    run: async (_, { caller: { key, tenant, callsPerSecond } }) => ({
-      name: key.name,
-      scopes: key.scopes,
-      tenant: tenant?.id,
-      prefix: tenant?.prefix,
-      expiresAtMs: key.expiresAtMs || undefined,
-      callsPerSecond
-    })
+    async run(_, { caller }) {
+      if (!(caller instanceof KeyCaller))
+        throw new RingsetError('BAD_REQUEST', 'the call has no key')
+      const { key, tenant, callsPerSecond } = caller
+      return {
+        name: key.name,
+        scopes: key.scopes,
+        tenant: tenant?.id,
+        prefix: tenant?.prefix,
+        expiresAtMs: key.expiresAtMs || undefined,
+        callsPerSecond
+      }
+    }
   },
   issueToken: {
+    audit: { of: 'people', title: ({ uid }) => `Issue a token for ${uid}` },
     names,
-    async run({ uid, ttlSeconds = 3_600 }, { caller, clock, config, tokenKeys }) {
-      // With the token, the key could reach the other tenants.
-      if (caller.key.tenant !== '' && !config.cluster.isolateTenants) {
-        throw new RingsetError('TENANT_NOT_ISOLATED')
-      }
+    async run({ uid, ttlSeconds = 3_600 }, call) {
+      const { caller, clock, tokenKeys } = call
+      requireIsolation(call)
       const nowMs = Math.floor(clock.wallMs())
       const wantedMs = nowMs + inRange('ttlSeconds', ttlSeconds, 1, ttlSecondsMax) * 1_000
-      const expiresAtMs = Math.min(wantedMs, caller.key.expiresAtMs || wantedMs)
-      return { token: createToken(tokenKeys.value[0]!, uid, expiresAtMs, nowMs), expiresAtMs }
+      const expiresAtMs = Math.min(wantedMs, caller.key?.expiresAtMs || wantedMs)
+      // Without a sign-in method, such a token carries the role of its user in the console.
+      const isOfOperator = caller.via === 'control' && hasLevel(call.table().table, 3)
+      const origin = isOfOperator ? operatorOrigin : undefined
+      const token = createToken(tokenKeys.value[0]!, uid, expiresAtMs, nowMs, origin)
+      return { token, expiresAtMs }
     }
   },
   getUsers: {
     names: ({ uids }) => uids,
     cost: ({ uids }) => batchCost('uids', uids),
-    async run({ uids }, { backend }) {
-      const users = (await backend.lookup(uids)).map(({ uid, routes, bannedSinceMs }) => ({
-        uid,
-        online: routes.length > 0,
-        devices: routes.map(route => ({ ...route, deviceClass: route.class })),
-        bannedSinceMs: bannedSinceMs || undefined
-      }))
-      return { users }
+    run: async ({ uids }, call) => ({ users: await usersOf(call, uids) })
+  },
+  listUsers: {
+    names: () => [],
+    cost: pageCost,
+    async run({ pageToken }, call) {
+      const page = await namePage(call, 'users', pageToken)
+      return { users: await usersOf(call, page.names), nextPageToken: page.nextPageToken }
     }
   },
-  kickUser: {
-    names,
-    run: async ({ uid }, { backend }) => ({ connections: await backend.kick(uid) })
-  },
-  signOutUser: {
-    names,
-    run: async ({ uid }, { backend }) => ({ connections: await backend.signOut(uid) })
-  },
+  checkUser: { names, run: ({ uid }, call) => checkUser(call, uid) },
+  kickUser: changing('kick', 'Kick'),
+  signOutUser: changing('sign-out', 'Sign out'),
+  banUser: changing('ban', 'Ban'),
+  unbanUser: changing('unban', 'Unban'),
   exportUser: {
+    audit: {
+      of: 'all',
+      title: ({ uid, pageToken }) => (pageToken ? undefined : `Export the data of ${uid}`)
+    },
     names,
+    targets: ({ uid, pageToken }) => (pageToken ? [] : [uid]),
     async run({ uid, pageToken }, call) {
       const owns = (name: string): boolean => call.caller.owns(name)
       const inTenant = ({ session }: { session: string }): boolean => ownsSession(call, session)
-      const page = await call.backend.exportUser(uid, positionOf(call, pageToken))
+      // Only the first page is audited, so the token must not fit the export of another user.
+      const list = `export ${uid}`
+      const page = await call.backend.exportUser(uid, positionOf(call, pageToken, list))
       return {
         user: page.user && { ...page.user, blocked: page.user.blocked.filter(owns) },
         conversations: page.conversations.filter(inTenant),
         messages: page.messages.filter(inTenant),
         roomMessages: page.roomMessages.filter(({ room }) => owns(room)),
-        nextPageToken: page.next && pageTokenOf(call, page.next)
+        nextPageToken: page.next && pageTokenOf(call, page.next, list)
       }
     }
   },
-  eraseUser: { names, run: ({ uid }, { backend }) => backend.eraseUser(uid) },
-  getErasure: { names, run: ({ uid }, { backend }) => backend.erasure(uid) },
-  banUser: { names, run: async ({ uid }, { backend }) => ({ changed: await backend.ban(uid) }) },
-  unbanUser: { names, run: async ({ uid }, { backend }) => ({ changed: await backend.unban(uid) }) }
+  eraseUser: {
+    audit: { of: 'all', title: ({ uid }) => `Erase ${uid}` },
+    names,
+    targets: names,
+    run: ({ uid }, { backend }) => backend.eraseUser(uid)
+  },
+  getErasure: { names, run: ({ uid }, { backend }) => backend.erasure(uid) }
 } satisfies Partial<Methods>

@@ -29,6 +29,8 @@ export interface Route<A, Body, Query, Params, Answer> {
   readonly params?: Params
   /** Other fields of the result are not sent. Without it, the result is sent as it is. */
   readonly answer?: Answer
+  /** Of a route that answers without JSON: the statuses of success, and their meanings. */
+  readonly statuses?: Readonly<Record<number, string>>
   /** Further options of Fastify. */
   readonly options?: Pick<RouteShorthandOptions, 'bodyLimit' | 'exposeHeadRoute'>
 }
@@ -82,7 +84,7 @@ export class ServiceRoutes {
         ...(query && { querystring: jsonSchema(query) }),
         ...(params && { params: jsonSchema(params) }),
         ...(!isOpen && { security: [{ token: [] }] }),
-        response: answers(answer)
+        response: answers(answer, route.statuses)
       },
       // The schemas above only describe the route: zod also applies refinements and conversions.
       validatorCompiler: () => () => true,

@@ -131,9 +131,7 @@ function arenaOf({ cluster, processes, secret, credential }: Reached, changes: O
     changes,
     token: uid =>
       secret === undefined
-        ? async () =>
-            (await control.any(({ calls }) => calls.issueToken({ uid, ttlSeconds: tokenSeconds })))
-              .token
+        ? async () => (await control.api.issueToken({ uid, ttlSeconds: tokenSeconds })).token
         : createToken(secret, uid, Date.now() + tokenSeconds * 1_000),
     giveUp: () => Promise.resolve()
   }

@@ -13,6 +13,7 @@ const tones: Readonly<Record<Task['state'], Tone>> = {
 }
 /** A shorter page is the last one. */
 const fullPage = 40
+const ways = { console: 'console', control: 'control port', api: 'server API' }
 
 export function AuditPage({ query }: { readonly query: URLSearchParams }) {
   const after = query.get('after') ?? ''
@@ -27,7 +28,7 @@ export function AuditPage({ query }: { readonly query: URLSearchParams }) {
   return (
     <Card
       title="Audit log"
-      note="Changes through the console and the command line, for 90 days."
+      note="Changes through the console, the command line and the server API, for 90 days."
       tools={tools}
     >
       <Loaded answer={answer}>
@@ -48,7 +49,7 @@ export function AuditPage({ query }: { readonly query: URLSearchParams }) {
               <div key="who" class="unbroken">
                 <bdi>{task.actor}</bdi>
                 <p class="note">
-                  {task.via === 'console' ? 'console' : 'control port'} of {task.node}
+                  {ways[task.via]} of {task.node}
                 </p>
               </div>,
               <TaskButton key="button" task={task} />

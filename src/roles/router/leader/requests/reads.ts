@@ -32,6 +32,7 @@ import { DeviceSync } from '../sync/device-sync.ts'
 import { MessagePages } from '../sync/message-pages.ts'
 import { Contacts } from './contacts.ts'
 import { ConversationList, placeOf } from './conversation-list.ts'
+import { slotNames } from './slot-names.ts'
 
 const readKinds = [
   'LOOKUP',
@@ -54,10 +55,11 @@ const readKinds = [
   'GROUP_READERS',
   'SEARCH',
   'USER_DATA',
+  'NAMES',
   'RECORDS_READ'
 ] as const
 /** Reads that examine all sessions of a user, or wait for the disk. */
-const longKinds = ['SYNC', 'CONVERSATIONS', 'SEARCH', 'RECORDS_READ'] as const
+const longKinds = ['SYNC', 'CONVERSATIONS', 'SEARCH', 'NAMES', 'RECORDS_READ'] as const
 type LongRead = Packet<(typeof longKinds)[number]>
 type ReadPacket = Packet<(typeof readKinds)[number]>
 
@@ -322,6 +324,7 @@ export class Reads {
     if (request.kind === 'SYNC') return this.#sync.answer(request.payload)
     if (request.kind === 'CONVERSATIONS') return this.#conversations.page(request.payload)
     if (request.kind === 'RECORDS_READ') return readRecords(this.#parts, from, request.payload)
+    if (request.kind === 'NAMES') return slotNames(this.#parts, request.payload)
     return search(this.#parts, request.payload, this.#limits.pageBytes)
   }
 
@@ -359,6 +362,10 @@ export class Reads {
       case 'EXTENT':
       case 'APPEND_CHECK': {
         const slot = this.#routes.homeSlot(request.payload.session)
+        return { code: this.#admission.refusal(request, slot), slot }
+      }
+      case 'NAMES': {
+        const { slot } = request.payload
         return { code: this.#admission.refusal(request, slot), slot }
       }
       case 'RECORDS_READ': {

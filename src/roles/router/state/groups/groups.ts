@@ -15,6 +15,7 @@ export interface GroupRef {
 
 /** Part of the storage format. */
 export const shardCount = 64
+export const groupInfoRows = 'group-info'
 
 export const infoFields = struct({
   /** The msgid of the newest event; 0 = the group does not exist. */
@@ -96,7 +97,7 @@ export class Groups {
 
   constructor(catalog: RowCatalog) {
     this.infos = new SlotTable<InfoRow>(catalog, {
-      name: 'group-info',
+      name: groupInfoRows,
       version: 1,
       move: 'derived',
       extraBytes: ({ settings, slots, requests }) =>

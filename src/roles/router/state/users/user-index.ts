@@ -5,6 +5,7 @@ import { decodeRow } from '../../../../raft/replica/row-format.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 
+export const userRows = 'user'
 const sessionsPerRow = 32
 
 interface UserRow extends Row {
@@ -41,7 +42,7 @@ export class UserIndex {
 
   constructor(catalog: RowCatalog) {
     this.#users = new SlotTable<UserRow>(catalog, {
-      name: 'user',
+      name: userRows,
       version: 1,
       move: 'copied',
       counter: 'users',

@@ -1,0 +1,50 @@
+import { RingsetError } from '../src/base/errors.ts'
+import type { ApiCalls } from '../src/net/rpc/api-calls.ts'
+import { groupSession } from '../src/protocol/session.ts'
+import type { Group, GroupInfo, GroupMember } from '../src/sdk/client/groups/group-api.ts'
+
+/** A group through the server API, so that `ringset group` is the same with and without `--as`. */
+export function operatorGroup(api: ApiCalls, group: string): Group {
+  const needsUser = () => Promise.reject(new RingsetError('USAGE', 'give --as <uid>'))
+  return {
+    name: group,
+    session: groupSession(group),
+    async create({ members = [], ...settings } = {}) {
+      const [owner] = members
+      if (owner === undefined) throw new RingsetError('USAGE', 'give --as or --members')
+      return await api.createGroup({ group, owner, members, settings })
+    },
+    async info() {
+      const { group: name, session: _, settings, ...info } = await api.getGroup({ group })
+      return {
+        name,
+        ...settings,
+        ...info,
+        state: 'none',
+        role: 'member',
+        mutedUntilMs: 0
+      } as GroupInfo
+    },
+    members: async () => (await api.listGroupMembers({ group })).members as GroupMember[],
+    async readBy(msgid) {
+      const { read, unread } = await api.listGroupReaders({ group, msgid })
+      return { read: [...read], unread: [...unread] }
+    },
+    update: settings => api.updateGroup({ group, settings }),
+    add: uids => api.addGroupMembers({ group, uids }),
+    remove: uids => api.removeGroupMembers({ group, uids }),
+    decline: uids => api.declineGroupRequests({ group, uids }),
+    setRole: (uids, role) => api.setGroupRole({ group, uids, role }),
+    transfer: uid => api.setGroupRole({ group, uids: [uid], role: 'owner' }),
+    mute: (uids, { untilMs } = {}) => api.muteGroupMembers({ group, uids, untilMs }),
+    unmute: uids => api.unmuteGroupMembers({ group, uids }),
+    async invite({ expiresAtMs } = {}) {
+      const { code } = await api.createGroupInvitation({ group, expiresAtMs })
+      return { code, expiresAtMs }
+    },
+    revokeInvitation: () => api.revokeGroupInvitation({ group }),
+    dissolve: () => api.dissolveGroup({ group }),
+    join: needsUser,
+    leave: needsUser
+  }
+}

@@ -1,0 +1,61 @@
+import type { DescMethod } from '@bufbuild/protobuf'
+import { ServerApi } from './gen/ringset/api/v1/api_pb.ts'
+import type { InputOf, OutputOf } from './plain.ts'
+
+type Service = typeof ServerApi.method
+export type MethodName = keyof Service
+export type ApiRequest<Name extends MethodName> = InputOf<Service[Name]>
+export type ApiResponse<Name extends MethodName> = OutputOf<Service[Name]>
+
+type Given<T> = { readonly [K in keyof T]?: T[K] | undefined }
+
+/** The methods of api.proto, for the command line and the console. */
+export type ApiCalls = {
+  readonly [Name in MethodName]: (request: Given<ApiRequest<Name>>) => Promise<ApiResponse<Name>>
+}
+
+/** A caller of the server API without a key. It may do everything. */
+export interface ApiOperator {
+  /** For the audit log. */
+  readonly name: string
+  readonly via: 'control' | 'console'
+  /** False for the certificate of a node. */
+  readonly isPerson: boolean
+  /** The call is a step of an action that has an entry in the audit log already. */
+  readonly hasAuditEntry?: boolean
+}
+
+/** A call in the binary format. */
+export interface EncodedCall {
+  readonly method: DescMethod
+  readonly request: Buffer
+  readonly idempotencyKey?: string | undefined
+}
+
+export const idempotencyHeader = 'idempotency-key'
+
+/**
+ * Where version 1.0.0 has `IssueToken` on the control port, with the same bytes. `roll` needs
+ * tokens from nodes of the other version.
+ */
+export const formerTokenPath = '/ringset.control.v1.NodeControl/IssueToken'
+
+export function apiCalls(
+  call: (method: DescMethod, request: object) => Promise<unknown>
+): ApiCalls {
+  return Object.fromEntries(
+    ServerApi.methods.map(method => [method.localName, (request: object) => call(method, request)])
+  ) as ApiCalls
+}
+
+/** All pages of a list. */
+export async function* pagesOf<Page extends { readonly nextPageToken?: string | undefined }>(
+  read: (request: { readonly pageToken: string | undefined }) => Promise<Page>
+): AsyncGenerator<Page> {
+  let pageToken: string | undefined
+  do {
+    const page = await read({ pageToken })
+    yield page
+    pageToken = page.nextPageToken
+  } while (pageToken)
+}

@@ -1,0 +1,105 @@
+import { RingsetError } from '../../../base/errors.ts'
+import type { Account } from '../../../protocol/records/account-records.ts'
+import { rolesScope } from '../../../protocol/table/api-keys.ts'
+import { type AccountGuard, accountUid } from '../../accounts/accounts.ts'
+import { type Call, inRange, type Methods, pageCost, requireIsolation } from '../method.ts'
+import { pageTokenOf, positionOf } from '../page-token.ts'
+
+const linkSecondsMax = 90 * 86_400
+const nameLength = 256
+
+const names = ({ uid }: { readonly uid: string }): string[] => [uid]
+
+function resolve<Request extends { readonly uid: string }>(request: Request): Request {
+  const uid = accountUid(request.uid)
+  if (uid !== undefined) return { ...request, uid }
+  throw new RingsetError('BAD_REQUEST', 'a user name has up to 64 of a-z, 0-9 and . _ @ + -')
+}
+
+function requireAccounts({ config: { entry } }: Call): void {
+  if (entry.signIn === 'accounts') return
+  const text = `\`entry.signIn\` is \`${entry.signIn}\`, and must be \`accounts\``
+  throw new RingsetError('BAD_REQUEST', text)
+}
+
+/** The holder of a link becomes the user, and gets the role of that user (ADR 159). */
+function linkGuard(call: Call, uid: string): AccountGuard {
+  requireAccounts(call)
+  requireIsolation(call)
+  return (role = 'none') => {
+    const { administrators, viewers } = call.config.entry
+    const hasRole = role !== 'none' || administrators.includes(uid) || viewers.includes(uid)
+    if (!hasRole || call.caller.hasScope(rolesScope)) return
+    const text = `an account with a role needs the scope ${rolesScope}, and a key without a tenant`
+    throw new RingsetError('SCOPE_MISSING', text)
+  }
+}
+
+function lifetimeOf({ config }: Call, ttlSeconds: number | undefined, isReset = false): number {
+  if (ttlSeconds !== undefined) return inRange('ttlSeconds', ttlSeconds, 1, linkSecondsMax) * 1_000
+  return isReset ? config.entry.accounts.resetLinkMs : config.entry.accounts.linkMs
+}
+
+export const accountMethods = {
+  inviteAccount: {
+    audit: {
+      of: 'all',
+      title: ({ uid, role }) => `Invite ${uid}${role ? ` with the role ${role}` : ''}`
+    },
+    resolve,
+    names,
+    async run(request, call) {
+      const { uid, name = '', ttlSeconds } = request
+      const role = request.role as Account['role'] | undefined
+      const guard = linkGuard(call, uid)
+      guard(role)
+      inRange('the length of name', name.length, 0, nameLength)
+      // An invitation can also replace the link of a reset.
+      const lifetimeMs = lifetimeOf(call, ttlSeconds, (await call.accounts.get(uid))?.link?.isReset)
+      return { uid, ...(await call.accounts.invite(uid, { name, role }, lifetimeMs, guard)) }
+    }
+  },
+  resetAccount: {
+    audit: {
+      of: 'all',
+      title: ({ uid, secondFactors }) =>
+        `Reset ${secondFactors ? 'the second factors of ' : ''}${uid}`
+    },
+    resolve,
+    names,
+    async run({ uid, secondFactors, ttlSeconds }, call) {
+      const { accounts, backend } = call
+      const guard = linkGuard(call, uid)
+      const lifetimeMs = lifetimeOf(call, ttlSeconds, true)
+      const before = await accounts.get(uid)
+      guard(before?.role)
+      // Also before, so that a crash cannot leave the old sign-ins.
+      if (before?.passwordHash) await backend.signOut(uid)
+      const link = await accounts.reset(uid, lifetimeMs, secondFactors, guard)
+      await backend.signOut(uid)
+      return { uid, ...link }
+    }
+  },
+  setAccountRole: {
+    audit: { of: 'all', title: ({ uid, role }) => `Give ${uid} the role ${role}` },
+    resolve,
+    names,
+    async run({ uid, role }, call) {
+      requireAccounts(call)
+      await call.accounts.setRole(uid, role as Account['role'])
+      return { uid }
+    }
+  },
+  listAccounts: {
+    names: () => [],
+    cost: pageCost,
+    async run({ pageToken }, call) {
+      const after = positionOf(call, pageToken, 'accounts') || undefined
+      const { accounts, next } = await call.accounts.list(after, call.caller.tenant?.prefix)
+      return {
+        accounts: accounts.filter(({ uid }) => call.caller.owns(uid)),
+        nextPageToken: next && pageTokenOf(call, next, 'accounts')
+      }
+    }
+  }
+} satisfies Partial<Methods>

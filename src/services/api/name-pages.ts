@@ -1,0 +1,48 @@
+import { RingsetError } from '../../base/errors.ts'
+import { namesPage } from '../../protocol/packets/user-data-kinds.ts'
+import { hasLevel } from '../../protocol/table/feature-level.ts'
+import type { Call } from './method.ts'
+import { pageTokenOf, positionOf } from './page-token.ts'
+
+/** Limits of one page. */
+const requestsMax = 256
+const slotsAtOnce = 32
+
+/**
+ * A page of the users or groups that the caller owns. It goes by slots, so it is complete also
+ * while they move. Rejects if a set is not available, and with FEATURE_DISABLED.
+ */
+export async function namePage(
+  call: Call,
+  of: 'users' | 'groups',
+  pageToken: string | undefined
+): Promise<{ names: string[]; nextPageToken: string | undefined }> {
+  const { table } = call.table()
+  if (table === undefined) throw new RingsetError('NO_TABLE')
+  if (!hasLevel(table, 3)) throw new RingsetError('FEATURE_DISABLED')
+  const { first, count } = call.caller.tenant ?? { first: 0, count: table.slotCount }
+  const end = first + count
+  const position = /^(\w+) (\d+) (.*)$/s.exec(positionOf(call, pageToken) || `${of} ${first} `)
+  if (position?.[1] !== of) throw new RingsetError('BAD_REQUEST', 'pageToken is from another list')
+  let slot = Number(position[2])
+  let after = position[3]!
+  const names: string[] = []
+  for (let requests = 0; slot < end && requests < requestsMax && names.length < namesPage; ) {
+    // One slot may fill the page, or most slots may be empty. So the number doubles.
+    const length = after === '' ? Math.min(requests + 1, slotsAtOnce, end - slot) : 1
+    const reads = Array.from({ length }, (_, i) =>
+      call.request(slot + i, 'NAMES', { slot: slot + i, groups: of === 'groups', after })
+    )
+    requests += length
+    for (const page of await Promise.all(reads)) {
+      names.push(...page.names.filter(name => call.caller.owns(name)))
+      after = page.next
+      if (after === '') slot++
+      if (after !== '' || names.length >= namesPage) break
+    }
+  }
+  return {
+    names,
+    nextPageToken: slot < end ? pageTokenOf(call, `${of} ${slot} ${after}`) : undefined
+  }
+}

@@ -1,0 +1,17 @@
+import { readFileSync } from 'node:fs'
+import { expect, it } from 'vitest'
+import type { MethodName } from '../../src/net/rpc/api-calls.ts'
+import { ServerApi } from '../../src/net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { hasEffects } from '../../src/services/api/dispatcher.ts'
+import { methods } from '../../src/services/api/methods/methods.ts'
+import { openApiProblems } from '../support/openapi-lint.ts'
+
+it('each method of the server API with effects has a title for the audit log', () => {
+  const names = ServerApi.methods.filter(hasEffects).map(({ localName }) => localName as MethodName)
+  expect(names.filter(name => methods[name].audit === undefined)).toEqual([])
+})
+
+// principals.test.ts checks that of the entry point, which depends on the configuration.
+it('the OpenAPI description of the server API passes the linter', async () => {
+  expect(await openApiProblems(readFileSync('docs/openapi.json', 'utf8'))).toEqual([])
+}, 60_000)
