@@ -372,7 +372,10 @@ export class RouteClient {
    */
   #guide(flow: SetFlow): void {
     for (const pending of this.#pending.values()) {
-      if (pending.flow !== flow || pending.phase === 'queued') continue
+      if (pending.flow !== flow) continue
+      // The replica that has failed a request may be the leader after all.
+      pending.avoid = 0
+      if (pending.phase === 'queued') continue
       if (pending.phase === 'waiting') {
         if (!waitsForLeader.has(pending.code)) continue
       } else {
@@ -380,7 +383,6 @@ export class RouteClient {
         pending.maybeDone = true
         pending.code = 'TIMEOUT'
       }
-      pending.avoid = 0
       this.#attempt(pending)
     }
     this.#pump(flow)

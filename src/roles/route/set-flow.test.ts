@@ -127,6 +127,19 @@ describe('a burst of requests', () => {
     expect(bench.client.counters.extraHops - extraHops).toBeLessThanOrEqual(inFlight + 2)
   })
 
+  it('returns directly to a leader that has stalled until its link was closed', () => {
+    const bench = new RouteBench()
+    bench.client.learn(hint(2, 4))
+    burst(bench, 5_000)
+    const inFlight = bench.take().length
+    bench.client.onPeer('router/s1/2', false)
+    bench.client.onPeer('router/s1/2', true)
+    serve(bench, 2, 200)
+    expect(succeeded(bench)).toBe(5_000)
+    const probes = 3
+    expect(bench.client.counters.extraHops).toBe(inFlight + probes)
+  })
+
   it('leaves the unanswered requests of a dead leader to a few probes', () => {
     const bench = new RouteBench()
     bench.client.learn(hint(1, 3))
