@@ -84,6 +84,26 @@ describe('heartbeats', () => {
     expect(bench.take('SYNC')).toHaveLength(2)
   })
 
+  it.each([
+    ['omit what was pushed while they waited', [3, 4], false, [5]],
+    ['repeat a push that followed a gap', [4], false, [3, 4, 5]],
+    ['repeat a push that was dropped', [3, 4], true, [3, 4, 5]]
+  ])('that are periodic %s', (_, pushed, isDropped, expected) => {
+    const bench = new TransferBench()
+    const connId = bench.online()
+    const { payload, ...header } = ping(30_000)
+    bench.client(connId, { ...header, payload: { ...payload, periodic: true } })
+    if (isDropped) bench.links.stuffed.add(connId)
+    for (const msgid of pushed) bench.deliver([connId], [page('p2p/a/b', msgid, msgid)])
+    bench.pass(220)
+    bench.links.stuffed.clear()
+    bench.links.take(connId, 'PUSH')
+    const found = { pages: [page('p2p/a/b', 3, 5)], more: false, next: 0, costBytes: 0 }
+    bench.reply(bench.take('SYNC')[0]!, 'SYNC_OK', { ...found, ...noChanges })
+    const { messages } = bench.links.take(connId, 'PUSH')[0]!.payload.pages[0]!
+    expect(messages.map(({ msgid }) => msgid)).toEqual(expected)
+  })
+
   it('are served one at a time', () => {
     const bench = new TransferBench()
     const connId = bench.online()

@@ -3,6 +3,7 @@ import type { WheelEntry } from '../../../base/timer-wheel.ts'
 import type { Page, Route } from '../../../protocol/packets/layouts.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
 import type { Pause } from '../requests/set-load.ts'
+import type { RecentPushes } from './recent-pushes.ts'
 
 /** A user whom connections of this gateway watch. */
 export interface Watched {
@@ -74,6 +75,8 @@ export class Connection implements WheelEntry {
   /** Unanswered messages, by sequence. */
   sends: Map<number, Packet<'SEND'>> | undefined
   pinging = false
+  /** Defined while a periodic heartbeat is unanswered. */
+  recentPushes: RecentPushes | undefined
   pause: Pause | undefined
   /**
    * Time at which the connection is closed after the client was asked to leave; 0 = it may stay.
@@ -100,6 +103,11 @@ export class Connection implements WheelEntry {
     this.scheme = scheme
     this.heardAtMs = nowMs
     this.idleMs = idleMs
+  }
+
+  endPing(): void {
+    this.pinging = false
+    this.recentPushes = undefined
   }
 
   /** Watches the session. For sessions above `limit` only the heartbeat repairs a loss. */

@@ -81,7 +81,10 @@ export class Pushes {
     const sent = this.#links.send(connection.connId, push)
     if (sent) {
       let messages = 0
-      for (const page of push.payload.pages) messages += page.messages.length
+      for (const page of push.payload.pages) {
+        messages += page.messages.length
+        connection.recentPushes?.add(page)
+      }
       this.#metrics.count('transfer_pushed_messages_total', messages)
     }
     this.#metrics.count(sent ? 'transfer_pushes_total' : 'transfer_pushes_dropped_total')

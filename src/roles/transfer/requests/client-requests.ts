@@ -16,6 +16,7 @@ import type { RoleEnv } from '../../../protocol/role.ts'
 import { isGroup } from '../../../protocol/session.ts'
 import type { RouteClient } from '../../route/route-client.ts'
 import type { Connection } from '../connections/connection.ts'
+import { RecentPushes } from '../connections/recent-pushes.ts'
 import type { FanOut } from '../delivery/fan-out.ts'
 import { Notices } from '../delivery/notices.ts'
 import { PushRepeats, repeatAfterMs } from '../delivery/push-repeats.ts'
@@ -244,6 +245,7 @@ export class ClientRequests {
     }
     if (!this.#admit(connection, request)) return
     connection.pinging = true
+    if (request.payload.periodic) connection.recentPushes = new RecentPushes()
     // It also pays for the contacts that are watched until the next heartbeat.
     const costBytes =
       messageCostBytes + examinedCostBytes * (connection.watch?.contacts.length ?? 0)
@@ -324,7 +326,7 @@ export class ClientRequests {
         }
       }
       connection.inFlight--
-      connection.pinging = false
+      connection.endPing()
       if (connection.phase === 'open' && failed) this.#fail(connection, request, result)
     })
   }
@@ -333,7 +335,7 @@ export class ClientRequests {
   #synced(part: SyncPart, result: PayloadOf<'SYNC_OK'>, pagesBytes: number): SyncPart | undefined {
     const { connection, request } = part
     const { pages, next } = result
-    for (const page of pages) this.push(connection, page)
+    for (const page of pages) this.push(connection, connection.recentPushes?.omitFrom(page) ?? page)
     // PONG ends the pages, so they are sent before it. If some were dropped, the client has to ask
     // again.
     const whole = this.pushes.flushOne(connection)
@@ -383,7 +385,7 @@ export class ClientRequests {
   #failWaiting(uid: string, error: RingsetError): void {
     for (const { connection, request } of this.#reads.withdraw(uid)) {
       connection.inFlight--
-      if (request.kind === 'PING') connection.pinging = false
+      if (request.kind === 'PING') connection.endPing()
       if (connection.phase === 'open') this.#fail(connection, request, error)
     }
   }

@@ -35,17 +35,14 @@ export async function measureData(
   if (isConnected(phone) && idleBytes > heartbeats * heartbeatBytes) {
     users.wrong.push(`an idle phone received ${idleBytes} bytes in ${idleMs / 1_000} s`)
   }
-  const sizes: number[] = []
+  const earlierBytes = phone.receivedBytes
   for (let number = 1; number <= messages; number++) {
-    const earlierBytes = phone.receivedBytes
     const body = new Uint8Array(messageBytes)
     await backend.append({ uid: `${prefix}leo`, to: client.uid, body })
     await users.soon('a phone receives a message', () => received === number)
-    sizes.push(phone.receivedBytes - earlierBytes)
   }
-  // The median, because the answer to a heartbeat repeats the messages that were pushed meanwhile.
-  const bytes = sizes.sort((a, b) => a - b)[messages / 2]!
+  const bytes = Math.ceil((phone.receivedBytes - earlierBytes) / messages)
   if (bytes > messageBytes + overheadBytes) {
-    users.wrong.push(`a phone received ${bytes} bytes for a message of ${messageBytes} bytes`)
+    users.wrong.push(`a phone received ${bytes} bytes per message of ${messageBytes} bytes`)
   }
 }
