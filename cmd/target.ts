@@ -5,6 +5,7 @@ import { localNodes } from '../src/operations/launch/launch.ts'
 import { secretsFolder } from '../src/operations/launch/supervised.ts'
 import { ClusterControl, type ClusterSample } from '../src/services/control/cluster-control.ts'
 import type { TargetOptions } from './options.ts'
+import { note, noteJson } from './output/terminal.ts'
 
 /**
  * Connects to the cluster that the options select. Throws NOT_RUNNING, UNREACHABLE,
@@ -30,14 +31,19 @@ export async function sampleOf(control: ClusterControl): Promise<ClusterSample> 
   throw new RingsetError(sample.nodes[0]?.error ?? 'UNREACHABLE', 'no node of the cluster responds')
 }
 
-/** Runs `work` with the target and closes its connections afterwards. */
+/** Runs `work` with the target, waits until its nodes have the changes, and disconnects. */
 export async function withControl<T>(
-  options: TargetOptions,
+  options: TargetOptions & { readonly json?: boolean | undefined },
   work: (control: ClusterControl) => Promise<T>
 ): Promise<T> {
   const control = await openTarget(options)
   try {
-    return await work(control)
+    const result = await work(control)
+    const behind = await control.awaitChanges()
+    const warning = `the change has not reached ${behind.join(', ')} yet`
+    if (behind.length > 0 && options.json) noteJson({ warning })
+    else if (behind.length > 0) note(warning)
+    return result
   } finally {
     control.close()
   }

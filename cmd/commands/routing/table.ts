@@ -20,7 +20,7 @@ export function configureTable(command: Command): void {
 }
 
 async function show(control: ClusterControl, { json, diff }: TableOptions): Promise<void> {
-  const table = await control.any(node => node.table())
+  const table = (await control.sample()).table ?? (await control.any(node => node.table()))
   if (diff !== undefined) {
     const former = await control.any(node => node.table(diff))
     const changes = tableChanges(former, table)

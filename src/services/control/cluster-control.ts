@@ -55,6 +55,10 @@ const discoverMs = 2_000
 const absentMs = 100
 /** If a set is down, each node would wait for it in turn. */
 const apiTimeoutsMax = 2
+/** Time limit for a node that responds to get a table that another one has. */
+const spreadMs = 5_000
+/** Shorter than the timeout of a call. */
+const tableWaitMs = 1_000
 
 /** The control clients of all nodes of a cluster. */
 export class ClusterControl {
@@ -76,14 +80,18 @@ export class ClusterControl {
   #table: RoutingTable | undefined
   /** Node with the newest table in the last sample. */
   #newest: string | undefined
+  #hasChangedTable = false
 
   constructor(options: ClusterControlOptions) {
     const { nodes, credential, timeoutMs, follow = false } = options
     this.#staleAfterMs = options.staleAfterMs
     this.#follows = follow
     const bound = timeoutMs === undefined ? {} : { timeoutMs }
+    const onTableChange = (): void => {
+      this.#hasChangedTable = true
+    }
     this.#connect = (address, nodeId) =>
-      new ControlClient({ address, nodeId, credential, ...bound })
+      new ControlClient({ address, nodeId, credential, onTableChange, ...bound })
     this.setNodes(nodes)
   }
 
@@ -240,6 +248,30 @@ export class ClusterControl {
   async tableOfNewest(epoch = 0, waitMs = 0): Promise<RoutingTable | undefined> {
     const client = this.#clients.get(this.#newest ?? '')?.[0]
     return client?.tableAfter(epoch, waitMs).catch(() => undefined)
+  }
+
+  /**
+   * If this object has changed the routing table, waits until each node that responds has the
+   * change (ADR 167). Returns the nodes that have not got it in time.
+   */
+  async awaitChanges(): Promise<string[]> {
+    if (!this.#hasChangedTable) return []
+    this.#hasChangedTable = false
+    const { nodes, table } = await this.sample(true)
+    const epoch = table?.epoch ?? 0
+    const untilMs = performance.now() + spreadMs
+    const waits = nodes.map(async ({ id, status }) => {
+      if (status === undefined || status.epoch >= epoch) return []
+      while (performance.now() < untilMs) {
+        const own = await this.node(id)
+          .tableAfter(epoch - 1, tableWaitMs)
+          .catch(() => undefined)
+        if (own === undefined) break
+        if (own.epoch >= epoch) return []
+      }
+      return [id]
+    })
+    return (await Promise.all(waits)).flat()
   }
 
   /** The first response of any node, or the error of the last one when all fail. */

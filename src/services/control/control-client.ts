@@ -25,21 +25,12 @@ export interface ControlClientOptions {
   readonly credential: string
   /** Timeout of each call, including the connection. */
   readonly timeoutMs?: number
+  /** Called before each request that may change the routing table. */
+  readonly onTableChange?: () => void
 }
 
-/** These calls respond when the change is complete or has failed. */
-const changes: ReadonlySet<CallName> = new Set([
-  'listEvents',
-  'replayEvents',
-  'listRefusedEvents',
-  'resolveRefusedEvents',
-  'testSink',
-  'getArchive',
-  'readArchive',
-  'fillArchive',
-  'takeArchive',
-  'acceptArchiveLoss',
-  'transferLeadership',
+/** These calls lead to a new routing table. */
+const tableChanges: ReadonlySet<CallName> = new Set([
   'changeReplica',
   'placeReplica',
   'recoverArbiters',
@@ -53,8 +44,25 @@ const changes: ReadonlySet<CallName> = new Set([
   'addApiKey',
   'revokeApiKey',
   'takeOver',
-  'measureDeletion',
-  'changeSettings'
+  'changeSettings',
+  'drainTransfer',
+  'undrainTransfer'
+])
+/** These calls respond when the change is complete or has failed. */
+const changes: ReadonlySet<CallName> = new Set([
+  ...tableChanges,
+  'listEvents',
+  'replayEvents',
+  'listRefusedEvents',
+  'resolveRefusedEvents',
+  'testSink',
+  'getArchive',
+  'readArchive',
+  'fillArchive',
+  'takeArchive',
+  'acceptArchiveLoss',
+  'transferLeadership',
+  'measureDeletion'
 ])
 const changeTimeoutMs = 8_000
 /** These calls wait for a store outside the cluster. */
@@ -84,14 +92,22 @@ export class ControlClient {
   readonly address: string
   readonly calls: ControlCalls
   readonly #timeoutMs: number
+  readonly #onTableChange: (() => void) | undefined
   readonly #credentials: NodeCredentials
   #client: Client
   #unconnectedSinceMs: number | undefined
 
-  constructor({ address, nodeId, credential, timeoutMs = 5000 }: ControlClientOptions) {
+  constructor({
+    address,
+    nodeId,
+    credential,
+    timeoutMs = 5000,
+    onTableChange
+  }: ControlClientOptions) {
     const dialed = parseDialed(address)
     this.address = dialed.address
     this.#timeoutMs = timeoutMs
+    this.#onTableChange = onTableChange
     this.#credentials = new NodeCredentials(credential, nodeId ?? dialed.nodeId)
     this.#client = this.#newClient()
     this.calls = forEachCall(name => {
@@ -169,6 +185,7 @@ export class ControlClient {
   }
 
   async #call(name: CallName, request: object): Promise<unknown> {
+    if (tableChanges.has(name)) this.#onTableChange?.()
     const timeoutMs = Math.max(
       this.#timeoutMs,
       changes.has(name) ? changeTimeoutMs : 0,

@@ -63,6 +63,13 @@ describe('the placement of users by an operator', () => {
   }
 
   const route = (uid = ann.uid) => cluster.cluster.control.any(({ calls }) => calls.route({ uid }))
+  async function expectEverywhere(expected: object, uid = ann.uid): Promise<void> {
+    const { nodes } = cluster.cluster.config
+    const routes = await Promise.all(
+      nodes.map(({ id }) => cluster.cluster.node(id).calls.route({ uid }))
+    )
+    expect(routes).toMatchObject(nodes.map(() => expected))
+  }
   const refusalOf = (work: Promise<unknown>) =>
     work.then(
       () => 'none',
@@ -76,10 +83,7 @@ describe('the placement of users by an operator', () => {
     expect(await refusalOf(pins.add({ uid: ann.uid }, 's9'))).toMatch(/^SET_UNKNOWN/)
     const pinned = await ringset.json<PinReport>('pin', 'add', ann.uid, '--set', 's2')
     expect(pinned).toMatchObject({ first: slot, owners: { s2: 1 }, total: 1, changed: true })
-    await eventually('every node has the pin', 10_000, async () => {
-      const { set, pinnedTo, pinnedBy } = await route()
-      return set === 's2' && pinnedTo === 's2' && pinnedBy[0] === ann.uid
-    })
+    await expectEverywhere({ set: 's2', pinnedTo: 's2', pinnedBy: [ann.uid] })
     await chat(3)
     const view = { uid: ann.uid, first: slot, slots: 1, set: 's2', owners: { s2: 1 }, moving: 0 }
     const tenant = { tenant: 'acme', set: '' }
@@ -95,10 +99,8 @@ describe('the placement of users by an operator', () => {
 
     const freed = await pins.remove({ uid: ann.uid }, true)
     expect(freed).toMatchObject({ set: '', owners: { s1: 1 }, changed: true })
-    await eventually('it is not pinned anywhere', 10_000, async () => {
-      const { set, pinnedTo, pinnedBy } = await route()
-      return set === 's1' && pinnedTo === '' && pinnedBy.length === 0
-    })
+    expect(await cluster.cluster.control.awaitChanges()).toEqual([])
+    await expectEverywhere({ set: 's1', pinnedTo: '', pinnedBy: [] })
     await chat(3)
   })
 
@@ -120,10 +122,7 @@ describe('the placement of users by an operator', () => {
     const owners = { s2: 16 }
     expect(pinned).toMatchObject({ set: 's2', owners, moving: 0, aborted: [], changed: true })
     expect(pinned.total).toBe(before!.owners.s1)
-    // The command ends when any node has the last table. The node that answers may get it later.
-    const setsOfUsers = () =>
-      Promise.all([moving, ...users].map(async uid => (await route(uid)).set))
-    await expect.poll(setsOfUsers).toEqual([moving, ...users].map(() => 's2'))
+    for (const uid of [moving, ...users]) await expectEverywhere({ set: 's2' }, uid)
     const { set, why, tenantPinned } = await route(moving)
     expect([set, tenantPinned]).toEqual(['s2', true])
     expect(why).toMatch(/1 of 16 of tenant acme, .* pinned to set s2 by tenant acme$/)
@@ -144,19 +143,10 @@ describe('the placement of users by an operator', () => {
   it('routes only selected users to a version of the logic service, until undone', async () => {
     const { rules } = await ringset.json<GreyReport>('grey', 'set', grey, '--users', ann.uid)
     expect(rules.map(({ logics }) => logics.map(({ id }) => id))).toEqual([['s1-l2', 's2-l2']])
+    await expectEverywhere({ version: grey })
     const operator = new GreyOperator(cluster.cluster.control)
     await operator.set({ version: '9.9.9', percent: 0, uids: [], prefixes: [] })
     const ruled = { version: grey, asRuled: true, logics: [{ id: 's1-l2', version: grey }] }
-    const gateways = cluster.cluster.config.nodes.filter(({ id }) => /^s1-[ab]$/.test(id))
-    for (const { id } of gateways) {
-      await eventually(`${id} has the rule`, 10_000, async () => {
-        const { grey: known } = await cluster.cluster.node(id).table()
-        return known.length === 2
-      })
-    }
-    await eventually('every node that may answer has the rule', 10_000, async () => {
-      return (await route()).version === grey && (await route(bob.uid)).logics.length === 1
-    })
     expect(await ringset.json('route', ann.uid)).toMatchObject(ruled)
     expect((await route(bob.uid)).logics).toMatchObject([{ id: 's1-l1' }])
     const before = await requests()
@@ -174,9 +164,7 @@ describe('the placement of users by an operator', () => {
 
     expect(await ringset.json('grey', 'undo')).toMatchObject({ changed: true, rules: [] })
     expect(await operator.undo('')).toMatchObject({ changed: false })
-    // All nodes have a new table within one heartbeat of the links, not immediately.
-    await eventually('no rule applies', 10_000, async () => (await route()).version === '')
-    expect((await route()).asRuled).toBe(true)
+    await expectEverywhere({ version: '', asRuled: true })
     await chat(3)
   })
 })
