@@ -1,3 +1,4 @@
+import { availableParallelism } from 'node:os'
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config'
 import { CountReporter } from './test/support/count-reporter.ts'
 import { isLongRun } from './test/support/sample.ts'
@@ -19,13 +20,12 @@ const shared = {
   setupFiles
 }
 /** These tests look for sentences in the output of commands, which must not be wrapped. */
-const ofProcesses = { testTimeout: 180_000, hookTimeout: 120_000, env: { COLUMNS: '1000' } }
-/** Runs after all other projects, one file at a time. */
-const alone = { ...ofProcesses, fileParallelism: false }
-/** Cluster tests that fail if a recovery or an answer takes some hundred milliseconds longer. */
-const timed = ['test/cluster/failover-time.test.ts', 'test/cluster/logic-client.test.ts']
-/** Cluster tests that take too long for `npm test`. The long run has all their cases. */
-const slow = 'test/integration/cluster/**/*.test.ts'
+const ofProcesses = {
+  isolate: false,
+  testTimeout: 180_000,
+  hookTimeout: 120_000,
+  env: { COLUMNS: '1000' }
+}
 
 function project(name: string, options: Options): TestProjectInlineConfiguration {
   return { test: { name, include: [`test/${name}/**/*.test.ts`], testTimeout, expect, ...options } }
@@ -38,31 +38,27 @@ function project(name: string, options: Options): TestProjectInlineConfiguration
 export default defineConfig({
   test: {
     reporters: ['default', new CountReporter()],
-    // The default leaves one processor idle.
-    maxWorkers: '100%',
+    globalSetup: 'test/support/run-folder.ts',
+    // Many tests wait for timers or other processes. A long run measures times.
+    maxWorkers: isLongRun ? 1 : Math.min(availableParallelism() + 1, 8),
     projects: [
-      project('unit', { ...shared, include: ['src/**/*.test.ts', 'cmd/**/*.test.ts'] }),
-      project('contract', { setupFiles }),
-      project('script', shared),
-      // The simulation allocates many short-lived objects.
-      project('scenario', {
+      project('unit', {
         ...shared,
+        include: ['src/**/*.test.ts', 'cmd/**/*.test.ts', 'test/{script,scenario}/**/*.test.ts'],
+        setupFiles: [...setupFiles, 'test/support/cheap-scrypt.ts'],
         testTimeout: 120_000,
+        // The simulation allocates many short-lived objects.
         execArgv: ['--max-semi-space-size=64']
       }),
+      project('contract', shared),
       project('tidy', shared),
-      // A cluster has nine processes, so the number of workers does not grow with the processors.
-      project('cluster', {
+      project('cluster', ofProcesses),
+      project('integration', {
         ...ofProcesses,
-        exclude: timed,
-        maxWorkers: 2,
+        maxWorkers: isLongRun ? 1 : 2,
         sequence: { groupOrder: 1 }
       }),
-      project('timed', { ...alone, include: timed }),
-      project('integration', { ...alone, exclude: isLongRun ? [slow] : [] }),
-      ...(isLongRun
-        ? [project('long', { ...alone, include: ['test/long/**/*.test.ts', slow] })]
-        : [])
+      ...(isLongRun ? [project('long', ofProcesses)] : [])
     ]
   }
 })

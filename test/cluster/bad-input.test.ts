@@ -37,7 +37,7 @@ describe('bad input', () => {
 
   /** Two normal users, one in each set, who chat during all tests. */
   beforeAll(async () => {
-    cluster = await TestCluster.start({ limits })
+    cluster = await TestCluster.startSmall({ limits })
     pids = cluster.pids()
     const [ann] = await cluster.usersOf('s1', 1, 'normal')
     const [bob] = await cluster.usersOf('s2', 1, 'normal')
@@ -251,10 +251,8 @@ describe('bad input', () => {
     // The gateway limits the rate, so the order may differ from that of the calls.
     expect(Math.max(...sent.map(({ msgid }) => msgid))).toBe(300)
     const dropped = await eventually('its pushes are dropped', 10_000, async () => {
-      const samples = await Promise.all(
-        ['s1-a', 's1-b'].map(id => cluster.cluster.node(id).status())
-      )
-      return samples.find(({ metrics }) => (metrics.client_pushes_dropped_total ?? 0) > 0)
+      const status = await cluster.cluster.node('s1-a').status()
+      return (status.metrics.client_pushes_dropped_total ?? 0) > 0 && status
     })
     expect(dropped.process!.rssBytes).toBeLessThan(512 * kib * kib)
     raw.socket.destroy()

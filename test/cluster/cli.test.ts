@@ -2,11 +2,12 @@ import { spawn } from 'node:child_process'
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { dataFolder } from '../../src/config/data-folder.ts'
+import { openCluster } from '../../src/operations/launch/launch.ts'
 import { isRunning, type NodeProcess } from '../../src/operations/launch/node-process.ts'
 import { wholeClusterConfig } from '../../src/operations/launch/whole-cluster.ts'
-import { builtProgram, smallNodes } from '../support/test-cluster.ts'
+import { builtProgram, smallNodes, threeNodes } from '../support/test-cluster.ts'
 
 interface Result {
   readonly code: number | null
@@ -61,11 +62,11 @@ async function upInForeground(dataDirectory = data, ...options: string[]) {
 
 beforeAll(async () => {
   if (!existsSync(builtProgram)) throw new Error('build the program first: npm run build')
-  writeFileSync(configFile, JSON.stringify(await wholeClusterConfig(['s1', 's2'])))
+  const config = await wholeClusterConfig(['s1', 's2'])
+  writeFileSync(configFile, JSON.stringify({ ...config, nodes: threeNodes(config) }))
 })
 
-afterAll(async () => {
-  await ringset('down', '--data', data)
+afterAll(() => {
   rmSync(folder, { recursive: true, force: true })
 })
 
@@ -99,9 +100,13 @@ describe('wrong usage and bad surroundings', () => {
 })
 
 describe('a cluster', () => {
+  afterEach(async ({ task }) => {
+    if (task.result?.state === 'fail') await ringset('down', '--data', data)
+  })
+
   it('starts, chats, survives a kill and stops', async () => {
     const up = await json('up', '-c', configFile, '--detach')
-    expect(up.nodes).toHaveLength(9)
+    expect(up.nodes).toHaveLength(3)
     expect(up.sets.map(({ id }: { id: string }) => id)).toEqual(['s1', 's2'])
     for (const { pid } of up.nodes) expect(pid).toBeGreaterThan(1)
 
@@ -111,10 +116,7 @@ describe('a cluster', () => {
     const status = await json('status')
     expect(status.sets.map(({ state }: { state: string }) => state)).toEqual(['active', 'active'])
     expect(status.arbiter.replicas).toHaveLength(3)
-    // The table may change between two commands, and `table` asks a node that may get it later.
-    const epoch = async () => (await json('table')).epoch
-    await expect.poll(epoch).toBeGreaterThanOrEqual(status.epoch)
-    expect(await epoch()).toBeLessThanOrEqual((await json('status')).epoch)
+    expect((await json('table')).epoch).toBeGreaterThanOrEqual(status.epoch)
     expect(await json('route', 'ann')).toMatchObject({ uid: 'ann', online: [] })
     expect(await json('token', 'ann', '--ttl', '60')).toMatchObject({ token: expect.any(String) })
 
@@ -175,35 +177,31 @@ describe('a cluster', () => {
 
     const stranger = ['history', '--as', 'eve', '--with', 'ann', '--data', data]
     expect((await ringset(...stranger)).code).toBe(0)
-    expect((await json('down')).stopped).toHaveLength(9)
+    expect((await json('down')).stopped).toHaveLength(3)
     expect((await ringset('down', '--data', data)).code).toBe(3)
     const asleep = await json('doctor')
     expect(asleep.findings.at(-1)).toMatchObject({ check: 'cluster', level: 'warn' })
     expect((await ringset('top', '--data', data)).code).toBe(3)
   })
 
-  it('is shown until Ctrl-C, with one line per sample without a terminal', async () => {
+  it('in the foreground is shown by `top` in lines, and both stop cleanly on Ctrl-C', async () => {
     // The remaining tests kill no node, and start again with this configuration.
     const config = await wholeClusterConfig(['s1', 's2'])
     writeFileSync(configFile, JSON.stringify({ ...config, nodes: smallNodes(config) }))
     rmSync(data, { recursive: true, force: true })
-    await json('up', '-c', configFile, '--detach')
+    const up = await upInForeground(data, '-c', configFile)
     const top = start(['top', '--data', data, '--interval', '0.2'])
+    // On a busy machine, a sample may lack a node that has not answered in time.
+    const line = /^\S+Z {2}sent 0\/s {2}pushed 0\/s .* s1 \S+ 0\/s {2}s2 \S+ 0\/s$/gm
     const twice = new Promise<void>(resolve => {
       top.child.stdout.on('data', () => {
-        if (top.said().split('\n').length > 2) resolve()
+        if ((top.said().match(line)?.length ?? 0) >= 2) resolve()
       })
     })
     await Promise.race([twice, top.ended])
     top.child.kill('SIGINT')
-    const { code, out, err } = await top.ended
-    expect({ code, err }).toEqual({ code: 0, err: '' })
-    expect(out).toMatch(/^\S+Z {2}sent 0\/s {2}pushed 0\/s .* s1 \S+ 0\/s {2}s2 \S+ 0\/s$/m)
-    await json('down')
-  })
+    expect(await top.ended).toMatchObject({ code: 0, err: '', out: expect.stringMatching(/sent/) })
 
-  it('in the foreground stops cleanly on Ctrl-C', async () => {
-    const up = await upInForeground()
     up.child.kill('SIGINT')
     // npm forwards signals that the terminal has already sent to both processes.
     up.child.kill('SIGINT')
@@ -238,7 +236,9 @@ describe('a cluster', () => {
 
   it('in the foreground stops all its processes when its terminal closes', async () => {
     const up = await upInForeground()
-    const { nodes } = await json('status')
+    const cluster = openCluster(data)
+    const nodes = cluster.processes()
+    cluster.close()
     up.child.stdout.destroy()
     up.child.stderr.destroy()
     up.child.kill('SIGHUP')

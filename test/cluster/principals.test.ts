@@ -81,6 +81,7 @@ beforeAll(async () => {
   const perMinute = 100_000
   cluster = await TestCluster.start({
     sets: [{ id: 's1' }],
+    limits: { sendBytesPerSecondPerUser: 0 },
     nodes: [
       {
         id: 'n1',

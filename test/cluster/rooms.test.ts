@@ -11,7 +11,7 @@ describe('a room', () => {
   let cluster: TestCluster
 
   beforeAll(async () => {
-    cluster = await TestCluster.start()
+    cluster = await TestCluster.startOnThree()
   })
   afterAll(() => cluster?.close())
 

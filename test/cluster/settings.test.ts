@@ -21,7 +21,13 @@ beforeAll(async () => {
     node('router', { role: 'router', set, replica: 1 }, logic, gateway('t1')),
     node('gateway', gateway('t2'))
   ]
-  cluster = await TestCluster.start({ sets: [{ id: set }], nodes, entry: {} })
+  // The count of a deletion becomes an estimate if the scan of all slots takes too long.
+  cluster = await TestCluster.start({
+    cluster: { name: 'settings', slotCount: 64 },
+    sets: [{ id: set }],
+    nodes,
+    entry: {}
+  })
   cli = new CommandLine(cluster.directory, cluster.directory)
 })
 afterAll(() => cluster?.close())

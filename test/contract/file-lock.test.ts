@@ -5,6 +5,9 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { FileStore } from '../../src/sdk/client/node/file-store.ts'
+import { bundledScript } from '../support/bundled-script.ts'
+
+const script = await bundledScript('test/support/store-racer.ts')
 
 interface Result {
   readonly first?: number
@@ -18,8 +21,7 @@ class Racer {
   readonly #lines: AsyncIterator<string>
 
   constructor(path: string) {
-    const script = join(import.meta.dirname, '../support/store-racer.ts')
-    this.child = spawn(process.execPath, ['--import', 'tsx', script, path], {
+    this.child = spawn(process.execPath, [script, path], {
       stdio: ['pipe', 'pipe', 'inherit']
     })
     this.#lines = createInterface(this.child.stdout!)[Symbol.asyncIterator]()

@@ -3,6 +3,7 @@ import { cpSync, readdirSync, rmSync, statSync, truncateSync, writeFileSync } fr
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { RingsetError } from '../../src/base/errors.ts'
+import { bundledScript } from '../support/bundled-script.ts'
 import {
   damageRows,
   flipBit,
@@ -15,6 +16,8 @@ import {
 import { openAt, TestFolder } from './level-harness.ts'
 import { rows } from './store-contract.ts'
 import { liesOf, runAsync, workloadGroups, workloadHardState } from './store-workload.ts'
+
+const script = await bundledScript('test/contract/storage-process.ts')
 
 const folder = new TestFolder()
 afterAll(() => folder.remove())
@@ -206,15 +209,7 @@ function check(
   directory: string,
   end: number
 ): 'whole' | 'quarantined' | 'damaged' | 'lies' | 'died' {
-  const script = join(import.meta.dirname, 'storage-process.ts')
-  const { status } = spawnSync(process.execPath, [
-    '--import',
-    'tsx',
-    script,
-    'check',
-    directory,
-    `${end}`
-  ])
+  const { status } = spawnSync(process.execPath, [script, 'check', directory, `${end}`])
   return (['whole', 'lies', 'quarantined', 'damaged'] as const)[status ?? 9] ?? 'died'
 }
 

@@ -1,10 +1,12 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { afterAll, expect, it } from 'vitest'
+import { bundledScript } from '../support/bundled-script.ts'
 import { openAt, TestFolder } from './level-harness.ts'
 import { liesOf, workloadGroups } from './store-workload.ts'
+
+const script = await bundledScript('test/contract/storage-process.ts')
 
 const folder = new TestFolder()
 afterAll(() => folder.remove())
@@ -14,8 +16,7 @@ afterAll(() => folder.remove())
  * acknowledged.
  */
 async function writeAndKill(directory: string, steps: number): Promise<number[]> {
-  const script = join(import.meta.dirname, 'storage-process.ts')
-  const child = spawn(process.execPath, ['--import', 'tsx', script, 'write', directory], {
+  const child = spawn(process.execPath, [script, 'write', directory], {
     stdio: ['ignore', 'pipe', 'inherit']
   })
   const exited = once(child, 'exit')

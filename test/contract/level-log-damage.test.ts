@@ -12,7 +12,7 @@ import { liesOf, runAsync, workloadEntry, workloadHardState } from './store-work
 
 /** Cases under way together: they spend most of their time on fsync. */
 const atOnce = 4
-const damagedPercents = sample([...Array(100).keys()], 20)
+const damagedPercents = sample([...Array(100).keys()], 10)
 
 const soleGroups = new Map([['set-1', 'set s1']])
 

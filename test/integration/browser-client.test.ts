@@ -2,6 +2,7 @@ import type { BrowserContext, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { ClientPages } from '../support/client-page.ts'
 import { FakeGateway } from '../support/fake-gateway.ts'
+import { speedLimitMs } from '../support/sample.ts'
 import { until } from '../support/until.ts'
 
 let pages: ClientPages
@@ -187,7 +188,7 @@ describe('the client in Chromium', () => {
     const shownMs = performance.now()
     await until('a new connection', () => gateway.connects.length === 2)
     await holds(page, `got.includes('missed')`)
-    expect(performance.now() - shownMs).toBeLessThan(2_000)
+    expect(performance.now() - shownMs).toBeLessThan(speedLimitMs(2_000))
   })
 
   it('signs the user out in all tabs', async () => {
@@ -280,6 +281,6 @@ describe('the client in Chromium', () => {
     const offlineMs = performance.now()
     await profile.setOffline(true)
     await holds(page, `client.status.state === 'connecting'`)
-    expect(performance.now() - offlineMs).toBeLessThan(2_000)
+    expect(performance.now() - offlineMs).toBeLessThan(speedLimitMs(2_000))
   })
 })

@@ -10,6 +10,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { compileTable } from '../../src/protocol/table/compile-table.ts'
 import { launchBrowser, openSettings } from '../support/browser.ts'
 import { EntryHarness } from '../support/entry-harness.ts'
+import { speedLimitMs } from '../support/sample.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 const timeout = 20_000
@@ -181,7 +182,7 @@ describe('the chat page', () => {
     await cluster.startAll()
     const readyMs = performance.now()
     await bubbles(bobPage).getByText('written during the outage').waitFor()
-    expect(performance.now() - readyMs).toBeLessThan(5_000)
+    expect(performance.now() - readyMs).toBeLessThan(speedLimitMs(5_000))
     await expect.poll(() => banner.textContent()).toBe('')
   })
 

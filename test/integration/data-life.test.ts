@@ -1,8 +1,12 @@
 import { it, onTestFinished } from 'vitest'
 import { Life, lifeEvents } from '../support/life/life.ts'
+import { isLongRun } from '../support/sample.ts'
 
 /** `RINGSET_SEEDS=2,3,4` runs other sequences. */
 const seeds = (process.env.RINGSET_SEEDS ?? '1').split(',').map(Number)
+
+/** The tests of the archive, of files and of sinks have the others, each by itself. */
+const usualEvents = ['takeOver', 'addSet', 'removeSet', 'kill'] as const
 
 it.for(seeds)(
   'no event of docs/operate/data-life.md loses data silently: seed %i',
@@ -11,7 +15,7 @@ it.for(seeds)(
     const life = new Life(seed)
     onTestFinished(() => life.close())
     await life.start()
-    const left = [...lifeEvents]
+    const left = [...(isLongRun ? lifeEvents : usualEvents)]
     const done: string[] = []
     while (left.length > 0) {
       const event = left.splice(life.random.below(left.length), 1)[0]!

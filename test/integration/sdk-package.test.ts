@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { dataFolder } from '../../src/config/data-folder.ts'
+import { isLongRun } from '../support/sample.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
@@ -112,7 +113,7 @@ it.each([
     join(folder, 'tsconfig.json'),
     JSON.stringify({ compilerOptions, files: ['program.ts'] })
   )
-  const compiler = join(root, 'node_modules/typescript/bin/tsc')
+  const compiler = join(root, 'node_modules', isLongRun ? 'typescript' : 'typescript-7', 'bin/tsc')
   const { stdout } = spawnSync(process.execPath, [compiler, '-p', folder], { encoding: 'utf8' })
   expect(stdout).toBe('')
 })

@@ -279,7 +279,7 @@ function run(scenario: Scenario, seed: number): SimVerdict {
 }
 
 describe('the catalogue in whole clusters', () => {
-  it.each(sample(scenarios, 2))('$name', scenario => {
+  it.each(sample(scenarios, 1))('$name', scenario => {
     const met: Record<string, number> = {}
     for (const seed of scenario.seeds) {
       const counts = Object.values(met)

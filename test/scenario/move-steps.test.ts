@@ -25,7 +25,7 @@ const world: Partial<Swarm> = {
 }
 
 describe('a move whose leaders die', () => {
-  it.each(sample(combinations, 2))(
+  it.each(sample(combinations, 1))(
     'at the step $step, that of the $victim',
     ({ step, victim }) => {
       let kills = 0

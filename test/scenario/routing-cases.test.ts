@@ -132,9 +132,11 @@ describe('a message that was sent before its slot moved', () => {
     expect(verdict.marks['late repeat answered as before']).toBeGreaterThan(50)
   })
 
-  it('would be taken for a new one if deduplication did not move along', () => {
-    expect(repeats('dedup-left-behind').ok).toBe(false)
-  })
+  if (isLongRun) {
+    it('would be taken for a new one if deduplication did not move along', () => {
+      expect(repeats('dedup-left-behind').ok).toBe(false)
+    })
+  }
 })
 
 if (isLongRun) {

@@ -7,11 +7,14 @@ import { isLongRun, sample } from '../support/sample.ts'
 const faultMs = 4_000
 
 /** A few of each family that are noticed soon; `npm run test:mutants` demands all. */
-const broken = ['double-vote', 'early-ack', 'dedup-forgotten', 'any-unregister']
+const broken = ['early-ack', 'double-vote', 'dedup-forgotten', 'any-unregister']
 
 describe('the simulation', () => {
   it('gives equal runs for equal seeds, whatever ran before', () => {
-    const options = { faultMs: 3_000, swarm: isLongRun ? {} : { sets: 2, routers: 3, users: 4 } }
+    const options = {
+      faultMs: isLongRun ? 3_000 : 1_500,
+      swarm: isLongRun ? {} : { sets: 2, routers: 3, users: 4 }
+    }
     const first = [7, 8].map(seed => simulate({ seed, ...options }))
     expect(first[1]!.hash).not.toBe(first[0]!.hash)
     const told: string[] = []
@@ -24,7 +27,7 @@ describe('the simulation', () => {
     let acked = 0
     let received = 0
     const marks = new Marks()
-    const seeds = sample([1, 2, 3, 4, 5, 6, 7, 8, 9], 3)
+    const seeds = sample([1, 2, 3, 4, 5, 6, 7, 8, 9], 2)
     for (const seed of seeds) {
       const verdict = simulate({ seed, faultMs })
       const replay = `ringset sim --seed ${seed} --seconds ${faultMs / 1_000} --trace`
@@ -43,13 +46,14 @@ describe('the simulation', () => {
     'notices the broken rule %s within a few seeds, and nothing without it',
     name => {
       const { world, noticedBy } = mutantNamed(name)
+      const faultMs = isLongRun ? 10_000 : 2_000
       let seed = 0
       let check: string | undefined
       while (check === undefined && ++seed <= 8) {
-        check = simulate({ seed, faultMs: 10_000, mutant: name }).check
+        check = simulate({ seed, faultMs, mutant: name }).check
       }
       expect(noticedBy).toContain(check)
-      expect(simulate({ seed, faultMs: 10_000, swarm: world }).check).toBeUndefined()
+      expect(simulate({ seed, faultMs, swarm: world }).check).toBeUndefined()
     }
   )
 

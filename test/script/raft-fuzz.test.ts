@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { Prng } from '../../src/base/prng.ts'
+import { isLongRun } from '../support/sample.ts'
 import { Cluster, type Node } from './raft-cluster.ts'
 
 interface Plan {
@@ -192,7 +193,7 @@ class Walk {
   }
 }
 
-const seeds = Number(process.env.RAFT_SEEDS ?? 60)
+const seeds = Number(process.env.RAFT_SEEDS ?? (isLongRun ? 60 : 20))
 const firstSeed = Number(process.env.RAFT_FIRST_SEED ?? 1)
 
 describe('a random walk keeps every invariant and recovers', () => {

@@ -23,7 +23,7 @@ const welcome = {
 const pong = { serverTimeMs: 0, more: false, heads: [], reads: [], position, compare: false }
 
 /** MQTT ports of a gateway that accepts every user, and answers only CONNECT and PING. */
-export function startMqttListener(options: ListenerTestOptions = {}) {
+export function startMqttListener(options: ListenerTestOptions = {}, charges: number[] = []) {
   const { translate } = createMqttService({
     nodeId: 'n1',
     bootId: 1,
@@ -38,7 +38,11 @@ export function startMqttListener(options: ListenerTestOptions = {}) {
   })
   return startListener({
     ...options,
-    translate,
+    translate: (stream, charge) =>
+      translate(stream, sizeBytes => {
+        charges.push(sizeBytes)
+        charge(sizeBytes)
+      }),
     onPacket(listener, connId, received) {
       if (received.kind === 'CONNECT') listener.send(connId, packet('CONNECTED', welcome))
       if (received.kind === 'PING') listener.send(connId, answer(received, 'PONG', pong))

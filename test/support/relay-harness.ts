@@ -35,6 +35,8 @@ interface HarnessOptions {
 /** Relays, and a gateway that only records its calls, in this process. */
 export class RelayHarness {
   listed = ['hub', 'edge']
+  /** Of the clients, as the gateway gets them. */
+  readonly addresses: string[] = []
   gateway!: ListenerUnderTest
   port!: RelayPort
   /** `node@host:port` of `port`. */
@@ -61,8 +63,10 @@ export class RelayHarness {
         const own = { id: 't1', link: harness.target, addresses: [gatewayAddress], isSpare: false }
         return encodeDirectory({ epoch: 1, relays: harness.listed, gateways: [own] })
       },
-      onClient: ({ address }, transport, linked) =>
-        harness.gateway.listener.acceptRelayed(transport, 'wss', address, linked)
+      onClient: ({ address }, transport, linked) => {
+        harness.addresses.push(address)
+        return harness.gateway.listener.acceptRelayed(transport, 'wss', address, linked)
+      }
     })
     const { port } = await harness.port.listen({ host: '127.0.0.1', port: 0 })
     harness.target = `n1@127.0.0.1:${port}`

@@ -6,3 +6,8 @@ export function sample<T>(cases: readonly T[], count: number): readonly T[] {
   if (isLongRun || count >= cases.length) return cases
   return Array.from({ length: count }, (_, i) => cases[Math.floor((i * cases.length) / count)]!)
 }
+
+/** Time limit for something that must be fast. Only a long run, on an idle machine, enforces it. */
+export function speedLimitMs(limitMs: number): number {
+  return isLongRun ? limitMs : Number.POSITIVE_INFINITY
+}

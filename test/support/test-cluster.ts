@@ -50,6 +50,16 @@ export function smallNodes({ nodes }: ClusterConfigInput): ClusterConfigInput['n
   return nodes.filter(({ roles }) => roles.some(role => 'replica' in role && role.replica === 1))
 }
 
+/** For tests in which a machine fails: the nodes `m1` to `m3` have one replica of each group. */
+export function threeNodes({ nodes }: ClusterConfigInput): ClusterConfigInput['nodes'] {
+  return [1, 2, 3].map(replica => {
+    const merged = nodes.filter(({ roles }) =>
+      roles.some(role => 'replica' in role && role.replica === replica)
+    )
+    return { ...merged[0]!, id: `m${replica}`, roles: merged.flatMap(({ roles }) => roles) }
+  })
+}
+
 /**
  * A cluster of real processes on free ports in a temporary folder. `close` ends its processes,
  * clients and everything else that was created with it.
@@ -99,6 +109,11 @@ export class TestCluster {
   static async startSmall(settings: Partial<ClusterConfigInput> = {}): Promise<TestCluster> {
     const nodes = smallNodes(await withEntryPoint(['s1', 's2']))
     return await TestCluster.start({ nodes, ...settings })
+  }
+
+  /** Like `start`, with `threeNodes`. */
+  static async startOnThree(): Promise<TestCluster> {
+    return await TestCluster.start({ nodes: threeNodes(await withEntryPoint(['s1', 's2'])) })
   }
 
   /** Starts a cluster from a folder that has data. `close` removes the folder. */

@@ -10,9 +10,9 @@ describe('programs other than Node', () => {
     expect(programPath('Chromium', { RINGSET_BROWSER: process.execPath })).toBe(process.execPath)
   })
 
-  it('are used only by integration tests', () => {
+  it('are not needed by `npm test`', () => {
     const others = writtenFiles().filter(path =>
-      /^(?!test.(integration|tidy)).*\.test\.ts$/.test(path)
+      /^(?!test.(integration|long|tidy)).*\.test\.ts$/.test(path)
     )
     const launchers = /support\/(browser|client-page|programs)\.ts/
     expect(others.filter(path => launchers.test(readText(path)))).toEqual([])

@@ -2,6 +2,7 @@ import { setMaxListeners } from 'node:events'
 import { afterEach, describe, expect, it } from 'vitest'
 import { sightWith } from '../../../test/support/control-messages.ts'
 import { credentialText, testCredential } from '../../../test/support/credentials.ts'
+import { speedLimitMs } from '../../../test/support/sample.ts'
 import { until } from '../../../test/support/until.ts'
 import { silentLog } from '../../base/ports.ts'
 import { constant } from '../../net/reloaded.ts'
@@ -72,7 +73,7 @@ describe('watching a node', () => {
     const fromMs = performance.now()
     await server.close()
     await over
-    expect(performance.now() - fromMs).toBeLessThan(900)
+    expect(performance.now() - fromMs).toBeLessThan(speedLimitMs(900))
   })
 
   it('needs the credential, a valid interval, and a free place', async () => {

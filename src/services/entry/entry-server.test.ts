@@ -10,6 +10,7 @@ import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import { certificateFiles, testAuthorities } from '../../../test/support/certificates.ts'
 import { EntryHarness, get, post } from '../../../test/support/entry-harness.ts'
+import { speedLimitMs } from '../../../test/support/sample.ts'
 import { silentLog } from '../../base/ports.ts'
 import { Certificate } from '../../net/certificate.ts'
 import { verifyToken } from '../../net/clients/token.ts'
@@ -312,7 +313,7 @@ it('is closed although a browser has opened a connection in advance', async () =
   await once(unused, 'connect')
   const startedMs = performance.now()
   await own.close()
-  expect(performance.now() - startedMs).toBeLessThan(5_000)
+  expect(performance.now() - startedMs).toBeLessThan(speedLimitMs(5_000))
   unused.destroy()
 })
 

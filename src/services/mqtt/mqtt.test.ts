@@ -85,7 +85,8 @@ describe('a connection', () => {
   const credentials = { username: 'ann', password: Buffer.from(createToken('s', 'ann', 2 ** 42)) }
 
   async function open(request: Partial<IConnectPacket> = {}, options: ListenerTestOptions = {}) {
-    const { listener, ports, received } = await startMqttListener(options)
+    const charges: number[] = []
+    const { listener, ports, received } = await startMqttListener(options, charges)
     const client = new RawMqtt(ports.mqtt, { ...credentials, ...request })
     onTestFinished(() => listener.stop())
     const connack = await client.next('connack')
@@ -103,7 +104,7 @@ describe('a connection', () => {
       }
       listener.send(1, answer(send, 'ERROR', error))
     }
-    return { client, connack, sends, ack, refuse }
+    return { client, connack, sends, ack, refuse, charges }
   }
 
   it('acknowledges publishes after their commit, in order, and a repeated one once', async () => {
@@ -192,11 +193,14 @@ describe('a connection', () => {
   })
 
   it('charges each topic filter', async () => {
-    const { client } = await open({}, { limits: { userBytesPerSecond: 12_000 } })
-    const startMs = performance.now()
-    await client.subscribe(...Array<string>(64).fill('x'))
-    await client.ping()
-    expect(performance.now() - startMs).toBeGreaterThan(400)
+    const { client, charges } = await open()
+    const costOf = async (filters: number): Promise<number> => {
+      charges.length = 0
+      await client.subscribe(...Array<string>(filters).fill('x'))
+      return charges.reduce((sum, bytes) => sum + bytes, 0)
+    }
+    const encodedBytes = 4
+    expect((await costOf(21)) - (await costOf(1))).toBe(20 * (128 + encodedBytes))
   })
 })
 

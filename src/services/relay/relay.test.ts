@@ -156,7 +156,7 @@ it('a link survives when the gateway refuses many clients that are sending', asy
 })
 
 it('a gateway ignores the zone of an address that a relay states', async () => {
-  const { target, gateway } = await start()
+  const { target, gateway, addresses } = await start()
   const events = { behind: () => [], onHeartbeat() {}, onFailed() {} }
   const credential = await testCredential('relay', 'hub')
   const link = new RelayLink({ target, credential, ...events, role: 'node' })
@@ -166,6 +166,7 @@ it('a gateway ignores the zone of an address that a relay states', async () => {
   const transport = link.open({ relay: 'hub', address, gateway: 't1', gatewayAddress })
   transport.owner = { transport, received() {}, drained() {}, failed() {}, closed() {} }
   await until('accepted', () => gateway.opened.length === 1)
+  expect(addresses).toEqual(['::ffff:255.255.255.255'])
 })
 
 it('a relay that is removed from the list loses its links and clients', async () => {

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { p2pSession } from '../../../src/protocol/session.ts'
 import { eventually } from '../../support/eventually.ts'
+import { speedLimitMs } from '../../support/sample.ts'
 import { TestCluster } from '../../support/test-cluster.ts'
 
 const reads = 150
@@ -92,7 +93,7 @@ describe('history right after an acknowledgement', () => {
       expect(await read()).toMatchObject(old)
       const startedMs = performance.now()
       expect(await read()).toMatchObject(old)
-      expect(performance.now() - startedMs, 'the second page').toBeLessThan(900)
+      expect(performance.now() - startedMs, 'the second page').toBeLessThan(speedLimitMs(900))
     }
     await cluster.startAll()
     await eventually('the home set answers', 10_000, async () => {

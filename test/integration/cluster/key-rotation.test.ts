@@ -11,7 +11,7 @@ import { TestCluster } from '../../support/test-cluster.ts'
 let test: TestCluster
 let cli: CommandLine
 beforeAll(async () => {
-  test = await TestCluster.start()
+  test = await TestCluster.startOnThree()
   cli = new CommandLine(test.directory, test.directory)
 })
 afterAll(async () => {
@@ -34,7 +34,7 @@ it('the secret and the authority are replaced under traffic, and users stay sign
   await cli.json('pki', 'issue', 'backend', 'orders')
   const credentialFile = folder.issuedFile('backend', 'orders')
   const oldCredential = readFileSync(credentialFile, 'utf8')
-  const addresses = [test.peerAddress('s1-a')]
+  const addresses = [test.peerAddress('m1')]
   await using backend = new LogicClient({ addresses, credentialFile })
   let sent = 0
   let isDone = false

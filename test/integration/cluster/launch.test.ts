@@ -1,10 +1,8 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath, pathToFileURL } from 'node:url'
 import { afterEach, describe, expect, it } from 'vitest'
 import type { RingsetError } from '../../../src/base/errors.ts'
 import { dataFolder } from '../../../src/config/data-folder.ts'
@@ -12,11 +10,10 @@ import type { ClusterConfigInput } from '../../../src/config/schema/schema.ts'
 import { freePorts } from '../../../src/operations/launch/free-ports.ts'
 import { openCluster, startCluster } from '../../../src/operations/launch/launch.ts'
 import type { RunningCluster } from '../../../src/operations/launch/running-cluster.ts'
+import { bundledScript } from '../../support/bundled-script.ts'
 import { builtProgram } from '../../support/test-cluster.ts'
 
-const loader = pathToFileURL(createRequire(import.meta.url).resolve('tsx')).href
-const fakeNode = fileURLToPath(new URL('../../support/fake-node.ts', import.meta.url))
-const program = ['--import', loader, fakeNode]
+const program = [await bundledScript('test/support/fake-node.ts')]
 
 const folders: string[] = []
 const clusters: RunningCluster[] = []

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { BasicClient } from '../../../src/sdk/client/api.ts'
 import { CommandLine } from '../../support/command-line.ts'
 import { eventually } from '../../support/eventually.ts'
+import { speedLimitMs } from '../../support/sample.ts'
 import { TestCluster } from '../../support/test-cluster.ts'
 
 describe('access control by an operator', () => {
@@ -11,7 +12,7 @@ describe('access control by an operator', () => {
   let bob: BasicClient
 
   beforeAll(async () => {
-    cluster = await TestCluster.start()
+    cluster = await TestCluster.startOnThree()
     ringset = new CommandLine(cluster.directory, cluster.directory)
     const [first, second] = await cluster.usersOf('s1', 2)
     ann = first!
@@ -77,7 +78,7 @@ describe('access control by an operator', () => {
     const bannedMs = performance.now()
     expect(stdout).toMatch(/ is banned: \d connections? closed\n$/)
     expect(await ended).toBe('BANNED')
-    expect(performance.now() - bannedMs).toBeLessThan(1_000)
+    expect(performance.now() - bannedMs).toBeLessThan(speedLimitMs(1_000))
     expect(await refusal()).toBe('BANNED')
     await bob.send({ to: ann }, 'for later')
 
@@ -88,10 +89,11 @@ describe('access control by an operator', () => {
 
     const { slot } = await cluster.cluster.control.any(({ calls }) => calls.route({ uid: ann }))
     await ringset.json('slot', 'move', `${slot}`, 's2')
-    await eventually('the user lives in s2', 10_000, async () => {
-      return (await ringset.json('user', 'show', ann)).set === 's2'
+    expect(await ringset.json('user', 'show', ann)).toMatchObject({
+      set: 's2',
+      banned: true,
+      online: []
     })
-    expect(await ringset.json('user', 'show', ann)).toMatchObject({ banned: true, online: [] })
     expect(await refusal()).toBe('BANNED')
 
     const logic = cluster.logicClient()

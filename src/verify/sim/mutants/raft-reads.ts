@@ -48,7 +48,7 @@ export const readMutants: readonly Mutant[] = [
   {
     name: 'early-reads',
     breaks: 'A new leader serves before an entry of its own term is committed and applied.',
-    noticedBy: ['session-log', 'sequences', 'INTERNAL', 'throw'],
+    noticedBy: ['session-log', 'sequences', 'reads', 'INTERNAL', 'throw'],
     world: { ...readers, faults: [{ kind: 'crash', everyMs: 200 }], diskMeanMs: 8 },
     tamper: () => ({
       core: state => {

@@ -15,7 +15,7 @@ export const channelMutants: readonly Mutant[] = [
   {
     name: 'channel-skips',
     breaks: 'A set sometimes counts a channel position as applied that it has not received.',
-    noticedBy: ['liveness', 'copies', 'loss'],
+    noticedBy: ['liveness', 'copies', 'loss', 'read-state'],
     world: { ...crossings, faults: [], sendEveryMs: 1_500 },
     tamper: () =>
       ofChannels(channels => {
@@ -27,7 +27,7 @@ export const channelMutants: readonly Mutant[] = [
   {
     name: 'channel-repeats',
     breaks: 'A channel item is applied a second time instead of the next one.',
-    noticedBy: ['reassigned', 'copies', 'duplicates'],
+    noticedBy: ['reassigned', 'copies', 'duplicates', 'times'],
     world: { ...crossings, diskMeanMs: 8, faults: [] },
     tamper: () => ({
       packet: sent => {

@@ -1,6 +1,6 @@
 import { afterAll, expect, it } from 'vitest'
+import { TestFolder } from '../contract/level-harness.ts'
 import { measureSnapshotStall } from '../support/snapshot-stall.ts'
-import { TestFolder } from './level-harness.ts'
 
 const folder = new TestFolder()
 afterAll(() => folder.remove())

@@ -1,9 +1,9 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { dataFolder } from '../../src/config/data-folder.ts'
-import type { ClusterConfigInput } from '../../src/config/schema/schema.ts'
-import { eventually } from '../support/eventually.ts'
-import { withOneSet } from '../support/one-set.ts'
+import { dataFolder } from '../../../src/config/data-folder.ts'
+import type { ClusterConfigInput } from '../../../src/config/schema/schema.ts'
+import { eventually } from '../../support/eventually.ts'
+import { withOneSet } from '../../support/one-set.ts'
 
 /** The highest valid reserve: every disk counts as nearly full below it. */
 const reserveBytes = 2 ** 40

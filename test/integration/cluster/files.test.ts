@@ -4,15 +4,16 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { parse } from 'yaml'
-import { storedFilePath } from '../../src/config/data-folder.ts'
-import { type BackupOptions, createBackup } from '../../src/operations/backup/create-backup.ts'
-import { planTakeover } from '../../src/operations/backup/takeover.ts'
-import { exclusionsOf } from '../../src/operations/backup/verify-backup.ts'
-import type { Attachment } from '../../src/sdk/client/api.ts'
-import { CommandLine } from '../support/command-line.ts'
-import { type FileCluster, filesIn, startFileCluster } from '../support/file-cluster.ts'
-import { fileSuite, picture, suiteSettings } from '../support/file-suite.ts'
-import { sendFile, takeoverStory } from '../support/takeover-story.ts'
+import { storedFilePath } from '../../../src/config/data-folder.ts'
+import { type BackupOptions, createBackup } from '../../../src/operations/backup/create-backup.ts'
+import { planTakeover } from '../../../src/operations/backup/takeover.ts'
+import { exclusionsOf } from '../../../src/operations/backup/verify-backup.ts'
+import type { Attachment } from '../../../src/sdk/client/api.ts'
+import { CommandLine } from '../../support/command-line.ts'
+import { type FileCluster, filesIn, startFileCluster } from '../../support/file-cluster.ts'
+import { fileSuite, picture, suiteSettings } from '../../support/file-suite.ts'
+import { isLongRun } from '../../support/sample.ts'
+import { sendFile, takeoverStory } from '../../support/takeover-story.ts'
 
 let cluster: FileCluster
 let cli: CommandLine
@@ -71,8 +72,11 @@ describe.concurrent('the command line', () => {
   })
 })
 
-it('a restored copy changes the folder only after its takeover', () =>
-  takeoverStory(cluster, { folder: join(cluster.test.directory, 'files') }, stored))
+// The integration tests run the same story with a bucket.
+if (isLongRun) {
+  it('a restored copy changes the folder only after its takeover', () =>
+    takeoverStory(cluster, { folder: join(cluster.test.directory, 'files') }, stored))
+}
 
 it('a backup has all files, or fails, or says which it lacks', async () => {
   const { control } = cluster.test.cluster

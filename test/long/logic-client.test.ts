@@ -4,6 +4,7 @@ import type { LogicClient } from '../../src/sdk/backend/logic-client.ts'
 import { eventually } from '../support/eventually.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
+// A stalled leader causes hops. The tests of `RouteClient` count those in virtual time.
 describe('a logic client', () => {
   let cluster: TestCluster
   /** A conversation with its home in each set. */
@@ -43,24 +44,13 @@ describe('a logic client', () => {
   })
 
   it('accepts 5,000 simultaneous calls without a table', async () => {
-    const terms = async () => (await cluster.status()).sets.map(set => set.router.term).join()
-    // A new leader gets all requests in flight again, so such a round says nothing about the hops.
-    for (let slowRounds = 0; ; ) {
-      // Calls that cannot meet their deadline are shed, and a busy machine needs more than 10 s.
-      const [client, before] = [cluster.logicClient({ deadlineMs: 120_000 }), await terms()]
-      const calls = Array.from({ length: 5_000 }, (_, i) =>
-        client.append({ ...sessions[i % 2 === 0 ? 's1' : 's2']!, body: 'x' })
-      )
-      const msgids = (await Promise.all(calls)).map(({ msgid }) => msgid)
-      expect(new Set(msgids).size).toBeGreaterThanOrEqual(2_500)
-      if (before !== (await terms())) continue
-      // Requests in flight are also repeated if a busy machine stalls the leader. A fault of the
-      // client shows in every round.
-      if (client.counters.extraHops > 100 && ++slowRounds < 3) continue
-      // A few requests search for the leader: at the start, and whenever it is slow.
-      expect(client.counters.extraHops).toBeLessThanOrEqual(100)
-      return
-    }
+    const client = cluster.logicClient()
+    const calls = Array.from({ length: 5_000 }, (_, i) =>
+      client.append({ ...sessions[i % 2 === 0 ? 's1' : 's2']!, body: 'x' })
+    )
+    const msgids = (await Promise.all(calls)).map(({ msgid }) => msgid)
+    expect(new Set(msgids).size).toBeGreaterThanOrEqual(2_500)
+    expect(client.counters.extraHops).toBeLessThanOrEqual(100)
   })
 
   it('with a table from before a change of epoch needs at most one hop more', async () => {

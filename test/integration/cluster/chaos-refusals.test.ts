@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
-import { CommandLine } from '../support/command-line.ts'
+import { CommandLine } from '../../support/command-line.ts'
 
 describe('drills with invalid arguments', () => {
   const folder = mkdtempSync(join(tmpdir(), 'ringset-refusals-'))

@@ -4,8 +4,8 @@ import { ChatWorkload, conversations } from '../support/chat-workload.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
 /**
- * For a precise measurement: `RINGSET_KILLS=20 npx vitest run --project timed
- * test/cluster/failover-time.test.ts`.
+ * For a precise measurement: `RINGSET_LONG=1 RINGSET_KILLS=20 npx vitest run
+ * test/long/failover-time.test.ts`.
  */
 const kills = Number(process.env.RINGSET_KILLS ?? 3)
 const boundMs = 3_000

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { wholeClusterConfig } from '../../src/operations/launch/whole-cluster.ts'
-import type { BasicClient } from '../../src/sdk/client/api.ts'
-import { eventually } from '../support/eventually.ts'
-import { TestCluster } from '../support/test-cluster.ts'
+import { wholeClusterConfig } from '../../../src/operations/launch/whole-cluster.ts'
+import type { BasicClient } from '../../../src/sdk/client/api.ts'
+import { eventually } from '../../support/eventually.ts'
+import { TestCluster } from '../../support/test-cluster.ts'
 
 // Node.js opens more than 100 files at once while it loads the program.
 const descriptors = 180
