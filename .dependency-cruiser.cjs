@@ -249,7 +249,7 @@ const homes = {
   '@fastify': ['console', 'services/files', 'services/entry'],
   aws4fetch: ['services/files'],
   'file-type': ['services/files'],
-  yaml: ['config', 'verify/chaos'],
+  yaml: ['config', 'verify/bench', 'verify/chaos'],
   '@peculiar/x509': ['services/pki'],
   unhomoglyph: ['services/directory'],
   'image-size': ['services/directory'],

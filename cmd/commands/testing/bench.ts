@@ -59,12 +59,7 @@ export function configureBench(command: Command): void {
     'ringset bench router',
     'ringset bench router --in-flight 1 --etcd etcd --rounds 5 --seconds 2'
   )
-  const messages = addSuite(command, 'messages', benchMessages)
-    .description('Measures messages between users: throughput, and latency at a fixed rate.')
-    .addOption(layoutOption('local'))
-    .option('--users <count>', 'number of users', wholeNumber(3, onlineMax), 500)
-    .option('--cached', '5,000 conversations, which fit into the caches, instead of 125,000', false)
-  withExample(messages, 'ringset bench messages', 'ringset bench messages --layout single --cached')
+  configureMessages(addSuite(command, 'messages', benchMessages))
   const burst = addSuite(command, 'burst', benchBurst)
     .description(
       'Measures 500 simultaneous messages of one sender, to one conversation and to 500.'
@@ -87,6 +82,25 @@ export function configureBench(command: Command): void {
     .option('--nats <url>', 'also measure this NATS server; leaves a stream bench_TIME there')
     .option('--postgres <url>', 'also measure this database; leaves a schema bench_TIME there')
   withExample(events, 'ringset bench events', 'ringset bench events --nats nats://127.0.0.1:4222')
+}
+
+function configureMessages(command: Command): void {
+  command
+    .description('Measures messages between users: throughput, latency, and the work for each.')
+    .addOption(layoutOption('local'))
+    .option('--users <count>', 'number of users', wholeNumber(3, onlineMax), 500)
+    .option('--cached', '5,000 conversations, which fit into the caches, instead of 125,000', false)
+    .option('--contacts <count>', 'instead: conversations of each user', wholeNumber(2, 20_000))
+    .option('--rate <list>', 'messages per second (default: 1000)', numberList)
+    .option('--in-flight <list>', 'unfinished messages at saturation (default: 64,512)', numberList)
+    .option('--warm-up <seconds>', 'time at each rate before it is measured', seconds, 2)
+    .option('--against <file>', 'ringset.js of another build: measure it alternately, with ratios')
+    .option('--rounds <count>', 'measurements of each build', wholeNumber(1, 100), 1)
+  withExample(
+    command,
+    'ringset bench messages',
+    'ringset bench messages --layout three-machines --contacts 10 --rate 50,200 --warm-up 40'
+  )
 }
 
 function configureFanOut(command: Command): void {
@@ -202,6 +216,7 @@ function configurePopulation(command: Command): void {
         .conflicts(['users', 'conversations'])
     )
     .option('--online <count>', 'number of users online', wholeNumber(1, onlineMax), 1_000)
+    .option('--program <file>', 'ringset.js of another build, for the nodes')
     .option('--data <dir>', 'keep the data in this folder, and use it again in later runs')
     .addOption(
       new Option('--phases <list>', phases).argParser(phaseList).default(
@@ -292,8 +307,8 @@ async function bench<O extends BenchOptions>(
 }
 
 function toJson({ runs, ...report }: BenchReport): unknown {
-  const results = runs.map(({ name, rows: [whole, ...parts], facts, usage }) => {
-    return { ...whole, name, ...facts, parts, usage }
+  const results = runs.map(({ name, rows: [whole, ...parts], facts, perMessage, usage }) => {
+    return { ...whole, name, ...facts, parts, perMessage, usage }
   })
   return { ...report, results }
 }
@@ -324,13 +339,16 @@ function printReport({ suite, acked, runs, environment }: BenchReport): void {
   for (const run of runs) printUsage(run)
 }
 
-function printUsage({ name, usage, facts }: BenchRun): void {
+function printUsage({ name, usage, facts, perMessage }: BenchRun): void {
   if (Object.keys(facts).length === 0) return
   print()
   print(paint(name, 'bold'))
   for (const [fact, value] of Object.entries(facts)) {
     print(`  ${words(fact)}: ${typeof value === 'number' ? value.toLocaleString('en-US') : value}`)
   }
+  if (perMessage !== undefined) print('  per message, summed over all processes:')
+  for (const [cost, value] of Object.entries(perMessage ?? {}))
+    print(`    ${words(cost)}: ${value}`)
   if (usage === undefined) return
   const line = (what: string, cpuPercent: number, rssMiB: number): void =>
     print(`  ${what}: ${cpuPercent.toFixed(1)} % of a core, ${grouped(rssMiB)} MiB`)

@@ -13,6 +13,7 @@ import { type HostPort, listenOn } from '../address.ts'
 import type { Certificate } from '../certificate.ts'
 import { FailureLog } from '../failure-log.ts'
 import { clientPeer, type LinkFaults } from '../faults/link-faults.ts'
+import { packetMetrics } from '../packet-metrics.ts'
 import { WriteTurn } from '../packet-stream.ts'
 import { Periodic } from '../periodic.ts'
 import { SocketTransport } from '../transports/socket-transport.ts'
@@ -157,6 +158,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
       metrics.count('client_pushes_dropped_total')
       return false
     }
+    metrics.count(packetMetrics.toClients[sent.kind])
     const queued = this.#send(link, sent)
     this.#backlogs.sent(link)
     if (sent.kind === 'ERROR') this.#refused(link, errorCodeOf(sent.payload.code))
@@ -397,6 +399,7 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     const { metrics } = this.#options
     const clusterTag = this.#options.clusterTag()
     metrics.count('client_packets_total')
+    metrics.count(packetMetrics.fromClients[received.kind])
     this.#pacer.charge(link, received.kind, link.stream.frameBytes)
     if (link.state === 'greeting' && link.stream.transport.bytesRead > this.#limits.greetingBytes) {
       this.#close(link, 'UNEXPECTED_PACKET', 'too many bytes before CONNECT')

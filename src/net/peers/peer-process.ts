@@ -4,6 +4,7 @@ import type { EndpointId } from '../../protocol/endpoint.ts'
 import { linkIndex } from '../../protocol/packets/frame.ts'
 import { isUrgent, type Packet, packet, priorities } from '../../protocol/packets/packet.ts'
 import type { TableKeeper } from '../../protocol/table/table-keeper.ts'
+import { packetMetrics } from '../packet-metrics.ts'
 import type { PacketStream } from '../packet-stream.ts'
 import type { PeerLimits } from './peer-limits.ts'
 
@@ -112,6 +113,7 @@ export class PeerProcess {
     const { limits, keeper, metrics } = this.#context
     const { stream } = link
     if (link.open && hasRoom(stream, sent, limits)) {
+      metrics.count(packetMetrics.toPeers[sent.kind])
       const { carrier } = this
       const view = keeper.view()
       const table = carrier.attachment(view)

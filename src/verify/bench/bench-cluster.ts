@@ -1,7 +1,8 @@
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
+import { parse } from 'yaml'
 import { RingsetError } from '../../base/errors.ts'
 import { loadConfig } from '../../config/config.ts'
 import { portsOf } from '../../config/node-ports.ts'
@@ -37,6 +38,8 @@ export interface LayoutOptions {
   readonly data?: string | undefined
   /** Fixed interval of the heartbeats of clients, in seconds. Default: that of the layout. */
   readonly heartbeat?: number | undefined
+  /** The nodes run this `ringset.js` of another build. The load generator stays the same. */
+  readonly program?: string | undefined
   /** How clients connect. Default: `tcp`. */
   readonly transport?: 'tcp' | 'ws'
 }
@@ -79,30 +82,39 @@ export async function routersOnly(
  * CONFIG_INVALID, and WRONG_CLUSTER if the data folder belongs to a real cluster.
  */
 export async function startLayout(options: LayoutOptions): Promise<BenchCluster> {
-  return startBenchCluster(await layoutConfig(options), options.data)
+  return startBenchCluster(await layoutConfig(options), options.data, options.program)
 }
 
 /** The configuration of `startLayout`, on free ports. */
 export async function layoutConfig(options: LayoutOptions): Promise<ClusterConfigInput> {
   const { layout, heartbeat } = options
   const included = packagePath('cluster-configs', `${layout}.yaml`)
+  const file = existsSync(included) ? included : layout
+  const checked = loadConfig(file)
+  // Without the defaults of this version, which the program of another one may not know.
   const {
     entry: _entry,
     tls: _tls,
     ...given
-  } = loadConfig(existsSync(included) ? included : layout)
-  // A gateway may need one more port than it has in the layout.
+  } = parse(readFileSync(file, 'utf8')) as ClusterConfigInput
+  // Each gateway and node may need one more port than it has in the layout.
   const ports = await freePorts(
-    given.nodes.flatMap(node => [...portsOf(node), ...node.roles]).length
+    checked.nodes.flatMap(node => [...portsOf(node), ...node.roles, node]).length
   )
-  const nodes = given.nodes.map(({ host: _, monitorPort: _monitorPort, ...node }): NodeInput => {
+  const nodes = given.nodes.map(({ host: _, ...node }): NodeInput => {
     const roles = node.roles.flatMap((role): RoleInput[] => {
       if (role.role !== 'transfer') return 'httpPort' in role ? [] : [role]
       const { id, set, weight } = role
       const wsPort = options.transport === 'ws' ? ports.pop() : undefined
       return [{ role: 'transfer', id, set, weight, tcpPort: ports.pop()!, wsPort }]
     })
-    return { ...node, peerPort: ports.pop()!, controlPort: ports.pop()!, roles }
+    return {
+      ...node,
+      peerPort: ports.pop()!,
+      controlPort: ports.pop()!,
+      monitorPort: ports.pop()!,
+      roles
+    }
   })
   const presence = { ...given.presence }
   if (heartbeat !== undefined) {
@@ -152,13 +164,18 @@ export function closedOnInterrupt<T extends Closable>(starting: Promise<T>): Pro
 
 export function startBenchCluster(
   config: ClusterConfigInput,
-  kept?: string
+  kept?: string,
+  program?: string
 ): Promise<BenchCluster> {
   const limits = { ...config.limits, ...generatorLimits }
-  return closedOnInterrupt(start({ ...config, limits }, kept))
+  return closedOnInterrupt(start({ ...config, limits }, kept, program))
 }
 
-async function start(config: ClusterConfigInput, kept: string | undefined): Promise<BenchCluster> {
+async function start(
+  config: ClusterConfigInput,
+  kept?: string,
+  program?: string
+): Promise<BenchCluster> {
   const { signal } = interrupted
   const directory = kept ?? (await mkdtemp(join(tmpdir(), 'ringset-bench-')))
   const removeFolder = async (): Promise<void> => {
@@ -166,7 +183,12 @@ async function start(config: ClusterConfigInput, kept: string | undefined): Prom
   }
   try {
     if (signal.aborted) throw new RingsetError('CANCELLED', 'stopped')
-    const cluster = await startCluster({ config, dataDirectory: directory, signal })
+    const cluster = await startCluster({
+      config,
+      dataDirectory: directory,
+      signal,
+      ...(program && { program: [resolve(program)] })
+    })
     const stop = async (): Promise<void> => {
       await cluster.stopAll({ timeoutMs: 5_000 })
       cluster.close()

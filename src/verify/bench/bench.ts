@@ -17,6 +17,8 @@ export interface BenchRun {
   /** The whole operation, then its parts. */
   readonly rows: readonly BenchRow[]
   readonly usage?: Usage
+  /** The work of the cluster, divided by the number of messages. */
+  readonly perMessage?: Readonly<Record<string, number>>
   readonly facts: Readonly<Record<string, string | number>>
 }
 
@@ -67,13 +69,14 @@ export type Load = (plan: Required<Pick<LoadPlan, 'onWindow'>>) => Promise<LoadR
 export async function measured(
   name: string,
   control: ClusterControl,
-  load: Load
-): Promise<Required<BenchRun>> {
+  load: Load,
+  sampleMs?: number
+): Promise<BenchRun & { readonly usage: Usage }> {
   let meter!: UsageMeter
   let usage!: Usage
   const { errors, startedPerSecond, ...figures } = await load({
     onWindow: async edge => {
-      if (edge === 'start') meter = await UsageMeter.start(control)
+      if (edge === 'start') meter = await UsageMeter.start(control, sampleMs)
       else usage = await meter.stop()
     }
   })

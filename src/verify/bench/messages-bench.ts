@@ -1,4 +1,10 @@
-import { type BenchOptions, type BenchReport, type BenchRun, describeEnvironment } from './bench.ts'
+import {
+  type BenchOptions,
+  type BenchReport,
+  type BenchRun,
+  describeEnvironment,
+  rounded
+} from './bench.ts'
 import { Population, type PopulationSetup } from './population.ts'
 
 const acked =
@@ -11,6 +17,17 @@ export interface MessagesOptions extends BenchOptions {
   readonly layout: string
   readonly users: number
   readonly cached: boolean
+  /** Conversations of each user, instead of a working set. */
+  readonly contacts?: number | undefined
+  /** Messages per second of each measurement at a fixed rate. */
+  readonly rate?: readonly number[] | undefined
+  /** Unfinished messages of each measurement at saturation. */
+  readonly inFlight?: readonly number[] | undefined
+  /** Seconds at each fixed rate before it is measured. */
+  readonly warmUp: number
+  /** `ringset.js` of another build, which is measured alternately. */
+  readonly against?: string | undefined
+  readonly rounds: number
 }
 
 /**
@@ -18,16 +35,63 @@ export interface MessagesOptions extends BenchOptions {
  * the receiver.
  */
 export async function benchMessages(options: MessagesOptions): Promise<BenchReport> {
-  const { seconds, users, cached } = options
+  const { against, rounds } = options
+  const own: BenchRun[] = []
+  const other: BenchRun[] = []
+  for (let round = 0; round < rounds; round++) {
+    if (against !== undefined) other.push(...(await measureMessages(options, against)))
+    own.push(...(await measureMessages(options, undefined)))
+  }
+  const runs = [
+    ...own,
+    ...other.filter(run => run.perMessage).map(ofOtherBuild),
+    ...ratios(own, other)
+  ]
+  return { suite: 'messages', acked, runs, environment: describeEnvironment() }
+}
+
+function measureMessages(options: MessagesOptions, program: string | undefined) {
+  const { seconds, users, cached, warmUp } = options
+  const isChosen = options.rate !== undefined || options.inFlight !== undefined
+  const { rate = isChosen ? [] : [1_000], inFlight = isChosen ? [] : [64, 512] } = options
   const conversations = cached ? workingSets.cached : workingSets.large
   const startedEach = Math.min(Math.ceil(conversations / users), Math.floor((users - 1) / 2))
-  const shape = { online: users, conversationsEach: 2 * startedEach }
-  const runs = await Population.run({ ...options, shape }, async population => [
-    await population.saturation('64 in flight', seconds, 64),
-    await population.saturation('512 in flight', seconds, 512),
-    await population.steady('1,000/s offered', seconds, 1_000)
-  ])
-  return { suite: 'messages', acked, runs, environment: describeEnvironment() }
+  const shape = { online: users, conversationsEach: options.contacts ?? 2 * startedEach }
+  return Population.run({ ...options, shape, program }, async population => {
+    const runs: BenchRun[] = []
+    for (const one of rate) {
+      runs.push(
+        await population.steady(`${one.toLocaleString('en-US')}/s offered`, seconds, one, warmUp)
+      )
+    }
+    for (const one of inFlight)
+      runs.push(await population.saturation(`${one} in flight`, seconds, one))
+    return runs
+  })
+}
+
+function ofOtherBuild({ rows: [whole, ...parts], ...run }: BenchRun): BenchRun {
+  const name = `${run.name}, other build`
+  return { ...run, name, rows: [{ ...whole!, name }, ...parts] }
+}
+
+/** For each measurement, the medians of this build divided by those of the other one. */
+function ratios(own: readonly BenchRun[], other: readonly BenchRun[]): BenchRun[] {
+  const figuresOf = ({ rows, perMessage }: BenchRun): Record<string, number> => {
+    const { perSecond, p50Ms, p99Ms } = rows.at(-1)!
+    return { perSecond, 'delivery p50': p50Ms, 'delivery p99': p99Ms, ...perMessage }
+  }
+  const measured = new Map(other.filter(run => run.perMessage).map(run => [run.name, run]))
+  return [...measured].map(([name, run]) => {
+    const median = (runs: readonly BenchRun[], figure: string): number => {
+      const values = runs.filter(one => one.name === name).map(one => figuresOf(one)[figure] ?? 0)
+      return values.sort((a, b) => a - b)[values.length >> 1]!
+    }
+    const facts = Object.keys(figuresOf(run))
+      .filter(figure => median(other, figure) > 0)
+      .map(figure => [figure, rounded(median(own, figure) / median(other, figure))])
+    return { name: `${name}, this build / other build`, rows: [], facts: Object.fromEntries(facts) }
+  })
 }
 
 /** In the default order. Overload is the last one, because it leaves a backlog. */

@@ -13,6 +13,7 @@ import { type BenchCluster, type LayoutOptions, startLayout } from './bench-clus
 import { ConversationGraph, type PopulationShape } from './conversation-graph.ts'
 import type { LatencyRecorder, LatencySummary } from './latency.ts'
 import { closedLoop, lightOpenLoop, type OnDone, type Operation, openLoop, pause } from './load.ts'
+import { costsPerMessage, readCosts } from './message-costs.ts'
 import { OnlineUsers } from './online-users.ts'
 import { StoredPopulation } from './populate.ts'
 import { UsageMeter } from './usage.ts'
@@ -30,6 +31,8 @@ export interface OverloadPlan {
 }
 
 const warmupSeconds = 2
+/** More frequent samples would show in the 99th percentile. */
+const messageSampleMs = 30_000
 /** Time for the just-in-time compilers, before the first measurement with messages. */
 const firstWarmupSeconds = 6
 
@@ -114,9 +117,14 @@ export class Population {
   }
 
   /** Messages at a fixed rate. */
-  steady(name: string, seconds: number, perSecond: number): Promise<BenchRun> {
+  steady(
+    name: string,
+    seconds: number,
+    perSecond: number,
+    warmUp = warmupSeconds
+  ): Promise<BenchRun> {
     return this.#messages(name, plan =>
-      openLoop(this.#message, { perSecond, warmupSeconds, seconds, ...plan })
+      openLoop(this.#message, { perSecond, warmupSeconds: warmUp, seconds, ...plan })
     )
   }
 
@@ -231,24 +239,32 @@ export class Population {
     this.#onProgress(name)
     const { ackLatencies, deliveryLatencies } = this.#users
     let startedMs = 0
+    const costs: Awaited<ReturnType<typeof readCosts>>[] = []
     let parts: BenchRow[] = []
     const part = (label: string, latencies: LatencyRecorder): BenchRow => {
       const summary = latencies.summary()
       const perSecond = (summary.count * 1_000) / (performance.now() - startedMs)
       return { name: label, ...summary, perSecond, failed: 0 }
     }
-    const run = await measured(name, this.#own.cluster.control, plan =>
-      load({
-        onWindow: async edge => {
-          parts = [part('acked', ackLatencies), part('delivered', deliveryLatencies)]
-          await plan.onWindow(edge)
-          ackLatencies.reset()
-          deliveryLatencies.reset()
-          startedMs = performance.now()
-        }
-      })
+    const run = await measured(
+      name,
+      this.#own.cluster.control,
+      plan =>
+        load({
+          onWindow: async edge => {
+            parts = [part('acked', ackLatencies), part('delivered', deliveryLatencies)]
+            if (edge === 'end') costs.push(await readCosts(this.#own))
+            await plan.onWindow(edge)
+            if (edge === 'start') costs.push(await readCosts(this.#own))
+            ackLatencies.reset()
+            deliveryLatencies.reset()
+            startedMs = performance.now()
+          }
+        }),
+      messageSampleMs
     )
-    return { ...run, rows: [...run.rows, ...parts] }
+    const perMessage = costsPerMessage(costs[0]!, costs[1]!, run.rows[0]!.count)
+    return { ...run, rows: [...run.rows, ...parts], perMessage }
   }
 
   async #warmUp(): Promise<void> {

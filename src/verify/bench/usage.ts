@@ -54,11 +54,12 @@ export class UsageMeter {
   #sampling: Promise<void> | undefined
   #busiestPercent = 0
 
-  static async start(control: ClusterControl): Promise<UsageMeter> {
-    return new UsageMeter(control, await control.sample())
+  /** @param everyMs a sample takes some milliseconds of each process, and delays its messages. */
+  static async start(control: ClusterControl, everyMs = sampleMs): Promise<UsageMeter> {
+    return new UsageMeter(control, await control.sample(), everyMs)
   }
 
-  private constructor(control: ClusterControl, first: ClusterSample) {
+  private constructor(control: ClusterControl, first: ClusterSample, everyMs: number) {
     this.#control = control
     this.#first = first
     this.#add(first)
@@ -67,7 +68,7 @@ export class UsageMeter {
         this.#add(sample)
         this.#sampling = undefined
       })
-    }, sampleMs).unref()
+    }, everyMs).unref()
   }
 
   async stop(): Promise<Usage> {

@@ -1,0 +1,13 @@
+import { type KindName, kindNames } from '../protocol/packets/kinds.ts'
+
+function namesOf(direction: string): Readonly<Record<KindName, string>> {
+  const names = kindNames.map(kind => [kind, `packets_${direction}_${kind.toLowerCase()}_total`])
+  return Object.fromEntries(names)
+}
+
+/** The counters of the packets that enter or leave a process, by their kind. */
+export const packetMetrics = {
+  toPeers: namesOf('to_peers'),
+  toClients: namesOf('to_clients'),
+  fromClients: namesOf('from_clients')
+}
