@@ -1,7 +1,7 @@
-import { type KindName, kindNames } from '../protocol/packets/kinds.ts'
+import { type KindName, kinds } from '../protocol/packets/kinds.ts'
 
 function namesOf(direction: string): Readonly<Record<KindName, string>> {
-  const names = kindNames.map(kind => [kind, `packets_${direction}_${kind.toLowerCase()}_total`])
+  const names = Object.keys(kinds).map(kind => [kind, `packets_${direction}_${kind.toLowerCase()}_total`])
   return Object.fromEntries(names)
 }
 

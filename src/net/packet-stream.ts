@@ -1,7 +1,7 @@
 import { ByteWriter } from '../base/bytes.ts'
 import { RingsetError } from '../base/errors.ts'
 import { decodeFrame, encodeFrame, type Frame, FrameReader } from '../protocol/packets/frame.ts'
-import { isUrgent, type Packet } from '../protocol/packets/packet.ts'
+import { isUrgent, mayWait, type Packet } from '../protocol/packets/packet.ts'
 import type { TableView } from '../protocol/table/table-view.ts'
 import { type FrameQueue, HeldFrames, pieceBytes, type WriterPool } from './frame-queue.ts'
 import type { Transport, TransportOwner } from './transports/transport.ts'
@@ -101,7 +101,11 @@ export class PacketStream implements TransportOwner {
   readonly #turn: WriteTurn
   readonly #reader: FrameReader
   #writer: ByteWriter | undefined
+  /** Whether the end of this turn writes `#writer`. */
+  #isDue = false
   #held: HeldFrames | undefined
+  /** The owner calls `flush` regularly, so packets that `mayWait` cause no write. */
+  isFlushedRegularly = false
 
   /** @param limitBytes largest frame that is accepted before `authenticated`. */
   constructor(transport: Transport, owner: StreamOwner, turn: WriteTurn, limitBytes: number) {
@@ -165,6 +169,15 @@ export class PacketStream implements TransportOwner {
   }
 
   #open(packet: Packet | undefined): ByteWriter {
+    const writer = this.#writerFor(packet)
+    if (this.#isDue || writer !== this.#writer) return writer
+    if (this.isFlushedRegularly && packet !== undefined && mayWait(packet)) return writer
+    this.#isDue = true
+    this.#turn.add(this)
+    return writer
+  }
+
+  #writerFor(packet: Packet | undefined): ByteWriter {
     const writer = this.#writer
     if (writer !== undefined && writer.length < pieceBytes) return writer
     if (writer !== undefined) this.flush()
@@ -174,7 +187,6 @@ export class PacketStream implements TransportOwner {
       return (urgent ? this.#held.urgent : this.#held.bulk).open(this.#turn, !urgent)
     }
     this.#writer = this.#turn.takeWriter(this.transport.pendingBytes > 0)
-    this.#turn.add(this)
     return this.#writer
   }
 
@@ -182,6 +194,7 @@ export class PacketStream implements TransportOwner {
     const writer = this.#writer
     if (writer === undefined) return
     this.#writer = undefined
+    this.#isDue = false
     this.#write(writer)
   }
 

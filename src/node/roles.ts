@@ -527,7 +527,7 @@ class RoleBuilder implements NodeRoles {
     }
     return createReplica({
       ...ports,
-      config: { id: self.replicaId, ...raftSettings(config) },
+      config: { id: self.replicaId, ...raftSettings(config), thrifty: group.startsWith('router/') },
       tickMs: config.raft.tickMs,
       store,
       ...self.members,

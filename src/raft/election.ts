@@ -199,6 +199,7 @@ export function handleVoteRequest(state: RaftState, request: VoteRequest): boole
     if (state.voteSequence === 0) state.send(answer)
     else state.sendDurable(answer)
     if (granted) yieldPreVote(state, request)
+    else if (replacesCandidate(state, request)) campaign(state)
     return granted
   }
   const answer: RaftMessage = { type: 'voteAnswer', from, to, term, granted, commit, commitTerm }
@@ -211,6 +212,14 @@ export function handleVoteRequest(state: RaftState, request: VoteRequest): boole
     state.send(answer)
   }
   return granted
+}
+
+/**
+ * The candidate lacks entries, as a spare follower usually does, and this replica has no leader
+ * either. Waiting for the own timeout would only delay the election.
+ */
+function replacesCandidate({ config, role, term }: RaftState, request: VoteRequest): boolean {
+  return config.thrifty === true && config.preVote && role === 'follower' && request.term > term
 }
 
 /**
@@ -268,6 +277,7 @@ export function forgetLeader(state: RaftState, afterTicks: number): void {
   const held = state.heldPreVote
   state.heldPreVote = undefined
   const helped = held !== undefined && handleVoteRequest(state, held)
+  if (state.role !== 'follower') return
   const waitTicks = helped ? state.config.recampaignTicks : afterTicks
   const nowTicks = state.elapsed + state.lateTicks
   state.timeoutTicks = Math.min(state.timeoutTicks, nowTicks + waitTicks)

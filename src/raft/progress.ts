@@ -88,6 +88,10 @@ export class Progress {
    * leading.
    */
   silentTicks = 0
+  /** The last commit did not need this member. A thrifty leader sends its entries in batches. */
+  spare = false
+  /** The last entry that was sent before the latest heartbeat. */
+  sentBeforeHeartbeat = 0
   /** Highest commit index sent to the member. */
   sentCommit = 0
   /** Highest read round that the member answered. */
@@ -124,6 +128,8 @@ export class Progress {
     this.verify = false
     this.active = false
     this.silentTicks = 0
+    this.spare = false
+    this.sentBeforeHeartbeat = 0
     this.sentCommit = 0
     this.round = 0
     this.willing = false

@@ -125,6 +125,11 @@ export interface RaftConfig {
   readonly maxUncommittedBytes: number
   readonly preVote: boolean
   readonly checkQuorum: boolean
+  /**
+   * Sends at once only what a commit needs. The commit index, and the entries for further
+   * followers, wait for the next heartbeat at the latest (ADR 171). Default: false.
+   */
+  readonly thrifty?: boolean
 }
 
 /**
@@ -173,6 +178,8 @@ export interface RaftCore {
    * campaigns (pre-vote first) after `afterTicks`.
    */
   forgetLeader(afterTicks: number): void
+  /** A commit is overdue: all followers get their entries at once, until the next commit. */
+  sendToAll(): void
   reportUnreachable(peer: ReplicaId): void
   /**
    * The group is abandoned, and this replica provides its remaining data: all entries of its log

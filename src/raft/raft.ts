@@ -35,7 +35,9 @@ import {
   quorumHeard,
   readForPeer,
   reportSnapshot,
-  reportUnreachable
+  reportUnreachable,
+  sendBatch,
+  sendToAll
 } from './replication.ts'
 import { type RaftInitial, RaftState } from './state.ts'
 import type { MembershipTarget } from './types.ts'
@@ -98,6 +100,8 @@ export class Raft implements RaftCore {
     if (state.elapsed >= config.checkQuorumTicks) {
       state.elapsed = 0
       leaveHungDisk(state)
+      // A spare follower may have become the faster one.
+      sendToAll(state)
     }
     for (const member of state.progress.values()) {
       if (member.id !== state.id) member.countSilentTick(config.checkQuorumTicks)
@@ -110,7 +114,10 @@ export class Raft implements RaftCore {
     tickRepairs(state)
     leaveJoint(state)
     state.heartbeatElapsed++
-    if (heartbeatDue ?? state.heartbeatElapsed >= config.heartbeatTicks) broadcastHeartbeat(state)
+    if (heartbeatDue ?? state.heartbeatElapsed >= config.heartbeatTicks) {
+      broadcastHeartbeat(state)
+      sendBatch(state)
+    }
   }
 
   step(message: RaftMessage): void {
@@ -276,6 +283,10 @@ export class Raft implements RaftCore {
 
   forgetLeader(afterTicks: number): void {
     forgetLeader(this.#state, afterTicks)
+  }
+
+  sendToAll(): void {
+    sendToAll(this.#state)
   }
 
   reportUnreachable(peer: ReplicaId): void {

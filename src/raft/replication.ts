@@ -38,12 +38,41 @@ function pumpTo(state: RaftState, member: Progress): void {
     return
   }
   const { log } = state
-  while (member.next <= log.lastIndex && !member.inflight.full()) {
+  const mayWait = isRoutine(state, member)
+  const dueIndex = mayWait && member.spare ? state.batchIndex : log.lastIndex
+  while (member.next <= dueIndex && !member.inflight.full()) {
     if (!sendAppend(state, member)) return
   }
   const owed = Math.min(log.commit, member.next - 1)
-  if (member.verify || (owed > member.sentCommit && !member.inflight.full())) {
+  if (member.verify || (!mayWait && owed > member.sentCommit && !member.inflight.full())) {
     sendAppend(state, member)
+  }
+}
+
+/** Nothing waits at the start of a term, during a change of members or leader, or for a learner. */
+function isRoutine(state: RaftState, member: Progress): boolean {
+  return (
+    state.config.thrifty === true &&
+    state.transferTo === 0 &&
+    member.sentCommit >= Math.max(state.termStart, state.pendingChange) &&
+    !member.quarantined &&
+    state.isVoter(member.id)
+  )
+}
+
+/** Sends the waiting entries of spare followers. */
+export function sendBatch(state: RaftState): void {
+  if (state.config.thrifty !== true || state.batchIndex === state.log.lastIndex) return
+  state.batchIndex = state.log.lastIndex
+  state.pumpDue = true
+}
+
+/** Until the next commit shows which followers are the fastest, none of them is spare. */
+export function sendToAll(state: RaftState): void {
+  if (state.role !== 'leader') return
+  for (const member of state.progress.values()) {
+    if (member.spare) state.pumpDue = true
+    member.spare = false
   }
 }
 
@@ -98,6 +127,7 @@ export function broadcastHeartbeat(state: RaftState): void {
     // Never beyond the verified index: the rest of its log may come from another leader.
     const commit = Math.min(member.match, log.commit)
     member.sentCommit = Math.max(member.sentCommit, commit)
+    member.sentBeforeHeartbeat = member.next - 1
     state.send({
       type: 'heartbeat',
       from: state.id,
@@ -120,6 +150,7 @@ export function advanceCommit(state: RaftState): void {
   if (!state.log.commitTo(index)) return
   state.pumpDue = true
   for (const member of state.progress.values()) {
+    member.spare = state.config.thrifty === true && member.match < index
     if (member.healToken !== 0 && member.healIndex <= index) answerAmnesiac(state, member)
   }
 }
@@ -150,6 +181,7 @@ export function quorumHeard(state: RaftState): boolean {
 }
 
 function distrust(state: RaftState, member: Progress): void {
+  sendToAll(state)
   member.quarantine()
   member.becomeProbe(state.log.lastIndex + 1)
   state.pumpDue = true
@@ -260,10 +292,8 @@ export function handleHeartbeatAnswer(
   recordAnswer(state, member, answer.quarantined)
   member.willing = !answer.reluctant
   member.damaged = answer.damaged === true
-  if (
-    member.state !== 'snapshot' &&
-    (member.match < state.log.lastIndex || member.state === 'probe')
-  ) {
+  const expected = state.config.thrifty ? member.sentBeforeHeartbeat : state.log.lastIndex
+  if (member.state !== 'snapshot' && (member.match < expected || member.state === 'probe')) {
     // An append or its answer was lost, or is still in transit: an empty append behind it finds
     // out. Appends with entries would pile up on a slow link, because heartbeats overtake them.
     member.verify = true
@@ -282,6 +312,7 @@ export function handleHeartbeatAnswer(
 export function reportUnreachable(state: RaftState, peer: ReplicaId): void {
   const member = state.progress.get(peer)
   if (state.role !== 'leader' || member === undefined || member.state !== 'replicate') return
+  sendToAll(state)
   member.becomeProbe(member.match + 1)
   member.probeSent = true
 }

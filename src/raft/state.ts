@@ -120,6 +120,8 @@ export class RaftState {
   transferElapsed = 0
   /** `stableIndex` at the last check if the others had committed beyond it, else −1. */
   stableAtCheck = -1
+  /** Spare followers get the entries up to this index now. */
+  batchIndex = 0
   /** A follower may need entries or a commit index. */
   pumpDue = false
 
@@ -271,6 +273,7 @@ export class RaftState {
     this.transferTo = 0
     this.stableAtCheck = -1
     this.pumpDue = false
+    this.batchIndex = 0
     this.uncommittedBytes = 0
     this.snapshotsWanted.length = 0
     this.reads.drop(this.dropped)

@@ -110,6 +110,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
     this.#sentAtMs = this.#sinceMs
     const limitBytes = dialed ? welcomeLimitBytes : helloLimitBytes
     this.stream = new PacketStream(new SocketTransport(socket, slackBytes), this, turn, limitBytes)
+    this.stream.isFlushedRegularly = true
     host.faults?.watch(this.stream, dialed ? origin : undefined)
     if (dialed) socket.once('secureConnect', () => this.#sendHello())
   }
@@ -189,6 +190,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
     } else if (this.#isSilent(nowMs, limits)) {
       this.destroy()
     } else {
+      this.stream.flush()
       this.#keepAlive(nowMs, limits)
     }
   }

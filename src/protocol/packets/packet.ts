@@ -44,9 +44,18 @@ export type Packet<K extends KindName = KindName> = K extends KindName
 
 /**
  * `urgent` is used only for RAFT, see `isUrgent`. `low`: the packet is dropped first when a queue
- * grows.
+ * grows. `unhurried`: see `mayWait`.
  */
-export const priorities = { urgent: 0, normal: 8, low: 15 } as const
+export const priorities = { urgent: 0, normal: 8, unhurried: 12, low: 15 } as const
+
+/**
+ * Whether a link between nodes keeps the packet for its next write, for about 100 ms at most. On a
+ * CHANNEL, the priority applies only to the answer.
+ */
+export function mayWait({ kind, priority }: Packet): boolean {
+  if (kind === 'RECEIPTS') return true
+  return priority === priorities.unhurried && (kind === 'CHANNEL_OK' || kind === 'NOTIFY')
+}
 
 const plain: Partial<PacketHeader> = {}
 

@@ -2,9 +2,8 @@ import type { Membership } from '../types.ts'
 import type { LiveRow, Rows } from './state-machine.ts'
 import type { GroupStore } from './store.ts'
 
-/** Interval of writing immutable rows to the store. It is short, so that each batch stays small. */
-const addedHeldMs = 50
-const addedHeldMax = 500
+/** Immutable rows are written earlier if there are this many, so that each batch stays small. */
+const addedHeldMax = 128
 /**
  * Interval of writing the other rows. It is longer, so that a row that changes often is written
  * once for many entries. After a crash the log restores the changes.
@@ -29,7 +28,6 @@ export class HeldRows implements Rows {
   #writing: ReadonlyMap<string, Buffer | undefined> | undefined
   /** Readers that wait for the next write of all rows. */
   #readers: (() => void)[] = []
-  #addedMs: number
   #changedMs: number
   #writtenApplied: number
 
@@ -37,7 +35,6 @@ export class HeldRows implements Rows {
   constructor(store: GroupStore, nowMs: number, applied: number, wake: () => void) {
     this.#store = store
     this.#wake = wake
-    this.#addedMs = nowMs
     this.#changedMs = nowMs
     this.#writtenApplied = applied
   }
@@ -89,9 +86,7 @@ export class HeldRows implements Rows {
     const old = nowMs - this.#changedMs >= changedHeldMs
     const worth = changed > 0 || added.size > 0 || applied - this.#writtenApplied >= emptyEntriesMax
     const all = urgent || changed >= changedHeldMax || (old && worth)
-    const addedDue = added.size > 0 && nowMs - this.#addedMs >= addedHeldMs
-    if (!all && !addedDue && added.size < addedHeldMax) return false
-    this.#addedMs = nowMs
+    if (!all && added.size < addedHeldMax) return false
     this.#added = new Map()
     if (!all) {
       this.#writing = added

@@ -1,5 +1,6 @@
 import { assert } from '../../base/errors.ts'
 import type { Clock, Log, Metrics, Random } from '../../base/ports.ts'
+import { RoundTrip } from '../../base/retry/round-trip.ts'
 import { decodeMembership, encodeMembership } from '../membership-codec.ts'
 import { handOverTarget } from '../operator-rules.ts'
 import { Raft } from '../raft.ts'
@@ -59,21 +60,36 @@ export interface ReplicaOptions {
 
 interface PendingProposal {
   readonly term: number
+  readonly atMs: number
   readonly done: (outcome: ProposeOutcome) => void
 }
+
+/** Bounds of the time after which a leader sends an uncommitted entry to its spare followers. */
+const overdueMinMs = 3
+const overdueMaxMs = 50
 
 /** Proposals of this replica that are not applied yet, by index. */
 class PendingProposals {
   #proposals = new Map<number, PendingProposal>()
 
-  add(index: number, term: number, done: (outcome: ProposeOutcome) => void): void {
-    this.#proposals.set(index, { term, done })
+  readonly #commitTime = new RoundTrip()
+
+  add(index: number, proposal: PendingProposal): void {
+    this.#proposals.set(index, proposal)
   }
 
-  applied({ index, term }: LogEntry, results: readonly unknown[]): void {
+  /** Whether this proposal has taken much longer than the earlier ones. */
+  isOverdue(index: number, clock: Clock): boolean {
+    const proposal = this.#proposals.get(index)
+    if (proposal === undefined) return false
+    return clock.nowMs() - proposal.atMs > this.#commitTime.timeoutMs(overdueMinMs, overdueMaxMs)
+  }
+
+  applied({ index, term }: LogEntry, results: readonly unknown[], clock: Clock): void {
     const proposal = this.#proposals.get(index)
     if (proposal === undefined) return
     this.#proposals.delete(index)
+    this.#commitTime.sample(clock.nowMs() - proposal.atMs)
     if (this.#proposals.size === 0) this.#proposals = new Map()
     proposal.done(proposal.term === term ? { results } : 'lost')
   }
@@ -248,7 +264,7 @@ class Replica implements ReplicaApi {
   propose(data: Buffer, done: (outcome: ProposeOutcome) => void): Refusal | undefined {
     const at = this.#raft.propose([data])
     if (typeof at === 'string') return at
-    this.#proposals.add(at.index, at.term, done)
+    this.#proposals.add(at.index, { term: at.term, atMs: this.#options.clock.nowMs(), done })
     return undefined
   }
 
@@ -396,6 +412,11 @@ class Replica implements ReplicaApi {
     if (this.#abandoned) this.#raft.abandon()
     this.#reads.ask(token => this.#raft.readIndex(token) === undefined)
     this.#drain()
+    const isWaiting = this.#applyQueue.length === 0
+    if (isWaiting && this.#proposals.isOverdue(this.#applied + 1, this.#options.clock)) {
+      this.#raft.sendToAll()
+      this.#drain()
+    }
     this.#applySlice()
     this.#writeRows()
     if (this.#applyQueue.length > 0) this.#options.wake()
@@ -486,7 +507,7 @@ class Replica implements ReplicaApi {
       this.#raft.applied(entry.index, this.#membership)
     }
     this.#applied = entry.index
-    this.#proposals.applied(entry, results)
+    this.#proposals.applied(entry, results, this.#options.clock)
     if (this.#role === 'leader' && entry.term === this.#term) this.#setServing(true)
   }
 

@@ -79,7 +79,7 @@ export class SetCalls {
     setId: string,
     kind: K,
     payload: PayloadOf<K>,
-    routing: Partial<Pick<PacketHeader, 'slot' | 'slotEpoch'>>,
+    routing: Partial<Pick<PacketHeader, 'slot' | 'slotEpoch' | 'priority'>>,
     done: (result: CallResult<K>, call: SetCall) => void
   ): SetCall | undefined {
     const env = this.#env

@@ -271,7 +271,12 @@ function replica(
       machine: new WatchedMachine(machine, (index, entry, effect) =>
         replicaWatch.applied(api, site, index, entry, effect)
       ),
-      config: { ...raftConfig(world.swarm.tickMs), id: replicaId, preVote: !process.later },
+      config: {
+        ...raftConfig(world.swarm.tickMs),
+        id: replicaId,
+        preVote: !process.later,
+        thrifty: group !== arbiterGroup
+      },
       tickMs: world.swarm.tickMs,
       store: tampering.store?.(store, site) ?? store,
       bootstrap: { voters, outgoing: [], learners },

@@ -1,5 +1,6 @@
 import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
+import { priorities } from '../../../../protocol/packets/packet.ts'
 import { isGroup } from '../../../../protocol/session.ts'
 import type { RouterLimits } from '../../limits.ts'
 import { commandError, isCommandError } from '../../state/commands/command.ts'
@@ -97,7 +98,8 @@ export class ChannelSender {
         continue
       }
       const payload = { sourceSet, targetSet, routeEpoch, ...batch }
-      const call = calls.send(targetSet, 'CHANNEL', payload, {}, (result, call) =>
+      const priority = channel.needsAnswer ? priorities.normal : priorities.unhurried
+      const call = calls.send(targetSet, 'CHANNEL', payload, { priority }, (result, call) =>
         this.#answered(channel, call, result)
       )
       if (call === undefined) {
@@ -207,7 +209,9 @@ export class ChannelSender {
     const { acked } = machine.channels.outbox(rows, channel.targetSet)
     const items = channel.acked - acked
     if (target.trimming || items === 0) return
-    if (items < trimItems && nowMs - target.trimmedAtMs < trimMs) return
+    // At whole seconds, so that all channels and the receipts share one entry.
+    const isDue = Math.floor(nowMs / trimMs) > Math.floor(target.trimmedAtMs / trimMs)
+    if (items < trimItems && !isDue) return
     const writer = this.#proposals.open()
     if (writer === undefined) return
     target.trimming = true

@@ -80,6 +80,11 @@ export class OutgoingChannel {
     return { firstPosition, items: this.#collect(firstPosition, count) }
   }
 
+  /** Whether a late answer to the next batch could delay further items. */
+  get needsAnswer(): boolean {
+    return this.#probing || this.flights.length >= this.#limits.channelWindow / 2
+  }
+
   launched(call: SetCall, items: number): void {
     this.sent += items
     const used = this.sent + 1 - this.#freshFirst

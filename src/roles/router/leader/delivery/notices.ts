@@ -51,6 +51,7 @@ export class Notices {
   readonly #unsent: UnsentChanges<Change>
   #outgoing = new Map<string, Outgoing>()
   #signals = 0
+  #hasOnlyReceipts = true
 
   /** @param deliveredTo the receipt of the other member that is not stored yet; 0 = none. */
   constructor(
@@ -67,6 +68,11 @@ export class Notices {
   changed({ slot, session }: SessionRow, members: number, leads: boolean): void {
     if (leads) this.#add({ slot, session, members })
     else this.#unsent.keep({ slot, session, members })
+  }
+
+  /** A receipt that is not stored yet. It has waited at the device and the gateway already. */
+  delivered({ slot, session }: SessionRow, members: number): void {
+    this.#add({ slot, session, members }, true)
   }
 
   ownChanged({ slot, session }: SessionRow, uid: string, leads: boolean): void {
@@ -141,6 +147,7 @@ export class Notices {
 
   /** Sends the signals of this turn, and a leader also the changes. */
   flush(leads: boolean): void {
+    const hasSignals = this.#signals > 0
     this.#signals = 0
     if (leads) {
       for (const change of this.#unsent.takeDue()) this.#add(change)
@@ -150,6 +157,8 @@ export class Notices {
       }
     } else for (const change of this.#changes.values()) this.#unsent.keep(change)
     if (this.#changes.size > 0) this.#changes = new Map()
+    const ofReads = this.#hasOnlyReceipts && !hasSignals ? priorities.unhurried : priorities.normal
+    this.#hasOnlyReceipts = true
     if (this.#outgoing.size === 0) return
     const outgoing = this.#outgoing
     this.#outgoing = new Map()
@@ -157,13 +166,14 @@ export class Notices {
     for (const { transferId, transferBootId, items } of outgoing.values()) {
       const all = [...items.values()]
       const isUrgent = all.some(({ notice }) => notice.reads.length > 0)
-      const priority = isUrgent ? priorities.normal : priorities.low
+      const priority = isUrgent ? ofReads : priorities.low
       const notify = packet('NOTIFY', { transferBootId, items: all }, { priority })
       env.send(transferEndpoint(transferId), notify)
     }
   }
 
-  #add(change: Change): void {
+  #add(change: Change, isReceipt = false): void {
+    this.#hasOnlyReceipts &&= isReceipt
     const key = keyOf(change)
     const members = change.members | (this.#changes.get(key)?.members ?? 0)
     this.#changes.set(key, { ...change, members })

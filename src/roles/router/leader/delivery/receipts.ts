@@ -120,7 +120,7 @@ export class Receipts {
   #announce(item: Item, route: SessionRoute, row: SessionRow, checked: boolean): void {
     const member = route.members.indexOf(item.uid)
     const bit = 1 << (1 - member)
-    if ((route.localMembers & bit) !== 0) this.#notices.changed(row, bit, true)
+    if ((route.localMembers & bit) !== 0) this.#notices.delivered(row, bit)
     else if (!checked) this.#send(route, member, item)
   }
 
@@ -188,7 +188,8 @@ export class Receipts {
   }
 
   #delay(receipt: Receipt): void {
-    receipt.dueAtMs = this.#parts.env.nowMs() + storeAfterMs
+    // At whole seconds, so that many receipts share one entry.
+    receipt.dueAtMs = Math.floor((this.#parts.env.nowMs() + storeAfterMs) / 1_000) * 1_000
     this.#queue.delete(receipt)
     this.#queue.add(receipt)
   }
