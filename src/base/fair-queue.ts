@@ -69,13 +69,19 @@ export class FairQueue<T> {
 
   /** Removes the next item. */
   take(): T | undefined {
+    const item = this.peek()
+    if (item === undefined) return undefined
+    const [key, flow] = this.#flows.entries().next().value!
+    flow.deficit -= flow.waiting.get(item)!
+    this.remove(key, item)
+    return item
+  }
+
+  /** The next item. Its flow is the first one afterwards. */
+  peek(): T | undefined {
     for (const [key, flow] of this.#flows) {
       const [item, cost] = flow.waiting.entries().next().value!
-      if (flow.deficit >= cost) {
-        flow.deficit -= cost
-        this.remove(key, item)
-        return item
-      }
+      if (flow.deficit >= cost) return item
       flow.deficit += this.#quantum
       // Moves the flow to the end: the iteration reaches it again after all others.
       this.#flows.delete(key)

@@ -1,7 +1,10 @@
 import { type KindName, kinds } from '../protocol/packets/kinds.ts'
 
 function namesOf(direction: string): Readonly<Record<KindName, string>> {
-  const names = Object.keys(kinds).map(kind => [kind, `packets_${direction}_${kind.toLowerCase()}_total`])
+  const names = Object.keys(kinds).map(kind => [
+    kind,
+    `packets_${direction}_${kind.toLowerCase()}_total`
+  ])
   return Object.fromEntries(names)
 }
 

@@ -52,7 +52,11 @@ export class AddressBook {
       for (const role of roles) this.#learn(endpointOf(role), place)
     }
     this.#read(keeper.view())
-    keeper.onAdopted(view => this.#read(view))
+    let earlier = keeper.view().table
+    keeper.onAdopted(view => {
+      if (earlier === undefined || hasOtherPlaces(view.table!, earlier)) this.#read(view)
+      earlier = view.table
+    })
     placement.onPermitted = () => this.#read(keeper.view())
   }
 
@@ -107,7 +111,19 @@ interface NodeAddress {
   readonly address: string
 }
 
-function placesOf({ arbiters, sets }: RoutingTable): [EndpointId, NodeAddress][] {
+/** Unchanged sets are usually the same objects, so this examines only the others. */
+function hasOtherPlaces(table: RoutingTable, earlier: RoutingTable): boolean {
+  const changed = ({ arbiters, sets }: RoutingTable, other: RoutingTable): string =>
+    placesOf({ arbiters, sets: sets.filter((set, i) => set !== other.sets[i]) })
+      .map(([endpoint, { nodeId, address }]) => `${endpoint} ${nodeId} ${address}`)
+      .join('\n')
+  return changed(table, earlier) !== changed(earlier, table)
+}
+
+function placesOf({
+  arbiters,
+  sets
+}: Pick<RoutingTable, 'arbiters' | 'sets'>): [EndpointId, NodeAddress][] {
   const places: [EndpointId, NodeAddress][] = []
   const place = (endpoint: EndpointId, entry: NodeAddress): void => {
     places.push([endpoint, entry], [observerEndpoint(entry.nodeId), entry])

@@ -131,6 +131,11 @@ export class LevelGroupStore implements GroupStore, BatchSource {
     }
   }
 
+  readStates(keys: readonly string[], done: (values?: (Buffer | undefined)[]) => void): void {
+    // `getState` reports the damage when the row is needed.
+    this.#rows.getMany(keys).then(done, () => done())
+  }
+
   readRange(range: RowRange, done: (page: RowPage) => void): void {
     this.#reads.read(this.#rows.prefix, range, done)
   }

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { packet } from '../../src/protocol/packets/packet.ts'
 import { fakeTable } from '../support/fake-table-keeper.ts'
 import { numbered, pair, portOf, start, upTo } from '../support/linked-networks.ts'
@@ -48,6 +48,33 @@ describe('the routing table', () => {
     b.keeper.adopt(fakeTable(8, 'new'))
     await until('adopted', () => a.keeper.view().epoch === 8)
     expect(a.keeper.adoptions).toEqual(['adopted'])
+  })
+
+  it('also spreads over a link between sets, which has no pings while it is idle', async () => {
+    let nowMs = 0
+    const clock = { nowMs: () => nowMs, wallMs: Date.now }
+    const options = { clock, table: fakeTable(3), limits: { pingMs: 10 } }
+    const [a, b] = await pair(options, options)
+    const raiseLevel = ({ keeper }: typeof a) =>
+      Object.assign(keeper.view(), { table: { level: 3, sets: [] } })
+    const pings = () =>
+      [a, b].map(({ counts }) => counts.get('packets_to_peers_link_pong_total') ?? 0)
+    const passUntil = (what: string, holds: () => boolean) =>
+      until(what, () => ++nowMs > 0 && holds())
+    for (const one of [a, b]) raiseLevel(one)
+    a.network.send('x', 'y', numbered(1))
+    await passUntil('pings', () => pings().every(count => count > 1))
+
+    nowMs += 60_000
+    const before = pings()
+    const checks = vi.spyOn(a.keeper, 'view')
+    await passUntil('checks of the link', () => checks.mock.calls.length > 10)
+    expect(pings()).toEqual(before)
+
+    b.keeper.adopt(fakeTable(4))
+    raiseLevel(b)
+    await passUntil('adopted', () => a.keeper.view().epoch === 4)
+    expect(a.peers).toEqual(['y up'])
   })
 
   it('rides on every packet in the mode that always carries', async () => {

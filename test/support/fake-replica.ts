@@ -110,6 +110,10 @@ export class FakeReplica implements ReplicaApi {
     return this.#disk.rows.get(key)
   }
 
+  readAhead(): boolean {
+    return false
+  }
+
   readRows(range: RowRange, done: (page: RowPage) => void): void {
     done(pageOf(this.#disk.rows, range))
   }

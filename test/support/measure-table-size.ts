@@ -2,8 +2,8 @@
  * Size of the routing table of large clusters, and the time to adopt one: `node --import tsx
  * test/support/measure-table-size.ts`.
  */
-import { compileTable } from '../../src/protocol/table/compile-table.ts'
-import { decodeTable, encodeTable } from '../../src/protocol/table/table-codec.ts'
+import { compileEncoded } from '../../src/protocol/table/create-table-keeper.ts'
+import { encodeTable } from '../../src/protocol/table/table-codec.ts'
 import { sampleTable } from './sample-table.ts'
 
 const clusters = [
@@ -12,13 +12,22 @@ const clusters = [
   { sets: 450, slots: 32_768 }
 ]
 
+function medianMs(work: () => unknown): string {
+  const timesMs = Array.from({ length: 21 }, () => {
+    const startedMs = performance.now()
+    work()
+    return performance.now() - startedMs
+  })
+  return `${timesMs.sort((a, b) => a - b)[10]!.toFixed(1)} ms`
+}
+
 for (const { sets, slots } of clusters) {
-  const encoded = encodeTable(sampleTable(sets, slots))
-  const timesMs = Array.from({ length: 9 }, () => {
-    const { user, system } = process.cpuUsage()
-    compileTable(decodeTable(encoded))
-    const used = process.cpuUsage({ user, system })
-    return (used.user + used.system) / 1_000
-  }).sort((a, b) => a - b)
-  console.log(`${sets} sets, ${slots} slots: ${encoded.length} bytes, ${timesMs[4]!.toFixed(1)} ms`)
+  const table = sampleTable(sets, slots)
+  const earlier = compileEncoded(encodeTable(table))
+  const set = table.sets[0]!
+  const routers = set.routers.map(router => ({ ...router, state: 'down' as const }))
+  const encoded = encodeTable({ ...table, sets: table.sets.with(0, { ...set, routers }) })
+  const whole = medianMs(() => compileEncoded(encoded))
+  const change = medianMs(() => compileEncoded(encoded, earlier))
+  console.log(`${sets} sets, ${slots} slots: ${encoded.length} bytes, ${whole}; a change ${change}`)
 }

@@ -68,6 +68,7 @@ interface Wire {
 
 interface GroupOptions {
   readonly seed?: number
+  readonly thrifty?: boolean
   readonly trim?: TrimLimits
   /** Nodes that are not started at the beginning. */
   readonly down?: readonly number[]
@@ -138,7 +139,7 @@ export class ReplicaGroup {
     machine.onApplied = (index, text, sum) => this.onApplied(node, index, text, sum)
     node.machine = machine
     node.replica = createReplica({
-      config: { ...groupRaftConfig, id },
+      config: { ...groupRaftConfig, id, thrifty: this.#options.thrifty === true },
       tickMs: 10,
       store: node.disk.group('g'),
       machine,

@@ -7,7 +7,7 @@ import type { Swarm } from '../../src/verify/sim/swarm.ts'
 import type { World } from '../../src/verify/sim/world.ts'
 
 /** Two sets on fast machines, without faults except those of a script. */
-const calm: Partial<Swarm> = {
+export const calm: Partial<Swarm> = {
   sets: 2,
   routers: 3,
   arbiters: 3,
@@ -97,11 +97,11 @@ export const leaderOf = (world: World, group: string): SimProcess =>
 /** Calls `look` for all packets between processes. */
 export function watchPackets(
   { network }: World,
-  look: (packet: Packet, to: SimProcess) => void
+  look: (packet: Packet, to: SimProcess, from: SimProcess) => void
 ): void {
   const send = network.send.bind(network)
   network.send = (from, to, fromEndpoint, toEndpoint, sent) => {
-    look(sent, to)
+    look(sent, to, from)
     return send(from, to, fromEndpoint, toEndpoint, sent)
   }
 }

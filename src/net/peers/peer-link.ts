@@ -7,6 +7,7 @@ import { type Frame, linkIndex } from '../../protocol/packets/frame.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
 import type { LeaderHint } from '../../protocol/packets/layouts.ts'
 import { type Packet, packet } from '../../protocol/packets/packet.ts'
+import { LinkUse } from '../../protocol/table/link-use.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
 import { clientPeer, type LinkFaults } from '../faults/link-faults.ts'
 import { PacketStream, type StreamOwner, type WriteTurn } from '../packet-stream.ts'
@@ -50,6 +51,8 @@ export interface LinkHost {
 /** Fits a HELLO of 255 endpoints of 128 bytes, and a WELCOME with 1,000 hints. */
 const helloLimitBytes = 48 * 1024
 const welcomeLimitBytes = 256 * 1024
+/** The kernel probes an idle link after this time, so that firewalls keep it open. */
+const keepAliveMs = 30_000
 /** Time for a failed link to send its ERROR. */
 const closingMs = 1_000
 /**
@@ -86,6 +89,9 @@ export class PeerLink implements StreamOwner, ProcessLink {
   /** The reason why this side closed the link, or the ERROR of the peer. */
   failure: ErrorCode | undefined
   failureText = ''
+  isUsed = false
+  /** Undefined unless both ends are nodes. */
+  #use: LinkUse | undefined
   readonly #host: LinkHost
   #state: 'connecting' | 'greeting' | 'open' | 'closing'
   #sinceMs: number
@@ -168,6 +174,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
     this.#suspectedAtMs = this.#host.nowMs()
     // Only data from now on shows that the link works.
     this.#bytesRead = this.stream.transport.bytesRead
+    this.isUsed = true
     this.sendBare(packet('LINK_PING', {}))
   }
 
@@ -177,6 +184,12 @@ export class PeerLink implements StreamOwner, ProcessLink {
     this.#sinceMs += graceMs
     this.#heardAtMs += graceMs
     if (this.#suspectedAtMs > 0) this.#suspectedAtMs += graceMs
+    if (this.isUsed) this.#use?.used(nowMs)
+    this.isUsed = false
+    if (this.open && this.#use?.expects(this.#host.view(), nowMs) === false) {
+      this.#heardAtMs = nowMs
+      if (!this.#use.sends(this.#host.view(), nowMs)) return
+    }
     const { bytesRead } = this.stream.transport
     if (bytesRead !== this.#bytesRead) {
       this.#bytesRead = bytesRead
@@ -214,6 +227,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
       this.#sentAtMs = nowMs
     } else if (due && nowMs - this.#sentAtMs >= limits.pingMs / 2) {
       this.#sentAtMs = nowMs
+      this.#use?.shown(this.#host.view())
       // The peer does the same, so no answer is needed.
       this.process?.sendOwn(packet('LINK_PONG', {}), this)
     }
@@ -221,6 +235,7 @@ export class PeerLink implements StreamOwner, ProcessLink {
 
   onFrame(frame: Frame): void {
     if (this.#state === 'open') {
+      this.isUsed ||= frame.packet.kind !== 'LINK_PONG'
       this.#host.onLinkFrame(this, frame)
       return
     }
@@ -307,6 +322,10 @@ export class PeerLink implements StreamOwner, ProcessLink {
     this.secretIds = secretIds
     this.#state = 'open'
     this.openedAtMs = this.#host.nowMs()
+    if (this.purpose === 'node' && this.#host.purpose === 'node') {
+      this.#use = new LinkUse(this.#host.nodeId, nodeId, this.openedAtMs)
+      this.socket.setKeepAlive(true, keepAliveMs)
+    }
     this.stream.authenticated(this.#host.limits.frameBytes)
     this.#host.onLinkOpen(this, endpoints, hints)
   }

@@ -32,6 +32,8 @@ export interface ProcessLink {
   readonly stream: PacketStream
   /** Number of endpoints of this process that were announced on the connection. */
   announced: number
+  /** It has carried a packet other than LINK_PONG since its last check. */
+  isUsed: boolean
   process: PeerProcess | undefined
   suspect(): void
   destroy(): void
@@ -114,6 +116,7 @@ export class PeerProcess {
     const { stream } = link
     if (link.open && hasRoom(stream, sent, limits)) {
       metrics.count(packetMetrics.toPeers[sent.kind])
+      link.isUsed ||= sent.kind !== 'LINK_PONG'
       const { carrier } = this
       const view = keeper.view()
       const table = carrier.attachment(view)

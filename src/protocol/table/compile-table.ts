@@ -20,6 +20,17 @@ export function compileTable(table: RoutingTable, encoded = encodeTable(table)):
   return new CompiledTable(table, encoded)
 }
 
+const runIndexes = new WeakMap<RoutingTable['runs'], Uint16Array>()
+
+function runIndexOf({ runs, slotCount }: RoutingTable): Uint16Array {
+  const known = runIndexes.get(runs)
+  if (known !== undefined) return known
+  const index = new Uint16Array(slotCount)
+  for (const [number, { first, count }] of runs.entries()) index.fill(number, first, first + count)
+  runIndexes.set(runs, index)
+  return index
+}
+
 class CompiledTable implements TableView {
   readonly table: RoutingTable
   readonly epoch: number
@@ -37,10 +48,7 @@ class CompiledTable implements TableView {
     this.clusterTag = clusterTagOf(table.clusterId)
     this.contentHash = peekTable(encoded).contentHash
     this.encoded = encoded
-    this.#runOf = new Uint16Array(table.slotCount)
-    for (const [number, run] of table.runs.entries()) {
-      this.#runOf.fill(number, run.first, run.first + run.count)
-    }
+    this.#runOf = runIndexOf(table)
     this.#sets = new Map(table.sets.map(set => [set.id, set]))
     this.#moves = new Map(table.moves.map(move => [move.slot, move]))
   }

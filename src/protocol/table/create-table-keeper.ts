@@ -20,7 +20,7 @@ export interface TableKeeperOptions {
 /** Decoding of tables. Keepers of one process may share it. */
 export interface TableWork {
   /** Decodes and compiles a table. The view must not refer to `encoded`. Throws BAD_PACKET. */
-  compile(encoded: Buffer): TableView
+  compile(encoded: Buffer, earlier?: TableView): TableView
   /** Like `applyDelta`. Neither `base` nor the result may be modified. */
   expand(base: Buffer, delta: Buffer): Buffer | undefined
 }
@@ -29,13 +29,13 @@ export interface TableWork {
 const formerMax = 8
 
 /** Throws BAD_PACKET. */
-export function compileEncoded(encoded: Buffer): TableView {
-  return compileTable(decodeTable(encoded), Buffer.from(encoded))
+export function compileEncoded(encoded: Buffer, earlier?: TableView): TableView {
+  return compileTable(decodeTable(encoded, earlier?.table), Buffer.from(encoded))
 }
 
 /**
- * A keeper without a table. Implements rules E-2, E-3, E-7 and E-8 of docs/internals/routing-
- * table.md: only a strictly newer epoch is adopted.
+ * A keeper without a table. Implements rules E-2, E-3, E-7 and E-8 of
+ * docs/internals/routing-table.md: only a strictly newer epoch is adopted.
  */
 export function createTableKeeper(options: TableKeeperOptions = {}): TableKeeper {
   return new Keeper(options)
@@ -92,13 +92,13 @@ class Keeper implements TableKeeper {
     }
     // The content is decoded only now, because most tables are not newer. It must be valid before
     // the table is adopted or reported as a conflict.
-    const view = unlessMalformed(() => this.#work.compile(encoded))
+    const view = unlessMalformed(() => this.#work.compile(encoded, this.#view))
     if (view === undefined) return 'malformed'
     if (label.epoch === this.#view.epoch) {
       this.#options.onConflict?.(this.#view, label)
       return 'conflict'
     }
-    this.#adopt(view)
+    this.#adopt(view, isDelta(bytes) ? Buffer.from(bytes) : undefined)
     return 'adopted'
   }
 
@@ -117,11 +117,13 @@ class Keeper implements TableKeeper {
     return next.bytes ?? 'gap'
   }
 
-  #adopt(view: TableView): void {
+  /** @param delta from which the table was made. It is passed on as it is. */
+  #adopt(view: TableView, delta: Buffer | undefined): void {
     const { epoch, encoded } = this.#view
     if (epoch > 0) this.#former.push({ epoch, encoded })
     if (this.#former.length > formerMax) this.#former.shift()
     this.#updates.clear()
+    if (delta !== undefined) this.#updates.set(peekDelta(delta).baseEpoch, delta)
     this.#view = view
     for (const listener of this.#listeners) {
       // A listener has adopted a newer table, and all listeners have received it. They must not

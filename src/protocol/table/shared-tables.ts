@@ -20,11 +20,11 @@ export class SharedTables implements TableWork {
     this.#max = max
   }
 
-  compile(encoded: Buffer): TableView {
+  compile(encoded: Buffer, earlier?: TableView): TableView {
     const { contentHash } = peekTable(encoded)
     const known = this.#views.get(contentHash)
     // The bytes are compared, because the hash does not protect against forgery.
-    const view = known?.encoded.equals(encoded) ? known : compileEncoded(encoded)
+    const view = known?.encoded.equals(encoded) ? known : compileEncoded(encoded, earlier)
     this.#views.delete(contentHash)
     this.#views.set(contentHash, view)
     for (const oldest of this.#views.keys()) {

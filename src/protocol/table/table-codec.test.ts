@@ -5,7 +5,7 @@ import { thrownBy } from '../../../test/support/codes.ts'
 import { targetOwners } from './ring/ring.ts'
 import { runsOf } from './runs.ts'
 import type { GreyRule, RoutingTable, SetEntry, Tenant } from './table.ts'
-import { decodeTable, encodeTable, peekTable } from './table-codec.ts'
+import { contentHash, decodeTable, encodeTable, peekTable } from './table-codec.ts'
 
 const smallTable: RoutingTable = {
   clusterId: '00000000abcd',
@@ -254,3 +254,28 @@ function process(id: string, i: number) {
     weight: 1
   }
 }
+
+describe('a table that follows another one', () => {
+  const outcome = (decode: () => RoutingTable): unknown => {
+    try {
+      return decode()
+    } catch (error) {
+      return (error as Error).message
+    }
+  }
+
+  it('is decoded, or refused, as it is alone, whichever byte has changed', () => {
+    fc.assert(
+      fc.property(arbitraryTable, fc.nat(), fc.nat(3), (table, at, bit) => {
+        const encoded = encodeTable(table)
+        const earlier = decodeTable(encoded)
+        const end = encoded.length - 8
+        encoded[at % end]! ^= 1 << bit
+        encoded.writeBigUInt64BE(BigInt(contentHash(encoded.subarray(0, end))), end)
+        expect(outcome(() => decodeTable(encoded, earlier))).toEqual(
+          outcome(() => decodeTable(encoded))
+        )
+      })
+    )
+  })
+})

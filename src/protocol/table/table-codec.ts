@@ -18,6 +18,17 @@ import { lineageField } from './lineage.ts'
 import type { RoutingTable, SlotRun } from './table.ts'
 import { tableFault, tableLimits } from './table-rules.ts'
 
+/** A set, the runs or the pins of a decoded table. */
+interface TablePart {
+  readonly name: string
+  readonly bytes: Buffer
+  /** The texts that occur here for the first time. */
+  readonly texts: readonly string[]
+  readonly value: unknown
+}
+
+const partsOf = new WeakMap<RoutingTable, readonly TablePart[]>()
+
 /**
  * The texts of one table. Each distinct text is written once: 0 and the text the first time, then
  * its number (1 = the first text). Node ids, addresses and versions repeat for the processes of a
@@ -26,6 +37,57 @@ import { tableFault, tableLimits } from './table-rules.ts'
 class StringPool {
   readonly #numbers = new Map<string, number>()
   readonly #texts: string[] = []
+  /** The large parts that were read, in their order. */
+  readonly parts: TablePart[] = []
+  /** Those of an earlier table, while both tables have numbered the same texts. */
+  #earlier: readonly TablePart[]
+  readonly #reused = new Map<unknown, TablePart>()
+  readonly #encoded: Buffer
+
+  /** The arguments are only for reading. */
+  constructor(encoded: Buffer = Buffer.alloc(0), earlier: readonly TablePart[] = []) {
+    this.#encoded = encoded
+    this.#earlier = earlier
+  }
+
+  /** A field that is neither decoded nor encoded again if the earlier table had the same bytes. */
+  part<T>(name: string, field: Field<T>): Field<T> {
+    return {
+      ...field,
+      read: reader => {
+        const part = this.#reuse(reader, name) ?? this.#decode(reader, name, field)
+        this.parts.push(part)
+        return part.value as T
+      },
+      write: (writer, value) => {
+        const part = this.#reused.get(value)
+        if (part === undefined) return field.write(writer, value)
+        for (const text of part.texts) this.#numbers.set(text, this.#numbers.size + 1)
+        writer.raw(part.bytes)
+      }
+    }
+  }
+
+  #reuse(reader: ByteReader, name: string): TablePart | undefined {
+    const part = this.#earlier[this.parts.length]
+    const at = reader.position
+    if (part?.name !== name) return undefined
+    if (!part.bytes.equals(this.#encoded.subarray(at, at + part.bytes.length))) return undefined
+    reader.skip(part.bytes.length)
+    for (const text of part.texts) this.#texts.push(text)
+    this.#reused.set(part.value, part)
+    return part
+  }
+
+  #decode<T>(reader: ByteReader, name: string, field: Field<T>): TablePart {
+    const [start, known] = [reader.position, this.#texts.length]
+    const value = field.read(reader)
+    const texts = this.#texts.slice(known)
+    const earlier = this.#earlier[this.parts.length]?.texts
+    if (earlier?.length !== texts.length || texts.some((text, i) => text !== earlier[i]))
+      this.#earlier = []
+    return { name, bytes: Buffer.from(reader.since(start)), texts, value }
+  }
 
   /**
    * @param limitBytes a longer new text causes BAD_PACKET. A repeated text was checked when it was
@@ -99,9 +161,12 @@ function layoutOf(pool: StringPool, level: number) {
   const prefix = pool.text(tableLimits.tenantPrefixBytes)
   const tenant = struct({ id, prefix, first: uint(), count: uint() })
   const firstLevel = {
-    sets: list(set, tableLimits.sets),
-    runs: runsField(list(struct({ count: uint(), setId: id, slotEpoch: uint() }))),
-    pins: list(pin, tableLimits.pins),
+    sets: list(pool.part('set', set), tableLimits.sets),
+    runs: pool.part(
+      'runs',
+      runsField(list(struct({ count: uint(), setId: id, slotEpoch: uint() })))
+    ),
+    pins: pool.part('pins', list(pin, tableLimits.pins)),
     arbiters: list(struct(replica), tableLimits.arbiters),
     moves: list(struct({ slot: uint(), to: id, epoch: uint() }), tableLimits.moves),
     grey: list(rule, tableLimits.greyRules),
@@ -127,10 +192,10 @@ function runsField(field: Field<Omit<SlotRun, 'first'>[]>): Field<SlotRun[]> {
     ...field,
     read: reader => {
       let next = 0
-      return field.read(reader).map(run => {
+      return field.read(reader).map(({ count, setId, slotEpoch }) => {
         const first = next
-        next += run.count
-        return { first, ...run }
+        next += count
+        return { first, count, setId, slotEpoch }
       })
     }
   }
@@ -153,20 +218,24 @@ export function encodeTable(table: RoutingTable): Buffer {
 /**
  * Throws BAD_PACKET unless `encoded` is the canonical form of a valid table. Keeps no reference to
  * `encoded`. The fields of unknown feature levels are skipped: forward the received bytes.
+ *
+ * @param earlier a result of this function. The new one shares its unchanged sets, runs and pins.
  */
-export function decodeTable(encoded: Buffer): RoutingTable {
+export function decodeTable(encoded: Buffer, earlier?: RoutingTable): RoutingTable {
   const label = peekTable(encoded)
   if (contentHash(encoded.subarray(0, -hashBytes)) !== label.contentHash) {
     throw new RingsetError('BAD_PACKET', 'a routing table does not match its hash')
   }
   const reader = new ByteReader(encoded, 0, encoded.length - hashBytes)
-  const table = read(reader)
+  const pool = new StringPool(encoded, earlier && partsOf.get(earlier))
+  const table = read(reader, pool)
   if (table.level <= highestLevel) reader.end()
-  const fault = tableFault(table)
+  const fault = tableFault(table, earlier)
   if (fault !== undefined) throw new RingsetError('BAD_PACKET', `a bad routing table: ${fault}`)
-  if (!write(table).finish().equals(encoded.subarray(0, reader.position))) {
+  if (!write(table, pool).finish().equals(encoded.subarray(0, reader.position))) {
     throw new RingsetError('BAD_PACKET', 'a routing table is not in canonical form')
   }
+  partsOf.set(table, pool.parts)
   return table
 }
 
@@ -195,21 +264,21 @@ function readHead(reader: ByteReader): Pick<RoutingTable, 'clusterId' | 'epoch'>
 }
 
 /** All bytes except the hash. */
-function write(table: RoutingTable): ByteWriter {
+function write(table: RoutingTable, pool = new StringPool()): ByteWriter {
   const writer = new ByteWriter(4_096)
   writer.u8(format)
   writer.u48(Number.parseInt(table.clusterId, 16))
   writer.varint(table.epoch)
   writer.u8(Math.log2(table.slotCount))
   writer.varint(table.level)
-  layoutOf(new StringPool(), table.level).write(writer, table as Mutable<Required<RoutingTable>>)
+  layoutOf(pool, table.level).write(writer, table as Mutable<Required<RoutingTable>>)
   return writer
 }
 
 /** Fields have mutable values, but writing does not change them. */
 type Mutable<T> = T extends object ? { -readonly [K in keyof T]: Mutable<T[K]> } : T
 
-function read(reader: ByteReader): RoutingTable {
+function read(reader: ByteReader, pool: StringPool): RoutingTable {
   const head = readHead(reader)
   const exponent = reader.u8()
   if (exponent > Math.log2(tableLimits.slotCount)) {
@@ -217,7 +286,7 @@ function read(reader: ByteReader): RoutingTable {
   }
   const slotCount = 2 ** exponent
   const level = reader.varint()
-  return { ...head, slotCount, level, ...layoutOf(new StringPool(), level).read(reader) }
+  return { ...head, slotCount, level, ...layoutOf(pool, level).read(reader) }
 }
 
 /**

@@ -76,8 +76,10 @@ function validText(text: string, limitBytes: number): boolean {
 /**
  * The first violated rule, or undefined for a valid table. Checks limits, order, references, and
  * that runs have no gaps and are minimal, so that equal content has equal bytes.
+ *
+ * @param valid an earlier table. Sets and runs that both share are not checked again.
  */
-export function tableFault(table: RoutingTable): string | undefined {
+export function tableFault(table: RoutingTable, valid?: RoutingTable): string | undefined {
   if (!clusterIdPattern.test(table.clusterId)) return 'the cluster id is not 12 hex digits'
   if (!whole(table.epoch, 1, tableLimits.epoch)) return 'the epoch is out of range'
   if (!whole(table.level, 1, tableLimits.level)) return 'the feature level is out of range'
@@ -86,8 +88,8 @@ export function tableFault(table: RoutingTable): string | undefined {
     return 'the slot count is not a power of two within the limit'
   }
   return (
-    setsFault(table) ??
-    runsFault(table) ??
+    setsFault(table, valid) ??
+    runsFault(table, valid) ??
     tenantsFault(table) ??
     pinsFault(table) ??
     arbitersFault(table.arbiters) ??
@@ -99,11 +101,11 @@ export function tableFault(table: RoutingTable): string | undefined {
   )
 }
 
-function setsFault(table: RoutingTable): string | undefined {
+function setsFault(table: RoutingTable, valid?: RoutingTable): string | undefined {
   if (table.sets.length === 0 || table.sets.length > tableLimits.sets) return 'too few or many sets'
   if (!ascending(table.sets, set => set.id)) return 'sets are not sorted by id'
-  for (const set of table.sets) {
-    const fault = setFault(set)
+  for (const [i, set] of table.sets.entries()) {
+    const fault = set === valid?.sets[i] ? undefined : setFault(set)
     if (fault !== undefined) return fault
   }
   if (processCount(table.sets) > tableLimits.processes) return 'too many processes'
@@ -147,8 +149,11 @@ function setFault(set: SetEntry): string | undefined {
   return undefined
 }
 
-function runsFault(table: RoutingTable): string | undefined {
+function runsFault(table: RoutingTable, valid?: RoutingTable): string | undefined {
   const sets = new Set(table.sets.map(set => set.id))
+  const isKnown =
+    table.runs === valid?.runs && table.slotCount === valid.slotCount && table.epoch >= valid.epoch
+  if (isKnown && valid.sets.every(({ id }) => sets.has(id))) return undefined
   let next = 0
   let before: { setId: string; slotEpoch: number } | undefined
   for (const run of table.runs) {

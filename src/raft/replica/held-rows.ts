@@ -14,6 +14,8 @@ const changedHeldMax = 1_024
  * Entries that changed no row: their index is recorded with the next change, or after this many.
  */
 const emptyEntriesMax = 1_000
+/** Above this number, the rows that were read ahead and not used are dropped. */
+const aheadMax = 16_384
 
 /**
  * Row changes of applied entries that the database does not have yet. At most one write is in
@@ -26,6 +28,9 @@ export class HeldRows implements Rows {
   #changed = new Map<string, Buffer | LiveRow | undefined>()
   /** The rows of the write in progress. */
   #writing: ReadonlyMap<string, Buffer | undefined> | undefined
+  /** Rows that were read ahead; for a read in progress, its number. A change removes the row. */
+  #ahead = new Map<string, Buffer | undefined | number>()
+  #readsAhead = 0
   /** Readers that wait for the next write of all rows. */
   #readers: (() => void)[] = []
   #changedMs: number
@@ -44,20 +49,45 @@ export class HeldRows implements Rows {
     if (added !== undefined) return added
     if (this.#changed.has(key)) return encoded(this.#changed.get(key))
     if (this.#writing?.has(key)) return this.#writing.get(key)
-    return this.#store.getState(key)
+    const ahead = this.#ahead.get(key)
+    return this.#ahead.delete(key) && typeof ahead !== 'number' ? ahead : this.#store.getState(key)
+  }
+
+  /** See `ReplicaApi.readAhead`. */
+  readAhead(wanted: readonly string[], done?: () => void): boolean {
+    // A map that is used for long keeps deleted items from the garbage collector (ADR 78).
+    if (this.#ahead.size === 0 || this.#ahead.size > aheadMax) this.#ahead = new Map()
+    const keys = wanted.filter(key => !this.#ahead.has(key) && !this.#holds(key))
+    if (keys.length === 0) return false
+    const number = ++this.#readsAhead
+    for (const key of keys) this.#ahead.set(key, number)
+    this.#store.readStates(keys, values => {
+      for (const [i, key] of keys.entries()) {
+        if (values !== undefined && this.#ahead.get(key) === number) this.#ahead.set(key, values[i])
+      }
+      done?.()
+    })
+    return true
+  }
+
+  #holds(key: string): boolean {
+    return this.#added.has(key) || this.#changed.has(key) || this.#writing?.has(key) === true
   }
 
   put(key: string, value: Buffer | LiveRow): void {
+    this.#ahead.delete(key)
     this.#changed.set(key, value)
   }
 
   add(key: string, value: Buffer): void {
+    this.#ahead.delete(key)
     // A pending deletion must not remove the new row.
     this.#changed.delete(key)
     this.#added.set(key, value)
   }
 
   delete(key: string): void {
+    this.#ahead.delete(key)
     this.#added.delete(key)
     this.#changed.set(key, undefined)
   }
@@ -108,6 +138,7 @@ export class HeldRows implements Rows {
 
   /** After a snapshot replaced all rows. */
   reset(applied: number): void {
+    this.#ahead = new Map()
     this.#added.clear()
     this.#changed = new Map()
     this.#writtenApplied = applied

@@ -41,6 +41,11 @@ export interface ReplicaApi {
    */
   readRows(range: RowRange, done: (page: RowPage) => void): void
   /**
+   * Reads rows off the event loop, so that the next `getRow` of each does not wait for the disk.
+   * False if there is nothing to read: `done` is not called then.
+   */
+  readAhead(keys: readonly string[], done: () => void): boolean
+  /**
    * A frozen view of all rows, with everything applied before the call. `done` runs in a later
    * turn, without a view unless the replica leads then. The caller closes the view.
    */

@@ -246,6 +246,13 @@ class Replica implements ReplicaApi {
     return this.#rows.get(key)
   }
 
+  readAhead(keys: readonly string[], done: () => void): boolean {
+    return this.#rows.readAhead(keys, () => {
+      done()
+      this.#options.wake()
+    })
+  }
+
   readRows(range: RowRange, done: (page: RowPage) => void): void {
     this.#rows.whenStored(() =>
       this.#store.readRange(range, page => {
@@ -434,6 +441,7 @@ class Replica implements ReplicaApi {
     assert(append !== undefined || afterAppend.length === 0, 'only a write delays messages')
     if (append !== undefined) {
       this.#trimmer.grown(append.entries)
+      if (this.#role === 'follower') this.#readAheadFor(append.entries)
       this.#appending++
       this.#store.write(
         {
@@ -458,6 +466,15 @@ class Replica implements ReplicaApi {
     for (const { token, index } of ready.reads) this.#reads.confirm(token, index, this.#applied)
     for (const token of ready.droppedReads) this.#reads.drop(token)
     for (const peer of ready.snapshotsWanted) this.#sender.start(peer)
+  }
+
+  /** A follower has time for this until the entries are committed. A leader has done it before. */
+  #readAheadFor(entries: readonly LogEntry[]): void {
+    const keys: string[] = []
+    for (const { kind, data } of entries) {
+      if (kind === entryKinds.normal) this.#machine.addUncached?.(data, keys)
+    }
+    if (keys.length > 0) this.#rows.readAhead(keys)
   }
 
   #changed(change: { role: Role; leader: ReplicaId; term: number }): void {

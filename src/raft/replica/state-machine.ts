@@ -31,6 +31,8 @@ export interface StateMachine {
    * has validated it, so this is a broken invariant.
    */
   apply(index: number, data: Buffer, rows: Rows): unknown[]
+  /** Adds the keys of rows that `apply` will probably read from the disk. It changes no state. */
+  addUncached?(data: Buffer, keys: string[]): void
   /** All rows were replaced (snapshot installed): clear all caches. */
   reset(): void
 }

@@ -20,6 +20,11 @@ export interface GroupStore {
 
   // State machine rows. Keys compare by their UTF-8 bytes.
   getState(key: string): Buffer | undefined
+  /** The same for several keys, off the event loop. Undefined if any row is unreadable. */
+  readStates(
+    keys: readonly string[],
+    done: (values?: readonly (Buffer | undefined)[]) => void
+  ): void
   /**
    * Rows in order, as stored at the time of the call. `done` runs in a later turn, unless the
    * process ends first.

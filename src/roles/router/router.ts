@@ -11,7 +11,13 @@ import type { RaftMessage } from '../../raft/types.ts'
 import { Admission, type RouterParts } from './leader/admission.ts'
 import type { SinkStatus } from './leader/journal/event-source.ts'
 import { LeaderHints } from './leader/leader-hints.ts'
-import { createLeaderParts, type LeaderPart, type LeaderParts } from './leader/leader-parts.ts'
+import {
+  createLeaderParts,
+  type LeaderPart,
+  type LeaderParts,
+  type TurnSteps,
+  turnStepsOf
+} from './leader/leader-parts.ts'
 import { Listing } from './leader/listing.ts'
 import { isAnswer, Replies } from './leader/replies.ts'
 import { ElectionQueue } from './leader/requests/election-queue.ts'
@@ -48,6 +54,7 @@ export class Router implements Role {
   readonly #leader: LeaderParts
   /** The same parts, in the order in which they are called. */
   readonly #leaderParts: readonly LeaderPart[]
+  readonly #steps: TurnSteps
   readonly #announcer: Announcer
   #ledTerm = 0
   #messages = 0
@@ -105,6 +112,7 @@ export class Router implements Role {
       survives: () => this.#listing.survivor && replica.abandon()
     })
     this.#leaderParts = Object.values(this.#leader)
+    this.#steps = turnStepsOf(this.#leaderParts)
     const announcement = () =>
       announcementOf(options, env.bootId, this.#stoppingSinceMs !== undefined)
     this.#announcer = new Announcer(env, arbiters, announcement, options.announceMs)
@@ -157,7 +165,7 @@ export class Router implements Role {
     if (quiet) this.#listing.noticeRemoval()
     else this.#replica.tick()
     this.#followLeadership()
-    if (this.#ledTerm !== 0) for (const part of this.#leaderParts) part.tick?.()
+    if (this.#ledTerm !== 0) for (const tick of this.#steps.tick) tick()
     if (!quiet) this.#announcer.tick()
   }
 
@@ -198,20 +206,20 @@ export class Router implements Role {
     this.#submit()
     let hasCommands = this.#handleWaiting()
     if (this.#ledTerm !== 0) {
-      for (const part of this.#leaderParts) if (part.resume?.() === true) hasCommands = true
+      for (const resume of this.#steps.resume) if (resume()) hasCommands = true
     }
     if (hasCommands) this.#submit()
-    for (const part of this.#leaderParts) part.flush?.(this.#ledTerm !== 0)
+    for (const flush of this.#steps.flush) flush(this.#ledTerm !== 0)
     // Reads between entries add rows to the caches too.
     this.#machine.catalog.trim()
   }
 
   #submit(): void {
     do {
-      for (const part of this.#leaderParts) part.submit?.()
+      for (const submit of this.#steps.submit) submit()
       this.#replica.flush()
       this.#followLeadership()
-    } while (this.#leader.requests.waiting > 0 && this.#leader.proposals.hasRoom())
+    } while (this.#leader.requests.maySubmit)
   }
 
   #handleWaiting(): boolean {

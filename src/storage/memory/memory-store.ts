@@ -196,6 +196,11 @@ class MemoryGroupStore implements GroupStore {
     return this.#written.rows.get(key)
   }
 
+  readStates(keys: readonly string[], done: (values: (Buffer | undefined)[]) => void): void {
+    const values = keys.map(key => this.getState(key))
+    this.#queue(undefined, false, () => done(values))
+  }
+
   readRange(range: RowRange, done: (page: RowPage) => void): void {
     const page = pageOf(this.#written.rows, range)
     this.#queue(undefined, false, () => done(page))

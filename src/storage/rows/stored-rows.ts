@@ -23,11 +23,14 @@ export class StoredRows {
   get(key: string): Buffer | undefined {
     this.#reserve(key.length * 3)
     const rowKey = this.#scratch.subarray(0, this.#writeKey(key))
-    const stored = this.#level.getSync(rowKey)
-    if (stored === undefined) return undefined
-    const value = unseal(rowKey, stored)
-    if (value === undefined) throw rowDamaged(key)
-    return value
+    return checked(key, rowKey, this.#level.getSync(rowKey))
+  }
+
+  /** Like `get`, in another thread. */
+  async getMany(keys: readonly string[]): Promise<(Buffer | undefined)[]> {
+    const rowKeys = keys.map(key => Buffer.concat([this.prefix, Buffer.from(key)]))
+    const stored = await this.#level.getMany(rowKeys)
+    return stored.map((value, i) => checked(keys[i]!, rowKeys[i]!, value))
   }
 
   /**
@@ -73,4 +76,11 @@ export class StoredRows {
     this.#scratch = Buffer.allocUnsafe(neededBytes * 2)
     this.#scratch.set(this.prefix)
   }
+}
+
+function checked(key: string, rowKey: Buffer, stored: Buffer | undefined): Buffer | undefined {
+  if (stored === undefined) return undefined
+  const value = unseal(rowKey, stored)
+  if (value === undefined) throw rowDamaged(key)
+  return value
 }

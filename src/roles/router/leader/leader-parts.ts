@@ -24,6 +24,7 @@ import { Proposals } from './proposals.ts'
 import { Proposer } from './proposer.ts'
 import { RecordRequests } from './records/record-requests.ts'
 import type { Replies } from './replies.ts'
+import { ReadAhead } from './requests/read-ahead.ts'
 import { Reads } from './requests/reads.ts'
 import { Requests } from './requests/requests.ts'
 import { SequenceAllocator } from './requests/sequence-allocator.ts'
@@ -100,11 +101,22 @@ export function createLeaderParts(ports: LeaderPorts) {
   const groups = new GroupRequests(parts, proposals)
   const quotas = new Quotas(env, limits)
   const storage = new StorageQuota(parts, limits)
-  const requests = new Requests({ ...shared, limits, leases, sequences, groups, quotas, storage })
+  const readAhead = new ReadAhead(parts)
+  const requests = new Requests({
+    readAhead,
+    ...shared,
+    limits,
+    leases,
+    sequences,
+    groups,
+    quotas,
+    storage
+  })
   const puller = new GapPuller(parts, routes, proposals)
   const eraser = new Eraser(parts, proposals)
   const moving = { ...shared, survives, arbiterReachable }
   return {
+    readAhead,
     // Fills the entry that `proposals` submits.
     requests,
     // Fails the unlogged commands of a term before later parts propose those of the next one.
@@ -131,7 +143,7 @@ export function createLeaderParts(ports: LeaderPorts) {
     // Ends calls that have timed out before the following parts repeat them.
     calls: parts.calls,
     sender: new ChannelSender(parts, routes, limits, proposals),
-    receiver: new ChannelReceiver(parts, admission, routes, proposals, replies),
+    receiver: new ChannelReceiver(parts, admission, routes, proposals, replies, readAhead),
     puller,
     restrictions: new RestrictionSender(parts, proposals),
     eraser,
@@ -141,3 +153,15 @@ export function createLeaderParts(ports: LeaderPorts) {
     mover: new SlotMover(moving, puller, ports.arbiters)
   } satisfies Record<string, LeaderPart>
 }
+
+/** The methods that run in each turn or tick, of the parts that have them. */
+export function turnStepsOf(parts: readonly LeaderPart[]) {
+  return {
+    tick: parts.flatMap(part => part.tick?.bind(part) ?? []),
+    submit: parts.flatMap(part => part.submit?.bind(part) ?? []),
+    resume: parts.flatMap(part => part.resume?.bind(part) ?? []),
+    flush: parts.flatMap(part => part.flush?.bind(part) ?? [])
+  }
+}
+
+export type TurnSteps = ReturnType<typeof turnStepsOf>

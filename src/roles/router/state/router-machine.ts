@@ -20,6 +20,17 @@ export class RouterMachine extends RouterState implements StateMachine {
     return results
   }
 
+  /** Commands have no length, so this ends at the first one that is no message. */
+  addUncached(data: Buffer, keys: string[]): void {
+    const reader = new ByteReader(data)
+    const add = (slot: number, session: string) => this.sessions.addUncached(slot, session, keys)
+    for (let { count } = readEntryHeader(reader); count > 0; count--) {
+      const { listSessions } = handlerOf(reader.u8())
+      if (listSessions === undefined) return
+      listSessions(reader, data, add)
+    }
+  }
+
   reset(): void {
     this.catalog.reset()
   }

@@ -1,6 +1,8 @@
 import { type CarryMode, TableCarrier } from '../../../protocol/carrier.ts'
 import type { EndpointId } from '../../../protocol/endpoint.ts'
+import { observerEndpoint } from '../../../protocol/endpoint.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
+import { LinkUse } from '../../../protocol/table/link-use.ts'
 import type { SimProcess } from './sim-process.ts'
 
 /** A packet on a link. Without endpoints it is for the link itself. */
@@ -35,6 +37,10 @@ export class Side {
   carrier = new TableCarrier('stamp')
   /** The last state of the other process that was reported to this one. */
   state: 'unknown' | 'up' | 'lost' | 'down' | 'gone' = 'unknown'
+  /** Undefined unless both ends are nodes. */
+  use: LinkUse | undefined
+  /** The other end is silent, but this one has not expected anything. */
+  isUnwatched = false
   lostNumber = 0
   peerBootId = 0
   /** Identifies the current silence; 0: none. */
@@ -56,6 +62,9 @@ export class Side {
   }
 
   begin(carry: CarryMode): void {
+    const [own, peer] = [this.process, this.other.process]
+    const isOfNodes = [own, peer].every(one => one.endpoints.includes(observerEndpoint(one.nodeId)))
+    this.use = isOfNodes ? new LinkUse(own.nodeId, peer.nodeId, own.nowMs()) : undefined
     this.open = true
     this.held = []
     this.carrier = new TableCarrier(carry, this.process.keeper)

@@ -153,6 +153,11 @@ export class SimNetwork {
       side.waiting.push(envelope)
       return true
     }
+    if (sent.kind !== 'LINK_PONG') side.use?.used(from.nowMs())
+    if (side.isUnwatched) {
+      side.isUnwatched = false
+      this.#refresh(side.link)
+    }
     envelope.table = side.carrier.attachment(view)
     if (envelope.table !== undefined) side.carrier.attached(epoch)
     this.#transmit(side, this.#world.swarm.wire ? this.#throughWire(envelope) : envelope)
@@ -217,6 +222,7 @@ export class SimNetwork {
     if (side.link.connection !== connection || !side.open) return
     const { process, carrier, other } = side
     const { packet: received, epoch, table } = envelope
+    if (received.kind !== 'LINK_PONG') side.use?.used(process.nowMs())
     carrier.onEpoch(epoch)
     if (table !== undefined && !table.equals(process.keeper.view().encoded)) {
       const adoption = process.keeper.adopt(Buffer.from(table))
@@ -350,9 +356,11 @@ export class SimNetwork {
   #pingLater(link: Link, connection: number): void {
     this.#world.kernel.schedule(pingMs, () => {
       if (link.connection !== connection) return
-      for (const { open, process, other } of [link.a, link.b]) {
+      for (const { open, process, other, use } of [link.a, link.b]) {
         if (!open || !process.alive || process.paused) continue
-        this.send(process, other.process, undefined, undefined, packet('LINK_PING', {}))
+        if (use?.sends(process.keeper.view(), process.nowMs()) === false) continue
+        use?.shown(process.keeper.view())
+        this.send(process, other.process, undefined, undefined, packet('LINK_PONG', {}))
       }
       this.#pingLater(link, connection)
     })
@@ -382,7 +390,9 @@ export class SimNetwork {
    * The timeout has passed. This side closes the connection, and the other is notified if possible.
    */
   #giveUp(side: Side): void {
-    if (side.process.paused || !side.process.alive) {
+    const { process, use } = side
+    side.isUnwatched = use?.expects(process.keeper.view(), process.nowMs()) === false
+    if (process.paused || !process.alive || side.isUnwatched) {
       side.silentSince = 0
       return
     }

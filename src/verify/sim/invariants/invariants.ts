@@ -229,6 +229,10 @@ export class WatchedMachine implements StateMachine {
     this.#onApplied = onApplied
   }
 
+  addUncached(data: Buffer, keys: string[]): void {
+    this.#machine.addUncached?.(data, keys)
+  }
+
   apply(index: number, data: Buffer, rows: Rows): unknown[] {
     this.#rows = rows
     this.#effect = 0

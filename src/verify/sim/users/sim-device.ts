@@ -92,6 +92,8 @@ export class SimDevice implements ClientEnd {
   /** Unfinished sends since the last start. */
   #unfinished = 0
   sending = true
+  /** No history, read marks, signals or presence. */
+  onlyMessages = false
 
   constructor(
     world: DeviceContext,
@@ -274,7 +276,7 @@ export class SimDevice implements ClientEnd {
       if (this.#life !== life) return
       this.#core?.tick()
       if (this.#life === life) this.rooms.tick(this.sending)
-      if (this.#core !== undefined) this.presence.tick(this.#core, this.sending)
+      if (this.#core && !this.onlyMessages) this.presence.tick(this.#core, this.sending)
       for (const { session, msgid } of this.#inbox.takeChanged()) this.#cursors.set(session, msgid)
       this.#position = this.#inbox.takePosition() ?? this.#position
       const outbox = this.#outbox!
@@ -340,7 +342,7 @@ export class SimDevice implements ClientEnd {
         this.#world.contactWatch.stored(uid, session)
         // A key that has left its window counts as new.
         if (keyId === 0) this.#repeats.acknowledged(item, msgid)
-        this.#reads.acknowledged(this.#core!, session)
+        if (!this.onlyMessages) this.#reads.acknowledged(this.#core!, session)
       }
     }
     const item = new Outgoing(session, type, body, deadlineAtMs, onDone, keyId)
@@ -356,8 +358,8 @@ export class SimDevice implements ClientEnd {
     this.receivedMs = this.#world.kernel.nowMs()
     this.#cursors.set(session, msgid)
     this.#world.received(session, msgid)
-    this.reader.delivered(session, msgid)
-    this.#signals.delivered(this.#core!, session)
+    if (!this.onlyMessages) this.reader.delivered(session, msgid)
+    if (!this.onlyMessages) this.#signals.delivered(this.#core!, session)
     // Breaks are not sent by users.
     if (isBreak(message)) return 'done'
     const expiry = expiryIn(message)

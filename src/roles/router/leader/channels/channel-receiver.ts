@@ -8,6 +8,7 @@ import { isCommandError } from '../../state/commands/command.ts'
 import { type Admission, isBehind, type RouterParts } from '../admission.ts'
 import type { Proposals } from '../proposals.ts'
 import { headerOf, type Replies } from '../replies.ts'
+import type { ReadAhead } from '../requests/read-ahead.ts'
 import type { SessionRoutes } from '../session-routes.ts'
 
 type ChannelPacket = Packet<'CHANNEL'>
@@ -35,6 +36,7 @@ export class ChannelReceiver {
   readonly #routes: SessionRoutes
   readonly #proposals: Proposals
   readonly #replies: Replies
+  readonly #readAhead: ReadAhead
   readonly #channels = new Map<string, IncomingChannel>()
 
   constructor(
@@ -42,13 +44,15 @@ export class ChannelReceiver {
     admission: Admission,
     routes: SessionRoutes,
     proposals: Proposals,
-    replies: Replies
+    replies: Replies,
+    readAhead: ReadAhead
   ) {
     this.#parts = parts
     this.#admission = admission
     this.#routes = routes
     this.#proposals = proposals
     this.#replies = replies
+    this.#readAhead = readAhead
   }
 
   onLeadership(): void {
@@ -116,6 +120,7 @@ export class ChannelReceiver {
     for (let i = known; i < items.length; i++) {
       const { session, message } = items[i]!
       const { slot, localMembers } = this.#routes.ofItem(session)
+      this.#readAhead.add(slot, session)
       fresh.push({ slot, localMembers, session, message })
     }
     const writer = this.#proposals.open()

@@ -51,6 +51,7 @@ import { ArchivedTargets } from '../retention/archived-targets.ts'
 import { checkRetention, needsQuota, retentionOf } from '../retention/policy-requests.ts'
 import type { StorageQuota } from '../retention/storage-quota.ts'
 import type { SessionRoute, SessionRoutes } from '../session-routes.ts'
+import type { ReadAhead } from './read-ahead.ts'
 import { type SequenceAllocator, sequenceCountMax } from './sequence-allocator.ts'
 
 interface RequestHandlers {
@@ -61,6 +62,7 @@ interface RequestHandlers {
   readonly proposals: Proposals
   readonly proposer: Proposer
   readonly replies: Replies
+  readonly readAhead: ReadAhead
   readonly leases: Leases
   readonly sequences: SequenceAllocator
   readonly groups: GroupRequests
@@ -82,6 +84,8 @@ interface Pending {
   readonly from: EndpointId
   readonly request: Packet<'APPEND'>
   readonly atMs: number
+  /** See `ReadAhead.add`. */
+  readonly read: number
 }
 
 /**
@@ -185,7 +189,8 @@ export class Requests {
       replies.error(from, request, 'OVERLOADED')
       return
     }
-    this.#appends.add(uid, { from, request, atMs }, costBytes)
+    const read = this.#with.readAhead.add(route.slot, payload.session)
+    this.#appends.add(uid, { from, request, atMs, read }, costBytes)
   }
 
   /** Like `#routeOf`. In a group, a back end needs no user for a notice, an edit or a recall. */
@@ -208,10 +213,18 @@ export class Requests {
     throw new RingsetError('FORBIDDEN')
   }
 
+  /** Whether the next message has its row, and the next log entry has room for it. */
+  get maySubmit(): boolean {
+    const { proposals, readAhead } = this.#with
+    if (this.#appends.size === 0 || !proposals.hasRoom()) return false
+    return readAhead.hasFinished(this.#appends.peek()!.read)
+  }
+
   /** Fills the next log entry with waiting messages, in fair shares of their senders. */
   submit(): void {
+    if (this.#appends.size === 0) return
     const nowMs = this.#with.parts.env.nowMs()
-    while (this.#appends.size > 0 && this.#with.proposals.hasRoom()) {
+    while (this.maySubmit) {
       const { from, request, atMs } = this.#appends.take()!
       const { deadlineMs } = request
       if (deadlineMs === 0 || nowMs - atMs < deadlineMs) this.#append(from, request)

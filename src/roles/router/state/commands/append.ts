@@ -53,7 +53,15 @@ export interface AppendRouting {
 }
 
 /** A new message for a session whose home is here. Most of the log, so it is not decoded. */
-export const append: Handler = { number: 1, level: 1, execute: executeAppend }
+export const append: Handler = {
+  number: 1,
+  level: 1,
+  execute: executeAppend,
+  listSessions(reader, data, add) {
+    const { slot, session } = readAppend(reader, data)
+    add(slot, session)
+  }
+}
 
 /** An amendment of an archived message: an `archivedTarget`, and then the fields of `append`. */
 export const amendArchived: Handler = {

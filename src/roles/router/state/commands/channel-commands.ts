@@ -44,7 +44,19 @@ export interface ImportItem extends Copy {
 }
 
 /** A batch of a channel. It is as frequent as `append`, so it is read item by item. */
-const importBatch: Handler = { number: 5, level: 1, execute: executeImport }
+const importBatch: Handler = {
+  number: 5,
+  level: 1,
+  execute: executeImport,
+  listSessions(reader, _, add) {
+    reader.string(hardLimits.nameBytes)
+    reader.varint()
+    for (let count = reader.varint(); count > 0; count--) {
+      const { slot, session } = readItem(reader)
+      add(slot, session)
+    }
+  }
+}
 
 /** The commands that keep the copies of sessions in other sets up to date. */
 export const channelCommands = {
@@ -122,6 +134,14 @@ export function writeImport(
   }
 }
 
+function readItem(reader: ByteReader): ImportItem {
+  const slot = reader.u16()
+  const localMembers = reader.varint()
+  const session = reader.string(hardLimits.sessionBytes)
+  const message = sizedMessage.read(reader)
+  return { slot, session, localMembers, message }
+}
+
 function executeImport(state: RouterState, reader: ByteReader, entry: AppliedEntry): ImportResult {
   const sourceSet = reader.string(hardLimits.nameBytes)
   const firstPosition = reader.varint()
@@ -129,13 +149,9 @@ function executeImport(state: RouterState, reader: ByteReader, entry: AppliedEnt
   const before = state.channels.applied(entry.rows, sourceSet)
   let applied = before
   for (let i = 0; i < count; i++) {
-    const slot = reader.u16()
-    const localMembers = reader.varint()
-    const session = reader.string(hardLimits.sessionBytes)
-    const message = sizedMessage.read(reader)
+    const item = readItem(reader)
     if (firstPosition + i !== applied + 1) continue
-    const copy = { slot, session, localMembers }
-    if (importItem(state, entry, copy, message, sourceSet) === 'done') applied++
+    if (importItem(state, entry, item, item.message, sourceSet) === 'done') applied++
   }
   if (applied > before) state.channels.setApplied(entry.rows, sourceSet, applied)
   return { applied }

@@ -24,6 +24,12 @@ export interface Handler {
   readonly level: number
   /** Reads the whole command, also if it has no effect. Returns an object or a `CommandError`. */
   execute(state: RouterState, reader: ByteReader, entry: AppliedEntry): object
+  /** Reads the whole command without any effect, and names the sessions that it will use. */
+  listSessions?(
+    reader: ByteReader,
+    data: Buffer,
+    add: (slot: number, session: string) => void
+  ): void
 }
 
 /** A command whose fields are decoded before it is applied. */

@@ -54,8 +54,8 @@ const movedSession = struct({
 export type MovedSession = ValueOf<typeof movedSession>
 
 /**
- * The commands that change the ownership of slots and move their rows: see docs/internals/slot-
- * moves.md.
+ * The commands that change the ownership of slots and move their rows: see
+ * docs/internals/slot-moves.md.
  */
 export const slotCommands = {
   own: command({

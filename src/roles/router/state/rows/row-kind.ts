@@ -71,6 +71,8 @@ export function storedAs<T extends object>(
 
 /** Holds rows in memory, and their changes until the end of an entry. */
 export interface RowCache {
+  /** If set, `flush` is called only after `RowCatalog.changed`. */
+  readonly reportsChanges?: boolean
   /** Puts the rows that the entry has changed. */
   flush(rows: Rows): void
   /** Between entries: drops the rows that were not used since the previous call. */
@@ -99,6 +101,8 @@ export class RowCatalog {
   readonly #cacheBytes: number
   #youngBytes = 0
   readonly #caches: RowCache[] = []
+  readonly #alwaysFlushed: RowCache[] = []
+  #changed: RowCache[] = []
   readonly #groupNames = new Set<string>()
   readonly #slotRows = new Map<string, DeclaredSlotRows>()
 
@@ -119,9 +123,15 @@ export class RowCatalog {
     this.addCache(cache)
   }
 
-  /** Adds a cache without rows of its own. Caches are flushed in the order of their addition. */
+  /** Adds a cache without rows of its own. */
   addCache(cache: RowCache): void {
     this.#caches.push(cache)
+    if (!cache.reportsChanges) this.#alwaysFlushed.push(cache)
+  }
+
+  /** The present entry has changed a row of this cache for the first time. */
+  changed(cache: RowCache): void {
+    this.#changed.push(cache)
   }
 
   /** Declares rows that belong to a slot. @param cache none for rows that are never decoded. */
@@ -129,7 +139,7 @@ export class RowCatalog {
     const { name } = kind
     assert(!this.#slotRows.has(name), 'a kind of row is declared once', { name })
     this.#slotRows.set(name, { kind, evict: id => cache?.evict(id) })
-    if (cache !== undefined) this.#caches.push(cache)
+    if (cache !== undefined) this.addCache(cache)
   }
 
   slotRows(name: string): DeclaredSlotRows {
@@ -152,7 +162,10 @@ export class RowCatalog {
   }
 
   flush(rows: Rows): void {
-    for (const cache of this.#caches) cache.flush(rows)
+    // These may change rows of tables.
+    for (const cache of this.#alwaysFlushed) cache.flush(rows)
+    for (const cache of this.#changed) cache.flush(rows)
+    this.#changed = []
     this.trim()
   }
 

@@ -23,6 +23,7 @@ const baseRowBytes = 320
  * generation are dropped, only between entries.
  */
 abstract class RowTable<T extends Row> implements RowCache {
+  readonly reportsChanges = true
   protected readonly kind: CachedRowKind<T>
   readonly #catalog: RowCatalog
   #young = new Map<string, T>()
@@ -73,7 +74,7 @@ abstract class RowTable<T extends Row> implements RowCache {
   touch(row: T): void {
     if (row.dirty) return
     row.dirty = true
-    this.#dirty.push(row)
+    if (this.#dirty.push(row) === 1) this.#catalog.changed(this)
   }
 
   /** Puts all touched rows, in the order in which they were first touched. */
@@ -119,6 +120,11 @@ export class SlotTable<T extends Row> extends RowTable<T> {
   /** @param id unique among the rows of all slots. */
   ofSlot(rows: RowReader, slot: number, id: string): T {
     return this.cached(id) ?? this.load(rows, id, slotRowKey(slot, this.kind.name, id))
+  }
+
+  /** Adds the key of the row to `keys`, unless the row is in the cache. */
+  addUncached(slot: number, id: string, keys: string[]): void {
+    if (this.cached(id) === undefined) keys.push(slotRowKey(slot, this.kind.name, id))
   }
 
   /** For scans: does not add the row to the cache. */

@@ -1,0 +1,65 @@
+import { hasLevel } from './feature-level.ts'
+import type { RoutingTable } from './table.ts'
+import type { TableView } from './table-view.ts'
+
+/**
+ * An end sends signs of life for this time after the last packet. It expects them for half of it.
+ */
+export const idleAfterMs = 10_000
+/** Earlier versions close a link without signs of life. */
+const idleLinksLevel = 3
+
+/** For each table and node: the nodes with which it shares a set. */
+const neighbours = new WeakMap<RoutingTable, Map<string, ReadonlySet<string>>>()
+
+function neighboursOf(table: RoutingTable, own: string): ReadonlySet<string> {
+  const known = neighbours.get(table) ?? new Map<string, ReadonlySet<string>>()
+  if (known.has(own)) return known.get(own)!
+  const nodeIds = table.sets.flatMap(({ routers, transfers, logics }) => {
+    const ofSet = [...routers, ...transfers, ...logics].map(({ nodeId }) => nodeId)
+    return ofSet.includes(own) ? ofSet : []
+  })
+  neighbours.set(table, known.set(own, new Set(nodeIds)))
+  return known.get(own)!
+}
+
+/**
+ * Decides when one end of a link between two nodes sends and expects signs of life. Within a set it
+ * always does, because a gateway must notice that it is cut off. The number of the other links
+ * grows with the cluster, so they are watched only while they carry packets (ADR 173).
+ */
+export class LinkUse {
+  readonly #own: string
+  readonly #peer: string
+  #usedAtMs: number
+  #shownEpoch = 0
+
+  constructor(ownNodeId: string, peerNodeId: string, nowMs: number) {
+    this.#own = ownNodeId
+    this.#peer = peerNodeId
+    this.#usedAtMs = nowMs
+  }
+
+  /** A packet other than LINK_PONG was sent or received. */
+  used(nowMs: number): void {
+    this.#usedAtMs = nowMs
+  }
+
+  /** A sign of life was sent. Each new table needs one, so that it spreads without the arbiters. */
+  shown({ epoch }: TableView): void {
+    this.#shownEpoch = epoch
+  }
+
+  sends(view: TableView, nowMs: number): boolean {
+    const isUsed = nowMs - this.#usedAtMs < idleAfterMs
+    return isUsed || view.epoch !== this.#shownEpoch || this.#isAlwaysWatched(view)
+  }
+
+  expects(view: TableView, nowMs: number): boolean {
+    return nowMs - this.#usedAtMs < idleAfterMs / 2 || this.#isAlwaysWatched(view)
+  }
+
+  #isAlwaysWatched({ table }: TableView): boolean {
+    return !hasLevel(table, idleLinksLevel) || neighboursOf(table!, this.#own).has(this.#peer)
+  }
+}

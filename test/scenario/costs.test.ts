@@ -1,0 +1,88 @@
+import { expect, it } from 'vitest'
+import type { GroupWrite } from '../../src/raft/replica/store.ts'
+import type { Mutant } from '../../src/verify/sim/mutants/mutant.ts'
+import { Trace } from '../../src/verify/sim/trace.ts'
+import { World } from '../../src/verify/sim/world.ts'
+import { calm, watchPackets } from '../support/scripted-world.ts'
+
+/**
+ * Per message, on three machines with three sets and 50 messages a second. A feature that needs
+ * more must raise a number here. Kinds of packets that are not listed have `otherKind`.
+ */
+const budget: Readonly<Record<string, number>> = {}
+const otherKind = 0.05
+
+function bytesOf({ entries = [], rows = new Map(), added = new Map() }: GroupWrite): number {
+  const ofRows = [...rows, ...added].map(([key, value]) => key.length + (value?.length ?? 0))
+  return [...entries.map(({ data }) => data.length), ...ofRows].reduce((a, b) => a + b, 0)
+}
+
+it('a message stays within its budget of packets, entries, syncs and bytes', () => {
+  const counts = new Map<string, number>()
+  const count = (name: string, amount = 1) => counts.set(name, (counts.get(name) ?? 0) + amount)
+  const tamper: Mutant['tamper'] = () => ({
+    store(store) {
+      const write = store.write.bind(store)
+      store.write = (written, done) => {
+        count(written.sync ? 'syncs' : 'unsyncedWrites')
+        count('entries', (written.entries?.length ?? 0) / 3)
+        count('storedBytes', bytesOf(written))
+        write(written, done)
+      }
+      return store
+    }
+  })
+  const shape = {
+    sets: 3,
+    shared: true,
+    journal: true,
+    tenants: false,
+    processorWait: 0,
+    tokenMs: 0
+  }
+  const load = { users: 25, sendEveryMs: 500, heartbeatMaxMs: 30_000 }
+  const world = new World(1, new Trace(undefined), { tamper } as Mutant, {
+    ...calm,
+    ...shape,
+    ...load
+  })
+  for (const device of world.devices) device.onlyMessages = true
+  world.exporter!.working = false
+  watchPackets(world, ({ kind }) => count(kind))
+  world.kernel.runUntil(6_000)
+  counts.clear()
+  const before = world.acks.size
+  world.kernel.runUntil(16_000)
+  const messages = world.acks.size - before
+  expect(messages).toBeGreaterThan(400)
+  const each = [...counts].map(([name, total]) => [name, total / messages] as const)
+  expect(
+    Object.fromEntries(each.filter(([name, cost]) => cost > (budget[name] ?? otherKind)))
+  ).toEqual({})
+})
+
+/** All nodes of a simulation have links to each other. */
+function idleCluster(sets: number) {
+  const shape = { sets, users: 0, tickMs: 50, tenants: false }
+  const world = new World(1, new Trace(undefined), undefined, { ...calm, ...shape })
+  world.kernel.runUntil(15_000)
+  let packets = 0
+  watchPackets(world, (_packet, _to, from) => {
+    if (from.nodeId.startsWith('s')) packets++
+  })
+  world.kernel.runUntil(17_000)
+  return { world, packetsPerSet: packets / sets }
+}
+
+it('an idle set of 64 sends no more than one of 2, and a change decodes only its own set', () => {
+  const { world, packetsPerSet } = idleCluster(64)
+  expect(packetsPerSet).toBeLessThan(1.05 * idleCluster(2).packetsPerSet)
+
+  const { keeper } = world.node('s40-a')
+  const before = keeper.view().table!
+  world.node('s7-b').crash('killed', 0)
+  world.kernel.runUntil(19_000)
+  const after = keeper.view().table!
+  expect(after.sets.filter(set => !before.sets.includes(set)).map(({ id }) => id)).toEqual(['s7'])
+  expect(after.runs).toBe(before.runs)
+})
