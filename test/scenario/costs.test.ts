@@ -9,7 +9,26 @@ import { calm, watchPackets } from '../support/scripted-world.ts'
  * Per message, on three machines with three sets and 50 messages a second. A feature that needs
  * more must raise a number here. Kinds of packets that are not listed have `otherKind`.
  */
-const budget: Readonly<Record<string, number>> = {}
+const budget: Readonly<Record<string, number>> = {
+  entries: 1.8,
+  syncs: 4.5,
+  unsyncedWrites: 0.6,
+  storedBytes: 2_500,
+  APPEND: 0.8,
+  APPEND_OK: 0.8,
+  CHANNEL: 0.7,
+  CHANNEL_OK: 0.7,
+  DELIVER: 1.6,
+  NOTIFY: 0.75,
+  RECEIPTS: 1.1,
+  // Four of them are heartbeats. Those and the following kinds do not depend on the messages.
+  RAFT: 10,
+  ANNOUNCE: 0.8,
+  ANNOUNCE_OK: 0.8,
+  LINK_PONG: 0.3,
+  RENEW: 0.15,
+  RENEW_OK: 0.15
+}
 const otherKind = 0.05
 
 function bytesOf({ entries = [], rows = new Map(), added = new Map() }: GroupWrite): number {
@@ -47,7 +66,7 @@ it('a message stays within its budget of packets, entries, syncs and bytes', () 
     ...load
   })
   for (const device of world.devices) device.onlyMessages = true
-  world.exporter!.working = false
+  world.exporter!.tick = () => {}
   watchPackets(world, ({ kind }) => count(kind))
   world.kernel.runUntil(6_000)
   counts.clear()

@@ -107,13 +107,12 @@ describe('rows that are held', () => {
     expect(bench.text('busy')).toBe('100')
   })
 
-  it('that never change are written soon, without the index', () => {
+  it('that never change are written in small batches, without the index', () => {
     const bench = new Bench()
     bench.applied = 1
-    bench.held.add('message', Buffer.from('m'))
+    for (let i = 0; i < 128; i++) bench.held.add(`m${i}`, Buffer.from('m'))
     bench.held.put('row', Buffer.from('r'))
-    bench.nowMs = 50
-    expect([...bench.write()!.added!.keys()]).toEqual(['message'])
+    expect(bench.write()!.added!.size).toBe(128)
     expect(bench.storedApplied).toBe(0)
     expect(bench.write()).toBeUndefined()
     bench.nowMs = 500

@@ -108,12 +108,13 @@ function withoutErased(
   state: ReadState
 ): ReadState {
   const { machine, rows } = parts
+  // A recall and a `disappearance` each take a msgid without an ordinal.
+  if (row.latest === row.state.ordinal) return state
   const { readTo, latest } = state
   const isOwn = ({ viewers }: ErasedRun): boolean => (viewers & viewerBit(row.session, uid)) !== 0
   const erased = machine.amendments.ofSession(rows, row).erased.filter(isOwn)
   let count = countErased(erased, Math.max(readTo + 1, row.first), latest)
-  // Each `disappearance` takes a msgid without an ordinal.
-  const stubs = row.latest > row.state.ordinal ? machine.retention.timers.stubs(rows, row) : []
+  const stubs = machine.retention.timers.stubs(rows, row)
   if (stubs.length > 0) {
     const [read, last] = [ordinalAt(rows, row, readTo), ordinalAt(rows, row, latest)]
     count += countErased(stubs.filter(isOwn), read + 1, last)

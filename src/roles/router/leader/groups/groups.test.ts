@@ -343,7 +343,8 @@ describe('the cost of a group', () => {
   function costOfMessage(made: GroupWorld) {
     // The fifth id of a device gives it a row for deduplication.
     for (let i = 0; i < 5; i++) made.send(owner)
-    made.pass(1_500)
+    // Until the outbox was trimmed more than a second ago.
+    made.pass(2_500)
     const before = ['s1', 's2'].map(setId => new Map(made.leader(setId).disk.rows))
     made.outside = []
     made.carried = []
