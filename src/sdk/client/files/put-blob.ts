@@ -70,6 +70,6 @@ async function putStream(request: BlobRequest): Promise<TextAnswer> {
     redirect: 'error',
     window: null,
     duplex: 'half'
-  })
+  } as RequestInit)
   return { status: response.status, text: await response.text() }
 }
