@@ -21,7 +21,6 @@ ln -s /mnt/ringset/dist/bin/ringset.js /mnt/bin/ringset
 for name in ssh sudo systemctl; do
   install -m 755 "/mnt/ringset/test/support/machines/$name.sh" "/mnt/bin/$name"
 done
-unset TMPDIR
 export PATH=/mnt/bin:/usr/sbin:/usr/bin:/sbin:/bin
 cd /mnt/operator
 

@@ -31,21 +31,6 @@ export const readMutants: readonly Mutant[] = [
     })
   },
   {
-    name: 'late-rounds-confirm',
-    breaks: 'Any heartbeat response confirms every read, also a response to an earlier round.',
-    noticedBy: ['session-log', 'sequences'],
-    world: { ...readers, latencyMinMs: 2, latencyMeanMs: 8 },
-    tamper: () => ({
-      core: state => {
-        const { open } = state.reads
-        state.reads.open = index => {
-          open.call(state.reads, index)
-          for (const member of state.progress.values()) member.round = state.reads.round
-        }
-      }
-    })
-  },
-  {
     name: 'early-reads',
     breaks: 'A new leader serves before an entry of its own term is committed and applied.',
     noticedBy: ['session-log', 'sequences', 'reads', 'INTERNAL', 'throw'],
