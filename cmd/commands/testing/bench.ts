@@ -4,6 +4,7 @@ import { groupLimits } from '../../../src/protocol/packets/group-layouts.ts'
 import type { BenchOptions, BenchReport, BenchRun } from '../../../src/verify/bench/bench.ts'
 import { closeBenchClusters } from '../../../src/verify/bench/bench-cluster.ts'
 import { benchBurst } from '../../../src/verify/bench/burst-bench.ts'
+import { benchConversations } from '../../../src/verify/bench/conversations-bench.ts'
 import { benchEvents } from '../../../src/verify/bench/events-bench.ts'
 import { benchGroups } from '../../../src/verify/bench/fan-out/groups-bench.ts'
 import { benchRooms } from '../../../src/verify/bench/fan-out/rooms-bench.ts'
@@ -103,6 +104,16 @@ function configureMessages(command: Command): void {
   )
 }
 
+function configureConversations(command: Command): void {
+  command
+    .description('Measures sign-ins of new devices and the conversation list.')
+    .addOption(layoutOption('single'))
+    .option('--users <count>', 'number of users', wholeNumber(1, onlineMax), 1_500)
+    .option('--each <list>', 'conversations of a user in each measurement', numberList, [4, 200])
+    .option('--pause <seconds>', 'time between the last message and the sign-ins', seconds, 135)
+  withExample(command, 'ringset bench conversations --users 1 --each 200,20000')
+}
+
 function configureFanOut(command: Command): void {
   const groups = addSuite(command, 'groups', benchGroups)
     .description('Measures deliveries in a large group, and conversations of two at the same time.')
@@ -112,6 +123,7 @@ function configureFanOut(command: Command): void {
     .addOption(transportOption())
   withExample(groups, 'ringset bench groups', 'ringset bench groups --members 5000 --rates 100')
   configureRetention(addSuite(command, 'retention', benchRetention))
+  configureConversations(addSuite(command, 'conversations', benchConversations))
   configureSearch(addSuite(command, 'search', benchSearch))
   const rooms = addSuite(command, 'rooms', benchRooms)
     .description('Measures deliveries in a large room, and conversations of two at the same time.')
