@@ -392,6 +392,8 @@ routerScript.push(
   step('revokeUser', { ...ann, uid: 'zed', change: 'sign-out', after: 0 })
 )
 
+routerScript.push(step('markLeftGroups', { ...ann, left: [team] }))
+
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
   ...node,

@@ -36,6 +36,9 @@ export class FakeGateway implements ClientEvents {
   losesSends = false
   /** Number of PINGs that get no response. */
   silentPings = 0
+  /** For a device that starts at the newest messages, and as the last PING has stated it. */
+  startMs: number | undefined
+  reportedStartMs: number | undefined
   readonly #frozen = new Set<number>()
 
   async listen(scheme: ClientScheme = 'tcp'): Promise<void> {
@@ -87,7 +90,9 @@ export class FakeGateway implements ClientEvents {
       const skips = received.payload.fromNewest && cursor === 0
       if (this.silentPings-- > 0) return
       reply(packet('PUSH', { pages: [skips ? start : page] }))
-      reply(answer(received, 'PONG', pongWith()))
+      this.reportedStartMs = received.payload.startMs
+      const startMs = skips ? this.startMs : undefined
+      reply(answer(received, 'PONG', { ...pongWith(), startMs }))
     } else if (received.kind === 'HISTORY') {
       const { from, limit } = received.payload
       reply(answer(received, 'HISTORY_OK', { ...this.#page(from, limit), stale: false }))

@@ -44,6 +44,7 @@ import {
   sessionRange,
   sessionState,
   slotParts,
+  startMs,
   storedMessage,
   uid,
   visibility
@@ -160,14 +161,15 @@ export const kinds = {
       cursors,
       fromNewest: bool(),
       position: optional(position),
-      periodic: bool()
+      periodic: bool(),
+      startMs
     })
   ),
   /**
    * Ends the answer to PING; missing messages came before it as PUSH. `more`: ask again, there are
    * more messages than fit in one answer.
    */
-  PONG: kind(24, struct({ serverTimeMs: uint(), more: bool(), ...changeFields })),
+  PONG: kind(24, struct({ serverTimeMs: uint(), more: bool(), ...changeFields, startMs })),
   HISTORY: kind(25, struct({ session, from: uint(), limit: uint() })),
   HISTORY_OK: kind(26, historyPage),
   /**

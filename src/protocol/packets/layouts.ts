@@ -181,6 +181,12 @@ export const changeFields = {
   compare: bool()
 }
 
+/**
+ * Wall clock. The device does not want the messages up to this time. 0: it has no such time, but
+ * can keep one. See "Starting at the newest messages" in docs/reference/protocol.md.
+ */
+export const startMs = added(optional(uint()), undefined)
+
 /** A short-lived notice of a member of a session, such as `typing`. */
 const signal = record({ session, from: uid, name: text(hardLimits.signalNameBytes) })
 export type Signal = ValueOf<typeof signal>

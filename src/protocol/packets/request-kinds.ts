@@ -33,6 +33,7 @@ import {
   session,
   signInIds,
   signInLimits,
+  startMs,
   uid,
   userChanges,
   visibility
@@ -97,7 +98,8 @@ const syncRequest = struct({
   cursors,
   fromNewest: bool(),
   position: optional(position),
-  skip: uint()
+  skip: uint(),
+  startMs
 })
 /**
  * Only the first part has the changes since the position. `next`: `skip` of the next part; 0 = all
@@ -109,7 +111,8 @@ const syncAnswer = struct({
   more: bool(),
   ...changeFields,
   next: uint(),
-  costBytes: uint()
+  costBytes: uint(),
+  startMs
 })
 
 /** Requests to the router group that owns a slot. */

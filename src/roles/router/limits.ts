@@ -51,6 +51,8 @@ export interface RouterLimits {
   readonly pageMessages: number
   /** Number of the newest changes of sessions that a heartbeat can find. */
   readonly indexedChanges: number
+  /** Up to this number, the list and a new device examine all conversations of their user. */
+  readonly scannedSessions: number
   /** Items and bytes of one channel batch, and batches in flight per target set. */
   readonly channelItems: number
   readonly channelBytes: number
@@ -83,6 +85,7 @@ export const defaultRouterLimits: RouterLimits = {
   pageBytes: 256 * 1024,
   pageMessages: 1_000,
   indexedChanges: 512 * 1024,
+  scannedSessions: 32,
   channelItems: 512,
   channelBytes: 512 * 1024,
   channelWindow: 4

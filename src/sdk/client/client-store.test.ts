@@ -46,6 +46,7 @@ describe('a client with a store', () => {
 
   it('starts a user without sessions only once', async () => {
     const store = new MemoryStore()
+    bench.gateway.startMs = 77
     const first = make({ store, startAt: 'newest' })
     await first.connect()
     await first.close()
@@ -58,6 +59,7 @@ describe('a client with a store', () => {
     await second.connect()
     await until('the message', () => got.length > 0)
     expect(got).toEqual(['new'])
+    expect(bench.gateway.reportedStartMs).toBe(77)
   })
 
   it('continues from its store, with new ids and the same device', async () => {

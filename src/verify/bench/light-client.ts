@@ -80,6 +80,7 @@ export class LightClient {
       if (message.from !== uid) host.onMessage(message.body)
       return 'done'
     })
+    inbox.position.startMs = 0
     const deviceId = randomBytes(16).toString('hex')
     const options = { deviceId, class: 'mobile', connSeq: 0, freshTokens: true } as const
     const book = new AddressBook(addresses, random)

@@ -6,6 +6,7 @@ import type { Admission, RouterParts } from './admission.ts'
 import { ChannelReceiver } from './channels/channel-receiver.ts'
 import { ChannelSender } from './channels/channel-sender.ts'
 import { GapPuller } from './channels/gap-puller.ts'
+import { OrderCache } from './conversations/order-cache.ts'
 import { Quotas } from './conversations/quotas.ts'
 import { RestrictionSender } from './conversations/restriction-sender.ts'
 import { Delivery } from './delivery/delivery.ts'
@@ -14,6 +15,7 @@ import { Receipts } from './delivery/receipts.ts'
 import { Eraser } from './erasure/eraser.ts'
 import { ErasureRequests } from './erasure/erasure-requests.ts'
 import { GroupRequests } from './groups/group-requests.ts'
+import { LeftGroups } from './groups/left-groups.ts'
 import { InitialOwnership } from './initial-ownership.ts'
 import { EventSource } from './journal/event-source.ts'
 import { JournalUpkeep } from './journal/journal-upkeep.ts'
@@ -36,6 +38,8 @@ import { SlotPolicies } from './retention/slot-policies.ts'
 import { StorageQuota } from './retention/storage-quota.ts'
 import { RoomHome } from './rooms/room-home.ts'
 import { SessionRoutes } from './session-routes.ts'
+import { ChangeIndex } from './sync/change-index.ts'
+import { StartTimes } from './sync/start-times.ts'
 
 /**
  * A part of the leader's work. It exists on every replica, and its state is only in memory. A turn
@@ -102,18 +106,11 @@ export function createLeaderParts(ports: LeaderPorts) {
   const quotas = new Quotas(env, limits)
   const storage = new StorageQuota(parts, limits)
   const readAhead = new ReadAhead(parts)
-  const requests = new Requests({
-    readAhead,
-    ...shared,
-    limits,
-    leases,
-    sequences,
-    groups,
-    quotas,
-    storage
-  })
+  const handlers = { limits, leases, sequences, groups, quotas, storage, readAhead }
+  const requests = new Requests({ ...shared, ...handlers })
   const puller = new GapPuller(parts, routes, proposals)
   const eraser = new Eraser(parts, proposals)
+  const indexes = createIndexes(parts, limits, new LeftGroups(parts, routes, proposals), clock)
   const moving = { ...shared, survives, arbiterReachable }
   return {
     readAhead,
@@ -121,7 +118,8 @@ export function createLeaderParts(ports: LeaderPorts) {
     requests,
     // Fails the unlogged commands of a term before later parts propose those of the next one.
     proposals,
-    reads: new Reads({ ...shared, receipts }, limits),
+    ...indexes,
+    reads: new Reads({ ...shared, ...indexes, receipts }, limits),
     // Messages are sent before the notices that refer to them.
     delivery: new Delivery(parts, routes, limits),
     notices,
@@ -165,3 +163,15 @@ export function turnStepsOf(parts: readonly LeaderPart[]) {
 }
 
 export type TurnSteps = ReturnType<typeof turnStepsOf>
+
+/** The parts that spare a read the visit of all conversations of its user. */
+function createIndexes(
+  parts: RouterParts,
+  limits: RouterLimits,
+  leftGroups: LeftGroups,
+  clock: DeletionClock
+) {
+  const changes = new ChangeIndex(parts, limits.indexedChanges)
+  const orders = new OrderCache(parts, limits, changes, leftGroups)
+  return { changes, orders, leftGroups, startTimes: new StartTimes(parts, clock) }
+}

@@ -1,4 +1,6 @@
 import type { Route } from '../../../protocol/packets/layouts.ts'
+import type { SlotSpace } from '../../../protocol/table/slot-of.ts'
+import { slotOfKey } from '../../../protocol/table/slot-of.ts'
 import type { Rows } from '../../../raft/replica/state-machine.ts'
 import { ChangeLog } from './change-log.ts'
 import { Channels } from './channels.ts'
@@ -9,6 +11,7 @@ import { Eras } from './eras.ts'
 import { Erasures } from './erasure/erasures.ts'
 import { GroupCopies } from './groups/group-copies.ts'
 import { Groups } from './groups/groups.ts'
+import { isPresent } from './groups/member.ts'
 import { Journal } from './journal/journal.ts'
 import { Ownership } from './ownership.ts'
 import { type RecordListener, Records } from './records/records.ts'
@@ -142,6 +145,24 @@ export class RouterState {
   ownChanged(row: SessionRow, uid: string): void {
     this.changes.addOwn(this.index, uid, row.session)
     this.listener.ownChanged?.(row, uid)
+  }
+
+  /** These users have joined or left a group. Undefined: any user. */
+  rosterChanged(
+    { rows, space }: { rows: Rows; space: SlotSpace },
+    row: SessionRow,
+    uids: readonly string[] | undefined
+  ): void {
+    const { groups } = this
+    for (const member of uids?.map(uid => groups.member(rows, row, uid)) ??
+      groups.members(rows, row)) {
+      if (member === undefined || !isPresent(member)) continue
+      const slot = slotOfKey(member.uid, space)
+      const state = this.ownership.state(rows, slot)
+      if (state !== 'owned' && state !== 'sealed') continue
+      this.users.unmarkLeft(rows, slot, member.uid, row.session)
+    }
+    this.listener.membersChanged?.(row, uids)
   }
 
   /** A message was added to a timeline, or is the first for a member here. */

@@ -310,8 +310,8 @@ export class ClientRequests {
   #catchUp(part: SyncPart): void {
     const { connection, request, costBytes, skip } = part
     const { uid } = connection
-    const { share, cursors, fromNewest, position } = request.payload
-    const catchUp = { uid, share, cursors, fromNewest, position, skip }
+    const { share, cursors, fromNewest, position, startMs } = request.payload
+    const catchUp = { uid, share, cursors, fromNewest, position, startMs, skip }
     this.#caller.request('SYNC', catchUp, this.#options.times.requestDeadlineMs, result => {
       const failed = result instanceof RingsetError
       const pages = failed ? [] : result.payload.pages
@@ -340,9 +340,9 @@ export class ClientRequests {
     // again.
     const whole = this.pushes.flushOne(connection)
     const { pushBytes } = this.#options.limits
-    const { reads, position, compare } = part.found ?? result
+    const { reads, position, compare, startMs } = part.found ?? result
     const heads = part.found?.heads.concat(result.heads) ?? result.heads
-    const found = { heads, reads, position, compare }
+    const found = { heads, reads, position, compare, startMs }
     if (next > 0 && whole && pagesBytes < pushBytes && heads.length < headsMax) {
       return { ...part, skip: next, pagesBytes, found }
     }

@@ -80,6 +80,7 @@ export class TabNetwork implements Network, Tabs {
   /** Tabs whose unsent messages this one must adopt when they are closed. */
   readonly #tabsToAdopt = new Set<string>()
   #intervalMs = 0
+  #startMs: number | undefined
   /** Users whose presence each tab watches. */
   readonly #watchedByTab = new Map<string, readonly string[]>()
   readonly #rooms = new TabRooms()
@@ -211,7 +212,10 @@ export class TabNetwork implements Network, Tabs {
   #send(packet: Packet): boolean {
     this.#bootId ||= packet.bootId
     if (this.primary) {
-      if (packet.kind === 'PING') this.#intervalMs = packet.payload.intervalMs
+      if (packet.kind === 'PING') {
+        this.#intervalMs = packet.payload.intervalMs
+        this.#startMs = packet.payload.startMs
+      }
       return this.#forward(this.id, packet)
     }
     this.#post({ from: this.id, packet })
@@ -268,6 +272,7 @@ export class TabNetwork implements Network, Tabs {
   #onGatewayPacket(packet: Packet, events: DialEvents): void {
     const { kind, bootId } = packet
     if (kind === 'CONNECTED') this.#welcome = packet
+    if (kind === 'PONG') this.#startMs ||= packet.payload.startMs
     const isOwn = bootId === 0 || bootId === this.#bootId
     const isForOthers = !isOwn || (bootId === 0 && !connectionKinds.has(kind))
     if (isForOthers && this.#tabs.size > 0) this.#post({ to: undefined, packet })
@@ -303,7 +308,12 @@ export class TabNetwork implements Network, Tabs {
     } else if (packet.kind === 'PING') {
       // The gateway expects heartbeats at the interval of this tab. Pages without messages, which
       // move a device to the newest ones, would reach all tabs.
-      const payload = { ...packet.payload, intervalMs: this.#intervalMs, fromNewest: false }
+      const payload = {
+        ...packet.payload,
+        intervalMs: this.#intervalMs,
+        fromNewest: false,
+        startMs: this.#startMs
+      }
       this.#gateway?.send({ ...packet, payload })
     } else if (packet.kind !== 'BYE') this.#forward(from, packet)
   }

@@ -177,6 +177,7 @@ export class CatchUp {
     if (this.#wholeInterval) this.#heartbeat.survived()
     this.#wholeInterval = false
     this.#hasMoreMessages = more
+    if (pong.startMs) inbox.position.startMs = pong.startMs
     // An answer with `more` has not examined all cursors.
     const { unconfirmed } = inbox
     inbox.confirm(more ? [] : this.#reported, heads)
@@ -293,7 +294,8 @@ export class CatchUp {
       cursors,
       fromNewest: this.#onStarted !== undefined,
       position: inbox.position.current,
-      periodic
+      periodic,
+      startMs: inbox.position.startMs
     })
     if (this.#sequence > 0) return
     this.#droppedAtMs = Math.min(this.#droppedAtMs, nowMs)

@@ -7,6 +7,8 @@ import type { Cursor, Position } from '../../../protocol/packets/layouts.ts'
 export class DevicePosition {
   /** Undefined before the first connection. */
   current: Position | undefined
+  /** See `startMs` of PING. Only an owner that stores it with the cursors may set it. */
+  startMs: number | undefined
   /** The device knows the latest msgid of all its sessions at `current`. */
   #isComplete: boolean
   /** A position that can be stored when the device is done with these messages. */

@@ -2,7 +2,13 @@ import type { RingsetError } from '../../../base/errors.ts'
 import type { Clock, Log } from '../../../base/ports.ts'
 import type { Delivery } from '../api.ts'
 import { withTimeout } from '../promises.ts'
-import { cursorKey, type Progress, positionKey, positionText } from '../store/device-state.ts'
+import {
+  cursorKey,
+  type Progress,
+  positionKey,
+  positionText,
+  startKey
+} from '../store/device-state.ts'
 import type { SavedState } from '../store/saved-state.ts'
 import { type Consumer, Deliveries, type DeliveriesOptions } from './deliveries.ts'
 import { type Deliver, defaultInboxOptions, Inbox } from './inbox.ts'
@@ -47,6 +53,15 @@ export class Receiver {
   forget(): void {
     for (const session of this.#inbox.clear()) this.#saved?.set(cursorKey(session), undefined)
     this.#saved?.set(positionKey, undefined)
+    this.#saved?.set(startKey, undefined)
+    this.#inbox.position.startMs = 0
+  }
+
+  /** Saves where a device has started at the newest messages. */
+  saveStart(): Promise<void> {
+    const { startMs } = this.#inbox.position
+    if (startMs) this.#saved?.set(startKey, `${startMs}`)
+    return this.flush()
   }
 
   /** See `Inbox.continueBefore`. */
@@ -101,8 +116,10 @@ export class Receiver {
     await withTimeout(this.#deliveries.close(), listenerPatienceMs).catch(() => {})
   }
 
-  #newInbox({ cursors, position }: Progress): Inbox {
+  #newInbox({ cursors, position, startMs = 0 }: Progress): Inbox {
     const deliver: Deliver = (session, message) => this.#deliveries.offer(session, message)
-    return new Inbox(deliver, cursors, defaultInboxOptions, position)
+    const inbox = new Inbox(deliver, cursors, defaultInboxOptions, position)
+    inbox.position.startMs = startMs
+    return inbox
   }
 }

@@ -7,6 +7,8 @@ export interface Progress {
   readonly cursors: readonly Cursor[]
   /** The cursors include all messages up to this position; undefined: none is known. */
   readonly position: Position | undefined
+  /** The device has skipped the messages up to this time, also in sessions without a cursor. */
+  readonly startMs?: number
 }
 
 /** The stored identity and progress of one device. */
@@ -29,6 +31,7 @@ export interface DeviceState extends Progress {
 const storeFormat = 1
 const cursorPrefix = 'cursor/'
 
+export const startKey = 'startMs'
 export const positionKey = 'position'
 
 export function positionText({ slotEpoch, index }: Position): string {
@@ -64,6 +67,7 @@ export function deviceState(values: StoredValues): DeviceState {
     nextClientMsgId: count(values, 'nextClientMsgId', 1),
     connSeq: count(values, 'connSeq', 0),
     cursors,
+    startMs: count(values, startKey, 0),
     position: positionOf(values.get(positionKey))
   }
 }

@@ -44,7 +44,7 @@ export class DeviceStart {
     this.#done = new Promise<void>(resolve => {
       onStarted = resolve
     }).then(async () => {
-      await receiver.flush()
+      await receiver.saveStart()
       await device.started(connSeq())
     })
     return { onStarted }

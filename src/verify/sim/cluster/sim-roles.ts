@@ -79,6 +79,7 @@ const tinyLimits = {
   pageBytes: 100,
   pageMessages: 3,
   indexedChanges: 128,
+  scannedSessions: 0,
   channelItems: 2,
   channelWindow: 1
 }

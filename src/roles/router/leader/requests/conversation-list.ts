@@ -5,16 +5,12 @@ import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { messageBytes } from '../../../../protocol/packets/message-header.ts'
 import type { RouterLimits } from '../../limits.ts'
 import { placeholderFor } from '../../state/groups/member.ts'
-import type { Participant } from '../../state/participants/participant.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import { firstMessage } from '../../state/sessions/timelines.ts'
 import type { RouterParts } from '../admission.ts'
-import {
-  listedParticipant,
-  messageViewOf,
-  shownState,
-  userOf
-} from '../conversations/user-views.ts'
+import type { ListPosition } from '../conversations/conversation-order.ts'
+import type { OrderCache } from '../conversations/order-cache.ts'
+import { listedParticipant, messageViewOf, shownState } from '../conversations/user-views.ts'
 
 type Answer = PayloadOf<'CONVERSATIONS_OK'>
 
@@ -23,70 +19,36 @@ export const conversationsMax = 200
 /** Size of a conversation in an answer, without the body of its message. */
 const overheadBytes = 320
 
-/** Added to the time of a pinned conversation. */
-const pinnedMs = 2 ** 48
-
-/** Where a session stands in the list: the pinned ones and the newest message first, then by id. */
-interface ListPosition {
-  readonly atMs: number
-  readonly session: string
-}
-
-interface Listed extends ListPosition {
-  readonly participant: Participant
-  /** The message that is shown. */
-  readonly msgid: number
-}
-
 /** Reads the sessions of a user in the order of their newest content messages, in pages. */
 export class ConversationList {
   readonly #parts: RouterParts
   readonly #limits: RouterLimits
+  readonly #orders: OrderCache
 
-  constructor(parts: RouterParts, limits: RouterLimits) {
+  constructor(parts: RouterParts, limits: RouterLimits, orders: OrderCache) {
+    this.#orders = orders
     this.#parts = parts
     this.#limits = limits
   }
 
-  /** Examines all sessions of the user, one per step. */
   *page({ uid, limit, after }: PayloadOf<'CONVERSATIONS'>): Generator<void, Answer> {
-    const { machine, rows } = this.#parts
-    const user = userOf(this.#parts, uid)
-    const begin = placeOf(after)
-    const listed: Listed[] = []
+    const order = yield* this.#orders.of(uid)
     const size = Math.min(Math.max(limit, 1), conversationsMax)
-    let total = 0
-    let following = 0
-    for (const session of machine.users.sessions(rows, user.slot, uid)) {
-      yield
-      const found = this.#listed(uid, session)
-      if (found === undefined) continue
-      const isPinned = machine.settings.of(rows, user, session)?.pinned === true
-      const one = isPinned ? { ...found, atMs: found.atMs + pinnedMs } : found
-      total++
-      if (begin !== undefined && !isBefore(begin, one)) continue
-      following++
-      insert(listed, one, size)
-    }
-    return this.#answer(uid, listed, following, total)
-  }
-
-  #listed(uid: string, session: string): Listed | undefined {
-    const participant = listedParticipant(this.#parts, uid, session)
-    const preview = participant?.preview(this.#parts.rows)
-    return participant && preview && { ...preview, session, participant }
-  }
-
-  #answer(uid: string, listed: readonly Listed[], following: number, total: number): Answer {
+    const following = order.after(placeOf(after), size + 1)
     const conversations: Answer['conversations'] = []
     let bytes = 0
-    for (const { session } of listed) {
-      // Entries may have been applied since the session was examined.
-      const current = this.#listed(uid, session)
-      if (current === undefined) break
-      const { participant, msgid, atMs } = current
+    let passed = 0
+    for (; passed < Math.min(size, following.length); passed++) {
+      const { session } = following[passed]!
+      const participant = listedParticipant(this.#parts, uid, session)
+      const preview = participant?.preview(this.#parts.rows)
+      if (participant === undefined || preview === undefined) {
+        // A group has forgotten a former member. The change log does not report that.
+        order.set(session, undefined)
+        continue
+      }
       const { row } = participant
-      const stored = this.#preview(row, msgid, atMs)
+      const stored = this.#preview(row, preview.msgid, preview.atMs)
       const view = messageViewOf(this.#parts, row, uid)
       const message = view.show(stored)
       bytes += overheadBytes + messageBytes(message) + view.takeWorkBytes()
@@ -95,9 +57,8 @@ export class ConversationList {
       const group = participant.summary(stored)
       conversations.push({ state, message, ...(group && { group }) })
     }
-    const last = listed[conversations.length - 1]
-    const more = last !== undefined && following > conversations.length
-    return { conversations, next: more ? `${last.atMs}/${last.session}` : '', total }
+    const last = passed < following.length ? following[passed - 1] : undefined
+    return { conversations, next: last ? `${last.atMs}/${last.session}` : '', total: order.size }
   }
 
   /** @param atMs of the message, if it has expired. */
@@ -120,17 +81,4 @@ export function placeOf(text: string): ListPosition | undefined {
   const found = /^(\d{1,16})\/(.+)$/s.exec(text)
   if (found === null) throw new RingsetError('BAD_PACKET', 'an invalid position in the list')
   return { atMs: Number(found[1]), session: found[2]! }
-}
-
-function isBefore(a: ListPosition, b: ListPosition): boolean {
-  return a.atMs > b.atMs || (a.atMs === b.atMs && a.session < b.session)
-}
-
-/** Inserts `one` at its place. The list keeps the first `size` places. */
-function insert(listed: Listed[], one: Listed, size: number): void {
-  let at = listed.length
-  while (at > 0 && isBefore(one, listed[at - 1]!)) at--
-  if (at === size) return
-  listed.splice(at, 0, one)
-  if (listed.length > size) listed.pop()
 }

@@ -14,6 +14,7 @@ import { encodeBase } from '../../state/retention/bases.ts'
 import type { Admission, RouterParts } from '../admission.ts'
 import { checkAppend } from '../conversations/append-check.ts'
 import { findAddRefusals, readPins, readReactions } from '../conversations/conversation-reads.ts'
+import type { OrderCache } from '../conversations/order-cache.ts'
 import { participantOf, privacyOf } from '../conversations/user-views.ts'
 import type { Receipts } from '../delivery/receipts.ts'
 import { userDataOf } from '../erasure/user-data.ts'
@@ -28,6 +29,7 @@ import { storageOf } from '../retention/storage-quota.ts'
 import { checkSearch, search } from '../search/search.ts'
 import type { Wait } from '../search/searched-session.ts'
 import type { SessionRoutes } from '../session-routes.ts'
+import type { SyncPorts } from '../sync/device-sync.ts'
 import { DeviceSync } from '../sync/device-sync.ts'
 import { MessagePages } from '../sync/message-pages.ts'
 import { Contacts } from './contacts.ts'
@@ -58,18 +60,16 @@ const readKinds = [
   'NAMES',
   'RECORDS_READ'
 ] as const
-/** Reads that examine all sessions of a user, or wait for the disk. */
+/** Reads that may examine all sessions of a user, or wait for the disk. */
 const longKinds = ['SYNC', 'CONVERSATIONS', 'SEARCH', 'NAMES', 'RECORDS_READ'] as const
 type LongRead = Packet<(typeof longKinds)[number]>
 type ReadPacket = Packet<(typeof readKinds)[number]>
 
-interface ReadHandlers {
-  readonly parts: RouterParts
+interface ReadHandlers extends SyncPorts {
   readonly admission: Admission
-  readonly routes: SessionRoutes
   readonly replies: Replies
   readonly proposals: Proposals
-  readonly receipts: Receipts
+  readonly orders: OrderCache
 }
 
 interface PendingRead {
@@ -135,8 +135,8 @@ export class Reads {
     this.#proposals = proposals
     this.#receipts = receipts
     this.#pages = new MessagePages(parts, limits)
-    this.#sync = new DeviceSync(parts, routes, limits, receipts, this.#pages)
-    this.#conversations = new ConversationList(parts, limits)
+    this.#sync = new DeviceSync(handlers, limits, this.#pages)
+    this.#conversations = new ConversationList(parts, limits, handlers.orders)
     this.#contacts = new Contacts(parts, routes)
     this.#targets = new ArchivedTargets(parts)
     this.#groups = new GroupReads(parts, routes)
@@ -204,9 +204,7 @@ export class Reads {
   }
 
   /** Reads need no reset: each has the term that confirmed it, and is refused in another. */
-  onLeadership(): void {
-    this.#sync.onLeadership()
-  }
+  onLeadership(): void {}
 
   submit(): void {
     if (this.#batch.length === 0) return

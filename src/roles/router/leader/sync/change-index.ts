@@ -25,6 +25,8 @@ export interface UserChanges {
   readonly groups: readonly string[]
 }
 
+type GroupSet = Pick<ReadonlySet<string>, 'size' | 'has'>
+
 /**
  * Finds the changes of one user in the change log. The index exists only in the leader's memory. It
  * is built by the first look-up that has changes after its position. Each later one adds the
@@ -53,12 +55,15 @@ export class ChangeIndex {
    * The sessions of a user that entries after the log index `since` have changed. The generator
    * takes one step for each block that it adds to the index.
    * @param ofUser the user's groups; read only if any group has changed.
+   * @param asSet the same groups. It is used instead if the set has had fewer changes than its
+   * size.
    */
   *changesOf(
     uid: string,
     since: number,
     sessionsMax: number,
-    ofUser: Iterable<string> = []
+    ofUser: Iterable<string> = [],
+    asSet?: GroupSet
   ): Generator<void, UserChanges> {
     if (this.#chains === undefined && since >= this.#newestIndex()) {
       const index = this.#parts.replica.status().applied
@@ -71,7 +76,8 @@ export class ChangeIndex {
     }
     const index = this.#parts.replica.status().applied
     const sessions = since > index ? undefined : chains.sessionsOf(uid, since, sessionsMax)
-    const groups = sessions && chains.changedGroups(ofUser, since, sessionsMax - sessions.size)
+    const candidates = (asSet && chains.recentGroups(asSet, since)) ?? ofUser
+    const groups = sessions && chains.changedGroups(candidates, since, sessionsMax - sessions.size)
     return { index, sessions: groups && sessions, groups: groups ?? [] }
   }
 
@@ -180,6 +186,19 @@ class Chains {
     const [oldest, oldestIndex] = this.#groups.entries().next().value!
     this.#groups.delete(oldest)
     this.#groupsFloor = oldestIndex
+  }
+
+  /** Those among the changes after `since`. Undefined if there are more changes than groups. */
+  recentGroups(groups: GroupSet, since: number): Set<string> | undefined {
+    const found = new Set<string>()
+    const oldest = this.next - Math.min(groups.size, this.#capacity - changesPerBlock)
+    for (let change = this.next - 1; change >= oldest; change--) {
+      const at = change % this.#capacity
+      if (change < 0 || this.#indexes[at]! <= since) return found
+      const session = this.#sessionAt(at)
+      if (groups.has(session)) found.add(session)
+    }
+    return undefined
   }
 
   /** Undefined if they are too many, or if that is no longer known. */

@@ -1,18 +1,29 @@
 import { eraMessages } from '../../../../protocol/eras.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { Cursor, Page, Position, ReadState } from '../../../../protocol/packets/layouts.ts'
-import { isInShare } from '../../../../protocol/share.ts'
+import { isInShare, wholeShare } from '../../../../protocol/share.ts'
 import type { RouterLimits } from '../../limits.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import type { RouterParts } from '../admission.ts'
-import { listedParticipant, shownState } from '../conversations/user-views.ts'
+import { listedParticipant, shownState, userOf } from '../conversations/user-views.ts'
 import type { Receipts } from '../delivery/receipts.ts'
+import type { LeftGroups } from '../groups/left-groups.ts'
 import type { SessionRoute, SessionRoutes } from '../session-routes.ts'
-import { ChangeIndex } from './change-index.ts'
+import type { ChangeIndex } from './change-index.ts'
 import { type MessagePages, messageOverheadBytes } from './message-pages.ts'
+import { type StartTimes, skipBeforeStart } from './start-times.ts'
 
 type Request = PayloadOf<'SYNC'>
 type Answer = PayloadOf<'SYNC_OK'>
+
+export interface SyncPorts {
+  readonly parts: RouterParts
+  readonly routes: SessionRoutes
+  readonly receipts: Receipts
+  readonly changes: ChangeIndex
+  readonly startTimes: StartTimes
+  readonly leftGroups: LeftGroups
+}
 
 /** The answer to a SYNC in progress. */
 interface Found {
@@ -20,6 +31,7 @@ interface Found {
   readonly heads: Cursor[]
   readonly reads: ReadState[]
   position: Position | undefined
+  startMs?: number
   compare: boolean
   more: boolean
   costBytes: number
@@ -48,24 +60,18 @@ export class DeviceSync {
   readonly #receipts: Receipts
   readonly #pages: MessagePages
   readonly #index: ChangeIndex
+  readonly #startTimes: StartTimes
+  readonly #leftGroups: LeftGroups
 
-  constructor(
-    parts: RouterParts,
-    routes: SessionRoutes,
-    limits: RouterLimits,
-    receipts: Receipts,
-    pages: MessagePages
-  ) {
-    this.#parts = parts
-    this.#routes = routes
+  constructor(ports: SyncPorts, limits: RouterLimits, pages: MessagePages) {
+    this.#parts = ports.parts
+    this.#routes = ports.routes
+    this.#receipts = ports.receipts
+    this.#index = ports.changes
+    this.#startTimes = ports.startTimes
+    this.#leftGroups = ports.leftGroups
     this.#limits = limits
-    this.#receipts = receipts
     this.#pages = pages
-    this.#index = new ChangeIndex(parts, limits.indexedChanges)
-  }
-
-  onLeadership(): void {
-    this.#index.onLeadership()
   }
 
   /**
@@ -91,6 +97,9 @@ export class DeviceSync {
     }
     if (position !== undefined && skip === 0)
       yield* this.#addChanges(found, uid, position, reported)
+    if (canStartByTime(request) && (yield* this.#startByTime(found, request))) {
+      return answerOf(found, 0)
+    }
     let next = skip
     for (const [session, cursor] of this.#sessions(request, reported)) {
       if (found.costBytes >= partCostBytes) return answerOf(found, next)
@@ -101,6 +110,29 @@ export class DeviceSync {
       if (found.more && found.roomBytes <= 0) break
     }
     return answerOf(found, 0)
+  }
+
+  /**
+   * Gives a new device the cursors of the sessions that have changed recently, and a time for all
+   * others. False if it has to compare all sessions.
+   */
+  *#startByTime(found: Found, request: Request): Generator<void, boolean> {
+    const { machine, rows } = this.#parts
+    const { slot, uid } = userOf(this.#parts, request.uid)
+    const { sessionCount, groupCount } = machine.users.counts(rows, slot, uid)
+    const start =
+      sessionCount + groupCount > this.#limits.scannedSessions && this.#startTimes.now(slot)
+    if (!start) return false
+    const ofUser = machine.users.groups(rows, slot, uid)
+    const recent = yield* this.#index.changesOf(uid, start.index, changedSessionsMax, ofUser)
+    if (recent.sessions === undefined) return false
+    for (const session of new Set([...recent.sessions, ...recent.groups])) {
+      yield
+      found.costBytes += sessionCostBytes
+      this.#compare(found, request, session, 0)
+    }
+    found.startMs = start.startMs
+    return true
   }
 
   *#addChanges(
@@ -124,6 +156,7 @@ export class DeviceSync {
       yield
       found.costBytes += sessionCostBytes
       const participant = listedParticipant(this.#parts, uid, session)
+      if (!participant?.isPresent) this.#leftGroups.note(uid, session)
       // A former member learns nothing about later messages.
       if (participant === undefined || !(participant.isPresent || sessions!.has(session))) continue
       const state = shownState(this.#parts, uid, participant)
@@ -161,13 +194,16 @@ export class DeviceSync {
    * message.
    * It reports that cursor only if the session also has a head.
    */
-  #compare(found: Found, { uid, fromNewest }: Request, session: string, reported: number): void {
+  #compare(found: Found, request: Request, session: string, reported: number): void {
+    const { uid, fromNewest, startMs } = request
     const participant = listedParticipant(this.#parts, uid, session)
     if (participant === undefined) return
     const { row, latest } = participant
     const cursor = this.#cursorOf(reported, latest)
     const needsReceipt = this.#takeReceipt(uid, row, cursor)
-    const skips = fromNewest && cursor === 0 && found.roomBytes > 0
+    let skipped = fromNewest && cursor === 0 ? latest : cursor
+    if (startMs) skipped = skipBeforeStart(this.#parts.rows, participant, skipped, startMs)
+    const skips = cursor < latest && skipped === latest && found.roomBytes > 0
     if ((latest !== cursor && !skips) || needsReceipt) {
       found.heads.push({ session, msgid: latest })
     }
@@ -178,7 +214,8 @@ export class DeviceSync {
       found.roomBytes -= messageOverheadBytes
     } else {
       // A page has one period of membership. Its `first` moves the cursor to that period.
-      const next = [participant.received.find(({ to }) => to > cursor)!]
+      const { from, to } = participant.received.find(period => period.to > skipped)!
+      const next = [{ from: skipped > cursor ? Math.max(from, skipped + 1) : from, to }]
       const count = this.#limits.pageMessages
       const read = this.#pages.ofUser(uid, participant, next, cursor + 1, count, found.roomBytes)
       found.pages.push(read.page)
@@ -201,6 +238,11 @@ export class DeviceSync {
     this.#receipts.addFromHeartbeat({ uid, session, msgid }, route, row)
     return lacksReceipt(row, route, uid) && !this.#receipts.isFrozen(uid, route)
   }
+}
+
+/** Only the first request of a device qualifies: the answer cannot be continued. */
+function canStartByTime({ fromNewest, startMs, share, cursors, skip }: Request): boolean {
+  return fromNewest && startMs === 0 && share === wholeShare && cursors.length === 0 && skip === 0
 }
 
 /** A receipt in the leader's memory may be lost, so the device repeats it until it is stored. */

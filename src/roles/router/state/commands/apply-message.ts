@@ -135,7 +135,7 @@ function changeGroup(
   const at = { groups: state.groups, rows, group: row }
   const uids = applyToGroup(at, decodeMessage(message), space)
   if (uids?.length === 0) return
-  state.listener.membersChanged?.(row, uids)
+  state.rosterChanged(entry, row, uids)
   // Heartbeats ignore the changes of a group that their user has left.
   for (const uid of uids ?? []) {
     if (state.ownership.state(rows, slotOfKey(uid, space)) === 'none') continue

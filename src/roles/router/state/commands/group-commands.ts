@@ -13,7 +13,7 @@ import { slotOfKey } from '../../../../protocol/table/slot-of.ts'
 import { introductionId } from '../groups/group-copies.ts'
 import type { GroupRows } from '../groups/group-events.ts'
 import { decide, updateOutsiders } from '../groups/group-rules.ts'
-import { mayRead } from '../groups/member.ts'
+import { isPresent, mayRead } from '../groups/member.ts'
 import { GroupParticipant } from '../participants/group-participant.ts'
 import { readStateOf } from '../participants/participant.ts'
 import { MessageFiles } from '../records/message-files.ts'
@@ -140,6 +140,18 @@ export const groupCommands = {
       state.ownChanged(row, uid)
       state.journal.add(entry, slot, { type: 'read', session, uid, msgid })
       return readStateOf(reader)
+    }
+  }),
+
+  /** Removes groups from the index of a user who is not their member. `slot`: of the user. */
+  markLeftGroups: ownerCommand({
+    number: 37,
+    level: 3,
+    layout: struct({ ...owned, uid, left: list(struct({ slot: u16(), session })) }),
+    apply({ groups, users }, { slot, uid, left }, { rows }) {
+      const stillLeft = left.filter(group => !isPresent(groups.member(rows, group, uid)))
+      users.markLeft(rows, slot, uid, new Set(stillLeft.map(group => group.session)))
+      return { done: true }
     }
   }),
 

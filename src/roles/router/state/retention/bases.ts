@@ -139,7 +139,7 @@ export function installBase(
       groups.activities.touch(Object.assign(groups.activity(rows, at.group, uid), { sentTo }))
     }
   }
-  state.listener.membersChanged?.(row, undefined)
+  state.rosterChanged(entry, row, undefined)
 }
 
 /** The copy is deleted. */

@@ -20,6 +20,18 @@ interface UserPageRow extends Row {
   sessions: string[]
 }
 
+/** The positions of the groups that a user has left: `from` up to, but without, `to`. Ascending. */
+interface LeftRunsRow extends Row {
+  runs: { from: number; to: number }[]
+}
+
+/** Exists for each group in the runs. */
+interface LeftGroupRow extends Row {
+  position: number | undefined
+}
+
+const runList = list(struct({ from: uint(), to: uint() }))
+
 const userPage = {
   name: 'user-page',
   version: 1,
@@ -34,11 +46,14 @@ export function sessionsOfPage(page: Buffer): string[] {
 /**
  * uid → sessions, in the order in which they were added. Paged, so that a new session of a user
  * with many sessions writes one small row. Groups have pages of their own: slot moves find them by
- * slot, and heartbeats need them without the others.
+ * slot, and heartbeats need them without the others. `groups` skips those that the user has left.
+ * Their names stay, because search, export and erasure must find their messages (ADR 164).
  */
 export class UserIndex {
   readonly #users: SlotTable<UserRow>
   readonly #pages: Readonly<Record<Count, SlotTable<UserPageRow>>>
+  readonly #leftRuns: SlotTable<LeftRunsRow>
+  readonly #leftGroups: SlotTable<LeftGroupRow>
 
   constructor(catalog: RowCatalog) {
     this.#users = new SlotTable<UserRow>(catalog, {
@@ -59,6 +74,33 @@ export class UserIndex {
         ...storedAs(userPage.codec)
       })
     this.#pages = { sessionCount: pages(userPage.name), groupCount: pages('user-group-page') }
+    // Both match the rosters in this set, so they do not move to another one.
+    this.#leftRuns = new SlotTable<LeftRunsRow>(catalog, {
+      name: 'user-left-runs',
+      version: 1,
+      move: 'discarded',
+      extraBytes: row => 48 * row.runs.length,
+      blank: key => ({ key, dirty: false, runs: [] }),
+      read: (row, reader) => Object.assign(row, { runs: runList.read(reader) }),
+      write: ({ runs }, writer) => {
+        if (runs.length > 0) runList.write(writer, runs)
+      }
+    })
+    this.#leftGroups = new SlotTable<LeftGroupRow>(catalog, {
+      name: 'user-left-group',
+      version: 1,
+      move: 'discarded',
+      blank: key => ({ key, dirty: false, position: undefined }),
+      read: (row, reader) => Object.assign(row, { position: reader.varint() }),
+      write: ({ position }, writer) => {
+        if (position !== undefined) writer.varint(position)
+      }
+    })
+  }
+
+  /** Including the groups that the user has left. */
+  counts(rows: RowReader, slot: number, uid: string): Readonly<Record<Count, number>> {
+    return this.#user(rows, slot, uid)
   }
 
   /**
@@ -88,9 +130,61 @@ export class UserIndex {
     yield* this.#list(rows, slot, uid, 'groupCount', Math.max(skip - sessionCount, 0))
   }
 
-  /** Including those that the user has left. */
-  groups(rows: RowReader, slot: number, uid: string): Generator<string, void> {
-    return this.#list(rows, slot, uid, 'groupCount', 0)
+  /** All groups of which the user is a member, and others that are not marked as left yet. */
+  *groups(rows: RowReader, slot: number, uid: string): Generator<string, void> {
+    for (const [, session] of this.#unmarkedGroups(rows, slot, uid)) yield session
+  }
+
+  isMarkedLeft(rows: RowReader, slot: number, uid: string, session: string): boolean {
+    return this.#leftGroups.peek(rows, slot, `${session}/${uid}`).position !== undefined
+  }
+
+  /** Removes groups from `groups`. The user must not be a member by their rosters in this set. */
+  markLeft(rows: RowReader, slot: number, uid: string, sessions: ReadonlySet<string>): void {
+    const row = this.#leftRuns.ofSlot(rows, slot, uid)
+    const all = [...row.runs]
+    for (const [position, session] of this.#unmarkedGroups(rows, slot, uid)) {
+      if (!sessions.has(session)) continue
+      const mark = this.#leftGroups.ofSlot(rows, slot, `${session}/${uid}`)
+      this.#leftGroups.touch(Object.assign(mark, { position }))
+      all.push({ from: position, to: position + 1 })
+    }
+    row.runs = []
+    for (const run of all.sort((a, b) => a.from - b.from)) {
+      const last = row.runs.at(-1)
+      if (last?.to === run.from) last.to = run.to
+      else row.runs.push({ ...run })
+    }
+    this.#leftRuns.touch(row)
+  }
+
+  /** Undoes `markLeft`. Writes nothing for a group without a mark. */
+  unmarkLeft(rows: RowReader, slot: number, uid: string, session: string): void {
+    if (!this.isMarkedLeft(rows, slot, uid, session)) return
+    const mark = this.#leftGroups.ofSlot(rows, slot, `${session}/${uid}`)
+    const position = mark.position!
+    this.#leftGroups.touch(Object.assign(mark, { position: undefined }))
+    const row = this.#leftRuns.ofSlot(rows, slot, uid)
+    row.runs = row.runs
+      .flatMap(({ from, to }) => [
+        { from, to: Math.min(to, position) },
+        { from: Math.max(from, position + 1), to }
+      ])
+      .filter(({ from, to }) => from < to)
+    this.#leftRuns.touch(row)
+  }
+
+  /** With their positions. Reads no page that has only groups that were left. */
+  *#unmarkedGroups(rows: RowReader, slot: number, uid: string): Generator<[number, string], void> {
+    const { groupCount } = this.#user(rows, slot, uid)
+    if (groupCount === 0) return
+    const { runs } = this.#leftRuns.ofSlot(rows, slot, uid)
+    let position = 0
+    for (const { from, to } of [...runs, { from: groupCount, to: groupCount }]) {
+      const sessions = this.#list(rows, slot, uid, 'groupCount', position)
+      for (; position < from; position++) yield [position, sessions.next().value!]
+      position = to
+    }
   }
 
   /** Only the groups, or only the other sessions. Their positions never change. */

@@ -1,0 +1,59 @@
+import { hasLevel } from '../../../../protocol/table/feature-level.ts'
+import { writeCommand } from '../../state/commands.ts'
+import type { GroupRef } from '../../state/groups/groups.ts'
+import type { RouterParts } from '../admission.ts'
+import type { Proposals } from '../proposals.ts'
+import type { SessionRoutes } from '../session-routes.ts'
+
+/** Further groups of one tick wait until a read finds them again. */
+const notedMax = 1_024
+
+/** Removes the groups that users have left from their indexes, when a read finds them there. */
+export class LeftGroups {
+  readonly #parts: RouterParts
+  readonly #routes: SessionRoutes
+  readonly #proposals: Proposals
+  /** By user. */
+  readonly #noted = new Map<string, GroupRef[]>()
+  #count = 0
+
+  constructor(parts: RouterParts, routes: SessionRoutes, proposals: Proposals) {
+    this.#parts = parts
+    this.#routes = routes
+    this.#proposals = proposals
+  }
+
+  onLeadership(): void {
+    this.#clear()
+  }
+
+  /** A user of this set is not a member of a group. */
+  note(uid: string, session: string): void {
+    const { env, machine, rows } = this.#parts
+    if (this.#count >= notedMax || !hasLevel(env.table().table, 3)) return
+    if (machine.users.isMarkedLeft(rows, env.table().slotOf(uid), uid, session)) return
+    const left = this.#noted.get(uid) ?? []
+    left.push({ slot: this.#routes.homeSlot(session), session })
+    this.#noted.set(uid, left)
+    this.#count++
+  }
+
+  tick(): void {
+    if (this.#count === 0) return
+    const { env, machine, rows } = this.#parts
+    for (const [uid, left] of this.#noted) {
+      const writer = this.#proposals.open()
+      if (writer === undefined) break
+      const slot = env.table().slotOf(uid)
+      const slotEpoch = machine.ownership.slotEpoch(rows, slot)
+      writeCommand(writer, 'markLeftGroups', { slot, slotEpoch, uid, left })
+      this.#proposals.own(() => {})
+    }
+    this.#clear()
+  }
+
+  #clear(): void {
+    this.#noted.clear()
+    this.#count = 0
+  }
+}
