@@ -2,7 +2,15 @@
  * `npm run docs:site`: builds `.site/dist` from `docs/` and the docstrings of the SDKs. The tools
  * have their own package, so that `npm ci` of the project does not install them.
  */
-import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync
+} from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { Application } from 'typedoc'
 import { build } from 'vitepress'
@@ -16,12 +24,16 @@ const pages = join(site, 'pages')
 function pageOf(file) {
   if (file === join(root, 'README.md')) return 'index.md'
   if (file === join(docs, 'README.md')) return 'contents.md'
-  return relative(docs, file).replace(/^\.\.\/(\.github\/)?/, 'project/').replace('README', 'index')
+  return relative(docs, file)
+    .replace(/^\.\.\/(\.github\/)?/, 'project/')
+    .replace('README', 'index')
 }
 
 const sources = [
   ...readdirSync(docs, { recursive: true }).map(name => join(docs, name)),
-  ...['README.md', 'CHANGELOG.md', '.github/CONTRIBUTING.md', '.github/SECURITY.md'].map(name => join(root, name))
+  ...['README.md', 'CHANGELOG.md', '.github/CONTRIBUTING.md', '.github/SECURITY.md'].map(name =>
+    join(root, name)
+  )
 ].filter(file => file.endsWith('.md'))
 
 /** A link for the site. A linked file that is no page is published too; source code as text. */

@@ -29,7 +29,11 @@ const markdown = {
   attrs: { disable: true },
   languageAlias: { hex: 'ini' },
   anchor: {
-    slugify: heading => heading.toLowerCase().replaceAll(/[^\p{L}\p{N}\s_-]/gu, '').replaceAll(' ', '-')
+    slugify: heading =>
+      heading
+        .toLowerCase()
+        .replaceAll(/[^\p{L}\p{N}\s_-]/gu, '')
+        .replaceAll(' ', '-')
   },
   config({ renderer: { rules } }) {
     const { fence, code_inline } = rules
@@ -53,7 +57,11 @@ export default {
   vite: { build: { chunkSizeWarningLimit: 4_000 } },
   themeConfig: {
     logo: '/icon.svg',
-    nav: [{ text: 'All pages', link: '/contents' }, sdk, { text: 'Changelog', link: '/project/CHANGELOG' }],
+    nav: [
+      { text: 'All pages', link: '/contents' },
+      sdk,
+      { text: 'Changelog', link: '/project/CHANGELOG' }
+    ],
     sidebar: [...sidebar, sdk],
     outline: [2, 3],
     search: {
@@ -61,7 +69,9 @@ export default {
       options: {
         detailedView: true,
         // Guides come first.
-        miniSearch: { searchOptions: { boostDocument: id => (/\/(adr|sdk|project)\//.test(id) ? 0.3 : 1) } }
+        miniSearch: {
+          searchOptions: { boostDocument: id => (/\/(adr|sdk|project)\//.test(id) ? 0.3 : 1) }
+        }
       }
     }
   }
