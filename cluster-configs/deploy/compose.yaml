@@ -3,7 +3,6 @@ name: ringset
 
 x-node: &node
   image: ringset:{{version}}
-  build: { context: ., dockerfile: Containerfile }
   # Nodes connect to the addresses of the machines.
   network_mode: host
   restart: unless-stopped

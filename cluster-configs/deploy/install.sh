@@ -40,7 +40,7 @@ for folder in /var/lib/ringset/nodes /var/lib/ringset/files; do
     find "$folder" -maxdepth 1 ! -user ringset -prune -exec chown -hR ringset: {} +
 done
 
-install -m 644 ./*.service /etc/systemd/system/
+install -m 644 ./*.service ringset.target /etc/systemd/system/
 systemctl daemon-reload
 if systemctl is-active --quiet ringset-proxy.service; then
   systemctl reload ringset-proxy.service

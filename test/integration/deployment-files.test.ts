@@ -11,7 +11,9 @@ import { parseAllDocuments } from 'yaml'
 import { checkConfigText, loadConfig } from '../../src/config/config.ts'
 import { relay } from '../../src/config/schema/relay-schema.ts'
 import { initDeployment } from '../../src/operations/deploy/deploy.ts'
+import { chooseProcesses } from '../../src/operations/deploy/processes.ts'
 import { writeRelayFolder } from '../../src/operations/deploy/relay-folder.ts'
+import { clusterFile } from '../../src/operations/deploy/templates.ts'
 import { freePorts } from '../../src/operations/launch/free-ports.ts'
 import { programPath } from '../support/programs.ts'
 import { root } from '../tidy/files.ts'
@@ -29,7 +31,14 @@ const folder = mkdtempSync(join(tmpdir(), 'ringset-deployment-'))
 const machine = join(folder, 'deploy', 'machines', '10.0.0.1')
 beforeAll(async () => {
   const hosts = ['10.0.0.1', '10.0.0.2', '10.0.0.3']
-  await initDeployment({ directory: join(folder, 'deploy'), hosts, publicUrl, name: 'c', sets: 3 })
+  await initDeployment({
+    directory: join(folder, 'deploy'),
+    hosts,
+    publicUrl,
+    name: 'c',
+    sets: 3,
+    processes: 'set'
+  })
   const data = join(folder, 'deploy')
   const config = loadConfig(join(data, 'cluster.yaml'))
   config.cluster.relays.push(relay.parse({ id: 'far', linkPort: 7300 }))
@@ -41,10 +50,13 @@ function run(program: Parameters<typeof programPath>[0], ...words: string[]): st
   return execFileSync(programPath(program), words, { encoding: 'utf8', stdio: 'pipe' })
 }
 
-function chart(...values: string[]): Manifest[] {
+function chartWords(values: readonly string[]): string[] {
   const all = ['image=ringset:1', `publicUrl=${publicUrl}`, ...values]
-  const path = join(root, 'cluster-configs', 'helm', 'ringset')
-  const text = run('Helm', 'template', 'chat', path, ...all.flatMap(value => ['--set', value]))
+  return [join(root, 'cluster-configs', 'helm', 'ringset'), ...all.flatMap(one => ['--set', one])]
+}
+
+function chart(...values: string[]): Manifest[] {
+  const text = run('Helm', 'template', 'chat', ...chartWords(values))
   return parseAllDocuments(text).flatMap(document => document.toJS() ?? [])
 }
 
@@ -75,6 +87,7 @@ it('Compose accepts the file of a machine', () => {
   const text = run('Compose', '-f', join(machine, 'compose.yaml'), 'config', '--format', 'json')
   expect(JSON.parse(text).services).toMatchObject({
     m1: { command: ['node', 'run', 'm1', '--config', '/etc/ringset/cluster.yaml'] },
+    'm1-s3': { command: expect.arrayContaining(['m1-s3']), pull_policy: 'never' },
     proxy: { network_mode: 'host' }
   })
 })
@@ -110,8 +123,28 @@ it('ringset and nginx accept their configurations in the chart', () => {
   run('nginx', '-t', '-g', module, '-e', 'stderr', '-c', join(proxy, 'nginx.conf'))
 })
 
-it('the API server of Kubernetes accepts the chart, also for restricted pods', async () => {
-  const call = await startApiServer()
+it.each([3, 4, 8])('with %d cores, the chart has the nodes of `deploy init`', cores => {
+  const nodesOf = (text: string) =>
+    checkConfigText(text).config!.nodes.map(
+      ({ id, peerPort, controlPort, monitorPort, roles }) => ({
+        suffix: id.replace(/^(m|chat-)\d/, ''),
+        ports: [peerPort, controlPort, monitorPort],
+        roles: roles.map(({ role }) => role).sort()
+      })
+    )
+  const layout = { name: 'c', hosts: ['a', 'b', 'c'], publicUrl, sets: 3, proxies: [] }
+  const nodes = nodesOf(clusterFile({ ...layout, ...chooseProcesses({ cores }) }))
+  const manifests = chart(`cores=${cores}`)
+  expect(nodesOf(fileOf(manifests, 'cluster.yaml'))).toEqual(nodes)
+  const pods = JSON.stringify(manifests.find(({ kind }) => kind === 'StatefulSet'))
+  for (const { suffix } of nodes) {
+    expect(pods).toContain(`"$(POD_NAME)${suffix}"`)
+    expect(pods).toContain(`"pki/node-chat-2${suffix}.pem"`)
+  }
+})
+
+it('the API server of Kubernetes accepts the chart for restricted pods; upgrades keep the layout', async () => {
+  const { call, helm } = await startApiServer()
   const strict = '?dryRun=All&fieldValidation=Strict'
   const create = ({ apiVersion, kind }: Manifest, body: object) => {
     const group = apiVersion === 'v1' ? 'api' : 'apis'
@@ -120,7 +153,7 @@ it('the API server of Kubernetes accepts the chart, also for restricted pods', a
   }
   const labels = { 'pod-security.kubernetes.io/warn': 'restricted' }
   await call('/api/v1/namespaces', { metadata: { name: 'chat', labels } })
-  const manifests = [...chart('mqtt=false'), ...chart(...variant)]
+  const manifests = [...chart('mqtt=false'), ...chart(...variant, 'cores=8')]
   for (const manifest of manifests) {
     const { status, warning, body } = await create(manifest, manifest)
     expect({ status, warning }, body).toEqual({ status: 201 })
@@ -128,9 +161,14 @@ it('the API server of Kubernetes accepts the chart, also for restricted pods', a
   const nodes = manifests.find(({ kind }) => kind === 'StatefulSet')!
   const misspelt = { ...nodes, spec: { ...nodes.spec, replica: 3 } }
   expect((await create(nodes, misspelt)).status).toBe(400)
+
+  expect(helm('install', 'one', 'cores=2')).toContain('`processes: machine`')
+  expect(helm('upgrade', 'one', 'cores=8')).toContain('`processes: machine`')
+  expect(helm('install', 'split', 'cores=4')).toContain('`processes: set`')
+  expect(() => helm('upgrade', 'split', 'processes=machine')).toThrow('has `processes: set`')
 })
 
-/** An API server without controllers, until the test ends. Returns a function for GET or POST. */
+/** An API server without controllers, until the test ends. `call` sends a GET or a POST. */
 async function startApiServer() {
   const [client, peer, port] = await freePorts(3)
   const [key, tokens] = [join(folder, 'accounts.pem'), join(folder, 'tokens.csv')]
@@ -176,5 +214,14 @@ async function startApiServer() {
   }
   const ready = async () => (await call('/readyz')).status
   await expect.poll(ready, { timeout: 120_000, interval: 250 }).toBe(200)
-  return call
+  const access = [
+    `--kube-apiserver=https://127.0.0.1:${port}`,
+    '--kube-token=token',
+    '--kube-insecure-skip-tls-verify',
+    '--namespace=chat',
+    '--disable-openapi-validation'
+  ]
+  const helm = (verb: string, release: string, ...values: string[]) =>
+    run('Helm', verb, release, ...chartWords(values), ...access)
+  return { call, helm }
 }

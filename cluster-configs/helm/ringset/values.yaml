@@ -5,7 +5,7 @@ image: ""
 imagePullSecrets: []
 # Required: the address for users, such as https://chat.example.com.
 publicUrl: ""
-# The Secret with `secret`, `credential`, `ca.pem`, and `node-POD.pem` for each pod.
+# The Secret with `secret`, `credential`, `ca.pem`, and `node-ID.pem` for each node.
 secretName: ringset-secrets
 
 # Pods. Each has an arbiter, an entry point, and a router, a gateway and a logic of each set.
@@ -13,6 +13,11 @@ replicas: 3
 # Pods of the first installation. Later ones wait for `ringset arbiter add` and `router add`.
 founders: 3
 sets: 3
+# The cores that each pod can use. They decide `processes` at the first installation.
+cores: 2
+# machine: one container in each pod. set (from 4 cores): a further one for each set.
+# gateway (from 8 cores): also one for each gateway. Empty: by `cores`. A release keeps its layout.
+processes: ""
 # Accepts MQTT over TLS at port 8883 of the public name.
 mqtt: true
 # Merged into the configuration. Users sign in with built-in accounts, unless it has for example
@@ -25,14 +30,19 @@ storage:
   size: 20Gi
   # Empty: the default class. Use local or other fast disks: each message waits for them.
   className: ""
+# Of the first container of a pod.
 resources:
   requests: { cpu: "1", memory: 2Gi }
+  limits: { memory: 2Gi }
+# Of each further container.
+setResources:
+  requests: { cpu: 500m, memory: 1Gi }
   limits: { memory: 2Gi }
 # No two pods run in the same one of these. Empty turns this off, for a trial on one machine.
 topologyKey: kubernetes.io/hostname
 nodeSelector: {}
 tolerations: []
-# With OnDelete, restart the pods with `ringset roll --exec 'kubectl delete pod $RINGSET_NODE'`.
+# With OnDelete, restart pods with `ringset roll --exec 'kubectl delete pod ${RINGSET_HOST%%.*}'`.
 updateStrategy: RollingUpdate
 # For files that `config` names, such as the client secret for OpenID Connect.
 extraVolumes: []

@@ -1,15 +1,21 @@
 import { isIP } from 'node:net'
-import { type Command, InvalidArgumentError } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
 import {
   type Deployment,
   initDeployment,
   updateDeployment
 } from '../../../src/operations/deploy/deploy.ts'
+import {
+  chooseProcesses,
+  type ProcessOptions,
+  processLayouts
+} from '../../../src/operations/deploy/processes.ts'
+import { setsMax } from '../../../src/operations/deploy/templates.ts'
 import { type JsonOptions, wholeNumber, withExample, withJson } from '../../options.ts'
 import { note, paint, print, printJson, tableLines } from '../../output/terminal.ts'
 
-interface InitCommandOptions extends JsonOptions {
+interface InitCommandOptions extends JsonOptions, ProcessOptions {
   readonly hosts: string[]
   readonly publicUrl: string
   readonly name: string
@@ -36,7 +42,17 @@ export function configureDeploy(command: Command): void {
     .option('--certificate <file>', 'for the public address (default: one for a trial)')
     .option('--key <file>', 'private key of that certificate')
     .option('--name <name>', 'name of the cluster', 'production')
-    .option('--sets <n>', 'number of sets (default: one per machine)', wholeNumber(1, 50))
+    .option('--sets <n>', 'number of sets (default: one per machine)', wholeNumber(1, setsMax))
+    .option(
+      '--cores <n>',
+      'cores of each machine, which decide the processes',
+      wholeNumber(1, 4_096)
+    )
+    .addOption(
+      new Option('--processes <layout>', 'what gets its own process (default: by --cores)').choices(
+        processLayouts
+      )
+    )
     .option('--proxies <networks>', 'addresses of the machines, if unknown here', list)
     .option('--no-mqtt', 'do not accept MQTT at port 8883')
   withExample(withJson(init), example).action(create)
@@ -70,13 +86,32 @@ function publicUrl(text: string): string {
 }
 
 async function create(directory: string, options: InitCommandOptions): Promise<void> {
-  const { certificate, key, sets = Math.min(options.hosts.length, 50) } = options
+  const { certificate, key, sets = Math.min(options.hosts.length, setsMax) } = options
   if ((certificate === undefined) !== (key === undefined)) {
     throw new RingsetError('USAGE', '--certificate and --key belong together')
   }
   const files = certificate === undefined || key === undefined ? undefined : { certificate, key }
-  report(await initDeployment({ ...options, directory, sets, certificate: files }), options)
-  if (!options.json) print(`Keep ${directory} safe: it has the keys of the cluster.`)
+  const { processes, reason } = chooseProcesses(options)
+  const deployment = await initDeployment({
+    ...options,
+    directory,
+    sets,
+    processes,
+    certificate: files
+  })
+  if (options.json) {
+    printJson({ ...deployment, processes, reason })
+    return
+  }
+  print(reason)
+  if (processes !== 'machine') {
+    const count = Math.max(...deployment.machines.map(({ nodes }) => nodes.length))
+    print(`A machine runs up to ${count} processes: plan 1 GiB of memory for each.`)
+    print('Also open ports 7401 to 7600 to the machines, this computer and your back ends.')
+  }
+  print('')
+  report(deployment, options)
+  print(`Keep ${directory} safe: it has the keys of the cluster.`)
 }
 
 function report(deployment: Deployment, { json }: JsonOptions): void {
@@ -85,7 +120,7 @@ function report(deployment: Deployment, { json }: JsonOptions): void {
     return
   }
   const rows = deployment.machines.map(({ nodes, folder }) => [nodes.join(', '), folder])
-  for (const line of tableLines(['node', 'folder'], rows)) print(line)
+  for (const line of tableLines(['nodes', 'folder'], rows)) print(line)
   for (const warning of deployment.warnings) note(`${paint('warning', 'yellow')}: ${warning}`)
   print('\nCopy each folder to its machine, and run its install.sh there as root.')
 }

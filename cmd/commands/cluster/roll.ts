@@ -50,7 +50,7 @@ export function configureRoll(command: Command): void {
     'ringset roll',
     'ringset roll --sets s1',
     'ringset roll --connect m1:7011,m2:7011 --credential ./credential',
-    "ringset roll --exec 'kubectl delete pod $RINGSET_NODE'"
+    `ringset roll --exec 'kubectl delete pod \${RINGSET_HOST%%.*}'`
   )
   command.action((options: RollCommandOptions) => withControl(options, it => run(it, options)))
 }

@@ -1,5 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { grouped } from '../../../src/base/counted.ts'
+import { processLayouts } from '../../../src/operations/deploy/processes.ts'
+import { setsMax } from '../../../src/operations/deploy/templates.ts'
 import { groupLimits } from '../../../src/protocol/packets/group-layouts.ts'
 import type { BenchOptions, BenchReport, BenchRun } from '../../../src/verify/bench/bench.ts'
 import { closeBenchClusters } from '../../../src/verify/bench/bench-cluster.ts'
@@ -88,7 +90,14 @@ export function configureBench(command: Command): void {
 function configureMessages(command: Command): void {
   command
     .description('Measures messages between users: throughput, latency, and the work for each.')
-    .addOption(layoutOption('local'))
+    .addOption(layoutOption('local').conflicts(['sets', 'processes', 'machines']))
+    .option('--sets <n>', 'instead: the layout of `deploy init`', wholeNumber(1, setsMax))
+    .addOption(
+      new Option('--processes <layout>', 'of that layout (default: machine)').choices(
+        processLayouts
+      )
+    )
+    .option('--machines <n>', 'of that layout, all on this one (default: 1)', wholeNumber(1, 9))
     .option('--users <count>', 'number of users', wholeNumber(3, onlineMax), 500)
     .option('--cached', '5,000 conversations, which fit into the caches, instead of 125,000', false)
     .option('--contacts <count>', 'instead: conversations of each user', wholeNumber(2, 20_000))

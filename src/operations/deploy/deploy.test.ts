@@ -4,7 +4,8 @@ import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { checkConfigText } from '../../config/config.ts'
 import { initDeployment, updateDeployment } from './deploy.ts'
-import { clusterFile } from './templates.ts'
+import { chooseProcesses } from './processes.ts'
+import { clusterFile, setsMax } from './templates.ts'
 
 const layoutOf = (machines: number) => ({
   name: 'c',
@@ -29,6 +30,32 @@ it.each([
   expect(counts('arbiter').filter(Boolean)).toHaveLength(arbiters)
   expect(counts('router')).toEqual(Array(machines).fill(routers))
 })
+
+it('the cores decide the processes, unless these are given', () => {
+  const chosen = [undefined, 2, 3, 4, 7, 8].map(cores => chooseProcesses({ cores }).processes)
+  expect(chosen).toEqual(['machine', 'machine', 'machine', 'set', 'set', 'gateway'])
+  expect(chooseProcesses({ cores: 64, processes: 'machine' }).processes).toBe('machine')
+})
+
+it.each([
+  ['set', 3, 3, 4],
+  ['gateway', 8, 8, 7],
+  ['gateway', 1, setsMax, 101]
+] as const)(
+  'by %s, %d machines with %d sets run %d nodes each',
+  (processes, machines, sets, each) => {
+    const layout = { ...layoutOf(machines), sets, proxies: [] }
+    const [whole, split] = [layout, { ...layout, processes }].map(one => {
+      const { config, problems } = checkConfigText(clusterFile(one))
+      expect(problems).toEqual([])
+      const roles = config!.nodes.flatMap(({ host, zone, roles }) =>
+        roles.map(role => JSON.stringify([host, zone, role]))
+      )
+      return { nodes: config!.nodes.length, roles: roles.sort() }
+    })
+    expect(split).toEqual({ nodes: machines * each, roles: whole!.roles })
+  }
+)
 
 it('an update follows the configuration and keeps the secrets; a second init is refused', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'ringset-deploy-'))

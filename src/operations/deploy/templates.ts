@@ -6,20 +6,30 @@ import { version } from '../../base/version.ts'
 import { packagePath } from '../../config/package-path.ts'
 import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
 import { nodeServerName } from '../../net/tls/credential.ts'
+import type { ProcessLayout } from './processes.ts'
 
 export interface Layout {
   readonly name: string
-  /** One node on each. */
   readonly hosts: readonly string[]
   /** An origin: `https://host[:port]`. */
   readonly publicUrl: string
   readonly sets: number
+  /** Default: `machine`. */
+  readonly processes?: ProcessLayout
   /** Addresses or networks of the proxies. */
   readonly proxies: readonly string[]
   /** Whether the public name accepts MQTT, at port 8883. Default: true. */
   readonly mqtt?: boolean
 }
 
+interface PlannedNode {
+  readonly id: string
+  readonly ports: { readonly peer: number; readonly control: number; readonly monitor: number }
+  readonly roles: string[]
+}
+
+/** The ranges of ports have room for this number. */
+export const setsMax = 50
 /** Of each group. Further machines have no replica of it. */
 const replicasMax = { arbiter: 5, router: 3 }
 const gatewayPath = '/gateway/'
@@ -48,9 +58,11 @@ export function clusterFile(layout: Layout): string {
   })
 }
 
-function nodeLines({ hosts, sets, publicUrl, mqtt = true }: Layout, index: number): string[] {
+/** The nodes of one machine. The first one has the same name and ports in each layout. */
+function planNodes(layout: Layout, index: number): PlannedNode[] {
+  const { hosts, sets, publicUrl, mqtt = true, processes = 'machine' } = layout
   const mqttAddress = JSON.stringify(`mqtts://${new URL(publicUrl).hostname}:${publicMqttPort}`)
-  const [host, number] = [hosts[index]!, index + 1]
+  const number = index + 1
   // An even number of arbiters tolerates no more failures than one less.
   const arbiters = Math.min(replicasMax.arbiter, hosts.length - 1 + (hosts.length % 2))
   const roles = [
@@ -58,31 +70,47 @@ function nodeLines({ hosts, sets, publicUrl, mqtt = true }: Layout, index: numbe
     `api, id: api${number}, httpPort: 7090, grpcPort: 7091`
   ]
   if (index < arbiters) roles.unshift(`arbiter, replica: ${number}`)
+  const nodes = [{ id: `m${number}`, ports: { peer: 7001, control: 7011, monitor: 7041 }, roles }]
+  const addNode = (name: string, offset: number): string[] => {
+    const ports = { peer: 7401 + offset, control: 7501 + offset, monitor: 7601 + offset }
+    const node: PlannedNode = { id: `m${number}-${name}`, ports, roles: [] }
+    nodes.push(node)
+    return node.roles
+  }
   for (let i = 0; i < sets; i++) {
     const set = `s${i + 1}`
     const gateway = `${set}-t${number}`
+    // Only sets with a replica here get processes, so more machines do not mean more on each.
+    let target = roles
     // Each set begins at another machine.
     if ((index + hosts.length - (i % hosts.length)) % hosts.length < replicasMax.router) {
-      roles.push(`router, set: ${set}, replica: ${number}`)
+      if (processes !== 'machine') target = addNode(set, i)
+      target.push(`router, set: ${set}, replica: ${number}`)
+      if (processes === 'gateway') target = addNode(`${set}-gateway`, setsMax + i)
     }
     const address = JSON.stringify(`${publicUrl.replace(/^https/, 'wss')}${gatewayPath}${gateway}`)
     const ports = `wsPort: ${7131 + i}, wsAddress: ${address}, relayPort: ${7301 + i}`
     const mqttPorts = mqtt ? `, mqttPort: ${7251 + i}, mqttAddress: ${mqttAddress}` : ''
-    roles.push(`transfer, id: ${gateway}, set: ${set}, ${ports}${mqttPorts}`)
-    roles.push(`logic, id: ${set}-l${number}, set: ${set}`)
+    target.push(`transfer, id: ${gateway}, set: ${set}, ${ports}${mqttPorts}`)
+    target.push(`logic, id: ${set}-l${number}, set: ${set}`)
   }
-  return [
-    `  - id: m${number}`,
+  return nodes
+}
+
+function nodeLines(layout: Layout, index: number): string[] {
+  const host = layout.hosts[index]!
+  return planNodes(layout, index).flatMap(({ id, ports, roles }) => [
+    `  - id: ${id}`,
     `    host: ${JSON.stringify(host)}`,
     // On its own machine, a name often means loopback.
     ...(isIP(host) === 0 ? ['    listenHost: 0.0.0.0'] : []),
-    `    zone: machine-${number}`,
-    '    peerPort: 7001',
-    '    controlPort: 7011',
-    '    monitorPort: 7041',
+    `    zone: machine-${index + 1}`,
+    `    peerPort: ${ports.peer}`,
+    `    controlPort: ${ports.control}`,
+    `    monitorPort: ${ports.monitor}`,
     '    roles:',
     ...roles.map(role => `      - { role: ${role} }`)
-  ]
+  ])
 }
 
 /** Throws CONFIG_INVALID if the configuration is not one for this proxy. */
@@ -165,15 +193,18 @@ export function unitFiles(
     render('ringset.service', { node: id, hardening: writable + hardening })
   ])
   const proxy = render('ringset-proxy.service', { hardening })
-  return { ...Object.fromEntries(units), 'ringset-proxy.service': proxy }
+  const target = render('ringset.target', { units: units.map(([name]) => name).join(' ') })
+  return { ...Object.fromEntries(units), 'ringset.target': target, 'ringset-proxy.service': proxy }
 }
 
 export function composeFile(nodes: readonly NodeConfig[], filesFolder?: string): string {
-  const services = nodes.flatMap(({ id, monitorPort }) => {
+  const services = nodes.flatMap(({ id, monitorPort }, i) => {
     const probe = `fetch('http://127.0.0.1:${monitorPort}/readyz').then(r => process.exit(+!r.ok))`
     return [
       `  ${id}:`,
       '    <<: *node',
+      // The nodes share one image, which is built once.
+      i === 0 ? '    build: { context: ., dockerfile: Containerfile }' : '    pull_policy: never',
       `    command: [node, run, "${id}", --config, /etc/ringset/cluster.yaml]`,
       ...(monitorPort === undefined
         ? []

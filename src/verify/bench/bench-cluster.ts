@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { parse } from 'yaml'
 import { RingsetError } from '../../base/errors.ts'
-import { loadConfig } from '../../config/config.ts'
+import { checkConfigText, loadConfig } from '../../config/config.ts'
 import { portsOf } from '../../config/node-ports.ts'
 import { packagePath } from '../../config/package-path.ts'
 import type { ClusterConfigInput } from '../../config/schema/schema.ts'
@@ -14,6 +14,7 @@ import { startCluster } from '../../operations/launch/launch.ts'
 import type { RunningCluster } from '../../operations/launch/running-cluster.ts'
 import { wholeClusterConfig } from '../../operations/launch/whole-cluster.ts'
 import { LogicClient } from '../../sdk/backend/logic-client.ts'
+import { type DeployedOptions, deployedLayout } from './deployed-layout.ts'
 
 type NodeInput = ClusterConfigInput['nodes'][number]
 type RoleInput = NodeInput['roles'][number]
@@ -31,7 +32,7 @@ export interface BenchCluster {
   close(): Promise<void>
 }
 
-export interface LayoutOptions {
+export interface LayoutOptions extends DeployedOptions {
   /** The name of a file in cluster-configs, or the path of a configuration file. */
   readonly layout: string
   /** A data folder that is kept. Default: a temporary one. */
@@ -90,13 +91,14 @@ export async function layoutConfig(options: LayoutOptions): Promise<ClusterConfi
   const { layout, heartbeat } = options
   const included = packagePath('cluster-configs', `${layout}.yaml`)
   const file = existsSync(included) ? included : layout
-  const checked = loadConfig(file)
+  const deployed = deployedLayout(options)?.text
+  const checked = deployed ? checkConfigText(deployed).config! : loadConfig(file)
   // Without the defaults of this version, which the program of another one may not know.
   const {
     entry: _entry,
     tls: _tls,
     ...given
-  } = parse(readFileSync(file, 'utf8')) as ClusterConfigInput
+  } = parse(deployed ?? readFileSync(file, 'utf8')) as ClusterConfigInput
   // Each gateway and node may need one more port than it has in the layout.
   const ports = await freePorts(
     checked.nodes.flatMap(node => [...portsOf(node), ...node.roles, node]).length

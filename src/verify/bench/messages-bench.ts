@@ -5,6 +5,7 @@ import {
   describeEnvironment,
   rounded
 } from './bench.ts'
+import { type DeployedOptions, deployedLayout } from './deployed-layout.ts'
 import { Population, type PopulationSetup } from './population.ts'
 
 const acked =
@@ -13,7 +14,7 @@ const acked =
 /** Conversations of `bench messages`: more than the caches of the routers hold, or fewer. */
 const workingSets = { large: 125_000, cached: 5_000 }
 
-export interface MessagesOptions extends BenchOptions {
+export interface MessagesOptions extends BenchOptions, DeployedOptions {
   readonly layout: string
   readonly users: number
   readonly cached: boolean
@@ -57,7 +58,8 @@ function measureMessages(options: MessagesOptions, program: string | undefined) 
   const conversations = cached ? workingSets.cached : workingSets.large
   const startedEach = Math.min(Math.ceil(conversations / users), Math.floor((users - 1) / 2))
   const shape = { online: users, conversationsEach: options.contacts ?? 2 * startedEach }
-  return Population.run({ ...options, shape, program }, async population => {
+  const layout = deployedLayout(options)?.name ?? options.layout
+  return Population.run({ ...options, layout, shape, program }, async population => {
     const runs: BenchRun[] = []
     for (const one of rate) {
       runs.push(

@@ -22,7 +22,7 @@ supervise() {
 verb=$1
 shift
 for unit in "$@"; do
-  [[ $unit == --* ]] && continue
+  [[ $unit == --* || $unit == *.target ]] && continue
   case $verb in
     is-active) [[ -e /run/$unit.pid ]] || exit 3 ;;
     enable) (cd / && [[ ! -e /run/$unit.pid ]] && supervise "$unit") </dev/null >>"/var/log/$unit" 2>&1 & ;;

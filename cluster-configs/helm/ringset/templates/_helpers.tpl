@@ -20,9 +20,40 @@ readOnlyRootFilesystem: true
 capabilities: { drop: [ALL] }
 {{- end }}
 
+{{/* machine, set or gateway. A release keeps its layout, because each node has its own data. */}}
+{{- define "ringset.processes" -}}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- if $installed }}
+{{- $kept := dig "metadata" "labels" "ringset/processes" "machine" (first $installed.spec.volumeClaimTemplates) }}
+{{- if ne $kept (.Values.processes | default $kept) }}
+{{- fail (printf "this release has `processes: %s`; for another layout, restore a backup into a new release" $kept) }}
+{{- end }}
+{{- $kept }}
+{{- else if .Values.processes }}{{ .Values.processes }}
+{{- else if ge (int .Values.cores) 8 }}gateway
+{{- else if ge (int .Values.cores) 4 }}set
+{{- else }}machine
+{{- end }}
+{{- end }}
+
+{{/* The nodes of each pod, as in `ringset deploy init`. `routers` and `gateways` are indexes of sets. */}}
+{{- define "ringset.podNodes" -}}
+{{- $processes := include "ringset.processes" . }}
+{{- $sets := until (int .Values.sets) }}
+{{- $shared := ternary $sets list (eq $processes "machine") | toJson }}
+- { suffix: "", peer: 7001, control: 7011, monitor: 7041, routers: {{ $shared }}, gateways: {{ $shared }} }
+{{- range ternary list $sets (eq $processes "machine") }}
+- { suffix: "-s{{ add1 . }}", peer: {{ add 7401 . }}, control: {{ add 7501 . }}, monitor: {{ add 7601 . }}, routers: [{{ . }}], gateways: [{{ if eq $processes "set" }}{{ . }}{{ end }}] }
+{{- if eq $processes "gateway" }}
+- { suffix: "-s{{ add1 . }}-gateway", peer: {{ add 7451 . }}, control: {{ add 7551 . }}, monitor: {{ add 7651 . }}, routers: [], gateways: [{{ . }}] }
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{/* The configuration before `.Values.config` is merged into it. */}}
 {{- define "ringset.topology" -}}
 {{- $name := .Release.Name }}
+{{- $nodes := include "ringset.podNodes" . | fromYamlArray }}
 cluster:
   name: {{ $name | quote }}
   origins: [{{ .Values.publicUrl | quote }}]
@@ -43,22 +74,28 @@ nodes:
 {{- range $i := until (int .Values.replicas) }}
 {{- $replica := add1 $i }}
 {{- $join := ge $i (int $.Values.founders) }}
-  - id: {{ $name }}-{{ $i }}
+{{- range $node := $nodes }}
+  - id: {{ $name }}-{{ $i }}{{ .suffix }}
     host: {{ $name }}-{{ $i }}.{{ $name }}.{{ $.Release.Namespace }}.svc.{{ $.Values.clusterDomain }}
     listenHost: 0.0.0.0
     zone: pod-{{ $i }}
-    peerPort: 7001
-    controlPort: 7011
-    monitorPort: 7041
+    peerPort: {{ .peer }}
+    controlPort: {{ .control }}
+    monitorPort: {{ .monitor }}
     {{- /* The probes come from outside the pod. The NetworkPolicy keeps others out. */}}
     monitorHost: 0.0.0.0
     roles:
+      {{- if not .suffix }}
       - { role: arbiter, replica: {{ $replica }}, join: {{ $join }} }
       - { role: entry, id: e{{ $replica }}, httpPort: 7080 }
       - { role: api, id: api{{ $replica }}, httpPort: 7090, grpcPort: 7091 }
+      {{- end }}
       {{- range $s := until (int $.Values.sets) }}
       {{- $set := printf "s%d" (add1 $s) }}
+      {{- if has (float64 $s) $node.routers }}
       - { role: router, set: {{ $set }}, replica: {{ $replica }}, join: {{ $join }} }
+      {{- end }}
+      {{- if has (float64 $s) $node.gateways }}
       - { role: logic, id: {{ $set }}-l{{ $replica }}, set: {{ $set }} }
       - role: transfer
         id: {{ $set }}-t{{ $replica }}
@@ -74,6 +111,8 @@ nodes:
         relayAddress: {{ index $.Values.relays.hosts $i }}:{{ add 7301 $s }}
         {{- end }}
       {{- end }}
+      {{- end }}
+{{- end }}
 {{- end }}
 {{- end }}
 

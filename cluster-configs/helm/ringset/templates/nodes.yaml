@@ -1,5 +1,8 @@
 {{- $name := .Release.Name }}
 {{- $labels := include "ringset.labels" (list . "node") }}
+{{- $processes := include "ringset.processes" . }}
+{{- $isSplit := ne $processes "machine" }}
+{{- $nodes := include "ringset.podNodes" . | fromYamlArray }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -43,7 +46,10 @@ spec:
       annotations:
         checksum/config: {{ include "ringset.config" . | sha256sum }}
         prometheus.io/scrape: "true"
+        {{- /* Without this annotation, Prometheus scrapes each port that a container declares. */}}
+        {{- if not $isSplit }}
         prometheus.io/port: "7041"
+        {{- end }}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -61,39 +67,44 @@ spec:
                 matchLabels: {{- $labels | nindent 18 }}
       {{- end }}
       containers:
-        - name: ringset
-          image: {{ .Values.image | quote }}
-          args: [node, run, $(POD_NAME), --config, /etc/ringset/config/cluster.yaml]
+        {{- range $nodes }}
+        {{- $monitor := ternary "monitor" (printf "monitor-%v" .monitor) (not .suffix) }}
+        - name: ringset{{ .suffix }}
+          image: {{ $.Values.image | quote }}
+          args: [node, run, $(POD_NAME){{ .suffix }}, --config, /etc/ringset/config/cluster.yaml]
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: RINGSET_DATA, value: /var/lib/ringset }
             - { name: RINGSET_SECRETS, value: /etc/ringset/secrets }
             - { name: RINGSET_CREDENTIAL, value: /etc/ringset/secrets/credential }
           ports:
+            {{- if not $isSplit }}
             - { name: peer, containerPort: 7001 }
             - { name: control, containerPort: 7011 }
-            - { name: monitor, containerPort: 7041 }
+            {{- end }}
+            - { name: {{ $monitor }}, containerPort: {{ .monitor }} }
           startupProbe:
-            httpGet: { path: /healthz, port: monitor }
+            httpGet: { path: /healthz, port: {{ $monitor }} }
             periodSeconds: 2
             failureThreshold: 150
           livenessProbe:
-            httpGet: { path: /healthz, port: monitor }
+            httpGet: { path: /healthz, port: {{ $monitor }} }
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: { path: /readyz, port: monitor }
+            httpGet: { path: /readyz, port: {{ $monitor }} }
             periodSeconds: 2
             timeoutSeconds: 2
-          resources: {{ toJson .Values.resources }}
+          resources: {{ ternary $.Values.resources $.Values.setResources (not .suffix) | toJson }}
           securityContext: {{- include "ringset.containerSecurity" . | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /var/lib/ringset }
             - { name: config, mountPath: /etc/ringset/config, readOnly: true }
             - { name: secrets, mountPath: /etc/ringset/secrets, readOnly: true }
-            {{- range .Values.extraVolumeMounts }}
+            {{- range $.Values.extraVolumeMounts }}
             - {{ toJson . }}
             {{- end }}
+        {{- end }}
       volumes:
         - { name: config, configMap: { name: {{ $name }} } }
         - name: secrets
@@ -103,14 +114,22 @@ spec:
             items:
               - { key: secret, path: secret }
               - { key: credential, path: credential }
-              {{- range until (int .Values.replicas) }}
-              - { key: node-{{ $name }}-{{ . }}.pem, path: pki/node-{{ $name }}-{{ . }}.pem }
+              {{- range $i := until (int .Values.replicas) }}
+              {{- range $nodes }}
+              {{- $file := printf "node-%s-%d%s.pem" $name $i .suffix }}
+              - { key: {{ $file }}, path: pki/{{ $file }} }
+              {{- end }}
               {{- end }}
         {{- range .Values.extraVolumes }}
         - {{ toJson . }}
         {{- end }}
   volumeClaimTemplates:
-    - metadata: { name: data }
+    - metadata:
+        name: data
+        {{- if $isSplit }}
+        # Records the layout in a field that Kubernetes does not allow to change.
+        labels: { ringset/processes: {{ $processes }} }
+        {{- end }}
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.storage.className }}
@@ -158,10 +177,10 @@ spec:
     {{- end }}
     {{- with .Values.networkPolicy.backends }}
     - from: {{ toJson . }}
-      ports: [{ port: 7001 }, { port: 7011 }, { port: 7091 }]
+      ports: [{ port: 7001 }, { port: 7011 }, { port: 7091 }{{ if $isSplit }}, { port: 7401, endPort: 7600 }{{ end }}]
     {{- end }}
     {{- with .Values.networkPolicy.monitors }}
     - from: {{ toJson . }}
-      ports: [{ port: 7041 }]
+      ports: [{ port: 7041 }{{ if $isSplit }}, { port: 7601, endPort: 7700 }{{ end }}]
     {{- end }}
 {{- end }}

@@ -1,6 +1,7 @@
 import type { RouterEntry, RoutingTable } from '../../../protocol/table/table.ts'
 import { canTakeOver } from '../../../raft/operator-rules.ts'
 import type { RouterParts } from './admission.ts'
+import { planLeaders } from './leader-plan.ts'
 
 export interface BalanceOptions {
   /** Time for which an imbalance must last. 0: leaders are not moved. */
@@ -18,7 +19,7 @@ const forgetAfter = 4 * backoffMax
 /**
  * Spreads the leaders of sets that share nodes. A node hands one set over to another node that
  * leads at least two sets fewer. Each such step reduces the imbalance, so the steps end. See ADR
- * 74.
+ * 74. Sets that share only machines follow `planLeaders`.
  */
 export class LeaderBalancer {
   readonly #parts: RouterParts
@@ -28,6 +29,7 @@ export class LeaderBalancer {
   #target: number | undefined
   #targetSinceMs = 0
   #backoff = 1
+  #planned: { readonly epoch: number; readonly replicaId: number | undefined } | undefined
   #handedOverAtMs = Number.NEGATIVE_INFINITY
 
   constructor(parts: RouterParts, options: BalanceOptions | undefined) {
@@ -61,8 +63,17 @@ export class LeaderBalancer {
   /** The replica that should lead this set instead, if there is one. */
   #choose(options: BalanceOptions): number | undefined {
     const { env, replica, setId, replicaId } = this.#parts
-    const leaders = options.leaders()
     const view = env.table()
+    if (this.#planned?.epoch !== view.epoch) {
+      this.#planned = {
+        epoch: view.epoch,
+        replicaId: planLeaders(view.table?.sets ?? []).get(setId)
+      }
+    }
+    const planned = this.#planned.replicaId
+    if (planned === replicaId) return undefined
+    if (planned !== undefined) return canTakeOver(replica.status(), planned) ? planned : undefined
+    const leaders = options.leaders()
     const routersOf = (id: string): readonly RouterEntry[] => view.set(id)?.routers ?? []
     const nodeOf = (id: string, number: number): string | undefined =>
       routersOf(id).find(router => router.replicaId === number)?.nodeId

@@ -1,0 +1,26 @@
+import type { ProcessLayout } from '../../operations/deploy/processes.ts'
+import { clusterFile } from '../../operations/deploy/templates.ts'
+
+/** Any of these selects the layout of `ringset deploy init` instead of a file. */
+export interface DeployedOptions {
+  /** Default: 1. */
+  readonly machines?: number | undefined
+  /** Default: one per machine. */
+  readonly sets?: number | undefined
+  /** Default: `machine`. */
+  readonly processes?: ProcessLayout | undefined
+}
+
+/** The configuration file of that layout, if the options select it, and a name for reports. */
+export function deployedLayout(
+  options: DeployedOptions
+): { name: string; text: string } | undefined {
+  if ((options.machines ?? options.sets ?? options.processes) === undefined) return undefined
+  const { machines = 1, sets = machines, processes = 'machine' } = options
+  const hosts = Array.from({ length: machines }, (_, i) => `127.0.0.${i + 1}`)
+  const publicUrl = 'https://localhost'
+  return {
+    name: `deployment (machines: ${machines}, sets: ${sets}, processes: ${processes})`,
+    text: clusterFile({ name: 'bench', hosts, publicUrl, proxies: [], sets, processes })
+  }
+}
