@@ -33,3 +33,7 @@ describe('wrapping', () => {
     expect(tableLines(['a', 'b'], [[name, text(14)]])).toEqual(['a', name, `    ${text(14)}`])
   })
 })
+
+it('Chinese characters and emoji take two columns', () => {
+  expect(wrap('上海 北京 👍 ok', 8)).toEqual(['上海', '北京 👍', 'ok'])
+})

@@ -1,5 +1,7 @@
 /** Line breaks for text with colour codes. */
-import stringWidth from 'string-width'
+import { createRequire } from 'node:module'
+
+const require = createRequire(import.meta.url)
 
 /** Width of tables and help texts that do not go to a terminal. */
 const usualColumns = 80
@@ -16,7 +18,11 @@ export function columnsOf(stream: NodeJS.WriteStream = process.stdout): number {
 
 /** Columns in a terminal. Colour codes take none; Chinese characters and emoji take two. */
 export function widthOf(text: string): number {
-  return /^[ -~]*$/.test(text) ? text.length : stringWidth(text)
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: the escape of a colour.
+  const plain = text.replaceAll(/\u001b\[\d+m/g, '')
+  if (/^[ -~·×–…→─-◻✓✗]*$/.test(plain)) return plain.length
+  // Loading the library would add a tenth to the start of each command and node.
+  return (require('string-width') as typeof import('string-width')).default(plain)
 }
 
 /**
