@@ -308,6 +308,8 @@ describe('administration', () => {
     const key = await createKey('hr', { scopes: ['accounts:write'] })
     await call('invite-account', { uid: 'plain' }, key)
     await call('reset-account', { uid: 'Plain' }, key)
+    expect(await codeOf('set-account-role', { uid: 'plain', role: 'viewer' })).toBe('FORBIDDEN')
+    await call('reset-account', { uid: 'plain' })
     await call('set-account-role', { uid: 'plain', role: 'viewer' })
     for (const method of ['invite-account', 'reset-account']) {
       for (const uid of ['plain', ' ROOT'])
@@ -329,7 +331,10 @@ describe('administration', () => {
     await call('create-group', { group: 'acme-all', owner: 'outsider', members })
     await call('create-group', { group: 'others', owner: 'outsider' })
     for (const uid of ['acme-m0', 'acme-new']) await call('update-profile', { uid })
-    for (const uid of ['acme-new', 'zoe']) await call('invite-account', { uid })
+    for (const uid of ['acme-new', 'zoe']) await call('invite-account', { uid, role: 'viewer' })
+    for (const method of ['ban-user', 'unban-user', 'sign-out-user', 'erase-user']) {
+expect(await codeOf(method, { uid: 'acme-new' }, tenant)).toBe('SCOPE_MISSING')
+}
     const listed = async (what: string, key: string) => {
       const names: string[] = []
       for await (const page of pagesOf(request => call(`list-${what}`, request, key))) {

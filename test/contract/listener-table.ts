@@ -49,6 +49,7 @@ export const exemptSources: Readonly<Record<string, string>> = {
   'src/net/address.ts': 'opens the ports of others',
   'src/net/clients/http-server.ts': 'the users of `HttpServer` are in the table',
   'src/net/transports/web-socket-acceptor.ts': 'has no port; the gateway passes connections to it',
+  'cmd/packaging/dev.ts': 'serves the sources to a developer, on loopback',
   'src/operations/doctor/port-checks.ts': 'only tests whether a port is free',
   'src/operations/launch/free-ports.ts': 'only tests whether a port is free',
   'src/operations/launch/used-ports.ts': 'only tests whether a port is free',

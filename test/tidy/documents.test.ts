@@ -1,3 +1,4 @@
+import { groupChoices } from '../../src/protocol/group-settings.ts'
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -101,8 +102,10 @@ describe('docs/reference/cli.md', () => {
       for (const argument of command.registeredArguments) {
         expect(row, name).toContain(argument.name().toUpperCase())
       }
-      for (const { long, short } of command.options) {
+      for (const option of command.options) {
+const { long, short } = option
         if (sharedOptions.includes(long ?? '')) continue
+        if (row!.includes('--SETTING') && option.attributeName() in groupChoices) continue
         expect(row!.includes(`${long}`) || row!.includes(`${short} `), `${name} ${long}`).toBe(true)
       }
     }

@@ -40,7 +40,10 @@ export interface Invitation {
   readonly role?: UserRole | undefined
 }
 
-/** Sees the role of an account in the same write that changes it, and throws to refuse that. */
+/**
+ * For a caller that may not give roles. It sees the role of an account in the same write that changes
+ * it, and throws to refuse that.
+ */
 export type AccountGuard = (role: UserRole | undefined) => void
 
 /** The secret part of a link. */
@@ -96,7 +99,7 @@ export class Accounts {
       if (before?.passwordHash ?? before?.provider) throw new RingsetError('ACCOUNT_EXISTS')
       const known = before ?? { name: '', role: 'none' as const, createdAtMs: this.#wallMs() }
       const isReset = before?.link?.isReset ?? false
-      return { ...known, ...(name && { name }), ...(role && { role }), link: { ...link, isReset } }
+      return { ...known, ...(name && { name }), ...(role && { role }), link: { ...link, isReset }, isOfNarrowKey: guard && true }
     })
     return secret
   }
@@ -113,7 +116,7 @@ export class Accounts {
       guard?.(rest.role)
       const isReset = passwordHash !== undefined || rest.link?.isReset === true
       const deleted = withFactors && { factors: [], factorSecrets: undefined }
-      return { ...rest, ...deleted, link: { ...link, isReset } }
+      return { ...rest, ...deleted, link: { ...link, isReset }, isOfNarrowKey: guard && true }
     })
     if (withFactors) {
       for await (const { key } of this.passkeys.all(uid)) await this.passkeys.delete(uid, key)
@@ -121,9 +124,13 @@ export class Accounts {
     return secret
   }
 
-  /** Rejects with ACCOUNT_NOT_FOUND. */
+  /** Rejects with ACCOUNT_NOT_FOUND, and with FORBIDDEN if a narrow key could gain the role. */
   async setRole(uid: string, role: UserRole): Promise<void> {
-    await this.change(uid, before => ({ ...before, role }))
+    await this.change(uid, before => {
+      if (role === 'none' || !before.isOfNarrowKey) return { ...before, role }
+      const remedy = `first run \`ringset user reset ${uid} --second-factor\``
+      throw new RingsetError('FORBIDDEN', `an API key has had the link of this account: ${remedy}`)
+    })
   }
 
   /** The account of a link. Rejects with INVITATION_INVALID. */

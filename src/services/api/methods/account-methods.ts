@@ -23,13 +23,18 @@ function requireAccounts({ config: { entry } }: Call): void {
 }
 
 /** The holder of a link becomes the user, and gets the role of that user (ADR 159). */
-function linkGuard(call: Call, uid: string): AccountGuard {
+function linkGuard(call: Call, uid: string): AccountGuard | undefined {
   requireAccounts(call)
   requireIsolation(call)
+  return call.caller.hasScope(rolesScope) ? undefined : roleGuard(call, uid)
+}
+
+/** Throws SCOPE_MISSING for a user who has a role in the console. */
+export function roleGuard(call: Call, uid: string): AccountGuard {
   return (role = 'none') => {
     const { administrators, viewers } = call.config.entry
     const hasRole = role !== 'none' || administrators.includes(uid) || viewers.includes(uid)
-    if (!hasRole || call.caller.hasScope(rolesScope)) return
+    if (!hasRole) return
     const text = `an account with a role needs the scope ${rolesScope}, and a key without a tenant`
     throw new RingsetError('SCOPE_MISSING', text)
   }
@@ -52,7 +57,7 @@ export const accountMethods = {
       const { uid, name = '', ttlSeconds } = request
       const role = request.role as Account['role'] | undefined
       const guard = linkGuard(call, uid)
-      guard(role)
+      guard?.(role)
       inRange('the length of name', name.length, 0, nameLength)
       // An invitation can also replace the link of a reset.
       const lifetimeMs = lifetimeOf(call, ttlSeconds, (await call.accounts.get(uid))?.link?.isReset)
@@ -72,7 +77,7 @@ export const accountMethods = {
       const guard = linkGuard(call, uid)
       const lifetimeMs = lifetimeOf(call, ttlSeconds, true)
       const before = await accounts.get(uid)
-      guard(before?.role)
+      guard?.(before?.role)
       // Also before, so that a crash cannot leave the old sign-ins.
       if (before?.passwordHash) await backend.signOut(uid)
       const link = await accounts.reset(uid, lifetimeMs, secondFactors, guard)

@@ -1,3 +1,4 @@
+import { roleGuard } from './account-methods.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { createToken, operatorOrigin } from '../../../net/clients/token.ts'
 import type { UserChange } from '../../../protocol/packets/layouts.ts'
@@ -20,12 +21,20 @@ const ttlSecondsMax = 31_536_000
 
 const names = ({ uid }: { readonly uid: string }): string[] => [uid]
 
+/** One tenant must not decide whether an operator of the whole cluster has access. */
+async function protectOperator(call: Call, uid: string): Promise<void> {
+ if (call.caller.key?.tenant) roleGuard(call, uid)((await call.accounts.get(uid))?.role)
+}
+
 function changing(change: UserChange, verb: string): Methods['banUser'] {
   return {
     audit: { of: 'all', title: ({ uid }) => `${verb} ${uid}` },
     names,
     targets: names,
-    run: ({ uid }, { backend }) => backend.changeUser(uid, change)
+    async run({ uid }, call) {
+await protectOperator(call, uid)
+return await call.backend.changeUser(uid, change)
+}
   }
 }
 
@@ -115,7 +124,10 @@ export const userMethods = {
     audit: { of: 'all', title: ({ uid }) => `Erase ${uid}` },
     names,
     targets: names,
-    run: ({ uid }, { backend }) => backend.eraseUser(uid)
+    async run({ uid }, call) {
+await protectOperator(call, uid)
+return await call.backend.eraseUser(uid)
+}
   },
   getErasure: { names, run: ({ uid }, { backend }) => backend.erasure(uid) }
 } satisfies Partial<Methods>
