@@ -333,8 +333,8 @@ describe('administration', () => {
     for (const uid of ['acme-m0', 'acme-new']) await call('update-profile', { uid })
     for (const uid of ['acme-new', 'zoe']) await call('invite-account', { uid, role: 'viewer' })
     for (const method of ['ban-user', 'unban-user', 'sign-out-user', 'erase-user']) {
-expect(await codeOf(method, { uid: 'acme-new' }, tenant)).toBe('SCOPE_MISSING')
-}
+      expect(await codeOf(method, { uid: 'acme-new' }, tenant)).toBe('SCOPE_MISSING')
+    }
     const listed = async (what: string, key: string) => {
       const names: string[] = []
       for await (const page of pagesOf(request => call(`list-${what}`, request, key))) {

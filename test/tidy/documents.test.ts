@@ -103,7 +103,7 @@ describe('docs/reference/cli.md', () => {
         expect(row, name).toContain(argument.name().toUpperCase())
       }
       for (const option of command.options) {
-const { long, short } = option
+        const { long, short } = option
         if (sharedOptions.includes(long ?? '')) continue
         if (row!.includes('--SETTING') && option.attributeName() in groupChoices) continue
         expect(row!.includes(`${long}`) || row!.includes(`${short} `), `${name} ${long}`).toBe(true)

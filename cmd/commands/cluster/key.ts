@@ -63,8 +63,8 @@ function notePending({ pending }: KeyChange): void {
 async function create(name: string, options: CreateOptions): Promise<void> {
   const { scope: scopes, tenant = '', expires, rate: callsPerSecond = 0 } = options
   if (tenant !== '' && scopes.includes(rolesScope)) {
-throw new RingsetError('USAGE', `a key with a tenant cannot have the scope ${rolesScope}`)
-}
+    throw new RingsetError('USAGE', `a key with a tenant cannot have the scope ${rolesScope}`)
+  }
   const expiresAtMs = expires === undefined ? 0 : Date.now() + expires
   const created = await withControl(options, control =>
     new KeyOperator(control).create({ name, scopes, tenant, expiresAtMs, callsPerSecond })

@@ -41,8 +41,8 @@ export interface Invitation {
 }
 
 /**
- * For a caller that may not give roles. It sees the role of an account in the same write that changes
- * it, and throws to refuse that.
+ * For a caller that may not give roles. It sees the role of an account in the same write that
+ * changes it, and throws to refuse that.
  */
 export type AccountGuard = (role: UserRole | undefined) => void
 
@@ -99,7 +99,13 @@ export class Accounts {
       if (before?.passwordHash ?? before?.provider) throw new RingsetError('ACCOUNT_EXISTS')
       const known = before ?? { name: '', role: 'none' as const, createdAtMs: this.#wallMs() }
       const isReset = before?.link?.isReset ?? false
-      return { ...known, ...(name && { name }), ...(role && { role }), link: { ...link, isReset }, isOfNarrowKey: guard && true }
+      return {
+        ...known,
+        ...(name && { name }),
+        ...(role && { role }),
+        link: { ...link, isReset },
+        isOfNarrowKey: guard && true
+      }
     })
     return secret
   }

@@ -18,12 +18,16 @@ interface Receipt {
 }
 
 /**
- * A receipt waits for this time, so that it covers the messages that follow closely. With a notice
- * for each message, the throughput would be a fifth lower.
+ * A receipt waits up to this time, so that it covers the messages that follow closely. With a
+ * notice for each message, the throughput would be a fifth lower.
  */
 const delayMs = 200
+/** Receipts are due at multiples of this time, so that they share packets. */
+const gridMs = 100
 /** Under a higher load receipts wait longer, and each one then covers more messages. */
 const receiptsPerSecond = 1_000
+/** While messages wait longer than this in queues, the rate of receipts falls in proportion. */
+const toleratedDelayMs = 25
 /**
  * Limit of one packet. Each receipt causes a write to the connection of a sender, and messages
  * wait for these writes.
@@ -69,7 +73,7 @@ export class Receipts {
       this.#recent.set(key, item)
     } else item.msgid = msgid
     if (this.#waiting.size >= receiptsMax || this.#waiting.has(item)) return
-    item.dueAtMs = this.#env.nowMs() + delayMs
+    item.dueAtMs = Math.floor((this.#env.nowMs() + delayMs) / gridMs) * gridMs
     this.#waiting.add(item)
   }
 
@@ -82,9 +86,11 @@ export class Receipts {
     this.#missing.push({ uid, deviceId: route.deviceId, session, msgid })
   }
 
-  tick(): void {
+  tick(queueDelayMs: number): void {
     const nowMs = this.#env.nowMs()
-    const room = Math.min(((nowMs - this.#tickedAtMs) * receiptsPerSecond) / 1_000, itemsMax)
+    const share = toleratedDelayMs / Math.max(queueDelayMs, toleratedDelayMs)
+    const room =
+      share * Math.min(((nowMs - this.#tickedAtMs) * receiptsPerSecond) / 1_000, itemsMax)
     this.#tickedAtMs = nowMs
     if (nowMs - this.#periodAtMs >= keptMs) this.#beginPeriod()
     this.#send(nowMs, room)

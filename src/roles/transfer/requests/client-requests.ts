@@ -127,7 +127,7 @@ export class ClientRequests {
     this.repeats.tick()
     this.#signals.tick()
     this.watches.tick()
-    this.#receipts.tick()
+    this.#receipts.tick(this.#caller.queueDelayMs)
   }
 
   /** Handles a packet of an open connection. */

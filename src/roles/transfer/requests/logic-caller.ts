@@ -86,6 +86,8 @@ class Call implements PendingEntry {
  * its deadline. Under overload, messages and heartbeats go before other requests (`SetLoad`).
  */
 export class LogicCaller {
+  /** How long requests waited in the queues of the slowest set, as of the last tick. */
+  queueDelayMs = 0
   readonly #env: RoleEnv
   readonly #options: LogicCallerOptions
   readonly #picker: LogicPicker
@@ -253,6 +255,7 @@ export class LogicCaller {
       this.#startDeferred(set)
       delayMs = Math.max(delayMs, set.load.delayMs)
     }
+    this.queueDelayMs = delayMs
     this.#env.metrics.gauge('transfer_queue_delay_ms', Math.round(delayMs))
   }
 

@@ -23,7 +23,7 @@ const names = ({ uid }: { readonly uid: string }): string[] => [uid]
 
 /** One tenant must not decide whether an operator of the whole cluster has access. */
 async function protectOperator(call: Call, uid: string): Promise<void> {
- if (call.caller.key?.tenant) roleGuard(call, uid)((await call.accounts.get(uid))?.role)
+  if (call.caller.key?.tenant) roleGuard(call, uid)((await call.accounts.get(uid))?.role)
 }
 
 function changing(change: UserChange, verb: string): Methods['banUser'] {
@@ -32,9 +32,9 @@ function changing(change: UserChange, verb: string): Methods['banUser'] {
     names,
     targets: names,
     async run({ uid }, call) {
-await protectOperator(call, uid)
-return await call.backend.changeUser(uid, change)
-}
+      await protectOperator(call, uid)
+      return await call.backend.changeUser(uid, change)
+    }
   }
 }
 
@@ -125,9 +125,9 @@ export const userMethods = {
     names,
     targets: names,
     async run({ uid }, call) {
-await protectOperator(call, uid)
-return await call.backend.eraseUser(uid)
-}
+      await protectOperator(call, uid)
+      return await call.backend.eraseUser(uid)
+    }
   },
   getErasure: { names, run: ({ uid }, { backend }) => backend.erasure(uid) }
 } satisfies Partial<Methods>
