@@ -12,6 +12,8 @@ import { WriteBatch } from './write-batch.ts'
 
 /** A source of writes: one group, or the database itself. */
 export interface BatchSource {
+  /** A batch that already has some of the queued writes. It becomes the next one. */
+  takeBatch?(): WriteBatch | undefined
   /** Adds everything queued so far. */
   stage(batch: WriteBatch): void
   /** The data of the last `stage` is in the database. */
@@ -134,7 +136,9 @@ export class DiskWriter {
     const sync = this.#sync
     this.#sync = false
 
-    const batch = new WriteBatch(this.#parts.level)
+    let prepared: WriteBatch | undefined
+    for (const source of sources) prepared ??= source.takeBatch?.()
+    const batch = prepared ?? new WriteBatch(this.#parts.level)
     for (const source of sources) {
       source.stage(batch)
       const digest = source.digest()

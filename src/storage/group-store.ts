@@ -15,6 +15,7 @@ import type { GroupState, Remains } from './group-state.ts'
 import type { Level } from './level.ts'
 import type { MetaFile } from './meta-file.ts'
 import { readRecord } from './recovery/recover-group.ts'
+import { PreparedRows, sliceRows } from './rows/prepared-rows.ts'
 import { RangeReads, type Unreadable } from './rows/range-read.ts'
 import { SmallRows } from './rows/small-rows.ts'
 import { readChunk } from './rows/snapshot-chunk.ts'
@@ -23,7 +24,7 @@ import { type Progress, sameMeta } from './rows/state-rows.ts'
 import { StoredRows } from './rows/stored-rows.ts'
 import type { Sweeper } from './rows/sweeper.ts'
 import { isDamage, storageError } from './storage-errors.ts'
-import type { WriteBatch } from './write-batch.ts'
+import { WriteBatch } from './write-batch.ts'
 
 export interface GroupStoreParts {
   readonly level: Level
@@ -56,6 +57,8 @@ export class LevelGroupStore implements GroupStore, BatchSource {
   #rows: StoredRows
   /** Changed rows for the next batch. */
   #queuedRows: ReadonlyMap<string, Buffer | undefined>[] = []
+  #prepared: PreparedRows | undefined
+  #isClosed = false
   /** No other replica has the data: damaged rows are skipped. */
   #salvaging = false
   /** The snapshot that is being received, and its rows that are not staged yet. */
@@ -134,6 +137,21 @@ export class LevelGroupStore implements GroupStore, BatchSource {
   readStates(keys: readonly string[], done: (values?: (Buffer | undefined)[]) => void): void {
     // `getState` reports the damage when the row is needed.
     this.#rows.getMany(keys).then(done, () => done())
+  }
+
+  prepareRows(rows: ReadonlyMap<string, Buffer | undefined>, done: () => void): boolean {
+    if (rows.size <= 2 * sliceRows || this.#isClosed) return false
+    this.#prepared?.drop()
+    this.#prepared = new PreparedRows(rows, new WriteBatch(this.#parts.level), this.#rows, done)
+    return true
+  }
+
+  takeBatch(): WriteBatch | undefined {
+    const prepared = this.#prepared
+    if (prepared === undefined || prepared.rows !== this.#queuedRows[0]) return undefined
+    this.#prepared = undefined
+    this.#queuedRows.shift()
+    return prepared.batch
   }
 
   readRange(range: RowRange, done: (page: RowPage) => void): void {
@@ -344,6 +362,9 @@ export class LevelGroupStore implements GroupStore, BatchSource {
 
   /** Closes all open reads, before the database closes. */
   async close(): Promise<void> {
+    this.#isClosed = true
+    this.#prepared?.drop()
+    this.#prepared = undefined
     await Promise.all([...this.#snapshots].map(source => source.release()))
     await this.#reads.close()
   }

@@ -50,6 +50,30 @@ describe('the LevelDB database', () => {
     }
   })
 
+  it('writes prepared rows only with their index, also those of two groups at once', async () => {
+    const directory = folder.sub()
+    let database = await openAt(directory)
+    const stores = [await database.group('a'), await database.group('b')]
+    const rows = new Map(Array.from({ length: 500 }, (_, i) => [`row ${i}`, Buffer.from(`${i}`)]))
+    for (const store of stores) {
+      await new Promise<void>(done => expect(store.prepareRows(rows, done)).toBe(true))
+      await writeAll(harness, store, { hardState, sync: true })
+      expect(store.getState('row 0')).toBeUndefined()
+    }
+    await Promise.all(
+      stores.map(store => writeAll(harness, store, { rows, applied: 0, sync: true }))
+    )
+    stores[0]!.prepareRows(new Map([...rows.keys()].map(key => [key, undefined])), () => {})
+    await database.close()
+    database = await openAt(directory)
+    for (const name of ['a', 'b']) {
+      const store = await database.group(name)
+      expect(store.recovered.quarantine).toBeUndefined()
+      expect([...rows.keys()].map(key => store.getState(key))).toEqual([...rows.values()])
+    }
+    await database.close()
+  })
+
   it('sweeps super records, dropped log records and given-up generations', async () => {
     const directory = folder.sub()
     const writeBufferBytes = 64 * 1024

@@ -40,7 +40,7 @@ describe('a back end that starts with a table', () => {
     let newest = 0
     let wasted = 0
     let adoption: string | undefined
-    const verdict = play({ seed: 13, seconds: 6, world: { backends: 1 } }, world => {
+    const verdict = play({ seed: 14, seconds: 6, world: { backends: 1 } }, world => {
       const backend = world.network.homeOf('client/b0')!
       backend.crash('killed', 0)
       world.backends.length = 0

@@ -1,4 +1,3 @@
-import { groupChoices } from '../../src/protocol/group-settings.ts'
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -13,6 +12,7 @@ import { errorCodes } from '../../src/base/error-codes/error-codes.ts'
 import { version } from '../../src/base/version.ts'
 import { loadConfig } from '../../src/config/config.ts'
 import { configurationPage } from '../../src/config/explain.ts'
+import { groupChoices } from '../../src/protocol/group-settings.ts'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 const read = (...path: string[]) => readFileSync(join(root, ...path), 'utf8')

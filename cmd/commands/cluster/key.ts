@@ -1,5 +1,5 @@
-import { RingsetError } from '../../../src/base/errors.ts'
 import { type Command, InvalidArgumentError } from 'commander'
+import { RingsetError } from '../../../src/base/errors.ts'
 import { type ApiKey, apiScopes, rolesScope } from '../../../src/protocol/table/api-keys.ts'
 import {
   type KeyChange,

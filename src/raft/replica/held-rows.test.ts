@@ -17,6 +17,7 @@ class Bench {
   applied = 0
   encodings = 0
   wakes = 0
+  prepares = false
   #writing: { readonly write: GroupWrite; readonly done: () => void } | undefined
   readonly #live = new Map<string, string>()
   #held = this.#start()
@@ -26,7 +27,11 @@ class Bench {
   }
 
   #start(): HeldRows {
-    const store: Pick<GroupStore, 'getState' | 'write'> = {
+    const store: Pick<GroupStore, 'getState' | 'write' | 'prepareRows'> = {
+      prepareRows: (_, done) => {
+        if (this.prepares) this.#writing = { write: { sync: false }, done }
+        return this.prepares
+      },
       getState: key => this.stored.get(key),
       write: (write, done) => {
         expect(this.#writing).toBeUndefined()
@@ -54,7 +59,7 @@ class Bench {
     const before = this.#writing
     const all = this.held.write(this.nowMs, this.applied, changed)
     const begun = before === undefined ? this.#writing?.write : undefined
-    expect(all).toBe(begun?.applied !== undefined)
+    expect(all).toBe(begun?.applied)
     return begun
   }
 
@@ -100,7 +105,7 @@ describe('rows that are held', () => {
     }
     expect(bench.encodings).toBe(0)
     expect(bench.text('busy')).toBe('100')
-    bench.nowMs = 500
+    bench.nowMs = 10_000
     expect(bench.write()).toMatchObject({ applied: 101 })
     expect(bench.encodings).toBe(2)
     expect(bench.stored.get('busy')?.toString()).toBe('100')
@@ -115,7 +120,7 @@ describe('rows that are held', () => {
     expect(bench.write()!.added!.size).toBe(128)
     expect(bench.storedApplied).toBe(0)
     expect(bench.write()).toBeUndefined()
-    bench.nowMs = 500
+    bench.nowMs = 10_000
     expect(bench.write()).toMatchObject({ applied: 1 })
     expect(bench.stored.get('row')?.toString()).toBe('r')
   })
@@ -126,7 +131,7 @@ describe('rows that are held', () => {
     for (let i = 0; i < 1_000; i++) bench.held.add(`m${i}`, Buffer.from('m'))
     expect(bench.write()?.applied).toBeUndefined()
     expect(bench.stored.size).toBe(1_000)
-    for (let i = 0; i < 1_024; i++) bench.held.put(`r${i}`, Buffer.from('r'))
+    for (let i = 0; i < 2_048; i++) bench.held.put(`r${i}`, Buffer.from('r'))
     expect(bench.write()).toMatchObject({ applied: 1 })
     expect(bench.write()).toBeUndefined()
     expect(bench.write(membership)).toMatchObject({ applied: 1, membership })
@@ -136,7 +141,7 @@ describe('rows that are held', () => {
     const bench = new Bench()
     bench.applied = 1
     bench.live('row', 'first')
-    bench.nowMs = 500
+    bench.nowMs = 10_000
     expect(bench.begin()).toMatchObject({ applied: 1 })
     for (bench.applied = 2; bench.applied <= 100; bench.applied++) {
       bench.nowMs += 500
@@ -175,6 +180,22 @@ describe('rows that are held', () => {
     expect(bench.wakes).toBe(1)
   })
 
+  it('are written after a pause, with the index at which their preparation began', () => {
+    const bench = new Bench()
+    bench.prepares = true
+    bench.applied = 1
+    bench.live('row', 'first')
+    bench.write()
+    bench.nowMs = 500
+    bench.write()
+    bench.applied = 2
+    bench.live('row', 'second')
+    expect(bench.stored.size).toBe(0)
+    expect(bench.write(membership)).not.toHaveProperty('membership')
+    expect([bench.storedApplied, `${bench.stored.get('row')}`]).toEqual([1, 'first'])
+    expect(bench.write(membership)).toMatchObject({ applied: 2, membership })
+  })
+
   it('entries without a changed row wait for the next change', () => {
     const bench = new Bench()
     bench.applied = 999
@@ -198,8 +219,9 @@ describe('rows that are held', () => {
       { weight: 1, arbitrary: fc.record({ op: fc.constant('crash' as const) }) }
     )
     fc.assert(
-      fc.property(fc.array(event, { maxLength: 60 }), events => {
+      fc.property(fc.array(event, { maxLength: 60 }), fc.boolean(), (events, prepares) => {
         const bench = new Bench()
+        bench.prepares = prepares
         const log: ((rows: Bench, model: Map<string, string>) => void)[] = []
         let model = new Map<string, string>()
         const check = (): void => {
@@ -213,7 +235,7 @@ describe('rows that are held', () => {
         }
         for (const event of events) {
           if (event.op === 'write') {
-            bench.nowMs += event.ms
+            bench.nowMs += 20 * event.ms
             bench.begin()
           } else if (event.op === 'complete') {
             bench.complete()

@@ -4,12 +4,14 @@ import type { GroupStore } from './store.ts'
 
 /** Immutable rows are written earlier if there are this many, so that each batch stays small. */
 const addedHeldMax = 128
+const addedHeldBytes = 256 * 1024
 /**
- * Interval of writing the other rows. It is longer, so that a row that changes often is written
- * once for many entries. After a crash the log restores the changes.
+ * The other rows are written after a pause of the log, or else at the longer interval. A row that
+ * changes often is then written once for many entries. After a crash the log restores the changes.
  */
-const changedHeldMs = 500
-const changedHeldMax = 1_024
+const pauseMs = 500
+const changedHeldMs = 10_000
+const changedHeldMax = 2_048
 /**
  * Entries that changed no row: their index is recorded with the next change, or after this many.
  */
@@ -28,13 +30,19 @@ export class HeldRows implements Rows {
   #changed = new Map<string, Buffer | LiveRow | undefined>()
   /** The rows of the write in progress. */
   #writing: ReadonlyMap<string, Buffer | undefined> | undefined
+  /** `#writing` has all rows as of this index, and the store prepares their write. */
+  #prepared: { readonly applied: number; isReady: boolean } | undefined
   /** Rows that were read ahead; for a read in progress, its number. A change removes the row. */
   #ahead = new Map<string, Buffer | undefined | number>()
   #readsAhead = 0
   /** Readers that wait for the next write of all rows. */
   #readers: (() => void)[] = []
   #changedMs: number
+  #addedBytes = 0
   #writtenApplied: number
+  /** The newest applied index, and since when it is known. */
+  #applied: number
+  #appliedMs: number
 
   /** @param wake `write` must be called soon. */
   constructor(store: GroupStore, nowMs: number, applied: number, wake: () => void) {
@@ -42,6 +50,8 @@ export class HeldRows implements Rows {
     this.#wake = wake
     this.#changedMs = nowMs
     this.#writtenApplied = applied
+    this.#applied = applied
+    this.#appliedMs = nowMs
   }
 
   get(key: string): Buffer | undefined {
@@ -84,6 +94,7 @@ export class HeldRows implements Rows {
     // A pending deletion must not remove the new row.
     this.#changed.delete(key)
     this.#added.set(key, value)
+    this.#addedBytes += value.length
   }
 
   delete(key: string): void {
@@ -104,24 +115,36 @@ export class HeldRows implements Rows {
    * Writes the rows that are due, unless a write is in progress.
    * @param applied last entry that was applied.
    * @param membership changed since the last write of all rows: they are written now.
-   * @returns true if all rows were written, together with `applied`; false if none or only
-   * immutable ones.
+   * @param isTrimDue the log cannot be trimmed until all rows are written.
+   * @returns the index as of which all rows were written; undefined if none or only immutable ones.
    */
-  write(nowMs: number, applied: number, membership: Membership | undefined): boolean {
-    if (this.#writing !== undefined) return false
+  write(
+    nowMs: number,
+    applied: number,
+    membership: Membership | undefined,
+    isTrimDue = false
+  ): number | undefined {
+    if (applied !== this.#applied) {
+      this.#applied = applied
+      this.#appliedMs = nowMs
+    }
+    if (this.#prepared?.isReady) return this.#writePrepared(this.#prepared.applied)
+    if (this.#writing !== undefined) return undefined
     const urgent = membership !== undefined || this.#readers.length > 0
-    if (applied === this.#writtenApplied && !urgent) return false
+    if (applied === this.#writtenApplied && !urgent) return undefined
     const added = this.#added
     const changed = this.#changed.size
-    const old = nowMs - this.#changedMs >= changedHeldMs
+    const heldMs = isTrimDue ? pauseMs : changedHeldMs
+    const old = nowMs - this.#appliedMs >= pauseMs || nowMs - this.#changedMs >= heldMs
     const worth = changed > 0 || added.size > 0 || applied - this.#writtenApplied >= emptyEntriesMax
     const all = urgent || changed >= changedHeldMax || (old && worth)
-    if (!all && added.size < addedHeldMax) return false
+    if (!all && added.size < addedHeldMax && this.#addedBytes < addedHeldBytes) return undefined
+    this.#addedBytes = 0
     this.#added = new Map()
     if (!all) {
       this.#writing = added
       this.#store.write({ added, sync: false }, () => this.#wrote([]))
-      return false
+      return undefined
     }
     this.#changedMs = nowMs
     this.#writtenApplied = applied
@@ -129,16 +152,35 @@ export class HeldRows implements Rows {
     for (const [key, value] of this.#changed) rows.set(key, encoded(value))
     this.#changed = new Map()
     this.#writing = rows
+    if (!urgent && this.#prepare(rows, applied)) return undefined
     const readers = this.#readers
     this.#readers = []
     const write = { rows, applied, ...(membership && { membership }), sync: false }
     this.#store.write(write, () => this.#wrote(readers))
-    return true
+    return applied
+  }
+
+  #prepare(rows: ReadonlyMap<string, Buffer | undefined>, applied: number): boolean {
+    const prepared = { applied, isReady: false }
+    const isPreparing = this.#store.prepareRows(rows, () => {
+      prepared.isReady = true
+      this.#wake()
+    })
+    if (isPreparing) this.#prepared = prepared
+    return isPreparing
+  }
+
+  #writePrepared(applied: number): number {
+    this.#prepared = undefined
+    this.#store.write({ rows: this.#writing!, applied, sync: false }, () => this.#wrote([]))
+    return applied
   }
 
   /** After a snapshot replaced all rows. */
   reset(applied: number): void {
     this.#ahead = new Map()
+    if (this.#prepared !== undefined) this.#writing = undefined
+    this.#prepared = undefined
     this.#added.clear()
     this.#changed = new Map()
     this.#writtenApplied = applied

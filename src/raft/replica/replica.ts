@@ -535,9 +535,10 @@ class Replica implements ReplicaApi {
     // knows the applied index.
     if (this.#isApplying) return
     const nowMs = this.#options.clock.nowMs()
-    if (!this.#rows.write(nowMs, this.#applied, this.#membership)) return
-    this.#membership = undefined
-    const compactTo = this.#trimmer.compactTo(this.#applied, this.#sender.logNeededFrom())
+    const written = this.#rows.write(nowMs, this.#applied, this.#membership, this.#trimmer.isDue)
+    if (written === undefined) return
+    if (written === this.#applied) this.#membership = undefined
+    const compactTo = this.#trimmer.compactTo(written, this.#sender.logNeededFrom())
     if (compactTo === undefined) return
     this.#store.write({ compactTo, sync: false }, () => {})
     this.#raft.compacted(compactTo)

@@ -26,6 +26,11 @@ export interface GroupStore {
     done: (values?: readonly (Buffer | undefined)[]) => void
   ): void
   /**
+   * Spreads the work for a large write over several turns. Nothing changes until `write` gets the
+   * same map. False if the rows are too few for that: `done` is not called then.
+   */
+  prepareRows(rows: ReadonlyMap<string, Buffer | undefined>, done: () => void): boolean
+  /**
    * Rows in order, as stored at the time of the call. `done` runs in a later turn, unless the
    * process ends first.
    */

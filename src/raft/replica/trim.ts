@@ -25,6 +25,8 @@ export class LogTrimmer {
   readonly #spareBytes: () => number
   #marks: { index: number; totalBytes: number }[] = []
   #totalBytes = 0
+  #newEntries = 0
+  #newBytes = 0
   #compacted = 0
 
   /** @param spareBytes free disk space. */
@@ -33,8 +35,16 @@ export class LogTrimmer {
     this.#spareBytes = spareBytes
   }
 
+  /** Whether the log has grown by an eighth of a limit since the last call of `compactTo`. */
+  get isDue(): boolean {
+    const { trailingEntries, trailingBytes } = this.#limits
+    return 8 * this.#newEntries >= trailingEntries || 8 * this.#newBytes >= trailingBytes
+  }
+
   grown(entries: readonly LogEntry[]): void {
+    this.#newEntries += entries.length
     for (const entry of entries) {
+      this.#newBytes += entry.data.length
       this.#totalBytes += entry.data.length + 24
       const last = this.#marks.at(-1)
       if (last !== undefined && entry.index <= last.index) {
@@ -61,6 +71,7 @@ export class LogTrimmer {
    */
   compactTo(applied: number, neededFrom = Number.POSITIVE_INFINITY): number | undefined {
     const { trailingEntries, trailingBytes } = this.#limits
+    this.#newEntries = this.#newBytes = 0
     let to = applied - trailingEntries
     const neededBytes = neededShare * this.#spareBytes()
     let ceiling = applied - neededEntries

@@ -125,7 +125,10 @@ export class Router implements Role {
         this.#leader.delivery.appended(row, msgid, message, this.#isLeader())
         if (this.#ledTerm !== 0) this.#leader.notifier.appended(row, msgid, message)
       },
-      changed: (row, members) => this.#leader.notices.changed(row, members, this.#isLeader()),
+      changed: (row, members, isReceipt) => {
+        const sinceMs = isReceipt ? this.#leader.receipts.unknownSinceMs(row, members) : 0
+        this.#leader.notices.changed(row, members, this.#isLeader(), sinceMs)
+      },
       queued: (targetSet, position, session, message) => {
         if (this.#ledTerm !== 0) this.#leader.sender.queued(targetSet, position, session, message)
       },

@@ -201,6 +201,13 @@ class MemoryGroupStore implements GroupStore {
     this.#queue(undefined, false, () => done(values))
   }
 
+  prepareRows({ size }: ReadonlyMap<string, unknown>, done: () => void): boolean {
+    // Few enough for the simulation.
+    const isLarge = size > 32
+    if (isLarge) this.#queue(undefined, false, done)
+    return isLarge
+  }
+
   readRange(range: RowRange, done: (page: RowPage) => void): void {
     const page = pageOf(this.#written.rows, range)
     this.#queue(undefined, false, () => done(page))

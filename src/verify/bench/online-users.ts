@@ -45,6 +45,8 @@ export class OnlineUsers {
   /** Completed comparisons of cursors. While no client connects, these are the heartbeats. */
   comparisons = 0
   disconnections = 0
+  /** Calls of `message` so far. */
+  messages = 0
   readonly #graph: ConversationGraph
   readonly #conversations: readonly number[]
   /** Their ids, each computed at its first use. */
@@ -56,7 +58,6 @@ export class OnlineUsers {
   #undelivered = new Map<number, Undelivered>()
   readonly #timer = setInterval(() => this.#tick(), tickMs / tickGroups)
   #ticks = Math.floor(performance.now() / (tickMs / tickGroups))
-  #messages = 0
   #onCaughtUp: ((client: LightClient) => void) | undefined
   #failure: RingsetError | undefined
 
@@ -133,7 +134,7 @@ export class OnlineUsers {
   /** Sends a message in a random conversation. Resolves when it is acknowledged and delivered. */
   message(startedMs: number): Promise<void> {
     return new Promise((resolve, reject) => {
-      const id = ++this.#messages
+      const id = ++this.messages
       let missing = 2
       const onDone = (error?: RingsetError): void => {
         if (error !== undefined) {

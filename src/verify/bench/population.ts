@@ -32,7 +32,8 @@ export interface OverloadPlan {
 
 const warmupSeconds = 2
 /** More frequent samples would show in the 99th percentile. */
-const messageSampleMs = 30_000
+const messageSampleMs = 60_000
+const afterReadingMs = 500
 /** Time for the just-in-time compilers, before the first measurement with messages. */
 const firstWarmupSeconds = 6
 
@@ -240,6 +241,11 @@ export class Population {
     const { ackLatencies, deliveryLatencies } = this.#users
     let startedMs = 0
     const costs: Awaited<ReturnType<typeof readCosts>>[] = []
+    const sent: number[] = []
+    const read = async (): Promise<void> => {
+      costs.push(await readCosts(this.#own))
+      sent.push(this.#users.messages)
+    }
     let parts: BenchRow[] = []
     const part = (label: string, latencies: LatencyRecorder): BenchRow => {
       const summary = latencies.summary()
@@ -253,9 +259,10 @@ export class Population {
         load({
           onWindow: async edge => {
             parts = [part('acked', ackLatencies), part('delivered', deliveryLatencies)]
-            if (edge === 'end') costs.push(await readCosts(this.#own))
+            if (edge === 'end') await read()
             await plan.onWindow(edge)
-            if (edge === 'start') costs.push(await readCosts(this.#own))
+            // The messages that these readings have delayed must not count.
+            if (edge === 'start') await read().then(() => pause(afterReadingMs))
             ackLatencies.reset()
             deliveryLatencies.reset()
             startedMs = performance.now()
@@ -263,8 +270,10 @@ export class Population {
         }),
       messageSampleMs
     )
-    const perMessage = costsPerMessage(costs[0]!, costs[1]!, run.rows[0]!.count)
-    return { ...run, rows: [...run.rows, ...parts], perMessage }
+    const perMessage = costsPerMessage(costs[0]!, costs[1]!, sent[1]! - sent[0]!)
+    const cpuMicrosPerOperation = Math.round(perMessage.processorMs! * 1_000)
+    const facts = { ...run.facts, cpuMicrosPerOperation, syncsPerOperation: perMessage.syncs! }
+    return { ...run, rows: [...run.rows, ...parts], facts, perMessage }
   }
 
   async #warmUp(): Promise<void> {

@@ -263,12 +263,13 @@ class Run {
    */
   #untilWritten(world: World, byMs: number): void {
     const { kernel } = world
+    const isWriting = () => world.nodes.some(({ alive, disk }) => alive && disk.pending > 0)
     let before: string
     do {
       before = this.#written(world)
       kernel.runUntil(kernel.nowMs() + heldRowsMs)
       this.#untilCalm(world, byMs)
-    } while (before !== this.#written(world) && kernel.nowMs() < byMs)
+    } while ((before !== this.#written(world) || isWriting()) && kernel.nowMs() < byMs)
   }
 
   /** Compares all rows, as a snapshot would contain them. */

@@ -42,7 +42,7 @@ export interface MachineListener extends RecordListener {
    */
   appended(row: SessionRow, msgid: number, message: Buffer): void
   /** Positions in a session have changed. @param members bit i = member i sees the change. */
-  changed(row: SessionRow, members: number): void
+  changed(row: SessionRow, members: number, isReceipt: boolean): void
   queued(targetSet: string, position: number, session: string, message: Buffer): void
   /** @param replaced the connections that the route replaced. */
   registered(route: Route, replaced: readonly Route[]): void
@@ -133,12 +133,12 @@ export class RouterState {
    * The current entry has changed positions of members of a session.
    * @param members bit i = member i sees the change.
    */
-  changed(row: SessionRow, members: number): void {
+  changed(row: SessionRow, members: number, isReceipt = false): void {
     this.sessions.touch(row)
     // A user who has only written to another one must not learn when that one is active.
     const observers = members & (Number(isContact(row, 0)) | (Number(isContact(row, 1)) << 1))
     if (observers !== 0) this.changes.add(this.index, row.session, observers)
-    this.listener.changed(row, members)
+    this.listener.changed(row, members, isReceipt)
   }
 
   /** The current entry has changed the settings of one member, or the read state in a group. */

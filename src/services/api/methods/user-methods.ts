@@ -1,4 +1,3 @@
-import { roleGuard } from './account-methods.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { createToken, operatorOrigin } from '../../../net/clients/token.ts'
 import type { UserChange } from '../../../protocol/packets/layouts.ts'
@@ -16,6 +15,7 @@ import {
 import { checkUser } from '../mistaken-uids.ts'
 import { namePage } from '../name-pages.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
+import { roleGuard } from './account-methods.ts'
 
 const ttlSecondsMax = 31_536_000
 

@@ -33,6 +33,8 @@ interface Change {
   readonly members: number
   /** The only member who sees it, instead of `members`. */
   readonly uid?: string
+  /** Connections that have begun before this time of the wall clock know it already. */
+  readonly sinceMs?: number
 }
 
 /** Further signals of a turn are dropped. */
@@ -65,8 +67,8 @@ export class Notices {
     this.#unsent = new UnsentChanges(parts)
   }
 
-  changed({ slot, session }: SessionRow, members: number, leads: boolean): void {
-    if (leads) this.#add({ slot, session, members })
+  changed({ slot, session }: SessionRow, members: number, leads: boolean, sinceMs = 0): void {
+    if (leads) this.#add({ slot, session, members, sinceMs })
     else this.#unsent.keep({ slot, session, members })
   }
 
@@ -175,8 +177,11 @@ export class Notices {
   #add(change: Change, isReceipt = false): void {
     this.#hasOnlyReceipts &&= isReceipt
     const key = keyOf(change)
-    const members = change.members | (this.#changes.get(key)?.members ?? 0)
-    this.#changes.set(key, { ...change, members })
+    const earlier = this.#changes.get(key)
+    this.#changes.set(
+      key,
+      earlier ? { ...change, members: change.members | earlier.members, sinceMs: 0 } : change
+    )
   }
 
   #addOwnState(change: Change, uid: string): void {
@@ -199,6 +204,7 @@ export class Notices {
     for (const [i, uid] of members.entries()) {
       if ((informed & (1 << i)) === 0 || members.indexOf(uid) < i || !isContact(row, i)) continue
       for (const route of this.#unsent.routes(memberSlots[i]!, uid, change)) {
+        if (route.sinceMs < (change.sinceMs ?? 0)) continue
         const { transferId, transferBootId, connId } = route
         const { connIds, notice } = this.#item(transferId, transferBootId, uid)
         if (!connIds.includes(connId)) connIds.push(connId)

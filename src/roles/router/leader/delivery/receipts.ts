@@ -3,6 +3,7 @@ import { type EndpointId, routerEndpoint } from '../../../../protocol/endpoint.t
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { type Packet, packet, priorities } from '../../../../protocol/packets/packet.ts'
 import { writeCommand } from '../../state/commands.ts'
+import { isContact } from '../../state/sessions/read-cursors.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import type { RouterParts } from '../admission.ts'
 import { blocks } from '../conversations/user-views.ts'
@@ -20,6 +21,8 @@ interface Receipt {
   readonly member: number
   msgid: number
   dueAtMs: number
+  /** When the devices of the viewer were told, by the wall clock; 0 if they were not. */
+  shownAtMs: number
   /** The set of the other member stores it, and sends it through the channel. */
   waits: boolean
 }
@@ -27,6 +30,10 @@ interface Receipt {
 /** A receipt is stored after this time, unless the user has read the messages by then. */
 export const storeAfterMs = 30_000
 const storesPerTick = 64
+/** Receipts are due at multiples of this time, so that they share entries. */
+const gridMs = 500
+/** The time that a connection may take to open, and a difference of clocks. */
+const connectMarginMs = 10_000
 /**
  * Heartbeats may repeat hundreds of receipts at once, each for another connection. Beyond this
  * number in a tick, the viewer gets a receipt when it is stored.
@@ -120,8 +127,24 @@ export class Receipts {
   #announce(item: Item, route: SessionRoute, row: SessionRow, checked: boolean): void {
     const member = route.members.indexOf(item.uid)
     const bit = 1 << (1 - member)
-    if ((route.localMembers & bit) !== 0) this.#notices.delivered(row, bit)
-    else if (!checked) this.#send(route, member, item)
+    if ((route.localMembers & bit) !== 0) {
+      this.#notices.delivered(row, bit)
+      const receipt = this.#byViewer.get(route.members[1 - member]!)!.get(item.session)!
+      if (isContact(row, 1 - member)) receipt.shownAtMs = this.#parts.env.wallMs()
+    } else if (!checked) this.#send(route, member, item)
+  }
+
+  /**
+   * A receipt was stored. Only connections that have begun after the result need another notice. If
+   * the first one was lost, the next heartbeat has it.
+   * @param viewers bit i = member i sees the receipt.
+   */
+  unknownSinceMs({ session, state }: SessionRow, viewers: number): number {
+    if (this.#queue.size === 0 || (viewers !== 1 && viewers !== 2)) return 0
+    const viewer = this.#routes.route(session).members[viewers >> 1]!
+    const receipt = this.#byViewer.get(viewer)?.get(session)
+    const isShown = receipt && receipt.msgid >= state.members[receipt.member]!.deliveredTo
+    return isShown ? Math.max(0, receipt.shownAtMs - connectMarginMs) : 0
   }
 
   /** The position of the other member that is not stored yet; 0 = none. */
@@ -174,6 +197,7 @@ export class Receipts {
     const known = receipts?.get(session)
     if (known !== undefined) {
       known.msgid = msgid
+      known.shownAtMs = 0
       return true
     }
     if (this.#queue.size >= receiptsMax) return false
@@ -181,15 +205,14 @@ export class Receipts {
       receipts = new Map()
       this.#byViewer.set(viewer, receipts)
     }
-    const receipt = { session, viewer, member, msgid, dueAtMs: 0, waits }
+    const receipt = { session, viewer, member, msgid, dueAtMs: 0, shownAtMs: 0, waits }
     receipts.set(session, receipt)
     this.#delay(receipt)
     return true
   }
 
   #delay(receipt: Receipt): void {
-    // At whole seconds, so that many receipts share one entry.
-    receipt.dueAtMs = Math.floor((this.#parts.env.nowMs() + storeAfterMs) / 1_000) * 1_000
+    receipt.dueAtMs = Math.floor((this.#parts.env.nowMs() + storeAfterMs) / gridMs) * gridMs
     this.#queue.delete(receipt)
     this.#queue.add(receipt)
   }

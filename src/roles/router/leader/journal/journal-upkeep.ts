@@ -10,7 +10,9 @@ import type { DeletionClock } from '../retention/deletion-clock.ts'
 
 /** Each slot is checked for expired events once in this time, or in `keepMs` if that is shorter. */
 const trimRoundMs = 60_000
-const trimStepMs = 1_000
+const trimRoundMinMs = 1_000
+/** Short steps, because messages wait meanwhile. */
+const trimStepMs = 250
 /** One command deletes this many events at most. */
 const trimItems = 4_096
 const sweepBytes = 32 * 1024
@@ -68,7 +70,10 @@ export class JournalUpkeep {
     this.#trimAtMs = env.nowMs() + trimStepMs
     this.#configure()
     const slotCount = machine.ownership.slotCount(rows)
-    const roundMs = Math.min(trimRoundMs, Math.max(this.#options.keepMs || trimRoundMs, trimStepMs))
+    const roundMs = Math.min(
+      trimRoundMs,
+      Math.max(this.#options.keepMs || trimRoundMs, trimRoundMinMs)
+    )
     for (let i = 0; i < (slotCount * trimStepMs) / roundMs; i++) {
       this.#nextTrimSlot = (this.#nextTrimSlot + 1) % slotCount
       this.#trim(this.#nextTrimSlot)
@@ -104,6 +109,8 @@ export class JournalUpkeep {
       this.#propose('trimSetAside', { slot, slotEpoch, beforeMs }, () => {})
     }
     if (deleted === latest) return
+    const [oldest] = journal.itemsAfter(rows, slot, deleted)
+    if (oldest !== undefined && oldest.item.atMs > wallMs - keepMs) return
     const olderThan = (ageMs: number): number =>
       Math.min(journal.positionBefore(rows, slot, wallMs - ageMs), deleted + trimItems)
     const expiredTo = Math.min(olderThan(keepMs), journal.exportedTo(rows, slot))

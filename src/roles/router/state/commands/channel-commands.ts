@@ -252,7 +252,8 @@ function mergePositions(
   if (row.latest === 0) return 'done'
   const theirs = stateIn(message)
   const owned = state.members.owned(rows, session, space)
-  if (takeMembers(row, theirs, 0, owned)) state.changed(row, localMembers)
+  const isReceipt = row.state.members.every(({ readTo }, i) => theirs.members[i]!.readTo <= readTo)
+  if (takeMembers(row, theirs, 0, owned)) state.changed(row, localMembers, isReceipt)
   if (knowsMore(row, theirs)) state.queue(rows, row, 0, stateMessage(row), [sourceSet])
   return 'done'
 }

@@ -65,7 +65,7 @@ export const cursorCommands = {
         return commandError('SLOT_SEALED')
       }
       member.deliveredTo = msgid
-      state.changed(row, localMembers & (1 << (1 - position)))
+      state.changed(row, localMembers & (1 << (1 - position)), true)
       if (targetSets.length > 0) state.queue(rows, row, 0, stateMessage(row), targetSets)
       return { done: true }
     }
