@@ -4,9 +4,9 @@ import { createToken } from '../../net/clients/token.ts'
 import { createClient } from '../../sdk/client/node/node.ts'
 import { type BenchOptions, type BenchReport, type BenchRun, describeEnvironment } from './bench.ts'
 import { type BenchCluster, type LayoutOptions, startLayout } from './bench-cluster.ts'
-import { ConversationGraph, uidOf } from './conversation-graph.ts'
-import { OnlineUsers } from './online-users.ts'
-import { StoredPopulation } from './populate.ts'
+import { ConversationGraph, uidOf } from './population/conversation-graph.ts'
+import { OnlineUsers } from './population/online-users.ts'
+import { StoredPopulation } from './population/populate.ts'
 import { type Usage, UsageMeter } from './usage.ts'
 
 export interface ConversationsOptions extends BenchOptions, LayoutOptions {

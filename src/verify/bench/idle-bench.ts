@@ -1,7 +1,7 @@
 import { type BenchOptions, type BenchReport, describeEnvironment } from './bench.ts'
 import { type BenchCluster, wholeCluster } from './bench-cluster.ts'
-import { ConversationGraph } from './conversation-graph.ts'
-import { type BenchTransport, OnlineUsers } from './online-users.ts'
+import { ConversationGraph } from './population/conversation-graph.ts'
+import { type BenchTransport, OnlineUsers } from './population/online-users.ts'
 
 export interface IdleOptions extends BenchOptions {
   readonly users: number

@@ -6,7 +6,7 @@ import {
   rounded
 } from './bench.ts'
 import { type DeployedOptions, deployedLayout } from './deployed-layout.ts'
-import { Population, type PopulationSetup } from './population.ts'
+import { Population, type PopulationSetup } from './population/population.ts'
 
 const acked =
   'the sender has the msgid (fsynced on a majority of the home set), and the receiver has the message; further rows show each part'

@@ -1,9 +1,9 @@
 import { type BenchRun, measured, rounded } from '../bench.ts'
 import type { BenchCluster } from '../bench-cluster.ts'
-import { ConversationGraph } from '../conversation-graph.ts'
 import { LatencyRecorder } from '../latency.ts'
 import { type LoadResult, openLoop } from '../load.ts'
-import { type BenchTransport, OnlineUsers } from '../online-users.ts'
+import { ConversationGraph } from '../population/conversation-graph.ts'
+import { type BenchTransport, OnlineUsers } from '../population/online-users.ts'
 
 /** The probe: conversations of two, at a rate that costs little. */
 const probeShape = { online: 100, conversationsEach: 4 }

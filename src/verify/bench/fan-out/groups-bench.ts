@@ -12,7 +12,7 @@ import {
 } from '../bench.ts'
 import { type BenchCluster, logicClientOf, startLayout } from '../bench-cluster.ts'
 import { type Operation, openLoop } from '../load.ts'
-import type { BenchTransport } from '../online-users.ts'
+import type { BenchTransport } from '../population/online-users.ts'
 import { UsageMeter } from '../usage.ts'
 import { FanOutMeter } from './fan-out-meter.ts'
 import { GroupMembers } from './group-members.ts'

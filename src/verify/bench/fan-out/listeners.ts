@@ -16,7 +16,7 @@ import { hardLimits } from '../../../protocol/packets/layouts.ts'
 import { type Packet, packet } from '../../../protocol/packets/packet.ts'
 import { wholeShare } from '../../../protocol/share.ts'
 import type { BenchCluster } from '../bench-cluster.ts'
-import type { BenchTransport } from '../online-users.ts'
+import type { BenchTransport } from '../population/online-users.ts'
 
 const signInsAtOnce = 100
 const signInTimeoutMs = 60_000

@@ -7,7 +7,7 @@ import { roomName } from '../../../protocol/packets/room-kinds.ts'
 import { type BenchOptions, type BenchReport, describeEnvironment } from '../bench.ts'
 import { logicClientOf, startLayout } from '../bench-cluster.ts'
 import { type Operation, openLoop } from '../load.ts'
-import type { BenchTransport } from '../online-users.ts'
+import type { BenchTransport } from '../population/online-users.ts'
 import { FanOutMeter } from './fan-out-meter.ts'
 import { kindAt, type ListenerScript, Listeners } from './listeners.ts'
 

@@ -8,9 +8,9 @@ import { freePorts } from '../../../operations/launch/free-ports.ts'
 import { wholeClusterConfig } from '../../../operations/launch/whole-cluster.ts'
 import { p2pSession } from '../../../protocol/session.ts'
 import { type BenchCluster, startBenchCluster } from '../bench-cluster.ts'
-import { uidOf } from '../conversation-graph.ts'
 import { type ClientHost, LightClient } from '../light-client.ts'
 import { pause } from '../load.ts'
+import { uidOf } from '../population/conversation-graph.ts'
 import { type Shape, type ShapeOptions, sendTimeoutMs, type Victim } from './shape.ts'
 
 type RoleInput = ClusterConfigInput['nodes'][number]['roles'][number]

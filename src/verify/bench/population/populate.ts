@@ -1,10 +1,10 @@
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { grouped } from '../../base/counted.ts'
-import { RingsetError } from '../../base/errors.ts'
-import { textOf } from '../../config/text-of.ts'
-import { replaceFile } from '../../config/whole-file.ts'
-import { type BenchCluster, logicClientOf } from './bench-cluster.ts'
+import { grouped } from '../../../base/counted.ts'
+import { RingsetError } from '../../../base/errors.ts'
+import { textOf } from '../../../config/text-of.ts'
+import { replaceFile } from '../../../config/whole-file.ts'
+import { type BenchCluster, logicClientOf } from '../bench-cluster.ts'
 import { type ConversationGraph, type PopulationShape, uidOf } from './conversation-graph.ts'
 
 const appendsAtOnce = 1_024

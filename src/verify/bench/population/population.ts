@@ -1,5 +1,5 @@
-import { grouped } from '../../base/counted.ts'
-import { RingsetError } from '../../base/errors.ts'
+import { grouped } from '../../../base/counted.ts'
+import { RingsetError } from '../../../base/errors.ts'
 import {
   type BenchOptions,
   type BenchRow,
@@ -8,15 +8,15 @@ import {
   type Load,
   measured,
   rounded
-} from './bench.ts'
-import { type BenchCluster, type LayoutOptions, startLayout } from './bench-cluster.ts'
+} from '../bench.ts'
+import { type BenchCluster, type LayoutOptions, startLayout } from '../bench-cluster.ts'
+import type { LatencyRecorder, LatencySummary } from '../latency.ts'
+import { closedLoop, lightOpenLoop, type OnDone, type Operation, openLoop, pause } from '../load.ts'
+import { costsPerMessage, readCosts } from '../message-costs.ts'
+import { UsageMeter } from '../usage.ts'
 import { ConversationGraph, type PopulationShape } from './conversation-graph.ts'
-import type { LatencyRecorder, LatencySummary } from './latency.ts'
-import { closedLoop, lightOpenLoop, type OnDone, type Operation, openLoop, pause } from './load.ts'
-import { costsPerMessage, readCosts } from './message-costs.ts'
 import { OnlineUsers } from './online-users.ts'
 import { StoredPopulation } from './populate.ts'
-import { UsageMeter } from './usage.ts'
 
 export interface PopulationSetup extends LayoutOptions, Pick<BenchOptions, 'onProgress'> {
   readonly shape: PopulationShape
