@@ -96,6 +96,12 @@ export function withCluster(command: Command, ...examples: readonly string[]): C
   return withExample(withJson(withTarget(command)), ...examples)
 }
 
+/** Adds `--rate` for the traffic of test users. */
+export function withRate(command: Command): Command {
+  const about = 'messages per second of the test users (default: chosen by a short calibration)'
+  return command.option('--rate <n>', about, wholeNumber(1, 20_000))
+}
+
 /** Parses a whole number from `min` to `max`. */
 export function wholeNumber(min: number, max: number): (text: string) => number {
   return text => {

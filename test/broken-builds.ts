@@ -93,10 +93,10 @@ async function drill(scenario: string, seed: number, name: string): Promise<Dril
   }
 }
 
-/** A drill that was written for this has the necessary length. */
+/** A drill that was written for this has the necessary length and rate. */
 function scenarioWords(scenario: string): string[] {
   const own = join(folder, scenario)
-  if (existsSync(own)) return [own]
+  if (existsSync(own)) return [own, '--rate', `${findScenario(own).workload.messagesPerSecond}`]
   const { leastSeconds = 0 } = findScenario(scenario)
   return [scenario, '--duration', `${Math.max(seconds, leastSeconds)}`]
 }

@@ -9,6 +9,7 @@ workload:
   tenants: 50
   secondDevices: 0.1
   messagesPerSecond: 500
+  calibrate: false
 faults:
   - { do: addSet, at: 40, atOnce: 1, perSecond: 5, alone: true }
   - { do: removeSet, at: 41, atOnce: 1, perSecond: 5, alone: true }

@@ -2,6 +2,7 @@ import { counted, grouped } from '../../src/base/counted.ts'
 import type { ChaosProgress } from '../../src/verify/chaos/chaos-options.ts'
 import { useText } from '../../src/verify/chaos/observe/processor-use.ts'
 import type { ComparedFigure, Comparison } from '../../src/verify/chaos/report/compare.ts'
+import { impactCells, impactColumns } from '../../src/verify/chaos/report/impact.ts'
 import type { Percentiles, RecoveryTimes } from '../../src/verify/chaos/report/recovery.ts'
 import type { ChaosReport } from '../../src/verify/chaos/report/report.ts'
 import {
@@ -28,6 +29,9 @@ export function contractOf(report: ChaosReport): object {
     ack,
     delivery,
     live,
+    rate: report.conditions.rate,
+    impact: report.impact,
+    notTested: report.notTested,
     longestWait: report.longestWait,
     recoveryMs,
     wrongOnlineMs,
@@ -68,8 +72,11 @@ export function eraseLine(): void {
   if (process.stderr.isTTY) process.stderr.write('\r\u001b[K')
 }
 
-export function printReport(report: ChaosReport): void {
-  const { checks, messages, recoveryMs, verdict, seed } = report
+function printChecks({ checks: all, verdict, notTested }: ChaosReport, isVerbose: boolean): void {
+  const checks = all.filter(({ ok }) => isVerbose || ok !== true)
+  const hidden = all.length - checks.length
+  if (hidden > 0)
+    print(`${paint('ok     ', 'green')}  ${counted(hidden, 'check')} passed; --verbose lists them`)
   const wide = Math.max(...checks.map(({ name }) => name.length))
   for (const { name, ok, detail, examples } of checks) {
     const mark =
@@ -83,13 +90,30 @@ export function printReport(report: ChaosReport): void {
     print(`${mark}  ${name.padEnd(wide)}  ${detail}`)
     for (const example of examples) print(`         ${paint(clean(example), 'dim')}`)
   }
+  for (const text of notTested) print(`not tested: ${text}`)
+}
+
+/** @param isVerbose also print the checks that passed. */
+export function printReport(report: ChaosReport, isVerbose: boolean): void {
+  const { messages, recoveryMs, verdict, seed, impact, faults } = report
+  printChecks(report, isVerbose)
   print()
+  for (const { action, nodes, target, from, to } of faults) {
+    if (action !== 'external') continue
+    print(clean(`${nodes.join(', ')} ${target} from ${from.toFixed(1)} to ${to.toFixed(1)} s`))
+  }
+  if (impact.length > 0) {
+    for (const line of tableLines(impactColumns, impact.map(impactCells))) print(line)
+    print()
+  }
   const rows = Object.entries(recoveryMs).map(([action, measured]) => {
     const times = timesOf(measured)
-    return [action, Math.max(...times.map(({ count }) => count)), ...times.map(halfAndMost)]
+    // Without units and spaces, the table fits into 80 columns.
+    const cells = times.map(one => halfAndMost(one).replaceAll(/ |ms/g, ''))
+    return [action, Math.max(...times.map(({ count }) => count)), ...cells]
   })
   if (rows.length > 0) {
-    print('p50 / p99 from a fault until …')
+    print('p50/p99 in ms from a fault until …')
     for (const line of tableLines(['after', 'seen', ...untilNames], rows)) print(line)
     print()
   }
@@ -130,7 +154,7 @@ const verdictColours = {
 } as const
 
 /** Events whose delay after a fault is measured. */
-const untilNames = ['noticed', 'new leader', 'followed', 'first ack', 'first delivery', '95 % rate']
+const untilNames = ['noticed', 'new leader', 'followed', 'first ack', 'delivery', '95 % rate']
 
 function timesOf(times: RecoveryTimes): Percentiles[] {
   const { detected, elected, converged, firstAck, firstDelivery, fullRate } = times

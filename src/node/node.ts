@@ -28,6 +28,7 @@ import { auditCalls } from './control/audited-calls.ts'
 import { nodeControlSource } from './control/node-control-source.ts'
 import { RouteHandler } from './control/route-handler.ts'
 import { createNodeFaults } from './faults/node-faults.ts'
+import { crash } from './faults/process-faults.ts'
 import { DiskGuard } from './guards/disk-guard.ts'
 import { LagGuard, lagGuardOptions } from './guards/lag-guard.ts'
 import { RepairGuard } from './guards/repair-guard.ts'
@@ -179,7 +180,9 @@ export class Node implements RunningNode {
       faults: faults?.links,
       hints: () => this.#roles?.hints() ?? [],
       onDial: (address, failure) => this.#onDial(address, failure),
-      onPacket: (to, from, packet) => this.#runner.packet(to, from, packet),
+      onPacket: (to, from, packet) => {
+        if (!faults?.isolates(to, from)) this.#runner.packet(to, from, packet)
+      },
       onPeer: (endpoint, up, refused) => this.#runner.peer(endpoint, up, refused)
     })
     this.#diskGuard = this.#guardDisk(config, clock)
@@ -395,6 +398,7 @@ export class Node implements RunningNode {
       source: nodeControlSource(this.#parts, this.#roles!, services, this.#meter, {
         state: () => (this.#stopping === undefined ? 'running' : 'stopping'),
         supervised: onRestart !== undefined,
+        crash: downMs => crash(this.#folder, downMs),
         stop: (graceful, restart) => {
           if (restart && this.#stopping === undefined) onRestart?.()
           void this.stop(graceful)

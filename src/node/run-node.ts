@@ -1,5 +1,7 @@
 import { RingsetError } from '../base/errors.ts'
+import { dataFolder } from '../config/data-folder.ts'
 import { prepareSecrets } from '../services/pki/prepare-secrets.ts'
+import { stayDown } from './faults/process-faults.ts'
 import { Node, type NodeOptions, type RunningNode } from './node.ts'
 import { createLog } from './observe/log.ts'
 
@@ -23,6 +25,7 @@ export async function runNode(options: NodeOptions): Promise<RunningNode> {
     const note = 'only nodes that start from this folder are accepted'
     log.warn('secrets_created', { folder: dataDirectory, note })
   }
+  await stayDown(dataFolder(dataDirectory).nodeFolder(nodeId))
   const node = new RestartingNode(options)
   await node.start()
   return node

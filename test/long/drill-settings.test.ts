@@ -106,6 +106,6 @@ describe('a drill on a running cluster', () => {
     const browsers = scenario.replace('users: 12', 'users: 12, webSocket: true')
     const { code, stderr } = await drill({ nodes, entry: {} }, browsers)
     expect(code).toBe(1)
-    expect(stderr).toContain('no gateway has a `wsPort`')
+    expect(stderr).toContain('needs a gateway with a `wsPort`')
   }, 60_000)
 })

@@ -6,7 +6,7 @@ import { TestCluster } from '../support/test-cluster.ts'
 
 const cutMs = 6_000
 const unseen = { flapMs: 0, delayMs: 0, jitterMs: 0, lossShare: 0, bytesPerSecond: 0 }
-const noOther = { disk: undefined, clockOffsetMs: 0, pressure: undefined }
+const noOther = { isolatedGroups: [], disk: undefined, clockOffsetMs: 0, pressure: undefined }
 
 let cluster: TestCluster
 

@@ -10,7 +10,7 @@ import type { ClusterControl } from '../../../src/services/control/cluster-contr
 import { clusterStatus } from '../../../src/services/control/cluster-status.ts'
 import { Probe, type Proof } from '../../../src/verify/traffic/probe.ts'
 import { exitCodes } from '../../failure.ts'
-import { type ClusterOptions, seconds, withCluster } from '../../options.ts'
+import { type ClusterOptions, seconds, withCluster, withRate } from '../../options.ts'
 import { RollView } from '../../output/roll-view.ts'
 import { upgradeLines } from '../../output/status-lines.ts'
 import { clean, note, paint, print, printJson } from '../../output/terminal.ts'
@@ -19,6 +19,7 @@ import { sampleOf, withControl } from '../../target.ts'
 
 interface RollCommandOptions extends ClusterOptions {
   readonly exec?: string
+  readonly rate?: number
   readonly timeout: number
   readonly sets?: readonly string[]
 }
@@ -46,7 +47,7 @@ export function configureRoll(command: Command): void {
     restartTimeoutMs / 1_000
   )
   withCluster(
-    command,
+    withRate(command),
     'ringset roll',
     'ringset roll --sets s1',
     'ringset roll --connect m1:7011,m2:7011 --credential ./credential',
@@ -68,7 +69,7 @@ async function run(control: ClusterControl, options: RollCommandOptions): Promis
 async function roll(
   control: ClusterControl,
   local: RunningCluster | undefined,
-  { sets, json, exec, timeout }: RollCommandOptions
+  { sets, json, exec, timeout, rate }: RollCommandOptions
 ): Promise<void> {
   const cluster = rolledCluster(control, await sampleOf(control), local?.config)
   const signals = new StopSignals()
@@ -92,6 +93,7 @@ async function roll(
     await work.check()
     const levelBefore = (await cluster.control.sample()).table?.level ?? 0
     probe = await Probe.start(cluster)
+    await probe.pace(rate)
     await work.run()
     view.judging()
     const { ok, findings, ...proof } = await probe.end()

@@ -4,7 +4,7 @@ import { RingsetError } from '../../../src/base/errors.ts'
 import { changesText } from '../../../src/operations/launch/open-changes.ts'
 import { restartTimeoutMs } from '../../../src/operations/roll/restarts.ts'
 import { Roll } from '../../../src/operations/roll/roll.ts'
-import type { AttachOptions } from '../../../src/verify/chaos/cluster/attach.ts'
+import { type AttachOptions, obstaclesOn } from '../../../src/verify/chaos/cluster/attach.ts'
 import { undoDrill } from '../../../src/verify/chaos/cluster/undo.ts'
 import type { RollWork } from '../../../src/verify/chaos/faults/operations.ts'
 import { setsOn } from '../../../src/verify/chaos/faults/targets.ts'
@@ -25,7 +25,8 @@ import {
   withCluster,
   withData,
   withExample,
-  withJson
+  withJson,
+  withRate
 } from '../../options.ts'
 import {
   contractOf,
@@ -41,11 +42,13 @@ import { StopSignals } from '../../stop-signals.ts'
 
 interface SeedOptions extends JsonOptions {
   readonly seed?: number
+  readonly rate?: number
   readonly report?: string
 }
 
 interface RunOptions extends SeedOptions, TargetOptions {
   readonly duration?: number
+  readonly verbose?: true
   readonly attach?: true
   readonly acceptOutages?: true
   readonly acceptDamagedData?: true
@@ -71,8 +74,14 @@ export function configureChaos(command: Command): void {
     'Runs failure drills on real processes: a temporary cluster, load from users and backends, faults, and a verdict.'
   )
   const list = command.command('list').description('list the built-in scenarios')
-  withExample(withJson(list), 'ringset chaos list')
-  list.action(({ json }: JsonOptions) => listScenarios(json === true))
+  list.option('--attach', 'say which can run on the cluster of --data or --connect')
+  withCluster(list, 'ringset chaos list', 'ringset chaos list --attach --connect m1:7011')
+  list.action((options: RunOptions) => {
+    const isGiven = ['connect', 'data'].some(name => list.getOptionValueSource(name) === 'cli')
+    return options.attach || isGiven
+      ? listForCluster(options)
+      : listScenarios(options.json === true)
+  })
   configureRun(command.command('run'))
   configureSuite(command.command('suite'))
   configureUndo(command.command('undo'))
@@ -95,7 +104,7 @@ export function configureChaos(command: Command): void {
 
 function configureUndo(command: Command): void {
   command.description(
-    'Undoes the changes that a killed drill with --attach has left in the cluster: starts nodes, ends drains of gateways, and moves slots back.'
+    'Undoes the changes that a killed drill with --attach has left in the cluster: starts nodes, ends drains of gateways, moves slots back, and erases its users.'
   )
   withExample(withJson(withData(command)), 'ringset chaos undo')
   command.action(async ({ data, json }: DataOptions & JsonOptions) => {
@@ -118,7 +127,11 @@ function configureRun(command: Command): void {
         seconds
       )
     )
-    .option('--report <dir>', 'folder for report.html, report.json, history.jsonl and logs')
+    .option(
+      '--report <dir>',
+      'folder for report.html, report.json, junit.xml, history.jsonl and logs'
+    )
+    .option('--verbose', 'also print the checks that passed')
     .option('--attach', 'use the running cluster of --data or --connect; this disturbs its users')
     .option('--accept-outages', 'with --attach: consent to outages of the cluster')
     .option(
@@ -126,10 +139,11 @@ function configureRun(command: Command): void {
       'with --attach: consent to damaged data folders, if the scenario includes them'
     )
   withCluster(
-    command,
+    withRate(command),
     'ringset chaos run leader-kill',
     'ringset chaos run leader-kill --seed 7 --report ./report',
-    'ringset chaos run leader-kill --attach --data .ringset --accept-outages'
+    'ringset chaos run leader-kill --attach --data .ringset --accept-outages',
+    'ringset chaos run observe --attach --connect m1:7011'
   )
   command.action((scenario: string, options: RunOptions) => runScenario(scenario, options))
 }
@@ -156,10 +170,10 @@ function configureSuite(command: Command): void {
     .addOption(seedOption())
     .option(
       '--report <dir>',
-      'folder for suite.json and a report folder per scenario; with --runs, passed runs keep only report.json'
+      'folder for suite.json, junit.xml and a report folder per scenario; with --runs, passed runs keep only report.json'
     )
   withExample(
-    withJson(command),
+    withJson(withRate(command)),
     'ringset chaos suite --minutes 15 --report ./today',
     'ringset chaos suite --only leader-kill,zone-down',
     'ringset chaos suite --runs 20 --seed 1 --report ./soak'
@@ -190,9 +204,23 @@ function listScenarios(json: boolean): void {
   for (const line of tableLines(['scenario', 'load', 'proves'], rows)) print(line)
   print()
   const apart = scenarios.filter(({ byNameOnly }) => byNameOnly).map(({ name }) => name)
-  print(
-    `Run one: ringset chaos run NAME. Run all except ${apart.join(' and ')}: ringset chaos suite`
-  )
+  print(`Run one: ringset chaos run NAME. Run all except ${apart.join(', ')}: ringset chaos suite`)
+}
+
+async function listForCluster(options: JsonOptions & TargetOptions): Promise<void> {
+  const scenarios = shippedScenarios()
+  const obstacles = await obstaclesOn(options, scenarios)
+  if (options.json) {
+    printJson(scenarios.map((one, i) => ({ ...one, obstacle: obstacles[i] ?? null })))
+    return
+  }
+  const rows = scenarios.map(({ name }, i) => {
+    const reason = obstacles[i]?.split('\n')[0]?.replace(`${name} `, '')
+    return [name, reason === undefined ? 'yes' : `no: ${clean(reason)}`]
+  })
+  for (const line of tableLines(['scenario', 'can run on this cluster'], rows)) print(line)
+  print()
+  print('Run one: ringset chaos run NAME --attach')
 }
 
 async function runScenario(nameOrFile: string, options: RunOptions): Promise<void> {
@@ -202,20 +230,23 @@ async function runScenario(nameOrFile: string, options: RunOptions): Promise<voi
   const attach = attachOptions(options)
   if (report !== undefined) makeReportFolder(report)
   note(`${scenario.name}, seed ${seed}: ${scenario.proves}`)
-  const done = await stoppable(signal =>
+  const { externalFaults } = scenario
+  const run = (signal: AbortSignal) =>
     runChaos({
+      rate: options.rate,
       scenario,
       seed,
       reportDirectory: report,
       onProgress: showProgress,
       roll: rollNodes,
       attach,
-      signal
+      // Only the operator knows when external faults are over.
+      ...(externalFaults ? { finish: signal, signal: new AbortController().signal } : { signal })
     })
-  )
+  const done = await stoppable(run, externalFaults ? 'checking the results' : undefined)
   process.exitCode = verdictCodes[done.verdict]
   if (json) printJson(contractOf(done))
-  else printReport(done)
+  else printReport(done, options.verbose === true)
   if (report !== undefined) note(`report: ${report}/report.html`)
 }
 
@@ -246,6 +277,7 @@ async function suite(options: SuiteCommandOptions): Promise<void> {
     runSuite({
       scenarios,
       runs,
+      rate: options.rate,
       seed,
       budgetSeconds: budget === undefined ? undefined : budget * 60,
       reportDirectory: report,
@@ -270,14 +302,17 @@ function drawnSeed(): number {
 }
 
 const leftBehind =
-  'stopped without cleanup. With --attach, faults may be left in the cluster: run ringset chaos undo. Otherwise the next drill removes the remaining nodes and their folder.'
+  'stopped without cleanup. With --attach, faults and test users may be left in the cluster: run ringset chaos undo. Otherwise the next drill removes the remaining nodes and their folder.'
 
 /** The first Ctrl-C stops the work and waits for its cleanup. The second one ends the process. */
-async function stoppable<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+async function stoppable<T>(
+  work: (signal: AbortSignal) => Promise<T>,
+  rest = 'removing faults and cleaning up'
+): Promise<T> {
   const signals = new StopSignals()
   signals.stop.addEventListener('abort', () => {
     eraseLine()
-    note('stopping: removing faults and cleaning up; press Ctrl-C again to exit immediately')
+    note(`stopping: ${rest}; press Ctrl-C again to exit immediately`)
   })
   signals.hurry.addEventListener('abort', () => {
     eraseLine()
@@ -296,14 +331,14 @@ async function stoppable<T>(work: (signal: AbortSignal) => Promise<T>): Promise<
  * Restarts the nodes as `ringset roll --sets` does: all nodes of the sets that have a role on
  * `nodes`.
  */
-const rollNodes: RollWork = async (cluster, nodes, signal) => {
+const rollNodes: RollWork = async (cluster, nodes, signal, local) => {
   const { config, control } = cluster
   const sets = setsOn(nodes, config)
   const all = nodes.length === config.nodes.length
   const work = new Roll(
     { control, config, hasSettings: true },
     {
-      local: cluster,
+      local,
       timeoutMs: restartTimeoutMs,
       sets: all ? undefined : sets,
       signal,

@@ -124,8 +124,8 @@ export const cluster = z.strictObject({
   relays: settable(z.array(relay).max(64).default([])),
   faultControl: yesOrNo(false, {
     about:
-      'Allows clients of the control interface to inject faults into the links, disks and clocks of the nodes, for `ringset chaos`.',
-    tradeOff: 'Do not enable it in production: one call can disconnect or stop a node.'
+      'Allows clients of the control interface to inject faults into the processes, links, disks and clocks of the nodes, for `ringset chaos`.',
+    tradeOff: 'In production, enable it only for a drill: one call can disconnect or stop a node.'
   })
 })
 

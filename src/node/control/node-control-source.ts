@@ -9,7 +9,7 @@ import {
 import { archiveCalls } from '../backup/archive-calls.ts'
 import type { BackupHandler } from '../backup/backup-handler.ts'
 import { fileCalls } from '../backup/file-calls.ts'
-import { FaultHandler } from '../faults/fault-handler.ts'
+import { drillCalls } from '../faults/drill-calls.ts'
 import type { History } from '../monitor/history.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { ProcessMeter } from '../observe/process-meter.ts'
@@ -47,7 +47,6 @@ export function nodeControlSource(
   const report = new NodeReport(parts, roles, meter, steering)
   const tables = new KeptTables(parts.keeper)
   const drains = new DrainHandler(parts, roles.transfers)
-  const faults = new FaultHandler(parts.faults, parts.log)
   const changes = new TableHandler(parts, roles.arbiters[0]?.role)
   return {
     ...backups.calls,
@@ -90,10 +89,7 @@ export function nodeControlSource(
     addApiKey: async key => ({ epoch: await changes.addKey(key) }),
     revokeApiKey: async ({ hash }) => ({ epoch: await changes.revokeKey(hash) }),
     takeOver: async () => ({ epoch: await changes.takeOver() }),
-    setFaults: async order => {
-      faults.set(order)
-      return {}
-    }
+    ...drillCalls(parts, steering)
   }
 }
 

@@ -17,6 +17,8 @@ export interface Steering {
   readonly supervised: boolean
   state(): string
   stop(graceful: boolean, restart: boolean): void
+  /** Ends the process at once. Its next start waits until `downMs` has passed. */
+  crash(downMs: number): void
 }
 
 /** Describes this node for the control interface. */
@@ -157,6 +159,7 @@ export class NodeReport {
     const { routers, arbiters } = this.#roles
     return {
       pid: process.pid,
+      bootId: this.#parts.bootId,
       epoch: this.#parts.keeper.view().epoch,
       rssBytes: process.memoryUsage.rss(),
       replicas: [

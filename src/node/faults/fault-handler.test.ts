@@ -32,6 +32,7 @@ const order = (change: Partial<RequestOf<'setFaults'>>): RequestOf<'setFaults'> 
     disk: undefined,
     clockOffsetMs: 0,
     pressure: undefined,
+    isolatedGroups: [],
     ...change
   }
 }
@@ -119,5 +120,31 @@ describe('faults of the control interface', () => {
     const given = order({ links: [{ ...cut, ...ofLink }], ...change })
     expect(() => handler.set(given)).toThrow(expect.objectContaining({ code: 'USAGE' }))
     expect([faults.links.size, faults.clockOffsetMs]).toEqual([0, 0])
+  })
+})
+
+describe('faults for deployments', () => {
+  it('isolate one set until the lease ends', () => {
+    new FaultHandler(faults, silentLog).set(order({ isolatedGroups: ['s1'] }))
+    expect(faults.isolates('router/s1/2', 'logic/l1')).toBe(true)
+    expect(faults.isolates('arbiter/1', 'router/s1/2')).toBe(true)
+    expect(faults.isolates('router/s10/2', 'arbiter/1')).toBe(false)
+    time.advance(5_000)
+    expect(faults.isolates('router/s1/2', 'logic/l1')).toBe(false)
+  })
+
+  it('end a process only with permission, a supervisor and a time limit', () => {
+    const crashes: number[] = []
+    const crash = (own: NodeFaults | undefined, supervised: boolean, forMs: number) => () =>
+      new FaultHandler(own, silentLog).failProcess(
+        { crash: true, forMs },
+        { supervised, crash: ms => crashes.push(ms) }
+      )
+    const coded = (code: string) => expect.objectContaining({ code })
+    expect(crash(undefined, true, 1)).toThrow(coded('FAULT_CONTROL_OFF'))
+    expect(crash(faults, false, 1)).toThrow(coded('NOT_SUPERVISED'))
+    expect(crash(faults, true, 60_001)).toThrow(coded('USAGE'))
+    crash(faults, true, 700)()
+    expect(crashes).toEqual([700])
   })
 })

@@ -1,7 +1,7 @@
 import { RingsetError } from '../../base/errors.ts'
 import type { Log } from '../../base/ports.ts'
 import type { LinkFault } from '../../net/faults/link-faults.ts'
-import type { RequestOf } from '../../services/control/control-source.ts'
+import { processFaultMaxMs, type RequestOf } from '../../services/control/control-source.ts'
 import type { DiskFault } from '../../storage/disk-faults.ts'
 import type { NodeFaults } from './node-faults.ts'
 import type { Pressure } from './pressure-faults.ts'
@@ -31,8 +31,15 @@ export class FaultHandler {
   set(order: RequestOf<'setFaults'>): void {
     const faults = this.#faults
     if (faults === undefined) throw new RingsetError('FAULT_CONTROL_OFF')
-    const { links, leaseMs, disk, clockOffsetMs, pressure } = order
-    mustBe(links.length <= faultsMax, `at most ${faultsMax} faults are allowed`)
+    const { links, leaseMs, disk, clockOffsetMs, pressure, isolatedGroups } = order
+    mustBe(
+      isolatedGroups.every(group => group.length <= nameMax),
+      'a name is too long'
+    )
+    mustBe(
+      links.length + isolatedGroups.length <= faultsMax,
+      `at most ${faultsMax} faults are allowed`
+    )
     mustBe(
       Math.abs(clockOffsetMs) <= clockOffsetMaxMs,
       `a clock offset is at most ${clockOffsetMaxMs} ms`
@@ -40,12 +47,14 @@ export class FaultHandler {
     const ofLinks = links.map(checkedLink)
     const ofDisk = disk === undefined ? undefined : checkedDisk(disk)
     const ofProcess = pressure === undefined ? undefined : checkedPressure(pressure)
-    const facts = { links: links.length, ...ofDisk, clockOffsetMs, ...ofProcess }
+    const ofGroups = isolatedGroups.length > 0 && { isolated: isolatedGroups.join(' ') }
+    const facts = { links: links.length, ...ofDisk, clockOffsetMs, ...ofProcess, ...ofGroups }
     const told = JSON.stringify(facts)
     if (told === nothing) faults.stop()
     else {
       mustBe(leaseMs >= 1 && leaseMs <= leaseMaxMs, `a lease lasts 1 to ${leaseMaxMs} ms`)
       faults.links.set(ofLinks)
+      faults.isolate(isolatedGroups)
       faults.disk.set(ofDisk)
       faults.clockOffsetMs = clockOffsetMs
       faults.pressure.set(ofProcess)
@@ -54,6 +63,19 @@ export class FaultHandler {
     if (told === this.#told) return
     this.#told = told
     this.#log.warn('node_disturbed', facts)
+  }
+
+  /** Throws FAULT_CONTROL_OFF, NOT_SUPERVISED and USAGE. */
+  failProcess(
+    { crash, forMs }: RequestOf<'failProcess'>,
+    host: { readonly supervised: boolean; crash(downMs: number): void }
+  ): void {
+    if (this.#faults === undefined) throw new RingsetError('FAULT_CONTROL_OFF')
+    mustBe(forMs >= 1 && forMs <= processFaultMaxMs, `a fault lasts 1 to ${processFaultMaxMs} ms`)
+    if (crash && !host.supervised) throw new RingsetError('NOT_SUPERVISED')
+    this.#log.warn('node_disturbed', { crash, forMs })
+    if (crash) host.crash(forMs)
+    else this.#faults.pause(forMs)
   }
 }
 

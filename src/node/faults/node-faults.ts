@@ -1,6 +1,7 @@
 import type { Clock } from '../../base/ports.ts'
 import { Prng } from '../../base/prng.ts'
 import { LinkFaults } from '../../net/faults/link-faults.ts'
+import type { EndpointId } from '../../protocol/endpoint.ts'
 import { DiskFaults } from '../../storage/disk-faults.ts'
 import { PressureFaults, type PressurePorts } from './pressure-faults.ts'
 
@@ -20,6 +21,8 @@ export class NodeFaults {
   readonly pressure: PressureFaults
   /** Offset of the wall clock; positive: ahead. */
   clockOffsetMs = 0
+  /** Prefixes of the endpoints that lose all packets. */
+  #isolated: readonly string[] = []
   readonly #ports: NodeFaultPorts
   #cancelLease: (() => void) | undefined
 
@@ -39,6 +42,21 @@ export class NodeFaults {
     return { nowMs, wallMs: () => wallMs() + this.clockOffsetMs }
   }
 
+  /** @param groups ids of sets, or `arbiter`. */
+  isolate(groups: readonly string[]): void {
+    this.#isolated = groups.map(group => (group === 'arbiter' ? 'arbiter/' : `router/${group}/`))
+  }
+
+  /** Whether a packet between these roles is lost. */
+  isolates(to: EndpointId, from: EndpointId): boolean {
+    return this.#isolated.some(prefix => to.startsWith(prefix) || from.startsWith(prefix))
+  }
+
+  /** Stops the event loop. Unlike SIGSTOP, this needs no other process to end it. */
+  pause(ms: number): void {
+    this.#ports.block(ms)
+  }
+
   /** Removes all faults after this time, unless it is called again. */
   renew(leaseMs: number): void {
     this.#cancelLease?.()
@@ -50,6 +68,7 @@ export class NodeFaults {
     this.#cancelLease?.()
     this.#cancelLease = undefined
     this.links.stop()
+    this.isolate([])
     this.disk.set(undefined)
     this.pressure.set(undefined)
     this.clockOffsetMs = 0

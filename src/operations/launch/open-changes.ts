@@ -8,7 +8,7 @@ import { holderLives, ownHolder } from './launch-lock.ts'
 
 /** A change that a drill must undo at its end. `slot`: `home` is the original set. */
 export type OpenChange =
-  | { readonly kind: 'node' | 'gateway'; readonly id: string }
+  | { readonly kind: 'node' | 'gateway' | 'user' | 'group'; readonly id: string }
   | { readonly kind: 'slot'; readonly id: string; readonly home: string }
 
 /** The drill, and its connection to the cluster. */
@@ -58,9 +58,9 @@ export class OpenChanges {
     if (ended.length > 0) this.#save()
   }
 
-  of<K extends OpenChange['kind']>(kind: K): Extract<OpenChange, { kind: K }>[] {
+  of<K extends OpenChange['kind']>(kind: K): (OpenChange & { kind: K })[] {
     const all = [...this.#changes.values()]
-    return all.filter((one): one is Extract<OpenChange, { kind: K }> => one.kind === kind)
+    return all.filter((one): one is OpenChange & { kind: K } => one.kind === kind)
   }
 
   #save(): void {
@@ -95,7 +95,7 @@ export function readDrill(folder: DataFolder): DrillRecord | undefined {
 function isChange(change: OpenChange): boolean {
   if (typeof change.id !== 'string') return false
   if (change.kind === 'slot') return typeof change.home === 'string'
-  return change.kind === 'node' || change.kind === 'gateway'
+  return ['node', 'gateway', 'user', 'group'].includes(change.kind)
 }
 
 export function drillLives({ holder }: DrillRecord): boolean {
@@ -107,10 +107,12 @@ export function changesText(changes: readonly OpenChange[]): string {
   const ids = (kind: OpenChange['kind']): string[] =>
     changes.filter(change => change.kind === kind).map(({ id }) => id)
   const [nodes, gateways, slots] = [ids('node'), ids('gateway'), ids('slot')]
+  const created = ids('user').length + ids('group').length
   return [
     ...(nodes.length === 0 ? [] : [`nodes ended or paused: ${nodes.join(', ')}`]),
     ...(gateways.length === 0 ? [] : [`gateways draining: ${gateways.join(', ')}`]),
-    ...(slots.length === 0 ? [] : [`slots moved to other sets: ${slots.length}`])
+    ...(slots.length === 0 ? [] : [`slots moved to other sets: ${slots.length}`]),
+    ...(created === 0 ? [] : [`test users and groups: ${created}`])
   ].join('; ')
 }
 

@@ -63,3 +63,6 @@ export interface ControlSource extends ControlCalls {
   /** Cheap, because it is called often. */
   sight(): NodeSight
 }
+
+/** Limit of `FailProcess`. The probes of the Helm chart restart a node after a longer pause. */
+export const processFaultMaxMs = 60_000

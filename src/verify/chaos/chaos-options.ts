@@ -5,8 +5,12 @@ import type { Scenario } from './scenario.ts'
 export interface ChaosOptions {
   readonly scenario: Scenario
   readonly seed: number
+  /** Messages per second. Default: that of the scenario, or less after a calibration. */
+  readonly rate?: number | undefined
+  /** If raised, the load ends early, and the drill continues to its verdict. */
+  readonly finish?: AbortSignal | undefined
   /**
-   * Created if missing. Receives report.html, report.json, history.jsonl and the logs of the nodes.
+   * Created if missing. Receives the files of the report, the history and the logs of the nodes.
    */
   readonly reportDirectory?: string | undefined
   readonly onProgress: (progress: ChaosProgress) => void
@@ -22,7 +26,15 @@ export interface ChaosOptions {
 }
 
 export interface ChaosProgress {
-  readonly phase: 'starting' | 'connecting' | 'load' | 'healing' | 'settling' | 'judging'
+  readonly phase:
+    | 'starting'
+    | 'connecting'
+    | 'calibrating'
+    | 'load'
+    | 'healing'
+    | 'settling'
+    | 'judging'
+    | 'removing test users'
   readonly secondsLeft: number
   readonly acked: number
   readonly delivered: number

@@ -4,6 +4,8 @@ import { RingsetError } from '../../base/errors.ts'
 import { Prng } from '../../base/prng.ts'
 import { compileTable } from '../../protocol/table/compile-table.ts'
 import { routerAddresses } from '../traffic/addresses.ts'
+import { calibrate } from '../traffic/calibration.ts'
+import { Features } from '../traffic/features/features.ts'
 import { HistoryRecorder } from '../traffic/history-recorder.ts'
 import type { ServiceTrial } from '../traffic/service-trial/service-trial.ts'
 import { Workload } from '../traffic/workload.ts'
@@ -11,11 +13,14 @@ import type { ChaosOptions, ChaosProgress } from './chaos-options.ts'
 import type { Arena } from './cluster/arena.ts'
 import { withRunningCluster } from './cluster/attach.ts'
 import { withOwnCluster } from './cluster/own-cluster.ts'
+import { entryUrls } from './cluster/reach.ts'
+import { recordNames, removeTestData } from './cluster/test-data.ts'
 import { failureText } from './failure-text.ts'
 import { FaultSchedule } from './faults/fault-schedule.ts'
 import { putBack } from './faults/put-back.ts'
 import { gatewaysOn } from './faults/targets.ts'
 import { ClusterWatch } from './observe/cluster-watch.ts'
+import { externalFaults } from './observe/external-faults.ts'
 import { judgeRun } from './observe/judge-run.ts'
 import { LogMeter } from './observe/log-growth.ts'
 import { PresenceLog } from './observe/presence-log.ts'
@@ -25,6 +30,7 @@ import { ProcessorMeter, type ProcessorUse } from './observe/processor-use.ts'
 import { readBack } from './observe/read-back.ts'
 import { RecentRate } from './observe/recent-rate.ts'
 import { logsWithMoves, sealedTimes, takings } from './observe/sealed-times.ts'
+import { sinkBacklog } from './observe/sink-backlog.ts'
 import { cutWhileIdle, droppedEarly, usersBack } from './observe/users-back.ts'
 import { buildReport, type ChaosReport } from './report/report.ts'
 import type { RunFacts } from './report/report-checks.ts'
@@ -39,6 +45,8 @@ const failedSettleMs = 5_000
 /** Load after the last fault was repaired, to check that the cluster serves all users. */
 const finalLoadMs = 2_000
 const progressMs = 500
+/** With fewer messages, the time to the first acknowledgement is mostly the wait for a message. */
+const leastRatePerSet = 25
 
 /**
  * Runs a scenario against a cluster and checks the result. In all cases the drill's own cluster is
@@ -47,9 +55,9 @@ const progressMs = 500
  */
 export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
   const { scenario, attach, reportDirectory } = options
-  const work = async (arena: Arena): Promise<ChaosReport> => {
+  const work = async (arena: Arena, fitted = scenario): Promise<ChaosReport> => {
     if (reportDirectory !== undefined) clearReport(reportDirectory)
-    const run = new ChaosRun(options, arena)
+    const run = new ChaosRun({ ...options, scenario: fitted }, arena)
     try {
       return await run.whole()
     } catch (error) {
@@ -82,6 +90,9 @@ class ChaosRun {
   readonly #deaths: ProcessDeaths | undefined
   readonly #ackRate = new RecentRate()
   #workload: Workload | undefined
+  #features: Features | undefined
+  #sinkBacklog: string[] | undefined
+  #removed: Promise<string[] | undefined> | undefined
   #phase: ChaosProgress['phase'] = 'connecting'
   /** Reasons why the cluster did not recover. */
   readonly #failures: string[] = []
@@ -111,17 +122,19 @@ class ChaosRun {
       onEvent: event => this.#reportEvent(event)
     })
     // Must be last: they poll the cluster until `end`.
-    this.#deaths = arena.processes && new ProcessDeaths(arena.processes)
+    const processes = scenario.externalFaults ? undefined : arena.processes
+    this.#deaths = processes && new ProcessDeaths(processes)
     this.#watch = new ClusterWatch(arena.cluster, this.#history, leaders)
   }
 
   async whole(): Promise<ChaosReport> {
     const workload = await this.#connect()
     this.#throwIfStopped()
+    await this.#begin(workload)
     const startMs = await this.#load(workload)
     this.#phase = 'healing'
     this.#progress()
-    await this.#unlessStopped(workload.end())
+    await this.#unlessStopped(Promise.all([workload.end(), this.#features?.end()]))
     this.#phase = 'settling'
     this.#progress()
     const missing = await workload.settle(this.#patienceMs, this.#options.signal)
@@ -131,6 +144,7 @@ class ChaosRun {
     await this.#watch.end()
     await this.#presence?.end()
     await this.#runTrial(workload)
+    await this.#verifyFeatures(workload, missing.length === 0)
     if (missing.length === 0) missing.push(...(await this.#unread(workload)))
     else missing.push('messages were not read back, because the cluster had not settled')
     this.#phase = 'judging'
@@ -156,8 +170,21 @@ class ChaosRun {
     } finally {
       await this.#watch.end()
       await this.#presence?.end()
-      await Promise.all([this.#deaths?.end(), this.#workload?.close(), this.#trial?.close()])
+      await Promise.all([this.#deaths?.end(), this.#removeUsers()])
     }
+  }
+
+  /** Resolves with the failures; undefined: the data ends with the cluster. */
+  #removeUsers(): Promise<string[] | undefined> {
+    const remove = async (): Promise<string[] | undefined> => {
+      await Promise.all([this.#workload?.close(), this.#trial?.close(), this.#features?.close()])
+      if (!this.#arena.lasting) return undefined
+      this.#phase = 'removing test users'
+      this.#progress()
+      return removeTestData(this.#arena)
+    }
+    this.#removed ??= remove()
+    return this.#removed
   }
 
   async #leave(): Promise<void> {
@@ -181,22 +208,29 @@ class ChaosRun {
     const { scenario, seed, signal } = this.#options
     const { cluster, secret, credential, prefix, token } = this.#arena
     const { config, control } = cluster
-    const workload = new Workload({
+    const shared = {
       config,
-      secret,
-      credential,
       prefix,
       token,
+      onName: recordNames(this.#arena.changes),
       table: compileTable(await control.any(node => node.table())),
-      history: this.#history,
-      seed,
       plan: scenario.workload
-    })
+    }
+    const entry = config.entry.publicUrl
+    const history = this.#history
+    const workload = new Workload({ ...shared, secret, credential, entry, history, seed })
     this.#workload = workload
     await workload.connect(() => this.#throwIfStopped())
+    this.#features = new Features({
+      ...shared,
+      entries: await entryUrls(cluster),
+      invite: async uid => (await control.api.inviteAccount({ uid })).code,
+      setOf: key => workload.setOf(key)
+    })
+    await this.#features.prepare()
     this.#trial = workload.serviceTrial(signal)
     await this.#trial?.prepare()
-    if (!signal.aborted && credential !== undefined) {
+    if (!signal.aborted) {
       const users = workload.usersBySet()
       const name = `${prefix}watch`
       const routers = routerAddresses(config)
@@ -206,8 +240,33 @@ class ChaosRun {
     return workload
   }
 
+  /** Starts the traffic, and chooses its rate. */
+  async #begin(workload: Workload): Promise<void> {
+    const { scenario, rate } = this.#options
+    const most = scenario.workload.messagesPerSecond
+    const least = leastRatePerSet * this.#arena.cluster.config.sets.length
+    workload.rate = rate ?? most
+    workload.start()
+    this.#features?.start()
+    if (rate !== undefined || !scenario.workload.calibrate || most <= least) return
+    this.#phase = 'calibrating'
+    this.#progress()
+    await this.#unlessStopped(calibrate(workload, { least, most }))
+    this.#progress(`${workload.rate} messages per second; --rate sets another number`)
+  }
+
+  /** @param isSettled false: the cluster has had its time already. */
+  async #verifyFeatures(workload: Workload, isSettled: boolean): Promise<void> {
+    const { scenario, signal } = this.#options
+    await this.#unlessStopped(this.#features!.verify())
+    if (!scenario.workload.sink) return
+    const patienceMs = isSettled ? this.#patienceMs : failedSettleMs
+    this.#sinkBacklog = await sinkBacklog(this.#arena, workload.samples(), patienceMs, signal)
+    this.#throwIfStopped()
+  }
+
   async #load(workload: Workload): Promise<number> {
-    const { scenario } = this.#options
+    const { scenario, finish } = this.#options
     const loadMs = (quietSeconds + scenario.seconds) * 1_000
     this.#phase = 'load'
     const { processes } = this.#arena
@@ -218,7 +277,6 @@ class ChaosRun {
     const startMs = performance.now()
     this.#startMs = startMs
     this.#loadEndMs = startMs + loadMs
-    workload.start()
     this.#schedule.start(quietSeconds)
     const ticker = setInterval(() => {
       this.#progress()
@@ -228,7 +286,12 @@ class ChaosRun {
     try {
       const over = new AbortController()
       if (scenario.untilDone) void this.#schedule.over().then(() => over.abort())
-      await this.#wait(loadMs, over.signal)
+      if (scenario.externalFaults) {
+        await this.#wait(quietSeconds * 1_000)
+        this.#progress('cause your faults now, and repair them; Ctrl-C then gives the verdict')
+      }
+      const ends = AbortSignal.any([over.signal, ...(finish ? [finish] : [])])
+      await this.#wait(Math.max(0, this.#loadEndMs - performance.now()), ends)
       this.#phase = 'healing'
       this.#progress()
       await this.#heal()
@@ -335,11 +398,43 @@ class ChaosRun {
   }
 
   async #report(startMs: number, endMs: number, missing: readonly string[]): Promise<ChaosReport> {
+    const { reportDirectory } = this.#options
+    const facts = await this.#facts(startMs, endMs, missing)
+    const report = buildReport({ ...facts, notRemoved: await this.#removeUsers() })
+    if (reportDirectory !== undefined) writeReport(reportDirectory, report)
+    return report
+  }
+
+  /** Omits the traffic of the calibration, and copies what the end of the clients would change. */
+  #trafficSince(startMs: number) {
+    const { cluster, receiver } = this.#arena
+    const workload = this.#workload!
+    const features = this.#features!
+    const entries = cluster.config.nodes.filter(node =>
+      node.roles.some(one => one.role === 'entry')
+    )
+    return {
+      rate: workload.rate,
+      samples: workload.samples().filter(({ dueMs }) => dueMs >= startMs),
+      reads: workload.reads.filter(({ atMs }) => atMs >= startMs),
+      errors: new Map(workload.errors),
+      attempts: [...workload.groupMessages, ...features.samples].filter(one => one.atMs >= startMs),
+      features,
+      entryNodes: entries.map(({ id }) => id),
+      receiver,
+      sinkBacklog: this.#sinkBacklog
+    }
+  }
+
+  async #facts(startMs: number, endMs: number, missing: readonly string[]): Promise<RunFacts> {
     const deaths = await this.#deaths?.end()
     const { scenario, seed, reportDirectory, signal } = this.#options
     const { cluster } = this.#arena
     const gatewaysOf = (node: string): string[] => gatewaysOn(node, cluster.config)
-    const { faults, outcomes, failStops, failures } = this.#schedule
+    const { outcomes, failStops, failures } = this.#schedule
+    const faults = scenario.externalFaults
+      ? externalFaults(this.#watch, cluster.config, { startMs, endMs })
+      : this.#schedule.faults
     const workload = this.#workload!
     const idle = this.#trial?.idle
     const outages = [...workload.outages, ...(idle?.outages ?? [])]
@@ -353,16 +448,15 @@ class ChaosRun {
       this.#history,
       taken.length > 0 ? ['presence'] : ['presence', 'ownership']
     )
-    const facts: RunFacts = {
+    return {
       scenario,
       interrupted: signal.aborted,
       seed,
       startMs,
       endMs,
       healedMs: this.#healedMs,
-      samples: workload.samples(),
-      reads: workload.reads,
-      errors: workload.errors,
+      isAttached: this.#arena.lasting,
+      ...this.#trafficSince(startMs),
       faults,
       outcomes,
       failStops,
@@ -390,8 +484,5 @@ class ChaosRun {
       processors: this.#processors,
       sealedMs: logs && sealedTimes(logs)
     }
-    const report = buildReport(facts)
-    if (reportDirectory !== undefined) writeReport(reportDirectory, report)
-    return report
   }
 }

@@ -81,6 +81,9 @@ export function violations(written: unknown, cluster: ClusterKind): Violation[] 
       ...faultViolations(fault, ['faults', i]),
       ...targetViolations(fault, ['faults', i], names)
     ]),
+    ...(file.externalFaults === true && faults.length > 0
+      ? [noEffect(['faults'], 'with `externalFaults`')]
+      : []),
     ...timeViolations(file, faults),
     ...workloadViolations(file),
     ...unmetNeeds(file, faults, names)
@@ -137,6 +140,9 @@ function targetViolations(fault: Written, at: FieldPath, names?: Planned): Viola
     }
     if (field === 'to' && text === fault.from && ['node', 'leader'].includes(target.kind)) {
       return noEffect(path, 'with the same node as `from`')
+    }
+    if (fault.do === 'isolate' && target.kind !== 'all') {
+      return { path, rule: 'target', text: 'must be `all of GROUP` for `isolate`' }
     }
     const isIdle = fault.do === 'drain' && field === 'target' && !mayHitGateway(fault, names)
     return isIdle ? noEffect(path, 'on nodes without a gateway') : []
@@ -208,6 +214,7 @@ function unmetNeeds(file: Written, faults: readonly Written[], names?: Planned):
   const found: Violation[] = []
   for (const [field, [what, fits]] of Object.entries(subjects)) {
     if (asObject(file.expect)[field] === undefined) continue
+    if (file.externalFaults === true && fits('external', true)) continue
     if (actions.some((action, i) => fits(action, mayHitGateway(faults[i]!, names)))) continue
     found.push(noEffect(['expect', field], `without ${what}`))
   }

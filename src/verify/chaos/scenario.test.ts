@@ -53,9 +53,9 @@ describe('scenarios', () => {
     const all = shippedScenarios()
     expect(all.length).toBeGreaterThanOrEqual(9)
     expect(new Set(all.map(({ name }) => name)).size).toBe(all.length)
-    for (const { name, faults } of all) {
+    for (const { name, faults, externalFaults } of all) {
       expect(findScenario(name).name).toBe(name)
-      expect(faults.length).toBeGreaterThan(0)
+      expect(faults.length === 0).toBe(externalFaults)
     }
   })
 

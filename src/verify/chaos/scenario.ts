@@ -28,13 +28,14 @@ const processActions = [
   'diskFull',
   'syncError'
 ] as const
-/** Faults that running nodes inject into their own disk, clock or process. */
+/** Faults that running nodes inject into their own disk, clock, process or replicas. */
 const nodeActions = [
   'slowDisk',
   'stuckDisk',
   'clockOffset',
   'cpuPressure',
-  'memoryPressure'
+  'memoryPressure',
+  'isolate'
 ] as const
 /** Faults of the links between nodes, or between nodes and clients. */
 const linkActions = ['cut', 'cutOneWay', 'flap', 'delay', 'loss', 'bandwidth'] as const
@@ -51,7 +52,8 @@ export type ProcessAction = (typeof processActions)[number]
 export type NodeAction = (typeof nodeActions)[number]
 export type LinkAction = (typeof linkActions)[number]
 export type Operation = (typeof operations)[number]
-export type FaultAction = (typeof faultActions)[number]
+/** `external`: a fault that the drill has only observed. */
+export type FaultAction = (typeof faultActions)[number] | 'external'
 
 export const isNodeAction = (action: FaultAction): action is NodeAction =>
   nodeActions.some(known => known === action)
@@ -128,6 +130,8 @@ export const scenarioSchema = z.strictObject({
   untilDone: z.boolean().default(false),
   /** A suite runs the scenario only if it is named explicitly. */
   byNameOnly: z.boolean().default(false),
+  /** The operator or another tool causes the faults, in a running cluster. */
+  externalFaults: z.boolean().default(false),
   sets: z.number().int().min(1).max(8).default(2),
   /**
    * `together`: gateways and logics run on the nodes of routers.
@@ -145,6 +149,8 @@ export const scenarioSchema = z.strictObject({
       /** Users connect over WebSocket instead of TCP. */
       webSocket: z.boolean().default(false),
       messagesPerSecond: z.number().min(1).max(20_000).default(100),
+      /** Lowers the rate if the machine or the cluster has too little capacity for it. */
+      calibrate: z.boolean().default(true),
       /** Share of messages with more than 1,000 bytes, up to 48 KiB. */
       largeMessages: share.default(0.01),
       /** Devices per second that disconnect and reconnect. */
@@ -154,8 +160,13 @@ export const scenarioSchema = z.strictObject({
       /** New users per second, until their number has doubled. */
       newUsersPerSecond: z.number().min(0).max(1_000).default(0.1),
       /** Groups of about 20 users, and their messages, read cursors and changes per second. */
-      groups: z.number().int().min(0).max(1_000).default(0),
-      groupOperationsPerSecond: z.number().min(1).max(5_000).default(20),
+      groups: z.number().int().min(0).max(1_000).default(4),
+      groupOperationsPerSecond: z.number().min(1).max(5_000).default(5),
+      editsPerSecond: z.number().min(0).max(100).default(1),
+      signInsPerSecond: z.number().min(0).max(100).default(1),
+      filesPerSecond: z.number().min(0).max(100).default(0.5),
+      /** A temporary cluster gets a webhook sink. The sinks of a running one must catch up. */
+      sink: z.boolean().default(true),
       /** Logic clients that append, read the latest msgid and request sequence numbers. */
       backends: z.number().int().min(0).max(100).default(2),
       backendOperationsPerSecond: z.number().min(1).max(20_000).default(20)

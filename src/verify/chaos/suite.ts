@@ -2,6 +2,7 @@ import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { RingsetError } from '../../base/errors.ts'
 import type { ChaosOptions } from './chaos-options.ts'
+import { junitFile, junitOfSuite } from './report/junit.ts'
 import type { ChaosReport } from './report/report.ts'
 import { rowOf, type SuiteRow, type SuiteRun } from './report/suite-rows.ts'
 import { runChaos } from './run.ts'
@@ -102,6 +103,7 @@ function write({ reportDirectory }: SuiteOptions, report: SuiteReport): void {
   if (reportDirectory === undefined) return
   mkdirSync(reportDirectory, { recursive: true })
   writeFileSync(join(reportDirectory, 'suite.json'), `${JSON.stringify(report, null, 2)}\n`)
+  writeFileSync(join(reportDirectory, junitFile), junitOfSuite(report.rows, report.notRun))
 }
 
 /**

@@ -4,7 +4,8 @@ import type { ClusterConfig, ClusterConfigInput } from '../../config/schema/sche
 
 /**
  * Addresses of the gateways for clients: address → gateway.
- * @param web those for WebSocket instead of those for TCP.
+ * @param web those for WebSocket instead of those for TCP. Without any for TCP, they are the
+ * default.
  * @param set only those of this set.
  */
 export function gatewayAddresses(
@@ -20,7 +21,7 @@ export function gatewayAddresses(
       for (const address of addresses) all.set(address, 'id' in role ? role.id : '')
     }
   }
-  return all
+  return all.size > 0 || web ? all : gatewayAddresses(config, true, set)
 }
 
 /** Whether entry points have no reason to prefer a gateway: no zone, pool or weight. */

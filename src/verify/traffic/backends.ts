@@ -6,6 +6,7 @@ import type { Devices } from './devices.ts'
 import type { MessageBodies } from './message-bodies.ts'
 import type { RecordedOperations } from './recorded-operations.ts'
 import type { RecordedReads } from './recorded-reads.ts'
+import type { OnName } from './workload-options.ts'
 
 interface BackendsOptions {
   readonly addresses: readonly string[]
@@ -17,6 +18,7 @@ interface BackendsOptions {
   readonly bodies: MessageBodies
   readonly operations: RecordedOperations
   readonly reads: RecordedReads
+  readonly onName: OnName
   readonly nextNumber: () => number
 }
 
@@ -49,6 +51,7 @@ export class Backends {
   add(uid: string): void {
     const { addresses, credential, prefix, devices } = this.#options
     const name = `${prefix}backend-${this.#all.length + 1}`
+    this.#options.onName('user', name)
     const session = p2pSession(name, uid)
     devices.declare(session)
     const client = new LogicClient({ addresses, credential, name, deadlineMs })

@@ -1,6 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
+import { silentLog } from '../../base/ports.ts'
 import { isGroup, parseSession } from '../../protocol/session.ts'
-import type { BasicClient, Message } from '../../sdk/client/api.ts'
+import type { BasicClient, ClientSettings, Message } from '../../sdk/client/api.ts'
 import { createClient } from '../../sdk/client/node/node.ts'
 import { createWebClient } from '../../sdk/client/node/web-client.ts'
 import { MemoryStore } from '../../sdk/client/store/store.ts'
@@ -27,7 +28,9 @@ interface DevicesOptions {
   readonly groups?: GroupTraffic | undefined
   /** Address → gateway. */
   readonly gateways: ReadonlyMap<string, string>
-  /** The addresses are for WebSocket. */
+  /** Where devices begin: at an entry point, or at gateways. */
+  readonly start: Pick<ClientSettings, 'entry' | 'addresses'>
+  /** Devices use only WebSocket. */
   readonly webSocket: boolean
   readonly token: NonNullable<WorkloadOptions['token']>
   /** @param number of the message, from its body. */
@@ -167,12 +170,14 @@ export class Devices {
   }
 
   #client(uid: string, deviceId: string, store: MemoryStore): BasicClient {
-    const { token, gateways, webSocket } = this.#options
+    const { token, start, webSocket } = this.#options
     const create = webSocket ? createWebClient : createClient
     return create({
       uid,
       token: token(uid),
-      addresses: [...gateways.keys()],
+      ...start,
+      // Faults of entry points would fill the terminal with warnings.
+      ...(start.entry !== undefined && { log: silentLog }),
       deviceId,
       class: classes[deviceId] ?? 'web',
       store

@@ -1,10 +1,12 @@
 import { RingsetError } from '../../base/errors.ts'
 import type { Prng } from '../../base/prng.ts'
-import { groupSession } from '../../protocol/session.ts'
+import { groupSession, parseSession } from '../../protocol/session.ts'
 import type { BasicClient, Message } from '../../sdk/client/api.ts'
 import type { GroupEvent, GroupResult } from '../../sdk/client/groups/group-api.ts'
 import type { GroupEntry } from '../check/groups/group-values.ts'
 import type { HistoryRecorder } from './history-recorder.ts'
+import type { OperationSample } from './message-sample.ts'
+import type { OnName } from './workload-options.ts'
 
 /** A device, as far as groups need it. */
 export interface GroupDevice {
@@ -31,9 +33,12 @@ interface GroupTrafficOptions {
   readonly prefix: string
   /** Error code → number of operations. */
   readonly errors: Map<string, number>
+  readonly onName: OnName
   clientOf(uid: string): BasicClient
+  setOf(key: string): string
 }
 
+const namesTried = 50
 const firstMembers = 20
 /** Of this many operations, one changes a membership, and one moves a read cursor. */
 const operationsPerChange = 10
@@ -43,6 +48,7 @@ const timeoutMs = 120_000
 
 /** Users who write to groups, and whom the owners add and remove. See the check `groups`. */
 export class GroupTraffic {
+  readonly samples: OperationSample[] = []
   readonly #options: GroupTrafficOptions
   readonly #groups = new Map<string, Group>()
   /** By user and session: the highest read cursor that was requested, and the number of joins. */
@@ -57,10 +63,14 @@ export class GroupTraffic {
 
   /** Creates the groups. Their users are connected. */
   async create(count: number, uids: readonly string[]): Promise<void> {
-    const { prefix, random, clientOf } = this.#options
+    const { prefix, random, clientOf, setOf } = this.#options
+    const sets = [...new Set(uids.map(setOf))]
     this.#uids = [...uids]
     for (let i = 0; i < count; i++) {
-      const name = `${prefix}group-${i + 1}`
+      // The sets are the homes in turn, so that each fault meets a group.
+      const names = Array.from({ length: namesTried }, (_, n) => `${prefix}group-${i + 1}-${n}`)
+      const name = names.find(one => this.#homeOf(one) === sets[i % sets.length]) ?? names[0]!
+      this.#options.onName('group', name)
       const owner = uids[i % uids.length]!
       const group = { name, session: groupSession(name), owner, latest: 0, members: new Map() }
       this.#groups.set(group.session, group)
@@ -84,7 +94,7 @@ export class GroupTraffic {
         clientOf(uid).markRead(group.session, group.latest)
       } else await this.#send(group, uid, members[random.below(members.length || 1)])
     } catch (error) {
-      const code = error instanceof RingsetError ? error.code : 'INTERNAL'
+      const code = codeOf(error)
       // The sender may have been removed in the meantime.
       if (code !== 'NOT_MEMBER') errors.set(code, (errors.get(code) ?? 0) + 1)
     }
@@ -137,12 +147,33 @@ export class GroupTraffic {
     }
   }
 
+  #homeOf(name: string): string {
+    return this.#options.setOf(parseSession(groupSession(name)).routingKey)
+  }
+
   async #send(group: Group, uid: string, mentioned: string | undefined): Promise<void> {
-    const { history, clientOf } = this.#options
+    const { history, clientOf, setOf } = this.#options
     const id = `message ${++this.#count}`
     const mentions = mentioned !== undefined && this.#count % 5 === 0 ? [mentioned] : undefined
     const content = mentions === undefined ? id : { text: id, mentions }
-    const { msgid } = await clientOf(uid).send({ group: group.name }, content, { timeoutMs })
+    const sets = [setOf(uid), this.#homeOf(group.name)]
+    const atMs = performance.now()
+    const record = (error?: string): void => {
+      if (error === 'NOT_MEMBER') return
+      this.samples.push({
+        name: 'send to a group',
+        sets,
+        atMs,
+        ms: performance.now() - atMs,
+        error
+      })
+    }
+    const sent = clientOf(uid).send({ group: group.name }, content, { timeoutMs })
+    sent.then(
+      () => record(),
+      error => record(codeOf(error))
+    )
+    const { msgid } = await sent
     group.latest = Math.max(group.latest, msgid)
     history.add(uid, 'ok', 'group.result', group.session, { uid, id, msgid })
   }
@@ -173,4 +204,10 @@ export class GroupTraffic {
     const group = this.#groups.get(session)
     if (group !== undefined) group.latest = Math.max(group.latest, entry.msgid)
   }
+}
+
+/** A message that is refused after an attempt without a response ends with CANCELLED. */
+function codeOf(error: unknown): string {
+  if (!(error instanceof RingsetError)) return 'INTERNAL'
+  return error.facts.reason === 'NOT_MEMBER' ? 'NOT_MEMBER' : error.code
 }

@@ -17,6 +17,7 @@ export interface ReadSample {
   readonly set: string
   readonly atMs: number
   readonly ms: number
+  readonly error?: string | undefined
 }
 
 /** When a message was due, acknowledged and delivered. Times by `performance.now`. */
@@ -33,4 +34,26 @@ export interface MessageSample extends MessagePath {
   readonly liveWaitMs: number
   /** That device belongs to the sender. */
   readonly ownWait: boolean
+}
+
+export const operationNames = [
+  'send to a user',
+  'receive from a user',
+  'send to a group',
+  'read history',
+  'edit',
+  'sign in',
+  'share a file',
+  'event at the sink'
+] as const
+
+/** One attempt of a user to do something. Times by `performance.now`. */
+export interface OperationSample {
+  readonly name: (typeof operationNames)[number]
+  /** Those of its users, and the home of its conversation. */
+  readonly sets: readonly string[]
+  readonly atMs: number
+  readonly ms: number
+  /** The code; undefined: it succeeded. */
+  readonly error?: string | undefined
 }

@@ -1,13 +1,13 @@
 import { randomBytes } from 'node:crypto'
-import { RingsetError } from '../../base/errors.ts'
 import { isWebSocket, sdkAddresses } from '../../base/host-port.ts'
 import type { RolledCluster } from '../../operations/roll/roll.ts'
 import { probePrefix } from '../../protocol/records/directory-records.ts'
 import { compileTable } from '../../protocol/table/compile-table.ts'
-import type { TableView } from '../../protocol/table/table-view.ts'
 import { violationsOf } from '../check/check.ts'
+import { calibrate } from './calibration.ts'
 import { HistoryRecorder, judgementText, onlyMessages } from './history-recorder.ts'
 import type { MessageSample } from './message-sample.ts'
+import { usersOfEachSet } from './user-names.ts'
 import { Workload } from './workload.ts'
 
 /** What the users of the probe experienced. */
@@ -48,7 +48,9 @@ export class Probe {
   static async start({ control, config, hasSettings }: RolledCluster): Promise<Probe> {
     const table = compileTable(await control.any(node => node.table()))
     const history = new HistoryRecorder()
-    const uids = probeUids(table)
+    // Each name is used once, because a conversation is checked from its first message.
+    const prefix = `${probePrefix}${randomBytes(5).toString('hex')}-`
+    const uids = usersOfEachSet(table, prefix, usersPerSet).flat()
     const tokens = new Map<string, string>()
     for (const uid of uids) {
       const request = { uid, ttlSeconds: tokenSeconds }
@@ -87,6 +89,17 @@ export class Probe {
     }
     workload.start()
     return new Probe(workload, history)
+  }
+
+  /**
+   * Sets the messages per second.
+   * @param rate default: the result of a short calibration.
+   */
+  async pace(rate?: number): Promise<void> {
+    const workload = this.#workload
+    const most = workload.rate
+    if (rate === undefined) await calibrate(workload, { least: Math.ceil(most / 4), most })
+    else workload.rate = rate
   }
 
   get acked(): number {
@@ -152,24 +165,6 @@ export class Probe {
       ]
     }
   }
-}
-
-/** `usersPerSet` users in every set that owns users. */
-function probeUids(table: TableView): string[] {
-  // Each name is used once, because a conversation is checked from its first message.
-  const name = randomBytes(5).toString('hex')
-  const owners = new Set(table.table?.runs.map(({ setId }) => setId))
-  const bySet = new Map([...owners].map(setId => [setId, [] as string[]]))
-  let missing = owners.size * usersPerSet
-  if (missing === 0) throw new RingsetError('NO_TABLE')
-  for (let i = 1; missing > 0; i++) {
-    const uid = `${probePrefix}${name}-${i}`
-    const uids = bySet.get(table.owner(table.slotOf(uid))?.setId ?? '')
-    if (uids === undefined || uids.length === usersPerSet) continue
-    uids.push(uid)
-    missing--
-  }
-  return [...bySet.values()].flat()
 }
 
 function sum(numbers: Iterable<number>): number {

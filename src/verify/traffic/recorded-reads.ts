@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { LogicClient } from '../../sdk/backend/logic-client.ts'
 import type { BasicClient, History } from '../../sdk/client/api.ts'
 import { pageValue } from './api-values.ts'
-import type { MessagePath } from './message-sample.ts'
+import type { MessagePath, ReadSample } from './message-sample.ts'
 import type { RecordedOperations } from './recorded-operations.ts'
 
 interface Range {
@@ -25,7 +25,7 @@ const retryMs = 500
  */
 export class RecordedReads {
   /** Of the reads during the load. */
-  readonly times: { readonly uid: string; readonly atMs: number; readonly ms: number }[] = []
+  readonly times: (Omit<ReadSample, 'set'> & { readonly uid: string })[] = []
   readonly #operations: RecordedOperations
 
   constructor(operations: RecordedOperations) {
@@ -116,7 +116,8 @@ export class RecordedReads {
     const request = { ...range, uid }
     const atMs = performance.now()
     const page = await this.#operations.recorded(uid, 'history', session, request, work, pageValue)
-    if (!range.settled) this.times.push({ uid, atMs, ms: performance.now() - atMs })
+    const error = page === undefined ? 'failed' : undefined
+    if (!range.settled) this.times.push({ uid, atMs, ms: performance.now() - atMs, error })
     return page
   }
 }

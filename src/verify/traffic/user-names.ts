@@ -1,4 +1,9 @@
+import { RingsetError } from '../../base/errors.ts'
+import type { TableView } from '../../protocol/table/table-view.ts'
 import type { TrafficPlan } from './workload-options.ts'
+
+/** No name fits a set that has only the slots of a tenant. */
+const namesTriedMax = 100_000
 
 type Plan = Pick<TrafficPlan, 'users' | 'tenants'>
 
@@ -37,4 +42,20 @@ export function userGroups({ users, tenants }: Plan, prefix = ''): string[][] {
 export function lateUser({ tenants }: Plan, index: number, prefix = ''): string {
   const group = tenants === 0 ? prefix : tenantPrefix((index % tenants) + 1, prefix)
   return `${group}late-${index + 1}`
+}
+
+/** `count` names with this prefix for each set that owns users. Throws NO_TABLE. */
+export function usersOfEachSet(table: TableView, prefix: string, count: number): string[][] {
+  const owners = new Set(table.table?.runs.map(({ setId }) => setId))
+  const bySet = new Map([...owners].map(setId => [setId, [] as string[]]))
+  let missing = owners.size * count
+  if (missing === 0) throw new RingsetError('NO_TABLE')
+  for (let i = 1; missing > 0 && i <= namesTriedMax; i++) {
+    const uid = `${prefix}${i}`
+    const uids = bySet.get(table.owner(table.slotOf(uid))?.setId ?? '')
+    if (uids === undefined || uids.length === count) continue
+    uids.push(uid)
+    missing--
+  }
+  return [...bySet.values()].filter(uids => uids.length === count)
 }

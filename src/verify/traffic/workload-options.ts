@@ -28,6 +28,9 @@ export interface TrafficPlan {
   readonly backendOperationsPerSecond: number
 }
 
+/** Called before the cluster gets data of a user or a group, possibly several times. */
+export type OnName = (kind: 'user' | 'group', name: string) => void
+
 export interface WorkloadOptions {
   readonly config: ClusterConfig
   /** Secret of the cluster; undefined: unknown. */
@@ -38,6 +41,9 @@ export interface WorkloadOptions {
   readonly token?: (uid: string) => string | (() => Promise<string>)
   /** Prefix of the names of users, backends and sequences. */
   readonly prefix?: string
+  /** The public address. Users ask there for their gateways. Default: they know all gateways. */
+  readonly entry?: string | undefined
+  readonly onName?: OnName
   /** The first routing table; see `Workload.adopt`. */
   readonly table: TableView
   readonly history: HistoryRecorder

@@ -10,7 +10,8 @@ import { type Device, Devices } from './devices.ts'
 import { GroupTraffic } from './group-traffic.ts'
 import { MessageBodies } from './message-bodies.ts'
 import { MessageLog } from './message-log.ts'
-import type { MessageSample, ReadSample } from './message-sample.ts'
+import type { MessageSample, OperationSample, ReadSample } from './message-sample.ts'
+import { Pumps } from './pumps.ts'
 import { ReadBack } from './read-back.ts'
 import { RecordedOperations } from './recorded-operations.ts'
 import { RecordedReads } from './recorded-reads.ts'
@@ -19,7 +20,6 @@ import { lateUser, userGroups } from './user-names.ts'
 import { UserPairs } from './user-pairs.ts'
 import type { WorkloadOptions } from './workload-options.ts'
 
-const pumpMs = 5
 /** Number of messages for each read of a random conversation. */
 const messagesPerRead = 25
 const connectAtOnce = 50
@@ -49,12 +49,11 @@ export class Workload {
   readonly #messages = new MessageLog()
   readonly #operations: RecordedOperations
   readonly #reads: RecordedReads
-  readonly #underWay = new Set<Promise<void>>()
+  readonly #pumps = new Pumps()
   /** Devices whose first connection took longer than `promptLoginMs`, as text. */
   readonly lateLogins: string[] = []
   /** Devices that are disconnected intentionally. */
   readonly #away = new Set<Device>()
-  readonly #stop = new AbortController()
   #table: TableView
   #count = 0
   #lateUsers = 0
@@ -62,6 +61,7 @@ export class Workload {
 
   constructor(options: WorkloadOptions) {
     const { config, credential, history, plan, prefix = '', token = this.#ownToken } = options
+    const { entry, onName = () => {} } = options
     this.#options = options
     this.#table = options.table
     this.#operations = new RecordedOperations(history)
@@ -77,14 +77,22 @@ export class Workload {
       prefix,
       random: new Prng(options.seed, 'groups'),
       errors: this.#operations.errors,
+      onName,
+      setOf: key => this.setOf(key),
       clientOf: uid => this.#devices.of(uid)[0]!.client
     })
     this.#devices = new Devices({
       history,
       groups: plan.groups ? this.#groupTraffic : undefined,
-      gateways: gatewayAddresses(config, plan.webSocket),
+      gateways: new Map([...gatewayAddresses(config), ...gatewayAddresses(config, true)]),
+      start: entry
+        ? { entry }
+        : { addresses: [...gatewayAddresses(config, plan.webSocket).keys()] },
       webSocket: plan.webSocket === true,
-      token,
+      token: uid => {
+        onName('user', uid)
+        return token(uid)
+      },
       onReceived: (device, number) => this.#received(device, number)
     })
     if (credential === undefined || plan.backends === 0) return
@@ -97,6 +105,7 @@ export class Workload {
       bodies: this.#bodies,
       operations: this.#operations,
       reads: this.#reads,
+      onName,
       nextNumber: () => ++this.#count
     })
   }
@@ -118,7 +127,7 @@ export class Workload {
     }
     // Without any connection there is nothing to test. This rejects with the reason.
     if (this.lateLogins.length === devices.length) await devices[0]!.client.connect()
-    await this.#groupTraffic.create(plan.groups ?? 0, this.#uids)
+    await this.#groupTraffic.create(plan.groups ?? 0, this.#groups[0]!)
     if (this.#backends === undefined) return
     for (let i = 0; i < plan.backends; i++) this.#backends.add(this.#uids[i % this.#uids.length]!)
     await this.#backends.ready()
@@ -140,20 +149,32 @@ export class Workload {
   start(): void {
     const { plan } = this.#options
     const backends = this.#backends
-    this.#pump(plan.messagesPerSecond, dueMs => this.#sendOne(dueMs))
-    this.#pump(plan.messagesPerSecond / messagesPerRead, () => this.#readAny())
-    this.#pump(plan.reconnectsPerSecond, () => this.#reconnectOne())
-    this.#pump(plan.newDevicesPerSecond, async () => this.#addDevice())
-    this.#pump(plan.newUsersPerSecond, async () => this.#addUser())
+    this.#pumps.add(plan.messagesPerSecond, dueMs => this.#sendOne(dueMs))
+    this.#pumps.add(plan.messagesPerSecond / messagesPerRead, () => this.#readAny())
+    this.#pumps.add(plan.reconnectsPerSecond, () => this.#reconnectOne())
+    this.#pumps.add(plan.newDevicesPerSecond, async () => this.#addDevice())
+    this.#pumps.add(plan.newUsersPerSecond, async () => this.#addUser())
     const groupRate = plan.groups ? (plan.groupOperationsPerSecond ?? 0) : 0
-    this.#pump(groupRate, () => this.#groupTraffic.operate())
-    if (backends) this.#pump(plan.backendOperationsPerSecond, () => backends.operate())
+    this.#pumps.add(groupRate, () => this.#groupTraffic.operate())
+    if (backends) this.#pumps.add(plan.backendOperationsPerSecond, () => backends.operate())
   }
 
   /** Starts no new operations, and waits for those in progress. */
-  async end(): Promise<void> {
-    this.#stop.abort()
-    await Promise.all(this.#underWay)
+  end(): Promise<void> {
+    return this.#pumps.end()
+  }
+
+  /** Messages per second. The other rates of the plan change in proportion. */
+  get rate(): number {
+    return Math.round(this.#options.plan.messagesPerSecond * this.#pumps.factor * 100) / 100
+  }
+
+  set rate(perSecond: number) {
+    this.#pumps.factor = perSecond / this.#options.plan.messagesPerSecond
+  }
+
+  get groupMessages(): readonly OperationSample[] {
+    return this.#groupTraffic.samples
   }
 
   /** Number of messages that were due so far. */
@@ -168,7 +189,7 @@ export class Workload {
 
   /** Times of all reads of history during the load. */
   get reads(): ReadSample[] {
-    return this.#reads.times.map(({ uid, atMs, ms }) => ({ set: this.setOf(uid), atMs, ms }))
+    return this.#reads.times.map(({ uid, ...read }) => ({ set: this.setOf(uid), ...read }))
   }
 
   /** Error code → number of operations. */
@@ -223,13 +244,14 @@ export class Workload {
       setOf,
       others,
       earlier,
+      onUser: uid => this.#options.onName?.('user', uid),
       signal
     })
   }
 
   async close(): Promise<void> {
     this.#closed = true
-    this.#stop.abort()
+    this.end().catch(() => {})
     await Promise.all([this.#devices.close(), this.#backends?.close()])
   }
 
@@ -295,7 +317,7 @@ export class Workload {
     if (device === undefined || this.#away.has(device)) return
     this.#away.add(device)
     await device.client.close()
-    const { signal } = this.#stop
+    const { signal } = this.#pumps
     await pause(this.#random.below(offlineMaxMs), undefined, { signal }).catch(() => {})
     if (this.#closed) return
     this.#devices.restart(device)
@@ -326,25 +348,5 @@ export class Workload {
       this.#uids.push(uid)
     })
     void joined.catch(() => {})
-  }
-
-  /** Calls `start` at this rate, with the time when each call was due. */
-  #pump(perSecond: number, start: (dueMs: number) => Promise<void>): void {
-    if (perSecond === 0) return
-    const startMs = performance.now()
-    let done = 0
-    const turn = (): void => {
-      if (this.#stop.signal.aborted) return
-      for (;;) {
-        const dueMs = startMs + (done * 1_000) / perSecond
-        if (dueMs > performance.now()) break
-        done++
-        const operation = start(dueMs)
-        this.#underWay.add(operation)
-        void operation.finally(() => this.#underWay.delete(operation))
-      }
-      setTimeout(turn, pumpMs)
-    }
-    turn()
   }
 }

@@ -19,6 +19,7 @@ describe('drills with invalid arguments', () => {
     ['run leader-kill --duration 0', 2, 'USAGE', /a number of seconds above 0/],
     ['run set-down --duration 20', 2, 'USAGE', /set-down takes at least 70 s/],
     ['run leader-kill --accept-outages', 2, 'USAGE', /only valid with --attach/],
+    ['run leader-kill --rate 0', 2, 'USAGE', /--rate/],
     ['suite --runs 0', 2, 'USAGE', /from 1 to 1000/],
     ['suite --only leader-kill,nosuch', 2, 'USAGE', /unknown scenario nosuch/]
   ])('are rejected before anything starts: %s', async (words, exit, code, text) => {

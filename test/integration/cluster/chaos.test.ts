@@ -63,6 +63,9 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
       duplicated: 0,
       faults: 5
     })
+    const details = new Map((verdict.checks as ReportCheck[]).map(one => [one.name, one.detail]))
+    expect(details.get('features')).toContain('send to a group, edit, sign in, share a file')
+    expect([...details.keys()]).toEqual(expect.arrayContaining(['groups', 'sink']))
     expect(verdict.acked).toBeGreaterThan(200)
     expect(verdict.processors.busyShare).toBeGreaterThan(0)
     expect(verdict.recoveryMs.kill.firstAck.count).toBeGreaterThan(0)
@@ -70,6 +73,7 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
     expect(verdict.operations).toMatchObject([{ action: 'moveSlots', ok: true }])
     expect(readdirSync(drill.report).sort()).toEqual([
       'history.jsonl',
+      'junit.xml',
       'logs',
       'report.html',
       'report.json'

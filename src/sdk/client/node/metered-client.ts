@@ -1,10 +1,9 @@
 import { RingsetError } from '../../../base/errors.ts'
 import type { ClientTransports } from '../../../net/clients/client-connection.ts'
-import { gatewaySockets } from '../../../net/clients/gateway-sockets.ts'
 import type { Transport } from '../../../net/transports/transport.ts'
 import type { BasicClient, ClientOptions } from '../api.ts'
 import { MessengerClient } from '../client.ts'
-import { nodePlatform } from './node-platform.ts'
+import { nodePlatform, nodeTransports } from './node-platform.ts'
 
 /** A client, and the network between it and the gateways. For drills. Not part of the SDK. */
 export class MeteredClient {
@@ -16,7 +15,7 @@ export class MeteredClient {
   #isFrozen = false
 
   constructor(options: ClientOptions) {
-    const sockets = gatewaySockets()
+    const sockets = nodeTransports()
     const metered: ClientTransports = {
       turn: sockets.turn,
       open: async address => {

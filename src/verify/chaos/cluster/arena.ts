@@ -3,6 +3,7 @@ import type { OpenChanges } from '../../../operations/launch/open-changes.ts'
 import type { RunningCluster, WaitOptions } from '../../../operations/launch/running-cluster.ts'
 import type { ClusterControl } from '../../../services/control/cluster-control.ts'
 import type { ControlClient } from '../../../services/control/control-client.ts'
+import type { EventReceiver } from '../../traffic/features/event-receiver.ts'
 import type { NodeDisks } from './node-disks.ts'
 
 /** The part of a cluster that a drill needs. */
@@ -23,10 +24,12 @@ export interface Arena {
   readonly cluster: DrillCluster
   /** Undefined if the drill cannot reach the processes. */
   readonly processes: RunningCluster | undefined
-  /** Undefined if unknown. The drill has no backends then. */
+  /** Undefined if unknown. The drill has no service trial then. */
   readonly secret: Buffer | undefined
-  /** For back ends. Known if the secret is. */
-  readonly credential?: string | undefined
+  /** For back ends. */
+  readonly credential: string
+  /** Of the sink of a temporary cluster. */
+  readonly receiver?: EventReceiver | undefined
   /** Only for scenarios with power losses. */
   readonly disks?: NodeDisks | undefined
   /** Prefix of the names of users, backends and sequences. */

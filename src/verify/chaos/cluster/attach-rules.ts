@@ -1,4 +1,8 @@
+import { RingsetError } from '../../../base/errors.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
+import { processFaultMaxMs } from '../../../services/control/control-source.ts'
+import { gatewayAddresses } from '../../traffic/addresses.ts'
+import { namesOf, parseTarget, selectionsOf, targetFields } from '../faults/targets.ts'
 import {
   type FaultAction,
   isLinkAction,
@@ -7,6 +11,7 @@ import {
   type Scenario,
   type ScenarioFault
 } from '../scenario.ts'
+import { plannedNames } from './cluster-plan.ts'
 
 /** These faults leave traces, rewrite the configuration, or need disks made for the drill. */
 const throwAwayOnly: readonly FaultAction[] = ['nearlyFullDisk', 'addSet', 'removeSet', 'powerLoss']
@@ -17,13 +22,15 @@ export function needThrowAway(scenario: Scenario): FaultAction[] {
   return actionsOf(scenario, action => throwAwayOnly.includes(action))
 }
 
-/** The faults that signal or restart processes. */
+/** The faults that need access to the processes or their folders. */
 export function needProcesses(scenario: Scenario): FaultAction[] {
   return actionsOf(scenario, action => {
-    if (isOperation(action)) return action === 'roll'
-    return !isLinkAction(action) && !isNodeAction(action)
+    return !(isOperation(action) || isLinkAction(action) || isNodeAction(action) || stops(action))
   })
 }
+
+/** Without access to the processes, nodes do this to themselves. */
+const stops = (action: FaultAction): boolean => action === 'kill' || action === 'pause'
 
 /** The faults that nodes inject themselves, which requires `cluster.faultControl`. */
 export function disturbing(scenario: Scenario): FaultAction[] {
@@ -42,6 +49,115 @@ function actionsOf({ faults }: Scenario, fits: (action: FaultAction) => boolean)
   return [...new Set(faults.map(fault => fault.do).filter(fits))]
 }
 
+/** What a drill can do to a running cluster. */
+export interface Abilities {
+  readonly config: ClusterConfig
+  /** The drill can signal and start the processes, and read their folders. */
+  readonly hasProcesses: boolean
+  readonly nodes: readonly {
+    readonly id: string
+    readonly faultControl: boolean
+    readonly supervised: boolean
+    /** It runs version 1.0.0. */
+    readonly isOld: boolean
+  }[]
+}
+
+/**
+ * The scenario for the layout of a running cluster. The zones a, b and c stand for its first three
+ * zones. A whole group is isolated instead of stopped if its processes have replicas of others.
+ */
+export function fitted(scenario: Scenario, config: ClusterConfig): Scenario {
+  const { zones } = namesOf(config)
+  const planned = plannedNames(scenario).zones
+  const renames = zones.length >= planned.length && !zones.some(zone => planned.includes(zone))
+  const faults = scenario.faults.map(written => {
+    const fault = { ...written }
+    for (const field of renames ? targetFields : []) {
+      const i = planned.findIndex(zone => fault[field] === `zone ${zone}`)
+      if (i >= 0) fault[field] = `zone ${zones[i]}`
+    }
+    const target = parseTarget(fault.target ?? '', undefined)
+    const isWhole = typeof target !== 'string' && target.kind === 'all'
+    if (stops(fault.do) && isWhole && sharesProcesses(target.group, config)) fault.do = 'isolate'
+    return fault
+  })
+  return { ...scenario, faults }
+}
+
+function sharesProcesses(group: string, config: ClusterConfig): boolean {
+  if (group === 'any') return config.sets.some(({ id }) => sharesProcesses(id, config))
+  return config.nodes.some(({ roles }) => {
+    const groups = roles.map(role => ('set' in role ? role.set : role.role))
+    return (
+      groups.includes(group) && roles.some((role, i) => 'replica' in role && groups[i] !== group)
+    )
+  })
+}
+
+/** Why a scenario cannot run on any existing cluster; undefined: it can. */
+export function lastingObstacle(scenario: Scenario): RingsetError | undefined {
+  const never = needThrowAway(scenario)
+  return never.length === 0
+    ? undefined
+    : unable(scenario, `a temporary cluster for ${never.join(', ')}`)
+}
+
+/** Why a `fitted` scenario cannot run on this cluster; undefined: it can. */
+export function obstacle(scenario: Scenario, abilities: Abilities): RingsetError | undefined {
+  const { config, hasProcesses } = abilities
+  const found = lastingObstacle(scenario) ?? (hasProcesses ? undefined : remoteObstacle(scenario))
+  if (found !== undefined) return found
+  try {
+    selectionsOf(scenario.faults, namesOf(config))
+  } catch (error) {
+    return error as RingsetError
+  }
+  if (scenario.workload.webSocket && gatewayAddresses(config, true).size === 0) {
+    return unable(scenario, 'a gateway with a `wsPort`, for `workload.webSocket`')
+  }
+  const limits = tooTight(scenario, config)
+  if (limits.length > 0) return unable(scenario, `higher limits: ${limits.join('; ')}`)
+  return nodeObstacle(scenario, abilities)
+}
+
+function remoteObstacle(scenario: Scenario): RingsetError | undefined {
+  const fromLogs = (['sealedMs', 'slotsMoved'] as const).filter(name => name in scenario.expect)
+  const local = [...needProcesses(scenario), ...fromLogs.map(name => `expect.${name}`)]
+  if (local.length > 0) {
+    return unable(scenario, `--data with a cluster of \`ringset up\` for ${local.join(', ')}`)
+  }
+  const mostSeconds = processFaultMaxMs / 1_000
+  const long = scenario.faults.find(fault => stops(fault.do) && fault.seconds > mostSeconds)
+  return long && unable(scenario, `a ${long.do} of at most ${mostSeconds} s`)
+}
+
+function nodeObstacle(
+  scenario: Scenario,
+  { hasProcesses, nodes }: Abilities
+): RingsetError | undefined {
+  const where = (holds: (node: Abilities['nodes'][number]) => boolean): string =>
+    nodes.flatMap(node => (holds(node) ? [node.id] : [])).join(', ')
+  const remote = (fits: typeof stops) => (hasProcesses ? [] : actionsOf(scenario, fits))
+  const restarts = remote(action => action === 'kill' || action === 'roll').join(', ')
+  const unsupervised = where(node => !node.supervised)
+  if (restarts && unsupervised) {
+    return unable(scenario, `--data or a supervisor for ${restarts}; ${unsupervised} have none`)
+  }
+  const recent = [...remote(stops), ...actionsOf(scenario, one => one === 'isolate')].join(', ')
+  const old = where(node => node.isOld)
+  if (recent && old) return unable(scenario, `an upgrade of ${old} for ${recent}`)
+  const injected = [...remote(stops), ...disturbing(scenario)].join(', ')
+  const off = where(node => !node.faultControl)
+  if (!injected || !off) return undefined
+  const text = `${scenario.name} needs \`cluster.faultControl\` for ${injected}; it is off on ${off}`
+  return new RingsetError('FAULT_CONTROL_OFF', text)
+}
+
+function unable({ name }: Scenario, need: string): RingsetError {
+  return new RingsetError('DRILL_UNABLE', `${name} needs ${need}`)
+}
+
 /** Devices of a user of the load, and a user who joins later. */
 const connectionsPerUser = 4
 const trialConnections = 100
@@ -57,7 +173,8 @@ export function tooTight({ workload }: Scenario, { limits, entry }: ClusterConfi
     bodyBytes: 256,
     sendBytesPerSecondPerUser: 16_384,
     readBytesPerSecondPerUser: 131_072,
-    newConversationsPerHour: 20,
+    // Each new member of a group counts.
+    newConversationsPerHour: workload.groups > 0 ? 60 : 20,
     connectionsPerSecondPerAddress: 10,
     connectionsPerAddress: connections,
     connectionsPerTransfer: connections
@@ -81,8 +198,13 @@ export function tooTight({ workload }: Scenario, { limits, entry }: ClusterConfi
 }
 
 /** Explains what the drill will do to a running cluster. */
-export function consentText(scenario: Scenario, seconds: number, cluster: string): string {
-  const { users, messagesPerSecond } = scenario.workload
+export function consentText(
+  scenario: Scenario,
+  seconds: number,
+  cluster: string,
+  messagesPerSecond = scenario.workload.messagesPerSecond
+): string {
+  const { users } = scenario.workload
   const damages = damaging(scenario)
   const damage =
     damages.length === 0
@@ -92,7 +214,7 @@ export function consentText(scenario: Scenario, seconds: number, cluster: string
   return (
     `${scenario.name} injects faults into the running ${cluster} for ${seconds} s: ${faults}.` +
     `${damage} Its users will notice outages. ${users} test users named ringset-probe-… send ${messagesPerSecond}` +
-    ' messages per second, which stay in the cluster. Afterwards the drill repairs all faults and restarts all processes.'
+    ' messages per second at most, which sinks and hooks also get. Afterwards the drill repairs all faults, and erases its users with their data.'
   )
 }
 

@@ -1,16 +1,21 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { RingsetError } from '../../../base/errors.ts'
-import { loadConfig } from '../../../config/config.ts'
+import { parse } from 'yaml'
+import { loadConfig, parseConfig } from '../../../config/config.ts'
+import { clusterFile } from '../../../operations/deploy/templates.ts'
+import { gatewayAddresses } from '../../traffic/addresses.ts'
 import type { Scenario } from '../scenario.ts'
-import { parseScenario, shippedScenarios } from '../scenario-files.ts'
-import { mustLetBeDisturbed, withRunningCluster } from './attach.ts'
+import { findScenario, parseScenario, shippedScenarios } from '../scenario-files.ts'
+import { withRunningCluster } from './attach.ts'
 import {
+  type Abilities,
   consentText,
   damaging,
   disturbing,
+  fitted,
   needProcesses,
   needThrowAway,
+  obstacle,
   tooTight
 } from './attach-rules.ts'
 
@@ -36,7 +41,7 @@ describe('a scenario for a running cluster', () => {
       'do: nearlyFullDisk, target: zone a'
     )
     expect(needThrowAway(all)).toEqual(['addSet', 'nearlyFullDisk'])
-    expect(needProcesses(all)).toEqual(['kill', 'diskFull', 'wipe', 'roll', 'nearlyFullDisk'])
+    expect(needProcesses(all)).toEqual(['diskFull', 'wipe', 'nearlyFullDisk'])
     expect(disturbing(all)).toEqual(['cut', 'slowDisk', 'diskFull'])
     expect(damaging(all)).toEqual(['wipe'])
   })
@@ -93,39 +98,59 @@ describe('a scenario for a running cluster', () => {
 
   it('is refused before any request if it is impossible', async () => {
     const attach = { data: '/nowhere', acceptOutages: true, acceptDamage: true }
-    const start = (scenario: Scenario, connect?: string) =>
-      withRunningCluster({ scenario, seconds: 1, attach: { ...attach, connect } }, async () => {})
+    const start = (scenario: Scenario) =>
+      withRunningCluster({ scenario, seconds: 1, attach }, async () => {})
     const unable = { code: 'DRILL_UNABLE' }
     await expect(start(scenarioOf('do: addSet'))).rejects.toMatchObject(unable)
-    await expect(start(scenarioOf(kill), '127.0.0.1:1')).rejects.toMatchObject(unable)
     await expect(start(scenarioOf(kill))).rejects.toMatchObject({ code: 'NOT_RUNNING' })
-  })
-
-  it('is refused with a list of the nodes without fault control', async () => {
-    const config = { nodes: ['n1', 'n2', 'n3'].map(id => ({ id })) }
-    const cluster = (off: readonly string[], code: 'FAULT_CONTROL_OFF' | 'UNREACHABLE') => ({
-      config,
-      node: (id: string) => ({
-        calls: {
-          setFaults: async () => {
-            if (off.includes(id)) throw new RingsetError(code)
-            return {}
-          }
-        }
-      })
-    })
-    const scenario = scenarioOf(kill, cut)
-    await mustLetBeDisturbed(scenario, cluster([], 'FAULT_CONTROL_OFF'))
-    const some = mustLetBeDisturbed(scenario, cluster(['n1', 'n3'], 'FAULT_CONTROL_OFF'))
-    await expect(some).rejects.toMatchObject({ code: 'FAULT_CONTROL_OFF' })
-    await expect(some).rejects.toThrow('`cluster.faultControl` for cut; it is off on n1, n3')
-    const silent = mustLetBeDisturbed(scenario, cluster(['n2'], 'UNREACHABLE'))
-    await expect(silent).rejects.toMatchObject({ code: 'UNREACHABLE' })
   })
 
   it('is classified for each built-in scenario', () => {
     const free = shippedScenarios().filter(one => needThrowAway(one).length === 0)
     expect(free.map(({ name }) => name)).toContain('everything-at-once')
     expect(free.map(({ name }) => name)).not.toContain('add-set-under-load')
+  })
+})
+
+describe('a deployment on three machines', () => {
+  const deployed = (processes: 'machine' | 'set') => {
+    const hosts = ['10.0.0.1', '10.0.0.2', '10.0.0.3']
+    const publicUrl = 'https://chat.example.com'
+    return parseConfig(
+      parse(clusterFile({ name: 'c', hosts, publicUrl, sets: 3, proxies: hosts, processes }))
+    )
+  }
+  const config = deployed('machine')
+  const reason = (scenario: Scenario, ofSome: Partial<Abilities['nodes'][number]> = {}) => {
+    const usual = { faultControl: true, supervised: true, isOld: false }
+    const nodes = config.nodes.map(({ id }) => ({ id, ...usual, ...(id !== 'm2' && ofSome) }))
+    return obstacle(fitted(scenario, config), { config, hasProcesses: false, nodes })?.message
+  }
+
+  it('has gateways for the users of a drill, although none has a TCP port', () => {
+    expect([...gatewayAddresses(config).keys()]).toContain('wss://chat.example.com/gateway/s1-t1')
+  })
+
+  it('can run the main drills after the opt-in', () => {
+    const names = ['leader-kill', 'minority-partition', 'set-down', 'zone-down']
+    for (const scenario of shippedScenarios().filter(({ name }) => names.includes(name))) {
+      expect(reason(scenario)).toBeUndefined()
+      expect(reason(scenario, { faultControl: false })).toMatch(/faultControl.*off on m1, m3/)
+    }
+    expect(reason(findScenario('observe'), { faultControl: false })).toBeUndefined()
+  })
+
+  it('refuses faults that could not end by themselves', () => {
+    expect(reason(scenarioOf(kill), { supervised: false })).toContain('a supervisor for kill')
+    expect(reason(scenarioOf(kill), { isOld: true })).toContain('an upgrade of m1, m3')
+    expect(reason(scenarioOf(cut), { isOld: true })).toBeUndefined()
+    expect(reason(scenarioOf(`${kill}, seconds: 61`))).toContain('at most 60 s')
+    expect(reason(scenarioOf('do: wipe, target: zone a'))).toContain('`ringset up` for wipe')
+  })
+
+  it('does not lose its other sets with the processes of one', () => {
+    const down = scenarioOf('do: kill, target: all of s2')
+    expect(fitted(down, config).faults[0]!.do).toBe('isolate')
+    expect(fitted(down, deployed('set'))).toEqual(down)
   })
 })

@@ -2,8 +2,6 @@ import { randomBytes } from 'node:crypto'
 import { resolve } from 'node:path'
 import { RingsetError } from '../../../base/errors.ts'
 import { dataFolder } from '../../../config/data-folder.ts'
-import { readCredential, readSecrets } from '../../../config/secrets.ts'
-import { openCluster } from '../../../operations/launch/launch.ts'
 import { withRollLock } from '../../../operations/launch/launch-lock.ts'
 import {
   changesText,
@@ -14,32 +12,13 @@ import {
 import type { RunningCluster } from '../../../operations/launch/running-cluster.ts'
 import { probePrefix } from '../../../protocol/records/directory-records.ts'
 import { createToken } from '../../../sdk/backend/create-token.ts'
-import { ClusterControl } from '../../../services/control/cluster-control.ts'
-import type { Callable } from '../../../services/control/control-source.ts'
-import { gatewayAddresses } from '../../traffic/addresses.ts'
 import type { Scenario } from '../scenario.ts'
 import type { Arena, DrillCluster } from './arena.ts'
-import {
-  consentText,
-  damaging,
-  disturbing,
-  needProcesses,
-  needThrowAway,
-  tooTight
-} from './attach-rules.ts'
+import { consentText, damaging, fitted, lastingObstacle, obstacle } from './attach-rules.ts'
 import { LogKeeper } from './log-keeper.ts'
-import { RemoteCluster } from './remote-cluster.ts'
+import { abilitiesOf, type ClusterPlace, type Reached, reach } from './reach.ts'
 
-export interface AttachOptions {
-  /** Data folder of a cluster that `ringset up` started on this machine. */
-  readonly data: string
-  /**
-   * Control address of a node, instead of the data folder. The drill cannot reach the processes
-   * then.
-   */
-  readonly connect?: string | undefined
-  /** File with the credential for `connect`; default: the one in the data folder. */
-  readonly credential?: string | undefined
+export interface AttachOptions extends ClusterPlace {
   /** The operator accepts that users notice outages. */
   readonly acceptOutages: boolean
   /** The operator accepts that data folders of nodes are damaged and restored from their peers. */
@@ -49,40 +28,39 @@ export interface AttachOptions {
 interface RunningClusterOptions {
   readonly scenario: Scenario
   readonly seconds: number
+  readonly rate?: number | undefined
   readonly attach: AttachOptions
   readonly reportDirectory?: string | undefined
 }
 
 const wholeMs = 5_000
-const controlMs = 2_000
-const tokenSeconds = 86_400
+const tokenSeconds = 2 * 86_400
 
 /**
  * Runs a drill on a running cluster. Throws before any change: USAGE if consent is missing,
  * DRILL_UNABLE, FAULT_CONTROL_OFF, ALREADY_RUNNING (another drill or a rolling restart), TIMEOUT or
  * NODE_FAILED if the cluster is not healthy, and connection errors.
+ * @param work gets the `fitted` scenario.
  */
 export async function withRunningCluster<T>(
   options: RunningClusterOptions,
-  work: (arena: Arena) => Promise<T>
+  work: (arena: Arena, scenario: Scenario) => Promise<T>
 ): Promise<T> {
-  const { scenario, attach, reportDirectory } = options
-  mustFit(scenario, attach)
+  const { attach, reportDirectory } = options
+  refuse(lastingObstacle(options.scenario))
   const reached = await reach(attach)
   try {
     const { cluster, processes } = reached
-    mustHaveGateways(scenario, cluster)
-    // The limits of a remote cluster are unknown.
-    if (processes !== undefined) mustAdmitUsers(scenario, cluster)
-    mustConsent(options, cluster)
+    const scenario = fitted(options.scenario, cluster.config)
     return await alone(processes, async () => {
       mustBeUndone(attach)
       await cluster.waitReady({ timeoutMs: wholeMs })
-      if (disturbing(scenario).length > 0) await mustLetBeDisturbed(scenario, cluster)
+      refuse(obstacle(scenario, await abilitiesOf(reached)))
+      mustConsent({ ...options, scenario }, cluster)
       const logs =
         processes === undefined ? undefined : new LogKeeper(processes.dataDirectory, true)
       try {
-        return await work(arenaOf(reached, changesOf(options)))
+        return await work(arenaOf(reached, changesOf(options)), scenario)
       } finally {
         if (reportDirectory !== undefined) logs?.keep(reportDirectory)
       }
@@ -92,34 +70,28 @@ export async function withRunningCluster<T>(
   }
 }
 
-interface Reached {
-  readonly cluster: DrillCluster
-  readonly processes: RunningCluster | undefined
-  readonly secret: Buffer | undefined
-  readonly credential?: string
+/** For each scenario, why it cannot run on the cluster; undefined: it can. Changes nothing. */
+export async function obstaclesOn(
+  place: ClusterPlace,
+  scenarios: readonly Scenario[]
+): Promise<(string | undefined)[]> {
+  const reached = await reach(place)
+  const abilities = await abilitiesOf(reached).finally(() => reached.cluster.control.close())
+  return scenarios.map(one => obstacle(fitted(one, abilities.config), abilities)?.message)
 }
 
-export async function reach({
-  data,
-  connect,
-  credential
-}: Pick<AttachOptions, 'data' | 'connect' | 'credential'>): Promise<Reached> {
-  if (connect === undefined) {
-    const processes = openCluster(data)
-    return { cluster: processes, processes, ...readSecrets(data) }
-  }
-  const key = readCredential(credential ?? dataFolder(data).credentialFile)
-  const control = await ClusterControl.discover(connect, key, controlMs)
-  try {
-    return { cluster: await RemoteCluster.find(control), processes: undefined, secret: undefined }
-  } catch (error) {
-    control.close()
-    throw error
-  }
+function refuse(reason: RingsetError | undefined): void {
+  if (reason !== undefined) throw reason
 }
 
 function arenaOf({ cluster, processes, secret, credential }: Reached, changes: OpenChanges): Arena {
-  const { control } = cluster
+  // Real users keep their tokens too. Otherwise each reconnection would wait for a control port.
+  const tokens = new Map<string, string>()
+  const issued = async (uid: string): Promise<string> => {
+    const request = { uid, ttlSeconds: tokenSeconds }
+    if (!tokens.has(uid)) tokens.set(uid, (await cluster.control.api.issueToken(request)).token)
+    return tokens.get(uid)!
+  }
   return {
     cluster,
     processes,
@@ -131,7 +103,7 @@ function arenaOf({ cluster, processes, secret, credential }: Reached, changes: O
     changes,
     token: uid =>
       secret === undefined
-        ? async () => (await control.api.issueToken({ uid, ttlSeconds: tokenSeconds })).token
+        ? () => issued(uid)
         : createToken(secret, uid, Date.now() + tokenSeconds * 1_000),
     giveUp: () => Promise.resolve()
   }
@@ -160,71 +132,17 @@ function changesOf({ scenario, attach }: RunningClusterOptions): OpenChanges {
   })
 }
 
-/** Refuses faults that are not possible on a running cluster, or not over this connection. */
-function mustFit(scenario: Scenario, { connect }: AttachOptions): void {
-  const { name } = scenario
-  const never = needThrowAway(scenario)
-  if (never.length > 0) {
-    const text = `${name} cannot run on an existing cluster: ${never.join(', ')}`
-    throw new RingsetError('DRILL_UNABLE', text)
-  }
-  const local = connect === undefined ? [] : needProcesses(scenario)
-  if (local.length > 0) {
-    const text = `${name} must control processes for ${local.join(', ')}; run it with --data on the machine of the cluster`
-    throw new RingsetError('DRILL_UNABLE', text)
-  }
-}
-
-function mustHaveGateways({ name, workload }: Scenario, { config }: DrillCluster): void {
-  if (!workload.webSocket || gatewayAddresses(config, true).size > 0) return
-  const text = `${name} has \`workload.webSocket\`, but no gateway has a \`wsPort\``
-  throw new RingsetError('DRILL_UNABLE', text)
-}
-
-function mustAdmitUsers(scenario: Scenario, { config }: DrillCluster): void {
-  const limits = tooTight(scenario, config)
-  if (limits.length === 0) return
-  const text = `the users of ${scenario.name} would exceed limits of this cluster: ${limits.join('; ')}`
-  throw new RingsetError('DRILL_UNABLE', text)
-}
-
-/**
- * Asks all nodes with an empty order, which they refuse like any other. Throws FAULT_CONTROL_OFF.
- */
-export async function mustLetBeDisturbed(
-  scenario: Scenario,
-  cluster: {
-    readonly config: { readonly nodes: readonly { readonly id: string }[] }
-    node(id: string): Callable<'setFaults'>
-  }
-): Promise<void> {
-  const nothing = { links: [], leaseMs: 0, disk: undefined, clockOffsetMs: 0, pressure: undefined }
-  const off: string[] = []
-  for (const { id } of cluster.config.nodes) {
-    try {
-      await cluster.node(id).calls.setFaults(nothing)
-    } catch (error) {
-      if (!(error instanceof RingsetError) || error.code !== 'FAULT_CONTROL_OFF') throw error
-      off.push(id)
-    }
-  }
-  if (off.length === 0) return
-  const actions = disturbing(scenario).join(', ')
-  const text = `${scenario.name} requires \`cluster.faultControl\` for ${actions}; it is off on ${off.join(', ')}`
-  throw new RingsetError('FAULT_CONTROL_OFF', text)
-}
-
 function mustConsent(options: RunningClusterOptions, cluster: DrillCluster): void {
   const { scenario, seconds, attach } = options
   const damages = damaging(scenario)
   const missing = [
-    ...(attach.acceptOutages ? [] : ['--accept-outages']),
+    ...(attach.acceptOutages || scenario.externalFaults ? [] : ['--accept-outages']),
     ...(attach.acceptDamage || damages.length === 0 ? [] : ['--accept-damaged-data'])
   ]
   if (missing.length === 0) return
   const where = attach.connect ?? dataFolder(attach.data).root
   const name = `cluster ${cluster.config.cluster.name} (${where})`
-  const text = `${consentText(scenario, seconds, name)} Nothing was changed. To continue, repeat the command with ${missing.join(' ')}.`
+  const text = `${consentText(scenario, seconds, name, options.rate)} Nothing was changed. To continue, repeat the command with ${missing.join(' ')}.`
   throw new RingsetError('USAGE', text)
 }
 

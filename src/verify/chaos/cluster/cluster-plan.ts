@@ -68,7 +68,7 @@ export async function clusterPlan(
     return { id: `t${i + 1}`, prefix: tenantPrefix(i + 1), slots: 1 }
   })
   const cluster = { name: 'chaos', faultControl: true, tenants }
-  return { ...config, cluster, entry: { signIn: 'demo' }, nodes }
+  return { ...config, cluster, entry: { signIn: 'demo' }, files: { reserveBytes: 0 }, nodes }
 }
 
 /** Two free ports for each role. */

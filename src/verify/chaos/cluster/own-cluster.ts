@@ -5,6 +5,7 @@ import { startCluster } from '../../../operations/launch/launch.ts'
 import { OpenChanges } from '../../../operations/launch/open-changes.ts'
 import type { RunningCluster } from '../../../operations/launch/running-cluster.ts'
 import { createToken } from '../../../sdk/backend/create-token.ts'
+import { EventReceiver } from '../../traffic/features/event-receiver.ts'
 import type { Scenario } from '../scenario.ts'
 import type { Arena } from './arena.ts'
 import { clusterPlan } from './cluster-plan.ts'
@@ -38,7 +39,9 @@ export async function withOwnCluster<T>(
   const plan = await clusterPlan(scenario, scenario.workload.tenants)
   const directory = drillFolder()
   let cluster: RunningCluster | undefined
+  const receiver = scenario.workload.sink ? new EventReceiver() : undefined
   try {
+    const sinks = receiver === undefined ? [] : [await receiver.listen(directory)]
     const disks = scenario.faults.some(fault => fault.do === 'powerLoss')
       ? await NodeDisks.create(
           directory,
@@ -46,7 +49,7 @@ export async function withOwnCluster<T>(
         )
       : undefined
     cluster = await startCluster({
-      config: plan,
+      config: { ...plan, events: { sinks } },
       dataDirectory: directory,
       signal,
       niceness: nodeNiceness,
@@ -54,7 +57,7 @@ export async function withOwnCluster<T>(
         cluster = started
       }
     })
-    return await work({ ...arenaOf(cluster, directory), disks })
+    return await work({ ...arenaOf(cluster, directory), disks, receiver })
   } finally {
     if (cluster !== undefined) {
       // Without a timeout, because paused processes cannot react to SIGTERM.
@@ -62,13 +65,17 @@ export async function withOwnCluster<T>(
       cluster.close()
       if (reportDirectory !== undefined) new LogKeeper(directory).keep(reportDirectory)
     }
+    receiver?.close()
     await detachDisks(directory)
     rmSync(directory, { recursive: true, force: true })
   }
 }
 
-/** Throws DRILL_UNABLE for faults that exclude each other. */
-function mustFit({ name, faults }: Scenario): void {
+/** Throws DRILL_UNABLE for faults that exclude each other, and USAGE. */
+function mustFit({ name, faults, externalFaults }: Scenario): void {
+  if (externalFaults) {
+    throw new RingsetError('USAGE', `${name} observes a running cluster: add --attach`)
+  }
   const actions = faults.map(fault => fault.do)
   const growing = actions.filter(action => action === 'addSet' || action === 'removeSet')
   if (!actions.includes('powerLoss') || growing.length === 0) return

@@ -2,7 +2,6 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { RingsetError } from '../../../base/errors.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import { readiness } from '../../../operations/launch/readiness.ts'
-import { reportedConfig } from '../../../operations/launch/reported-config.ts'
 import type { WaitOptions } from '../../../operations/launch/running-cluster.ts'
 import type { ClusterControl } from '../../../services/control/cluster-control.ts'
 import type { ControlClient } from '../../../services/control/control-client.ts'
@@ -16,14 +15,9 @@ export class RemoteCluster implements DrillCluster {
   readonly config: ClusterConfig
   readonly control: ClusterControl
 
-  private constructor(control: ClusterControl, config: ClusterConfig) {
+  constructor(control: ClusterControl, config: ClusterConfig) {
     this.control = control
     this.config = config
-  }
-
-  /** Asks every node for its status. Throws UNREACHABLE if one does not respond. */
-  static async find(control: ClusterControl): Promise<RemoteCluster> {
-    return new RemoteCluster(control, reportedConfig(await control.sample()))
   }
 
   node(id: string): ControlClient {

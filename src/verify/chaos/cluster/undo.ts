@@ -10,11 +10,13 @@ import {
 import type { RunningCluster } from '../../../operations/launch/running-cluster.ts'
 import { copiesFolder } from '../faults/fault-injector.ts'
 import { putBack } from '../faults/put-back.ts'
-import { alone, reach } from './attach.ts'
+import { alone } from './attach.ts'
+import { reach } from './reach.ts'
+import { removeTestData } from './test-data.ts'
 
 /**
- * Undoes the changes of a killed drill: starts its nodes, lets its gateways accept clients, and
- * moves its slots back. Can be repeated after an error.
+ * Undoes the changes of a killed drill: starts its nodes, lets its gateways accept clients,
+ * moves its slots back, and removes its users. Can be repeated after an error.
  * @returns the changes; undefined: there were none. Throws ALREADY_RUNNING while the drill runs,
  * and errors of the cluster.
  */
@@ -27,14 +29,18 @@ export async function undoDrill(data: string): Promise<DrillRecord | undefined> 
     throw new RingsetError('ALREADY_RUNNING', text)
   }
   const { connect, credential } = left
-  const { cluster, processes } = await reach({ data, connect, credential })
+  const reached = await reach({ data, connect, credential })
+  const { cluster, processes } = reached
   try {
     await alone(processes, async () => {
       const changes = new OpenChanges(folder, left)
       changes.begin(left.changes)
       if (processes !== undefined) await runAgain(processes, changes)
       await cluster.waitReady()
+      changes.end(changes.of('node'))
       await putBack(cluster.control, changes)
+      const [failure] = await removeTestData({ ...reached, changes })
+      if (failure !== undefined) throw new RingsetError('TIMEOUT', failure)
     })
   } finally {
     cluster.control.close()

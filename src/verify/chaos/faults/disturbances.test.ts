@@ -69,7 +69,13 @@ describe('the order to a node', () => {
     nodeDisturbances(action, given, ['n1']).get('n1')!
 
   it('is empty without faults', () => {
-    expect(orderOf([], 7)).toEqual({ links: [], leaseMs: 7, disk: undefined, clockOffsetMs: 0 })
+    expect(orderOf([], 7)).toEqual({
+      links: [],
+      isolatedGroups: [],
+      leaseMs: 7,
+      disk: undefined,
+      clockOffsetMs: 0
+    })
   })
 
   it('combines all faults: delays and offsets are added', () => {

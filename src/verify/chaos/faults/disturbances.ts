@@ -13,6 +13,8 @@ export interface Disturbance {
   readonly disk: DiskFault | undefined
   readonly clockOffsetMs: number
   readonly pressure?: PressureFault | undefined
+  /** Id of a set, or `arbiter`. */
+  readonly isolated?: string
 }
 
 /** Node id → its faults. */
@@ -93,7 +95,7 @@ export function linkDisturbances(
 
 /** The faults that nodes must apply to their disk, clock or process. */
 export function nodeDisturbances(
-  action: NodeAction | 'diskFull' | 'syncError',
+  action: Exclude<NodeAction, 'isolate'> | 'diskFull' | 'syncError',
   { delayMs, jitterMs, offsetMs, stalledShare, heldBytes }: ScenarioFault,
   nodes: readonly string[]
 ): Disturbances {
@@ -112,6 +114,11 @@ export function nodeDisturbances(
   return new Map(nodes.map(node => [node, what[action]]))
 }
 
+/** All nodes drop the packets from and to the replicas of a group. */
+export function isolation(group: string, { nodes }: ClusterConfig): Disturbances {
+  return new Map(nodes.map(({ id }) => [id, { ...untouched, isolated: group }]))
+}
+
 /**
  * Combines all faults of a node into one order. Delays and offsets are added; of several pressures,
  * the highest counts.
@@ -127,6 +134,7 @@ export function orderOf(all: readonly Disturbance[], leaseMs: number): RequestOf
     )
   return {
     links: all.flatMap(({ links }) => links),
+    isolatedGroups: all.flatMap(({ isolated }) => isolated ?? []),
     leaseMs,
     disk:
       disks.length === 0

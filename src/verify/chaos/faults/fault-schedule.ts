@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
-import { assert, RingsetError } from '../../../base/errors.ts'
+import { RingsetError } from '../../../base/errors.ts'
 import type { Prng } from '../../../base/prng.ts'
 import type { Arena, DrillCluster } from '../cluster/arena.ts'
 import { failureText } from '../failure-text.ts'
@@ -13,10 +13,11 @@ import {
   type Scenario,
   type ScenarioFault
 } from '../scenario.ts'
-import { type Disturbances, linkDisturbances, nodeDisturbances } from './disturbances.ts'
+import { type Disturbances, isolation, linkDisturbances, nodeDisturbances } from './disturbances.ts'
 import { type FailStop, FaultInjector } from './fault-injector.ts'
 import { LeasedFaults } from './leased-faults.ts'
 import { OperatorActions, type RollWork } from './operations.ts'
+import { RemoteInjector } from './remote-injector.ts'
 import {
   drawn,
   drawnInTime,
@@ -75,7 +76,7 @@ export class FaultSchedule {
   readonly failures: string[] = []
   readonly #options: FaultScheduleOptions
   readonly #cluster: DrillCluster
-  readonly #injector: FaultInjector | undefined
+  readonly #injector: FaultInjector | RemoteInjector
   readonly #leased: LeasedFaults
   readonly #operations: OperatorActions
   readonly #selections: readonly Selection[]
@@ -95,7 +96,9 @@ export class FaultSchedule {
     setMaxListeners(0, this.#ended.signal)
     this.#selections = selectionsOf(scenario.faults, namesOf(cluster.config))
     this.#leased = new LeasedFaults(cluster)
-    this.#injector = processes && new FaultInjector(processes, random, this.#leased, arena)
+    this.#injector = processes
+      ? new FaultInjector(processes, random, this.#leased, arena)
+      : new RemoteInjector(cluster)
     const { signal } = this.#ended
     const over = options.signal
     this.#operations = new OperatorActions({ ...arena, random, roll, signal, over })
@@ -103,11 +106,11 @@ export class FaultSchedule {
 
   /** Nodes and links with an active fault. */
   get disturbed(): string[] {
-    return [...(this.#injector?.disturbed ?? []), ...this.#disturbed]
+    return [...this.#injector.disturbed, ...this.#disturbed]
   }
 
   get failStops(): readonly FailStop[] {
-    return this.#injector?.failStops ?? []
+    return this.#injector.failStops
   }
 
   /** @param quietSeconds time before the first fault. */
@@ -133,7 +136,7 @@ export class FaultSchedule {
     await Promise.all(this.#timers)
     await Promise.allSettled(this.#underWay)
     await this.#leased.end()
-    await this.#injector?.undoAll()
+    await this.#injector.undoAll()
     const { arena, signal } = this.#options
     await this.#cluster.waitReady(arena.lasting ? {} : { signal })
     arena.changes.end(arena.changes.of('node'))
@@ -194,7 +197,6 @@ export class FaultSchedule {
     const action = fault.do
     if (isLinkAction(action) || isNodeAction(action) || isOperation(action)) return
     const injector = this.#injector
-    assert(injector !== undefined, 'the scenario was checked against the arena')
     const nodes = await this.#chosen(fault, target!, node => injector.free(action, node))
     if (nodes.length === 0) return
     const record = this.#record(fault, nodes, nodes)
@@ -221,12 +223,24 @@ export class FaultSchedule {
 
   async #disturbNodes(fault: ScenarioFault, { target }: Selection): Promise<void> {
     if (!isNodeAction(fault.do)) return
+    if (fault.do === 'isolate') return this.#isolate(fault, target!)
     const nodes = await this.#chosen(fault, target!)
     if (nodes.length === 0) return
     const record = this.#record(fault, nodes, nodes)
     const what = `${fault.do} ${nodes.join(', ')}`
     const disturbances = nodeDisturbances(fault.do, fault, nodes)
     await this.#disturb(disturbances, { fault, record, what })
+  }
+
+  /** The other roles of the nodes continue, so only the group counts as affected. */
+  async #isolate(fault: ScenarioFault, target: Target): Promise<void> {
+    const { config } = this.#cluster
+    const chosen = drawn(target, config, this.#options.random)
+    if (!('group' in chosen)) return
+    const { group } = chosen
+    const record = this.#record(fault, this.#nodes(chosen), [], [group])
+    if (group !== 'arbiter') record.sets = [group]
+    await this.#disturb(isolation(group, config), { fault, record, what: `isolate ${group}` })
   }
 
   async #disturbLinks(fault: ScenarioFault, { target, from, to }: Selection): Promise<void> {

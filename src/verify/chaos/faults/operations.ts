@@ -19,9 +19,10 @@ import { gatewaysOn } from './targets.ts'
 
 /** A rolling restart of the cluster, as `ringset roll` does. */
 export type RollWork = (
-  cluster: RunningCluster,
+  cluster: DrillCluster,
   nodes: readonly string[],
-  signal: AbortSignal
+  signal: AbortSignal,
+  local: RunningCluster | undefined
 ) => Promise<void>
 
 /** An operation and its targets. */
@@ -34,7 +35,7 @@ export interface OperationOrder {
 
 interface OperatorActionsOptions {
   readonly cluster: DrillCluster
-  /** Undefined: nodes cannot be restarted, and sets cannot be added or removed. */
+  /** Undefined: supervisors restart the nodes, and sets cannot be added or removed. */
   readonly processes: RunningCluster | undefined
   readonly changes: OpenChanges
   readonly random: Prng
@@ -86,7 +87,7 @@ export class OperatorActions {
         return this.#sets!.remove(fault)
       default:
         this.#changes.begin(nodes.map(id => ({ kind: 'node', id })))
-        await this.#roll(this.#processes!, nodes, this.#signal)
+        await this.#roll(this.#cluster, nodes, this.#signal, this.#processes)
         return `rolled ${nodes.join(', ')}`
     }
   }

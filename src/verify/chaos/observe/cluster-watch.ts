@@ -42,6 +42,7 @@ export interface EpochSight extends EpochChange {
 /** Observations of one process during a drill. */
 export interface NodeSights {
   readonly node: string
+  /** Its boot id, or its process id if it runs version 1.0.0. */
   readonly pid: number
   /** Epochs in ascending order, each with the time when it was first seen. */
   readonly epochs: EpochSight[]
@@ -139,7 +140,9 @@ export class ClusterWatch {
     }
   }
 
-  #saw(id: string, { pid, epoch, rssBytes, replicas }: NodeSight): void {
+  #saw(id: string, sight: NodeSight): void {
+    const { epoch, rssBytes, replicas } = sight
+    const pid = sight.bootId ?? sight.pid
     const atMs = performance.now()
     const sights = this.#sightsOf(id, pid)
     this.#history.add(`${id}@${pid}`, 'ok', 'epoch', null, { epoch })

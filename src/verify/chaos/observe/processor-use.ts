@@ -1,6 +1,7 @@
 import { cpus, totalmem } from 'node:os'
 import { counted } from '../../../base/counted.ts'
 import { textOf } from '../../../config/text-of.ts'
+import { type Processors, processorTimes } from '../../traffic/calibration.ts'
 
 /** Use of the processors of the machine on which the drill runs. */
 export interface ProcessorUse {
@@ -13,8 +14,6 @@ export interface ProcessorUse {
    */
   readonly waitShare: number | null
 }
-
-type Processors = readonly { readonly times: Readonly<Record<string, number>> }[]
 
 export interface ProcessorMeterOptions {
   /** Process ids of the nodes on this machine. */
@@ -69,9 +68,9 @@ export class ProcessorMeter {
   /** Null if the system reports nothing. */
   use(): ProcessorUse | null {
     this.look()
-    const then = timesOf(this.#before)
+    const then = processorTimes(this.#before)
     const after = this.#processors()
-    const now = timesOf(after)
+    const now = processorTimes(after)
     const total = now.total - then.total
     if (total <= 0) return null
     const readyNs = this.#ranNs + this.#waitedNs
@@ -85,12 +84,6 @@ export class ProcessorMeter {
   #processors(): Processors {
     return (this.#options.processors ?? cpus)()
   }
-}
-
-function timesOf(processors: Processors): { idle: number; total: number } {
-  const all = processors.flatMap(({ times }) => Object.values(times))
-  const idle = processors.reduce((sum, { times }) => sum + times.idle!, 0)
-  return { idle, total: all.reduce((sum, ms) => sum + ms, 0) }
 }
 
 /** Whether measured times say nothing about the build. */

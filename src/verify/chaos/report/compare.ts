@@ -113,6 +113,8 @@ function obstacles(before: readonly ChaosReport[], after: readonly ChaosReport[]
   if (machines.length > 1) found.push(`the machines differ: ${machines.join(' and ')}`)
   // A saturated machine does not cause a failure, so the verdicts are comparable without the times.
   if (worstVerdict(before) === 'pass' && worstVerdict(after) === 'fail') return found
+  const rates = [...new Set(known.map(({ rate }) => rate))]
+  if (rates.length > 1) found.push(`the rates differ: ${rates.join(' and ')}; use --rate`)
   for (const [name, runs] of [['A', before] as const, ['B', after] as const]) {
     if (hasSaturated(runs)) found.push(`the machine was saturated in ${name}`)
     if (runs.some(({ verdict }) => verdict === 'interrupted')) {

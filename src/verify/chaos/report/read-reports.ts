@@ -14,7 +14,12 @@ const compared = z.object({
   scenario: z.string(),
   seed: z.int(),
   verdict: z.enum(['pass', 'fail', 'inconclusive', 'interrupted']),
-  conditions: z.object({ scenarioCrc32: z.int(), machine: z.string(), saturated: z.boolean() }),
+  conditions: z.object({
+    scenarioCrc32: z.int(),
+    rate: z.number(),
+    machine: z.string(),
+    saturated: z.boolean()
+  }),
   messages: z.object({ ack: times, delivery: times }),
   longestWait: z.object({ ms }).nullable(),
   recoveries: z.array(

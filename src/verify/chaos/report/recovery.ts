@@ -12,7 +12,7 @@ export interface FaultRecord {
   readonly target: string
   readonly nodes: readonly string[]
   /** Sets whose users may be affected. */
-  readonly sets: readonly string[]
+  sets: readonly string[]
   /** Groups whose leader ran on one of the nodes, if the fault makes them elect another leader. */
   readonly ledGroups: readonly string[]
   readonly atMs: number

@@ -1,6 +1,8 @@
 import { counted } from '../../../base/counted.ts'
 import type { Judgement } from '../../check/check.ts'
-import type { MessageSample, ReadSample } from '../../traffic/message-sample.ts'
+import type { EventReceiver } from '../../traffic/features/event-receiver.ts'
+import type { Features } from '../../traffic/features/features.ts'
+import type { MessageSample, OperationSample, ReadSample } from '../../traffic/message-sample.ts'
 import { tokenMs } from '../../traffic/service-trial/trial-users.ts'
 import type { FailStop } from '../faults/fault-injector.ts'
 import type { OperationOutcome } from '../faults/fault-schedule.ts'
@@ -28,6 +30,20 @@ export interface RunFacts {
   readonly healedMs: number
   readonly samples: readonly MessageSample[]
   readonly reads?: readonly ReadSample[]
+  /** Messages per second. Default: that of the scenario. */
+  readonly rate?: number
+  /** The cluster was running before the drill, and may have other users. */
+  readonly isAttached?: boolean
+  /** Operations other than `samples` and `reads`. */
+  readonly attempts?: readonly OperationSample[]
+  readonly features?: Pick<Features, 'wrong' | 'failed' | 'omitted'>
+  /** Nodes with an entry point. */
+  readonly entryNodes?: readonly string[]
+  readonly receiver?: Pick<EventReceiver, 'arrivalMs'> | undefined
+  /** What sinks lacked at the end; undefined: no sink was observed. */
+  readonly sinkBacklog?: readonly string[] | undefined
+  /** Why test users remain in the cluster; undefined: the cluster is temporary. */
+  readonly notRemoved?: readonly string[] | undefined
   readonly errors: ReadonlyMap<string, number>
   readonly faults: readonly FaultRecord[]
   readonly outcomes: readonly OperationOutcome[]
@@ -89,7 +105,7 @@ export const examplesMax = 5
 const problemsShown = 20
 
 /** Errors of operations that did not finish in time. */
-const lateCodes: readonly string[] = [
+export const lateCodes: readonly string[] = [
   'TIMEOUT',
   'NO_LEADER',
   'SET_UNAVAILABLE',
@@ -237,6 +253,10 @@ function delivered(
 
 /** A fault of the scenario without a confirmed effect proves nothing. */
 function happened({ faults, scenario }: RunFacts): ReportCheck {
+  if (scenario.externalFaults) {
+    const detail = `${counted(faults.length, 'fault')} observed: nodes that did not respond or had no leader`
+    return { name: 'faults', ok: faults.length > 0 || 'unknown', detail, examples: [] }
+  }
   const inForce = faults.filter(({ inForceMs }) => inForceMs > 0)
   const seen = new Set(inForce.map(({ line }) => line))
   const idle = scenario.faults.flatMap((fault, line) => (seen.has(line) ? [] : [{ fault, line }]))

@@ -23,7 +23,7 @@ describe('the folder of a report', () => {
     expect(historyFile(folder)).toBe(join(folder, 'history.jsonl'))
     expect(existsSync(folder)).toBe(true)
     writeReport(folder, buildReport(facts()))
-    expect(readdirSync(folder).sort()).toEqual(['report.html', 'report.json'])
+    expect(readdirSync(folder).sort()).toEqual(['junit.xml', 'report.html', 'report.json'])
   })
 
   it.each(['report.html', 'report.json', 'history.jsonl'])(

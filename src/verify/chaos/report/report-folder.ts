@@ -1,5 +1,6 @@
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { junitFile, junitOfDrill } from './junit.ts'
 import { reportPage } from './page/report-page.ts'
 import type { ChaosReport } from './report.ts'
 
@@ -22,6 +23,7 @@ export function writeReport(directory: string, report: ChaosReport): void {
   mkdirSync(directory, { recursive: true })
   writeFileSync(join(directory, facts), `${JSON.stringify(report, null, 2)}\n`)
   writeFileSync(join(directory, page), reportPage(report))
+  writeFileSync(join(directory, junitFile), junitOfDrill(report))
 }
 
 /**
@@ -31,7 +33,7 @@ export function writeReport(directory: string, report: ChaosReport): void {
 export function clearReport(directory: string): void {
   const files = [page, facts, history].map(name => join(directory, name))
   if (!files.some(existsSync)) return
-  for (const file of files) rmSync(file, { force: true })
+  for (const file of [...files, join(directory, junitFile)]) rmSync(file, { force: true })
   const logs = logFolder(directory)
   const names = existsSync(logs) ? readdirSync(logs).filter(name => name.endsWith('.log')) : []
   for (const name of names) rmSync(join(logs, name), { force: true })

@@ -31,6 +31,8 @@ const others: Readonly<Record<string, string>> = {
   serving: 'messages were not accepted at the end',
   delivery: 'connected devices received messages late',
   service: 'functions of the messenger did not work',
+  features: 'groups, edits, sign-ins or files did not work',
+  sink: 'events did not reach a sink',
   processes: 'servers stopped unexpectedly'
 }
 
@@ -41,7 +43,8 @@ function consequences(failed: ChaosReport['checks']): string[] {
 }
 
 /** The fault and its nodes: `kill s1-a`. */
-export function faultText({ action, nodes }: ChaosReport['faults'][number]): string {
+export function faultText({ action, nodes, sets }: ChaosReport['faults'][number]): string {
+  if (action === 'isolate') return `isolate ${sets[0] ?? 'arbiter'}`
   return nodes.length === 0 ? action : `${action} ${nodes.join(', ')}`
 }
 
@@ -127,7 +130,7 @@ export function adviceText(report: ChaosReport): string {
   }
   if (verdict === 'inconclusive') {
     return report.checks.some(({ ok }) => ok === false)
-      ? 'Run the drill again on a less busy machine.'
+      ? 'Run the drill again on a less busy machine, or with a lower --rate.'
       : 'The undecided checks say what they lacked. Change the scenario or the machine, and run the drill again.'
   }
   if (verdict !== 'fail') return ''

@@ -5,6 +5,7 @@ import type { WrongOnline } from '../observe/presence-log.ts'
 import { isSaturated, machineText, type ProcessorUse } from '../observe/processor-use.ts'
 import type { UsersBack } from '../observe/users-back.ts'
 import { crc32OfScenario } from '../scenario.ts'
+import { featureChecks, type ImpactRow, impactRows } from './impact.ts'
 import { liveDeliveries } from './live-deliveries.ts'
 import { type LongestWait, longestWait } from './longest-wait.ts'
 import {
@@ -49,7 +50,7 @@ const safety = [
   'processes'
 ]
 /** These checks describe the state at the end, so an earlier result has no meaning. */
-const ofTheEnd = ['loss', 'settled', 'serving']
+const ofTheEnd = ['loss', 'settled', 'serving', 'features']
 
 /** Marks checks that need a complete drill as undecided. */
 function untilInterrupted(checks: readonly ReportCheck[]): ReportCheck[] {
@@ -64,12 +65,14 @@ function untilInterrupted(checks: readonly ReportCheck[]): ReportCheck[] {
 }
 
 /** Changes with the fields of the report. */
-export const reportFormat = 7
+export const reportFormat = 8
 
 /** Times of two runs are comparable only if these are equal. */
 interface RunConditions {
   /** Checksum of the faults, load and length. */
   readonly scenarioCrc32: number
+  /** Messages per second. */
+  readonly rate: number
   /** Processors and memory. */
   readonly machine: string
   readonly saturated: boolean
@@ -108,6 +111,9 @@ export interface ChaosReport {
     /** From the acknowledgement to delivery on the last connected device; see `liveDeliveries`. */
     readonly live: Percentiles
   }
+  readonly impact: readonly ImpactRow[]
+  /** Parts of the workload that the cluster does not offer, each with the reason. */
+  readonly notTested: readonly string[]
   /** Null if no message was due. */
   readonly longestWait: LongestWait | null
   readonly faults: readonly {
@@ -165,6 +171,7 @@ export function buildReport(facts: RunFacts): ChaosReport {
     ...ownChecks(facts, live, new Set(usual.slowMs.keys())),
     ...userChecks(usual, sending, scenario.expect.ackMs),
     ...readChecks(facts),
+    ...featureChecks(facts),
     ...resourceChecks(facts),
     ...timeLimits(facts, found)
   ]
@@ -179,11 +186,7 @@ export function buildReport(facts: RunFacts): ChaosReport {
     proves: scenario.proves,
     seed,
     verdict: verdictOf(checks, facts),
-    conditions: {
-      scenarioCrc32: crc32OfScenario(scenario),
-      machine: machineText(),
-      saturated: isSaturated(facts.processors)
-    },
+    conditions: conditionsOf(facts),
     program: {
       ringset: version,
       node: process.version,
@@ -205,6 +208,8 @@ export function buildReport(facts: RunFacts): ChaosReport {
       delivery: percentiles(delivered.map(({ dueMs, deliveredMs }) => deliveredMs - dueMs)),
       live: percentiles(live.map(({ liveWaitMs }) => liveWaitMs))
     },
+    impact: impactRows(facts),
+    notTested: facts.features?.omitted ?? [],
     longestWait: longestWait(facts, usual) ?? null,
     faults: faults.map(({ action, target, nodes, sets, atMs, inForceMs, repairedMs }) => {
       const times = { from: second(atMs), to: second(repairedMs || endMs) }
@@ -229,6 +234,15 @@ export function buildReport(facts: RunFacts): ChaosReport {
     processors: facts.processors,
     durationSeconds: second(endMs),
     historyLines: judgement.lines
+  }
+}
+
+function conditionsOf({ scenario, rate, processors }: RunFacts): RunConditions {
+  return {
+    scenarioCrc32: crc32OfScenario(scenario),
+    rate: rate ?? scenario.workload.messagesPerSecond,
+    machine: machineText(),
+    saturated: isSaturated(processors)
   }
 }
 

@@ -10,6 +10,11 @@ import {
 } from './recovery.ts'
 import { examplesMax, type ReportCheck, type RunFacts, withoutMoveLogs } from './report-checks.ts'
 
+/** Networks and other users change the p99 of a running cluster by this much without a fault. */
+const noiseMs = 50
+/** Users of a failed gateway must have moved after this time. */
+const moveMaxMs = 3_000
+
 /** Checks that fail only because something took too long. */
 export function timeLimits(facts: RunFacts, found: readonly Recovery[]): ReportCheck[] {
   const { faults, samples, scenario } = facts
@@ -24,7 +29,7 @@ export function timeLimits(facts: RunFacts, found: readonly Recovery[]): ReportC
   if (wrongOnlineMs !== undefined) checks.push(wronglyOnline(facts, wrongOnlineMs))
   if (usersBackMs !== undefined) checks.push(reconnected(facts, usersBackMs))
   if (untouchedTimes !== undefined) {
-    checks.push(slowed(untouched(faults, samples), untouchedTimes))
+    checks.push(slowed(untouched(faults, samples), untouchedTimes, facts.isAttached ? noiseMs : 0))
   }
   if (duringMs !== undefined) checks.push(awaited(underFaults(faults, samples), duringMs))
   if (convergeMs !== undefined) checks.push(converged(facts, convergeMs))
@@ -44,12 +49,17 @@ function sealed({ sealedMs }: RunFacts, mostMs: number): ReportCheck {
 }
 
 function acknowledged(
-  { samples, faults }: RunFacts,
+  facts: RunFacts,
   found: readonly Recovery[],
   at: 'p50' | 'p99',
   mostMs: number
 ): ReportCheck {
-  const times = found.flatMap(one => (one.firstAckMs === null ? [] : [one.firstAckMs]))
+  const { samples, faults } = facts
+  const times = found.flatMap(({ fault, firstAckMs }) =>
+    firstAckMs === null ? [] : [Math.max(0, firstAckMs - withoutSendersMs(facts, fault))]
+  )
+  const isReduced = found.some(({ fault }) => withoutSendersMs(facts, fault) > 0)
+  const scope = isReduced ? ', without the time in which most users had no gateway' : ''
   const { [`${at}Ms` as const]: ms, count } = percentiles(times)
   // Without new messages, there is nothing to acknowledge.
   const never = found.filter(({ fault, set, firstAckMs }) => {
@@ -61,11 +71,22 @@ function acknowledged(
   return {
     name: at === 'p99' ? 'first-ack' : 'first-ack-median',
     ok: never.length > 0 ? false : count === 0 ? 'unknown' : ms <= mostMs,
-    detail: `${at} ${Math.round(ms)} ms over ${counted(count, 'recovery', 'recoveries')}; limit: ${mostMs} ms`,
+    detail: `${at} ${Math.round(ms)} ms over ${counted(count, 'recovery', 'recoveries')}${scope}; limit: ${mostMs} ms`,
     examples: never.slice(0, examplesMax).map(({ fault, set }) => {
       return `${set}: no acknowledgement after ${faults[fault]!.action} ${faults[fault]!.nodes.join(', ')}`
     })
   }
+}
+
+/**
+ * Users do not return to a repaired machine. So after some faults of a deployment, nearly all are
+ * at one machine, and its fault leaves a set without senders until they have moved.
+ */
+function withoutSendersMs({ isAttached, usersBack, scenario }: RunFacts, fault: number): number {
+  const { count, p50Ms } = percentiles(
+    usersBack.flatMap(one => (one.fault === fault ? one.ms : []))
+  )
+  return isAttached && count > 0.75 * scenario.workload.users ? Math.min(p50Ms, moveMaxMs) : 0
 }
 
 function wronglyOnline({ wrongOnline }: RunFacts, mostMs: number): ReportCheck {
@@ -88,15 +109,17 @@ function reconnected({ usersBack }: RunFacts, mostMs: number): ReportCheck {
   }
 }
 
-function slowed(compared: AroundFaults | null, mostTimes: number): ReportCheck {
+function slowed(compared: AroundFaults | null, mostTimes: number, slackMs: number): ReportCheck {
   const name = 'untouched'
   if (compared === null) return incomparable(name)
   const { before, during } = compared
   const times = during.p99Ms / before.p99Ms
   return {
     name,
-    ok: times <= mostTimes && unackedShare(during) <= unackedShare(before) * mostTimes,
-    detail: `${aroundText(compared)}: factor ${times.toFixed(2)}, limit ${mostTimes}${restText(compared)}`,
+    ok:
+      (times <= mostTimes || during.p99Ms <= before.p99Ms + slackMs) &&
+      unackedShare(during) <= unackedShare(before) * mostTimes,
+    detail: `${aroundText(compared)}: factor ${times.toFixed(2)}, limit ${mostTimes}${slackMs > 0 ? ` or ${slackMs} ms more` : ''}${restText(compared)}`,
     examples: []
   }
 }

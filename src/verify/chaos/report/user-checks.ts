@@ -58,7 +58,12 @@ export function usualWaits({ samples, faults, endMs, electionMinMs }: RunFacts):
   return { users: medians.length, usualMs, p99Ms, slowMs }
 }
 
-function isDisturbed(faults: readonly FaultRecord[], atMs: number, electionMinMs: number): boolean {
+/** Whether one of the faults may delay an operation at this time. */
+export function isDisturbed(
+  faults: readonly FaultRecord[],
+  atMs: number,
+  electionMinMs: number
+): boolean {
   const afterMs = Math.max(afterFaultMs, electionTimeouts * electionMinMs)
   return faults.some(({ atMs: fromMs, repairedMs }) => {
     const over = repairedMs > 0 && atMs > repairedMs + afterMs

@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import { type IncomingMessage, request } from 'node:http'
 import { request as secureRequest } from 'node:https'
 import { RingsetError } from '../../../base/errors.ts'
+import { isWebSocket } from '../../../base/host-port.ts'
 import { EntryApi } from '../../../sdk/client/connection/entry-api.ts'
 import { createClient } from '../../../sdk/client/node/node.ts'
 import { MemoryStore } from '../../../sdk/client/store/store.ts'
@@ -30,11 +31,14 @@ export async function signIn(
   name: string,
   expected: ExpectedGateways
 ): Promise<void> {
-  const api = new EntryApi(entry, ['tcp', 'tls'])
+  const api = new EntryApi(
+    entry,
+    expected.of(name).some(isWebSocket) ? ['ws', 'wss'] : ['tcp', 'tls']
+  )
   try {
     const names = Array.from({ length: ownTokenCount }, (_, i) => `${name}-${i + 1}`)
     const [answers] = await Promise.all([
-      Promise.all(names.map(user => api.login(proofOf(user)))),
+      Promise.all(names.map(user => api.login(proofOf(users.noted(user))))),
       spreadUsers(users, api, name, expected)
     ])
     const { renewal } = answers[0]!
@@ -80,7 +84,7 @@ async function spreadUsers(
   for (let i = 1; names.length < sameSetCount; i++) {
     if (expected.of(`${name} ${i}`)[0] === ofSet[0]) names.push(`${name} ${i}`)
   }
-  const answers = await Promise.all(names.map(user => api.login(proofOf(user))))
+  const answers = await Promise.all(names.map(user => api.login(proofOf(users.noted(user)))))
   const [first, ...others] = new Set(answers.map(({ gateways }) => gateways[0]))
   if (others.length > 0) return
   users.wrong.push(`all ${sameSetCount} users of a set are sent to the same gateway, ${first}`)
@@ -126,7 +130,7 @@ export async function openPage(users: TrialUsers, entry: string, user: string): 
   if (status !== 200) {
     users.wrong.push(`a sign-in on the chat page at localhost gets the status ${status}`)
   }
-  const { gateways } = await new EntryApi(entry, ['ws', 'wss']).login(proofOf(user))
+  const { gateways } = await new EntryApi(entry, ['ws', 'wss']).login(proofOf(users.noted(user)))
   const refused = gateways.find(address => policy !== null && !permits(policy, address))
   if (refused !== undefined) users.wrong.push(`the chat page may not connect to ${refused}`)
 }

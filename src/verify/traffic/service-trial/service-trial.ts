@@ -58,6 +58,8 @@ export interface ServiceTrialOptions {
   readonly others: readonly [string, string]
   /** Problems of the users of the load before the faults, as text. */
   readonly earlier: readonly string[]
+  /** See `OnName`. */
+  readonly onUser: (uid: string) => void
   readonly signal: AbortSignal
 }
 
@@ -104,6 +106,7 @@ export class ServiceTrial {
       webAddresses: [...gatewayAddresses(config, true).keys()],
       origin: config.cluster.origins[0],
       secret,
+      onUser: options.onUser,
       signal
     })
     this.#idle = new IdleUsers(this.#users, prefix, gateways)
@@ -171,6 +174,11 @@ export class ServiceTrial {
     const name = `${prefix}trial`
     const addresses = routerAddresses(this.#config)
     const backend = new LogicClient({ addresses, credential, name, deadlineMs })
+    const append = backend.append.bind(backend)
+    backend.append = message => {
+      this.#options.onUser(message.uid)
+      return append(message)
+    }
     this.#backend = backend
     let stop = (): void => {}
     const stopped = new Promise<void>(resolve => {

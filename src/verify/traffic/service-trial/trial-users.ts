@@ -44,6 +44,7 @@ interface TrialUsersOptions {
   /** Origin of a web page that may use the gateways. Default: that of the gateway itself. */
   readonly origin: string | undefined
   readonly secret: Buffer
+  readonly onUser?: (uid: string) => void
   readonly signal: AbortSignal
 }
 
@@ -77,6 +78,12 @@ export class TrialUsers {
     this.#options = options
   }
 
+  /** Records that the cluster gets data of this user. Returns the uid. */
+  noted(uid: string): string {
+    this.#options.onUser?.(uid)
+    return uid
+  }
+
   /** Devices of the class `web` connect over WebSocket, if the gateways accept it. */
   add(
     uid: string,
@@ -86,7 +93,7 @@ export class TrialUsers {
     const { addresses, webAddresses, secret } = this.#options
     const isWeb = deviceClass === 'web' && webAddresses.length > 0
     const options: ClientOptions = {
-      uid,
+      uid: this.noted(uid),
       token: () => createToken(secret, uid, Date.now() + tokenMs),
       addresses: isWeb ? webAddresses : addresses,
       deviceId: deviceClass,
@@ -212,7 +219,7 @@ export class TrialUsers {
     const { addresses, secret } = this.#options
     const token = createToken(secret, uid, Date.now() + dayMs)
     // Steps end these clients on purpose, which must not appear as a warning of the drill.
-    return { uid, token, addresses, class: 'mobile', log: silentLog }
+    return { uid: this.noted(uid), token, addresses, class: 'mobile', log: silentLog }
   }
 }
 

@@ -1,5 +1,6 @@
 import { counted, grouped } from '../../../../base/counted.ts'
 import { useText } from '../../observe/processor-use.ts'
+import { impactCells, impactColumns } from '../impact.ts'
 import type { Percentiles } from '../recovery.ts'
 import type { ChaosReport } from '../report.ts'
 import { adviceText, faultText, longestWaitText, verdictText } from '../report-words.ts'
@@ -19,6 +20,7 @@ export function reportPage(report: ChaosReport): string {
 <section class="${verdict}"><h2>${verdict}</h2><p>${verdictText(report)}</p><p>${longestWaitText(report) ?? ''}</p><p>${adviceText(report)}</p></section>
 ${factList(report)}
 <p>These figures and the timeline describe the users of the load. The check <code>service</code> tries the functions of the messenger afterwards, with other users and messages.</p>
+${impactTable(report)}
 <h2>Timeline</h2>
 <p>Shaded periods are planned faults.${report.deaths.length > 0 ? ' A red line marks when a process was found dead.' : ''} The bars show the leader of each group; amber means that it was electing one, and red that it had no majority, so it could not store anything.</p>
 <div class="wide">${timeline(report)}</div>
@@ -47,6 +49,7 @@ function factList(report: ChaosReport): Markup {
   const facts: readonly (readonly [string, string])[] = [
     ['seed', `${seed}`],
     ['duration', `${durationSeconds.toFixed(0)} s`],
+    ['messages per second', `${report.conditions.rate}`],
     ['acknowledged', `${grouped(acked)} of ${grouped(sent)}`],
     ['delivered', grouped(delivered)],
     ['lost', `${grouped(lost)}${isComplete ? '' : ' found; not all data could be checked'}`],
@@ -132,4 +135,11 @@ function operationTable({ operations }: ChaosReport): Markup | string {
   if (operations.length === 0) return ''
   const rows = operations.map(({ action, text, ok }) => [ok ? 'done' : 'refused', action, text])
   return html`<h2>Operations</h2>${table(['result', 'operation', 'details'], rows)}`
+}
+
+function impactTable({ impact }: ChaosReport): Markup | string {
+  if (impact.length === 0) return ''
+  return html`<h2>Effect on users</h2>
+<p>Operations that began during a fault. They count as affected if one of their users, or their conversation, belongs to a set with a fault. Sign-ins and files also need an entry point.</p>
+${table(impactColumns, impact.map(impactCells))}`
 }

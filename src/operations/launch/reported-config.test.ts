@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import type { ClusterControl, ClusterSample } from '../../../services/control/cluster-control.ts'
-import { RemoteCluster } from './remote-cluster.ts'
+import type { ClusterSample } from '../../services/control/cluster-control.ts'
+import { reportedConfig } from './reported-config.ts'
 
 /**
  * What the control interface reports of a cluster that has one gateway on each of two nodes of one
@@ -26,10 +26,8 @@ function sampleOf(clientAddresses: (node: number) => string[]): ClusterSample {
 it.each([
   ['their own addresses', (n: number) => [`tcp://127.0.0.1:710${n}`, `ws://127.0.0.1:711${n}`]],
   ['the address of a common proxy', () => ['tcp://chat.example.com:7100']]
-])('a cluster whose gateways have %s can be described from its status', async (_, addresses) => {
-  const sample = sampleOf(addresses)
-  const control = { sample: () => Promise.resolve(sample) } as unknown as ClusterControl
-  const { config } = await RemoteCluster.find(control)
+])('a cluster whose gateways have %s can be described from its status', (_, addresses) => {
+  const config = reportedConfig(sampleOf(addresses))
   const gateways = config.nodes.flatMap(({ roles }) =>
     roles.flatMap(role => (role.role === 'transfer' ? [role.tcpAddress] : []))
   )

@@ -1,0 +1,105 @@
+import { RingsetError } from '../../../base/errors.ts'
+import type { ClusterConfig } from '../../../config/schema/schema.ts'
+import { readCredential, readSecrets } from '../../../config/secrets.ts'
+import { isLaunched, localNodes, openCluster } from '../../../operations/launch/launch.ts'
+import { reportedConfig } from '../../../operations/launch/reported-config.ts'
+import { secretsFolder } from '../../../operations/launch/supervised.ts'
+import { ClusterControl } from '../../../services/control/cluster-control.ts'
+import type { ControlClient } from '../../../services/control/control-client.ts'
+import { orderOf } from '../faults/disturbances.ts'
+import type { Arena, DrillCluster } from './arena.ts'
+import type { Abilities } from './attach-rules.ts'
+import { RemoteCluster } from './remote-cluster.ts'
+
+export interface ClusterPlace {
+  /** Data folder of nodes on this machine. With `connect`: the folder of the credential. */
+  readonly data: string
+  /** Control addresses of nodes. */
+  readonly connect?: string | undefined
+  /** File with the credential; default: the one in the data folder. */
+  readonly credential?: string | undefined
+}
+
+export type Reached = Pick<Arena, 'cluster' | 'processes' | 'secret' | 'credential'>
+
+interface NodeSettings extends Pick<ClusterConfig, 'limits' | 'presence' | 'raft'> {
+  readonly zone: string
+  readonly cluster: { readonly faultControl: boolean }
+  readonly entry: Pick<ClusterConfig['entry'], 'signIn' | 'accounts'>
+}
+
+const controlMs = 2_000
+
+/**
+ * Connects to a running cluster. The drill controls its processes only if `ringset up` has started
+ * them from the data folder. Throws NOT_RUNNING and connection errors.
+ */
+export async function reach({ data, connect, credential: file }: ClusterPlace): Promise<Reached> {
+  if (connect === undefined && isLaunched(data)) {
+    const processes = openCluster(data)
+    return { cluster: processes, processes, ...readSecrets(data) }
+  }
+  const addresses =
+    connect ??
+    localNodes(data)
+      .map(node => node.controlAddress)
+      .join(',')
+  const credential = readCredential(file ?? secretsFolder(data).credentialFile)
+  const control = await ClusterControl.discover(addresses, credential, controlMs)
+  try {
+    const cluster = new RemoteCluster(control, await remoteConfig(control))
+    return { cluster, processes: undefined, secret: undefined, credential }
+  } catch (error) {
+    control.close()
+    throw error
+  }
+}
+
+/** Asks all nodes what they permit. This changes nothing, also during another drill. */
+export async function abilitiesOf({ cluster, processes }: Reached): Promise<Abilities> {
+  const asked = cluster.config.nodes.map(async ({ id }) => {
+    const node = cluster.node(id)
+    const [{ supervised }, settings] = await Promise.all([node.status(), settingsOf(node)])
+    const faultControl = settings?.cluster.faultControl ?? (await acceptsFaults(node))
+    return { id, supervised, faultControl, isOld: settings === undefined }
+  })
+  return {
+    config: cluster.config,
+    hasProcesses: processes !== undefined,
+    nodes: await Promise.all(asked)
+  }
+}
+
+/** Where users sign in: at the public address, or else at the entry points. */
+export async function entryUrls({ config, control }: DrillCluster): Promise<string[]> {
+  if (config.entry.publicUrl !== undefined) return [config.entry.publicUrl]
+  const { nodes } = await control.sample()
+  return [...new Set(nodes.flatMap(({ status }) => status?.entries.map(({ url }) => url) ?? []))]
+}
+
+async function remoteConfig(control: ClusterControl): Promise<ClusterConfig> {
+  const config = reportedConfig(await control.sample())
+  const all = await Promise.all(config.nodes.map(({ id }) => settingsOf(control.node(id))))
+  const { limits, presence, raft, entry } = all.find(Boolean) ?? config
+  const nodes = config.nodes.map((node, i) => ({ ...node, zone: all[i]?.zone ?? node.zone }))
+  return { ...config, limits, presence, raft, entry: { ...config.entry, ...entry }, nodes }
+}
+
+/** Undefined for a node of version 1.0.0. */
+async function settingsOf(node: ControlClient): Promise<NodeSettings | undefined> {
+  try {
+    const { json, zone } = await node.calls.getDrillSettings({})
+    return { ...JSON.parse(json), zone }
+  } catch (error) {
+    if (error instanceof RingsetError && error.code === 'UNSUPPORTED') return undefined
+    throw error
+  }
+}
+
+/** For version 1.0.0. It refuses a fault without a lease, and first checks its configuration. */
+function acceptsFaults(node: ControlClient): Promise<boolean> {
+  return node.calls.setFaults({ ...orderOf([], 0), clockOffsetMs: 1 }).then(
+    () => true,
+    (error: RingsetError) => error.code !== 'FAULT_CONTROL_OFF'
+  )
+}

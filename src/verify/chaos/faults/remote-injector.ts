@@ -1,0 +1,94 @@
+import { setTimeout as pause } from 'node:timers/promises'
+import { RingsetError } from '../../../base/errors.ts'
+import type { DrillCluster } from '../cluster/arena.ts'
+import type { ProcessAction, ScenarioFault } from '../scenario.ts'
+
+/** Kubernetes delays the restart after repeated crashes by up to five minutes. */
+const restartMs = 330_000
+const pollMs = 100
+/** A paused process cannot confirm the pause. Its order is assumed to arrive within this time. */
+const orderMs = 50
+
+interface Order {
+  readonly crash: boolean
+  readonly atMs: number
+  /** Rejects if the node has not accepted it. */
+  readonly accepted: Promise<void>
+}
+
+/**
+ * Lets processes on other machines crash or pause. Each order includes its end, so the cluster also
+ * recovers if the drill dies (ADR 179). The methods are those of `FaultInjector`.
+ */
+export class RemoteInjector {
+  readonly failStops = []
+  readonly #cluster: Pick<DrillCluster, 'node'>
+  readonly #orders = new Map<string, Order>()
+
+  constructor(cluster: Pick<DrillCluster, 'node'>) {
+    this.#cluster = cluster
+  }
+
+  get disturbed(): string[] {
+    return [...this.#orders.keys()]
+  }
+
+  free(_action: ProcessAction, node: string): boolean {
+    return !this.#orders.has(node)
+  }
+
+  async do(fault: ScenarioFault, action: ProcessAction, nodes: readonly string[]): Promise<number> {
+    const crash = action === 'kill'
+    const atMs = performance.now()
+    const all = Promise.all(
+      nodes.map(id => {
+        const accepted = this.#order(id, crash, Math.ceil(fault.seconds * 1_000))
+        this.#orders.set(id, { crash, atMs, accepted })
+        return accepted
+      })
+    )
+    await (crash ? all : Promise.race([all, pause(orderMs)]))
+    return performance.now()
+  }
+
+  /** Waits until the nodes run again. Throws RESTART_FAILED, and the refusal of an order. */
+  async undo(nodes: readonly string[]): Promise<void> {
+    const results = await Promise.allSettled(
+      nodes.map(id => this.#awaitReturn(id).finally(() => this.#orders.delete(id)))
+    )
+    for (const one of results) if (one.status === 'rejected') throw one.reason
+  }
+
+  undoAll(): Promise<void> {
+    return this.undo(this.disturbed)
+  }
+
+  async #order(id: string, crash: boolean, forMs: number): Promise<void> {
+    try {
+      await this.#cluster.node(id).calls.failProcess({ crash, forMs })
+    } catch (error) {
+      // A crash ends the connection, and a pause may outlast the call.
+      if (!(error instanceof RingsetError) || error.outcome !== 'unknown') throw error
+    }
+  }
+
+  async #awaitReturn(id: string): Promise<void> {
+    const { crash, atMs, accepted } = this.#orders.get(id)!
+    await accepted
+    const fail = (why: string) =>
+      new RingsetError('RESTART_FAILED', `node ${id} ${why}`, { node: id })
+    const untilMs = performance.now() + restartMs
+    while (performance.now() < untilMs) {
+      const status = await this.#cluster
+        .node(id)
+        .status()
+        .catch(() => undefined)
+      if (status?.state === 'running') {
+        if (crash && status.uptimeMs > performance.now() - atMs) throw fail('has not crashed')
+        return
+      }
+      await pause(pollMs)
+    }
+    throw fail(`is not running again after ${restartMs / 1_000} s`)
+  }
+}

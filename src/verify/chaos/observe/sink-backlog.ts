@@ -1,0 +1,37 @@
+import { clusterStatus } from '../../../services/control/cluster-status.ts'
+import type { MessageSample } from '../../traffic/message-sample.ts'
+import type { Arena } from '../cluster/arena.ts'
+import { remaining } from './remaining.ts'
+
+/**
+ * Waits until the sinks have the events of the load, which has ended. Describes what they still
+ * lack after `patienceMs`; undefined: the cluster has no active sink.
+ */
+export async function sinkBacklog(
+  { receiver, cluster }: Arena,
+  samples: readonly MessageSample[],
+  patienceMs: number,
+  signal: AbortSignal
+): Promise<string[] | undefined> {
+  if (receiver !== undefined) {
+    return remaining(patienceMs, signal, async () =>
+      samples
+        .filter(one => one.ackedMs > 0 && receiver.arrivalMs(one) === 0)
+        .map(({ msgid, session }) => `the sink has no event for msgid ${msgid} of ${session}`)
+    )
+  }
+  const endMs = performance.now()
+  const active = async () => {
+    const { sinks } = clusterStatus(await cluster.control.sample())
+    return sinks.filter(({ state }) => state !== 'held' && state !== 'paused')
+  }
+  if ((await active()).length === 0) return undefined
+  // Events of other users may be waiting at any time.
+  return remaining(patienceMs, signal, async () => {
+    const sinceMs = performance.now() - endMs
+    const behind = (await active()).filter(({ waiting, lagMs }) => waiting > 0 && lagMs >= sinceMs)
+    return behind.map(({ id, waiting, error }) =>
+      `sink ${id} lacks ${waiting} events ${error}`.trim()
+    )
+  })
+}

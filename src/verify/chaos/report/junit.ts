@@ -1,0 +1,54 @@
+import { html, type Markup } from './page/report-html.ts'
+import type { ChaosReport } from './report.ts'
+import type { SuiteRow } from './suite-rows.ts'
+
+export const junitFile = 'junit.xml'
+
+interface TestCase {
+  readonly name: string
+  /** `error`: undecided. CI systems would show a skipped test as a success. */
+  readonly result: 'pass' | 'failure' | 'error'
+  readonly message: string
+  readonly lines: readonly string[]
+}
+
+/** JUnit XML with a test case for each check. */
+export function junitOfDrill({ scenario, verdict, checks, durationSeconds }: ChaosReport): string {
+  const cases = checks.map(({ name, ok, detail, examples }): TestCase => {
+    const result = ok === true ? 'pass' : ok === false && verdict === 'fail' ? 'failure' : 'error'
+    return { name, result, message: detail, lines: examples }
+  })
+  return documentOf([suiteOf(scenario, durationSeconds, cases)])
+}
+
+/** JUnit XML with a test case for each run. */
+export function junitOfSuite(rows: readonly SuiteRow[], notRun: readonly string[]): string {
+  const done = rows.map(({ scenario, seconds, runs }) => {
+    const cases = runs.map(({ seed, verdict, failures }): TestCase => {
+      const result = verdict === 'pass' ? 'pass' : verdict === 'fail' ? 'failure' : 'error'
+      return { name: `seed ${seed}`, result, message: verdict, lines: failures }
+    })
+    return suiteOf(scenario, seconds, cases)
+  })
+  const missing: TestCase = { name: 'all runs', result: 'error', message: 'not run', lines: [] }
+  return documentOf([...done, ...notRun.map(name => suiteOf(name, 0, [missing]))])
+}
+
+function suiteOf(scenario: string, seconds: number, cases: readonly TestCase[]): Markup {
+  const count = (wanted: string): number => cases.filter(({ result }) => result === wanted).length
+  const elements = cases.map(({ name, result, message, lines }) => {
+    const content =
+      result === 'pass'
+        ? html`<system-out>${message}</system-out>`
+        : html`<${result} message="${message}">${lines.join('\n')}</${result}>`
+    return html`<testcase classname="${scenario}" name="${name}">${content}</testcase>\n`
+  })
+  return html`<testsuite name="${scenario}" tests="${cases.length}" failures="${count('failure')}" errors="${count('error')}" time="${seconds}">\n${elements}</testsuite>\n`
+}
+
+function documentOf(suites: readonly Markup[]): string {
+  const { text } =
+    html`<?xml version="1.0" encoding="UTF-8"?>\n<testsuites>\n${suites}</testsuites>\n`
+  // XML has no escape for these characters, and damaged messages may contain them.
+  return text.replaceAll(/(?!\n)[\p{Cc}\p{Cs}\ufffe\uffff]/gu, '\ufffd')
+}

@@ -1,0 +1,70 @@
+import { cpus } from 'node:os'
+import { setTimeout as pause } from 'node:timers/promises'
+import type { Workload } from './workload.ts'
+
+/** What a rate has cost. */
+export interface Strain {
+  /** Share of the time in which the processors of this machine were in use, 0 to 1. */
+  readonly busyShare: number
+  /** Median wait for an acknowledgement. It also shows the load of other machines. */
+  readonly ackMs: number
+}
+
+/** In messages per second. */
+export interface RateRange {
+  readonly least: number
+  readonly most: number
+}
+
+/** A process that starts after a fault needs a whole core, which is half of a small machine. */
+const busyShareMax = 0.6
+/** Shorter waits vary by more than `slowerTimes` without a queue. */
+const promptMs = 50
+const slowerTimes = 3
+const stepMs = 1_000
+
+/**
+ * The highest rate that leaves room for a recovery. It begins with the least rate and doubles it,
+ * so that it does not overload a cluster with real users.
+ */
+export async function chooseRate(
+  { least, most }: RateRange,
+  measure: (rate: number) => Promise<Strain>
+): Promise<number> {
+  if (most <= least) return most
+  // New processes still compile their code, so the use of processors does not count yet.
+  const usualMs = (await measure(least)).ackMs
+  let rate = least
+  while (rate < most) {
+    const next = Math.min(2 * rate, most)
+    const { busyShare, ackMs } = await measure(next)
+    if (busyShare > busyShareMax || ackMs > Math.max(promptMs, slowerTimes * usualMs)) break
+    rate = next
+  }
+  return rate
+}
+
+/** Chooses the rate of a workload that has started. */
+export async function calibrate(workload: Workload, range: RateRange): Promise<void> {
+  workload.rate = await chooseRate(range, async rate => {
+    workload.rate = rate
+    const before = processorTimes(cpus())
+    const first = workload.sent
+    await pause(stepMs)
+    const { idle, total } = processorTimes(cpus())
+    const nowMs = performance.now()
+    const samples = workload.samples().slice(first)
+    const waitsMs = Float64Array.from(samples, one => (one.ackedMs || nowMs) - one.dueMs).sort()
+    const busyShare = total > before.total ? 1 - (idle - before.idle) / (total - before.total) : 0
+    return { busyShare, ackMs: waitsMs[waitsMs.length >> 1] ?? stepMs }
+  })
+}
+
+export type Processors = readonly { readonly times: Readonly<Record<string, number>> }[]
+
+/** Milliseconds of all processors together. */
+export function processorTimes(processors: Processors): { idle: number; total: number } {
+  const all = processors.flatMap(({ times }) => Object.values(times))
+  const idle = processors.reduce((sum, { times }) => sum + times.idle!, 0)
+  return { idle, total: all.reduce((sum, ms) => sum + ms, 0) }
+}
