@@ -43,6 +43,44 @@ tests:
           - { value: 1, labels: '{cluster="c",group="router/s1",severity="critical"}' }
           - { value: 1, labels: '{cluster="c",group="router/s3",severity="critical"}' }
 
+  - name: UsersNotServed
+    interval: 1m
+    input_series:
+      - series: ringset_transfer_recent_requests{cluster="c",set="s1"}
+        values: 100x20
+      - series: ringset_transfer_recent_unserved_requests{cluster="c",set="s1"}
+        values: 6x20
+      - series: ringset_transfer_recent_requests{cluster="c",set="s2"}
+        values: 1000x20
+      - series: ringset_transfer_recent_unserved_requests{cluster="c",set="s2"}
+        values: 6x20
+      - series: ringset_transfer_recent_requests{cluster="c",set="s3"}
+        values: 4x20
+      - series: ringset_transfer_recent_unserved_requests{cluster="c",set="s3"}
+        values: 4x20
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetUsersNotServed",alertstate="firing"}
+        eval_time: 0m
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RingsetUsersNotServed",alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - { value: 1, labels: '{cluster="c",set="s1",severity="critical"}' }
+
+  - name: RepeatedElections
+    interval: 1m
+    input_series:
+      - series: ringset_raft_recent_elections{cluster="c",node="n1",group="router/s1"}
+        values: 9 10
+      - series: ringset_raft_recent_elections{cluster="c",node="n1",group="router/s2"}
+        values: 9 9
+    promql_expr_test:
+      - expr: ALERTS{alertname="RingsetRepeatedElections",alertstate="firing"}
+        eval_time: 0m
+      - expr: sum without (alertname, alertstate) (ALERTS{alertname="RingsetRepeatedElections",alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - { value: 1, labels: '{cluster="c",group="router/s1",severity="warning"}' }
+
   - name: ReplicaBehind
     interval: 1m
     input_series:

@@ -23,6 +23,23 @@ groups:
           summary: "{{ $labels.group }} has no leader."
           description: Start a majority of its replicas, or repair the network between them.
 
+      - alert: RingsetUsersNotServed
+        expr: |
+          sum by (cluster, set) (ringset_transfer_recent_unserved_requests)
+          >= clamp_min(0.05 * sum by (cluster, set) (ringset_transfer_recent_requests), 5)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: Requests of the users of {{ $labels.set }} fail, or take over 2 s.
+          description: Check the processors, the disks and the network of its nodes.
+
+      - alert: RingsetRepeatedElections
+        expr: max by (cluster, group) (ringset_raft_recent_elections) >= 10
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.group }} had {{ $value }} elections in five minutes."
+          description: Check the processors, the disks and the network of its nodes.
+
       - alert: RingsetReplicaBehind
         expr: |
           max by (cluster, group, follower) (

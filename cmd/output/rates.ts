@@ -1,3 +1,4 @@
+import { type Service, serviceOf } from '../../src/operations/doctor/service-checks.ts'
 import { type Attention, attentionOf } from '../../src/operations/doctor/cluster-checks.ts'
 import type { ClusterSample } from '../../src/services/control/cluster-control.ts'
 import { type ClusterStatus, clusterStatus } from '../../src/services/control/cluster-status.ts'
@@ -7,6 +8,7 @@ export interface Picture {
   readonly atMs: number
   readonly status: ClusterStatus
   readonly attention?: Attention
+  readonly service?: Service
   readonly perSecond: ReadonlyMap<string, SetRates>
   /** Node id → processor time in use; 1: one core. */
   readonly cores: ReadonlyMap<string, number>
@@ -48,7 +50,7 @@ export function pictureOf(sample: ClusterSample, before?: Picture): Picture {
     const then = before?.status.nodes.find(node => node.id === id && node.pid === pid)
     cores.set(id, rate(cpuMicros, then?.cpuMicros) / 1_000_000)
   }
-  return { atMs: sample.atMs, status, attention: attentionOf(sample), perSecond, cores }
+  return { atMs: sample.atMs, status, attention: attentionOf(sample), service: serviceOf(sample), perSecond, cores }
 }
 
 /** The sum of all sets. */

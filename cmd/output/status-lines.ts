@@ -29,7 +29,7 @@ export function statusLines(picture: Picture, withRates: boolean): string[] {
   const shown = { rates: withRates, details: !withRates || columnsOf() >= wideColumns }
   const wrapped = (lines: readonly string[]) => lines.flatMap(line => wrapLines(line))
   return [
-    ...wrapped([...attentionLines(attention), headline(status), ...entryLine(status)]),
+    ...wrapped([...attentionLines(attention), headline(status), ...serviceLine(picture), ...entryLine(status)]),
     ...wrapped(upgradeLines(status)),
     '',
     ...setLines(picture, shown),
@@ -39,6 +39,10 @@ export function statusLines(picture: Picture, withRates: boolean): string[] {
     '',
     ...nodeLines(picture, shown)
   ]
+}
+
+function serviceLine({ service }: Picture): string[] {
+  return service ? [paint(`${service.text}.`, service.level === 'served' ? 'green' : 'red')] : []
 }
 
 function attentionLines({ problems, warnings }: Attention): string[] {

@@ -1,3 +1,4 @@
+import { impairedSets, unstableGroups } from '../operations/doctor/service-checks.ts'
 import type { ClusterConfig } from '../config/schema/schema.ts'
 import { reportsRefillMs } from '../operations/doctor/archive-checks.ts'
 import { pendingDeletions, untrustedClocks } from '../operations/doctor/deletion-checks.ts'
@@ -17,6 +18,7 @@ export interface AlertRule {
 }
 
 export const connectionsWatermark = 0.8
+const checkResources = 'Check the processors, the disks and the network of its nodes.'
 const minuteMs = 60_000
 const hourMs = 60 * minuteMs
 
@@ -74,6 +76,12 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
       groupsOf(seen)
         .filter(({ leader }) => leader === null)
         .map(({ name }) => [name, `There is no leader in ${name}.`])
+  ),
+  UsersNotServed: rule('critical', 1, checkResources, ({ sample }) =>
+    impairedSets(sample).map(([set, text]) => [set, `In set ${set}, ${text}.`])
+  ),
+  RepeatedElections: rule('warning', 0, checkResources, ({ sample }) =>
+    unstableGroups(sample).map(([name, text]) => [name, `In ${name} there were ${text}.`])
   ),
   ReplicaBehind: rule('warning', 5, 'Check its disk and its network.', seen =>
     groupsOf(seen).flatMap(({ name, leader, commit, replicas }) =>

@@ -55,6 +55,22 @@ describe('the verdict', () => {
     expect(verdictOf(sampleOf(count, down)).level).toBe(level)
   })
 
+  it('says whether users are served', () => {
+    const sample = sampleOf(3)
+    const { transfers, routers } = sample.nodes[0]!.status!
+    Object.assign(transfers[0]!, { recentRequests: 1_000, recentUnserved: 10 })
+    expect(verdictOf(sample)).toMatchObject({ level: 'safe', service: 'Users are served' })
+    Object.assign(transfers[0]!, { recentUnserved: 100 })
+    Object.assign(routers[0]!.raft!, { recentElections: 35 })
+    expect(verdictOf(sample)).toMatchObject({
+      level: 'critical',
+      service: 'Users have delays or errors',
+      problems: [expect.stringContaining('100 of 1000 requests')],
+      warnings: ['set s1: 35 elections in five minutes']
+    })
+    expect(verdictOf(sampleOf(3, [2, 3])).service).toBe('Users are not served')
+  })
+
   it('does not count a replica in quarantine', () => {
     const sample = sampleOf(3)
     Object.assign(sample.nodes[2]!.status!.routers[0]!.raft!, { quarantined: true })

@@ -1,3 +1,4 @@
+import { serviceOf } from '../operations/doctor/service-checks.ts'
 import { counted } from '../base/counted.ts'
 import type { ClusterConfig } from '../config/schema/schema.ts'
 import { attentionOf } from '../operations/doctor/cluster-checks.ts'
@@ -71,12 +72,18 @@ export function clusterFacts(
   }
 }
 
-/** Whether data is at risk. */
+/** Whether users are served, and whether data is at risk. */
 export function verdictOf(sample: ClusterSample): Verdict {
+  const [service, data] = [serviceOf(sample), dataVerdictOf(sample)]
+  const level = service.level === 'served' ? data.level : 'critical'
+  return { ...data, level, service: service.text }
+}
+
+function dataVerdictOf(sample: ClusterSample): Omit<Verdict, 'service'> {
   const status = clusterStatus(sample)
   const { problems, warnings } = attentionOf(sample)
   const texts = { problems: problems.map(withoutSecrets), warnings: warnings.map(withoutSecrets) }
-  const verdict = (level: Verdict['level'], title: string, detail: string): Verdict => {
+  const verdict = (level: Verdict['level'], title: string, detail: string) => {
     return { level, title, detail, ...texts }
   }
   const sets = listedSets(status)

@@ -147,6 +147,8 @@ export interface RaftCore {
   ticksToNext(): number
   /** Ticks whose time has passed, but which `tick` will process later. */
   set lateTicks(lateTicks: number)
+  /** Multiplies the timeouts after which this replica campaigns or steps down. Default: 1. */
+  set timeoutFactor(factor: number)
   step(message: RaftMessage): void
   /** Appends one normal entry per item. The first gets `index`. */
   propose(data: readonly Buffer[]): { readonly index: number; readonly term: number } | Refusal

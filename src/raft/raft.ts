@@ -97,14 +97,14 @@ export class Raft implements RaftCore {
 
   #tickLeader(state: RaftState, heartbeatDue: boolean | undefined): void {
     const { config } = state
-    if (state.elapsed >= config.checkQuorumTicks) {
+    if (state.elapsed >= state.checkQuorumTicks) {
       state.elapsed = 0
       leaveHungDisk(state)
       // A spare follower may have become the faster one.
       sendToAll(state)
     }
     for (const member of state.progress.values()) {
-      if (member.id !== state.id) member.countSilentTick(config.checkQuorumTicks)
+      if (member.id !== state.id) member.countSilentTick(state.checkQuorumTicks)
     }
     if (config.checkQuorum && !quorumHeard(state)) {
       stepDown(state)
@@ -273,6 +273,13 @@ export class Raft implements RaftCore {
     this.#state.lateTicks = lateTicks
   }
 
+  set timeoutFactor(factor: number) {
+    const state = this.#state
+    if (factor === state.timeoutFactor) return
+    state.timeoutTicks = Math.ceil((state.timeoutTicks * factor) / state.timeoutFactor)
+    state.timeoutFactor = factor
+  }
+
   set reluctant(reluctant: boolean) {
     this.#state.reluctant = reluctant
   }
@@ -399,7 +406,7 @@ export class Raft implements RaftCore {
         next: member.next,
         state: member.state,
         active: member.active,
-        reachable: member.silentTicks < state.config.checkQuorumTicks,
+        reachable: member.silentTicks < state.checkQuorumTicks,
         quarantined: member.quarantined,
         willing: member.willing
       }))

@@ -175,7 +175,7 @@ export function confirmReads(state: RaftState): void {
  * check-quorum interval.
  */
 export function quorumHeard(state: RaftState): boolean {
-  const { checkQuorumTicks } = state.config
+  const { checkQuorumTicks } = state
   const heardOf = ({ silentTicks }: Progress): number => (silentTicks < checkQuorumTicks ? 1 : 0)
   return jointValue(state.voters, state.outgoing, heardOf) >= 1
 }

@@ -90,6 +90,8 @@ export class RaftState {
   /** Ticks that the host has skipped: their time has passed, and they will be processed later. */
   lateTicks = 0
   timeoutTicks = 0
+  /** See `RaftCore.timeoutFactor`. */
+  timeoutFactor = 1
   heartbeatElapsed = 0
   /** Votes of the current round. */
   votes = new Map<ReplicaId, boolean>()
@@ -205,8 +207,12 @@ export class RaftState {
     this.gated.push(message)
   }
 
+  get checkQuorumTicks(): number {
+    return this.config.checkQuorumTicks * this.timeoutFactor
+  }
+
   restartElectionTimer(): void {
-    const { electionTicks } = this.config
+    const electionTicks = this.config.electionTicks * this.timeoutFactor
     this.elapsed = 0 - this.lateTicks
     this.timeoutTicks = electionTicks + this.random.below(electionTicks)
   }
@@ -221,7 +227,7 @@ export class RaftState {
     const doubledTicks = recampaignTicks * 2 ** Math.max(this.elections - 1, 0)
     const waitTicks = Math.max(recampaignTicks, Math.min(doubledTicks, electionTicks))
     this.elapsed = 0
-    this.timeoutTicks = waitTicks + this.random.below(2 * waitTicks + 1)
+    this.timeoutTicks = (waitTicks + this.random.below(2 * waitTicks + 1)) * this.timeoutFactor
   }
 
   /** Whether `id` is a voter of either half. */

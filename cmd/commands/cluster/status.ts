@@ -25,7 +25,7 @@ async function status(options: ClusterOptions): Promise<void> {
   const picture = pictureOf(await withControl(options, settledSample))
   const { problems, warnings } = picture.attention!
   if (problems.length > 0) process.exitCode = exitCodes.degraded
-  if (options.json) printJson({ ...picture.status, problems, warnings })
+  if (options.json) printJson({ ...picture.status, service: picture.service, problems, warnings })
   else for (const line of statusLines(picture, false)) print(line)
 }
 

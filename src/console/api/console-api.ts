@@ -28,9 +28,11 @@ export interface Operator {
 export interface Verdict {
   /**
    * `degraded`: something has failed, but every set tolerates a further failure. `exposed`: a set
-   * does not. `critical`: a set has no majority, or data may be wrong.
+   * does not. `critical`: users are not served, a set has no majority, or data may be wrong.
    */
   readonly level: 'safe' | 'degraded' | 'exposed' | 'critical'
+  /** Whether users are served. `title` is about the data. */
+  readonly service: string
   readonly title: string
   readonly detail: string
   /** As in `ringset status`. */

@@ -93,7 +93,6 @@ export class ClientConnection implements StreamOwner {
       this.send(answer(received, 'LINK_PONG', {}))
       return
     }
-    if (received.kind === 'LINK_PONG') return
     if (received.kind === 'ERROR' && received.bootId === 0) {
       const { code, text } = received.payload
       this.#farewell = new RingsetError(errorCodeOf(code), text || undefined)

@@ -118,6 +118,8 @@ export class NodeReport {
         clientAddresses: clientPorts(this.#parts.config, node.host, config).map(
           port => port.address
         ),
+        recentRequests: counts.value('transfer_recent_requests'),
+        recentUnserved: counts.value('transfer_recent_unserved_requests'),
         moved: role.departure.moved ?? 0,
         relays: this.#parts.config.cluster.relays.map(relay => ({
           id: relay.id,
@@ -182,6 +184,7 @@ function replicaStatus(
 ): NodeStatus['arbiters'][number]['raft'] {
   const status = replica.status()
   return {
+    ...replica.stability(),
     replica: status.id,
     role: status.role,
     term: status.term,

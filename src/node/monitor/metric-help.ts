@@ -26,6 +26,8 @@ export const metricHelp: Readonly<Record<string, string>> = {
 
   raft_is_leader: '1 if this replica leads its group.',
   raft_term: 'Term of the replica. It rises with each election.',
+  raft_recent_elections: 'Changes of the term in the last five minutes.',
+  raft_timeout_factor: 'Above 1 while the process is starved, and waits longer before an election.',
   raft_commit_index: 'Highest log entry that the replica knows to be committed.',
   raft_applied_index: 'Highest log entry that the replica has applied.',
   raft_quarantined: '1 if the replica may have lost data, and does not vote.',
@@ -39,6 +41,8 @@ export const metricHelp: Readonly<Record<string, string>> = {
   set_outbox_items: 'On a leader: items that wait for delivery to other sets.',
 
   users_online: 'Users who are connected to the gateway.',
+  transfer_recent_requests: 'Requests of users in the last 15 s.',
+  transfer_recent_unserved_requests: 'Recent requests that took over 2 s, or found their set down.',
   entry_sign_ins_total: 'Successful sign-ins at the entry points of the node.',
   entry_refused_total: 'HTTP requests that ended with a status of 400 to 499.',
   entry_failed_total: 'HTTP requests that ended with a status of 500 or more.',

@@ -1,3 +1,4 @@
+import { serviceChecks } from './service-checks.ts'
 import { errorCodes } from '../../base/error-codes/error-codes.ts'
 import { hostPort } from '../../base/host-port.ts'
 import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
@@ -62,6 +63,7 @@ export function clusterChecks(
   return [
     ...nodeChecks(sample, living),
     ...leaders(sample),
+    ...serviceChecks(sample),
     ...lostSets(sample),
     ...replicas(sample),
     ...tables(sample, issued),
@@ -89,6 +91,7 @@ export function clusterChecks(
  */
 export function attentionOf(sample: ClusterSample): Attention {
   const found = [
+    ...serviceChecks(sample),
     ...modeChecks(sample),
     ...invariants(sample),
     ...disks(sample, undefined),

@@ -33,6 +33,7 @@ export interface ReplicaApi {
   leader(): ReplicaId
   term(): number
   status(): RaftStatus
+  stability(): Stability
   /** The rows with everything applied so far. */
   getRow(key: string): Buffer | undefined
   /**
@@ -98,4 +99,11 @@ export interface ReplicaApi {
    */
   peer(id: ReplicaId, up: boolean, refused: boolean): void
   flush(): void
+}
+
+export interface Stability {
+  /** Changes of the term in the last five minutes. */
+  readonly recentElections: number
+  /** Above 1 while the process is starved, and its election timeout is longer by this factor. */
+  readonly timeoutFactor: number
 }

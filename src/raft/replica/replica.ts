@@ -1,3 +1,5 @@
+import type { Stability } from './replica-api.ts'
+import { Starvation } from './starvation.ts'
 import { assert } from '../../base/errors.ts'
 import type { Clock, Log, Metrics, Random } from '../../base/ports.ts'
 import { RoundTrip } from '../../base/retry/round-trip.ts'
@@ -134,6 +136,7 @@ class Replica implements ReplicaApi {
   #quarantined: boolean
   #applied: number
   readonly #grid: TickGrid
+  readonly #starvation: Starvation
 
   readonly #proposals = new PendingProposals()
   readonly #reads = new ReadQueue()
@@ -156,6 +159,8 @@ class Replica implements ReplicaApi {
     this.#applied = applied
     const nowMs = options.clock.nowMs()
     this.#grid = new TickGrid(options.tickMs, options.config.heartbeatTicks, nowMs)
+    const { electionTicks, heartbeatTicks } = options.config
+    this.#starvation = new Starvation(nowMs, ((electionTicks + heartbeatTicks) * options.tickMs) / 2)
     this.#rows = new HeldRows(store, nowMs, applied, wake)
     const joins = bootstrap.learners.includes(options.config.id)
     // A new learner without data may have been started under another configuration before.
@@ -240,6 +245,12 @@ class Replica implements ReplicaApi {
     const { remains } = this.#store.recovered
     if (remains === undefined || status.lastIndex > 0) return status
     return { ...status, ...remains, damaged: true }
+  }
+
+  stability(): Stability {
+    const { recentElections, factor } = this.#starvation
+    const isAlone = this.#raft.status().membership.voters.length === 1
+    return { recentElections, timeoutFactor: isAlone ? 1 : factor }
   }
 
   getRow(key: string): Buffer | undefined {
@@ -377,6 +388,8 @@ class Replica implements ReplicaApi {
     this.#raft.damaged = damaged
     this.#raft.reluctant = damaged || this.#options.reluctant?.() === true
     this.#raft.lateTicks = 0
+    this.#starvation.tick(nowMs)
+    this.#raft.timeoutFactor = this.#starvation.factor
     const ticks = this.#grid.advance(nowMs, heartbeatDue => this.#raft.tick(heartbeatDue))
     if (ticks === 0) return
     this.#sender.tick()
@@ -479,6 +492,7 @@ class Replica implements ReplicaApi {
 
   #changed(change: { role: Role; leader: ReplicaId; term: number }): void {
     const ledBefore = this.#role === 'leader' && this.#term === change.term
+    if (change.term !== this.#term) this.#starvation.termChanged()
     this.#role = change.role
     this.#leader = change.leader
     this.#term = change.term

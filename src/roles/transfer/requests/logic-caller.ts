@@ -1,3 +1,4 @@
+import { ServiceMeter, servedWithinMs } from './service-meter.ts'
 import { type ErrorCode, errorCodeOf, errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { type PendingEntry, PendingTable } from '../../../base/pending-table.ts'
@@ -61,6 +62,8 @@ class Call implements PendingEntry {
   avoid: EndpointId = ''
   failures = 0
   maybeDone = false
+  /** When it counts as not served; undefined after it was counted. */
+  lateAtMs: number | undefined = undefined
   code: ErrorCode = 'UNREACHABLE'
 
   constructor(
@@ -91,6 +94,7 @@ export class LogicCaller {
   readonly #env: RoleEnv
   readonly #options: LogicCallerOptions
   readonly #picker: LogicPicker
+  readonly #meter: ServiceMeter
   readonly #calls: PendingTable<Call>
   readonly #quotas = new SetQuotas({ retryShare: 0.1, retryFloorPerSecond: 50, retryBurst: 2_000 })
   readonly #sets = new Map<string, SetCalls>()
@@ -101,6 +105,7 @@ export class LogicCaller {
   constructor(env: RoleEnv, options: LogicCallerOptions) {
     this.#env = env
     this.#options = options
+    this.#meter = new ServiceMeter(env.metrics)
     this.#picker = new LogicPicker(env, options.setId, options.nodeId)
     this.#calls = new PendingTable<Call>(env.nowMs(), options.attemptMs)
   }
@@ -140,6 +145,7 @@ export class LogicCaller {
       nowMs + deadlineMs,
       onDone as (result: LogicResult<LogicRequest>) => void
     )
+    call.lateAtMs = nowMs + servedWithinMs
     this.#calls.add(call)
     quota.pending++
     this.#hold(quota, bytes)
@@ -256,11 +262,13 @@ export class LogicCaller {
       delayMs = Math.max(delayMs, set.load.delayMs)
     }
     this.queueDelayMs = delayMs
+    this.#meter.tick(nowMs)
     this.#env.metrics.gauge('transfer_queue_delay_ms', Math.round(delayMs))
   }
 
   readonly #due = (call: Call): void => {
     const now = this.#env.nowMs()
+    this.#countIfLate(call)
     if (call.set.deferred.has(call)) {
       this.#env.metrics.count('transfer_shed_requests_total')
       const retryAfterMs = Math.round(deferMaxMs * (0.5 + this.#env.random.float() / 2))
@@ -335,12 +343,21 @@ export class LogicCaller {
     this.#wake(call, this.#env.nowMs() + withJitter(delayMs, this.#env.random.float()))
   }
 
+  #countIfLate(call: Call): void {
+    if (call.lateAtMs === undefined || this.#env.nowMs() < call.lateAtMs) return
+    call.lateAtMs = undefined
+    this.#meter.count(false)
+  }
+
   #wake(call: Call, atMs: number): void {
     this.#calls.wake(call, Math.min(atMs, call.deadlineAtMs))
   }
 
   #finish(call: Call, result: LogicResult<LogicRequest>): void {
     if (!this.#calls.delete(call)) return
+    this.#countIfLate(call)
+    const isDown = result instanceof RingsetError && result.code === 'SET_UNAVAILABLE'
+    if (call.lateAtMs !== undefined) this.#meter.count(!isDown)
     this.#settle(call)
     const { quota, deferred } = call.set
     deferred.delete(call)

@@ -1,3 +1,4 @@
+import { StallWatch } from './stall-watch.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { ClientConnection, type ClientTransports } from '../../../net/clients/client-connection.ts'
 import { packet } from '../../../protocol/packets/packet.ts'
@@ -7,17 +8,81 @@ import type { ClientLink, DialEvents, Route } from '../core-env.ts'
 const staggerMs = 250
 /** Time for a relay to answer RELAY. */
 const relayAnswerMs = 5_000
+const probedRoutesMax = 3
 
 /**
- * Connects by the first route that responds. Each attempt starts 250 ms after the previous one, or
- * as soon as that has failed (RFC 8305, "Happy Eyeballs"). Reports the error of the first direct
- * route if all fail.
+ * Connects by the first route that responds. If that gateway freezes, `events` gets a REDIRECT to
+ * one that works.
  */
 export function connectFirst(
   transports: ClientTransports,
   routes: readonly Route[],
   events: DialEvents
 ): void {
+  let watch: StallWatch | undefined
+  race(transports, routes, {
+    onOpen: link => {
+      const { address, relay, send, close } = link
+      watch = new StallWatch(address!, {
+        send,
+        compare: (gateways, onAnswer) =>
+          probe(transports, relay ? [{ relay, gateways }, ...gateways] : gateways, onAnswer),
+        move: to => events.onPacket(packet('REDIRECT', { addresses: [to] }))
+      })
+      events.onOpen({
+        ...link,
+        send: sent => {
+          watch?.sent(sent)
+          return send(sent)
+        },
+        close: () => {
+          watch?.stop()
+          close()
+        }
+      })
+    },
+    onPacket: received => {
+      watch?.received(received)
+      if (received.kind !== 'LINK_PONG') events.onPacket(received)
+    },
+    onClose: error => {
+      watch?.stop()
+      events.onClose(error)
+    }
+  })
+}
+
+/** See `StallPorts.compare`. */
+function probe(
+  transports: ClientTransports,
+  routes: readonly Route[],
+  onAnswer: (address: string) => void
+): () => void {
+  let opened: ClientLink | undefined
+  let hasEnded = false
+  race(transports, routes.slice(0, probedRoutesMax), {
+    onOpen: link => {
+      opened = link
+      if (hasEnded) link.close()
+      else link.send(packet('LINK_PING', {}))
+    },
+    onPacket: ({ kind }) => {
+      if (kind === 'LINK_PONG') onAnswer(opened!.address!)
+      opened!.close()
+    },
+    onClose: () => {}
+  })
+  return () => {
+    hasEnded = true
+    opened?.close()
+  }
+}
+
+/**
+ * Each attempt starts 250 ms after the previous one, or as soon as that has failed (RFC 8305,
+ * "Happy Eyeballs"). Reports the error of the first direct route if all fail.
+ */
+function race(transports: ClientTransports, routes: readonly Route[], events: DialEvents): void {
   const errors = new Map<Route | undefined, RingsetError>()
   const opened = new Set<ClientConnection>()
   let started = 0

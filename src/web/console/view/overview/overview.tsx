@@ -44,7 +44,9 @@ function Verdict({ now }: { readonly now: Overview }) {
         <Icon name={level === 'safe' ? 'check' : 'warning'} />
       </span>
       <div role="status">
-        <h1>{title}</h1>
+        <h1>
+{!unknown && `${now.verdict.service}. `}
+<span>{title}</span></h1>
         <p>
           <Prose text={sentence(detail)} />
         </p>
