@@ -116,8 +116,17 @@ const layers = {
     'services/control',
     'operations/launch'
   ],
+  'operations/autoscale': [
+    'base',
+    'config',
+    'protocol/table',
+    'services/control',
+    'operations/launch',
+    'operations/doctor'
+  ],
   'operations/backup': [
     'base',
+    'net',
     'protocol/table',
     'protocol',
     'raft',
@@ -156,6 +165,7 @@ const layers = {
     'services/control',
     'operations/launch',
     'operations/roll',
+    'operations/autoscale',
     'operations/backup',
     'operations/doctor',
     'console/api',
@@ -247,7 +257,8 @@ const homes = {
   ],
   fastify: ['console', 'services/files', 'services/entry'],
   '@fastify': ['console', 'services/files', 'services/entry'],
-  aws4fetch: ['services/files'],
+  aws4fetch: ['services/files', 'operations/backup'],
+  nodemailer: ['services/accounts'],
   'file-type': ['services/files'],
   yaml: ['config', 'verify/bench', 'verify/chaos'],
   '@peculiar/x509': ['services/pki'],

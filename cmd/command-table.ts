@@ -60,7 +60,7 @@ export const commandTable: readonly CommandEntry[] = [
   },
   {
     name: 'backup',
-    summary: 'create or verify a backup',
+    summary: 'create, verify, list or fetch backups',
     load: async () => (await import('./commands/cluster/backup.ts')).configureBackup
   },
   {
@@ -113,6 +113,11 @@ export const commandTable: readonly CommandEntry[] = [
     name: 'slot',
     summary: 'move slots between sets',
     load: async () => (await import('./commands/routing/slot.ts')).configureSlot
+  },
+  {
+    name: 'autoscale',
+    summary: 'recommend or make changes that follow the load',
+    load: async () => (await import('./commands/routing/autoscale.ts')).configureAutoscale
   },
   {
     name: 'pin',

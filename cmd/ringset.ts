@@ -2,6 +2,7 @@ import { reportFailure } from './failure.ts'
 import { outliveTerminal } from './output/terminal.ts'
 import { createProgram } from './program.ts'
 
+/** A command that serves must not resolve before it stops. */
 async function main(words: readonly string[]): Promise<void> {
   const isCompletion = words[0] === '__complete'
   const given = isCompletion ? words.slice(1) : words
@@ -16,7 +17,10 @@ async function main(words: readonly string[]): Promise<void> {
 
 /** gRPC cannot cancel an attempt to connect, which lasts for minutes if the machine is gone. */
 function abandonConnecting(): void {
-  if (!process.getActiveResourcesInfo().includes('ConnectWrap')) return
+  if (process.getActiveResourcesInfo().includes('ConnectWrap')) exitAfterOutput()
+}
+
+function exitAfterOutput(): void {
   process.stdout.write('', () => process.stderr.write('', () => process.exit()))
 }
 
@@ -31,6 +35,8 @@ process.once('beforeExit', reportUnfinished)
 void main(words)
   .catch(error => {
     process.exitCode = reportFailure(error, words.includes('--json'))
+    // A thread or a socket that the command has left must not keep a failed service active.
+    setTimeout(exitAfterOutput, 1_000).unref()
   })
   .finally(() => {
     process.off('beforeExit', reportUnfinished)

@@ -20,7 +20,8 @@ export interface SetTargetOptions extends DataOptions {
  */
 export async function withSetTarget<T>(
   options: SetTargetOptions,
-  work: (target: SetTarget) => Promise<T>
+  work: (target: SetTarget) => Promise<T>,
+  onlyReads = false
 ): Promise<T> {
   const folder = dataFolder(options.data)
   if (options.config !== undefined) {
@@ -33,16 +34,15 @@ export async function withSetTarget<T>(
     })
     const control = new ClusterControl({ nodes, credential })
     try {
-      return await work({ control, config: () => config, local: undefined })
+      return await work({ control, config: () => loadConfig(options.config!), local: undefined })
     } finally {
       control.close()
     }
   }
   const local = openCluster(options.data)
   try {
-    return await withRollLock(folder, () =>
-      work({ control: local.control, config: () => local.config, local })
-    )
+    const run = () => work({ control: local.control, config: () => local.config, local })
+    return await (onlyReads ? run() : withRollLock(folder, run))
   } finally {
     local.close()
   }

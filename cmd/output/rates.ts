@@ -1,5 +1,5 @@
-import { type Service, serviceOf } from '../../src/operations/doctor/service-checks.ts'
 import { type Attention, attentionOf } from '../../src/operations/doctor/cluster-checks.ts'
+import { type Service, serviceOf } from '../../src/operations/doctor/service-checks.ts'
 import type { ClusterSample } from '../../src/services/control/cluster-control.ts'
 import { type ClusterStatus, clusterStatus } from '../../src/services/control/cluster-status.ts'
 
@@ -50,7 +50,14 @@ export function pictureOf(sample: ClusterSample, before?: Picture): Picture {
     const then = before?.status.nodes.find(node => node.id === id && node.pid === pid)
     cores.set(id, rate(cpuMicros, then?.cpuMicros) / 1_000_000)
   }
-  return { atMs: sample.atMs, status, attention: attentionOf(sample), service: serviceOf(sample), perSecond, cores }
+  return {
+    atMs: sample.atMs,
+    status,
+    attention: attentionOf(sample),
+    service: serviceOf(sample),
+    perSecond,
+    cores
+  }
 }
 
 /** The sum of all sets. */

@@ -29,7 +29,12 @@ export function statusLines(picture: Picture, withRates: boolean): string[] {
   const shown = { rates: withRates, details: !withRates || columnsOf() >= wideColumns }
   const wrapped = (lines: readonly string[]) => lines.flatMap(line => wrapLines(line))
   return [
-    ...wrapped([...attentionLines(attention), headline(status), ...serviceLine(picture), ...entryLine(status)]),
+    ...wrapped([
+      ...attentionLines(attention),
+      headline(status),
+      ...serviceLine(picture),
+      ...entryLine(status)
+    ]),
     ...wrapped(upgradeLines(status)),
     '',
     ...setLines(picture, shown),

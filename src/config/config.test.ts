@@ -299,6 +299,7 @@ describe('each cross-field rule', () => {
     'one-complete-archive': c =>
       c.events!.sinks!.push({ id: 'a', type: 'postgres', types: ['message.*'] }),
     'event-types-exist': c => c.events!.sinks!.push({ id: 'a', types: ['messages.*'] }),
+    'backup-repository': c => Object.assign(c, { backup: { to: 's3://bucket' } }),
     'one-file-store': config => {
       config.files = { folder: '/files', s3: { url: 'https://s3.example.com/a' } }
     },
@@ -312,6 +313,7 @@ describe('each cross-field rule', () => {
       c.nodes[0]!.host = '10.0.0.1'
       c.nodes[0]!.roles.push({ role: 'entry', id: 'e1', httpPort: 7030 })
     },
+    'mail-complete': c => Object.assign(c, { mail: { url: 'smtp://localhost' } }),
     'demo-without-proxy': c =>
       Object.assign(c.entry!, { signIn: 'demo', trustedProxies: ['10.0.0.0/8'] }),
     'jwt-has-one-key': c => Object.assign(c.entry!, { signIn: 'jwt' }),

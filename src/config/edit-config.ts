@@ -36,6 +36,16 @@ export function withoutSet(text: string, setId: string): string {
   })
 }
 
+/** Adds a node to the text of a configuration. Throws CONFIG_INVALID. */
+export function withNode(text: string, node: NodeInput): string {
+  return edited(text, (_, nodes) => nodes.add(node))
+}
+
+/** Removes a node from the text of a configuration. Throws CONFIG_INVALID. */
+export function withoutNode(text: string, id: string): string {
+  return edited(text, (_, nodes) => removeWhere(nodes, one => isMap(one) && one.get('id') === id))
+}
+
 function edited(text: string, edit: (sets: YAMLSeq, nodes: YAMLSeq) => void): string {
   const document = parseDocument(text)
   const sets = document.get('sets')

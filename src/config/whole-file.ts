@@ -14,7 +14,7 @@ import { dirname } from 'node:path'
  * Replaces a file atomically, readable by its owner only. After a crash it has either the old or
  * the new text.
  */
-export function replaceFile(path: string, text: string): void {
+export function replaceFile(path: string, text: string | Buffer): void {
   place(path, text, renameSync)
 }
 
@@ -29,7 +29,11 @@ export function makeFile(path: string, text: string): void {
   })
 }
 
-function place(path: string, text: string, enter: (draft: string, path: string) => void): void {
+function place(
+  path: string,
+  text: string | Buffer,
+  enter: (draft: string, path: string) => void
+): void {
   const draft = `${path}.${process.pid}.${randomBytes(4).toString('hex')}`
   try {
     const file = openSync(draft, 'wx', 0o600)

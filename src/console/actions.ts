@@ -1,5 +1,3 @@
-import { mkdirSync } from 'node:fs'
-import { statfs } from 'node:fs/promises'
 import { join } from 'node:path'
 import { counted } from '../base/counted.ts'
 import { RingsetError } from '../base/errors.ts'
@@ -285,25 +283,14 @@ async function backUp({ place }: Scene): Preparation {
     run: async ({ signal, show }) => {
       const { createBackup } = await import('../operations/backup/create-backup.ts')
       const directory = join(parent, new Date().toISOString().replace(/[:.]/g, '-'))
-      mkdirSync(parent, { recursive: true, mode: 0o700 })
-      const full = new AbortController()
-      // The disk may also hold a database, whose routers refuse messages below the reserve.
-      const checkSpace = async (): Promise<void> => {
-        const { bavail, bsize } = await statfs(parent)
-        if (bavail * bsize > 2 * config.storage.reserveBytes) return
-        full.abort(new RingsetError('BACKUP_HAS_NO_ROOM', `${parent} is nearly full`))
-      }
-      await checkSpace()
-      const timer = setInterval(() => checkSpace().catch(error => full.abort(error)), 250)
-      const { manifest } = await place
-        .withControl(control =>
-          createBackup(control, directory, {
-            bytesPerSecond: backupBytesPerSecond,
-            signal: AbortSignal.any([signal, full.signal]),
-            onProgress: readBytes => show(`${sizeText(readBytes)} copied`)
-          })
-        )
-        .finally(() => clearInterval(timer))
+      const { manifest } = await place.withControl(control =>
+        createBackup(control, directory, {
+          bytesPerSecond: backupBytesPerSecond,
+          signal,
+          freeBytes: 2 * config.storage.reserveBytes,
+          onProgress: readBytes => show(`${sizeText(readBytes)} copied`)
+        })
+      )
       const { exclusionsOf } = await import('../operations/backup/verify-backup.ts')
       const lacks = exclusionsOf(manifest).map(text => ` It lacks ${text}.`)
       const parts = [...manifest.groups, manifest.files]

@@ -1,7 +1,8 @@
-import { impairedSets, unstableGroups } from '../operations/doctor/service-checks.ts'
 import type { ClusterConfig } from '../config/schema/schema.ts'
+import { connectionsWatermark } from '../operations/autoscale/measured-load.ts'
 import { reportsRefillMs } from '../operations/doctor/archive-checks.ts'
 import { pendingDeletions, untrustedClocks } from '../operations/doctor/deletion-checks.ts'
+import { impairedSets, unstableGroups } from '../operations/doctor/service-checks.ts'
 import type { NodeStatus } from '../services/control/control-source.ts'
 import { ackQuantileMs } from '../services/control/history.ts'
 import { behindEntriesMax } from '../services/control/problems.ts'
@@ -17,7 +18,6 @@ export interface AlertRule {
   cases(observation: Observation, config: ClusterConfig): (readonly [string, string])[]
 }
 
-export const connectionsWatermark = 0.8
 const checkResources = 'Check the processors, the disks and the network of its nodes.'
 const minuteMs = 60_000
 const hourMs = 60 * minuteMs

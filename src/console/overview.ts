@@ -1,7 +1,8 @@
-import { serviceOf } from '../operations/doctor/service-checks.ts'
 import { counted } from '../base/counted.ts'
 import type { ClusterConfig } from '../config/schema/schema.ts'
+import { advise, connectionsWatermark } from '../operations/autoscale/measured-load.ts'
 import { attentionOf } from '../operations/doctor/cluster-checks.ts'
+import { serviceOf } from '../operations/doctor/service-checks.ts'
 import type { RoutingTable } from '../protocol/table/table.ts'
 import type { ClusterSample } from '../services/control/cluster-control.ts'
 import {
@@ -13,7 +14,7 @@ import {
 } from '../services/control/cluster-status.ts'
 import { ackQuantileMs, type ClusterPoint, historyStepMs } from '../services/control/history.ts'
 import { behindEntriesMax } from '../services/control/problems.ts'
-import { connectionsWatermark, hasBrokenInvariant } from './alert-rules.ts'
+import { hasBrokenInvariant } from './alert-rules.ts'
 import type {
   ClusterNode,
   Group,
@@ -40,7 +41,9 @@ export function clusterFacts(
   const backups = sample.nodes.map(
     node => node.status?.metrics.backup_last_success_timestamp_seconds ?? 0
   )
+  const advice = advise(sample, history, config)
   return {
+    scaling: advice.step || advice.isStuck ? advice.text : undefined,
     mode: status.mode,
     verdict: verdictOf(sample),
     ring: sample.table && status.epoch !== knownEpoch ? ringOf(sample.table) : undefined,
@@ -256,7 +259,8 @@ export function historyColumns(points: readonly ClusterPoint[], afterMs: number)
     'signIns',
     'apiCalls'
   ])) {
-    if (!name.startsWith('ack/')) columns[name] = columnOf(values => values[name] ?? 0)
+    if (!/^(ack|stored|connections)\/|^epoch$/.test(name))
+      columns[name] = columnOf(values => values[name] ?? 0)
   }
   return { atMs: rows.map(({ atMs }) => atMs), columns }
 }

@@ -31,17 +31,22 @@ describe('the client for addresses of users', () => {
     [::ffff:127.0.0.1] [::ffff:a9fe:a9fe] [64:ff9b::a00:1] [2002:7f00:1::] [2001::1] [fe80::1]
     [fd00:ec2::254] [ff02::1]`.split(/\s+/)
   )('refuses the host %s', async host => {
-    const request = new PublicHttpClient([]).request(`https://${host}:${port}/`, limits)
+    const request = new PublicHttpClient({ allowedNetworks: [] }).request(
+      `https://${host}:${port}/`,
+      limits
+    )
     await expect(request).rejects.toMatchObject(forbidden)
   })
 
   it('accepts public hosts, only with HTTPS and without a password', () => {
-    const client = new PublicHttpClient([])
+    const client = new PublicHttpClient({ allowedNetworks: [] })
     for (const host of ['8.8.8.8', '[2606:4700::1]', 'a.example']) client.check(`https://${host}`)
     for (const url of ['http://a.example', 'file:///etc/passwd', 'https://u:p@a.example', 'a']) {
       expect(() => client.check(url)).toThrow(expect.objectContaining(forbidden))
     }
-    expect(() => new PublicHttpClient(['10.0.0.0/8']).check('http://8.8.8.8')).toThrow()
+    expect(() =>
+      new PublicHttpClient({ allowedNetworks: ['10.0.0.0/8'] }).check('http://8.8.8.8')
+    ).toThrow()
   })
 
   it('connects to the address that it has checked, and checks each new connection', async () => {
@@ -49,7 +54,10 @@ describe('the client for addresses of users', () => {
       ['127.0.0.2', '127.0.0.1'],
       ['127.0.0.2', '::ffff:10.0.0.1']
     ]
-    const client = new PublicHttpClient(['127.0.0.1'], async () => answers.shift()!)
+    const client = new PublicHttpClient(
+      { allowedNetworks: ['127.0.0.1'] },
+      async () => answers.shift()!
+    )
     const get = () => client.request(`http://a.example:${port}/`, { ...limits, headers })
     const headers = { connection: 'close' }
     expect(`${(await get()).body}`).toBe('hello')
@@ -57,7 +65,7 @@ describe('the client for addresses of users', () => {
   })
 
   it('follows redirects only on request, and checks them', async () => {
-    const client = new PublicHttpClient(['127.0.0.1'])
+    const client = new PublicHttpClient({ allowedNetworks: ['127.0.0.1'] })
     const via = (to: string, redirects = 0) =>
       client.request(`http://127.0.0.1:${port}/to/${encodeURIComponent(to)}`, {
         ...limits,
@@ -74,7 +82,7 @@ describe('the client for addresses of users', () => {
     ['slow', 50, 'no answer within 50 ms'],
     ['upgrade', 5_000, 'without an answer']
   ])('fails for the answer "%s"', async (path, timeoutMs, text) => {
-    const client = new PublicHttpClient(['127.0.0.1'])
+    const client = new PublicHttpClient({ allowedNetworks: ['127.0.0.1'] })
     const request = client.request(`http://127.0.0.1:${port}/${path}`, { ...limits, timeoutMs })
     await expect(request).rejects.toThrow(text)
   })

@@ -1,15 +1,10 @@
 import type { LookupAddress } from 'node:dns'
 import { Resolver } from 'node:dns/promises'
-import {
-  Agent as HttpAgent,
-  request as httpRequest,
-  type IncomingHttpHeaders,
-  type IncomingMessage
-} from 'node:http'
-import { Agent as HttpsAgent, request as httpsRequest } from 'node:https'
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import { isIP, isIPv6, type LookupFunction } from 'node:net'
 import { RingsetError, reasonOf } from '../base/errors.ts'
 import { NetworkBlock } from './clients/network-block.ts'
+import { HttpConnections, proxyFor } from './http-proxy.ts'
 
 export interface HttpRequest {
   /** Default: GET. */
@@ -18,8 +13,8 @@ export interface HttpRequest {
   readonly body?: Uint8Array
   /** For everything from the lookup of the name to the last byte of the last answer. */
   readonly timeoutMs: number
-  /** A longer answer fails. Answers are not decompressed. */
-  readonly answerBytes: number
+  /** A longer answer fails. Answers are not decompressed. `ignored`: the body is empty. */
+  readonly answerBytes: number | 'ignored'
   /** How many redirects of a GET are followed, without `headers`. Default: none. */
   readonly redirects?: number
   readonly signal?: AbortSignal
@@ -31,14 +26,13 @@ export interface HttpAnswer {
   readonly body: Buffer
 }
 
-/** Below the 5 s after which many servers close an unused connection. */
-const idleMs = 4_000
+/** A body that is ignored is read for this time, so that its connection can be used again. */
+const discardMs = 1_000
 const redirectStatuses = [301, 302, 303, 307, 308]
 
 /** An HTTP client with a deadline and a size limit, for addresses that the operator has chosen. */
 export class HttpClient {
-  readonly #http = new HttpAgent({ keepAlive: true, timeout: idleMs })
-  readonly #https = new HttpsAgent({ keepAlive: true, timeout: idleMs })
+  readonly #connections = new HttpConnections()
 
   /** Resolves with an answer of any status. Rejects with HTTP_FAILED or ADDRESS_FORBIDDEN. */
   async request(address: string | URL, request: HttpRequest): Promise<HttpAnswer> {
@@ -61,12 +55,16 @@ export class HttpClient {
 
   /** Ends all connections, and with them the requests in progress. */
   close(): void {
-    this.#http.destroy()
-    this.#https.destroy()
+    this.#connections.close()
   }
 
   /** Throws if `url` must not be used. The result replaces the system's lookup of its name. */
   protected lookupFor(_url: URL): LookupFunction | undefined {
+    return undefined
+  }
+
+  /** The same for a request through a proxy: the IP address to use instead of the name. */
+  protected async addressFor(_url: URL): Promise<string | undefined> {
     return undefined
   }
 
@@ -82,16 +80,27 @@ export class HttpClient {
 
   async #exchange(url: URL, request: HttpRequest): Promise<HttpAnswer> {
     const { method, headers, signal, answerBytes } = request
-    const lookup = this.lookupFor(url)
-    const [send, agent] =
-      url.protocol === 'https:' ? [httpsRequest, this.#https] : [httpRequest, this.#http]
+    const isProxied = proxyFor(url) !== undefined
+    const lookup = isProxied ? undefined : this.lookupFor(url)
+    const address = isProxied ? await this.addressFor(url) : undefined
+    signal!.throwIfAborted()
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      send(url, { method, headers, signal, agent, lookup }, resolve)
+      // A request that waits for its tunnel reports no error.
+      signal!.addEventListener('abort', () => reject(new Error('aborted')))
+      this.#connections
+        .request(url, { method, headers, signal, lookup }, address)
+        .on('response', resolve)
         .on('error', reject)
         // Status 101 closes the request without an answer and without an error.
         .on('close', () => reject(new Error('the connection has ended without an answer')))
         .end(request.body)
     })
+    const head = { status: response.statusCode!, headers: response.headers }
+    if (answerBytes === 'ignored') {
+      const timer = setTimeout(() => response.destroy(), discardMs).unref()
+      response.resume().on('close', () => clearTimeout(timer))
+      return { ...head, body: Buffer.alloc(0) }
+    }
     const chunks: Buffer[] = []
     let bytes = 0
     for await (const chunk of response as AsyncIterable<Buffer>) {
@@ -99,8 +108,29 @@ export class HttpClient {
       if (bytes > answerBytes) throw new Error(`the answer has more than ${answerBytes} bytes`)
       chunks.push(chunk)
     }
-    return { status: response.statusCode!, headers: response.headers, body: Buffer.concat(chunks) }
+    return { ...head, body: Buffer.concat(chunks) }
   }
+}
+
+const libraryClient = new HttpClient()
+
+/** A `fetch` for libraries that uses the proxy. It follows no redirect, and reads at most 4 MiB. */
+export async function outboundFetch(url: string, init: object): Promise<Response> {
+  const request = new Request(url, init)
+  const { signal } = init as RequestInit
+  const { status, headers, body } = await libraryClient.request(url, {
+    method: request.method,
+    headers: Object.fromEntries(request.headers),
+    ...(request.body && { body: Buffer.from(await request.arrayBuffer()) }),
+    ...(signal && { signal }),
+    timeoutMs: 30_000,
+    answerBytes: 4 * 1024 * 1024
+  })
+  const fields = Object.entries(headers).map(([name, value]) => [name, `${value}`])
+  return new Response(body.length > 0 ? body : null, {
+    status,
+    headers: Object.fromEntries(fields)
+  })
 }
 
 /**
@@ -110,11 +140,17 @@ export class HttpClient {
  */
 export class PublicHttpClient extends HttpClient {
   readonly #allowed: readonly NetworkBlock[]
+  readonly #proxyResolves: boolean
   readonly #resolve: (name: string) => Promise<string[]>
 
-  /** @param allowedNetworks `outbound.allowedNetworks` of the configuration. */
-  constructor(allowedNetworks: readonly string[], resolve = resolveName) {
+  /** @param outbound that section of the configuration. */
+  constructor(
+    outbound: { readonly allowedNetworks: readonly string[]; readonly proxyResolves?: boolean },
+    resolve = resolveName
+  ) {
     super()
+    const { allowedNetworks, proxyResolves = false } = outbound
+    this.#proxyResolves = proxyResolves
     this.#allowed = allowedNetworks.map(cidr => new NetworkBlock(cidr))
     this.#resolve = resolve
   }
@@ -141,6 +177,12 @@ export class PublicHttpClient extends HttpClient {
         error => done(error, [])
       )
     }
+  }
+
+  protected override async addressFor(url: URL): Promise<string | undefined> {
+    this.check(url)
+    if (this.#proxyResolves && url.protocol === 'https:') return undefined
+    return (await this.#addressesOf(url.hostname, url))[0]!.address
   }
 
   async #addressesOf(name: string, url: URL): Promise<LookupAddress[]> {

@@ -17,6 +17,8 @@ import { SettingsOperator } from '../../src/services/control/operators/settings-
 import type { HookRequest } from '../../src/services/hooks/hook-format.ts'
 import { HookService } from '../../src/services/hooks/hooks.ts'
 import { startApiCluster } from '../support/api-cluster.ts'
+import { CommandLine } from '../support/command-line.ts'
+import { singleConsoleConfig } from '../support/console.ts'
 import { eventually } from '../support/eventually.ts'
 import type { TestCluster } from '../support/test-cluster.ts'
 
@@ -229,4 +231,14 @@ describe('a hook as a module', () => {
     await service.close()
     await expect(start(join(folder, 'none.mjs'))).rejects.toMatchObject({ code: 'CONFIG_INVALID' })
   })
+})
+
+it('a node whose hook module is missing exits', async () => {
+  const { config } = await singleConsoleConfig()
+  const hook = { module: join(folder, 'missing.mjs') }
+  writeFileSync(join(folder, 'c.yaml'), JSON.stringify({ ...config, hook }))
+  const cli = new CommandLine(folder, join(folder, 'data'))
+  const { code, stderr } = await cli.run('node', 'run', config.nodes[0]!.id, '-c', 'c.yaml')
+  expect(code).toBeGreaterThan(0)
+  expect(stderr).toContain('missing.mjs')
 })

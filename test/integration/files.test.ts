@@ -3,10 +3,13 @@ import { mkdtempSync, openAsBlob, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { backup } from '../../src/config/schema/backup-schema.ts'
+import { openObjectStore } from '../../src/operations/backup/repository/object-store.ts'
 import { launchBrowser } from '../support/browser.ts'
 import { BrowserPush } from '../support/browser-push.ts'
 import { ClientPages } from '../support/client-page.ts'
-import { type FileCluster, pixel, startFileCluster } from '../support/file-cluster.ts'
+import { CommandLine } from '../support/command-line.ts'
+import { type FileCluster, filesIn, pixel, startFileCluster } from '../support/file-cluster.ts'
 import { fileSuite, suiteSettings } from '../support/file-suite.ts'
 import { Person } from '../support/page-person.ts'
 import { signInWithProvider, startProviderCluster } from '../support/provider-cluster.ts'
@@ -138,4 +141,53 @@ it('two people sign in, find each other, exchange files while a gateway dies, an
   await push.stopWorker()
   await ann.write('Lunch?')
   expect(await push.notification('Lunch?')).toMatchObject({ title: 'Ann Lee' })
+})
+
+it('scheduled backups in a bucket are encrypted, incremental, repaired, pruned and restored', async () => {
+  const { test, user } = await startFileCluster({})
+  onTestFinished(() => test.close())
+  const cli = new CommandLine(test.directory, test.directory)
+  const { recipient } = await cli.json('backup', 'keygen', 'key')
+  const { url, credentialsFile } = seaweed.s3
+  const kept = { keepLast: 1, keepDaily: 0, keepWeekly: 0 }
+  const settings = backup.parse({
+    to: `${url}/nightly`,
+    credentialsFile,
+    recipients: [recipient],
+    ...kept
+  })
+  writeFileSync(
+    join(test.directory, 'c'),
+    JSON.stringify({ ...test.cluster.config, backup: settings })
+  )
+  const run = (...words: string[]) => cli.json('backup', 'run', '-c', 'c', ...words)
+  const store = openObjectStore(settings)
+  const ann = await user('ann')
+  const send = async (bytes: Buffer) => {
+    const file = await ann.files.upload({ to: 'bob' }, new Blob([bytes]))
+    return { file, bytes, ...(await ann.client.send({ to: 'bob' }, { text: '', files: [file] })) }
+  }
+  const [large, recalled] = [await send(Buffer.alloc(9e6, 'plain text')), await send(pixel)]
+  const first = await run()
+  expect(first).toMatchObject({ copied: 2, pruned: [] })
+  await ann.client.recall(recalled.session, recalled.msgid)
+  await expect.poll(() => filesIn(test.directory), { timeout: 30_000 }).toHaveLength(1)
+  expect(await run()).toMatchObject({ copied: 0, pruned: [first.name] })
+  expect(await run('--unless-within', '1h')).toMatchObject({ skipped: true })
+  const part = (await store.list('files/')).find(name => name.includes(large.file.id))!
+  expect((await store.get(part))!.includes('plain text')).toBe(false)
+
+  await store.put(part, randomBytes(100))
+  const fetch = (...words: string[]) =>
+    cli.json('backup', 'fetch', 'latest', 'out', '-c', 'c', ...words)
+  await expect(fetch()).rejects.toThrow('BACKUP_KEY_MISSING')
+  await expect(fetch('--identity', 'key')).rejects.toThrow('BACKUP_DAMAGED')
+  expect(await run('--check', '100')).toMatchObject({ copied: 1, repaired: 1 })
+  expect(await store.list('files/')).toHaveLength(2)
+  await fetch('--identity', 'key')
+  const copy = await startFileCluster({}, join(test.directory, 'out'))
+  onTestFinished(() => copy.test.close())
+  const read = await (await copy.user('bob')).files.download(large.session, large.file)
+  expect(large.bytes.equals(Buffer.from(await read.arrayBuffer()))).toBe(true)
+  await expect(run('--data', copy.test.directory)).rejects.toThrow('NOT_IN_PRODUCTION')
 })

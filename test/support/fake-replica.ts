@@ -102,6 +102,10 @@ export class FakeReplica implements ReplicaApi {
     return this.diskBusy
   }
 
+  stability() {
+    return { recentElections: 0, timeoutFactor: 1 }
+  }
+
   status(): RaftStatus {
     return { applied: this.#disk.applied } as RaftStatus
   }

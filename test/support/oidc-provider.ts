@@ -18,6 +18,8 @@ export class TestProvider {
   readonly users: Record<string, Claims>
   /** The `sid` of each sign-in. */
   readonly sessions: unknown[] = []
+  /** Accepts only `client_secret_basic`, and refuses UserInfo, as AD FS may. */
+  isStrict = false
   readonly #server = createServer()
   readonly #key = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey
   readonly #secret = randomBytes(24).toString('base64url')
@@ -34,7 +36,11 @@ export class TestProvider {
     provider.on('authorization_code.saved', ({ sid }) => test.sessions.push(sid))
     const handle = provider.callback()
     test.#server.on('request', (request, response) => {
-      if (!request.url!.startsWith('/interaction/')) void handle(request, response)
+      const lacksBasic = request.url === '/token' && !request.headers.authorization
+      if (test.isStrict && (lacksBasic || request.url === '/me')) {
+        response.writeHead(lacksBasic ? 400 : 403, { 'content-type': 'application/json' })
+        response.end(lacksBasic ? '{"error":"invalid_client"}' : '')
+      } else if (!request.url!.startsWith('/interaction/')) void handle(request, response)
       else test.#interact(provider, request, response).catch(() => response.destroy())
     })
     return test

@@ -99,6 +99,24 @@ const programs = {
     aptPackage: 'pgbouncer',
     macInstall: 'brew install pgbouncer'
   },
+  ClickHouse: {
+    executables: ['clickhouse-server'],
+    folders: ['/usr/sbin'],
+    variable: 'RINGSET_CLICKHOUSE',
+    aptPackage: 'clickhouse-server'
+  },
+  Tinyproxy: {
+    executables: ['tinyproxy'],
+    variable: 'RINGSET_TINYPROXY',
+    aptPackage: 'tinyproxy-bin',
+    macInstall: 'brew install tinyproxy'
+  },
+  aiosmtpd: {
+    executables: ['aiosmtpd'],
+    variable: 'RINGSET_AIOSMTPD',
+    aptPackage: 'python3-aiosmtpd',
+    macInstall: 'pipx install aiosmtpd'
+  },
   NATS: {
     executables: ['nats-server'],
     folders: ['/usr/sbin'],

@@ -7,7 +7,7 @@ import { importJWK, jwtVerify } from 'jose'
 import type { PushPayload } from '../../src/protocol/push/payload.ts'
 
 /** The part of a configuration with which a cluster can reach a `PushEndpoint`. */
-export const allowLoopback = { outbound: { allowedNetworks: ['127.0.0.1'] } }
+export const allowLoopback = { outbound: { allowedNetworks: ['127.0.0.1'], proxyResolves: false } }
 
 export interface ReceivedPush {
   /** The name that `subscription` was given. */

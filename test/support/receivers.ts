@@ -21,7 +21,7 @@ const exclusively =
   "SELECT pg_advisory_xact_lock(hashtext('ringset ringset')); LOCK ringset.cluster;"
 
 /** A program that receives events, with a port and a folder that outlive its process. */
-abstract class ServerProcess {
+export abstract class ServerProcess {
   protected readonly directory = mkdtempSync(join(tmpdir(), 'ringset-receiver-'))
   protected port = 0
   #child: ChildProcess | undefined

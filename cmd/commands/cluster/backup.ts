@@ -1,8 +1,20 @@
+import { existsSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { generateIdentity, identityToRecipient } from 'age-encryption'
 import { type Command, InvalidArgumentError } from 'commander'
 import { counted } from '../../../src/base/counted.ts'
 import { RingsetError } from '../../../src/base/errors.ts'
+import { loadConfig } from '../../../src/config/config.ts'
+import { dataFolder } from '../../../src/config/data-folder.ts'
+import { backup as backupSchema } from '../../../src/config/schema/backup-schema.ts'
+import { readKeyFile } from '../../../src/config/secrets.ts'
 import type { Manifest } from '../../../src/operations/backup/backup-folder.ts'
+import type { BackupOptions } from '../../../src/operations/backup/create-backup.ts'
 import { createBackup } from '../../../src/operations/backup/create-backup.ts'
+import { fetchBackup } from '../../../src/operations/backup/repository/fetch-backup.ts'
+import { openObjectStore } from '../../../src/operations/backup/repository/object-store.ts'
+import { Repository } from '../../../src/operations/backup/repository/repository.ts'
+import { runBackup } from '../../../src/operations/backup/repository/run-backup.ts'
 import { restoreBackup } from '../../../src/operations/backup/restore-backup.ts'
 import { planTakeover } from '../../../src/operations/backup/takeover.ts'
 import {
@@ -10,10 +22,12 @@ import {
   mustHaveFiles,
   verifyBackup
 } from '../../../src/operations/backup/verify-backup.ts'
+import type { ClusterControl } from '../../../src/services/control/cluster-control.ts'
 import { withProgram } from '../../invocation.ts'
 import {
   type ClusterOptions,
   type DataOptions,
+  durationMs,
   type JsonOptions,
   wholeNumber,
   withCluster,
@@ -21,7 +35,15 @@ import {
   withExample,
   withJson
 } from '../../options.ts'
-import { clean, note, print, printJson, printText, tableLines } from '../../output/terminal.ts'
+import {
+  bytesText,
+  clean,
+  note,
+  print,
+  printJson,
+  printText,
+  tableLines
+} from '../../output/terminal.ts'
 import { StopSignals } from '../../stop-signals.ts'
 import { withControl } from '../../target.ts'
 
@@ -29,6 +51,23 @@ interface CreateOptions extends ClusterOptions {
   readonly maxRate?: number
   readonly files: boolean
   readonly archive: boolean
+  readonly acceptLoss?: boolean
+}
+
+interface RepositoryOptions extends DataOptions, JsonOptions {
+  readonly config?: string
+  readonly to?: string
+  readonly s3Credentials?: string
+  readonly s3Region?: string
+}
+
+interface RunOptions extends CreateOptions, RepositoryOptions {
+  readonly check: number
+  readonly unlessWithin?: number
+}
+
+interface FetchOptions extends RepositoryOptions {
+  readonly identity?: string
   readonly acceptLoss?: boolean
 }
 
@@ -57,11 +96,7 @@ export function configureBackup(command: Command): void {
     .command('create')
     .argument('<dir>', 'a new or empty folder')
     .description('copy the running cluster into a folder, without a pause')
-    .option('--max-rate <MiB/s>', 'limit for reading from each set', wholeNumber(1, 100_000))
-    .option('--no-archive', 'omit the messages that only the archive has')
-    .option('--no-files', 'omit the files of messages')
-    .option('--accept-loss', 'record missing files and messages as lost')
-  withCluster(create, 'ringset backup create backups/monday')
+  withCluster(withContent(create), 'ringset backup create backups/monday')
   create.action((directory: string, options: CreateOptions) => runCreate(directory, options))
   const verify = command
     .command('verify')
@@ -69,6 +104,43 @@ export function configureBackup(command: Command): void {
     .description('read a whole backup and compare its checksums')
   withExample(withJson(verify), 'ringset backup verify backups/monday')
   verify.action((directory: string, options: JsonOptions) => runVerify(directory, options))
+  addRepositoryCommands(command)
+}
+
+function withContent(command: Command): Command {
+  return command
+    .option('--max-rate <MiB/s>', 'limit for reading from each set', wholeNumber(1, 100_000))
+    .option('--no-archive', 'omit the messages that only the archive has')
+    .option('--no-files', 'omit the files of messages')
+    .option('--accept-loss', 'record missing files and messages as lost')
+}
+
+function addRepositoryCommands(command: Command): void {
+  const add = (name: string, about: string): Command =>
+    command
+      .command(name)
+      .description(about)
+      .option('-c, --config <file>', 'configuration (default: that of the data folder)')
+      .option('--to <place>', 'the repository, instead of `backup.to`')
+      .option('--s3-credentials <file>', 'instead of `backup.credentialsFile`')
+      .option('--s3-region <name>', 'instead of `backup.region`')
+  const run = add('run', 'add a backup to the repository, verify it, and delete old ones')
+    .option('--check <percent>', 'of the files of earlier runs to read', wholeNumber(0, 100), 5)
+    .option('--unless-within <time>', 'do nothing if a backup is more recent', durationMs)
+  withCluster(withContent(run), 'ringset backup run --to /mnt/backups').action(runScheduled)
+  const list = add('list', 'list the backups of the repository')
+  withExample(withJson(withData(list)), 'ringset backup list --to /mnt/backups').action(runList)
+  const fetch = add('fetch', 'copy a backup from the repository into a folder, for a restore')
+    .argument('<name>', 'from `backup list`, or `latest`')
+    .argument('<dir>', 'a new or empty folder')
+    .option('--identity <file>', 'private key, for an encrypted backup')
+    .option('--accept-loss', 'omit damaged files of messages')
+  withExample(withJson(withData(fetch)), 'ringset backup fetch latest fetched').action(runFetch)
+  const keygen = command
+    .command('keygen')
+    .argument('<file>', 'a new file for the private key')
+    .description('make a pair of keys for encrypted backups, and print the public one')
+  withExample(withJson(keygen), 'ringset backup keygen backup-key.txt').action(makeKey)
 }
 
 export function configureRestore(command: Command): void {
@@ -94,15 +166,19 @@ export function configureTakeover(command: Command): void {
   command.action((options: TakeoverOptions) => runTakeover(options))
 }
 
-async function runCreate(directory: string, options: CreateOptions): Promise<void> {
+/** Runs `work` until Ctrl-C. */
+function withBackup<T>(
+  options: CreateOptions,
+  work: (control: ClusterControl, content: BackupOptions) => Promise<T>
+): Promise<T> {
   const signals = new StopSignals()
   const cancelled = new AbortController()
   signals.stop.addEventListener('abort', () => {
     cancelled.abort(new RingsetError('CANCELLED', 'the backup was cancelled'))
   })
   const bytesPerSecond = options.maxRate && options.maxRate * mebibyte
-  const { manifest, heldMs, uninformed } = await withControl(options, control =>
-    createBackup(control, directory, {
+  return withControl(options, control =>
+    work(control, {
       bytesPerSecond,
       withoutArchive: !options.archive,
       withoutFiles: !options.files,
@@ -110,6 +186,80 @@ async function runCreate(directory: string, options: CreateOptions): Promise<voi
       signal: cancelled.signal
     })
   ).finally(() => signals.release())
+}
+
+function openRepository(options: RepositoryOptions) {
+  const { data, to, s3Credentials, s3Region } = options
+  const usual = [join(data, 'cluster.yaml'), dataFolder(data).configFile]
+  const path = options.config ?? usual.find(file => existsSync(file))
+  const config = path === undefined ? undefined : loadConfig(path)
+  const settings = { ...(config?.backup ?? backupSchema.parse({})) }
+  settings.to = to ?? settings.to
+  settings.credentialsFile = s3Credentials ?? settings.credentialsFile
+  settings.region = s3Region ?? settings.region
+  if (settings.to === undefined) {
+    throw new RingsetError('USAGE', 'name a repository with --to, or with `backup.to` in --config')
+  }
+  const freeBytes = 2 * (config?.storage.reserveBytes ?? 0)
+  const repository = new Repository(openObjectStore(settings, freeBytes))
+  return { repository, settings, freeBytes, isConfigured: config !== undefined }
+}
+
+async function runScheduled(options: RunOptions): Promise<void> {
+  const { repository, isConfigured, ...limits } = openRepository(options)
+  if (!isConfigured) {
+    throw new RingsetError('USAGE', '--config is needed: it says what to encrypt and to keep')
+  }
+  const own = { checkShare: options.check / 100, unlessWithinMs: options.unlessWithin }
+  const run = await withBackup(options, (control, content) =>
+    runBackup(control, repository, { ...content, ...limits, ...own })
+  )
+  if (typeof run === 'string') {
+    return options.json ? printJson({ name: run, skipped: true }) : print(`${run} is recent enough`)
+  }
+  const { manifest, name, copied, repaired, pruned } = run
+  const { writtenBytes } = repository
+  const lacks = exclusionsOf(manifest)
+  if (options.json) return printJson({ name, copied, repaired, writtenBytes, pruned, lacks })
+  const title = `wrote and verified ${name}: ${bytesText(writtenBytes)}, ${counted(copied, 'new file')}`
+  printBackup(title, manifest, limits.settings.recipients.length > 0)
+  for (const old of pruned) print(`deleted ${old}`)
+  if (repaired > 0) note(`warning: the repository had ${counted(repaired, 'damaged file')}`)
+}
+
+async function runList(options: RepositoryOptions): Promise<void> {
+  const found = await openRepository(options).repository.backups()
+  const backups = found.map(({ objects, isComplete, ...one }) => ({ ...one, complete: isComplete }))
+  if (options.json) return printJson({ backups })
+  if (backups.length === 0) return print('The repository has no backup.')
+  const rows = backups.map(one => [one.name, one.clusterId, one.complete ? 'yes' : 'no'])
+  for (const line of tableLines(['name', 'cluster', 'complete'], rows)) print(line)
+}
+
+async function runFetch(name: string, directory: string, options: FetchOptions): Promise<void> {
+  const manifest = await fetchBackup(openRepository(options).repository, name, directory, {
+    identities: options.identity && readKeyFile(options.identity),
+    acceptsLoss: options.acceptLoss
+  })
+  if (options.json) printJson(reportOf(directory, manifest))
+  else printBackup(`wrote and verified ${directory}`, manifest)
+}
+
+async function makeKey(file: string, { json }: JsonOptions): Promise<void> {
+  if (existsSync(file)) throw new RingsetError('USAGE', `${file} exists, and is not replaced`)
+  const identity = await generateIdentity()
+  const recipient = await identityToRecipient(identity)
+  const text = `# public key: ${recipient}\n${identity}\n`
+  writeFileSync(file, text, { flag: 'wx', mode: 0o600, flush: true })
+  if (json) return printJson({ file, recipient })
+  note(`Keep ${file} away from the cluster. Add this key to \`backup.recipients\`:`)
+  print(recipient)
+}
+
+async function runCreate(directory: string, options: CreateOptions): Promise<void> {
+  const { manifest, heldMs, uninformed } = await withBackup(options, (control, content) =>
+    createBackup(control, directory, content)
+  )
   if (options.json) {
     return printJson({ ...reportOf(directory, manifest), heldMs, uninformed })
   }
@@ -176,7 +326,7 @@ function reportOf(directory: string, manifest: Manifest): object {
   return { directory, ...manifest, lacks: exclusionsOf(manifest), keep: filesToKeep(manifest) }
 }
 
-function printBackup(title: string, manifest: Manifest): void {
+function printBackup(title: string, manifest: Manifest, isEncrypted = false): void {
   print(title)
   print(describe(manifest))
   const parts = [
@@ -196,7 +346,8 @@ function printBackup(title: string, manifest: Manifest): void {
   if (files)
     print(`\n${counted(files.count, 'file')}, ${(files.sizeBytes / mebibyte).toFixed(2)} MiB`)
   for (const text of exclusionsOf(manifest)) printText(`It lacks ${text}.`)
-  print('\nThe backup is not encrypted, and contains no secret. Keep with it:')
+  const state = isEncrypted ? 'encrypted' : 'not encrypted'
+  print(`\nThe backup is ${state}, and contains no secret. Keep with it:`)
   const keep = filesToKeep(manifest).map(({ file, why }) => [file, why])
   for (const line of tableLines(['file', 'why'], keep)) print(line)
 }

@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Command } from 'commander'
@@ -65,7 +66,6 @@ async function writeFolder(id: string, options: InitOptions): Promise<void> {
 async function runHere(folder: string): Promise<void> {
   const { runRelay } = await import('../../../src/node/relay/run-relay.ts')
   const relay = await runRelay(folder)
-  new StopSignals().stop.addEventListener('abort', () => {
-    void relay.stop().finally(() => process.exit(0))
-  })
+  await once(new StopSignals().stop, 'abort')
+  await relay.stop().finally(() => process.exit(0))
 }

@@ -3,6 +3,7 @@ import { counted } from '../../../src/base/counted.ts'
 import { type ApiResponse, pagesOf } from '../../../src/net/rpc/api-calls.ts'
 import { Account } from '../../../src/sdk/client/accounts/accounts.ts'
 import type { ClusterControl } from '../../../src/services/control/cluster-control.ts'
+import { exitCodes } from '../../failure.ts'
 import { withEntry } from '../../im-session.ts'
 import { type ClusterOptions, wholeNumber, wholeTime, withCluster } from '../../options.ts'
 import { note, print, printJson, tableLines } from '../../output/terminal.ts'
@@ -13,6 +14,7 @@ interface LinkOptions extends ClusterOptions {
   readonly role?: string
   readonly secondFactor?: boolean
   readonly hours?: number
+  readonly email?: string
 }
 
 const roles = ['administrator', 'viewer', 'none']
@@ -28,6 +30,7 @@ export function addAccountCommands(command: Command): void {
     .description('create a built-in account, and print the link that sets its password')
     .option('--name <text>', 'full name of the user')
     .addOption(new Option('--role <role>', 'role in the console').choices(roles))
+    .option('--email <address>', 'also send the link to this address')
     .addOption(lifetime('linkMs'))
   withCluster(invite, 'ringset user invite ann --name "Ann Lee" --role administrator')
   invite.action((user: string, options: LinkOptions) => createLink('invite', user, options))
@@ -42,6 +45,7 @@ export function addAccountCommands(command: Command): void {
     .command('reset <name>')
     .description('delete a password, sign the user out, and print a new link')
     .option('--second-factor', 'also delete passkeys, authenticator app and recovery codes')
+    .option('--email <address>', 'also send the link to this address')
     .addOption(lifetime('resetLinkMs'))
   withCluster(reset, 'ringset user reset ann')
   reset.action((user: string, options: LinkOptions) => createLink('reset', user, options))
@@ -65,23 +69,30 @@ async function createLink(
   user: string,
   options: LinkOptions
 ): Promise<void> {
-  const { name, role, hours, secondFactor: secondFactors } = options
-  const request = { uid: user, ttlSeconds: hours && hours * 3_600 }
-  const { uid, code, expiresAtMs, page } = await withControl(options, async control => ({
-    page: await pageOf(control),
-    ...(await (change === 'invite'
-      ? control.api.inviteAccount({ ...request, name, role })
-      : control.api.resetAccount({ ...request, secondFactors })))
-  }))
+  const { name, role, hours, email, secondFactor: secondFactors } = options
+  const request = { uid: user, email, ttlSeconds: hours && hours * 3_600 }
+  const { uid, code, expiresAtMs, page, mailed, mailError } = await withControl(
+    options,
+    async control => ({
+      page: await pageOf(control),
+      ...(await (change === 'invite'
+        ? control.api.inviteAccount({ ...request, name, role })
+        : control.api.resetAccount({ ...request, secondFactors })))
+    })
+  )
   const link = `${page}/#invitation=${code}`
   const expires = new Date(expiresAtMs).toISOString()
+  const isUnsent = email !== undefined && !mailed
+  if (isUnsent) process.exitCode = exitCodes.refused
   if (options.json) {
-    printJson({ uid, link, expires })
+    printJson({ uid, link, expires, mailed, mailError })
     return
   }
   if (change !== 'invite') note(`${uid} is signed out, and the old password is deleted.`)
   if (options.secondFactor) note('The second factors are deleted too.')
-  note(`Send this link to ${uid}. It works once, until ${expires}.`)
+  if (isUnsent) note(`The mail was not sent: ${plain(mailError ?? 'the nodes are too old')}`)
+  const delivery = mailed ? `This link was sent to ${email}` : `Send this link to ${uid}`
+  note(`${delivery}. It works once, until ${expires}.`)
   print(link)
 }
 

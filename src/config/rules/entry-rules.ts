@@ -13,6 +13,14 @@ export const entryRules: Readonly<Record<string, Rule>> = {
       report(path, text)
     }
   },
+  'mail-complete': ({ mail: { url, urlFile, from }, entry }, report) => {
+    if ((url ?? urlFile ?? from) === undefined) return
+    if ((url === undefined) === (urlFile === undefined) || from === undefined) {
+      report(['mail'], 'must have from, and either url or urlFile')
+    } else if (url !== undefined && !/^smtps?:\/\//.test(url)) {
+      report(['mail', 'url'], 'must begin with smtp:// or smtps://')
+    } else if (entry.publicUrl === undefined) report(['mail'], 'needs `entry.publicUrl` for links')
+  },
   'demo-without-proxy': ({ entry }, report) => {
     if (entry.signIn !== 'demo' || entry.trustedProxies.length === 0) return
     const text = 'let others reach the entry points, where anyone could sign in as any user'

@@ -4,6 +4,7 @@ import type { Rule } from './rule.ts'
 
 const schemes = {
   webhook: ['https', 'http'],
+  clickhouse: ['https', 'http'],
   nats: ['nats', 'tls'],
   postgres: ['postgresql', 'postgres']
 } as const

@@ -3,8 +3,14 @@ import type { Violation } from '../checked-yaml.ts'
 import type { ClusterConfig } from '../schema/schema.ts'
 import type { Rule } from './rule.ts'
 
-/** Rules for the section `files`, by name. */
+/** Rules for the sections `files` and `backup`, by name. */
 export const fileRules: Readonly<Record<string, Rule>> = {
+  'backup-repository': ({ backup: { to, credentialsFile } }, report) => {
+    if (to === undefined || to.startsWith('/')) return
+    if (!/^https?:/.test(to) || !URL.canParse(to)) {
+      report(['backup', 'to'], 'must be an absolute path, or the http or https URL of a bucket')
+    } else if (credentialsFile === undefined) report(['backup'], 'must have credentialsFile')
+  },
   'one-file-store': ({ files: { folder, s3 } }, report) => {
     if (folder !== undefined && s3.url !== undefined) {
       report(['files'], 'must have either folder or s3, not both')

@@ -1,5 +1,16 @@
 import { z } from 'zod'
-import { count, file, id, line, listOf, milliseconds, settable, text, word } from './fields.ts'
+import {
+  count,
+  file,
+  id,
+  line,
+  listOf,
+  milliseconds,
+  settable,
+  text,
+  word,
+  yesOrNo
+} from './fields.ts'
 
 const dayMs = 86_400_000
 
@@ -8,9 +19,9 @@ const sink = z.strictObject({
     about: 'Name of the sink, unique in the cluster.',
     tradeOff: 'A renamed sink is a new sink. It begins with the oldest event of the journal.'
   }),
-  type: word(['webhook', 'nats', 'postgres'], 'webhook', {
+  type: word(['webhook', 'nats', 'postgres', 'clickhouse'], 'webhook', {
     about:
-      '`webhook`: signed HTTP requests. `nats`: a stream of NATS JetStream. `postgres`: the archive of all messages; a cluster has at most one.',
+      '`webhook`: signed HTTP requests. `nats`: a stream of NATS JetStream. `postgres`: the archive of all messages; a cluster has at most one. `clickhouse`: a table for [analysis](../build/analysis.md).',
     tradeOff: 'None.'
   }),
   url: line(1_000, {
@@ -38,6 +49,15 @@ const sink = z.strictObject({
   schema: text('ringset', 63, {
     about: 'For PostgreSQL: the schema of the tables. It is created if it does not exist.',
     tradeOff: 'Each cluster needs its own.'
+  }),
+  table: text('ringset_events', 128, {
+    about:
+      'For ClickHouse: `TABLE` or `DATABASE.TABLE`. The table is created if it does not exist.',
+    tradeOff: 'Each cluster needs its own.'
+  }),
+  texts: yesOrNo(false, {
+    about: 'For ClickHouse: also store the texts of messages.',
+    tradeOff: 'Recalls, retention and erasure do not delete them there.'
   }),
   types: listOf(z.string().max(64), 32, {
     about: 'Filter: a [type of events](../build/events.md#types), or a family such as `message.*`.',

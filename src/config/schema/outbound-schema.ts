@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { listOf, networkText } from './fields.ts'
+import { file, line, listOf, networkText, yesOrNo } from './fields.ts'
 
 /** Requests to addresses that users supply. */
 export const outbound = z.strictObject({
@@ -7,5 +7,32 @@ export const outbound = z.strictObject({
     about:
       'An IP address or network that addresses supplied by users may reach although it is not public, also without TLS. For example, that of your own UnifiedPush server.',
     tradeOff: 'Each user can make the nodes send requests to every port of these addresses.'
+  }),
+  proxyResolves: yesOrNo(false, {
+    about:
+      'With [`HTTPS_PROXY`](../operate/company-networks.md): pass the names in addresses supplied by users to the proxy. By default the node looks a name up, checks the result, and passes that.',
+    tradeOff:
+      'Needed without public DNS, or if the proxy filters by name. The proxy must then refuse private addresses.'
+  })
+})
+
+/** The SMTP server for invitations and reset links. */
+export const mail = z.strictObject({
+  url: line(1_000, {
+    about:
+      'Address of the [mail server](../operate/company-networks.md#mail): `smtps://HOST`, or `smtp://HOST` for STARTTLS. It may have a port, and `USER:PASSWORD@`.',
+    tradeOff: 'Use `urlFile` for an address with a password.'
+  }),
+  urlFile: file({
+    about: 'File on each node that contains the address, instead of `url`.',
+    tradeOff: 'Only the user of the node should be able to read it.'
+  }),
+  from: line(256, {
+    about: 'The sender, such as `Team chat <chat@example.com>`.',
+    tradeOff: 'The server must be allowed to send for its domain.'
+  }),
+  allowPlaintext: yesOrNo(false, {
+    about: 'Send without TLS. A server on loopback never needs STARTTLS.',
+    tradeOff: 'Whoever reads a link on the network can take its account.'
   })
 })

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { api } from './api-schema.ts'
+import { backup } from './backup-schema.ts'
 import { webConsole } from './console-schema.ts'
 import { directory } from './directory-schema.ts'
 import { entry } from './entry-schema.ts'
@@ -7,12 +8,13 @@ import { events } from './events-schema.ts'
 import { settable } from './fields.ts'
 import { files } from './files-schema.ts'
 import { hook } from './hook-schema.ts'
-import { outbound } from './outbound-schema.ts'
+import { mail, outbound } from './outbound-schema.ts'
 import { push } from './push-schema.ts'
 import { retention } from './retention-schema.ts'
 import { cluster, node, set, tls } from './topology-schema.ts'
 import {
   arbiter,
+  autoscale,
   devices,
   limits,
   log,
@@ -41,6 +43,8 @@ export const configSchema = z.strictObject({
   push: push.prefault({}),
   outbound: outbound.prefault({}),
   files: files.prefault({}),
+  mail: mail.prefault({}),
+  backup: backup.prefault({}),
   limits: limits.prefault({}),
   devices: settable(devices).prefault({}),
   presence: presence.prefault({}),
@@ -48,6 +52,7 @@ export const configSchema = z.strictObject({
   storage: storage.prefault({}),
   retention: settable(retention).prefault({}),
   watermarks: settable(watermarks).prefault({}),
+  autoscale: settable(autoscale).prefault({}),
   log: settable(log).prefault({})
 })
 

@@ -329,5 +329,42 @@ const watermarkOf = (resource: string, initial: number) =>
 export const watermarks = z.strictObject({
   cpuPercent: watermarkOf('the processor time of a machine', 85),
   memoryPercent: watermarkOf('the memory of a machine', 90),
-  diskPercent: watermarkOf('the disk of the data folder', 85)
+  diskPercent: watermarkOf('the disk of the data folder', 85),
+  messagesPerSecond: count(
+    { initial: 1_000, min: 1, max: 1_000_000 },
+    {
+      about:
+        'Messages that one set stores each second, with copies from other sets, above which [autoscale](../operate/autoscale.md) relieves it.',
+      tradeOff: 'Use about half of what `ringset bench messages` reaches on your machines.'
+    }
+  ),
+  connections: count(
+    { initial: 15_000, min: 1, max: 1_000_000 },
+    {
+      about:
+        'Average connections of the gateways of a set above which autoscale adds one. At most 80 % of their limit is used.',
+      tradeOff: 'Leave room for the clients of a gateway that fails.'
+    }
+  )
+})
+
+const scaleLimit = (about: string, initial: number) =>
+  count({ initial, min: 1, max: 400 }, { about, tradeOff: 'Changes by hand ignore it.' })
+
+/** The nodes keep their figures for an hour. */
+const scaleTime = (about: string, minutes: number) =>
+  milliseconds(
+    { initial: minutes * 60_000, min: 10_000, max: 50 * 60_000 },
+    { about, tradeOff: 'Shorter follows the load more closely, and reconnects users more often.' }
+  )
+
+export const autoscale = z.strictObject({
+  minSets: scaleLimit('The fewest sets that [autoscale](../operate/autoscale.md) leaves.', 3),
+  maxSets: scaleLimit('It adds sets up to this number.', 8),
+  minGateways: scaleLimit('It leaves each set at least this many gateways.', 3),
+  maxGateways: scaleLimit('It adds gateways to a set up to this number.', 8),
+  maxMachines: scaleLimit('It asks for machines up to this number.', 1),
+  growAfterMs: scaleTime('A watermark must be exceeded for this time.', 5),
+  shrinkAfterMs: scaleTime('The load must be low for this time before anything is removed.', 30),
+  coolDownMs: scaleTime('Pause after any change of the routing table, or a failed step.', 10)
 })

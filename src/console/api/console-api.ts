@@ -231,6 +231,8 @@ export interface Overview {
   readonly operator: Operator
   readonly mode: 'production' | 'trial' | 'replaced'
   readonly verdict: Verdict
+  /** What `ringset autoscale` recommends, if anything. */
+  readonly scaling?: string | undefined
   /** Absent if the page has named this epoch. */
   readonly ring?: Ring | undefined
   readonly arbiters: Group

@@ -53,7 +53,10 @@ export function nodeControlSource(
     ...fileCalls(parts, routes),
     status: async () => report.status(),
     sight: () => report.sight(),
-    readHistory: async ({ afterMs }) => ({ points: history.after(afterMs) }),
+    readHistory: async ({ afterMs }) => ({
+      points: history.after(afterMs),
+      slotShares: history.slotShares()
+    }),
     ...traceCalls(roles),
     table: request => tables.read(request),
     route: ({ uid }) => routeOf(parts, routes, uid),

@@ -56,6 +56,15 @@ export class History {
     return this.#points.filter(({ atMs }) => atMs > afterMs)
   }
 
+  /** See `ReadHistoryResponse` in control.proto. */
+  slotShares(): Figures {
+    const view = this.#parts.keeper.view()
+    const shares = this.#roles.routers.flatMap(({ setId, role, replica }) =>
+      replica.leading() ? role.loads.shares(slot => view.owner(slot)?.setId === setId) : []
+    )
+    return Object.fromEntries(shares)
+  }
+
   #read(): { totals: Figures; levels: Figures } {
     const { metrics } = this.#parts
     const { counters: counted, gauges } = metrics.values()
@@ -74,7 +83,8 @@ export class History {
       totals[`ack/${bound}`] = count - below
       below = count
     }
-    const levels = {
+    const levels: Figures & { users: number; connections: number } = {
+      epoch: this.#parts.keeper.view().epoch,
       users: 0,
       connections: 0,
       rssBytes: process.memoryUsage.rss(),
@@ -84,8 +94,14 @@ export class History {
     for (const { config, role, counts } of this.#roles.transfers) {
       const name = `acks/${config.set}`
       totals[name] = (totals[name] ?? 0) + counts.value('transfer_acks_total')
+      const ofSet = `connections/${config.set}`
+      levels[ofSet] = (levels[ofSet] ?? 0) + role.connections
       levels.users += role.users
       levels.connections += role.connections
+    }
+    for (const { setId, role } of this.#roles.routers) {
+      totals[`stored/${setId}`] = role.loads.total
+      role.loads.age(this.#parts.clock.nowMs())
     }
     return { totals, levels }
   }

@@ -43,6 +43,6 @@ function directoryOf(
   directory: Directory,
   examine: ExamineField
 ): EntryService {
-  const http = new PublicHttpClient(config.outbound.allowedNetworks)
+  const http = new PublicHttpClient(config.outbound)
   return directoryService({ directory, config, http, log, clock, examine })
 }

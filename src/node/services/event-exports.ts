@@ -99,6 +99,8 @@ export class EventExports {
         return new (await import('../../services/events/webhook-sink.ts')).WebhookSink(config)
       case 'nats':
         return new (await import('../../services/events/nats-sink.ts')).NatsSink(config)
+      case 'clickhouse':
+        return new (await import('../../services/events/clickhouse-sink.ts')).ClickHouseSink(config)
       case 'postgres': {
         const { ArchiveSink } = await import('../../services/events/archive-sink.ts')
         return new ArchiveSink(config, () => this.#parts.keeper.view().table!)

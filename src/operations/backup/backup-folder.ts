@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import { createReadStream, createWriteStream, existsSync, readdirSync } from 'node:fs'
+import { statfs } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { constants, createGunzip, createGzip } from 'node:zlib'
@@ -82,13 +83,25 @@ export function mustBeEmpty(directory: string): void {
   throw new RingsetError('FOLDER_NOT_EMPTY', `${directory} is not empty`, { path: directory })
 }
 
+/**
+ * Throws BACKUP_HAS_NO_ROOM. The disk may also hold a database, whose routers refuse messages below
+ * their reserve.
+ */
+export async function mustHaveRoom(directory: string, freeBytes: number): Promise<void> {
+  const { bavail, bsize } = await statfs(directory)
+  if (bavail * bsize > freeBytes) return
+  throw new RingsetError('BACKUP_HAS_NO_ROOM', `the disk of ${directory} is nearly full`)
+}
+
 /** Writes a backup. Its files are durable before the list of checksums declares it complete. */
 export class BackupWriter {
   readonly #directory: string
-  readonly #sums = new Map<string, string>()
+  readonly #sums: Map<string, string>
 
-  constructor(directory: string) {
+  /** @param sums of the files that the folder has already. */
+  constructor(directory: string, sums?: ReadonlyMap<string, string>) {
     this.#directory = directory
+    this.#sums = new Map(sums)
   }
 
   /** Returns the size of the file. */
@@ -136,6 +149,11 @@ export class BackupReader {
     const text = this.#text(manifestName)
     this.#compare(manifestName, sha256(text))
     this.manifest = this.#parseManifest(text)
+  }
+
+  /** Name of a file → its SHA-256. */
+  get sums(): ReadonlyMap<string, string> {
+    return this.#sums
   }
 
   /** The snapshot chunks of a group. They are valid only if the iteration ends without an error. */

@@ -16,6 +16,8 @@ export interface FileOptions {
   /** Marks the files that the store lacks as lost, and does not fail. */
   readonly acceptsLoss?: boolean | undefined
   readonly signal?: AbortSignal | undefined
+  /** Takes each file instead of the folder. It need not read one that it has. */
+  readonly keepFile?: (file: NamedFile, pieces: AsyncIterable<Buffer>) => Promise<void>
 }
 
 interface FileCopy {
@@ -79,23 +81,40 @@ export async function copyFiles(
 
 /** Returns false, and withdraws the file, if the store lacks it or has another size. */
 async function* chunksOf(
+  file: NamedFile,
+  calls: ControlCalls,
+  options: FileOptions
+): AsyncGenerator<Buffer, boolean> {
+  const name = Buffer.from(file.id)
+  const pieces = piecesOf(file, calls, options)
+  try {
+    if (options.keepFile !== undefined) await options.keepFile(file, pieces)
+    else for await (const piece of pieces) yield Buffer.concat([name, piece])
+    return true
+  } catch (error) {
+    if ((error as RingsetError).code !== 'FILE_NOT_FOUND') throw error
+    if (options.keepFile === undefined) yield name
+    return false
+  }
+}
+
+/** Only the first piece may be empty. Throws FILE_NOT_FOUND after it. */
+async function* piecesOf(
   { id, sizeBytes }: NamedFile,
   calls: ControlCalls,
   { bytesPerSecond, signal }: FileOptions
-): AsyncGenerator<Buffer, boolean> {
-  const name = Buffer.from(id)
-  for (let offset = 0; ; ) {
+): AsyncGenerator<Buffer> {
+  for (let offset = 0; offset <= sizeBytes; ) {
     signal?.throwIfAborted()
     const read = () => calls.readFile({ id, offset })
     const { data, found, last } = await repeated(read, unanswered, signal)
     if (bytesPerSecond) await pause((1_000 * data.length) / bytesPerSecond, signal)
-    if (offset === 0 || data.length > 0) yield Buffer.concat([name, data])
+    if (offset === 0 || data.length > 0) yield data.subarray(0, Math.max(1, sizeBytes - offset))
     offset += data.length
-    if (!last) continue
-    if (found && offset === sizeBytes) return true
-    yield name
-    return false
+    if (last && found && offset === sizeBytes) return
+    if (last) break
   }
+  throw new RingsetError('FILE_NOT_FOUND')
 }
 
 function unreadable(why: string): RingsetError {

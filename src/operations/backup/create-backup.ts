@@ -13,7 +13,8 @@ import {
   type GroupEntry,
   groupFileName,
   type Manifest,
-  mustBeEmpty
+  mustBeEmpty,
+  mustHaveRoom
 } from './backup-folder.ts'
 import { copyFiles, type FileOptions } from './copy-files.ts'
 import { allEnded, type Cut, close, download, openCut, type Snapshot } from './cut.ts'
@@ -22,6 +23,10 @@ import { hasAllSets, tableIn } from './verify-backup.ts'
 export interface BackupOptions extends FileOptions, ArchiveCopyOptions {
   /** Gets the size of all rows that were read so far. */
   readonly onProgress?: (readBytes: number) => void
+  /** Fails with BACKUP_HAS_NO_ROOM before the disk has less free space. */
+  readonly freeBytes?: number
+  /** The nodes learn of the backup only if this resolves. */
+  readonly onWritten?: () => Promise<void>
 }
 
 export interface CreatedBackup {
@@ -44,8 +49,17 @@ export async function createBackup(
 ): Promise<CreatedBackup> {
   mustBeEmpty(directory)
   mkdirSync(directory, { recursive: true, mode: 0o700 })
+  const checkRoom = () => mustHaveRoom(directory, options.freeBytes ?? -1)
+  await checkRoom()
   const cut = await openCut(control, options.signal)
-  const manifest = await write(control, cut, directory, options).finally(() => close(cut.snapshots))
+  const full = new AbortController()
+  const signal = AbortSignal.any([full.signal, ...(options.signal ? [options.signal] : [])])
+  const timer = setInterval(() => checkRoom().catch(error => full.abort(error)), 250)
+  const manifest = await write(control, cut, directory, { ...options, signal }).finally(() => {
+    clearInterval(timer)
+    return close(cut.snapshots)
+  })
+  await options.onWritten?.()
   const ids = cut.status.nodes.map(({ id }) => id)
   const records = ids.map(id => control.node(id).calls.recordBackup({ atMs: manifest.atMs }))
   const results = await Promise.allSettled(records)

@@ -1,4 +1,3 @@
-import { serviceChecks } from './service-checks.ts'
 import { errorCodes } from '../../base/error-codes/error-codes.ts'
 import { hostPort } from '../../base/host-port.ts'
 import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
@@ -19,6 +18,7 @@ import { deletionChecks } from './deletion-checks.ts'
 import { type Finding, fail, type Level, ok, orOk, warn } from './finding.ts'
 import { spaceFinding } from './machine-checks.ts'
 import { nodeKeys } from './security-checks.ts'
+import { serviceChecks } from './service-checks.ts'
 import { sinkChecks } from './sink-checks.ts'
 
 /** The arbiters log few entries, and each of them is a routing table. */

@@ -1,6 +1,6 @@
 import type { ClusterSample } from '../../services/control/cluster-control.ts'
 import { clusterStatus, listedSets } from '../../services/control/cluster-status.ts'
-import { fail, type Finding, warn } from './finding.ts'
+import { type Finding, fail, warn } from './finding.ts'
 
 /** A set is impaired from this number and this share of recent requests that were not served. */
 const unservedMin = 5

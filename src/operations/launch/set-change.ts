@@ -4,7 +4,7 @@ import { RingsetError } from '../../base/errors.ts'
 import { hostPort } from '../../base/host-port.ts'
 import { readYaml } from '../../config/checked-yaml.ts'
 import { type DataFolder, dataFolder } from '../../config/data-folder.ts'
-import { withoutSet, withSet } from '../../config/edit-config.ts'
+import { withNode, withoutNode, withoutSet, withSet } from '../../config/edit-config.ts'
 import { type ClusterConfig, type NodeConfig, setOfRole } from '../../config/schema/schema.ts'
 import { replaceFile } from '../../config/whole-file.ts'
 import type { ClusterControl } from '../../services/control/cluster-control.ts'
@@ -172,12 +172,31 @@ async function waitServing(
  * Adds a set to the configuration in the data folder, so that this and later commands can start its
  * nodes.
  */
-export async function placeSet(cluster: RunningCluster, layout: SetLayout): Promise<void> {
+export function placeSet(cluster: RunningCluster, layout: SetLayout): Promise<void> {
+  return editConfig(cluster, text => withSet(text, layout.set, layout.nodes))
+}
+
+async function editConfig(cluster: RunningCluster, edit: (text: string) => string): Promise<void> {
   const folder = dataFolder(cluster.dataDirectory)
   await withLaunchLock(folder, async () => {
-    replaceFile(folder.configFile, withSet(readYaml(folder.configFile), layout.set, layout.nodes))
+    replaceFile(folder.configFile, edit(readYaml(folder.configFile)))
   })
   cluster.refresh()
+}
+
+/** Starts a node with one more gateway of a set. Throws USAGE, NODE_FAILED, TIMEOUT. */
+export async function addGateway(cluster: RunningCluster, setId: string): Promise<void> {
+  const layout = await newSetLayout(setId, 1, cluster.config, dataFolder(cluster.dataDirectory))
+  const first = layout.nodes[0]!
+  const gateway = first.roles.find(role => role.role === 'transfer')!
+  await editConfig(cluster, text => withNode(text, { ...first, id: gateway.id, roles: [gateway] }))
+  await cluster.startNode(gateway.id)
+}
+
+/** Stops a node without replicas, and removes it from the configuration in the data folder. */
+export async function retireNode(cluster: RunningCluster, id: string): Promise<void> {
+  await cluster.retireNodes([id])
+  await editConfig(cluster, text => withoutNode(text, id))
 }
 
 /**
@@ -208,10 +227,7 @@ export async function retireSet(cluster: RunningCluster, setId: string): Promise
   const alone = ({ roles }: NodeConfig): boolean => roles.every(role => setOfRole(role) === setId)
   const nodes = nodesOf(cluster.config, setId)
   const stopped = await cluster.retireNodes(nodes.filter(alone).map(({ id }) => id))
-  await withLaunchLock(folder, async () => {
-    replaceFile(folder.configFile, withoutSet(readYaml(folder.configFile), setId))
-  })
-  cluster.refresh()
+  await editConfig(cluster, text => withoutSet(text, setId))
   forgetSetId(folder, setId)
   return { stopped, shared: nodes.filter(node => !alone(node)).map(({ id }) => id) }
 }

@@ -1,5 +1,3 @@
-import type { Stability } from './replica-api.ts'
-import { Starvation } from './starvation.ts'
 import { assert } from '../../base/errors.ts'
 import type { Clock, Log, Metrics, Random } from '../../base/ports.ts'
 import { RoundTrip } from '../../base/retry/round-trip.ts'
@@ -20,9 +18,10 @@ import {
 import { HeldRows } from './held-rows.ts'
 import { MessageGate } from './message-gate.ts'
 import { ReadQueue } from './read-queue.ts'
-import type { ProposeOutcome, Refounding, ReplicaApi } from './replica-api.ts'
+import type { ProposeOutcome, Refounding, ReplicaApi, Stability } from './replica-api.ts'
 import { SnapshotReceiver } from './snapshot-receiver.ts'
 import { defaultChunkBytes, SnapshotSender } from './snapshot-sender.ts'
+import { Starvation } from './starvation.ts'
 import type { StateMachine } from './state-machine.ts'
 import type { GroupStore, RowPage, RowRange, SnapshotSource } from './store.ts'
 import { TickGrid } from './tick-grid.ts'
@@ -160,7 +159,10 @@ class Replica implements ReplicaApi {
     const nowMs = options.clock.nowMs()
     this.#grid = new TickGrid(options.tickMs, options.config.heartbeatTicks, nowMs)
     const { electionTicks, heartbeatTicks } = options.config
-    this.#starvation = new Starvation(nowMs, ((electionTicks + heartbeatTicks) * options.tickMs) / 2)
+    this.#starvation = new Starvation(
+      nowMs,
+      ((electionTicks + heartbeatTicks) * options.tickMs) / 2
+    )
     this.#rows = new HeldRows(store, nowMs, applied, wake)
     const joins = bootstrap.learners.includes(options.config.id)
     // A new learner without data may have been started under another configuration before.

@@ -31,6 +31,7 @@ import type { PendingDeletion } from './leader/retention/grace.ts'
 import { SetCalls } from './leader/set-calls.ts'
 import { defaultRouterLimits } from './limits.ts'
 import type { RouterOptions, RouterStatus } from './router-options.ts'
+import { SlotLoads } from './slot-loads.ts'
 import { RouterMachine } from './state/router-machine.ts'
 import type { MachineListener } from './state/router-state.ts'
 
@@ -42,6 +43,7 @@ const handOverMs = 3_000
 
 /** A replica of a set's router group: see docs/architecture.md. */
 export class Router implements Role {
+  readonly loads = new SlotLoads()
   readonly #env: RoleEnv
   readonly #options: RouterOptions
   readonly #machine: RouterMachine
@@ -123,7 +125,9 @@ export class Router implements Role {
       appended: (row, msgid, message) => {
         this.#messages++
         this.#leader.delivery.appended(row, msgid, message, this.#isLeader())
-        if (this.#ledTerm !== 0) this.#leader.notifier.appended(row, msgid, message)
+        if (this.#ledTerm === 0) return
+        this.#leader.notifier.appended(row, msgid, message)
+        this.loads.count(row.slot)
       },
       changed: (row, members, isReceipt) => {
         const sinceMs = isReceipt ? this.#leader.receipts.unknownSinceMs(row, members) : 0

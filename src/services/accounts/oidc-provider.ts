@@ -1,15 +1,20 @@
 import { createHash, createHmac } from 'node:crypto'
-import { createRemoteJWKSet, jwtVerify } from 'jose'
+import { createRemoteJWKSet, customFetch, jwtVerify } from 'jose'
 import * as oidc from 'openid-client'
 import { RingsetError } from '../../base/errors.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { readKeyFile } from '../../config/secrets.ts'
+import { outboundFetch } from '../../net/http-client.ts'
 import type { UserRole } from '../../protocol/records/account-records.ts'
 import { userClaims, type VerifiedUser } from '../entry/user-verifier.ts'
 
 type Settings = ClusterConfig['entry']['oidc']
 type Claims = Readonly<Record<string, unknown>>
+type Authenticated = <T>(client: oidc.Configuration, grant: () => Promise<T>) => Promise<T>
 
+const clientRefusals = ['invalid_client', 'unauthorized_client']
+/** Unlike an outage, these answers of the UserInfo endpoint do not pass. */
+const userInfoRefusals = [400, 401, 403, 404, 405]
 /** Timeout of each request to the provider. */
 const providerTimeoutMs = 5_000
 /** The description of the provider is read again after this time. */
@@ -47,6 +52,8 @@ export class OidcProvider {
   readonly #clientSecret: string | undefined
   #discovery: { readonly client: Promise<oidc.Configuration>; readonly atMs: number } | undefined
   #exchanges = 0
+  /** Whether the client secret is sent in the body, or else as a header. */
+  #postsSecret: boolean | undefined
   readonly #keySets = new WeakMap<oidc.Configuration, ReturnType<typeof createRemoteJWKSet>>()
 
   /** Throws CONFIG_INVALID if the client secret cannot be read. */
@@ -99,9 +106,12 @@ export class OidcProvider {
       throw new RingsetError('OVERLOADED', 'too many users are signing in', { retryAfterMs: 1_000 })
     }
     this.#exchanges++
-    const { claims, refreshToken } = await exchange(client, callback, { ...flow, state }).finally(
-      () => this.#exchanges--
-    )
+    const { claims, refreshToken } = await exchange(
+      client,
+      callback,
+      { ...flow, state },
+      this.#authenticated
+    ).finally(() => this.#exchanges--)
     const user = { ...providerUser(this.#settings, claims), session: sessionOf(claims) ?? '' }
     return this.#isOffline ? { ...user, refreshToken } : user
   }
@@ -114,7 +124,8 @@ export class OidcProvider {
   /** Undefined if the user is no longer admitted. Rejects if the provider does not decide. */
   async refresh(given: string): Promise<{ refreshToken: string; role?: UserRole } | undefined> {
     const client = await this.client()
-    const tokens = await oidc.refreshTokenGrant(client, given).catch(error => {
+    const grant = () => oidc.refreshTokenGrant(client, given)
+    const tokens = await this.#authenticated(client, grant).catch(error => {
       if (error.error !== 'invalid_grant') throw unavailable(error)
     })
     if (!tokens) return undefined
@@ -122,10 +133,9 @@ export class OidcProvider {
     // Incomplete claims must not end a sign-in, and the new token must not be lost.
     if (tokens.id_token === undefined) return { refreshToken }
     try {
-      return {
-        refreshToken,
-        role: providerUser(this.#settings, await claimsOf(client, tokens)).role
-      }
+      const { claim, values } = this.#settings.admission
+      const claims = await claimsOf(client, tokens, values.length > 0 ? claim : 'sub')
+      return { refreshToken, role: providerUser(this.#settings, claims).role }
     } catch (error) {
       return (error as RingsetError).code === 'NOT_ADMITTED' ? undefined : { refreshToken }
     }
@@ -135,7 +145,9 @@ export class OidcProvider {
   async verifyLogout(token: string): Promise<Logout> {
     const client = await this.client()
     const { issuer, jwks_uri } = client.serverMetadata()
-    const keys = this.#keySets.get(client) ?? createRemoteJWKSet(new URL(jwks_uri!))
+    const keys =
+      this.#keySets.get(client) ??
+      createRemoteJWKSet(new URL(jwks_uri!), { [customFetch]: outboundFetch })
     this.#keySets.set(client, keys)
     const invalid = (cause?: unknown) =>
       new RingsetError('BAD_REQUEST', 'the logout token is not valid', {}, cause)
@@ -155,17 +167,31 @@ export class OidcProvider {
     return { uid, session, issuedAtMs: payload.iat! * 1_000 }
   }
 
+  /**
+   * A provider lists its methods of authentication, but not the one for which this client is
+   * registered. So a refused request is repeated with the other one.
+   */
+  readonly #authenticated: Authenticated = async (client, grant) => {
+    const methods = client.serverMetadata().token_endpoint_auth_methods_supported ?? []
+    this.#postsSecret ??= methods.includes('client_secret_post')
+    const hasPosted = this.#postsSecret
+    return await grant().catch(error => {
+      const isRefused = error.status === 401 || clientRefusals.includes(error.error)
+      if (!isRefused || this.#clientSecret === undefined) throw error
+      this.#postsSecret = !hasPosted
+      return grant()
+    })
+  }
+
   async #discover(): Promise<oidc.Configuration> {
     const { issuer, clientId } = this.#settings
     const secret = this.#clientSecret
     const authenticate: oidc.ClientAuth = (server, ...request) => {
-      const methods = server.token_endpoint_auth_methods_supported ?? []
-      const method = methods.includes('client_secret_post')
-        ? oidc.ClientSecretPost
-        : oidc.ClientSecretBasic
+      const method = this.#postsSecret ? oidc.ClientSecretPost : oidc.ClientSecretBasic
       return (secret === undefined ? oidc.None() : method(secret))(server, ...request)
     }
     return await oidc.discovery(new URL(issuer!), clientId!, undefined, authenticate, {
+      [oidc.customFetch]: outboundFetch,
       timeout: providerTimeoutMs / 1_000,
       // The rules of the configuration allow this only on loopback.
       execute: issuer!.startsWith('http:') ? [oidc.allowInsecureRequests] : []
@@ -182,7 +208,8 @@ function flowOf(key: Buffer, secret: string) {
 async function exchange(
   client: oidc.Configuration,
   callback: URL,
-  { state, nonce, verifier }: ReturnType<typeof flowOf>
+  { state, nonce, verifier }: ReturnType<typeof flowOf>,
+  authenticated: Authenticated
 ): Promise<{ claims: Claims; refreshToken: string | undefined }> {
   const checks = { expectedState: state, expectedNonce: nonce, pkceCodeVerifier: verifier }
   const issuer = callback.searchParams.get('iss')
@@ -201,7 +228,8 @@ async function exchange(
   known.search = `${new URLSearchParams(
     [...callback.searchParams].filter(([name]) => ['code', 'state', 'iss'].includes(name))
   )}`
-  const tokens = await oidc.authorizationCodeGrant(client, known, checks).catch(error => {
+  const grant = () => oidc.authorizationCodeGrant(client, known, checks)
+  const tokens = await authenticated(client, grant).catch(error => {
     const code = error instanceof oidc.ResponseBodyError ? error.error : undefined
     const cause = code === undefined ? error : new Error(`it has answered with ${code}`)
     throw code === 'invalid_grant' ? refused(cause) : unavailable(cause)
@@ -209,14 +237,20 @@ async function exchange(
   return { claims: await claimsOf(client, tokens), refreshToken: tokens.refresh_token }
 }
 
-/** The claims of the ID token and of the UserInfo endpoint. */
+/**
+ * The claims of the ID token and of the UserInfo endpoint.
+ * @param needed if the endpoint refuses the request, an ID token with this claim is sufficient.
+ */
 async function claimsOf(
   client: oidc.Configuration,
-  tokens: oidc.TokenEndpointResponse & oidc.TokenEndpointResponseHelpers
+  tokens: oidc.TokenEndpointResponse & oidc.TokenEndpointResponseHelpers,
+  needed = 'sub'
 ): Promise<Claims> {
   const claims = tokens.claims()!
   if (client.serverMetadata().userinfo_endpoint === undefined) return claims
   const info = await oidc.fetchUserInfo(client, tokens.access_token, claims.sub).catch(error => {
+    const isRefused = userInfoRefusals.includes(error.status ?? error.cause?.status)
+    if (isRefused && valuesOf(claims, needed).length > 0) return {}
     throw unavailable(error)
   })
   return { ...info, ...claims }

@@ -12,7 +12,7 @@ type Figures = Readonly<Record<string, number>>
 export interface ClusterPoint {
   /** End of its period, in ms since 1970. */
   readonly atMs: number
-  /** The sums of all nodes; for names that end in `Share`, the highest value. */
+  /** The sums of all nodes; for `epoch` and names that end in `Share`, the highest value. */
   readonly values: Figures
 }
 
@@ -26,6 +26,7 @@ const lateMs = 1_500
 export class ClusterHistory {
   readonly #points = new Map<number, Record<string, number>>()
   readonly #newest = new Map<string, ClusterPoint>()
+  readonly #slotShares = new Map<string, Figures>()
   readonly #fetching = new Set<string>()
   #fetchedAtMs = 0
 
@@ -52,19 +53,25 @@ export class ClusterHistory {
     return this.#newest.get(nodeId)?.values ?? {}
   }
 
+  /** Slot → its share of the messages of its set, for the sets that this node leads. */
+  slotSharesOf(nodeId: string): Figures {
+    return this.#slotShares.get(nodeId) ?? {}
+  }
+
   async #fetchNode(control: ClusterControl, id: string): Promise<void> {
     this.#fetching.add(id)
     // After its clock was set back, the newest point of a node is in the future.
     const afterMs = Math.min(this.#newest.get(id)?.atMs ?? 0, Date.now() + 60_000)
     const asked = control.node(id).calls.readHistory({ afterMs })
     // A node that does not respond, or is too old for the call, has no new points.
-    const { points } = await asked.catch(() => ({ points: [] }))
+    const { points, slotShares } = await asked.catch(() => ({ points: [], slotShares: {} }))
+    this.#slotShares.set(id, slotShares)
     this.#fetching.delete(id)
     for (const point of points) {
       const sums = this.#points.get(point.atMs) ?? {}
       for (const [name, value] of Object.entries(point.values)) {
         const before = sums[name] ?? 0
-        sums[name] = name.endsWith('Share') ? Math.max(before, value) : before + value
+        sums[name] = /^epoch$|^\w+Share$/.test(name) ? Math.max(before, value) : before + value
       }
       this.#points.set(point.atMs, sums)
       this.#newest.set(id, point)

@@ -1,9 +1,10 @@
 import { createPublicKey, type KeyObject } from 'node:crypto'
-import { createRemoteJWKSet, errors, type JWTPayload, jwtVerify } from 'jose'
+import { createRemoteJWKSet, customFetch, errors, type JWTPayload, jwtVerify } from 'jose'
 import { RingsetError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { readKeyFile } from '../../config/secrets.ts'
+import { outboundFetch } from '../../net/http-client.ts'
 import { readSecretFile } from './secret-file.ts'
 import { userClaims, type VerifyUser } from './user-verifier.ts'
 import { checkVisibleUid } from './visible-uid.ts'
@@ -68,7 +69,10 @@ function signatureVerifier({ jwksUrl, publicKeyFile, secretFile }: JwtSettings) 
   }
   if (secretFile !== undefined) return verifyWith(readSecretFile(secretFile), secretAlgorithms)
   if (publicKeyFile !== undefined) return verifyWith(publicKeyOf(publicKeyFile), keyAlgorithms)
-  const keys = createRemoteJWKSet(new URL(jwksUrl!), { timeoutDuration: jwksTimeoutMs })
+  const keys = createRemoteJWKSet(new URL(jwksUrl!), {
+    timeoutDuration: jwksTimeoutMs,
+    [customFetch]: outboundFetch
+  })
   return verifyWith(keys, keyAlgorithms)
 }
 

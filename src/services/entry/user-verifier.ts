@@ -39,8 +39,12 @@ export type VerifyUser = (credentials: Credentials, path: QueuePath) => Promise<
 export function userClaims(claims: Readonly<Record<string, unknown>>): UserClaims {
   const text = (value: unknown, limit: number): string | undefined =>
     typeof value === 'string' && value !== '' && value.length <= limit ? value : undefined
+  const parts = [claims.given_name, claims.family_name].flatMap(part => text(part, 127) ?? [])
+  // These scripts put the family name first, without a space.
+  const isEastAsian = /^[\p{sc=Han}\p{sc=Hangul}\p{sc=Hiragana}]+$/u.test(parts.join(''))
+  const joined = isEastAsian ? parts.toReversed().join('') : parts.join(' ')
   return {
-    name: text(claims.name, 256),
+    name: text(claims.name, 256) ?? text(joined, 256),
     userName: text(claims.preferred_username, 256),
     pictureUrl: text(claims.picture, 1_024)
   }

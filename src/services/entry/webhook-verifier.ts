@@ -1,5 +1,6 @@
 import { RingsetError } from '../../base/errors.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
+import { HttpClient } from '../../net/http-client.ts'
 import { PrefixScheduler } from './guesses/prefix-queue.ts'
 import { readSecretFile } from './secret-file.ts'
 import { userClaims, type VerifyUser } from './user-verifier.ts'
@@ -16,16 +17,17 @@ export function webhookVerifier(settings: ClusterConfig['entry']['webhook']): Ve
   const { url, secretFile, timeoutMs } = settings
   const authorization = `Bearer ${readSecretFile(secretFile!)}`
   const requests = new PrefixScheduler(requestsMax)
+  const http = new HttpClient()
 
   const ask = async (body: string): Promise<{ status: number; text: string }> => {
-    const answer = await fetch(url!, {
+    const answer = await http.request(url!, {
       method: 'POST',
       headers: { authorization, 'content-type': 'application/json' },
-      body,
-      redirect: 'error',
-      signal: AbortSignal.timeout(timeoutMs)
+      body: Buffer.from(body),
+      timeoutMs,
+      answerBytes: answerBytesMax
     })
-    return { status: answer.status, text: await boundedText(answer) }
+    return { status: answer.status, text: answer.body.toString() }
   }
 
   return async ({ user, password, credential }, path) => {
@@ -54,15 +56,4 @@ function fieldsIn(text: string): Record<string, unknown> {
   } catch {
     return {}
   }
-}
-
-async function boundedText({ body }: Response): Promise<string> {
-  const chunks: Uint8Array[] = []
-  let bytes = 0
-  for await (const chunk of body ?? []) {
-    bytes += chunk.length
-    if (bytes > answerBytesMax) throw new Error(`the answer has more than ${answerBytesMax} bytes`)
-    chunks.push(chunk)
-  }
-  return Buffer.concat(chunks).toString('utf8')
 }

@@ -7,7 +7,7 @@ import {
   readKeyFile,
   webhookHeaders
 } from '../../config/secrets.ts'
-import { retryAfterMsOf } from '../../net/http-client.ts'
+import { type HttpAnswer, HttpClient, retryAfterMsOf } from '../../net/http-client.ts'
 import type { JournalEvent } from '../../protocol/packets/event-kinds.ts'
 import { encodeEvent, type PublicEvent } from './event-format.ts'
 import { type Delivery, deliveryOf, type Sink, selected, testEvent } from './sink.ts'
@@ -32,7 +32,8 @@ interface Encoded {
 /** Sends batches of events as HTTP requests, by the Standard Webhooks specification. */
 export class WebhookSink implements Sink {
   readonly #config: SinkConfig
-  readonly #closed = new AbortController()
+  readonly #http = new HttpClient()
+  #isClosed = false
   #smaller = { limitBytes: requestBytes, untilMs: 0 }
 
   constructor(config: SinkConfig) {
@@ -78,7 +79,8 @@ export class WebhookSink implements Sink {
   }
 
   async close(): Promise<void> {
-    this.#closed.abort()
+    this.#isClosed = true
+    this.#http.close()
   }
 
   get #limitBytes(): number {
@@ -117,7 +119,7 @@ export class WebhookSink implements Sink {
   }
 
   /** @param sizeBytes a field `padding` extends a request without events to about this size. */
-  async #post(batch: readonly Encoded[], sizeBytes = 0): Promise<Response> {
+  async #post(batch: readonly Encoded[], sizeBytes = 0): Promise<HttpAnswer & { ok: boolean }> {
     const ids = batch.map(({ event }) => event.id)
     const id =
       ids.length > 1
@@ -129,31 +131,11 @@ export class WebhookSink implements Sink {
     const body = Buffer.from(`{"type":"events","timestamp":"${timestamp}",${data}${padding}}`)
     const path = this.#config.secretFile!
     const headers = webhookHeaders(parseWebhookSecrets(readKeyFile(path), path), id, body)
-    return await this.#fetch(headers, body)
-  }
-
-  async #fetch(headers: Record<string, string>, body: Buffer): Promise<Response> {
-    this.#closed.signal.throwIfAborted()
+    if (this.#isClosed) throw new RingsetError('CANCELLED')
     const { timeoutMs } = this.#config
-    const url = new URL(addressOf(this.#config))
-    if (url.username !== '') {
-      const user = decodeURIComponent(`${url.username}:${url.password}`)
-      headers.authorization = `Basic ${Buffer.from(user).toString('base64')}`
-      Object.assign(url, { username: '', password: '' })
-    }
-    const request = new AbortController()
-    const abort = (): void => request.abort(new Error(`no answer within ${timeoutMs} ms`))
-    const timer = setTimeout(abort, timeoutMs)
-    this.#closed.signal.addEventListener('abort', abort)
-    try {
-      const { signal } = request
-      const answer = await fetch(url, { method: 'POST', headers, body, redirect: 'manual', signal })
-      await answer.body?.cancel()
-      return answer
-    } finally {
-      clearTimeout(timer)
-      this.#closed.signal.removeEventListener('abort', abort)
-    }
+    const request = { method: 'POST', headers, body, timeoutMs, answerBytes: 'ignored' } as const
+    const answer = await this.#http.request(addressOf(this.#config), request)
+    return { ...answer, ok: answer.status >= 200 && answer.status < 300 }
   }
 }
 
@@ -161,7 +143,7 @@ function encoded(event: PublicEvent, limitBytes = requestBytes - envelopeBytes):
   return { event, text: encodeEvent(event, limitBytes) }
 }
 
-function failureOf({ status, headers }: Response): RingsetError {
-  const retryAfterMs = status === 410 ? goneMs : retryAfterMsOf(headers.get('retry-after'))
+function failureOf({ status, headers }: HttpAnswer): RingsetError {
+  const retryAfterMs = status === 410 ? goneMs : retryAfterMsOf(headers['retry-after'])
   return new RingsetError('SINK_FAILED', `status ${status}`, { retryAfterMs })
 }

@@ -1,11 +1,11 @@
-import { request as httpRequest, type IncomingMessage } from 'node:http'
-import { request as httpsRequest } from 'node:https'
+import type { IncomingMessage } from 'node:http'
 import type { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { AwsV4Signer } from 'aws4fetch'
 import { RingsetError } from '../../base/errors.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { readKeyFile } from '../../config/secrets.ts'
+import { HttpConnections } from '../../net/http-proxy.ts'
 import { markerName, type Presentation, type RawStore } from './file-store.ts'
 
 type S3Settings = ClusterConfig['files']['s3']
@@ -50,6 +50,7 @@ const temporary = { retryAfterMs: 500 }
 export class S3Store implements RawStore {
   readonly location: string
   readonly #settings: S3Settings
+  readonly #connections = new HttpConnections()
   /** The derived signing keys, one for each day. */
   readonly #keys = new Map<string, ArrayBuffer>()
 
@@ -150,10 +151,9 @@ export class S3Store implements RawStore {
     { method, headers = {}, content, text }: StoreRequest
   ): Promise<Answer> {
     const signed = await this.#sign({ url: objectUrl(this.location, id).href, method, headers })
-    const send = signed.url.protocol === 'https:' ? httpsRequest : httpRequest
     const options = { method, headers: Object.fromEntries(signed.headers), timeout: silenceMs }
     if (content?.errored) throw content.errored
-    const request = send(signed.url, options)
+    const request = this.#connections.request(signed.url, options)
     const response = new Promise<IncomingMessage>((resolve, reject) => {
       request.on('response', resolve).on('error', reject)
       request.on('timeout', () => request.destroy(new Error('the store does not respond')))

@@ -95,7 +95,7 @@ export class PushService {
 
   constructor(options: PushOptions, { records, callers }: ServiceContext) {
     const { config, clock } = options
-    const http = new PublicHttpClient(config.outbound.allowedNetworks)
+    const http = new PublicHttpClient(config.outbound)
     const subscriptions = new Subscriptions(records, () => options.clock.wallMs())
     const client = new WebPushClient({ config, records, http, clock })
     this.#options = options

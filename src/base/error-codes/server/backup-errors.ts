@@ -44,6 +44,20 @@ export const backupErrors = {
     'Files of messages were missing in their store when the backup was made.',
     'Mount the store, or put the files back with `ringset takeover --from BACKUP`. If they are lost permanently, run `backup create` once with `--accept-loss`.'
   ),
+  REPOSITORY_FAILED: entry(
+    760,
+    'not-done',
+    false,
+    'The folder or the bucket of the scheduled backups cannot be used.',
+    'Check `backup.to` and its credentials. The earlier backups are unchanged.'
+  ),
+  BACKUP_KEY_MISSING: entry(
+    761,
+    'not-done',
+    false,
+    'The backup is encrypted, and no matching private key was given.',
+    'Name the file of `ringset backup keygen` with `--identity`.'
+  ),
   TAKEOVER_REFUSED: entry(
     601,
     'not-done',

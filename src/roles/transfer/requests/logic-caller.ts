@@ -1,4 +1,3 @@
-import { ServiceMeter, servedWithinMs } from './service-meter.ts'
 import { type ErrorCode, errorCodeOf, errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { type PendingEntry, PendingTable } from '../../../base/pending-table.ts'
@@ -12,6 +11,7 @@ import { parseSession } from '../../../protocol/session.ts'
 import { carriesMessage, isRetriedInTransit, refusal } from '../../route/message-refusal.ts'
 import { type SetQuota, SetQuotas } from '../../route/set-quotas.ts'
 import { LogicPicker } from './logic-picker.ts'
+import { ServiceMeter, servedWithinMs } from './service-meter.ts'
 import { type Sender, SetLoad } from './set-load.ts'
 
 /** Requests that concern one user; logic checks them and forwards them to a router. */

@@ -1,8 +1,8 @@
-import { StallWatch } from './stall-watch.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { ClientConnection, type ClientTransports } from '../../../net/clients/client-connection.ts'
 import { packet } from '../../../protocol/packets/packet.ts'
 import type { ClientLink, DialEvents, Route } from '../core-env.ts'
+import { StallWatch } from './stall-watch.ts'
 
 /** The recommended "Connection Attempt Delay" of RFC 8305, section 5. */
 const staggerMs = 250

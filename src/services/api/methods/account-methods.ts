@@ -1,7 +1,9 @@
-import { RingsetError } from '../../../base/errors.ts'
+import { RingsetError, reasonOf } from '../../../base/errors.ts'
 import type { Account } from '../../../protocol/records/account-records.ts'
 import { rolesScope } from '../../../protocol/table/api-keys.ts'
+import { mustBeProduction } from '../../../protocol/table/lineage.ts'
 import { type AccountGuard, accountUid } from '../../accounts/accounts.ts'
+import { checkRecipient, type MailedLink, mailLink } from '../../accounts/link-mail.ts'
 import { type Call, inRange, type Methods, pageCost, requireIsolation } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
 
@@ -45,11 +47,29 @@ function lifetimeOf({ config }: Call, ttlSeconds: number | undefined, isReset = 
   return isReset ? config.entry.accounts.resetLinkMs : config.entry.accounts.linkMs
 }
 
+/** Checks the address before the account changes. The result sends the link, and never rejects. */
+function mailerOf(call: Call, email: string | undefined, isReset: boolean) {
+  if (email !== undefined) {
+    checkRecipient(call.config, email)
+    mustBeProduction(call.table().table)
+  }
+  return async (link: Omit<MailedLink, 'isReset'>) => {
+    if (email === undefined) return link
+    return await mailLink(call.config, email, { ...link, isReset }).then(
+      () => ({ ...link, mailed: true }),
+      error => ({ ...link, mailed: false, mailError: reasonOf(error).slice(0, 200) })
+    )
+  }
+}
+
+const mailText = (email?: string): string => (email ? `, by mail to ${email}` : '')
+
 export const accountMethods = {
   inviteAccount: {
     audit: {
       of: 'all',
-      title: ({ uid, role }) => `Invite ${uid}${role ? ` with the role ${role}` : ''}`
+      title: ({ uid, role, email }) =>
+        `Invite ${uid}${role ? ` with the role ${role}` : ''}${mailText(email)}`
     },
     resolve,
     names,
@@ -58,31 +78,33 @@ export const accountMethods = {
       const role = request.role as Account['role'] | undefined
       const guard = linkGuard(call, uid)
       guard?.(role)
+      const mail = mailerOf(call, request.email, false)
       inRange('the length of name', name.length, 0, nameLength)
       // An invitation can also replace the link of a reset.
       const lifetimeMs = lifetimeOf(call, ttlSeconds, (await call.accounts.get(uid))?.link?.isReset)
-      return { uid, ...(await call.accounts.invite(uid, { name, role }, lifetimeMs, guard)) }
+      return mail({ uid, ...(await call.accounts.invite(uid, { name, role }, lifetimeMs, guard)) })
     }
   },
   resetAccount: {
     audit: {
       of: 'all',
-      title: ({ uid, secondFactors }) =>
-        `Reset ${secondFactors ? 'the second factors of ' : ''}${uid}`
+      title: ({ uid, secondFactors, email }) =>
+        `Reset ${secondFactors ? 'the second factors of ' : ''}${uid}${mailText(email)}`
     },
     resolve,
     names,
-    async run({ uid, secondFactors, ttlSeconds }, call) {
+    async run({ uid, secondFactors, ttlSeconds, email }, call) {
       const { accounts, backend } = call
       const guard = linkGuard(call, uid)
       const lifetimeMs = lifetimeOf(call, ttlSeconds, true)
+      const mail = mailerOf(call, email, true)
       const before = await accounts.get(uid)
       guard?.(before?.role)
       // Also before, so that a crash cannot leave the old sign-ins.
       if (before?.passwordHash) await backend.signOut(uid)
       const link = await accounts.reset(uid, lifetimeMs, secondFactors, guard)
       await backend.signOut(uid)
-      return { uid, ...link }
+      return mail({ uid, ...link })
     }
   },
   setAccountRole: {

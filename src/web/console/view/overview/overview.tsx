@@ -24,6 +24,15 @@ export function OverviewPage({ now }: { readonly now: Overview }) {
         ))}
         {now.relays.length > 0 && <Relays now={now} />}
         <Problems now={now} />
+        {now.scaling && (
+          <Card title="Recommendation">
+            <ul class="effects">
+              <li>
+                <Prose text={now.scaling} />
+              </li>
+            </ul>
+          </Card>
+        )}
       </div>
     </div>
   )
@@ -45,8 +54,9 @@ function Verdict({ now }: { readonly now: Overview }) {
       </span>
       <div role="status">
         <h1>
-{!unknown && `${now.verdict.service}. `}
-<span>{title}</span></h1>
+          {!unknown && `${now.verdict.service}. `}
+          <span>{title}</span>
+        </h1>
         <p>
           <Prose text={sentence(detail)} />
         </p>

@@ -1,0 +1,125 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Command } from 'commander'
+import { RingsetError } from '../../../src/base/errors.ts'
+import { autoscale, watermarks } from '../../../src/config/schema/tuning-schema.ts'
+import type { Advice, ScaleSettings } from '../../../src/operations/autoscale/advice.ts'
+import { applyStep, needsCommand } from '../../../src/operations/autoscale/apply-step.ts'
+import { advise } from '../../../src/operations/autoscale/measured-load.ts'
+import type { SetTarget } from '../../../src/operations/launch/set-change.ts'
+import { failureText } from '../../../src/services/audit/audit-log.ts'
+import type { ClusterControl } from '../../../src/services/control/cluster-control.ts'
+import { ClusterHistory, historyStepMs } from '../../../src/services/control/history.ts'
+import { SettingsOperator } from '../../../src/services/control/operators/settings-operator.ts'
+import { type JsonOptions, withData, withExample, withJson } from '../../options.ts'
+import { clean, note, print } from '../../output/terminal.ts'
+import { type SetTargetOptions, withSetTarget } from '../../set-target.ts'
+import { StopSignals } from '../../stop-signals.ts'
+import { sampleOf } from '../../target.ts'
+
+interface Options extends SetTargetOptions, JsonOptions {
+  readonly apply?: true
+  readonly once?: true
+  readonly command?: string
+}
+
+export function configureAutoscale(command: Command): void {
+  command
+    .option('--apply', 'make the changes, until Ctrl-C; without this, only recommend')
+    .option('--once', 'with --apply: make at most one change')
+    .option('--command <command>', 'shell command that provides and removes nodes and machines')
+    .option('-c, --config <file>', 'configuration file, for a cluster that `up` did not start')
+    .option('--credential <file>', 'credential file for --config (default: the one in --data)')
+  withExample(withJson(withData(command)), 'ringset autoscale', 'ringset autoscale --apply')
+  command.action((options: Options) => new Autoscaler(options).run())
+}
+
+class Autoscaler {
+  readonly #options: Options
+  readonly #history = new ClusterHistory()
+  readonly #signals = new StopSignals()
+  /** A step that has failed, or a command, may leave the routing table unchanged. */
+  #restsUntilMs = 0
+  #shown = ''
+
+  constructor(options: Options) {
+    this.#options = options
+  }
+
+  async run(): Promise<void> {
+    const { apply, once } = this.#options
+    const { stop: signal, hurry } = this.#signals
+    hurry.addEventListener('abort', () => process.exit(1))
+    if (!apply || once) return await this.#turn()
+    // A wrong option fails at once. Later failures of the cluster may pass.
+    await withSetTarget(this.#options, ({ control }) => sampleOf(control), true)
+    while (!signal.aborted) {
+      await this.#turn().catch(error => {
+        if (!(error instanceof RingsetError)) throw error
+        this.#show({ text: failureText(error) }, 'failed')
+      })
+      const pauseMs = Math.max(historyStepMs, this.#restsUntilMs - performance.now())
+      await sleep(pauseMs, undefined, { signal }).catch(() => {})
+    }
+  }
+
+  async #turn(): Promise<void> {
+    const { apply, command, json } = this.#options
+    const first = await withSetTarget(this.#options, target => this.#look(target), true)
+    if (!apply || !first.isPossible) {
+      const isNew = this.#show(first.advice, 'advice')
+      if (!isNew || json || first.advice.step === undefined) return
+      return note(
+        `Nothing was changed: that needs --apply${first.isPossible ? '' : ' and --command'}.`
+      )
+    }
+    await withSetTarget(this.#options, async target => {
+      // Another command may have changed the cluster before this one got the lock.
+      const { advice, isPossible, coolDownMs } = await this.#look(target)
+      if (!isPossible) return
+      this.#show(advice, 'started')
+      await applyStep(target, advice.step!, { command, signal: this.#signals.stop }).finally(() => {
+        this.#restsUntilMs = performance.now() + coolDownMs
+      })
+      this.#show({ ...advice, text: 'Done.' }, 'done')
+    })
+  }
+
+  async #look(target: SetTarget) {
+    const { control } = target
+    const sample = await sampleOf(control)
+    const [settings] = await Promise.all([
+      settingsOf(control),
+      this.#history.fetch(control, sample)
+    ])
+    const advice = advise(sample, this.#history, settings)
+    const { step } = advice
+    const isPossible = step && (this.#options.command !== undefined || !needsCommand(step, target))
+    return { advice, isPossible, coolDownMs: settings.autoscale.coolDownMs }
+  }
+
+  /** Prints nothing if only figures have changed. */
+  #show({ text, step }: Advice, state: 'advice' | 'started' | 'done' | 'failed'): boolean {
+    const { json, apply } = this.#options
+    const gist = state + text.replace(/ \d+/g, '')
+    if (gist === this.#shown) return false
+    this.#shown = gist
+    if (json) print(JSON.stringify({ text, step, state }))
+    else print(`${apply ? `${new Date().toISOString()} ` : ''}${clean(text)}`)
+    return true
+  }
+}
+
+/** The values in force, which may differ from the file. */
+async function settingsOf(control: ClusterControl): Promise<ScaleSettings> {
+  const { settings } = await new SettingsOperator(control).get()
+  const section = (prefix: string) =>
+    Object.fromEntries(
+      settings.flatMap(({ name, value }) =>
+        name.startsWith(prefix) ? [[name.slice(prefix.length), value]] : []
+      )
+    )
+  return {
+    autoscale: autoscale.loose().parse(section('autoscale.')),
+    watermarks: watermarks.loose().parse(section('watermarks.'))
+  }
+}

@@ -1,0 +1,46 @@
+import { z } from 'zod'
+import { count, file, line, listOf, text } from './fields.ts'
+
+const kept = (initial: number, period: string) =>
+  count(
+    { initial, min: 0, max: 1_000 },
+    {
+      about: `Also keep the newest backup of this many ${period} that have one, in UTC.`,
+      tradeOff: 'Deleted messages and erased users remain in backups for as long.'
+    }
+  )
+
+const recipient = z.string().regex(/^age1[a-z0-9]{58}$/, { error: 'must be a public key of age' })
+
+/** For `ringset backup run`. The nodes do not use it. */
+export const backup = z.strictObject({
+  to: line(1_000, {
+    about:
+      'The repository of [scheduled backups](../operate/backup.md#scheduled-backups): the absolute path of a folder, or the address of an S3 bucket, such as `https://s3.example.com/bucket/prefix`.',
+    tradeOff: 'A repository on the machines of the cluster is lost with them.'
+  }),
+  region: text('us-east-1', 64, {
+    about: 'Region of the bucket.',
+    tradeOff: 'Most stores other than that of Amazon accept the default.'
+  }),
+  credentialsFile: file({
+    about: 'For a bucket: file with two lines, the id of the access key and its secret.',
+    tradeOff: 'The key must list, read, write and delete objects.'
+  }),
+  recipients: listOf(recipient, 16, {
+    about: 'A public key for which backups are encrypted. `ringset backup keygen` makes one.',
+    tradeOff: 'Without one of the private keys, no backup can be restored.'
+  }),
+  keepLast: count(
+    { initial: 3, min: 1, max: 1_000 },
+    {
+      about: 'Number of the newest backups that are kept.',
+      tradeOff: 'Each has all messages. The files of messages are stored once for all.'
+    }
+  ),
+  keepDaily: kept(7, 'days'),
+  keepWeekly: kept(4, 'weeks'),
+  keepMonthly: kept(0, 'months')
+})
+
+export type BackupSettings = z.output<typeof backup>

@@ -1,0 +1,128 @@
+import { type ClientRequest, Agent as HttpAgent, request as httpRequest } from 'node:http'
+import { Agent as HttpsAgent, request as httpsRequest, type RequestOptions } from 'node:https'
+import { isIP } from 'node:net'
+import type { Duplex } from 'node:stream'
+import { type ConnectionOptions, connect } from 'node:tls'
+import { hostPort, isLoopback } from '../base/host-port.ts'
+import { NetworkBlock } from './clients/network-block.ts'
+
+/** Below the 5 s after which many servers close an unused connection. */
+const agentOptions = { keepAlive: true, timeout: 4_000 }
+const tunnelTimeoutMs = 15_000
+
+const bare = (host: string): string => host.replace(/^\[|\]$/g, '')
+const portOf = ({ port, protocol }: URL): string => port || (protocol === 'https:' ? '443' : '80')
+
+/**
+ * The proxy that `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY` select, also in lower case. Loopback
+ * needs none. Throws if the variable is no HTTP address.
+ */
+export function proxyFor(url: URL, env = process.env): URL | undefined {
+  const read = (name: string): string => env[name.toLowerCase()] || env[name] || ''
+  const name = url.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY'
+  const given = read(name)
+  if (given === '' || isLoopback(bare(url.hostname))) return undefined
+  const exceptions = read('NO_PROXY')
+    .toLowerCase()
+    .split(/[\s,]+/)
+  if (exceptions.some(entry => entry !== '' && covers(entry, url))) return undefined
+  const address = given.includes('://') ? given : `http://${given}`
+  if (/^https?:/.test(address) && URL.canParse(address)) return new URL(address)
+  // The value may contain a password.
+  throw new Error(`${name} is not an http or https URL`)
+}
+
+/**
+ * @param entry `*`, an address, a network, or a domain with its subdomains; perhaps with a port.
+ */
+function covers(entry: string, url: URL): boolean {
+  const host = bare(url.hostname)
+  const [, name = entry, port = portOf(url)] = /^([^:]+|\[.+\]):(\d+)$/.exec(entry) ?? []
+  if (port !== portOf(url)) return false
+  if (isIP(bare(name).split('/')[0]!)) {
+    return isIP(host) !== 0 && new NetworkBlock(bare(name)).contains(host)
+  }
+  return name === '*' || `.${host}`.endsWith(`.${name.replace(/^\*?\./, '')}`)
+}
+
+/** Reusable connections to HTTP servers, through the proxy of the environment if there is one. */
+export class HttpConnections {
+  readonly #http = new HttpAgent(agentOptions)
+  readonly #https = new HttpsAgent(agentOptions)
+  #tunnels: TunnelAgent | undefined
+
+  /** @param address the proxy connects to this IP address, and does not look up the name. */
+  request(url: URL, options: RequestOptions, address?: string): ClientRequest {
+    const proxy = proxyFor(url)
+    if (proxy === undefined) return this.#send(url, options)
+    const target = new URL(url)
+    if (address !== undefined) target.host = hostPort(address, Number(portOf(url)))
+    const headers = { ...options.headers, host: url.host }
+    if (url.protocol === 'https:') {
+      this.#tunnels ??= new TunnelAgent(proxy)
+      return httpsRequest(target, { ...options, headers, agent: this.#tunnels })
+    }
+    const path = target.origin + url.pathname + url.search
+    const forwarded = { ...options, ...toProxy(proxy, headers), path, auth: userOf(url) }
+    return this.#send(new URL(proxy.origin), forwarded)
+  }
+
+  /** Ends all connections, and with them the requests in progress. */
+  close(): void {
+    for (const agent of [this.#http, this.#https, this.#tunnels]) agent?.destroy()
+  }
+
+  #send(url: URL, options: RequestOptions): ClientRequest {
+    return url.protocol === 'https:'
+      ? httpsRequest(url, { ...options, agent: this.#https })
+      : httpRequest(url, { ...options, agent: this.#http })
+  }
+}
+
+function userOf({ username, password }: URL): string | undefined {
+  return username === '' ? undefined : decodeURIComponent(`${username}:${password}`)
+}
+
+function toProxy(proxy: URL, headers: object): RequestOptions {
+  const user = userOf(proxy)
+  const proof = user && { 'proxy-authorization': `Basic ${Buffer.from(user).toString('base64')}` }
+  // By default, Node would expect a certificate for the name in `host`.
+  const servername = isIP(bare(proxy.hostname)) ? '' : proxy.hostname
+  return { headers: { ...headers, ...proof }, servername }
+}
+
+/** TLS inside a tunnel of CONNECT (RFC 9110, 9.3.6). */
+class TunnelAgent extends HttpsAgent {
+  readonly #proxy: URL
+
+  constructor(proxy: URL) {
+    super(agentOptions)
+    this.#proxy = proxy
+  }
+
+  override createConnection(
+    options: RequestOptions,
+    done?: (error: Error | null, socket: Duplex) => void
+  ): undefined {
+    const proxy = this.#proxy
+    const path = hostPort(options.host!, Number(options.port))
+    const send = proxy.protocol === 'https:' ? httpsRequest : httpRequest
+    const tunnel = { ...toProxy(proxy, { host: path }), method: 'CONNECT', path, agent: false }
+    const request = send(proxy.origin, tunnel)
+    const timer = setTimeout(() => request.destroy(new Error('no answer')), tunnelTimeoutMs)
+    const fail = (why: string): void => {
+      clearTimeout(timer)
+      done!(new Error(`the proxy ${proxy.host} has failed: ${why}`), undefined as never)
+    }
+    request.on('error', ({ message }) => fail(message))
+    request.on('connect', ({ statusCode }, socket) => {
+      if (statusCode !== 200) {
+        socket.destroy()
+        return fail(`status ${statusCode}`)
+      }
+      clearTimeout(timer)
+      done!(null, connect({ ...(options as ConnectionOptions), socket }))
+    })
+    request.end()
+  }
+}

@@ -1,0 +1,109 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { RingsetError } from '../../base/errors.ts'
+import {
+  type CarriedSlots,
+  SetOperator,
+  type SetWork
+} from '../../services/control/operators/set-operator.ts'
+import { SlotOperator } from '../../services/control/operators/slot-operator.ts'
+import { TransferOperator } from '../../services/control/operators/transfer-operator.ts'
+import { placesOf } from '../launch/running-cluster.ts'
+import {
+  addGateway,
+  bringSet,
+  planSet,
+  retireNode,
+  retireSet,
+  type SetTarget
+} from '../launch/set-change.ts'
+import { freeSetId } from '../launch/set-layout.ts'
+import type { Step } from './advice.ts'
+
+const operatorTimeoutMs = 60_000
+const commandTimeoutMs = 30 * 60_000
+/** Fewer than by hand, because the cluster is busy. */
+const atOnce = 8
+
+export interface ApplyOptions extends SetWork {
+  /** A shell command that provides and removes nodes: see docs/operate/autoscale.md. */
+  readonly command?: string | undefined
+}
+
+/** Whether only the operator's command can do this step. */
+export function needsCommand(step: Step, { local }: SetTarget): boolean {
+  return step.do === 'add-machine' || (step.do !== 'move' && local === undefined)
+}
+
+/** Throws NODE_FAILED if the command fails, CANCELLED, and the errors of the operators. */
+export async function applyStep(
+  target: SetTarget,
+  step: Step,
+  options: ApplyOptions
+): Promise<void> {
+  const { control, local } = target
+  const work = { atOnce, ...options }
+  const sets = new SetOperator(control, operatorTimeoutMs)
+  const call = (set = '', node = '') => runCommand(options, { action: step.do, set, node })
+  switch (step.do) {
+    case 'move':
+      return mustBeWhole(await new SlotOperator(control, operatorTimeoutMs).carry(step.moves, work))
+    case 'add-machine':
+      return await call()
+    case 'add-set': {
+      const id = local ? undefined : await unusedSetId(target, sets)
+      if (id !== undefined) {
+        await call(id)
+        control.setNodes(placesOf(target.config()))
+      }
+      return mustBeWhole(await bringSet(target, sets, await planSet(target, sets, id), work))
+    }
+    case 'remove-set':
+      mustBeWhole(await sets.drain(step.set, work))
+      await sets.drainGateways(step.set, work)
+      if (!(await sets.remove(step.set, work))) throw new RingsetError('CANCELLED')
+      return void (await (local ? retireSet(local, step.set) : call(step.set)))
+    case 'add-gateway':
+      return await (local ? addGateway(local, step.set) : call(step.set))
+    case 'remove-gateway':
+      await new TransferOperator(control).drain(step.id)
+      return await (local ? retireNode(local, step.node) : call(step.set, step.node))
+  }
+}
+
+function mustBeWhole({ moved, total }: CarriedSlots): void {
+  if (moved < total) throw new RingsetError('CANCELLED', `${moved} of ${total} slots have moved`)
+}
+
+/** A set that an earlier attempt has prepared, or else a name that no removed set had. */
+async function unusedSetId(target: SetTarget, sets: SetOperator): Promise<string> {
+  const config = target.config()
+  const used = (await sets.table()).sets.map(({ id }) => id)
+  for (;;) {
+    const id =
+      config.sets.find(({ id }) => !used.includes(id))?.id ?? freeSetId(config, used, undefined)
+    try {
+      await sets.mustBeFree(id)
+      return id
+    } catch (error) {
+      if ((error as RingsetError).code !== 'SET_USED') throw error
+      used.push(id)
+    }
+  }
+}
+
+async function runCommand(
+  { command }: ApplyOptions,
+  { action, set, node }: Record<'action' | 'set' | 'node', string>
+): Promise<void> {
+  const env = { ...process.env, RINGSET_ACTION: action, RINGSET_SET: set, RINGSET_NODE: node }
+  const child = spawn(command!, {
+    shell: true,
+    env,
+    stdio: ['ignore', 2, 2],
+    timeout: commandTimeoutMs
+  })
+  const [code, signal] = await once(child, 'exit')
+  if (code !== 0)
+    throw new RingsetError('NODE_FAILED', `the command has ended with ${signal ?? code}`)
+}

@@ -1,0 +1,136 @@
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { AwsV4Signer } from 'aws4fetch'
+import { RingsetError, reasonOf } from '../../../base/errors.ts'
+import { backoffMs } from '../../../base/retry/backoff.ts'
+import type { BackupSettings } from '../../../config/schema/backup-schema.ts'
+import { readKeyFile } from '../../../config/secrets.ts'
+import { replaceFile, syncFolder } from '../../../config/whole-file.ts'
+import { HttpClient } from '../../../net/http-client.ts'
+import { mustHaveRoom } from '../backup-folder.ts'
+
+/** Objects that fit into memory. Names consist of letters, digits and `._-/`. */
+export interface ObjectStore {
+  /** Atomic and durable. */
+  put(name: string, content: Buffer): Promise<void>
+  get(name: string): Promise<Buffer | undefined>
+  /** All names below a prefix that ends with a slash. It may also have names of folders. */
+  list(prefix: string): Promise<string[]>
+  remove(name: string): Promise<void>
+}
+
+const attempts = 5
+const requestMs = 300_000
+const objectBytesMax = 256 * 1024 * 1024
+
+/** @param reserveBytes a folder leaves this much of its disk free. Throws CONFIG_INVALID. */
+export function openObjectStore(settings: BackupSettings, reserveBytes = 0): ObjectStore {
+  const { to, credentialsFile, region } = settings
+  if (to === undefined) throw new RingsetError('CONFIG_INVALID', '`backup.to` is not set')
+  if (!to.includes('://')) return folderStore(to, reserveBytes)
+  if (!/^https?:/.test(to) || !URL.canParse(to) || credentialsFile === undefined) {
+    throw new RingsetError('CONFIG_INVALID', 'a bucket needs an http or https URL, and credentials')
+  }
+  return new Bucket(new URL(to), region, readKeyFile(credentialsFile))
+}
+
+function folderStore(root: string, reserveBytes: number): ObjectStore {
+  // Creating it would hide that its disk is not mounted.
+  if (!existsSync(root)) {
+    throw new RingsetError('REPOSITORY_FAILED', `${root} does not exist: create it, or mount it`)
+  }
+  return {
+    async put(name, content) {
+      const path = join(root, name)
+      await mustHaveRoom(root, reserveBytes + content.length)
+      const made = mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
+      replaceFile(path, content)
+      if (made === undefined) return
+      for (let at = dirname(name); at !== '.'; at = dirname(at)) syncFolder(join(root, dirname(at)))
+    },
+    get: async name => (existsSync(join(root, name)) ? readFileSync(join(root, name)) : undefined),
+    async list(prefix) {
+      const folder = join(root, prefix)
+      if (!existsSync(folder)) return []
+      return readdirSync(folder, { recursive: true }).map(name => prefix + name)
+    },
+    async remove(name) {
+      rmSync(join(root, name), { force: true })
+      try {
+        rmdirSync(join(root, dirname(name)))
+      } catch {
+        // It has other objects.
+      }
+    }
+  }
+}
+
+class Bucket implements ObjectStore {
+  readonly #http = new HttpClient()
+  readonly #url: string
+  /** Of all keys: empty, or with a slash at the end. */
+  readonly #prefix: string
+  readonly #account
+
+  constructor({ origin, hostname, pathname }: URL, region: string, credentials: string) {
+    const parts = pathname.split('/').filter(part => part !== '')
+    const isVirtualHosted = /\.s3[.-]/.test(hostname) || parts.length === 0
+    this.#url = isVirtualHosted ? origin : `${origin}/${parts.shift()}`
+    this.#prefix = parts.map(part => `${part}/`).join('')
+    const [accessKeyId = '', secretAccessKey = ''] = credentials.split(/\s+/)
+    this.#account = { accessKeyId, secretAccessKey, region, service: 's3', cache: new Map() }
+  }
+
+  async put(name: string, content: Buffer): Promise<void> {
+    await this.#request('PUT', `/${this.#prefix}${name}`, content)
+  }
+
+  get(name: string): Promise<Buffer | undefined> {
+    return this.#request('GET', `/${this.#prefix}${name}`)
+  }
+
+  async remove(name: string): Promise<void> {
+    await this.#request('DELETE', `/${this.#prefix}${name}`)
+  }
+
+  async list(prefix: string): Promise<string[]> {
+    const names: string[] = []
+    const base = decodeURIComponent(this.#prefix)
+    let query = `?list-type=2&prefix=${encodeURIComponent(base + prefix)}`
+    for (const first = query; ; ) {
+      const page = `${await this.#request('GET', query)}`
+      const values = (tag: string): string[] =>
+        [...page.matchAll(new RegExp(`<${tag}>([^<]*)<`, 'g'))].map(([, value]) => value!)
+      for (const key of values('Key')) names.push(key.slice(base.length))
+      if (values('IsTruncated')[0] === 'false') return names
+      const [token] = values('NextContinuationToken')
+      if (!token) throw new RingsetError('REPOSITORY_FAILED', `${this.#url} sends no whole list`)
+      query = `${first}&continuation-token=${encodeURIComponent(token)}`
+    }
+  }
+
+  /** Undefined if the object does not exist. */
+  async #request(method: string, path: string, body?: Buffer): Promise<Buffer | undefined> {
+    for (let attempt = 1; ; attempt++) {
+      const signer = new AwsV4Signer({ ...this.#account, method, url: this.#url + path })
+      const { url, headers } = await signer.sign()
+      const request = { method, headers: Object.fromEntries(headers), ...(body && { body }) }
+      const answer = await this.#http
+        .request(url, { ...request, timeoutMs: requestMs, answerBytes: objectBytesMax })
+        .catch(reasonOf)
+      let reason = `${answer}`
+      if (typeof answer !== 'string') {
+        const { status } = answer
+        if (status < 300) return answer.body
+        const code = /<Code>(\w+)</.exec(answer.body.toString('utf8', 0, 4_096))?.[1] ?? ''
+        if (code === 'NoSuchKey' && method !== 'PUT') return undefined
+        reason = `status ${status} ${code}`
+        if (status < 500 && status !== 408 && status !== 429) attempt = attempts
+      }
+      if (attempt === attempts)
+        throw new RingsetError('REPOSITORY_FAILED', `${this.#url}: ${reason}`)
+      await sleep(backoffMs(attempt, 200, 5_000))
+    }
+  }
+}

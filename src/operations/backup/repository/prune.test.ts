@@ -1,0 +1,39 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { backup } from '../../../config/schema/backup-schema.ts'
+import { openObjectStore } from './object-store.ts'
+import { keptOf, prune } from './prune.ts'
+import { backupName, Repository } from './repository.ts'
+
+it('keeps the newest backup of each period, also after one with a wrong time', () => {
+  const days = Array.from({ length: 60 }, (_, i) => ({ atMs: Date.UTC(2026, 2, 4 - i) }))
+  const policy = { keepLast: 1, keepDaily: 3, keepWeekly: 4, keepMonthly: 3 }
+  const kept = [...keptOf([{ atMs: Date.UTC(2099, 0) }, ...days], policy)]
+  const dates = kept.map(({ atMs }) => new Date(atMs).toISOString().slice(5, 10))
+  expect(dates).toEqual(['01-01', '03-04', '03-03', '03-01', '02-22', '02-28'])
+})
+
+it('spares other clusters, and all files while another run is unfinished', async () => {
+  const to = mkdtempSync(join(tmpdir(), 'ringset-repository-'))
+  onTestFinished(() => rmSync(to, { recursive: true }))
+  const settings = backup.parse({ to, keepLast: 1, keepDaily: 0, keepWeekly: 0 })
+  const repository = new Repository(openObjectStore(settings))
+  const file = 'files/aa/plain/unused.0'
+  const add = async (day: number, clusterId: string) => {
+    const atMs = Date.UTC(2026, 0, day)
+    const name = backupName(atMs, clusterId)
+    await repository.writeIndex(name, { format: 1, recipients: [], entries: [], files: [] })
+    return (await prune(repository, { name, atMs, clusterId }, [file], settings)).length
+  }
+  await add(1, 'bb')
+  await repository.store.put(file, Buffer.alloc(1))
+  await repository.store.put(
+    `backups/${backupName(Date.UTC(2026, 0, 1), 'aa')}/started`,
+    Buffer.alloc(1)
+  )
+  expect([await add(2, 'aa'), await repository.store.get(file)]).toEqual([0, Buffer.alloc(1)])
+  expect([await add(9, 'aa'), await repository.store.get(file)]).toEqual([2, undefined])
+  expect((await repository.backups()).map(({ clusterId }) => clusterId)).toEqual(['aa', 'bb'])
+})

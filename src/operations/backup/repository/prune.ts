@@ -1,0 +1,59 @@
+import type { BackupSettings } from '../../../config/schema/backup-schema.ts'
+import { filesPrefix, partsOf, type Repository, type StoredBackup } from './repository.ts'
+
+const dayMs = 86_400_000
+/** An incomplete backup that is older counts as abandoned. */
+const abandonedMs = 2 * dayMs
+
+type Policy = Pick<BackupSettings, 'keepLast' | 'keepDaily' | 'keepWeekly' | 'keepMonthly'>
+
+/**
+ * The backups that a policy keeps. It counts periods that have a backup, so neither a pause of the
+ * schedule nor a wrong clock deletes all older ones.
+ * @param backups newest first.
+ */
+export function keptOf<T extends Pick<StoredBackup, 'atMs'>>(backups: T[], policy: Policy): Set<T> {
+  const kept = new Set(backups.slice(0, policy.keepLast))
+  const keep = (count: number, periodOf: (atMs: number) => number | string): void => {
+    const periods = backups.map(({ atMs }) => periodOf(atMs))
+    const newest = backups.filter((_, i) => periods[i] !== periods[i - 1])
+    for (const backup of newest.slice(0, count)) kept.add(backup)
+  }
+  keep(policy.keepDaily, atMs => Math.floor(atMs / dayMs))
+  // 1970 began on a Thursday.
+  keep(policy.keepWeekly, atMs => Math.floor((atMs / dayMs + 3) / 7))
+  keep(policy.keepMonthly, atMs => new Date(atMs).toISOString().slice(0, 7))
+  return kept
+}
+
+/**
+ * Deletes old backups of one cluster, and the files that no backup has. Returns their names.
+ * @param newest the backup that was just verified.
+ * @param earlierFiles the objects from before its start. Later ones may belong to another run.
+ */
+export async function prune(
+  repository: Repository,
+  newest: Pick<StoredBackup, 'name' | 'clusterId' | 'atMs'>,
+  earlierFiles: Iterable<string>,
+  policy: Policy
+): Promise<string[]> {
+  const all = (await repository.backups()).filter(one => one.clusterId === newest.clusterId)
+  const kept = keptOf(
+    all.filter(({ isComplete }) => isComplete),
+    policy
+  )
+  const running = all.filter(one => !one.isComplete && newest.atMs - one.atMs < abandonedMs)
+  for (const backup of all) if (backup.name === newest.name) kept.add(backup)
+  const unused = new Set(running.length > 0 ? [] : earlierFiles)
+  // A damaged index ends the pruning before anything is deleted.
+  for (const { name, clusterId } of kept) {
+    const { files, recipients } = await repository.index(name)
+    const prefix = filesPrefix(clusterId, recipients)
+    for (const [id, size] of files)
+      for (const part of partsOf(prefix + id, size)) unused.delete(part)
+  }
+  const old = all.filter(one => !kept.has(one) && !running.includes(one))
+  for (const backup of old) await repository.remove(backup)
+  for (const object of unused) await repository.store.remove(object)
+  return old.map(({ name }) => name)
+}

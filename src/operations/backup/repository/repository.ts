@@ -1,0 +1,191 @@
+import { createHash } from 'node:crypto'
+import { gunzipSync, gzipSync } from 'node:zlib'
+import { Decrypter, Encrypter } from 'age-encryption'
+import { z } from 'zod'
+import { RingsetError, reasonOf } from '../../../base/errors.ts'
+import { isFileId } from '../../../protocol/files.ts'
+import type { ObjectStore } from './object-store.ts'
+
+/*
+ * The objects of a repository (ADR 187):
+ *
+ *   backups/NAME/started       while the backup is written
+ *   backups/NAME/I.PART        file I of its folder, in the order of the index
+ *   backups/NAME/index         written last: the backup is complete
+ *   files/CLUSTER/KEYS/ID.PART a file of a message, for all backups with the same recipients
+ *
+ * NAME is the time and the cluster id. Each object ends with the SHA-256 of its name and content,
+ * so it can be checked without a private key. Only parts are encrypted.
+ */
+
+const partBytes = 8 * 1024 * 1024
+const sumBytes = 32
+const size = z.int().nonnegative()
+
+const indexSchema = z.object({
+  format: z.literal(1),
+  recipients: z.array(z.string().regex(/^\w+$/)),
+  /** Name and size of each file of the folder. */
+  entries: z.array(z.tuple([z.string().regex(/^\w[\w.%-]*$/), size])),
+  /** Id and size of each file of a message. */
+  files: z.array(z.tuple([z.string().refine(isFileId), size]))
+})
+
+export type BackupIndex = z.infer<typeof indexSchema>
+
+export interface StoredBackup {
+  readonly name: string
+  readonly clusterId: string
+  readonly atMs: number
+  readonly isComplete: boolean
+  readonly objects: readonly string[]
+}
+
+export function backupName(atMs: number, clusterId: string): string {
+  return `${new Date(atMs).toISOString().replaceAll(':', '-')}-${clusterId}`
+}
+
+export function filesPrefix(clusterId: string, recipients: readonly string[]): string {
+  const keys = createHash('sha256').update(`${recipients.toSorted()}`).digest('hex').slice(0, 16)
+  return `files/${clusterId}/${recipients.length === 0 ? 'plain' : keys}/`
+}
+
+/** The objects that hold content of this size. */
+export function partsOf(name: string, sizeBytes: number): string[] {
+  return Array.from({ length: Math.ceil(sizeBytes / partBytes) }, (_, i) => `${name}.${i}`)
+}
+
+/** Calls reject with REPOSITORY_FAILED, BACKUP_DAMAGED and BACKUP_KEY_MISSING. */
+export class Repository {
+  readonly store: ObjectStore
+  writtenBytes = 0
+
+  constructor(store: ObjectStore) {
+    this.store = store
+  }
+
+  /** Of all clusters, newest first. */
+  async backups(): Promise<StoredBackup[]> {
+    const objects = new Map<string, string[]>()
+    for (const object of await this.store.list('backups/')) {
+      const name = /^backups\/([\d-]{10}T[\d.-]{12}Z-[0-9a-f]+)\/[\w.]+$/.exec(object)?.[1]
+      if (name !== undefined) objects.set(name, [...(objects.get(name) ?? []), object])
+    }
+    const all = [...objects].map(([name, objects]) => ({
+      name,
+      objects,
+      clusterId: name.slice(25),
+      atMs: Date.parse(name.slice(0, 11) + name.slice(11, 24).replaceAll('-', ':')),
+      isComplete: objects.includes(`backups/${name}/index`)
+    }))
+    return all.filter(({ atMs }) => atMs > 0).sort((a, b) => b.atMs - a.atMs)
+  }
+
+  async index(name: string): Promise<BackupIndex> {
+    const json = JSON.parse(`${gunzipSync(await this.#read(`backups/${name}/index`))}`)
+    if (json.format > 1) throw new RingsetError('FORMAT_TOO_NEW', `a newer version wrote ${name}`)
+    const { data } = indexSchema.safeParse(json)
+    if (data === undefined) throw damaged(`backups/${name}/index`)
+    return data
+  }
+
+  writeIndex(name: string, index: BackupIndex): Promise<void> {
+    return this.#write(`backups/${name}/index`, gzipSync(JSON.stringify(index)))
+  }
+
+  /** The index goes first, so that a remainder does not count as a backup. */
+  async remove({ name, objects }: StoredBackup): Promise<void> {
+    for (const one of new Set([`backups/${name}/index`, ...objects])) await this.store.remove(one)
+  }
+
+  /** The last part is written only if `pieces` ends without an error. */
+  async writeParts(
+    name: string,
+    pieces: AsyncIterable<Buffer>,
+    recipients: readonly string[]
+  ): Promise<void> {
+    const encrypter = encrypterFor(recipients)
+    let [held, heldBytes, count] = [[] as Buffer[], 0, 0]
+    const flush = async (): Promise<void> => {
+      const all = Buffer.concat(held)
+      const part = all.subarray(0, partBytes)
+      held = [all.subarray(part.length)]
+      heldBytes -= part.length
+      await this.#write(`${name}.${count++}`, encrypter ? await encrypter.encrypt(part) : part)
+    }
+    for await (const piece of pieces) {
+      held.push(piece)
+      heldBytes += piece.length
+      while (heldBytes > partBytes) await flush()
+    }
+    if (heldBytes > 0) await flush()
+  }
+
+  async *readParts(name: string, sizeBytes: number, key?: Decrypter): AsyncGenerator<Buffer> {
+    let readBytes = 0
+    for (const object of partsOf(name, sizeBytes)) {
+      const stored = await this.#read(object)
+      const part = key ? Buffer.from(await key.decrypt(stored).catch(throwWrongKey)) : stored
+      readBytes += part.length
+      yield part
+    }
+    if (readBytes !== sizeBytes) throw damaged(name)
+  }
+
+  async isIntact(object: string): Promise<boolean> {
+    return (await this.#contentOf(object)) !== undefined
+  }
+
+  /** Also reads the object back. */
+  async #write(name: string, content: Uint8Array): Promise<void> {
+    await this.store.put(name, Buffer.concat([content, sumOf(name, content)]))
+    this.writtenBytes += content.length
+    if (await this.isIntact(name)) return
+    await this.store.remove(name)
+    throw damaged(name)
+  }
+
+  async #read(name: string): Promise<Buffer> {
+    const content = await this.#contentOf(name)
+    if (content === undefined) throw damaged(name)
+    return content
+  }
+
+  async #contentOf(name: string): Promise<Buffer | undefined> {
+    const stored = (await this.store.get(name)) ?? Buffer.alloc(0)
+    const content = stored.subarray(0, -sumBytes)
+    return sumOf(name, content).equals(stored.subarray(-sumBytes)) ? content : undefined
+  }
+}
+
+/** @param text a file of identities, as `age-keygen` writes it. */
+export function decrypterFor(text: string): Decrypter {
+  const decrypter = new Decrypter()
+  try {
+    for (const key of text.match(/^AGE-SECRET-KEY-\S+/gm) ?? []) decrypter.addIdentity(key)
+  } catch {
+    throwWrongKey('it is malformed')
+  }
+  return decrypter
+}
+
+function encrypterFor(recipients: readonly string[]): Encrypter | undefined {
+  if (recipients.length === 0) return undefined
+  const encrypter = new Encrypter()
+  try {
+    for (const recipient of recipients) encrypter.addRecipient(recipient)
+  } catch (error) {
+    throw new RingsetError('CONFIG_INVALID', `\`backup.recipients\`: ${reasonOf(error)}`)
+  }
+  return encrypter
+}
+
+function throwWrongKey(cause: unknown): never {
+  throw new RingsetError('BACKUP_KEY_MISSING', `the key does not fit: ${reasonOf(cause)}`)
+}
+
+const sumOf = (name: string, content: Uint8Array): Buffer =>
+  createHash('sha256').update(`${name}\n`).update(content).digest()
+
+const damaged = (path: string): RingsetError =>
+  new RingsetError('BACKUP_DAMAGED', `${path} is missing or damaged in the repository`, { path })

@@ -1,0 +1,155 @@
+import { createReadStream, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { RingsetError } from '../../../base/errors.ts'
+import type { BackupSettings } from '../../../config/schema/backup-schema.ts'
+import type { ClusterControl } from '../../../services/control/cluster-control.ts'
+import { clusterStatus } from '../../../services/control/cluster-status.ts'
+import { filesName, type NamedFile } from '../backup-files.ts'
+import { type BackupOptions, type CreatedBackup, createBackup } from '../create-backup.ts'
+import { verifyBackup } from '../verify-backup.ts'
+import { prune } from './prune.ts'
+import {
+  type BackupIndex,
+  backupName,
+  filesPrefix,
+  partsOf,
+  type Repository
+} from './repository.ts'
+
+export interface RunOptions extends BackupOptions {
+  readonly settings: BackupSettings
+  /** The share of the files from earlier runs that is read and checked, from 0 to 1. */
+  readonly checkShare: number
+  /** Does nothing if the cluster has a more recent backup in the repository. */
+  readonly unlessWithinMs?: number | undefined
+}
+
+export interface BackupRun extends CreatedBackup {
+  readonly name: string
+  /** Numbers of files of messages. `repaired`: copied again, because their copy was damaged. */
+  readonly copied: number
+  readonly repaired: number
+  /** Names of the deleted backups. */
+  readonly pruned: readonly string[]
+}
+
+/**
+ * Adds a verified backup to a repository, and then prunes it. Returns a name if that backup is
+ * recent enough. Throws NOT_IN_PRODUCTION, and like `createBackup` and `Repository`.
+ */
+export async function runBackup(
+  control: ClusterControl,
+  repository: Repository,
+  options: RunOptions
+): Promise<BackupRun | string> {
+  const { clusterId, mode } = clusterStatus(await control.sample())
+  if (clusterId === '') throw new RingsetError('UNREACHABLE', 'no node of the cluster responds')
+  if (mode !== 'production') throw new RingsetError('NOT_IN_PRODUCTION')
+  const { settings, unlessWithinMs = 0 } = options
+  const atMs = Date.now()
+  const recent = (await repository.backups()).find(
+    one =>
+      one.isComplete && one.clusterId === clusterId && Math.abs(atMs - one.atMs) < unlessWithinMs
+  )
+  if (recent !== undefined) return recent.name
+  const upload = new Upload(repository, backupName(atMs, clusterId), clusterId, options)
+  // /tmp is often in memory.
+  const folder = mkdtempSync(join(process.env.TMPDIR ?? '/var/tmp', 'ringset-backup-'))
+  try {
+    await upload.start()
+    const created = await createBackup(control, folder, {
+      ...options,
+      keepFile: (file, pieces) => upload.keepFile(file, pieces),
+      onWritten: () => upload.finish(folder)
+    })
+    const { name, copied, repaired, earlierFiles } = upload
+    const pruned = await prune(repository, { name, clusterId, atMs }, earlierFiles, settings)
+    return { ...created, name, copied, repaired, pruned }
+  } catch (error) {
+    await upload.abandon().catch(() => {})
+    throw error
+  } finally {
+    rmSync(folder, { recursive: true, force: true })
+  }
+}
+
+class Upload {
+  readonly name: string
+  earlierFiles = new Set<string>()
+  copied = 0
+  repaired = 0
+  readonly #repository: Repository
+  readonly #clusterId: string
+  readonly #options: RunOptions
+  readonly #index: BackupIndex
+  readonly #prefix: string
+
+  constructor(repository: Repository, name: string, clusterId: string, options: RunOptions) {
+    const { recipients } = options.settings
+    this.name = name
+    this.#repository = repository
+    this.#clusterId = clusterId
+    this.#options = options
+    this.#index = { format: 1, recipients, entries: [], files: [] }
+    this.#prefix = filesPrefix(clusterId, recipients)
+  }
+
+  async start(): Promise<void> {
+    await this.#repository.store.put(`backups/${this.name}/started`, Buffer.from('\n'))
+    this.earlierFiles = await this.#storedFiles()
+  }
+
+  /** The content of a file never changes. */
+  async keepFile({ id, sizeBytes }: NamedFile, pieces: AsyncIterable<Buffer>): Promise<void> {
+    const name = this.#prefix + id
+    if (!(await this.#has(partsOf(name, sizeBytes)))) {
+      await this.#repository.writeParts(name, pieces, this.#index.recipients)
+      this.copied++
+    }
+    this.#index.files.push([id, sizeBytes])
+  }
+
+  async finish(folder: string): Promise<void> {
+    const { recipients, entries, files } = this.#index
+    const { signal } = this.#options
+    await verifyBackup(folder)
+    for (const entry of readdirSync(folder).filter(name => name !== filesName)) {
+      const path = join(folder, entry)
+      const name = `backups/${this.name}/${entries.length}`
+      await this.#repository.writeParts(name, createReadStream(path, { signal }), recipients)
+      entries.push([entry, statSync(path).size])
+    }
+    const own = await this.#repository.store.list(`backups/${this.name}/`)
+    const stored = new Set([...own, ...(await this.#storedFiles())])
+    const missing = [
+      ...entries.flatMap(([, size], i) => partsOf(`backups/${this.name}/${i}`, size)),
+      ...files.flatMap(([id, size]) => partsOf(this.#prefix + id, size))
+    ].find(part => !stored.has(part))
+    if (missing) throw new RingsetError('REPOSITORY_FAILED', `the repository has lost ${missing}`)
+    await this.#repository.writeIndex(this.name, this.#index)
+    await this.#repository.store.remove(`backups/${this.name}/started`)
+  }
+
+  /** The copied files of messages remain for the next run. */
+  async abandon(): Promise<void> {
+    const own = (await this.#repository.backups()).find(({ name }) => name === this.name)
+    if (own?.isComplete === false) await this.#repository.remove(own)
+  }
+
+  async #has(parts: readonly string[]): Promise<boolean> {
+    if (!parts.every(part => this.earlierFiles.has(part))) return false
+    if (Math.random() >= this.#options.checkShare) return true
+    for (const part of parts) {
+      this.#options.signal?.throwIfAborted()
+      if (await this.#repository.isIntact(part)) continue
+      this.repaired++
+      return false
+    }
+    return true
+  }
+
+  async #storedFiles(): Promise<Set<string>> {
+    const names = await this.#repository.store.list(`files/${this.#clusterId}/`)
+    return new Set(names.filter(name => /^files\/\w+\/\w+\/[\w-]+\.[\w.]+$/.test(name)))
+  }
+}

@@ -1,0 +1,84 @@
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { connect } from 'node:net'
+import { join } from 'node:path'
+import { programPath } from './programs.ts'
+import { ServerProcess } from './receivers.ts'
+
+abstract class TcpServer extends ServerProcess {
+  protected probe(): Promise<unknown> {
+    const socket = connect(this.port, '127.0.0.1')
+    return once(socket, 'connect').finally(() => socket.destroy())
+  }
+
+  protected file(name: string, text: string): string {
+    writeFileSync(join(this.directory, name), text)
+    return join(this.directory, name)
+  }
+}
+
+/** Debian's `tinyproxy`, with a password. */
+export class Tinyproxy extends TcpServer {
+  get url(): string {
+    return `http://ann:secret@127.0.0.1:${this.port}`
+  }
+
+  get log(): string {
+    return readFileSync(join(this.directory, 'log'), 'utf8')
+  }
+
+  protected spawn(): ChildProcess {
+    const text = `Port ${this.port}\nListen 127.0.0.1\nBasicAuth ann secret\nLogFile "${this.directory}/log"\n`
+    return spawn(programPath('Tinyproxy'), ['-d', '-c', this.file('conf', text)], {
+      stdio: 'ignore'
+    })
+  }
+}
+
+/** Debian's `aiosmtpd`, without TLS. */
+export class MailServer extends TcpServer {
+  get url(): string {
+    return `smtp://127.0.0.1:${this.port}`
+  }
+
+  mails(): string[] {
+    const folder = join(this.directory, 'mail', 'new')
+    const texts = readdirSync(folder).map(name => readFileSync(join(folder, name), 'utf8'))
+    return texts.map(text => text.replace(/=\r?\n/g, '').replaceAll('=3D', '='))
+  }
+
+  protected spawn(): ChildProcess {
+    const options = ['-n', '-l', `127.0.0.1:${this.port}`, '-c', 'aiosmtpd.handlers.Mailbox']
+    return spawn(programPath('aiosmtpd'), [...options, join(this.directory, 'mail')], {
+      stdio: 'ignore'
+    })
+  }
+}
+
+/** Debian's `clickhouse-server`. */
+export class ClickHouse extends TcpServer {
+  get url(): string {
+    return `http://default:secret@127.0.0.1:${this.port}/`
+  }
+
+  /** The rows, with tabs between the columns. */
+  async query(body: string): Promise<string> {
+    const answer = await fetch(`http://127.0.0.1:${this.port}/?password=secret`, {
+      method: 'POST',
+      body
+    })
+    return (await answer.text()).trim()
+  }
+
+  protected spawn(): ChildProcess {
+    const text = `<yandex><path>${this.directory}/</path><timezone>Asia/Tokyo</timezone>
+      <listen_host>127.0.0.1</listen_host><http_port>${this.port}</http_port>
+      <logger><console>1</console></logger><mark_cache_size>1000000</mark_cache_size>
+      <profiles><default/></profiles><quotas><default/></quotas>
+      <users><default><password>secret</password><networks><ip>::/0</ip></networks>
+      <profile>default</profile><quota>default</quota></default></users></yandex>`
+    const options = [`--config-file=${this.file('config.xml', text)}`]
+    return spawn(programPath('ClickHouse'), options, { stdio: 'ignore', cwd: this.directory })
+  }
+}
