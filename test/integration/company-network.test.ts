@@ -27,6 +27,7 @@ beforeAll(async () => {
   test = await TestCluster.start({
     ...config,
     entry: { signIn: 'accounts', publicUrl: `http://127.0.0.1:${port}` },
+    directory: { unknownUsers: 'allow' },
     mail: { url: mail.url, from: 'Chat <chat@example.com>' },
     events: {
       keepMs: 3_600_000,
@@ -60,7 +61,7 @@ it('ClickHouse counts each event once, after a crash and a replay, through the p
       "SELECT max(max_block_number) FROM system.parts WHERE table = 'ringset_events'"
     )
   const before = await inserts()
-  await cli.json('events', 'replay', 'plain')
+  await cli.json('events', 'replay', 'plain', '--from', 'oldest')
   await expect.poll(inserts, patiently).not.toBe(before)
 
   const queries = readFileSync('docs/build/analysis.md', 'utf8').matchAll(/```sql\n(.*?)```/gs)
