@@ -63,7 +63,9 @@ export class HttpConnections {
       return httpsRequest(target, { ...options, headers, agent: this.#tunnels })
     }
     const path = target.origin + url.pathname + url.search
-    const forwarded = { ...options, ...toProxy(proxy, headers), path, auth: userOf(url) }
+    // Some proxies close the connection after each answer, and do not announce it.
+    const once = { ...headers, connection: 'close' }
+    const forwarded = { ...options, ...toProxy(proxy, once), path, auth: userOf(url) }
     return this.#send(new URL(proxy.origin), forwarded)
   }
 
