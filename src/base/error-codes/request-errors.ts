@@ -182,7 +182,7 @@ export const requestErrors = {
     67,
     'not-done',
     true,
-    'The set that owns the slot has no reachable router.',
+    'The set that has this user, group or room is down.',
     'Retry later. Other sets are not affected.'
   ),
   SET_OVERLOADED: entry(

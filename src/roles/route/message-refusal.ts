@@ -24,3 +24,8 @@ export function refusal(error: RingsetError, maybeDone: boolean): RingsetError {
   const text = `cancelled, but it may have taken effect: ${error.message}`
   return new RingsetError('CANCELLED', text, { reason: error.code }, error)
 }
+
+/** Whether an error says that a set is known to be down. Only then it has a delay (ADR 175). */
+export function isOutage(code: ErrorCode, retryAfterMs: number): boolean {
+  return code === 'SET_UNAVAILABLE' && retryAfterMs > 0
+}

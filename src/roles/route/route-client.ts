@@ -1,3 +1,4 @@
+import { outageRetryMs, SetOutages } from './set-outages.ts'
 import { type ErrorCode, errorCodeOf, errorCodes } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
 import { PendingTable } from '../../base/pending-table.ts'
@@ -50,6 +51,7 @@ export class RouteClient {
   readonly #pending: PendingTable<Pending>
   readonly #flows: SetFlows
   readonly #quotas: SetQuotas
+  readonly #outages: SetOutages
   #sequence = 0
   #requests = 0
   #sends = 0
@@ -61,6 +63,14 @@ export class RouteClient {
     this.#pending = new PendingTable<Pending>(env.nowMs(), this.#options.firstAttemptMs)
     this.#quotas = new SetQuotas(this.#options)
     this.#flows = new SetFlows(this.#options, () => env.table())
+    this.#outages = new SetOutages(env, {
+      probe: (slot, payload, how) => this.request({ slot }, 'LOOKUP', payload, how),
+      onDown: setId => {
+        for (const pending of this.#pending.values()) {
+          if (pending.flow?.setId === setId && this.#isRefused(pending)) this.#refuse(pending)
+        }
+      }
+    })
   }
 
   get counters(): RouteCounters {
@@ -68,13 +78,13 @@ export class RouteClient {
       requests: this.#requests,
       sends: this.#sends,
       extraHops: this.#extraHops,
-      pending: this.#pending.size
+      pending: this.#pending.size - this.#outages.probes.size
     }
   }
 
   /**
    * Sends `payload` to the leader of the target's set and retries until an answer, a final error or
-   * the deadline.
+   * the deadline. A request for a slot of a set that is down ends with the next tick.
    */
   request<K extends RequestKind>(
     target: RouteTarget,
@@ -141,6 +151,11 @@ export class RouteClient {
     return this.#flows.leaderOf(setId)
   }
 
+  /** See `SetOutages`. */
+  isDown(setId: string): boolean {
+    return this.#outages.isDown(setId)
+  }
+
   onPeer(peer: EndpointId, up: boolean): void {
     if (!peer.startsWith('router/')) return
     this.#flows.onPeer(peer, up)
@@ -157,6 +172,7 @@ export class RouteClient {
 
   /** Call after a newer table was adopted. */
   onTable(): void {
+    this.#outages.update()
     const view = this.#env.table()
     for (const pending of this.#pending.values()) {
       if (pending.phase === 'sent' || pending.sentEpoch >= view.epoch) continue
@@ -170,6 +186,7 @@ export class RouteClient {
 
   tick(): void {
     this.#pending.advance(this.#env.nowMs(), this.#due)
+    this.#outages.update()
     for (const flow of this.#flows.all()) this.#pump(flow)
   }
 
@@ -181,6 +198,10 @@ export class RouteClient {
   }
 
   readonly #due = (pending: Pending): void => {
+    if (this.#isRefused(pending)) {
+      this.#refuse(pending)
+      return
+    }
     const now = this.#env.nowMs()
     if (pending.phase === 'sent' && now < pending.deadlineAtMs) {
       // The round trip may have grown since the request was sent.
@@ -239,8 +260,24 @@ export class RouteClient {
     pending.flow = flow
     const routers = view.set(setId)?.routers ?? []
     if (routers.length === 0) this.#backOff(pending, 'SET_UNAVAILABLE', 0)
-    else if (flow.admits(pending, this.#flows.probes(flow))) this.#dispatch(pending, flow)
+    else if (this.#isRefused(pending)) {
+      // Not within this call: a caller that repeats the request would block the process.
+      pending.code = 'SET_UNAVAILABLE'
+      this.#wake(pending, this.#env.nowMs())
+    } else if (flow.admits(pending, this.#flows.probes(flow))) this.#dispatch(pending, flow)
     else this.#queue(pending, flow)
+  }
+
+  /** Requests for a whole set, such as leases, are background work and continue to wait. */
+  #isRefused({ setId, flow, payload }: Pending): boolean {
+    if (setId !== undefined || flow === undefined) return false
+    return this.isDown(flow.setId) && !this.#outages.probes.has(payload)
+  }
+
+  #refuse(pending: Pending): void {
+    const code = pending.maybeDone || pending.phase === 'sent' ? 'TIMEOUT' : 'SET_UNAVAILABLE'
+    const facts = { set: pending.flow!.setId, retryAfterMs: outageRetryMs }
+    this.#finish(pending, new RingsetError(code, undefined, facts))
   }
 
   #queue(pending: Pending, flow: SetFlow): void {

@@ -48,6 +48,7 @@ const statuses = {
   FEATURE_DISABLED: 503,
   NO_TABLE: 503,
   OVERLOADED: 503,
+  SET_UNAVAILABLE: 503,
   TIMEOUT: 503,
   UNREACHABLE: 503
 } as const satisfies Partial<Record<ErrorCode, number>>
@@ -61,7 +62,7 @@ export function codedError(thrown: unknown): { error: RingsetError; status: numb
   if (thrown instanceof RingsetError && thrown.code in statuses) {
     return { error: thrown, status: statuses[thrown.code as HttpCode] }
   }
-  // Errors between the servers, such as SET_UNAVAILABLE, which clients need not tell apart.
+  // Errors between the servers, such as NO_LEADER, which clients need not tell apart.
   if (thrown instanceof RingsetError && errorCodes[thrown.code].retry) {
     const code = thrown.outcome === 'unknown' ? 'TIMEOUT' : 'UNREACHABLE'
     return { error: new RingsetError(code, undefined, {}, thrown), status: 503 }

@@ -8,7 +8,7 @@ import { messageBytes } from '../../../protocol/packets/message-header.ts'
 import { type Packet, packet } from '../../../protocol/packets/packet.ts'
 import type { RoleEnv } from '../../../protocol/role.ts'
 import { parseSession } from '../../../protocol/session.ts'
-import { carriesMessage, isRetriedInTransit, refusal } from '../../route/message-refusal.ts'
+import { carriesMessage, isOutage, isRetriedInTransit, refusal } from '../../route/message-refusal.ts'
 import { type SetQuota, SetQuotas } from '../../route/set-quotas.ts'
 import { LogicPicker } from './logic-picker.ts'
 import { ServiceMeter, servedWithinMs } from './service-meter.ts'
@@ -35,6 +35,9 @@ const minBackoffMs = 20
 const maxBackoffMs = 1_000
 /** A request that has waited this long for a shorter queue is refused. */
 const deferMaxMs = 2_000
+
+/** These maintain connections, which continue as soon as their set is back. */
+const waitsForSet = new Set<LogicRequest>(['REGISTER', 'UNREGISTER', 'SYNC'])
 
 /** The requests to one set. */
 interface SetCalls {
@@ -133,8 +136,8 @@ export class LogicCaller {
     const bytes = requestBytes(kind, payload)
     if (!this.#hasRoom(quota, bytes)) {
       // After OVERLOADED a client also pauses its messages to other sets (I-5).
-      const code = load.isSilent ? 'SET_UNAVAILABLE' : 'OVERLOADED'
-      onDone(new RingsetError(code, undefined, { retryAfterMs: 200 }))
+      if (load.isSilent) onDone(new RingsetError('SET_UNAVAILABLE'))
+      else onDone(new RingsetError('OVERLOADED', undefined, { retryAfterMs: 200 }))
       return
     }
     const call = new Call(
@@ -330,6 +333,10 @@ export class LogicCaller {
       return
     }
     if (call.sentTo !== from) return
+    if (isOutage(code, retryAfterMs) && !waitsForSet.has(call.kind)) {
+      this.#finish(call, new RingsetError(call.maybeDone ? 'TIMEOUT' : code, '', { retryAfterMs }))
+      return
+    }
     call.code = code
     if (errorCodes[code].outcome === 'unknown') call.maybeDone = true
     call.avoid = from

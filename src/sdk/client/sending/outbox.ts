@@ -6,7 +6,7 @@ import type { MessageOrder } from '../../../protocol/message-order.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import { hardLimits } from '../../../protocol/packets/layouts.ts'
 import type { MessageHeader } from '../../../protocol/packets/message-header.ts'
-import { refusal } from '../../../roles/route/message-refusal.ts'
+import { isOutage, refusal } from '../../../roles/route/message-refusal.ts'
 import { OrderedMessage, SendWindow } from '../../../roles/route/send-window.ts'
 import { notSent } from '../client-ended.ts'
 import { Throttle } from './throttle.ts'
@@ -37,6 +37,8 @@ export const defaultOutboxOptions: OutboxOptions = {
 
 const minBackoffMs = 100
 const maxBackoffMs = 5_000
+/** While a set is down, few messages are repeated often, and many do not use up the budget. */
+const outageMsPerMessage = 100
 
 export class Outgoing extends OrderedMessage implements WheelEntry {
   wakeAtMs = 0
@@ -276,7 +278,8 @@ export class Outbox {
       this.#makeDue(item)
       return true
     }
-    const ownMs = backoffMs(item.failures++, minBackoffMs, maxBackoffMs)
+    const limitMs = isOutage(code, retryAfterMs) ? outageMsPerMessage * this.unacked : maxBackoffMs
+    const ownMs = Math.min(backoffMs(item.failures++, minBackoffMs, maxBackoffMs), limitMs)
     this.#queues.get(item.session)!.window.failed(item, 'backoff')
     item.refusedWith = code
     const atMs = nowMs + Math.max(ownMs, retryAfterMs)

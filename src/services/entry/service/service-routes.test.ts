@@ -74,5 +74,5 @@ it('a sign-out counts after 2 s, and the last answer of a set counts while it is
   test.notBeforeMs = () => Promise.reject(new RingsetError('SET_UNAVAILABLE'))
   test.nowMs += 2_000
   const codes = [await codeOf('eve'), await codeOf('bob'), await codeOf('new')]
-  expect(codes).toEqual(['TOKEN_REVOKED', undefined, 'UNREACHABLE'])
+  expect(codes).toEqual(['TOKEN_REVOKED', undefined, 'SET_UNAVAILABLE'])
 })
