@@ -121,7 +121,7 @@ export const commandTable: readonly CommandEntry[] = [
   },
   {
     name: 'pin',
-    summary: 'pin a user or a tenant to a set',
+    summary: 'pin a user, group or tenant to a set',
     load: async () => (await import('./commands/routing/pin.ts')).configurePin
   },
   {

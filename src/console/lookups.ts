@@ -33,7 +33,7 @@ export async function findPeople({ directory }: ConsoleHost, text: string): Prom
   const results = await Promise.allSettled([
     directory.profile(text),
     directory.resolve(text),
-    directory.search('', text)
+    directory.search('', text).then(({ profiles }) => profiles)
   ])
   const found = results.flatMap(result => (result.status === 'fulfilled' && result.value) || [])
   return [...new Map(found.map(({ uid, name, handle }) => [uid, { uid, name, handle }])).values()]

@@ -111,8 +111,9 @@ export class Tasks {
   }
 
   /** A page of the audit log. @param after the id of the last entry of the previous page. */
-  async page(after: string | undefined): Promise<Task[]> {
-    return (await this.#audit.list(pageCount, after)).map(taskOf)
+  async page(after: string | undefined): Promise<{ tasks: Task[]; isPartial: boolean }> {
+    const { entries, isPartial } = await this.#audit.list(pageCount, after)
+    return { tasks: entries.map(taskOf), isPartial }
   }
 
   close(): void {

@@ -52,7 +52,8 @@ afterAll(() => Promise.all([demo?.test.close(), guarded?.test.close()]))
 /** The console answers from a sample that can be some hundred milliseconds old. */
 const shown = (name: string) =>
   expect.poll(async () => JSON.parse((await guarded.call('vic', name)).text))
-const auditOf = async (): Promise<Task[]> => JSON.parse((await guarded.call('vic', 'audit')).text)
+const auditOf = async (): Promise<Task[]> =>
+  JSON.parse((await guarded.call('vic', 'audit')).text).tasks
 const audited = (title: string) =>
   eventually(title, 20_000, async () =>
     (await auditOf()).find(task => task.title === title && task.state !== 'running')

@@ -286,8 +286,8 @@ describe('administration', () => {
     const headers = { authorization: `Bearer ${token}`, 'x-ringset-console': '1' }
     const lines = async () => {
       const answer = await fetch(`${cluster.entry}/console/api/audit`, { headers })
-      const entries = (await answer.json()) as Record<string, string>[]
-      return entries.map(({ via, state, title }) => `${via} ${state}: ${title}`)
+      const { tasks } = (await answer.json()) as { tasks: Record<string, string>[] }
+      return tasks.map(({ via, state, title }) => `${via} ${state}: ${title}`)
     }
     await expect
       .poll(lines, { timeout: 30_000 })

@@ -27,6 +27,7 @@ export class FakeConversation {
     loading: false,
     error: undefined,
     hasOlder: false,
+    waitsForSet: false,
     hasNewer: false,
     loadedTo: 0,
     unreadAfter: undefined,

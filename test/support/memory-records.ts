@@ -1,3 +1,4 @@
+import { RingsetError } from '../../src/base/errors.ts'
 import type { PayloadOf } from '../../src/protocol/packets/kinds.ts'
 import {
   erasureTask,
@@ -6,6 +7,7 @@ import {
 } from '../../src/protocol/packets/record-kinds.ts'
 import type { RecordPort } from '../../src/services/records/collection.ts'
 import { Records } from '../../src/services/records/records.ts'
+import type { Sets } from '../../src/services/records/sets.ts'
 
 /** Records without a cluster, for the tests of services. `records.test.ts` compares it with one. */
 export class MemoryRecords implements RecordPort {
@@ -14,6 +16,9 @@ export class MemoryRecords implements RecordPort {
   readonly wallMs: () => number
   /** May throw, to fail a request before it has an effect. */
   onCall = (_kind: string, _owner: string): void => {}
+  /** The owners in the second set, which is down if there is such a function. */
+  isDown: ((owner: string) => boolean) | undefined
+  level = 3
 
   constructor(wallMs: () => number = Date.now) {
     this.wallMs = wallMs
@@ -21,8 +26,21 @@ export class MemoryRecords implements RecordPort {
 
   readonly call = (async (owner: string, kind: string, payload: never) => {
     this.onCall(kind, owner)
+    if (this.isDown?.(owner)) throw new RingsetError('SET_UNAVAILABLE')
     return kind === 'RECORDS_READ' ? this.#read(payload) : this.#write(payload)
   }) as RecordPort['call']
+
+  sets(): Sets | undefined {
+    const call = async (setId: string, _: string, { key, after }: PayloadOf<'RECORDS_SCAN'>) => {
+      if (setId === 'down') throw new RingsetError('SET_UNAVAILABLE')
+      const here = [...this.stored.values()].filter(({ owner }) => !this.isDown?.(owner))
+      return { records: here.filter(one => one.key.startsWith(key) && one.key > after), next: '' }
+    }
+    const ids = () => (this.isDown ? ['down', 'up'] : ['up'])
+    return this.level < 3
+      ? undefined
+      : { layout: 1, ids, ownerIn: String, call: call as Sets['call'] }
+  }
 
   /** Runs the due tasks and deletes expired records. Rejects with the error of a task. */
   async runDue(): Promise<void> {

@@ -391,6 +391,8 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   RECORDS_WRITE_OK: { isApplied: true },
   RECORDS_SCAN: { key: 's/file/', after: '' },
   RECORDS_SCAN_OK: { records: [], next: '0001/record/' },
+  RECORDS_FIND: { key: 'u/local-entry/', after: '', limit: 20 },
+  RECORDS_FIND_OK: { records: [], next: '' },
   NAMES: { slot: 7, groups: false, after: '' },
   NAMES_OK: { names: ['ann'], next: '0007/user/ann' },
   RECORDS_DUE: { after: '' },

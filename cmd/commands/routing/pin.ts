@@ -16,6 +16,7 @@ import { note, paint, print, printJson, tableLines } from '../../output/terminal
 import { withControl } from '../../target.ts'
 
 interface PinOptions extends ClusterOptions {
+  readonly group?: string
   readonly tenant?: string
   readonly prefix?: string
   /** False with `--no-wait`. */
@@ -33,7 +34,7 @@ export function configurePin(command: Command): void {
   withExample(command, 'ringset pin add ann --set s2', 'ringset pin list')
   const add = command
     .command('add')
-    .description('pin the slot of a user, or the slots of a tenant, to a set')
+    .description('pin the slot of a user or group, or the slots of a tenant, to a set')
     .requiredOption('--set <set>', 'target set')
     .option('--dry-run', 'print the plan and change nothing')
     .option('--no-wait', 'return as soon as the moves have started')
@@ -44,7 +45,7 @@ export function configurePin(command: Command): void {
   )
   const remove = command
     .command('remove')
-    .description('remove the pin of a user or a tenant')
+    .description('remove the pin of a user, group or tenant')
     .option('--now', 'move the slots back now instead of at the next rebalance')
     .option('--no-wait', 'with --now: return as soon as the moves have started')
   withPinned(remove)
@@ -62,17 +63,20 @@ export function configurePin(command: Command): void {
 function withPinned(command: Command): void {
   command
     .argument('[uid]', 'uid of the user')
+    .option('--group <group>', 'name of a group, instead of a user')
     .option('--tenant <tenant>', 'name of a tenant, instead of a user')
     .option('--prefix <prefix>', 'prefix of a tenant, instead of a user')
 }
 
 /** Throws USAGE unless exactly one is given. */
-function pinnedOf(uid: string | undefined, { tenant, prefix }: PinOptions): Pinned {
-  const named = [uid, tenant, prefix].filter(name => name !== undefined)
+function pinnedOf(uid: string | undefined, { group, tenant, prefix }: PinOptions): Pinned {
+  const named = [uid, group, tenant, prefix].filter(name => name !== undefined)
   if (named.length !== 1) {
-    throw new RingsetError('USAGE', 'give exactly one of: a user, --tenant, --prefix')
+    throw new RingsetError('USAGE', 'give exactly one of: a user, --group, --tenant, --prefix')
   }
   if (uid !== undefined) return { uid }
+  // The name of a group is routed like a uid.
+  if (group !== undefined) return { uid: group }
   return tenant === undefined ? { prefix: prefix! } : { tenant }
 }
 

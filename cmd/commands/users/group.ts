@@ -1,6 +1,6 @@
 import { Argument, type Command, Option } from 'commander'
 import { counted } from '../../../src/base/counted.ts'
-import { type ApiResponse, pagesOf } from '../../../src/net/rpc/api-calls.ts'
+import type { ApiResponse } from '../../../src/net/rpc/api-calls.ts'
 import {
   defaultGroupSettings,
   groupChoiceFacts,
@@ -16,6 +16,7 @@ import type {
 import type { Patch } from '../../../src/sdk/client/message-api.ts'
 import { operatorGroup } from '../../operator-group.ts'
 import { type ClusterOptions, seconds, withCluster, withExample } from '../../options.ts'
+import { listPages } from '../../output/list-pages.ts'
 import { untilText } from '../../output/message-text.ts'
 import { clean, print, printJson, tableLines } from '../../output/terminal.ts'
 import { withApi } from '../../target.ts'
@@ -177,7 +178,7 @@ async function invite(name: string, options: GroupOptions): Promise<void> {
 async function listAll(options: ClusterOptions): Promise<void> {
   const all: ApiResponse<'getGroup'>[] = []
   await withApi(options, async api => {
-    for await (const page of pagesOf(api.listGroups)) all.push(...page.groups)
+    for await (const page of listPages(api.listGroups)) all.push(...page.groups)
   })
   const groups = all
     .sort((a, b) => (a.group < b.group ? -1 : 1))

@@ -1,8 +1,9 @@
 import { readFile } from 'node:fs/promises'
 import type { Command } from 'commander'
 import { RingsetError, reasonOf } from '../../../src/base/errors.ts'
-import { type ApiResponse, pagesOf } from '../../../src/net/rpc/api-calls.ts'
+import type { ApiResponse } from '../../../src/net/rpc/api-calls.ts'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
+import { listPages } from '../../output/list-pages.ts'
 import { clean, print, printJson, tableLines } from '../../output/terminal.ts'
 import { withApi } from '../../target.ts'
 
@@ -66,7 +67,7 @@ async function search(
 ): Promise<void> {
   const profiles: Profile[] = []
   await withApi(options, async api => {
-    const pages = pagesOf(page => api.findProfiles({ ...page, uid: options.as, text }))
+    const pages = listPages(page => api.findProfiles({ ...page, uid: options.as, text }))
     for await (const page of pages) profiles.push(...page.profiles)
   })
   if (options.json) return printJson(profiles)

@@ -1,11 +1,12 @@
 import { Argument, type Command, Option } from 'commander'
 import { counted } from '../../../src/base/counted.ts'
-import { type ApiResponse, pagesOf } from '../../../src/net/rpc/api-calls.ts'
+import type { ApiResponse } from '../../../src/net/rpc/api-calls.ts'
 import { Account } from '../../../src/sdk/client/accounts/accounts.ts'
 import type { ClusterControl } from '../../../src/services/control/cluster-control.ts'
 import { exitCodes } from '../../failure.ts'
 import { withEntry } from '../../im-session.ts'
 import { type ClusterOptions, wholeNumber, wholeTime, withCluster } from '../../options.ts'
+import { listPages } from '../../output/list-pages.ts'
 import { note, print, printJson, tableLines } from '../../output/terminal.ts'
 import { withApi, withControl } from '../../target.ts'
 
@@ -115,7 +116,7 @@ async function changeRole(user: string, role: string, options: ClusterOptions): 
 async function listAccounts(options: ClusterOptions): Promise<void> {
   const all: ApiResponse<'listAccounts'>['accounts'][number][] = []
   await withApi(options, async api => {
-    for await (const page of pagesOf(api.listAccounts)) all.push(...page.accounts)
+    for await (const page of listPages(api.listAccounts)) all.push(...page.accounts)
   })
   const accounts = all.map(({ createdAtMs, ...one }) => ({ ...one, created: timeOf(createdAtMs) }))
   if (options.json) printJson({ accounts })
@@ -137,7 +138,7 @@ async function listAccounts(options: ClusterOptions): Promise<void> {
 async function listUsers(options: ClusterOptions): Promise<void> {
   const users: { uid: string; state: string }[] = []
   await withApi(options, async api => {
-    for await (const page of pagesOf(api.listUsers)) {
+    for await (const page of listPages(api.listUsers)) {
       for (const { uid, online, bannedSinceMs } of page.users) {
         users.push({ uid, state: bannedSinceMs ? 'banned' : online ? 'online' : 'offline' })
       }

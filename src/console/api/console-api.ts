@@ -378,7 +378,7 @@ export interface Reads {
   readonly trace: Trace
   readonly keys: readonly ApiKeyFacts[]
   readonly settings: SettingsFacts
-  readonly audit: readonly Task[]
+  readonly audit: { readonly tasks: readonly Task[]; readonly isPartial: boolean }
   readonly reports: { readonly folder: string; readonly reports: readonly DrillReport[] }
 }
 

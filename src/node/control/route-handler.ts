@@ -13,8 +13,11 @@ import type {
   RouteResult,
   RouteTarget
 } from '../../roles/route/route-types.ts'
+import { keyInSet, setsOfPrefix } from '../../roles/route/set-keys.ts'
+import { outageError } from '../../roles/route/set-outages.ts'
 import type { CallSet } from '../../services/events/exporter.ts'
 import { Records } from '../../services/records/records.ts'
+import type { Sets } from '../../services/records/sets.ts'
 import type { NodeParts } from '../node-parts.ts'
 
 const lookupMs = 2_000
@@ -51,7 +54,8 @@ export class RouteHandler extends RouteRole {
     this.link = { env, route: this.route }
     this.records = new Records({
       call: (owner, kind, payload) => this.call(owner, kind, payload) as Promise<never>,
-      wallMs: clock.wallMs
+      wallMs: clock.wallMs,
+      sets: () => this.#sets()
     })
     this.#parts = parts
     network.addLocal(self)
@@ -111,6 +115,22 @@ export class RouteHandler extends RouteRole {
   }
 
   readonly callSet: CallSet = (setId, kind, payload) => this.#call({ setId }, kind, payload)
+
+  #sets(): Sets | undefined {
+    const { table } = this.#parts.keeper.view()
+    if (table === undefined || !hasLevel(table, 3)) return undefined
+    return {
+      get layout() {
+        return table.runs.reduce((newest, run) => Math.max(newest, run.slotEpoch), 0)
+      },
+      ids: tenant => setsOfPrefix(table, tenant),
+      ownerIn: setId => keyInSet(table, setId)!,
+      call: async (setId, kind, payload) => {
+        if (this.route.isDown(setId)) throw outageError(setId)
+        return (await this.#call({ setId }, kind, payload)) as never
+      }
+    }
+  }
 
   async #call<K extends RequestKind>(
     target: RouteTarget,

@@ -7,6 +7,7 @@ import type { ExamineField } from '../../services/entry/service/examine-field.ts
 import type { EntryService } from '../../services/entry/service/service.ts'
 import { fileService } from '../../services/files/file-routes.ts'
 import { SessionStore } from '../../services/mqtt/stored-session.ts'
+import { indexBackfill } from '../../services/records/index-backfill.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 import { openFiles } from './open-files.ts'
@@ -35,6 +36,7 @@ export function entryServices(
   )
   services.push(fileService(openFiles(parts, routes), examine))
   services.push(pushService(parts, routes, uid => directory.displayName(uid)))
+  services.push(({ records }) => records.onLayout(indexBackfill(records)))
   return services
 }
 

@@ -55,6 +55,9 @@ export function parseRecordKey(stored: string): { collection: string; key: strin
   return { collection: stored.slice(2, at), key }
 }
 
+/** Whether the set of a record also finds it without its owner: see RECORDS_FIND. From level 3. */
+export const isLocalKey = (stored: string): boolean => stored.startsWith('local-', 2)
+
 /** The task that a finished erasure leaves for the entry points. Its owner is the user. */
 export const erasureTask = 'erasure'
 
@@ -103,6 +106,20 @@ export const recordKinds = {
     struct({ owner: recordOwner, key, after: key, limit }),
     struct({ records, more: bool() }),
     fromServices
+  ),
+  /**
+   * Like a list of RECORDS_READ, over all owners in a set, for keys with `isLocalKey`. `next`:
+   * `after` of the next request; empty at the end.
+   */
+  ...request(
+    'RECORDS_FIND',
+    236,
+    struct({ key, after: key, limit }),
+    struct({ records, next: key }),
+    {
+      ...fromServices,
+      clients: false
+    }
   ),
   /** Applies all changes, or none if a version differs. */
   ...request(

@@ -3,6 +3,7 @@ import { type Declaration, encodeValue, recordFields } from './declaration.ts'
 import { mqttRecords, pushRecords } from './device-records.ts'
 import { directoryRecords } from './directory-records.ts'
 import { fileRecords } from './file-records.ts'
+import { indexRecords } from './index-records.ts'
 import { operatorRecords } from './operator-records.ts'
 
 /** All collections of records. Access and the export of a user follow from this list. */
@@ -12,6 +13,7 @@ export const collections = [
   fileRecords,
   pushRecords,
   mqttRecords,
+  indexRecords,
   operatorRecords
 ].flatMap(group => Object.values<Declaration<unknown>>(group))
 

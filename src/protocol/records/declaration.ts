@@ -2,7 +2,10 @@ import { type RecordScope, recordKey } from '../packets/record-kinds.ts'
 
 /** How the records of a collection are stored. */
 export interface CollectionFormat<T> {
-  /** Unique in the cluster: lower-case letters and hyphens. It is part of the stored keys. */
+  /**
+   * Unique in the cluster: lower-case letters and hyphens. It is part of the stored keys. If it
+   * begins with `local-`, the collection has `find`, and must not be written before level 3.
+   */
   readonly name: string
   readonly scope: RecordScope
   /** Checks stored values. It should accept unknown fields, which a later version may add. */

@@ -86,7 +86,14 @@ export const pushRecords = {
     export: 'secret'
   }),
   /** The key pair with which the cluster signs its requests (RFC 8292). */
-  keys: collection({ name: 'push-keys', schema: keyPair, erasure: 'kept', export: 'operational' })
+  keys: collection({ name: 'push-keys', schema: keyPair, erasure: 'kept', export: 'operational' }),
+  /** A copy of it in each set. */
+  keyCopies: collection({
+    name: 'local-push-keys',
+    schema: keyPair,
+    erasure: 'kept',
+    export: 'operational'
+  })
 }
 
 /** The collections of persistent MQTT sessions. */

@@ -77,6 +77,14 @@ export const directoryRecords = {
     erasure: 'service',
     export: 'derived'
   }),
+  /** A task: the user was `given` a handle because the set of the `wanted` one was down. */
+  wantedHandle: collection({
+    name: 'wanted-handle',
+    schema: z.object({ wanted: z.string(), given: z.string() }),
+    hasTasks: true,
+    erasure: 'owner',
+    export: 'operational'
+  }),
   /** The uid that has claimed the skeleton of a handle. */
   handle: collection({
     name: 'handle',
@@ -96,3 +104,11 @@ export const directoryRecords = {
 }
 
 export const profileKey = keyIn(directoryRecords.profile)
+
+/** Between the term and the uid of a `person`. It sorts first, so shorter terms come first. */
+export const termSeparator = '  '
+
+export function splitPersonKey(key: string): { term: string; uid: string } {
+  const at = key.indexOf(termSeparator)
+  return { term: key.slice(0, at), uid: key.slice(at + termSeparator.length) }
+}

@@ -42,6 +42,13 @@ export const operatorRecords = {
     erasure: 'kept',
     export: 'operational'
   }),
+  /** By collection and id: entries that another set has taken while that of the log was down. */
+  divertedAudit: collection({
+    name: 'local-audit',
+    schema: entrySchema,
+    erasure: 'kept',
+    export: 'operational'
+  }),
   /** One record, written with each entry. */
   auditHead: collection({
     name: 'audit-head',

@@ -15,6 +15,7 @@ import { refusal } from '../route/message-refusal.ts'
 import { postOnce } from '../route/post-once.ts'
 import { RouteClient } from '../route/route-client.ts'
 import type { RequestOptions } from '../route/route-types.ts'
+import { outageError } from '../route/set-outages.ts'
 import {
   beginConversation,
   CompoundRequest,
@@ -120,7 +121,9 @@ export class Logic implements Role {
       if (request.kind === 'HISTORY_READ') this.#readHistory(from, request)
       else if (request.kind === 'APPEND') this.#append(from, request)
       else if (request.kind === 'READ_BY') this.#findReaders(from, request)
-      else if (request.kind === 'SETTINGS') {
+      else if (request.kind === 'GROUP_INFO' || request.kind === 'GROUP_MEMBERS') {
+        this.#readGroup(from, request)
+      } else if (request.kind === 'SETTINGS') {
         changeSettings(this.#compound(this.#answering(from, request)), request.payload)
       } else if (request.kind === 'GROUP_CHANGE') {
         const compound = this.#compound<'GROUP_CHANGE'>(this.#answering(from, request))
@@ -144,8 +147,6 @@ export class Logic implements Role {
     switch (request.kind) {
       case 'ROOM_PUBLISH':
         return request.payload.room
-      case 'GROUP_INFO':
-      case 'GROUP_MEMBERS':
       case 'RETENTION':
         return parseSession(request.payload.session).routingKey
       case 'REGISTER': {
@@ -226,6 +227,21 @@ export class Logic implements Role {
     checkMember(parseSession(session), uid)
     const range = { ...request.payload, limit: Math.min(limit, this.#options.historyMessages) }
     this.#history.read(range, this.#answering(from, request))
+  }
+
+  /** While the home is down, the copy in the user's set answers, but it cannot refuse. */
+  #readGroup(from: EndpointId, request: Packet<'GROUP_INFO' | 'GROUP_MEMBERS'>): void {
+    const { kind, payload } = request
+    const view = this.#env.table()
+    const home = view.slotOf(parseSession(payload.session).routingKey)
+    const setId = view.owner(home)?.setId ?? ''
+    const asksCopy = this.#route.isDown(setId)
+    const { deadlineMs, onDone } = this.#answering<typeof kind>(from, request)
+    this.#route.request({ slot: asksCopy ? view.slotOf(payload.uid) : home }, kind, payload, {
+      deadlineMs,
+      onDone: result =>
+        onDone(asksCopy && result instanceof RingsetError ? outageError(setId) : result)
+    })
   }
 
   #findReaders(from: EndpointId, request: Packet<'READ_BY'>): void {

@@ -1,4 +1,3 @@
-import { outageRetryMs, SetOutages } from './set-outages.ts'
 import { type ErrorCode, errorCodeOf, errorCodes } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
 import { PendingTable } from '../../base/pending-table.ts'
@@ -18,6 +17,7 @@ import {
   type RouteTarget
 } from './route-types.ts'
 import { Pending, type SetFlow, SetFlows } from './set-flow.ts'
+import { outageError, SetOutages } from './set-outages.ts'
 import { SetQuotas } from './set-quotas.ts'
 
 /** Failures that a new leader resolves, so it wakes the requests that wait after them. */
@@ -28,6 +28,9 @@ const waitsForLeader = new Set<ErrorCode>([
   'TIMEOUT',
   'UNREACHABLE'
 ])
+
+/** They have no effect, so their callers learn of an outage also after an unanswered attempt. */
+const serviceReads = new Set<RequestKind>(['RECORDS_READ', 'NAMES', 'LOOKUP'])
 
 /** Failures that a newer table may resolve. */
 const waitsForTable = new Set<ErrorCode>([
@@ -275,9 +278,12 @@ export class RouteClient {
   }
 
   #refuse(pending: Pending): void {
-    const code = pending.maybeDone || pending.phase === 'sent' ? 'TIMEOUT' : 'SET_UNAVAILABLE'
-    const facts = { set: pending.flow!.setId, retryAfterMs: outageRetryMs }
-    this.#finish(pending, new RingsetError(code, undefined, facts))
+    const isInDoubt =
+      (pending.maybeDone || pending.phase === 'sent') && !serviceReads.has(pending.kind)
+    this.#finish(
+      pending,
+      isInDoubt ? new RingsetError('TIMEOUT') : outageError(pending.flow!.setId)
+    )
   }
 
   #queue(pending: Pending, flow: SetFlow): void {

@@ -1,14 +1,18 @@
 import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
-import { keyInSet } from './set-keys.ts'
 import type { RoutingTable, SetEntry } from '../../protocol/table/table.ts'
 import type { RequestOptions, RouteEnv } from './route-types.ts'
+import { keyInSet } from './set-keys.ts'
 
 /** The timeout of a probe, and the interval of the probes. */
 const probeMs = 1_000
 /** Of the requests that are refused because their set is down. */
-export const outageRetryMs = 250
+const retryAfterMs = 250
+
+export function outageError(set: string): RingsetError {
+  return new RingsetError('SET_UNAVAILABLE', `set ${set} is down`, { set, retryAfterMs })
+}
 
 const silences: readonly ErrorCode[] = ['TIMEOUT', 'UNREACHABLE', 'NO_LEADER', 'SET_UNAVAILABLE']
 

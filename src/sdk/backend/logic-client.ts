@@ -48,6 +48,7 @@ import {
   type Erasure,
   type ExportPage,
   exportPage,
+  type RoomSlots,
   readErasure,
   type UserDataCalls
 } from './user-data.ts'
@@ -349,8 +350,8 @@ export class BackendCalls {
    * @param after `next` of the previous page.
    * @throws BAD_UID, ARCHIVE_UNAVAILABLE
    */
-  async exportUser(uid: string, after = ''): Promise<ExportPage> {
-    return await exportPage(this.#userData, rules.uid(uid, 'exportUser.uid'), after)
+  async exportUser(uid: string, after = '', roomSlots?: RoomSlots): Promise<ExportPage> {
+    return await exportPage(this.#userData, rules.uid(uid, 'exportUser.uid'), after, roomSlots)
   }
 
   /**

@@ -33,6 +33,12 @@ export interface UserDataCalls {
   ): Promise<PayloadOf<AnswerKind<K>>>
 }
 
+/** The slots in which an export looks for rooms, such as those of a tenant. By default all. */
+export interface RoomSlots {
+  readonly first: number
+  readonly count: number
+}
+
 export interface Erasure {
   /** `none`: no erasure of this user has ever begun. */
   readonly state: 'none' | 'running' | 'finished'
@@ -75,7 +81,8 @@ const pageSlots = 256
 export async function exportPage(
   calls: UserDataCalls,
   uid: string,
-  after: string
+  after: string,
+  roomSlots?: RoomSlots
 ): Promise<ExportPage> {
   const found = /^([0-4])\/(\d{1,9})\/(.{0,64})$/s.exec(after || '0/0/')
   if (found === null) throw rules.invalid('exportUser.after', '`next` of an earlier page', after)
@@ -87,7 +94,7 @@ export async function exportPage(
   const { conversations: listed } = data
   const end = listed.length < limit ? undefined : `${index + limit}/`
   let page: PartPage
-  if (name === 'rooms') page = await readRooms(calls, uid, index, position)
+  if (name === 'rooms') page = await readRooms(calls, uid, index, position, roomSlots)
   else if (name.endsWith('messages')) {
     const { messages, place = end } = await readMessages(calls, uid, listed, index, position)
     page = { messages, place }
@@ -135,12 +142,14 @@ async function readMessages(
 async function readRooms(
   calls: UserDataCalls,
   uid: string,
-  first: number,
-  position: string
+  index: number,
+  position: string,
+  slots: RoomSlots = { first: 0, count: calls.slotCount() }
 ): Promise<PartPage> {
+  const first = Math.max(index, slots.first)
   const roomMessages: RoomJson[] = []
   let [slot, after, bytes] = [first, position, 0]
-  while (slot < calls.slotCount()) {
+  while (slot < slots.first + slots.count) {
     if (slot >= first + pageSlots || bytes >= pageBytes) {
       return { roomMessages, place: `${slot}/${after}` }
     }

@@ -173,6 +173,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       hasRandomIds: isShared || (options.keepUnsent && saved !== undefined),
       saved: options.keepUnsent ? saved : undefined,
       onAdded: () => this.#pump(),
+      onRefused: session => this.parts.live.unsentChanged(session),
       isShown: session => this.parts.live.isOpen(session),
       onStatus: (session, status) => {
         this.parts.live.unsentChanged(session)

@@ -13,6 +13,8 @@ import { readUid } from '../../protocol/token-claim.ts'
 import { hashOf } from '../entry/guesses/known-sources.ts'
 import type { Collection } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
+import { readAvailable } from '../records/sets.ts'
+import { SharedIndex } from '../records/shared-index.ts'
 
 export interface BuiltInOptions {
   readonly settings: ClusterConfig['entry']
@@ -52,7 +54,7 @@ export interface Link {
   readonly expiresAtMs: number
 }
 
-/** The owner of the list of all accounts. Sign-ins with a password do not need its set. */
+/** The owner of the list of all accounts. */
 const listOwner = 'accounts'
 /** Accounts in one page of `list`. */
 const pageAccounts = 100
@@ -71,14 +73,14 @@ export class Accounts {
   /** By the id of their factor. One counts only while the account lists it. */
   readonly passkeys: Collection<Passkey>
   readonly #accounts: Collection<Account>
-  readonly #listed: Collection<unknown>
+  readonly #listed: SharedIndex<unknown>
   readonly #wallMs: () => number
 
   constructor(records: Records, wallMs: () => number) {
     this.#wallMs = wallMs
     this.#accounts = records.collection(accountRecords.account)
     this.passkeys = records.collection(accountRecords.passkey)
-    this.#listed = records.collection(accountRecords.list)
+    this.#listed = new SharedIndex(records, accountRecords.list)
   }
 
   async get(uid: string): Promise<Account | undefined> {
@@ -93,7 +95,7 @@ export class Accounts {
     guard?: AccountGuard
   ): Promise<Link> {
     const { link, secret } = this.#newLink(uid, lifetimeMs)
-    await this.#listed.put(listOwner, uid, {})
+    await this.#listed.write(uid, { owner: listOwner, key: uid, value: {} })
     await this.#accounts.update(uid, '', before => {
       guard?.(before?.role)
       if (before?.passwordHash ?? before?.provider) throw new RingsetError('ACCOUNT_EXISTS')
@@ -165,36 +167,38 @@ export class Accounts {
   /** Records a user of an identity provider, so that operators can find the uid. */
   async note(uid: string, facts: Pick<Account, 'name' | 'role' | 'provider'>): Promise<void> {
     await this.#accounts.update(uid, '', async before => {
-      if (before === undefined) await this.#listed.put(listOwner, uid, {})
+      if (before === undefined)
+        await this.#listed.write(uid, { owner: listOwner, key: uid, value: {} })
       return { createdAtMs: this.#wallMs(), ...before, ...facts }
     })
   }
 
   /** The account itself is deleted with the other records of the user. */
   async erase(uid: string): Promise<void> {
-    await this.#listed.delete(listOwner, uid)
+    await this.#listed.write(uid, { owner: listOwner, key: uid })
   }
 
-  /** Ascending by uid. @param after `next` of the previous page. */
+  /**
+   * Ascending by uid. `isPartial`: users of a set that is down are missing.
+   * @param after `next` of the previous page. @param prefix of a tenant.
+   */
   async list(
     after?: string,
     prefix = ''
-  ): Promise<{ accounts: AccountView[]; next: string | undefined }> {
-    const { items, next } = await this.#listed.list(listOwner, {
+  ): Promise<{ accounts: AccountView[]; next: string | undefined; isPartial: boolean }> {
+    const { items, next, isPartial } = await this.#listed.list(listOwner, {
       prefix,
+      tenant: prefix || undefined,
       after,
       limit: pageAccounts
     })
-    const found = await Promise.all(items.map(({ key }) => this.#accounts.get(key)))
-    const accounts = found.flatMap(item => {
-      if (item === undefined) return []
+    const { found, hasGaps } = await readAvailable(items, ({ key }) => this.#accounts.get(key))
+    const accounts = found.map(item => {
       const { name, role, createdAtMs } = item.value
       const factors = [...new Set(item.value.factors?.map(({ kind }) => kind))]
-      return [
-        { uid: item.owner, name, role, factors, createdAtMs, state: this.#stateOf(item.value) }
-      ]
+      return { uid: item.owner, name, role, factors, createdAtMs, state: this.#stateOf(item.value) }
     })
-    return { accounts, next }
+    return { accounts, next, isPartial: isPartial || hasGaps }
   }
 
   #stateOf({ provider, link }: Account): AccountView['state'] {

@@ -8,7 +8,7 @@ import type { Current } from '../../net/reloaded.ts'
 import { accountRecords } from '../../protocol/records/account-records.ts'
 import type { DeviceRequest, SignInClaim } from '../entry/devices/devices.ts'
 import type { ServiceContext } from '../entry/service/service.ts'
-import type { Collection } from '../records/collection.ts'
+import { firstValue, SharedIndex } from '../records/shared-index.ts'
 import type { OidcProvider, ProviderUser } from './oidc-provider.ts'
 
 /** A longer token does not fit into the record of its sign-in. */
@@ -23,7 +23,7 @@ export class OidcSessions {
   readonly #keys: Current<readonly Buffer[]>
   readonly #failures: FailureLog
   /** The uid by the session, for logout tokens without a subject. */
-  readonly #users: Collection<string>
+  readonly #users: SharedIndex<string>
 
   constructor(
     context: ServiceContext,
@@ -35,7 +35,7 @@ export class OidcSessions {
     this.#provider = provider
     this.#keys = keys
     this.#failures = new FailureLog(log, 'sign_in_unchecked')
-    this.#users = context.records.collection(accountRecords.providerSession)
+    this.#users = new SharedIndex(context.records, accountRecords.providerSession)
     context.devices.setRecheck((uid, proof) =>
       this.#recheck(uid, proof).catch(error => {
         this.#failures.warn('', { reason: reasonOf(error) })
@@ -50,8 +50,16 @@ export class OidcSessions {
     const { uid, session, refreshToken } = user
     const proof = await this.#encrypt(uid, refreshToken)
     const claim = await this.#context.devices.signIn({ ...user, proof }, request)
-    if (session) await this.#users.put(session, '', uid, { dueAtMs: claim.untilMs })
+    if (session)
+      await this.#users.write(uid, { owner: session, value: uid, dueAtMs: claim.untilMs })
     return claim
+  }
+
+  /** Also asks the copies: after an outage, the entry may not be written yet. */
+  async #userOf(session: string): Promise<string | undefined> {
+    return (
+      firstValue(await this.#users.list(session)) ?? firstValue(await this.#users.copies(session))
+    )
   }
 
   async #recheck(uid: string, proof: string) {
@@ -98,7 +106,7 @@ export class OidcSessions {
           issuedAtMs,
           uid: named
         } = await this.#provider.verifyLogout(body.logout_token)
-        const uid = named ?? (await this.#users.get(session!))?.value
+        const uid = named ?? (await this.#userOf(session!))
         // A repeated token must not end later sign-ins.
         if (uid !== undefined) await devices.endSession(uid, session, issuedAtMs + clockLagMs)
         return {}

@@ -10,13 +10,14 @@ const slotsAtOnce = 32
 
 /**
  * A page of the users or groups that the caller owns. It goes by slots, so it is complete also
- * while they move. Rejects if a set is not available, and with FEATURE_DISABLED.
+ * while they move. `isPartial`: it has skipped slots of a set that is down. Rejects with
+ * FEATURE_DISABLED.
  */
 export async function namePage(
   call: Call,
   of: 'users' | 'groups',
   pageToken: string | undefined
-): Promise<{ names: string[]; nextPageToken: string | undefined }> {
+): Promise<{ names: string[]; nextPageToken: string | undefined; isPartial: boolean }> {
   const { table } = call.table()
   if (table === undefined) throw new RingsetError('NO_TABLE')
   if (!hasLevel(table, 3)) throw new RingsetError('FEATURE_DISABLED')
@@ -27,11 +28,19 @@ export async function namePage(
   let slot = Number(position[2])
   let after = position[3]!
   const names: string[] = []
+  let isPartial = false
+  const skip = (error: RingsetError) => {
+    if (error.code !== 'SET_UNAVAILABLE') throw error
+    isPartial = true
+    return { names: [], next: '' }
+  }
   for (let requests = 0; slot < end && requests < requestsMax && names.length < namesPage; ) {
     // One slot may fill the page, or most slots may be empty. So the number doubles.
     const length = after === '' ? Math.min(requests + 1, slotsAtOnce, end - slot) : 1
     const reads = Array.from({ length }, (_, i) =>
-      call.request(slot + i, 'NAMES', { slot: slot + i, groups: of === 'groups', after })
+      call
+        .request(slot + i, 'NAMES', { slot: slot + i, groups: of === 'groups', after })
+        .catch(skip)
     )
     requests += length
     for (const page of await Promise.all(reads)) {
@@ -43,6 +52,7 @@ export async function namePage(
   }
   return {
     names,
+    isPartial,
     nextPageToken: slot < end ? pageTokenOf(call, `${of} ${slot} ${after}`) : undefined
   }
 }

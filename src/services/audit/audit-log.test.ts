@@ -21,6 +21,24 @@ it('a key cannot displace entries while the log is not available, and operators 
   expect(action).toHaveBeenCalledTimes(unstoredOfKeysMax)
   resume()
   await stored
-  expect(await audit.list(2 * unstoredOfKeysMax)).toHaveLength(unstoredOfKeysMax)
+  expect((await audit.list(2 * unstoredOfKeysMax)).entries).toHaveLength(unstoredOfKeysMax)
   expect(await audit.ofOperators(50)).toMatchObject([{ via: 'control' }])
+})
+
+it('another set stores the entries while that of the log is down', async () => {
+  const memory = new MemoryRecords()
+  const audit = new AuditLog(memory.records, silentLog)
+  const begin = (title: string) => audit.begin({ actor: 'a', node: 'n1', title, via: 'console' })
+  const [early, late] = [begin('early'), begin('late')]
+  await audit.write(early)
+  memory.isDown = owner => owner !== 'up'
+  await audit.write({ ...early, state: 'done' })
+  await audit.write(late)
+  await memory.erase('up')
+  expect(await audit.list(9)).toMatchObject({ entries: [{}, {}], isPartial: true })
+  memory.isDown = undefined
+  await audit.write({ ...late, state: 'done' })
+  const { entries, isPartial } = await audit.list(9)
+  expect([entries.map(({ state }) => state), isPartial]).toEqual([['done', 'done'], false])
+  expect((await audit.list(9, entries[0]!.id)).entries).toEqual([entries[1]])
 })

@@ -3,15 +3,16 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError } from '../../base/errors.ts'
 import type { Log } from '../../base/ports.ts'
 import { type AuditEntry, operatorRecords } from '../../protocol/records/operator-records.ts'
-import { type Collection, newestFirst } from '../records/collection.ts'
+import { type Collection, type FoundPage, newestFirst } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
+import { ignoreUnavailable, readAvailable } from '../records/sets.ts'
 
 type AuditFacts = Pick<AuditEntry, 'actor' | 'via' | 'node' | 'title' | 'action'>
 
 /** The owner of the records of the audit log and of the alerts. */
 export const operatorsOwner = 'ringset-operators'
 export const auditKeepMs = 90 * 86_400_000
-/** Entries that wait for their set. */
+/** Entries that wait for a set. */
 const unstoredMax = 10_000
 /** API keys are refused at this number, so that they cannot displace an entry. */
 export const unstoredOfKeysMax = 5_000
@@ -22,13 +23,15 @@ const retryMs = 1_000
 const textMax = 400
 
 /**
- * Who has changed what. An action does not wait for its entry: it may be the one that repairs the
- * set of the log. So each entry is also in the log of its node, and is stored when the set is back.
+ * Who has changed what. While the set of the log is down, another one takes the entries (ADR 177).
+ * An action does not wait long for its entry: it may be the one that repairs the sets. So each
+ * entry is also in the log of its node.
  */
 export class AuditLog {
   readonly #records: Records
   readonly #entries: Collection<AuditEntry>
   readonly #ofKeys: Collection<AuditEntry>
+  readonly #diverted: Collection<AuditEntry>
   /** Its one record is written with each entry. Reading it is cheaper than a list. */
   readonly #head: Collection<string>
   readonly #log: Log
@@ -40,6 +43,7 @@ export class AuditLog {
     this.#records = records
     this.#entries = records.collection(operatorRecords.audit)
     this.#ofKeys = records.collection(operatorRecords.auditOfKeys)
+    this.#diverted = records.collection(operatorRecords.divertedAudit)
     this.#head = records.collection(operatorRecords.auditHead)
     this.#log = log
   }
@@ -82,34 +86,45 @@ export class AuditLog {
     }
   }
 
-  /** Changes whenever an entry is written. */
-  async version(): Promise<number> {
-    return (await this.#head.get(operatorsOwner))?.version ?? 0
+  /** Changes whenever an entry is written, and all the time while the set of the log is down. */
+  version(): Promise<number> {
+    return this.#head.get(operatorsOwner).then(head => head?.version ?? 0, Date.now)
   }
 
   /** The newest entries, without those of API keys. */
   async ofOperators(limit: number): Promise<AuditEntry[]> {
-    const { items } = await this.#entries.list(operatorsOwner, { limit })
-    return items.map(({ value }) => value)
+    return (await this.#list([this.#entries], limit)).entries
   }
 
-  /** Newest first. @param after the id of the last entry of the previous page. */
-  async list(limit: number, after?: string): Promise<AuditEntry[]> {
-    const read = async (collection: Collection<AuditEntry>): Promise<AuditEntry[]> => {
-      const entries: AuditEntry[] = []
-      let next = after
-      do {
-        const page = await collection.list(operatorsOwner, { limit, after: next })
-        entries.push(...page.items.map(({ value }) => value))
-        next = page.next
-      } while (next !== undefined && entries.length < limit)
-      return entries
+  /**
+   * Newest first. `isPartial`: a set is down, and its entries are missing.
+   * @param after the id of the last entry of the previous page.
+   */
+  list(limit: number, after?: string): Promise<{ entries: AuditEntry[]; isPartial: boolean }> {
+    return this.#list([this.#entries, this.#ofKeys], limit, after)
+  }
+
+  async #list(collections: Collection<AuditEntry>[], limit: number, first?: string) {
+    const sources = collections.flatMap((collection): Source[] => {
+      const prefix = `${collection.name}/`
+      return [
+        async (after = first) => ({
+          ...(await collection.list(operatorsOwner, { limit, after })),
+          isPartial: false
+        }),
+        (after = first && prefix + first) => this.#diverted.find({ prefix, limit, after })
+      ]
+    })
+    const { found, hasGaps } = await readAvailable(sources, source => pagesOf(source, limit))
+    const all = found.flat().flatMap(page => page.items.map(({ value }) => value))
+    // Several sets may have an entry, each in another state. The last one counts.
+    const hasEnded = ({ state }: AuditEntry): number => Number(state !== 'running')
+    all.sort((a, b) => hasEnded(a) - hasEnded(b) || a.updatedAtMs - b.updatedAtMs)
+    const entries = [...new Map(all.map(entry => [entry.id, entry])).values()]
+    return {
+      entries: entries.sort((a, b) => (a.id < b.id ? -1 : 1)).slice(0, limit),
+      isPartial: hasGaps || found.flat().some(page => page.isPartial)
     }
-    const both = await Promise.all([read(this.#entries), read(this.#ofKeys)])
-    return both
-      .flat()
-      .sort((a, b) => (a.id < b.id ? -1 : 1))
-      .slice(0, limit)
   }
 
   close(): void {
@@ -132,12 +147,38 @@ export class AuditLog {
   }
 
   async #put(batch: readonly AuditEntry[]): Promise<void> {
-    const changes = batch.map(entry => {
-      const collection = entry.via === 'api' ? this.#ofKeys : this.#entries
-      return collection.putting(entry.id, entry, { dueAtMs: entry.atMs + auditKeepMs })
-    })
-    await this.#records.write(operatorsOwner, [...changes, this.#head.putting('', batch[0]!.id)])
+    const records = this.#records
+    const homeOf = ({ via }: AuditEntry) => (via === 'api' ? this.#ofKeys : this.#entries)
+    const expiryOf = ({ atMs }: AuditEntry) => ({ dueAtMs: atMs + auditKeepMs })
+    const changes = batch.map(one => homeOf(one).putting(one.id, one, expiryOf(one)))
+    try {
+      await records.write(operatorsOwner, [...changes, this.#head.putting('', batch[0]!.id)])
+    } catch (error) {
+      ignoreUnavailable(error)
+      const diverted = batch.map(one =>
+        this.#diverted.putting(`${homeOf(one).name}/${one.id}`, one, expiryOf(one))
+      )
+      const { sets } = records
+      for (const id of sets?.ids() ?? []) {
+        if (await records.write(sets!.ownerIn(id), diverted).catch(ignoreUnavailable)) return
+      }
+      throw error
+    }
   }
+}
+
+type Source = (after?: string) => Promise<FoundPage<AuditEntry>>
+
+/** At least `limit` different entries, if there are so many. */
+async function pagesOf(source: Source, limit: number): Promise<FoundPage<AuditEntry>[]> {
+  const pages: FoundPage<AuditEntry>[] = []
+  const keys = new Set<string>()
+  do {
+    const page = await source(pages.at(-1)?.next)
+    pages.push(page)
+    for (const { key } of page.items) keys.add(key)
+  } while (pages.at(-1)!.next !== undefined && keys.size < limit)
+  return pages
 }
 
 /** At most 3 bytes for each character in JSON, so that an entry always fits into a record. */

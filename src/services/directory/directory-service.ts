@@ -48,6 +48,7 @@ const profile = z.object({
   pictureId: text('Changes with the picture; empty without one.')
 })
 const isListed = z.boolean().meta({ description: 'Whether a search finds the user.' })
+const isPartial = z.boolean().meta({ description: 'People of a set that is down may be missing.' })
 const ownProfile = profile.extend({
   isListed,
   canSearch: z.boolean(),
@@ -179,11 +180,11 @@ function addReads(
       path: '/find-people',
       summary: 'Up to 20 people of the own tenant, by the beginning of their name or handle',
       body: z.strictObject({ text: z.string().max(256) }),
-      answer: z.object({ profiles: z.array(profile) })
+      answer: z.object({ profiles: z.array(profile), isPartial })
     },
     async ({ caller, body }) => {
       if (!config.directory.search) throw new RingsetError('DIRECTORY_SEARCH_OFF')
-      return { profiles: await directory.search(directory.prefixOf(caller.uid), body.text) }
+      return await directory.search(directory.prefixOf(caller.uid), body.text)
     }
   )
   routes.add(
@@ -196,6 +197,7 @@ function addReads(
       }),
       answer: z.object({
         profiles: z.array(profile),
+        isPartial,
         next: text('Missing on the last page.').optional()
       })
     },

@@ -4,6 +4,7 @@ import { MemoryRecords } from '../../../test/support/memory-records.ts'
 import { pngOf } from '../../../test/support/pictures.ts'
 import { RingsetError } from '../../base/errors.ts'
 import type { RecordPort } from '../records/collection.ts'
+import { indexBackfill } from '../records/index-backfill.ts'
 import { Records, taskRetryMs } from '../records/records.ts'
 import { Directory } from './directory.ts'
 import { checkedHandle, handlesFor } from './names.ts'
@@ -19,7 +20,7 @@ function setUp() {
     new Directory({ records, cluster, wallMs: store.wallMs, tenants: () => tenants })
   const directory = open(store.records)
   const find = async (text: string, prefix = '') =>
-    (await directory.search(prefix, text)).map(({ uid }) => uid)
+    (await directory.search(prefix, text)).profiles.map(({ uid }) => uid)
   const runTasks = () => {
     clock.wallMs += taskRetryMs
     return store.runDue()
@@ -230,4 +231,42 @@ it('other tenants see a handle with its tenant, or nothing if they are isolated'
   expect(await directory.picture('acme-1', 'ann')).toBeUndefined()
   expect(await codeOf(directory.resolve('ann@acme', 'ann'))).toBe('USER_UNKNOWN')
   expect((await directory.resolve('ann', 'acme-2')).uid).toBe('acme-1')
+})
+
+describe('while a set is down', () => {
+  it('the people of the others are found, also those from before level 3', async () => {
+    const { store, directory, runTasks } = setUp()
+    for (let i = 0; i < 90; i++) {
+      store.level = i < 60 ? 2 : 3
+      await directory.ensure({ uid: `${i < 30 ? 'down' : 'up'}${i}`, name: `Ann ${100 + i}` })
+    }
+    await indexBackfill(store.records)()
+    await runTasks()
+    for (const down of [/^down/, /^down|#/]) {
+      store.isDown = owner => down.test(owner)
+      const found = await directory.search('', 'ann')
+      expect([found.profiles.length, found.isPartial]).toEqual([20, true])
+      const first = await directory.list('')
+      const second = await directory.list('', first.next)
+      expect([first.profiles.length + second.profiles.length, first.isPartial]).toEqual([60, true])
+      expect((await directory.resolve('ann.130')).uid).toBe('up30')
+      expect(await codeOf(directory.resolve('ann.100'))).toBe('SET_UNAVAILABLE')
+    }
+  })
+
+  it.each([
+    ['ann', 'ann2'],
+    ['other', 'ann']
+  ])('no one gets a handle that may be taken: its holder has %s', async (handle, last) => {
+    const { store, directory, runTasks } = setUp()
+    await directory.ensure({ uid: 'old', userName: 'ann' })
+    const claim = [...store.stored.values()].find(({ key }) => key === 's/handle/')!
+    await directory.update('old', { handle })
+    store.isDown = owner => owner === 'old' || owner === claim.owner
+    expect((await directory.ensure({ uid: 'new', userName: 'ann' })).handle).toBe('ann2')
+    expect(await codeOf(directory.update('new', { handle: 'ann' }))).toBe('SET_UNAVAILABLE')
+    store.isDown = undefined
+    await runTasks()
+    expect((await directory.fullProfile('new'))!.handle).toBe(last)
+  })
 })

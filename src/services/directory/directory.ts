@@ -1,12 +1,14 @@
 import { LRUCache } from 'lru-cache'
 import { RingsetError } from '../../base/errors.ts'
-import type { StoredProfile } from '../../protocol/records/directory-records.ts'
+import { directoryRecords, type StoredProfile } from '../../protocol/records/directory-records.ts'
 import type { Profile, ProfileChange } from '../../protocol/records/profile.ts'
 import { nameWords } from '../../protocol/search/words.ts'
 import { checkUid, isUid } from '../../protocol/session.ts'
 import { tenantOf } from '../../protocol/table/slot-of.ts'
 import type { Tenant } from '../../protocol/table/table.ts'
-import type { Records } from '../records/records.ts'
+import type { Collection } from '../records/collection.ts'
+import { type Records, taskRetryMs } from '../records/records.ts'
+import { readAvailable } from '../records/sets.ts'
 import {
   checkedHandle,
   checkedName,
@@ -47,6 +49,12 @@ export interface FullProfile extends Profile {
   readonly isListed: boolean
 }
 
+export interface People {
+  readonly profiles: Profile[]
+  /** People of a set that is down may be missing. */
+  readonly isPartial: boolean
+}
+
 /** A user, or undefined for operators and back ends, who see all tenants. */
 type Viewer = string | undefined
 
@@ -57,6 +65,7 @@ type Viewer = string | undefined
 export class Directory {
   readonly #options: DirectoryOptions
   readonly #store: ProfileStore
+  readonly #wanted: Collection<{ wanted: string; given: string }>
   readonly #cache = new LRUCache<
     string,
     { atMs: number; read: Promise<StoredProfile | undefined> }
@@ -66,6 +75,10 @@ export class Directory {
     this.#options = options
     this.#store = new ProfileStore({ ...options, prefixOf: uid => this.prefixOf(uid) })
     options.records.onErase(uid => this.remove(uid))
+    this.#wanted = options.records.collection(directoryRecords.wantedHandle)
+    options.records.onDue(this.#wanted, async ({ owner, value }) => {
+      await this.#replaceHandle(owner, value.given, value.wanted)
+    })
   }
 
   /** The prefix of the tenant of a user; empty without a tenant. Throws NO_TABLE. */
@@ -112,31 +125,36 @@ export class Directory {
   }
 
   /** The listed users of the tenant with this prefix who match `text`, the best match first. */
-  async search(prefix: string, text: string): Promise<Profile[]> {
+  async search(prefix: string, text: string): Promise<People> {
     const { searchResults } = directoryLimits
     const query = nameWords(text)
-    if (query.length === 0) return []
-    const uids = await this.#store.index.find(prefix, query, searchResults)
-    const found = (await this.#allListed(uids.slice(0, searchResults))).flatMap(one => one ?? [])
+    if (query.length === 0) return { profiles: [], isPartial: false }
+    let { uids, isPartial } = await this.#store.index.find(prefix, query, searchResults)
+    const found: Profile[] = []
+    do {
+      const read = await readAvailable(uids.splice(0, searchResults), this.#listed)
+      found.push(...read.found)
+      isPartial ||= read.hasGaps
+    } while (isPartial && uids.length > 0 && found.length < searchResults)
     const isExact = ({ handle }: Profile): number => Number(handle === normalHandle(text.trim()))
-    return found
+    const profiles = found
       .filter(({ name, handle }) => [name, handle].some(one => matches(query, nameWords(one))))
       .sort((a, b) => isExact(b) - isExact(a))
+    return { profiles: profiles.slice(0, searchResults), isPartial }
   }
 
   /**
    * A page of the listed users of the tenant with this prefix, by name.
    * @param after `next` of the previous page.
    */
-  async list(prefix: string, after?: string): Promise<{ profiles: Profile[]; next?: string }> {
+  async list(prefix: string, after?: string): Promise<People & { next?: string }> {
     const { listedPerPage } = directoryLimits
-    const { entries, next } = await this.#store.index.list(prefix, after, listedPerPage)
-    const read = await this.#allListed(entries.map(({ uid }) => uid))
-    const profiles = entries.flatMap(({ term }, i) => {
-      const profile = read[i]
-      return profile && listTermOf(profile) === term ? [profile] : []
+    const { entries, next, isPartial } = await this.#store.index.list(prefix, after, listedPerPage)
+    const { found, hasGaps } = await readAvailable(entries, async ({ uid, term }) => {
+      const profile = await this.#listed(uid)
+      return profile && listTermOf(profile) === term ? profile : undefined
     })
-    return { profiles, ...(next !== undefined && { next }) }
+    return { profiles: found, isPartial: isPartial || hasGaps, ...(next !== undefined && { next }) }
   }
 
   /**
@@ -147,23 +165,47 @@ export class Directory {
     const { uid } = hints
     checkUid(uid)
     const given = nameFrom(hints.name)
-    let profile = await this.#change(uid, before => {
+    const profile = await this.#change(uid, before => {
       if (before === undefined) return firstProfile(hints)
       if (given === undefined || before.provided.name === undefined) return before
       return { ...before, name: given, provided: { ...before.provided, name: given } }
     })
-    for (const handle of handlesFor({ ...hints, name: profile.name })) {
-      if (profile.handle !== '') break
-      profile = await this.#change(uid, before => {
-        const present = existing(before)
-        return present.handle === '' ? { ...present, handle } : present
-      }).catch(error => {
-        if (error?.code === 'HANDLE_TAKEN') return profile
-        throw error
+    if (profile.handle !== '') return fullProfileOf(uid, profile)
+    return fullProfileOf(uid, await this.#giveHandle({ ...hints, name: profile.name }))
+  }
+
+  /** A handle whose claim is in a set that is down is skipped, and a task tries it again. */
+  async #giveHandle(hints: NameHints): Promise<StoredProfile> {
+    const { records, wallMs } = this.#options
+    let wanted: string | undefined
+    for (const given of handlesFor(hints)) {
+      const profile = await this.#replaceHandle(hints.uid, '', given).catch(error => {
+        if (error?.code !== 'SET_UNAVAILABLE') throw error
+        wanted ??= given
       })
+      if (!profile) continue
+      if (wanted !== undefined && profile.handle === given && records.sets !== undefined) {
+        await this.#wanted.put(
+          hints.uid,
+          '',
+          { wanted, given },
+          { dueAtMs: wallMs() + taskRetryMs }
+        )
+      }
+      return profile
     }
-    if (profile.handle === '') throw new RingsetError('HANDLE_TAKEN')
-    return fullProfileOf(uid, profile)
+    throw new RingsetError(wanted === undefined ? 'HANDLE_TAKEN' : 'SET_UNAVAILABLE')
+  }
+
+  /** Has no effect unless the handle is `old`. Undefined if the new one is taken. */
+  #replaceHandle(uid: string, old: string, handle: string): Promise<StoredProfile | undefined> {
+    return this.#change(uid, before => {
+      const present = existing(before)
+      return present.handle === old ? { ...present, handle } : present
+    }).catch(error => {
+      if (error?.code === 'HANDLE_TAKEN') return undefined
+      throw error
+    })
   }
 
   /** Creates the profile if it is missing. Rejects with BAD_PROFILE and HANDLE_TAKEN. */
@@ -215,15 +257,6 @@ export class Directory {
 
   readonly #change: ProfileStore['change'] = (uid, edit, picture) =>
     this.#store.change(uid, edit, picture).finally(() => this.#cache.delete(uid))
-
-  /** People of a set that is down are missing, unless there are no others. */
-  async #allListed(uids: readonly string[]): Promise<(Profile | undefined)[]> {
-    const reads = await Promise.allSettled(uids.map(this.#listed))
-    const profiles = reads.map(read => (read.status === 'fulfilled' ? read.value : undefined))
-    const failed = reads.find(read => read.status === 'rejected')
-    if (failed && !profiles.some(Boolean)) throw failed.reason
-    return profiles
-  }
 
   readonly #listed = async (uid: string): Promise<Profile | undefined> => {
     const stored = await this.#store.get(uid)

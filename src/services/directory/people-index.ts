@@ -1,16 +1,18 @@
 import type { RecordChange } from '../../protocol/packets/record-kinds.ts'
-import { directoryRecords } from '../../protocol/records/directory-records.ts'
+import {
+  directoryRecords,
+  splitPersonKey,
+  termSeparator
+} from '../../protocol/records/directory-records.ts'
 import { nameWords } from '../../protocol/search/words.ts'
-import type { Collection } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
+import { SharedIndex } from '../records/shared-index.ts'
 
 /** The words of a name or handle that are indexed, and the characters of a term. */
 const wordsMax = 8
 const termLength = 64
 /** Entries that one look-up reads. */
 export const entriesRead = 200
-/** It sorts before all other characters of a key, so shorter terms come first. */
-const separator = '  '
 /** Begins the term under which a profile is in the list of all people. No word contains it. */
 const listMark = '*'
 
@@ -48,11 +50,11 @@ export function matches(query: readonly string[], words: readonly string[]): boo
  */
 export class PeopleIndex {
   readonly #records: Records
-  readonly #entries: Collection<0>
+  readonly #index: SharedIndex<0>
 
   constructor(records: Records) {
     this.#records = records
-    this.#entries = records.collection(directoryRecords.person)
+    this.#index = new SharedIndex(records, directoryRecords.person)
   }
 
   /** Writes the entries of those `terms` that are `wanted`, and deletes the others. */
@@ -64,39 +66,52 @@ export class PeopleIndex {
   ): Promise<void> {
     const byOwner = new Map<string, RecordChange[]>()
     for (const term of terms) {
-      const [owner, key] = [ownerOf(prefix, term), term + separator + uid]
+      const [owner, key] = [ownerOf(prefix, term), term + termSeparator + uid]
       const change = wanted.includes(term)
-        ? this.#entries.putting(key, 0)
-        : this.#entries.deleting(key)
+        ? this.#index.entries.putting(key, 0)
+        : this.#index.entries.deleting(key)
       byOwner.set(owner, [...(byOwner.get(owner) ?? []), change])
     }
-    await Promise.all([...byOwner].map(([owner, changes]) => this.#records.write(owner, changes)))
+    const writes = [...byOwner].map(([owner, changes]) => this.#records.write(owner, changes))
+    // The sets that are up have their entries also after a failure.
+    await Promise.allSettled(writes)
+    await Promise.all(writes)
+  }
+
+  /** The changes of the user's copies of the entries. */
+  copying(prefix: string, uid: string, before: string[], wanted: string[]): RecordChange[] {
+    return [...new Set([...before, ...wanted])].flatMap(term =>
+      this.#index.copying({
+        owner: ownerOf(prefix, term),
+        key: term + termSeparator + uid,
+        value: wanted.includes(term) ? 0 : undefined
+      })
+    )
   }
 
   /** At least `count` users that may match, if it finds that many. Their profiles may differ. */
-  async find(prefix: string, query: readonly string[], count: number): Promise<string[]> {
+  async find(prefix: string, query: readonly string[], count: number) {
+    let isPartial = false
     const uids = new Set<string>()
     // Words that are shortened or in another order are compared with the entries of one of them.
     const longest = query.reduce((best, word) => (word.length > best.length ? word : best))
     for (const start of new Set([termOf(query), termOf([longest])])) {
-      const range = { prefix: start, limit: entriesRead }
-      for (const { key } of (await this.#entries.list(ownerOf(prefix, start), range)).items) {
-        const at = key.indexOf(separator)
-        if (matches(query, key.slice(0, at).split(' '))) uids.add(key.slice(at + separator.length))
+      const range = { prefix: start, limit: entriesRead, tenant: prefix }
+      const page = await this.#index.list(ownerOf(prefix, start), range)
+      isPartial ||= page.isPartial
+      for (const { term, uid } of page.items.map(({ key }) => splitPersonKey(key))) {
+        if (matches(query, term.split(' '))) uids.add(uid)
       }
       if (uids.size >= count) break
     }
-    return [...uids]
+    return { uids: [...uids], isPartial }
   }
 
   /** A page of the list of all people. An entry counts only if its profile still has its `term`. */
   async list(prefix: string, after: string | undefined, limit: number) {
-    const { items, next } = await this.#entries.list(ownerOf(prefix, listMark), { after, limit })
-    const entries = items.map(({ key }) => {
-      const at = key.indexOf(separator)
-      return { term: key.slice(0, at), uid: key.slice(at + separator.length) }
-    })
-    return { entries, next }
+    const range = { after, limit, tenant: prefix }
+    const { items, ...rest } = await this.#index.list(ownerOf(prefix, listMark), range)
+    return { entries: items.map(({ key }) => splitPersonKey(key)), ...rest }
   }
 }
 

@@ -9,6 +9,7 @@ import {
 import type { Collection, Item } from '../records/collection.ts'
 import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import { type Records, taskRetryMs } from '../records/records.ts'
+import { SharedIndex } from '../records/shared-index.ts'
 import { skeletonOf } from './names.ts'
 import { PeopleIndex, termsOf } from './people-index.ts'
 import { type Picture, pictureIdOf } from './pictures.ts'
@@ -35,6 +36,8 @@ export class ProfileStore {
   readonly #pictures: Collection<string>
   /** The uid that has claimed a skeleton. */
   readonly #claims: Collection<string>
+  /** Its copies only find a holder. They never decide that a handle is free. */
+  readonly #handles: SharedIndex<string>
   readonly #tasks: Collection<Names>
 
   constructor(options: ProfileStoreOptions) {
@@ -43,7 +46,8 @@ export class ProfileStore {
     this.index = new PeopleIndex(records)
     this.#profiles = records.collection(directoryRecords.profile)
     this.#pictures = records.collection(directoryRecords.picture)
-    this.#claims = records.collection(directoryRecords.handle)
+    this.#handles = new SharedIndex(records, directoryRecords.handle)
+    this.#claims = this.#handles.entries
     this.#tasks = records.collection(directoryRecords.change)
     records.onDue(this.#tasks, ({ owner, value }) => this.#reconcile(owner, value))
   }
@@ -54,9 +58,15 @@ export class ProfileStore {
 
   /** The user whose handle is this one or looks like it. */
   async holderOf(prefix: string, handle: string): Promise<Item<StoredProfile> | undefined> {
-    const claim = await this.#claims.get(claimOwner(prefix, handle))
-    const profile = claim && (await this.#profiles.get(claim.value))
-    return holds(profile?.value, handle) ? profile : undefined
+    const { items, isPartial } = await this.#handles.list(claimOwner(prefix, handle), {
+      tenant: prefix
+    })
+    for (const claim of items) {
+      const profile = await this.#profiles.get(claim.value)
+      if (holds(profile?.value, handle)) return profile
+    }
+    if (isPartial) throw new RingsetError('SET_UNAVAILABLE')
+    return undefined
   }
 
   /** Undefined also if the picture has changed since the profile was read. */
@@ -110,6 +120,7 @@ export class ProfileStore {
       one ? { name: one.name, handle: one.handle } : []
     )
     const key = randomUUID()
+    changes.push(...this.#copyChanges(uid, before, profile))
     changes.push(this.#tasks.putting(key, names, { dueAtMs: wallMs() + taskRetryMs }))
     if (!(await records.write(uid, changes))) return false
     // After a failure, an entry point runs the task.
@@ -117,6 +128,17 @@ export class ProfileStore {
       .then(() => this.#tasks.delete(uid, key))
       .catch(() => undefined)
     return true
+  }
+
+  #copyChanges(uid: string, before?: StoredProfile, profile?: StoredProfile): RecordChange[] {
+    const prefix = this.#options.prefixOf(uid)
+    const copying = (handle: string, value?: string) =>
+      this.#handles.copying({ owner: claimOwner(prefix, handle), value })
+    return [
+      ...this.index.copying(prefix, uid, listedTerms(before), listedTerms(profile)),
+      ...(before?.handle && !holds(profile, before.handle) ? copying(before.handle) : []),
+      ...(profile?.handle ? copying(profile.handle, uid) : [])
+    ]
   }
 
   #pictureChanges(
@@ -176,11 +198,11 @@ export class ProfileStore {
     const touched = new Set(names.flatMap(termsOf))
     let profile = await this.get(uid)
     return compareAndSet<void>(async () => {
-      const wanted = profile?.isListed ? termsOf(profile) : []
+      const wanted = listedTerms(profile)
       for (const term of wanted) touched.add(term)
+      await this.index.write(prefix, uid, touched, wanted)
       const unused = names.filter(({ handle }) => handle !== '' && !holds(profile, handle))
       const released = await Promise.all(unused.map(({ handle }) => this.#release(uid, handle)))
-      await this.index.write(prefix, uid, touched, wanted)
       // These writes may have undone those of a later change.
       const present = await this.get(uid)
       if (derivedFrom(present) === derivedFrom(profile) && !released.includes(false)) return
@@ -194,6 +216,9 @@ export class ProfileStore {
 export function storedPicture({ id, type, bytes }: Picture): StoredProfile['picture'] {
   return { id, type, parts: Math.ceil(bytes.length / (0.75 * partLength)) }
 }
+
+const listedTerms = (profile?: StoredProfile): string[] =>
+  profile?.isListed ? termsOf(profile) : []
 
 const partKeys = (count: number): string[] => Array.from({ length: count }, (_, i) => `${i}`)
 

@@ -186,7 +186,7 @@ describe('the push service', () => {
     ]
   ])('leaves no record after %s', async (_, end) => {
     await pushOf('bob').subscribe(endpoint.subscription('phone'))
-    expect(stored()).toHaveLength(3)
+    expect(stored()).toHaveLength(4)
     await end()
     expect(stored()).toEqual([])
   })
@@ -196,7 +196,7 @@ describe('the push service', () => {
       await pushOf('bob', `d${i}`).subscribe(endpoint.subscription(`d${i}`))
     }
     expect(await devicesOf('bob')).not.toContain('d0')
-    expect(stored()).toHaveLength(2 * subscriptionsPerUser + 1)
+    expect(stored()).toHaveLength(3 * subscriptionsPerUser + 1)
   })
 
   it('refuses private addresses, invalid keys, and APNs without a journal', async () => {

@@ -19,11 +19,11 @@ it.each([
   const memory = new MemoryRecords(() => nowMs++)
   const subscriptions = new Subscriptions(memory.records, memory.wallMs)
   await subscriptions.add('ann', browser)
-  memory.onCall = (_, owner) => {
-    if (owner === 'ann') throw new Error('down')
-  }
-  await expect(subscriptions.add('bob', browser)).rejects.toThrow('down')
-  memory.onCall = () => {}
+  memory.isDown = owner => owner === 'ann' || owner.startsWith('push/')
+  await subscriptions.add('dan', browser)
+  await subscriptions.add('bob', browser)
+  expect(await subscriptions.of('dan')).toEqual([])
+  memory.isDown = undefined
   for (const uid of later) await subscriptions.add(uid, browser)
   nowMs += 60_000
   await memory.runDue()

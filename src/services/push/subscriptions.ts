@@ -5,6 +5,8 @@ import { pushRecords, type Subscription } from '../../protocol/records/device-re
 import type { Collection } from '../records/collection.ts'
 import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import type { Records } from '../records/records.ts'
+import { ignoreUnavailable } from '../records/sets.ts'
+import { SharedIndex } from '../records/shared-index.ts'
 
 /** A further subscription of a user replaces the one that expires first. */
 export const subscriptionsPerUser = 10
@@ -24,6 +26,7 @@ export class Subscriptions {
   readonly #lists: Collection<string[]>
   readonly #devices: Collection<Subscription>
   readonly #holders: Collection<ValueOfCollection<typeof pushRecords.holder>>
+  readonly #index: SharedIndex<ValueOfCollection<typeof pushRecords.holder>>
   /** By device: its address has yet to be taken from its previous user. */
   readonly #claims: Collection<ValueOfCollection<typeof pushRecords.claim>>
   readonly #wallMs: () => number
@@ -33,7 +36,8 @@ export class Subscriptions {
     this.#records = records
     this.#lists = records.collection(pushRecords.list)
     this.#devices = records.collection(pushRecords.device)
-    this.#holders = records.collection(pushRecords.holder)
+    this.#index = new SharedIndex(records, pushRecords.holder)
+    this.#holders = this.#index.entries
     records.onDue(this.#lists, async () => {})
     this.#claims = records.collection(pushRecords.claim)
     records.onDue(this.#claims, async ({ owner, value: { address, atMs } }) => {
@@ -64,9 +68,18 @@ export class Subscriptions {
       [task]
     )
     // After the write above: of two users who register at the same time, the later one finds it.
-    await this.#claim(uid, added, atMs, false)
-    const done = await this.#claims.get(uid, deviceId)
-    if (done?.value.address === address) await this.#claims.delete(uid, deviceId, done.version)
+    try {
+      await this.#claim(uid, added, atMs, false)
+      const done = await this.#claims.get(uid, deviceId)
+      if (done?.value.address === address) await this.#claims.delete(uid, deviceId, done.version)
+    } catch (error) {
+      if (this.#records.sets === undefined) throw error
+      // A set that is down notifies no one. The task takes the address from its user later.
+      ignoreUnavailable(error)
+      for (const { owner } of (await this.#index.copies(ownerOf(address))).items) {
+        if (owner !== uid) await this.#withdraw(owner, address)
+      }
+    }
     await this.#release(
       uid,
       removed.filter(one => one.address !== address)
@@ -84,20 +97,24 @@ export class Subscriptions {
     atMs: number,
     isLate: boolean
   ): Promise<void> {
-    const withdraw = (from: string) =>
-      this.#change(from, all => all.filter(one => one.address !== address))
     const present = isLate ? (await this.#holders.get(ownerOf(address)))?.value : undefined
-    if (present && present.uid !== uid && present.atMs > atMs) return void (await withdraw(uid))
+    if (present && present.uid !== uid && present.atMs > atMs)
+      return void (await this.#withdraw(uid, address))
     const takeOver = async (before?: { uid: string }) => {
-      if (before && before.uid !== uid) await withdraw(before.uid)
+      if (before && before.uid !== uid) await this.#withdraw(before.uid, address)
       return { uid, atMs }
     }
     await this.#holders.update(ownerOf(address), '', takeOver, expiresAtMs)
   }
 
+  async #withdraw(uid: string, address: string): Promise<void> {
+    await this.#change(uid, all => all.filter(one => one.address !== address))
+  }
+
+  /** A record in a set that is down remains until it expires. It has no effect. */
   async #release(uid: string, removed: readonly Subscription[]): Promise<void> {
     for (const { address, expiresAtMs } of removed) {
-      const found = await this.#holders.get(ownerOf(address))
+      const found = await this.#holders.get(ownerOf(address)).catch(ignoreUnavailable)
       // With another time, the user has registered the address again.
       if (found?.value.uid !== uid || found.dueAtMs !== expiresAtMs) continue
       await this.#holders.delete(found.owner, '', found.version)
@@ -125,6 +142,10 @@ export class Subscriptions {
           ? this.#lists.putting('', ids, { version, dueAtMs })
           : this.#lists.deleting('', version),
         ...others,
+        ...removed.flatMap(({ address }) => this.#index.copying({ owner: ownerOf(address) })),
+        ...added.flatMap(({ address, expiresAtMs: dueAtMs }) =>
+          this.#index.copying({ owner: ownerOf(address), value: { uid, atMs: 0 }, dueAtMs })
+        ),
         ...removed
           .filter(one => !ids.includes(one.deviceId))
           .map(one => this.#devices.deleting(one.deviceId)),

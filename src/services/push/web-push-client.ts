@@ -4,11 +4,10 @@ import type { ClusterConfig } from '../../config/schema/schema.ts'
 import type { HttpAnswer, HttpClient } from '../../net/http-client.ts'
 import { notificationLimits } from '../../protocol/push/notification-kinds.ts'
 import type { PushPayload } from '../../protocol/push/payload.ts'
-import type { Subscription } from '../../protocol/records/device-records.ts'
-import { type KeyPair, pushRecords } from '../../protocol/records/device-records.ts'
+import type { KeyPair, Subscription } from '../../protocol/records/device-records.ts'
 import { RecentAnswers } from '../entry/service/recent-answers.ts'
-import type { Collection } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
+import { VapidKeys } from './vapid-keys.ts'
 
 /** The encryption of RFC 8291 adds 103 bytes. */
 export const plainBytes = notificationLimits.payloadBytes - 103
@@ -20,8 +19,6 @@ const signaturesMax = 1_000
 /** Apple refuses a request without a subject, or with `localhost` in it. */
 const placeholderContact = 'mailto:operator@example.org'
 
-const keysOwner = 'push/keys'
-
 export interface WebPushOptions {
   readonly config: Pick<ClusterConfig, 'push' | 'cluster'>
   readonly records: Records
@@ -32,24 +29,19 @@ export interface WebPushOptions {
 /** Encrypts, signs and sends requests of Web Push (RFC 8030, 8291 and 8292). */
 export class WebPushClient {
   readonly #options: WebPushOptions
-  readonly #stored: Collection<KeyPair>
+  readonly #stored: VapidKeys
   readonly #keys: RecentAnswers<KeyPair>
   readonly #signatures = new Map<string, string>()
   #signedAtMs = 0
 
   constructor(options: WebPushOptions) {
     this.#options = options
-    this.#stored = options.records.collection(pushRecords.keys)
+    this.#stored = new VapidKeys(options.records)
     this.#keys = new RecentAnswers(options.clock.nowMs)
   }
 
-  /**
-   * The VAPID keys of the cluster, which the first call creates. They are a record, and do not
-   * depend on the cluster secret: a browser accepts only the key with which it has subscribed.
-   */
   keys(): Promise<KeyPair> {
-    const create = async () => (await import('web-push')).generateVAPIDKeys()
-    return this.#keys.get('', () => this.#stored.update(keysOwner, '', found => found ?? create()))
+    return this.#keys.get('', () => this.#stored.get())
   }
 
   /** Rejects with HTTP_FAILED, ADDRESS_FORBIDDEN, and the errors of the routers. */

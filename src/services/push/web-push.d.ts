@@ -1,7 +1,5 @@
 /** The part of the package that ringset uses. `@types/web-push` describes version 3. */
 declare module 'web-push' {
-  export function generateVAPIDKeys(): { publicKey: string; privateKey: string }
-
   export function getVapidHeaders(
     audience: string,
     subject: string,

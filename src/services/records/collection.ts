@@ -9,6 +9,7 @@ import {
 } from '../../protocol/packets/record-kinds.ts'
 import { type CollectionFormat, encodeValue, keyIn } from '../../protocol/records/declaration.ts'
 import { compareAndSet, conflict } from './compare-and-set.ts'
+import { findInSets, type Sets } from './sets.ts'
 
 /** How records reach the routers. The calls reject with the code of the error. */
 export interface RecordPort {
@@ -19,6 +20,8 @@ export interface RecordPort {
     payload: PayloadOf<K>
   ): Promise<PayloadOf<`${K}_OK`>>
   wallMs(): number
+  /** Only nodes have them, and only from feature level 3. */
+  sets?(): Sets | undefined
 }
 
 /** A record, with its value decoded. */
@@ -45,6 +48,18 @@ export interface ListOptions {
   readonly after?: string | undefined
   /** At most `recordLimits.page`, which is the default. */
   readonly limit?: number
+}
+
+export interface FindOptions extends ListOptions {
+  /** See `Sets.ids`. */
+  readonly tenant?: string | undefined
+}
+
+export interface FoundPage<T> {
+  readonly items: Item<T>[]
+  readonly next: string | undefined
+  /** A set has not answered, and its records are missing. */
+  readonly isPartial: boolean
 }
 
 /** A part of a key by which later times come first. */
@@ -88,17 +103,23 @@ export class Collection<T> {
   }
 
   /** Ascending by key. A page may be short, or empty, although it has `next`. */
-  async list(
-    owner: string,
-    { prefix = '', after, limit = recordLimits.page }: ListOptions = {}
-  ): Promise<{ items: Item<T>[]; next: string | undefined }> {
-    const { records, more } = await this.#read(owner, {
-      key: this.#keyOf(prefix),
-      after: after === undefined ? '' : this.#keyOf(after),
-      limit: Math.max(1, Math.min(limit, recordLimits.page))
-    })
+  async list(owner: string, options: ListOptions = {}): Promise<Omit<FoundPage<T>, 'isPartial'>> {
+    const { records, more } = await this.#read(owner, this.#rangeOf(options))
     const items = records.filter(one => this.#isLive(one)).map(one => this.decode(one))
     return { items, next: more ? parseRecordKey(records.at(-1)!.key).key : undefined }
+  }
+
+  /** Like `list`, over all owners. It asks each set. Only for collections named `local-…`. */
+  async find(options: FindOptions = {}): Promise<FoundPage<T>> {
+    const sets = this.#port.sets?.()
+    if (sets === undefined) return { items: [], next: undefined, isPartial: false }
+    const { records, next, isPartial } = await findInSets(
+      sets,
+      options.tenant,
+      this.#rangeOf(options)
+    )
+    const items = records.filter(one => this.#isLive(one)).map(one => this.decode(one))
+    return { items, next: next && parseRecordKey(next).key, isPartial }
   }
 
   /** All pages of `list`. */
@@ -181,6 +202,14 @@ export class Collection<T> {
   #read(owner: string, request: Omit<PayloadOf<'RECORDS_READ'>, 'owner'>) {
     checkSize('the owner of a record', Buffer.byteLength(owner), recordLimits.ownerBytes)
     return this.#port.call(owner, 'RECORDS_READ', { owner, ...request })
+  }
+
+  #rangeOf({ prefix = '', after, limit = recordLimits.page }: ListOptions) {
+    return {
+      key: this.#keyOf(prefix),
+      after: after === undefined ? '' : this.#keyOf(after),
+      limit: Math.max(1, Math.min(limit, recordLimits.page))
+    }
   }
 
   #isLive({ isTask, dueAtMs }: StoredRecord): boolean {

@@ -7,6 +7,7 @@ import { silentLog } from '../../base/ports.ts'
 import { erasureTask } from '../../protocol/packets/record-kinds.ts'
 import type { RecordPort } from './collection.ts'
 import { duePollMs, Records, taskRetryMs } from './records.ts'
+import { SharedIndex } from './shared-index.ts'
 
 const schema = { parse: Number }
 
@@ -24,7 +25,17 @@ class RoutedRecords extends UserWorld {
     return answer.payload
   }) as RecordPort['call']
 
-  readonly records = new Records({ call: this.#call, wallMs: this.wallMs })
+  readonly records = new Records({
+    call: this.#call,
+    wallMs: this.wallMs,
+    sets: () => ({
+      layout: 0,
+      ids: () => ['s1', 's2'],
+      ownerIn: String,
+      call: async (setId, kind, payload) =>
+        this.ask(this.leader(setId).endpoint, kind, payload, {}).payload as never
+    })
+  })
 
   async runDue(): Promise<void> {
     for (const setId of ['s1', 's2']) {
@@ -172,4 +183,39 @@ it('a clock that jumps ahead makes no task due, but an erasure continues', async
   world.pass(1_000)
   await world.runDue()
   expect(done).toEqual([owner])
+})
+
+it('local records are found over all sets, in pages, also after a move', async () => {
+  const world = new RoutedRecords()
+  const notes = world.records.collection({ name: 'local-note', scope: 'user', schema })
+  const owners = [...uidsOf(world.view, 's1', 4), ...uidsOf(world.view, 's2', 3)]
+  for (const [i, owner] of owners.entries()) await notes.put(owner, `a${(3 * i) % 7}`, i)
+  await notes.put(owners[0]!, 'b', 0)
+  await notes.delete(owners[0]!, 'a0')
+  world.move(owners[1]!, 's2')
+  const keys: string[] = []
+  let after: string | undefined
+  do {
+    const page = await notes.find({ prefix: 'a', after, limit: 2 })
+    keys.push(...page.items.map(({ key }) => key))
+    after = page.next
+  } while (after !== undefined)
+  expect(keys).toEqual(['a1', 'a2', 'a3', 'a4', 'a5', 'a6'])
+})
+
+it('tasks complete an index after an outage, also for an erased user', async () => {
+  let nowMs = 1
+  const memory = new MemoryRecords(() => nowMs)
+  const index = new SharedIndex(memory.records, { name: 'list', scope: 'shared', schema })
+  memory.records.onErase(uid => index.write(uid, { owner: 'all', key: uid }))
+  await index.write('ann', { owner: 'all', key: 'ann', value: 1 })
+  memory.isDown = owner => owner === 'all'
+  await index.write('bob', { owner: 'all', key: 'bob', value: 2 })
+  await memory.erase('ann')
+  expect(await index.list('all')).toMatchObject({ items: [{ key: 'bob' }], isPartial: true })
+  memory.isDown = undefined
+  nowMs += taskRetryMs
+  await memory.runDue()
+  expect(await index.list('all')).toMatchObject({ items: [{ key: 'bob' }], isPartial: false })
+  expect([...memory.stored.keys()].join()).not.toContain('ann')
 })

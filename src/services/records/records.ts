@@ -13,6 +13,7 @@ import {
 } from '../../protocol/packets/record-kinds.ts'
 import type { CollectionFormat } from '../../protocol/records/declaration.ts'
 import { Collection, type Item, type RecordPort, writeRecords } from './collection.ts'
+import type { Sets } from './sets.ts'
 import { TaskLanes } from './task-lanes.ts'
 
 /** Where the due records are found. */
@@ -36,10 +37,21 @@ export class Records {
   readonly #port: RecordPort
   readonly #handlers = new Map<string, (task: StoredRecord) => Promise<void>>()
   readonly #erasers: ((uid: string) => Promise<void>)[] = []
+  /** With the layout for which each one has run, or is running. */
+  readonly #layoutHandlers = new Map<(sets: Sets) => Promise<unknown>, number | undefined>()
 
   constructor(port: RecordPort) {
     this.#port = port
     this.#handlers.set(erasureTask, ({ owner }) => this.#erase(owner))
+  }
+
+  /** Undefined before feature level 3. */
+  get sets(): Sets | undefined {
+    return this.#port.sets?.()
+  }
+
+  wallMs(): number {
+    return this.#port.wallMs()
   }
 
   /** @param format a declaration in `protocol/records`. */
@@ -74,6 +86,20 @@ export class Records {
     this.#erasers.push(handler)
   }
 
+  /** From feature level 3, `handler` runs after `start` and after slot moves, until it succeeds. */
+  onLayout(handler: (sets: Sets) => Promise<unknown>): void {
+    this.#layoutHandlers.set(handler, undefined)
+  }
+
+  #runLayoutHandlers(): void {
+    const { sets } = this
+    for (const [handler, layout] of this.#layoutHandlers) {
+      if (sets === undefined || sets.layout === layout) continue
+      this.#layoutHandlers.set(handler, sets.layout)
+      handler(sets).catch(() => this.#layoutHandlers.set(handler, undefined))
+    }
+  }
+
   /** Handles the due records of all sets, until the returned function is called. */
   start(source: DueSource): () => void {
     const failures = new FailureLog(source.log, 'task_failed')
@@ -96,6 +122,7 @@ export class Records {
       pauses.set(setId, Math.floor(found / duePerPoll))
     }
     const timer = setInterval(() => {
+      this.#runLayoutHandlers()
       for (const setId of source.setIds()) {
         const pause = pauses.get(setId) ?? 0
         if (pause === 0) void poll(setId)

@@ -8,7 +8,12 @@ import { messageBytes } from '../../../protocol/packets/message-header.ts'
 import { type Packet, packet } from '../../../protocol/packets/packet.ts'
 import type { RoleEnv } from '../../../protocol/role.ts'
 import { parseSession } from '../../../protocol/session.ts'
-import { carriesMessage, isOutage, isRetriedInTransit, refusal } from '../../route/message-refusal.ts'
+import {
+  carriesMessage,
+  isOutage,
+  isRetriedInTransit,
+  refusal
+} from '../../route/message-refusal.ts'
 import { type SetQuota, SetQuotas } from '../../route/set-quotas.ts'
 import { LogicPicker } from './logic-picker.ts'
 import { ServiceMeter, servedWithinMs } from './service-meter.ts'

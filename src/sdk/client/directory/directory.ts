@@ -21,6 +21,12 @@ interface Picture {
   readonly data: string
 }
 
+interface People {
+  readonly profiles: Profile[]
+  readonly next?: string
+  readonly isPartial?: boolean
+}
+
 interface Batch {
   readonly uids: string[]
   readonly answer: Promise<{ profiles: Profile[]; unavailable: string[] }>
@@ -28,7 +34,8 @@ interface Batch {
 
 /**
  * Profiles, and the search for people: see docs/use/directory.md. The client needs an entry point.
- * Each call can also reject with NO_ENTRY_POINT, RATE_LIMITED, UNREACHABLE and TIMEOUT.
+ * Each call can also reject with NO_ENTRY_POINT, RATE_LIMITED, SET_UNAVAILABLE, UNREACHABLE and
+ * TIMEOUT.
  */
 export class Directory {
   readonly #client: EntryClient
@@ -74,21 +81,28 @@ export class Directory {
   /**
    * Up to 20 people of the user's tenant, the best match first. Each word of `text` must begin a
    * word of the name, or of the handle. Rejects with DIRECTORY_SEARCH_OFF.
+   * The array has `isPartial` if people of a set that is down may be missing.
    */
-  async search(text: string, options?: CallOptions): Promise<Profile[]> {
-    const { profiles } = await this.#post<{ profiles: Profile[] }>('find-people', { text }, options)
-    return profiles.map(profile => this.#learn(profile))
+  async search(text: string, options?: CallOptions): Promise<Profile[] & { isPartial?: true }> {
+    const { profiles, isPartial } = await this.#post<People>('find-people', { text }, options)
+    return Object.assign(
+      profiles.map(profile => this.#learn(profile)),
+      isPartial && { isPartial }
+    )
   }
 
   /**
    * Up to 50 people of the user's tenant, by name. For the next page, pass `next` as `after`.
-   * Rejects with DIRECTORY_SEARCH_OFF.
+   * `isPartial`: as for `search`. Rejects with DIRECTORY_SEARCH_OFF.
    */
   async list(options: CallOptions & { readonly after?: string | undefined } = {}) {
     const { after, ...call } = options
-    type Page = { profiles: Profile[]; next?: string }
-    const { profiles, next } = await this.#post<Page>('list-people', { after }, call)
-    return { profiles: profiles.map(profile => this.#learn(profile)), next }
+    const {
+      profiles,
+      next,
+      isPartial = false
+    } = await this.#post<People>('list-people', { after }, call)
+    return { profiles: profiles.map(profile => this.#learn(profile)), next, isPartial }
   }
 
   /** The user with this handle, also if `search` would not find it. Rejects with USER_UNKNOWN. */
@@ -119,7 +133,7 @@ export class Directory {
     }
     this.#batch.uids.push(uid)
     const { profiles, unavailable } = await this.#batch.answer
-    if (unavailable.includes(uid)) throw new RingsetError('UNREACHABLE', undefined, { uid })
+    if (unavailable.includes(uid)) throw new RingsetError('SET_UNAVAILABLE', undefined, { uid })
     return profiles.find(profile => profile.uid === uid)
   }
 

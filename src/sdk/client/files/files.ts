@@ -32,7 +32,14 @@ const addressFields = fields({ ...callFields, download: optional(rules.flag, fal
 
 /** Pauses before the repetitions of an upload. */
 const retryDelaysMs = [500, 2_000, 8_000]
-const temporary = ['NO_ENTRY_POINT', 'TIMEOUT', 'UNREACHABLE', 'SET_UNAVAILABLE', 'OVERLOADED', 'RATE_LIMITED']
+const temporary = [
+  'NO_ENTRY_POINT',
+  'TIMEOUT',
+  'UNREACHABLE',
+  'SET_UNAVAILABLE',
+  'OVERLOADED',
+  'RATE_LIMITED'
+]
 /** Browsers open only six connections to a server, and other calls need some. */
 const concurrentUploads = 3
 const addressesMax = 500

@@ -101,6 +101,8 @@ export interface ConversationSnapshot {
    * With ARCHIVE_UNAVAILABLE, `items` has the newer messages, and only older ones are missing.
    */
   readonly error: RingsetError | undefined
+  /** Own messages wait because the home set is down. They are sent when it is back. */
+  readonly waitsForSet: boolean
   /** The conversation has items before or after the range. */
   readonly hasOlder: boolean
   readonly hasNewer: boolean

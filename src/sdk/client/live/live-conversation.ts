@@ -290,6 +290,9 @@ class Live implements LiveConversation {
       loaded: timeline.loaded,
       loading: range?.running !== undefined,
       error: range?.error,
+      waitsForSet: this.#env.unsent
+        .of(session)
+        .some(({ outgoing, result }) => !result && outgoing.refusedWith === 'SET_UNAVAILABLE'),
       hasOlder: timeline.hasOlder && entries.length === timeline.entries.length,
       hasNewer: timeline.hasNewer,
       loadedTo: timeline.to,

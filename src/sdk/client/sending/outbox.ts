@@ -59,6 +59,8 @@ export class Outgoing extends OrderedMessage implements WheelEntry {
   failures = 0
   /** The last error after which the message is sent again. */
   refusedWith: ErrorCode | undefined
+  /** Called when `refusedWith` has changed. */
+  onRefused: (() => void) | undefined
   /**
    * Number of transmissions that may have taken effect. While it is above 0, the message must not
    * end with an error that rules this out.
@@ -281,7 +283,9 @@ export class Outbox {
     const limitMs = isOutage(code, retryAfterMs) ? outageMsPerMessage * this.unacked : maxBackoffMs
     const ownMs = Math.min(backoffMs(item.failures++, minBackoffMs, maxBackoffMs), limitMs)
     this.#queues.get(item.session)!.window.failed(item, 'backoff')
+    const isNew = item.refusedWith !== code
     item.refusedWith = code
+    if (isNew) item.onRefused?.()
     const atMs = nowMs + Math.max(ownMs, retryAfterMs)
     this.#wheel.schedule(item, Math.min(atMs, item.deadlineAtMs))
     return true

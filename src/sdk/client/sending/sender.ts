@@ -83,6 +83,8 @@ interface SenderOptions {
   readonly onAdded: () => void
   /** @param status is called only if the application listens. */
   readonly onStatus: (session: string, status: () => OutgoingStatus) => void
+  /** A message of this session waits for another reason. */
+  readonly onRefused: (session: string) => void
   /** Whether a conversation shows the messages of this session. */
   readonly isShown: (session: string) => boolean
 }
@@ -256,6 +258,7 @@ export class Sender {
     }
     const details = { ...message, header: contentHeader(session, message) }
     const item = new Outgoing(session, type, body, deadlineAtMs, finished, clientMsgId, details)
+    item.onRefused = () => this.#options.onRefused(session)
     this.items.add(item)
     onStatus(session, () => ({ message: new UnsentView(item), state: 'waiting' }))
     this.outbox.add(item)

@@ -122,9 +122,13 @@ export const accountMethods = {
     cost: pageCost,
     async run({ pageToken }, call) {
       const after = positionOf(call, pageToken, 'accounts') || undefined
-      const { accounts, next } = await call.accounts.list(after, call.caller.tenant?.prefix)
+      const { accounts, next, isPartial } = await call.accounts.list(
+        after,
+        call.caller.tenant?.prefix
+      )
       return {
         accounts: accounts.filter(({ uid }) => call.caller.owns(uid)),
+        isPartial,
         nextPageToken: next && pageTokenOf(call, next, 'accounts')
       }
     }

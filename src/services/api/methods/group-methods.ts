@@ -50,9 +50,9 @@ export const groupMethods = {
     names: () => [],
     cost: pageCost,
     async run({ pageToken }, call) {
-      const { names, nextPageToken } = await namePage(call, 'groups', pageToken)
+      const { names, ...page } = await namePage(call, 'groups', pageToken)
       const groups = await Promise.all(names.map(group => shownGroup({ group }, call)))
-      return { groups, nextPageToken }
+      return { groups, ...page }
     }
   },
   listGroupMembers: {

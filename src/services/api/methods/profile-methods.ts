@@ -27,16 +27,16 @@ export const profileMethods = {
       if (uid !== '') checkUid(uid)
       if (text === undefined && handle === undefined) {
         const after = positionOf(call, pageToken, 'people') || undefined
-        const { profiles, next } = await directory.list(directory.prefixOf(uid), after)
-        return { profiles, nextPageToken: next && pageTokenOf(call, next, 'people') }
+        const { next, ...people } = await directory.list(directory.prefixOf(uid), after)
+        return { ...people, nextPageToken: next && pageTokenOf(call, next, 'people') }
       }
       const wanted = oneOf({ text, handle })
       if (wanted.length > 256) throw new RingsetError('BAD_REQUEST', 'the text is too long')
       if (text !== undefined) {
-        return { profiles: await directory.search(directory.prefixOf(uid), text) }
+        return await directory.search(directory.prefixOf(uid), text)
       }
       const found = await directory.resolve(wanted, uid || undefined).catch(ignoreUnknownUser)
-      return { profiles: found && caller.owns(found.uid) ? [found] : [] }
+      return { profiles: found && caller.owns(found.uid) ? [found] : [], isPartial: false }
     }
   }
 } satisfies Partial<Methods>

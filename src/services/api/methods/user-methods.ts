@@ -89,8 +89,8 @@ export const userMethods = {
     names: () => [],
     cost: pageCost,
     async run({ pageToken }, call) {
-      const page = await namePage(call, 'users', pageToken)
-      return { users: await usersOf(call, page.names), nextPageToken: page.nextPageToken }
+      const { names, ...page } = await namePage(call, 'users', pageToken)
+      return { users: await usersOf(call, names), ...page }
     }
   },
   checkUser: { names, run: ({ uid }, call) => checkUser(call, uid) },
@@ -110,7 +110,11 @@ export const userMethods = {
       const inTenant = ({ session }: { session: string }): boolean => ownsSession(call, session)
       // Only the first page is audited, so the token must not fit the export of another user.
       const list = `export ${uid}`
-      const page = await call.backend.exportUser(uid, positionOf(call, pageToken, list))
+      const page = await call.backend.exportUser(
+        uid,
+        positionOf(call, pageToken, list),
+        call.caller.tenant
+      )
       return {
         user: page.user && { ...page.user, blocked: page.user.blocked.filter(owns) },
         conversations: page.conversations.filter(inTenant),

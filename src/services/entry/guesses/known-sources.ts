@@ -4,6 +4,7 @@ import { accountRecords } from '../../../protocol/records/account-records.ts'
 import type { ValueOfCollection } from '../../../protocol/records/declaration.ts'
 import type { Collection } from '../../records/collection.ts'
 import type { Records } from '../../records/records.ts'
+import { SharedIndex } from '../../records/shared-index.ts'
 
 /** Limit of the devices, of the networks and of the names of one user; the oldest is forgotten. */
 const knownMax = 10
@@ -21,17 +22,17 @@ export interface Source {
 export class KnownSources {
   readonly #known: Collection<ValueOfCollection<typeof accountRecords.knownSource>>
   /** The uid of each user name that a service of the operator has accepted. */
-  readonly #uids: Collection<string>
+  readonly #uids: SharedIndex<string>
   readonly #wallMs: () => number
 
   constructor(records: Records, wallMs: () => number) {
     this.#wallMs = wallMs
     this.#known = records.collection(accountRecords.knownSource)
-    this.#uids = records.collection(accountRecords.knownName)
+    this.#uids = new SharedIndex(records, accountRecords.knownName)
   }
 
   async uidOf(nameKey: string): Promise<string | undefined> {
-    return (await this.#uids.get(nameKey))?.value
+    return (await this.#uids.list(nameKey)).items[0]?.value
   }
 
   /** Identifies the known device, or else the known network. */
@@ -51,22 +52,29 @@ export class KnownSources {
       '',
       async before => {
         const names = withFirst(nameKey, before?.names)
-        await this.#deleteNames(before?.names.filter(name => !names.includes(name)))
+        await this.#deleteNames(
+          uid,
+          before?.names.filter(name => !names.includes(name))
+        )
         const devices = withFirst(deviceKey && hashOf(deviceKey), before?.devices)
         return { devices, networks: withFirst(networkOf(address), before?.networks), names }
       },
       dueAtMs
     )
     // Last, so that an erasure finds each name. After a crash, the next sign-in writes it.
-    if (nameKey) await this.#uids.put(nameKey, '', uid, { dueAtMs })
+    if (nameKey) await this.#uids.write(uid, { owner: nameKey, value: uid, dueAtMs })
   }
 
   async forget(uid: string): Promise<void> {
-    await this.#known.update(uid, '', async before => void (await this.#deleteNames(before?.names)))
+    await this.#known.update(
+      uid,
+      '',
+      async before => void (await this.#deleteNames(uid, before?.names))
+    )
   }
 
-  async #deleteNames(names: readonly string[] = []): Promise<void> {
-    await Promise.all(names.map(name => this.#uids.delete(name, '')))
+  async #deleteNames(uid: string, names: readonly string[] = []): Promise<void> {
+    await Promise.all(names.map(owner => this.#uids.write(uid, { owner })))
   }
 }
 

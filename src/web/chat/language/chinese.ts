@@ -137,6 +137,7 @@ export const chinese: Texts = {
     badPicture: '无法使用这张图片。',
     listed: '允许其他人通过名称找到我',
     people: '通讯录',
+    partial: '部分服务器不可用，可能缺少一些人。',
     noPeople: '其他人首次登录后会显示在这里。',
     morePeople: '显示更多',
     noMatch: '没有找到相符的会话或用户。',
@@ -199,6 +200,7 @@ export const chinese: Texts = {
     tooLong: '消息太长。',
     size: (bytes, limitBytes) => `${number(bytes)} / ${number(limitBytes)} 字节`,
     editing: '编辑消息',
+    waitsForSet: '此会话的服务器暂时不可用。恢复后会自动发送你的消息。',
     replying: name => `回复 ${name}`,
     insertEmoji: '插入表情'
   },
@@ -591,6 +593,7 @@ export const chinese: Texts = {
     TOO_MANY_NEW_GROUPS: '你创建的群组过多，请稍后再试。',
     TOO_MANY_REACTIONS: '这条消息的表情回应种类过多。',
     TRANSFER_TOO_SLOW: '网络太慢，无法传输此文件。',
+    SET_UNAVAILABLE: '部分服务器不可用，请稍后再试。',
     UNREACHABLE: '服务器没有响应。',
     USER_BLOCKED: '你已屏蔽此用户。',
     USER_UNKNOWN: '该用户不存在。',

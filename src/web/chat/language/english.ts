@@ -153,6 +153,7 @@ export const english = {
     badPicture: 'This picture cannot be used.',
     listed: 'Let others find me by my name',
     people: 'People',
+    partial: 'Some servers are down, so people may be missing.',
     noPeople: 'Other people appear here after their first sign-in.',
     morePeople: 'Show more',
     noMatch: 'No conversation or person has this name.',
@@ -215,6 +216,8 @@ export const english = {
     tooLong: 'This message is too long.',
     size: (bytes: number, limitBytes: number) => `${number(bytes)} of ${number(limitBytes)} bytes`,
     editing: 'Edit your message',
+    waitsForSet:
+      'The servers of this conversation are down. Your messages will be sent when they are back.',
     replying: (name: string) => `Reply to ${name}`,
     insertEmoji: 'Insert an emoji'
   },
@@ -620,6 +623,7 @@ export const english = {
     TOO_MANY_NEW_GROUPS: 'You have created too many groups. Try again later.',
     TOO_MANY_REACTIONS: 'This message has too many different reactions.',
     TRANSFER_TOO_SLOW: 'The connection is too slow for this file.',
+    SET_UNAVAILABLE: 'Some servers are down. Try again later.',
     UNREACHABLE: 'The server does not respond.',
     USER_BLOCKED: 'You have blocked this user.',
     USER_UNKNOWN: 'There is no such person.',

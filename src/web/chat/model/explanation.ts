@@ -2,7 +2,7 @@ import { type ConnectionStatus, type ErrorCode, RingsetError } from 'ringset/cli
 import { t } from '../language/language.ts'
 
 /** For the user these are all the same. */
-const unreachable = new Set(['TIMEOUT', 'NO_ENTRY_POINT', 'NO_GATEWAY', 'SET_UNAVAILABLE'])
+const unreachable = new Set(['TIMEOUT', 'NO_ENTRY_POINT', 'NO_GATEWAY'])
 
 /** An error of the page itself. Its message is in the user's language. */
 export class PageError extends Error {}

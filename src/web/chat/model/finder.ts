@@ -83,6 +83,10 @@ export class Finder {
     })
   }
 
+  get isPartial(): boolean {
+    return this.#search.isPartial.value
+  }
+
   get text(): string {
     return this.#text.value
   }

@@ -18,9 +18,11 @@ const ways = { console: 'console', control: 'control port', api: 'server API' }
 export function AuditPage({ query }: { readonly query: URLSearchParams }) {
   const after = query.get('after') ?? ''
   const answer = useRead('audit', 3_000, after)
-  const last = answer.value && answer.value.length >= fullPage ? answer.value.at(-1) : undefined
+  const shown = answer.value?.tasks ?? []
+  const last = shown.length >= fullPage ? shown.at(-1) : undefined
   const tools = (
     <>
+      {answer.value?.isPartial && <Badge tone="warn">Partial: a set is down</Badge>}
       {after && <a href="#audit">Newest</a>}
       {last && <a href={`#audit?after=${last.id}`}>Older</a>}
     </>
@@ -32,7 +34,7 @@ export function AuditPage({ query }: { readonly query: URLSearchParams }) {
       tools={tools}
     >
       <Loaded answer={answer}>
-        {tasks => (
+        {({ tasks }) => (
           <Table
             label="actions"
             columns={['Time', 'Action', 'State', 'Who', '#']}

@@ -83,6 +83,11 @@ export class GroupReads {
     return answer
   }
 
+  hasMember(session: string, uid: string): boolean {
+    const { groups, rows, group } = this.#rowsOf(session)
+    return isPresent(groups.member(rows, group, uid))
+  }
+
   #rowsOf(session: string): GroupRows {
     const { machine, rows } = this.#parts
     return {

@@ -3,7 +3,12 @@ import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { withoutSecrets } from '../../../../protocol/records/collections.ts'
 import type { RowPage } from '../../../../raft/replica/store.ts'
-import { decodeRecord, recordRowPrefix, recordSeparator } from '../../state/records/records.ts'
+import {
+  decodeRecord,
+  localPrefix,
+  recordRowPrefix,
+  recordSeparator
+} from '../../state/records/records.ts'
 import type { RouterParts } from '../admission.ts'
 import type { Wait } from '../search/searched-session.ts'
 
@@ -45,14 +50,45 @@ function* findRecords(
     before: recordRowPrefix(at, `${key}\x7f`),
     maxBytes: limit * typicalRecordBytes
   }
-  let page: RowPage = { rows: [], more: false }
-  if (range.after < range.before) {
-    yield resume =>
-      replica.readRows(range, read => {
-        page = read
-        resume()
-      })
-  }
+  const page = yield* readPage(replica, range)
   const records = page.rows.slice(0, limit).map(([rowKey, row]) => decodeRecord(rowKey, row))
   return { records, more: page.more || page.rows.length > limit }
+}
+
+/** The steps of RECORDS_FIND. While a slot moves, both of its sets return its records. */
+export function* findLocalRecords(
+  { env, machine, replica, rows }: RouterParts,
+  { key, after, limit }: PayloadOf<'RECORDS_FIND'>
+): Generator<Wait, PayloadOf<'RECORDS_FIND_OK'>> {
+  const page = yield* readPage(replica, {
+    // The character after the separator skips all owners of that key.
+    after: localPrefix + (after < key ? key : `${after}\x02`),
+    before: `${localPrefix}${key}\x7f`,
+    maxBytes: limit * typicalRecordBytes
+  })
+  const names = page.rows
+    .slice(0, limit)
+    .map(([rowKey]) => rowKey.slice(localPrefix.length).split(recordSeparator) as [string, string])
+  const records = names.flatMap(([found, owner]) => {
+    const slot = env.table().slotOf(owner)
+    const state = machine.ownership.state(rows, slot)
+    const isHere = state !== 'gone' && state !== 'none'
+    return (isHere && machine.records.get(rows, { slot, owner }, found)) || []
+  })
+  const more = page.more || page.rows.length > limit
+  return { records, next: (more && names.at(-1)?.[0]) || '' }
+}
+
+function* readPage(
+  replica: RouterParts['replica'],
+  range: { after: string; before: string; maxBytes: number }
+): Generator<Wait, RowPage> {
+  let page: RowPage = { rows: [], more: false }
+  if (range.after >= range.before) return page
+  yield resume =>
+    replica.readRows(range, read => {
+      page = read
+      resume()
+    })
+  return page
 }

@@ -87,12 +87,13 @@ export class RecordRequests {
       return
     }
     const range = { after, before: groupPrefix, maxBytes: scanPageBytes }
-    parts.replica.readRows(range, ({ rows, more }) => {
+    parts.replica.readRows(range, page => {
+      const rows = page.rows.slice(0, recordLimits.page)
+      const more = page.more || rows.length < page.rows.length
       const records = rows
         .filter(([rowKey]) => slotRowName(rowKey).kind === recordRows.name)
         .map(([rowKey, row]) => decodeRecord(rowKey, row))
         .filter(record => record.key.startsWith(key))
-        .slice(0, recordLimits.page)
       replies.ok(from, request, 'RECORDS_SCAN_OK', {
         records,
         next: more ? nextRecordsAfter(rows.at(-1)![0]) : ''

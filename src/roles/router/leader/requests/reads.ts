@@ -20,7 +20,7 @@ import type { Receipts } from '../delivery/receipts.ts'
 import { userDataOf } from '../erasure/user-data.ts'
 import { GroupReads } from '../groups/group-reads.ts'
 import { type Proposals, refusalCode } from '../proposals.ts'
-import { checkRecordNames, readRecords } from '../records/record-reads.ts'
+import { checkRecordNames, findLocalRecords, readRecords } from '../records/record-reads.ts'
 import type { Replies } from '../replies.ts'
 import { extentOf, withArchive } from '../retention/archived-history.ts'
 import { ArchivedTargets } from '../retention/archived-targets.ts'
@@ -58,10 +58,18 @@ const readKinds = [
   'SEARCH',
   'USER_DATA',
   'NAMES',
+  'RECORDS_FIND',
   'RECORDS_READ'
 ] as const
 /** Reads that may examine all sessions of a user, or wait for the disk. */
-const longKinds = ['SYNC', 'CONVERSATIONS', 'SEARCH', 'NAMES', 'RECORDS_READ'] as const
+const longKinds = [
+  'SYNC',
+  'CONVERSATIONS',
+  'SEARCH',
+  'NAMES',
+  'RECORDS_FIND',
+  'RECORDS_READ'
+] as const
 type LongRead = Packet<(typeof longKinds)[number]>
 type ReadPacket = Packet<(typeof readKinds)[number]>
 
@@ -322,6 +330,7 @@ export class Reads {
     if (request.kind === 'SYNC') return this.#sync.answer(request.payload)
     if (request.kind === 'CONVERSATIONS') return this.#conversations.page(request.payload)
     if (request.kind === 'RECORDS_READ') return readRecords(this.#parts, from, request.payload)
+    if (request.kind === 'RECORDS_FIND') return findLocalRecords(this.#parts, request.payload)
     if (request.kind === 'NAMES') return slotNames(this.#parts, request.payload)
     return search(this.#parts, request.payload, this.#limits.pageBytes)
   }
@@ -350,13 +359,8 @@ export class Reads {
       }
       case 'GROUP_INFO':
       case 'GROUP_MEMBERS':
-      case 'GROUP_READERS': {
-        const { kind, payload } = request
-        const slot = this.#routes.homeSlot(payload.session)
-        if (!isGroup(payload.session)) throw new RingsetError('BAD_SESSION')
-        if (kind !== 'GROUP_READERS') return { code: this.#admission.refusal(request, slot), slot }
-        return this.#checkAll(request, payload.uids, uid => this.#slotOf(uid))
-      }
+      case 'GROUP_READERS':
+        return this.#checkGroup(request)
       case 'EXTENT':
       case 'APPEND_CHECK': {
         const slot = this.#routes.homeSlot(request.payload.session)
@@ -365,6 +369,10 @@ export class Reads {
       case 'NAMES': {
         const { slot } = request.payload
         return { code: this.#admission.refusal(request, slot), slot }
+      }
+      case 'RECORDS_FIND': {
+        const code = this.#parts.env.table().epoch === 0 ? 'NO_TABLE' : this.#admission.leadership()
+        return { code, slot: request.slot }
       }
       case 'RECORDS_READ': {
         const { owner, key, after } = request.payload
@@ -399,6 +407,20 @@ export class Reads {
       default:
         throw new RingsetError('UNKNOWN_KIND')
     }
+  }
+
+  /** A member may also ask the copy, by routing the packet to the slot of the uid. */
+  #checkGroup(request: Packet<'GROUP_INFO' | 'GROUP_MEMBERS' | 'GROUP_READERS'>) {
+    const { kind, payload } = request
+    const home = this.#routes.homeSlot(payload.session)
+    if (!isGroup(payload.session)) throw new RingsetError('BAD_SESSION')
+    if (kind === 'GROUP_READERS')
+      return this.#checkAll(request, payload.uids, uid => this.#slotOf(uid))
+    const slot = request.slot === home ? home : this.#slotOf(payload.uid)
+    const code = this.#admission.refusal(request, slot)
+    const isOutsider =
+      !code && slot !== home && !this.#groups.hasMember(payload.session, payload.uid)
+    return { code: isOutsider ? ('NOT_MEMBER' as const) : code, slot }
   }
 
   /** The packet is routed by its first key; the slots of the others must be here too. */

@@ -1,5 +1,6 @@
 import { id48, list, struct, uint } from '../../../../base/fields.ts'
 import {
+  isLocalKey,
   type RecordChange,
   type RecordContent,
   recordContent,
@@ -24,6 +25,10 @@ export const recordRows = {
 /** One empty row for each record with a time, ordered by that time. */
 const dueRows = { name: 'record-due', version: 1 } as const
 export const duePrefix = `${groupPrefix}/${dueRows.name}/`
+
+/** One empty row for each record with `isLocalKey`, ordered by the key and then the owner. */
+const localRows = { name: 'record-local', version: 1 } as const
+export const localPrefix = `${groupPrefix}/${localRows.name}/`
 
 /** Ends the owner and the key in the id of a row. It sorts before all characters of both. */
 export const recordSeparator = '\x01'
@@ -65,7 +70,7 @@ export class Records {
       ...recordRows,
       onReplace: (rows, key, row) => this.#reindex(rows, key, row)
     })
-    catalog.addGroupRows(dueRows, { flush() {}, reset() {} })
+    for (const kind of [dueRows, localRows]) catalog.addGroupRows(kind, { flush() {}, reset() {} })
     this.#writes = new SlotTable<WritesRow>(catalog, {
       name: 'record-writes',
       version: 1,
@@ -132,6 +137,12 @@ export class Records {
 
   /** Called before the row of a record is replaced. */
   #reindex(rows: Rows, rowKey: string, row: Buffer | undefined): void {
+    const [owner, key = ''] = slotRowName(rowKey).id.split(recordSeparator)
+    if (isLocalKey(key)) {
+      const indexKey = localPrefix + key + recordSeparator + owner
+      if (row === undefined) rows.delete(indexKey)
+      else rows.put(indexKey, storedRow(localRows, Buffer.alloc(0)))
+    }
     const [oldMs, newMs] = [dueOf(rows.get(rowKey)), dueOf(row)]
     if (oldMs === newMs) return
     if (oldMs > 0) rows.delete(`${duePrefix}${sortable(oldMs)}/${rowKey}`)

@@ -12,6 +12,8 @@ export class PeopleSearch {
   readonly found = signal<readonly Profile[]>([])
   /** While it is true, `found` belongs to an earlier text. */
   readonly isPending = signal(false)
+  /** People of a set that is down may be missing. */
+  readonly isPartial = signal(false)
   readonly #people: People
   #text = ''
   #timer: ReturnType<typeof setTimeout> | undefined
@@ -42,11 +44,14 @@ export class PeopleSearch {
     ])
     if (text !== this.#text) return
     const found = answers.flatMap(one => (one.status === 'fulfilled' && one.value) || [])
-    this.#show([...new Map(found.map(profile => [profile.uid, profile])).values()])
+    const [, , , searched] = answers
+    const isPartial = searched.status === 'fulfilled' && searched.value && searched.value.isPartial
+    this.#show([...new Map(found.map(profile => [profile.uid, profile])).values()], isPartial)
   }
 
-  #show(found: readonly Profile[]): void {
+  #show(found: readonly Profile[], isPartial = false): void {
     batch(() => {
+      this.isPartial.value = isPartial
       for (const profile of found) this.#people.learn(profile)
       this.found.value = found
       this.isPending.value = false

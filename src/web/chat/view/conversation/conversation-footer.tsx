@@ -77,7 +77,7 @@ function groupObstacle(open: OpenConversation): Obstacle | undefined {
 
 function Writing({ chat, open }: FooterProps) {
   const { live, draft } = open
-  const { members, items } = open.snapshot.value
+  const { members, items, waitsForSet } = open.snapshot.value
   const subject = open.subject.value
   const names = useMemo(
     () => members?.map(({ uid }) => uid).filter(uid => uid !== chat.uid),
@@ -116,6 +116,11 @@ function Writing({ chat, open }: FooterProps) {
       onInput={() => live.setTyping(subject?.action !== 'edit' && draft.message.value !== '')}
       onKeyDown={onKeyDown}
     >
+      {waitsForSet && (
+        <p class="subject" role="status">
+          {t.composer.waitsForSet}
+        </p>
+      )}
       <Subject chat={chat} open={open} />
       {hasUploads && <UploadList uploads={uploads} open={open} />}
     </Composer>

@@ -10,6 +10,7 @@ import { Dialog, useOverlay } from './overlay.tsx'
 interface Listed {
   readonly profiles: readonly Profile[]
   readonly next: string | undefined
+  readonly isPartial: boolean
 }
 
 /** The people of the directory, by name. Each leads to a conversation. */
@@ -20,11 +21,17 @@ export function PeopleDialog({ chat }: { readonly chat: Chat }) {
   const load = async (): Promise<void> => {
     setLoading(true)
     await notices.attempt(async () => {
-      const { profiles, next } = await chat.people.directory.list({ after: listed?.next })
+      const { profiles, next, isPartial } = await chat.people.directory.list({
+        after: listed?.next
+      })
       for (const profile of profiles) chat.people.learn(profile)
       const all = [...(listed?.profiles ?? []), ...profiles].filter(({ uid }) => uid !== chat.uid)
       // A person who changes the name can be on two pages.
-      setListed({ profiles: [...new Map(all.map(one => [one.uid, one])).values()], next })
+      setListed({
+        profiles: [...new Map(all.map(one => [one.uid, one])).values()],
+        next,
+        isPartial: isPartial || listed?.isPartial === true
+      })
     })
     setLoading(false)
   }
@@ -54,7 +61,9 @@ export function PeopleDialog({ chat }: { readonly chat: Chat }) {
       </ul>
       <p class="hint" role="status">
         {isLoading && t.common.loading}
-        {isComplete && listed.profiles.length === 0 && t.directory.noPeople}
+        {listed?.isPartial
+          ? t.directory.partial
+          : isComplete && listed.profiles.length === 0 && t.directory.noPeople}
       </p>
       {!isComplete && (listed || !isLoading) && (
         <button type="button" class="text-button" onClick={() => isLoading || load()}>

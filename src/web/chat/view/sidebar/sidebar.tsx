@@ -303,6 +303,7 @@ function Hint({ chat }: { readonly chat: Chat }) {
     const text = isConnected ? t.common.searching : t.list.searchWaits
     return <p class="hint late">{text}</p>
   }
+  if (finder.isPartial) return <p class="hint">{t.directory.partial}</p>
   if (finder.shown.value.length > 0 || finder.found.value.newPeers.length > 0) return null
   const name = finder.name.value
   if (name === '' && conversations.items.value.length + chat.rooms.value.length > 0) return null

@@ -1,0 +1,29 @@
+import { z } from 'zod'
+import { collection } from './declaration.ts'
+
+/** The collections that keep indexes usable while a set is down (ADR 176). */
+export const indexRecords = {
+  /** The user's copy of an entry of an index, by its collection, owner and key. */
+  copy: collection({
+    name: 'local-entry',
+    schema: z.unknown(),
+    erasure: 'owner',
+    export: 'derived'
+  }),
+  /** By the key of a copy: its entry may differ from it. `key` is the stored key of the entry. */
+  change: collection({
+    name: 'index-change',
+    schema: z.object({ owner: z.string(), key: z.string() }),
+    hasTasks: true,
+    erasure: 'service',
+    export: 'derived'
+  }),
+  /** One record: how far the entries from before feature level 3 have been copied. */
+  backfill: collection({
+    name: 'index-backfill',
+    schema: z.object({ layout: z.number(), sets: z.array(z.string()), after: z.string() }),
+    hasTasks: true,
+    erasure: 'kept',
+    export: 'operational'
+  })
+}

@@ -1,0 +1,309 @@
+import { once } from 'node:events'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import { join } from 'node:path'
+import { json } from 'node:stream/consumers'
+import { SignJWT } from 'jose'
+import { connectAsync } from 'mqtt'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { parse, stringify } from 'yaml'
+import type { ClusterConfigInput } from '../../../src/config/schema/schema.ts'
+import { freePorts } from '../../../src/operations/launch/free-ports.ts'
+import { apiScopes } from '../../../src/protocol/table/api-keys.ts'
+import { compileTable } from '../../../src/protocol/table/compile-table.ts'
+import type { TableView } from '../../../src/protocol/table/table-view.ts'
+import { Directory } from '../../../src/sdk/client/directory/directory.ts'
+import { Files } from '../../../src/sdk/client/files/files.ts'
+import { Push } from '../../../src/sdk/client/push/push.ts'
+import { providerUser } from '../../../src/services/accounts/oidc-provider.ts'
+import { KeyOperator } from '../../../src/services/control/operators/key-operator.ts'
+import { launchBrowser } from '../../support/browser.ts'
+import { CommandLine } from '../../support/command-line.ts'
+import { TestProvider } from '../../support/oidc-provider.ts'
+import { visit } from '../../support/page-person.ts'
+import { allowLoopback, PushEndpoint } from '../../support/push-endpoint.ts'
+import { TestCluster } from '../../support/test-cluster.ts'
+
+type Roles = ClusterConfigInput['nodes'][number]['roles']
+
+const sets = ['s1', 's2']
+const password = 'nine herons wade'
+const secret = 'a'.repeat(64)
+const soon = { timeout: 30_000 }
+const unavailable = { code: 'SET_UNAVAILABLE' }
+const ports = await freePorts(17)
+const [entryPort, apiPort, hookPort] = [ports.pop()!, ports.pop()!, ports.pop()!]
+const mqttPorts = Object.fromEntries(sets.map(set => [set, ports.pop()!]))
+const entry = `http://127.0.0.1:${entryPort}`
+const webhook = createServer(async (request, response) => {
+  const { user } = (await json(request)) as { user: string }
+  response.end(JSON.stringify({ uid: user }))
+})
+/** By tenant; empty for the key without one. */
+const keys: Record<string, string> = {}
+let test: TestCluster
+let view: TableView
+let cli: CommandLine
+let provider: TestProvider
+let endpoint: PushEndpoint
+
+// biome-ignore lint/suspicious/noExplicitAny: the tests examine JSON.
+async function request(url: string, body?: object, token = ''): Promise<any> {
+  const headers = {
+    authorization: `Bearer ${token}`,
+    'content-type': 'application/json',
+    'x-ringset-console': '1'
+  }
+  const response = await fetch(url, {
+    headers,
+    ...(body && { method: 'POST', body: JSON.stringify(body) })
+  })
+  const answer = await response.json()
+  if (response.ok) return answer
+  throw Object.assign(new Error(`${url}: ${JSON.stringify(answer)}`), answer)
+}
+
+const atEntry = (path: string, body?: object, token?: string) =>
+  request(`${entry}/v1/${path}`, body, token)
+const api = (name: string, body = {}, tenant = '') =>
+  request(`http://127.0.0.1:${apiPort}/v1/${name}`, body, keys[tenant])
+const codeOf = (call: Promise<unknown>) =>
+  call.then(
+    () => 'OK',
+    error => error.code
+  )
+const setOf = (uid: string) => view.owner(view.slotOf(uid))!.setId
+const uidsOf = (people: { uid: string }[]) => people.map(({ uid }) => uid)
+
+async function invited(uid: string, more = {}, tenant = ''): Promise<string> {
+  const { code } = await api('invite-account', { uid, ...more }, tenant)
+  const { renewal } = await atEntry('invitation/accept', { code, password })
+  return (await atEntry('token', { renewal })).token
+}
+
+/** The new process has nothing in its caches. */
+async function restartEntry(settings: ClusterConfigInput['entry']): Promise<void> {
+  const file = join(test.directory, 'config.yaml')
+  await test.cluster.killNode('front')
+  writeFileSync(file, stringify({ ...parse(readFileSync(file, 'utf8')), entry: settings }))
+  await test.cluster.startNode('front')
+}
+
+beforeAll(async () => {
+  const node = (id: string, roles: Roles) => ({
+    id,
+    peerPort: ports.pop()!,
+    controlPort: ports.pop()!,
+    roles
+  })
+  const setNode = (set: string) =>
+    node(set, [
+      { role: 'router', set, replica: 1 },
+      { role: 'logic', id: `${set}-l`, set },
+      {
+        role: 'transfer',
+        id: `${set}-t`,
+        set,
+        tcpPort: ports.pop(),
+        wsPort: ports.pop(),
+        mqttPort: mqttPorts[set]
+      }
+    ])
+  await once(webhook.listen(hookPort, '127.0.0.1'), 'listening')
+  provider = await TestProvider.start(entry, {})
+  endpoint = await PushEndpoint.start()
+  const tenants = sets.map(set => ({ id: `of-${set}`, prefix: `${set}.`, slots: 1 }))
+  test = await TestCluster.start({
+    ...allowLoopback,
+    cluster: { name: 'isolation', slotCount: 64, tenants, isolateTenants: true },
+    entry: { signIn: 'accounts' },
+    push: { delayMs: 0, pauseMs: 0 },
+    nodes: [
+      node('a1', [{ role: 'arbiter', replica: 1 }]),
+      node('front', [
+        { role: 'entry', id: 'e1', httpPort: entryPort },
+        { role: 'api', id: 'api1', httpPort: apiPort }
+      ]),
+      ...sets.map(setNode)
+    ]
+  })
+  cli = new CommandLine(test.directory, test.directory)
+  for (const set of sets) {
+    await cli.json('pin', 'add', '--tenant', `of-${set}`, '--set', set)
+    await cli.json('pin', 'add', '--group', `club-${set}`, '--set', set)
+  }
+  view = compileTable(await test.newestTable())
+  for (const tenant of ['', ...tenants.map(({ id }) => id)]) {
+    const key = { name: `key${tenant}`, tenant, expiresAtMs: 0, callsPerSecond: 0 }
+    const scopes = Object.keys(apiScopes)
+    keys[tenant] = (await new KeyOperator(test.cluster.control).create({ ...key, scopes })).secret
+  }
+})
+afterAll(async () => {
+  webhook.close()
+  endpoint?.close()
+  await provider?.close()
+  await test?.close()
+})
+
+describe.each([sets, sets.toReversed()])('while %s is down, users of %s', (down, up) => {
+  const group = `club-${down}`
+  const userOf = (name: string, set = up): string =>
+    Array.from({ length: 99 }, (_, i) => `${name}-${i}`).find(uid => setOf(uid) === set)!
+  const clientOf = (uid: string) => test.client(uid, { entry, addresses: test.gateways(up) })
+  const hasProfile = async ({ token }: { token: string }) =>
+    expect((await atEntry('profile', undefined, token)).handle).not.toBe('')
+  let [ann, bob, absent, pushKey] = ['', '', '', '']
+
+  beforeAll(async () => {
+    ann = userOf('ann')
+    bob = userOf('bob')
+    absent = userOf('absent', down)
+    for (const uid of [ann, bob, absent]) await api('update-profile', { uid, name: uid })
+    const client = clientOf(ann)
+    await client.connect()
+    await client.group(group).create({ members: [bob] })
+    await client.send({ group }, 'before')
+    await vi.waitUntil(async () => (await client.search('before')).messages.length > 0, soon)
+    pushKey = await new Push(client).key()
+    await client.close()
+    await test.cluster.killNode(down)
+    await restartEntry({ signIn: 'accounts' })
+    const ban = () => codeOf(api('ban-user', { uid: absent }))
+    await vi.waitUntil(async () => (await ban()) === unavailable.code, soon)
+  })
+
+  it('are invited, sign in and are administered, with an audit', async () => {
+    const [root, uid] = [userOf('root'), userOf('eve')]
+    const token = await invited(root, { role: 'administrator' })
+    await api('invite-account', { uid })
+    await hasProfile(await atEntry('login', { user: root, password }))
+    const accounts = await api('list-accounts')
+    expect([uidsOf(accounts.accounts), accounts.isPartial]).toEqual([[uid, root], true])
+    expect(await cli.run('user', 'list', '--all')).toMatchObject({
+      code: 5,
+      stdout: expect.stringContaining(ann)
+    })
+    await api('set-account-role', { uid, role: 'viewer' })
+    await api('reset-account', { uid })
+    for (const verb of ['kick', 'sign-out', 'unban', 'ban']) await api(`${verb}-user`, { uid })
+    expect(await codeOf(clientOf(uid).connect())).toBe('BANNED')
+    await api('erase-user', { uid })
+    const tasks = expect.arrayContaining([
+      expect.objectContaining({ title: `Ban ${uid}`, state: 'done' })
+    ])
+    await expect
+      .poll(() => request(`${entry}/console/api/audit`, undefined, token), soon)
+      .toEqual({ tasks, isPartial: true })
+  })
+
+  it('have profiles, and find each other', async () => {
+    const directory = new Directory(clientOf(ann))
+    for (const name of ['Carl', 'Dora', 'Finn', 'Gus', 'Hal', 'Ida', 'Max', 'Pia']) {
+      const uid = userOf(name)
+      const { handle } = await new Directory(clientOf(uid)).update({ name, status: 'here' })
+      expect(uidsOf(await directory.search(name))).toEqual([uid])
+      expect((await directory.resolve(handle)).uid).toBe(uid)
+    }
+    const { profiles, isPartial } = await directory.list()
+    expect([uidsOf(profiles), isPartial]).toEqual([expect.arrayContaining([ann, bob]), true])
+    expect((await directory.search('absent')).isPartial).toBe(true)
+    await expect(directory.update({ handle: absent })).rejects.toMatchObject(unavailable)
+  })
+
+  it('use files, push, MQTT and the search', async () => {
+    const [sender, receiver] = [clientOf(ann), clientOf(bob)]
+    const push = new Push({ deviceId: 'laptop', request: receiver.request.bind(receiver) })
+    expect(await push.key()).toBe(pushKey)
+    // Addresses in both sets.
+    for (let i = 0; i < 8; i++) await push.subscribe(endpoint.subscription(`${up}-${i}`))
+    const session = { username: ann, password: test.token(ann), clientId: 'lamp', clean: false }
+    const mqtt = await connectAsync(`mqtt://127.0.0.1:${mqttPorts[up]}`, session)
+    await mqtt.publishAsync(`users/${bob}`, 'herons', { qos: 1 }).finally(() => mqtt.end())
+    await expect.poll(() => endpoint.payloadsOf(`${up}-7`), soon).toMatchObject([{ from: ann }])
+    await push.unsubscribe()
+    await sender.connect()
+    const file = await new Files(sender).upload({ to: bob }, new Blob(['notes']), { name: 'a.txt' })
+    await sender.send({ to: bob }, { text: 'egrets', files: [file] })
+    expect(await (await new Files(receiver).download({ to: ann }, file)).text()).toBe('notes')
+    expect((await sender.search('egrets')).messages).toHaveLength(1)
+  })
+
+  it('miss nothing in a tenant of that set', async () => {
+    const [uid, tenant] = [`${up}.tim`, `of-${up}`]
+    const token = await invited(uid, {}, tenant)
+    await atEntry('profile', { handle: 'timothy' }, token)
+    const whole = (list: string) => ({ [list]: [{ uid }], isPartial: false })
+    expect(await atEntry('list-people', {}, token)).toMatchObject(whole('profiles'))
+    expect(await api('list-accounts', {}, tenant)).toMatchObject(whole('accounts'))
+    expect(await api('list-users', {}, tenant)).toMatchObject(whole('users'))
+    let pageToken: string | undefined
+    do pageToken = (await api('export-user', { uid, pageToken }, tenant)).nextPageToken
+    while (pageToken)
+  })
+
+  it('sign in for the first time with a JWT and with a webhook', async () => {
+    const secretFile = join(test.directory, 'sign-in-secret')
+    writeFileSync(secretFile, secret, { mode: 0o600 })
+    await restartEntry({ signIn: 'jwt', jwt: { secretFile } })
+    const jwt = new SignJWT({ sub: userOf('jwt') }).setProtectedHeader({ alg: 'HS256' })
+    const credential = await jwt.setIssuedAt().setExpirationTime('1h').sign(Buffer.from(secret))
+    await hasProfile(await atEntry('login', { credential }))
+    await restartEntry({
+      signIn: 'webhook',
+      webhook: { url: `http://127.0.0.1:${hookPort}`, secretFile }
+    })
+    await hasProfile(await atEntry('login', { user: userOf('hook'), password }))
+  })
+
+  it('sign in and out at an identity provider', async () => {
+    await restartEntry({
+      signIn: 'oidc',
+      publicUrl: entry,
+      oidc: provider.settings(test.directory)
+    })
+    for (let i = 0, signedIn = 0; signedIn < 3; i++) {
+      const subject = `${up}-${i}`
+      const { uid } = providerUser(test.cluster.config.entry.oidc, {
+        iss: provider.issuer,
+        sub: subject
+      })
+      if (setOf(uid) !== up) continue
+      provider.users[subject] = {}
+      const { url } = await atEntry('oidc/start', { secret })
+      const response = (await provider.signIn(url, subject)).search.slice(1)
+      const { renewal } = await atEntry('oidc/finish', { secret, response })
+      await hasProfile(await atEntry('token', { renewal }))
+      await atEntry('oidc/logout', {
+        logout_token: await provider.logoutToken({ sid: provider.sessions.at(-1) })
+      })
+      expect(await codeOf(atEntry('token', { renewal }))).toBe('TOKEN_REVOKED')
+      signedIn++
+    }
+  })
+
+  it('read a group of the other set, and their messages wait for it', async () => {
+    await restartEntry({ signIn: 'demo' })
+    const [member, outsider] = [clientOf(bob), clientOf(userOf('demo'))]
+    await hasProfile(await atEntry('login', { user: outsider.uid }))
+    await Promise.all([member.connect(), outsider.connect()])
+    expect(await member.group(group).info()).toMatchObject({ owner: ann, memberCount: 2 })
+    expect(uidsOf(await member.group(group).members())).toEqual([ann, bob])
+    await expect(member.group(group).leave()).rejects.toMatchObject(unavailable)
+    await expect(outsider.group(group).members()).rejects.toMatchObject(unavailable)
+
+    const browser = await launchBrowser()
+    onTestFinished(() => browser.close())
+    const person = await visit(browser, entry, [])
+    await person.signIn(ann)
+    await person.go(`group/${group}`)
+    await person.message('before').waitFor()
+    await person.write('during')
+    const reason = person.page.getByText('The servers of this conversation are down')
+    await reason.waitFor()
+    await person.picture('set-down')
+    await test.startAll()
+    await reason.waitFor({ state: 'hidden' })
+    await expect.poll(async () => (await member.search('during')).messages, soon).toHaveLength(1)
+  })
+})
