@@ -218,8 +218,12 @@ describe.each([sets, sets.toReversed()])('while %s is down, users of %s', (down,
     // Addresses in both sets.
     for (let i = 0; i < 8; i++) await push.subscribe(endpoint.subscription(`${up}-${i}`))
     const session = { username: ann, password: test.token(ann), clientId: 'lamp', clean: false }
-    const mqtt = await connectAsync(`mqtt://127.0.0.1:${mqttPorts[up]}`, session)
-    await mqtt.publishAsync(`users/${bob}`, 'herons', { qos: 1 }).finally(() => mqtt.end())
+    const mqtt = await connectAsync(
+      `mqtt://127.0.0.1:${mqttPorts[up]}`,
+      { ...session, protocolVersion: 5 },
+      false
+    )
+    await mqtt.publishAsync(`users/${bob}/messages`, 'herons', { qos: 1 }).finally(() => mqtt.end())
     await expect.poll(() => endpoint.payloadsOf(`${up}-7`), soon).toMatchObject([{ from: ann }])
     await push.unsubscribe()
     await sender.connect()
