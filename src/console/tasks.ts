@@ -73,6 +73,8 @@ export class Tasks {
     this.#own.set(entry.id, own)
     const old = [...this.#own.values()].slice(0, -recentCount)
     for (const { entry } of old) if (entry.state !== 'running') this.#own.delete(entry.id)
+    // Another entry point can continue the action only if it finds the entry.
+    if (isLong) await Promise.race([this.#audit.write(entry), sleep(storeWaitMs)])
     if ('run' in prepared) void this.#run(own, prepared.run)
     else {
       own.entry = { ...entry, state: 'done' }
@@ -107,7 +109,8 @@ export class Tasks {
       if (ageMs > silenceMs / 2) await Promise.race([this.#refreshing, sleep(storeWaitMs)])
     }
     const tasks = this.#withOwn(this.#stored?.entries ?? [])
-    return tasks.filter((task, i) => i < recentCount || isRunning(task))
+    // Other entries must not displace an action that can be continued.
+    return tasks.filter((task, i) => i < recentCount || isRunning(task) || task.again !== undefined)
   }
 
   /** A page of the audit log. @param after the id of the last entry of the previous page. */

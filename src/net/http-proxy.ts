@@ -64,8 +64,13 @@ export class HttpConnections {
     }
     const path = target.origin + url.pathname + url.search
     // Some proxies close the connection after each answer, and do not announce it.
-    const once = { ...headers, connection: 'close' }
-    const forwarded = { ...options, ...toProxy(proxy, once), path, auth: userOf(url) }
+    const forwarded = {
+      ...options,
+      ...toProxy(proxy, headers),
+      agent: false,
+      path,
+      auth: userOf(url)
+    }
     return this.#send(new URL(proxy.origin), forwarded)
   }
 
@@ -76,8 +81,8 @@ export class HttpConnections {
 
   #send(url: URL, options: RequestOptions): ClientRequest {
     return url.protocol === 'https:'
-      ? httpsRequest(url, { ...options, agent: this.#https })
-      : httpRequest(url, { ...options, agent: this.#http })
+      ? httpsRequest(url, { agent: this.#https, ...options })
+      : httpRequest(url, { agent: this.#http, ...options })
   }
 }
 

@@ -126,6 +126,10 @@ describe('the console in Chromium', () => {
       await content.waitFor()
       await expectAccessible()
     }
+    await open('Audit log')
+    await pages[4][1].waitFor()
+    expect(await page.getByText(/ringset-probe-\w/).count()).toBe(0)
+    await open('Drills')
     const [report] = await Promise.all([page.context().waitForEvent('page'), open('leader-kill')])
     await report.getByRole('heading', { name: 'A report' }).waitFor()
     expect(errors).toEqual([])

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { type DescMessage, type DescMethod, getOption, type JsonObject } from '@bufbuild/protobuf'
 import { MethodOptions_IdempotencyLevel } from '@bufbuild/protobuf/wkt'
+import { LRUCache } from 'lru-cache'
 import { RingsetError, reasonOf } from '../../base/errors.ts'
 import type { Log, Metrics } from '../../base/ports.ts'
 import { FailureLog } from '../../net/failure-log.ts'
@@ -15,6 +16,7 @@ import {
 import { type Problem, scope } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
 import type { Plain } from '../../net/rpc/plain.ts'
 import { decodePlain, encodePlain } from '../../net/rpc/plain.ts'
+import { probePrefix } from '../../protocol/records/directory-records.ts'
 import type { AuditLog } from '../audit/audit-log.ts'
 import { type Caller, Callers, type KeyCaller, operatorCaller } from './callers.ts'
 import type { ApiPorts, Call, Idempotency, Method } from './method.ts'
@@ -67,6 +69,8 @@ export class Dispatcher {
   readonly #metrics: Metrics
   readonly #callers: Callers
   readonly #options: DispatcherOptions
+  /** Actor and title of the recent entries about test users. */
+  readonly #probeEntries = new LRUCache<string, true>({ max: 100, ttl: 600_000 })
   readonly #answers = new RememberedAnswers()
   readonly #failures: FailureLog
   readonly #bugs: FailureLog
@@ -163,11 +167,28 @@ export class Dispatcher {
       if (method.targets && !isExact) await refuseMistakenUids(call, method.targets(request))
       return jsonOf(described.output, await method.run(request, call))
     }
-    const title = auditTitle(method, request, caller)
+    const title = this.#auditTitle(method, request, caller)
     if (title === undefined) return await this.#once(call, run)
     const { audit, nodeId: node } = this.#options
     const facts = { actor: caller.name, via: caller.via, node, title }
     return await this.#once(call, () => audit.record(facts, run))
+  }
+
+  /** The test users of drills and of `roll` share an entry, or they would hide all others. */
+  #auditTitle(method: Method<object, object>, request: object, caller: Caller): string | undefined {
+    const { audit } = method
+    if (audit === undefined || caller.hasAuditEntry) return undefined
+    if (!caller.isPerson) return audit.of === 'all' ? audit.title(request) : undefined
+    const names = method.names(request)
+    const isProbe = names.length > 0 && names.every(name => name?.startsWith(probePrefix))
+    if (!isProbe || 'role' in request) return audit.title(request)
+    const title = audit
+      .title(request)
+      ?.replace(new RegExp(`${probePrefix}\\S*`, 'g'), `${probePrefix}…`)
+    const key = `${caller.name}\n${title}`
+    if (this.#probeEntries.has(key)) return undefined
+    this.#probeEntries.set(key, true)
+    return title
   }
 
   async #once(call: Call, run: () => Promise<JsonObject>): Promise<Answered> {
@@ -184,15 +205,6 @@ export class Dispatcher {
       this.#answers.end(owner, id, call.isPartial ? undefined : answer && JSON.stringify(answer))
     }
   }
-}
-
-function auditTitle(
-  { audit }: Method<object, object>,
-  request: object,
-  caller: Caller
-): string | undefined {
-  if (audit === undefined || caller.hasAuditEntry) return undefined
-  return audit.of === 'all' || caller.isPerson ? audit.title(request) : undefined
 }
 
 function idempotencyOf(
