@@ -1,14 +1,15 @@
+import { setTimeout as pause } from 'node:timers/promises'
 import type { OpenChange, OpenChanges } from '../../../operations/launch/open-changes.ts'
 import { probePrefix } from '../../../protocol/records/directory-records.ts'
 import { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import { routerAddresses } from '../../traffic/addresses.ts'
 import type { OnName } from '../../traffic/workload-options.ts'
 import { failureText } from '../failure-text.ts'
-import { remaining } from '../observe/remaining.ts'
 import type { Arena } from './arena.ts'
 
 const atOnce = 8
-const erasureMs = 60_000
+const stalledMs = 60_000
+const pollMs = 500
 const deadlineMs = 10_000
 
 /** Records the users and groups of a drill. Those of one turn of the event loop share a write. */
@@ -44,13 +45,7 @@ export async function removeTestData({
     await backend.ready()
     await inBatches(named('group'), name => backend.group(name).dissolve().catch(unlessGone))
     await inBatches(named('user'), uid => backend.eraseUser(uid))
-    const running = new Set(named('user'))
-    const left = await remaining(erasureMs, new AbortController().signal, async () => {
-      await inBatches([...running], async uid => {
-        if ((await backend.erasure(uid)).state === 'finished') running.delete(uid)
-      })
-      return [...running].map(uid => `the erasure of ${uid} has not finished`)
-    })
+    const left = await awaitErasures(backend, named('user'))
     if (left.length === 0) changes.end(all)
     return left
   } catch (error) {
@@ -58,6 +53,24 @@ export async function removeTestData({
   } finally {
     await backend.close()
   }
+}
+
+/** The time grows with the length of the drill, so this gives up only if there is no progress. */
+async function awaitErasures(backend: LogicClient, uids: readonly string[]): Promise<string[]> {
+  /** User → finished conversations. */
+  const running = new Map(uids.map(uid => [uid, 0]))
+  let progressMs = performance.now()
+  while (running.size > 0 && performance.now() - progressMs < stalledMs) {
+    await pause(pollMs)
+    await inBatches([...running.keys()], async uid => {
+      const { state, conversations } = await backend.erasure(uid)
+      if (state === 'finished') running.delete(uid)
+      else if (conversations > running.get(uid)!) running.set(uid, conversations)
+      else return
+      progressMs = performance.now()
+    })
+  }
+  return [...running.keys()].map(uid => `the erasure of ${uid} has not finished`)
 }
 
 function unlessGone(error: { readonly code?: string }): void {

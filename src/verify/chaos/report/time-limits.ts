@@ -10,7 +10,6 @@ import {
 } from './recovery.ts'
 import { examplesMax, type ReportCheck, type RunFacts, withoutMoveLogs } from './report-checks.ts'
 
-/** Networks and other users change the p99 of a running cluster by this much without a fault. */
 const noiseMs = 50
 /** Users of a failed gateway must have moved after this time. */
 const moveMaxMs = 3_000
@@ -29,11 +28,20 @@ export function timeLimits(facts: RunFacts, found: readonly Recovery[]): ReportC
   if (wrongOnlineMs !== undefined) checks.push(wronglyOnline(facts, wrongOnlineMs))
   if (usersBackMs !== undefined) checks.push(reconnected(facts, usersBackMs))
   if (untouchedTimes !== undefined) {
-    checks.push(slowed(untouched(faults, samples), untouchedTimes, facts.isAttached ? noiseMs : 0))
+    checks.push(slowed(untouched(faults, samples), untouchedTimes, slackOf(facts)))
   }
   if (duringMs !== undefined) checks.push(awaited(underFaults(faults, samples), duringMs))
   if (convergeMs !== undefined) checks.push(converged(facts, convergeMs))
   return checks.map(check => ({ ...check, timeLimit: true }))
+}
+
+/**
+ * A p99 also varies without a fault: with the network and the other users of a running cluster, and
+ * at a lowered rate, where it is the wait of one or two messages.
+ */
+function slackOf({ isAttached, rate, scenario }: RunFacts): number {
+  const isLowered = rate !== undefined && rate < scenario.workload.messagesPerSecond
+  return isAttached || isLowered ? noiseMs : 0
 }
 
 function sealed({ sealedMs }: RunFacts, mostMs: number): ReportCheck {
