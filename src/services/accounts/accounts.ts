@@ -186,7 +186,7 @@ export class Accounts {
     after?: string,
     prefix = ''
   ): Promise<{ accounts: AccountView[]; next: string | undefined; isPartial: boolean }> {
-    const { items, next, isPartial } = await this.#listed.list(listOwner, {
+    const { items, next, isPartial } = await this.#listed.listAll(listOwner, {
       prefix,
       tenant: prefix || undefined,
       after,

@@ -214,6 +214,8 @@ it('tasks complete an index after an outage, also for an erased user', async () 
   await memory.erase('ann')
   expect(await index.list('all')).toMatchObject({ items: [{ key: 'bob' }], isPartial: true })
   memory.isDown = undefined
+  const { next: after } = await index.listAll('all', { limit: 1 })
+  expect((await index.listAll('all', { limit: 1, after })).items).toMatchObject([{ key: 'bob' }])
   nowMs += taskRetryMs
   await memory.runDue()
   expect(await index.list('all')).toMatchObject({ items: [{ key: 'bob' }], isPartial: false })

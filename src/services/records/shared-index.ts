@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { RingsetError } from '../../base/errors.ts'
-import type { RecordChange } from '../../protocol/packets/record-kinds.ts'
+import { parseRecordKey, type RecordChange } from '../../protocol/packets/record-kinds.ts'
 import {
   type CollectionFormat,
   encodeValue,
@@ -75,6 +75,22 @@ export class SharedIndex<T> {
       if (this.#records.sets === undefined) throw error
       ignoreUnavailable(error)
       return await this.copies(owner, options)
+    }
+  }
+
+  /** Like `list`, with the entries that a task has yet to write. It asks each set. */
+  async listAll(owner: string, options: FindOptions & { limit: number }): Promise<FoundPage<T>> {
+    const pages = await Promise.all([this.list(owner, options), this.copies(owner, options)])
+    const stored = (key: string): string => keyIn(this.#format, key)
+    const byKey = new Map(pages.flatMap(({ items }) => items.map(one => [stored(one.key), one])))
+    const keys = [...byKey.keys()].sort()
+    const ends = pages.flatMap(({ next }) => (next === undefined ? [] : stored(next)))
+    if (keys.length > options.limit) ends.push(keys[options.limit - 1]!)
+    const [end] = ends.sort()
+    return {
+      items: keys.filter(key => end === undefined || key <= end).map(key => byKey.get(key)!),
+      next: end && parseRecordKey(end).key,
+      isPartial: pages.some(page => page.isPartial)
     }
   }
 
