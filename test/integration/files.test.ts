@@ -111,7 +111,7 @@ it('two people sign in, find each other, exchange files while a gateway dies, an
   await push.subscribe(bob.page)
 
   await ann.page.getByLabel('Find or start a conversation').fill('bob m')
-  await ann.page.getByRole('link', { name: /Write to Bob Müller/ }).click()
+  await ann.page.getByTitle(/Write to Bob Müller/).click()
   await ann.write('Do you have the new layout?')
   await bob.page.getByLabel('Find or start a conversation').fill('lee')
   await bob.listed(/Ann Lee/).click()

@@ -79,7 +79,10 @@ export class Person {
     const found: string[] = []
     for (const colorScheme of ['dark', 'light'] as const) {
       await page.emulateMedia({ colorScheme })
-      const only = colorScheme === 'dark' ? `, runOnly: ['color-contrast']` : ''
+      const only =
+        colorScheme === 'dark'
+          ? `, runOnly: ['color-contrast']`
+          : `, rules: { 'label-content-name-mismatch': { enabled: true } }`
       const { violations } = await page.evaluate<axe.AxeResults>(
         `axe.run({ resultTypes: ['violations'], preload: false${only} })`
       )

@@ -44,6 +44,24 @@ describe('a client with a store', () => {
     expect(got).toEqual(['new'])
   })
 
+  it('starts at the newest messages again if its store was cleared while it ran', async () => {
+    const store = new MemoryStore()
+    const first = make({ store, startAt: 'newest' })
+    await first.connect()
+    await first.send({ to: 'bob' }, 'old')
+    await first.close()
+    await store.clear()
+    // What a reconnect writes.
+    await store.save(new Map([['connSeq', '5']]))
+    const second = make({ store, startAt: 'newest' })
+    const got: string[] = []
+    second.on('message', ({ text }) => got.push(text))
+    await second.connect()
+    await second.send({ to: 'bob' }, 'new')
+    await until('the new message', () => got.includes('new'))
+    expect(got).toEqual(['new'])
+  })
+
   it('starts a user without sessions only once', async () => {
     const store = new MemoryStore()
     bench.gateway.startMs = 77

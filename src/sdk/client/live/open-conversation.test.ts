@@ -1,6 +1,8 @@
 import { afterEach, expect, it, vi } from 'vitest'
 import { breakAt, eraMessages } from '../../../protocol/eras.ts'
+import { blankChange, encodeGroupEvent } from '../../../protocol/packets/group-layouts.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
+import { messageKinds, plainHeader } from '../../../protocol/packets/message-header.ts'
 import { amended, encodeAmendment } from '../conversations/amendments.ts'
 import type { Group } from '../groups/group-api.ts'
 import { OpenConversation, type OpenEnv } from './open-conversation.ts'
@@ -12,7 +14,7 @@ const text = { ...gap, from: 'bob', type: 0, atMs: 1 }
 const recalled = amended(text, { ...text, ...encodeAmendment('recall', session, 1), msgid: 2 }, '')
 
 /** Opens a group with this history. Its first message is in the archive. */
-async function open(history: Message[], state: string, restoredFrom: number) {
+async function open(history: Message[], state: string, restoredFrom: number, arriving?: Message) {
   vi.useFakeTimers()
   const call = async (kind: string, { from, limit }: { from: number; limit: number }) => {
     if (kind !== 'HISTORY') return { asOf: 0, msgids: [], messages: [] }
@@ -35,8 +37,12 @@ async function open(history: Message[], state: string, restoredFrom: number) {
   } as unknown as OpenEnv
   const group = { info: async () => ({ state }) } as unknown as Group
   const opened = new OpenConversation(session, group, env, () => {})
-  await opened.load()
-  return { opened, shown: () => opened.timeline.entries.map(({ message }) => message) }
+  const replace = vi.spyOn(opened.timeline, 'replace')
+  const loading = opened.load()
+  await Promise.resolve()
+  if (arriving) opened.received(arriving)
+  await loading
+  return { opened, replace, shown: () => opened.timeline.entries.map(({ message }) => message) }
 }
 
 afterEach(() => vi.useRealTimers())
@@ -64,4 +70,18 @@ it('does not poll an ordinary conversation, and reads it again at once after a b
   opened.received(newEra)
   await vi.advanceTimersByTimeAsync(0)
   expect(shown()).toEqual(history)
+})
+
+it('keeps its first range when a device catches up with its own addition to the group', async () => {
+  const body = encodeGroupEvent({
+    ...blankChange,
+    action: 'add',
+    uids: ['ann'],
+    owner: 'bob',
+    title: ''
+  })
+  const added = { ...text, body, header: { ...plainHeader, kind: messageKinds.membership } }
+  const { replace } = await open([added, { ...text, msgid: 2 }], 'member', 0, added)
+  await vi.advanceTimersByTimeAsync(0)
+  expect(replace).toHaveBeenCalledOnce()
 })

@@ -71,6 +71,8 @@ export class OpenConversation {
   #named: ReadonlySet<number> = new Set()
   /** The items include the effects of all messages up to this one. */
   #appliedTo = 0
+  /** The newest msgid of the session when `load` read it. */
+  #firstReadTo = 0
   /**
    * The range must be read again unless it is `current`.
    * - `outdated`: the device has skipped messages, which may have changed or deleted items.
@@ -130,13 +132,16 @@ export class OpenConversation {
   async #readFirstRange(read: ReadPage): Promise<void> {
     const { timeline } = this
     const newest = await pageBefore(read, Number.MAX_SAFE_INTEGER, pageItems, isItem)
+    // Without the state, all messages would look read.
     await this.#stateRead.running
+    await this.#stateRead.retry()
     const { unread, readTo } = this.#env.conversations.of(this.#session)
     const hasFirstUnread = !newest.hasOlder || (newest.messages[0]?.msgid ?? 0) <= readTo
     if (unread === 0 || hasFirstUnread) timeline.replace(newest)
     else await this.#replaceAround(read, readTo + 1)
     timeline.unreadAfter = unread === 0 ? undefined : readTo
     this.#appliedTo = newest.latest
+    this.#firstReadTo = newest.latest
     this.#state = 'current'
   }
 
@@ -325,7 +330,16 @@ export class OpenConversation {
     this.group?.received(event, uid)
     // The user may read more now, and has missed the updates while not being a member.
     const joins = event.action === 'create' || event.action === 'add' || event.action === 'join'
-    if (joins && isNew && changesMembership(event, uid)) void this.load()
+    if (joins && isNew && changesMembership(event, uid)) void this.#joined(message.msgid)
+  }
+
+  /**
+   * A device that catches up gets the event during the first read, which includes it. A second read
+   * would move the range and the first unread message while the user looks at them.
+   */
+  async #joined(msgid: number): Promise<void> {
+    if (this.range.running) await this.range.running
+    await (msgid > this.#firstReadTo ? this.load() : this.retry())
   }
 
   close(): void {

@@ -157,7 +157,8 @@ export class Device {
     const firstId = unknown ? freshKeyId() : state.nextClientMsgId
     const idCeiling = this.#saved ? firstId + idBlock : Number.MAX_SAFE_INTEGER
     this.connSeq = state.connSeq
-    this.starting = startAt === 'newest' && state.connSeq === 0
+    // A store that was cleared during a run has only the later changes, and no id.
+    this.starting = startAt === 'newest' && (state.connSeq === 0 || state.deviceId === undefined)
     const connSeq = this.starting ? 0 : Math.max(state.connSeq + 1, Date.now())
     await this.#saved?.save({
       deviceId: this.#id,

@@ -138,6 +138,7 @@ export const chinese: Texts = {
     listed: '允许其他人通过名称找到我',
     people: '通讯录',
     partial: '部分服务器不可用，可能缺少一些人。',
+    notLookedUp: handle => `现在无法查找 @${handle}。再次发送将把它作为普通文本。`,
     noPeople: '其他人首次登录后会显示在这里。',
     morePeople: '显示更多',
     noMatch: '没有找到相符的会话或用户。',
@@ -551,7 +552,15 @@ export const chinese: Texts = {
 
   otherError: text => `操作失败：${text}`,
 
+  causes: {
+    offline: '此设备处于离线状态。',
+    provider: '身份验证服务出现故障。请联系管理员。',
+    proxy: status => `代理代替服务器作出了响应（状态 ${status}）。`
+  },
   errors: {
+    NO_GATEWAY: '目前没有服务器可以接受你的连接。',
+    OVERLOADED: '服务器繁忙，请稍后再试。',
+    TIMEOUT: '等待响应超时。',
     ADD_REFUSED: '其中有人不允许你添加。请发送邀请链接。',
     ARCHIVE_UNAVAILABLE: '更早的消息暂时不可用。',
     BAD_PROFILE: '名称不能包含 @。用户名由同一种文字的字母和数字组成，中间可以有 . _ 或 -。',

@@ -154,6 +154,8 @@ export const english = {
     listed: 'Let others find me by my name',
     people: 'People',
     partial: 'Some servers are down, so people may be missing.',
+    notLookedUp: (handle: string) =>
+      `@${handle} cannot be looked up now. Send again to send it as plain text.`,
     noPeople: 'Other people appear here after their first sign-in.',
     morePeople: 'Show more',
     noMatch: 'No conversation or person has this name.',
@@ -580,7 +582,15 @@ export const english = {
   otherError: (text: string) => text,
 
   /** In alphabetical order. For people who do not know the terms of the server. */
+  causes: {
+    offline: 'This device is offline.',
+    provider: 'The service that confirms your identity has failed. Tell an administrator.',
+    proxy: (status: string) => `A proxy has answered instead of the server (status ${status}).`
+  },
   errors: {
+    NO_GATEWAY: 'No server can take your connection now.',
+    OVERLOADED: 'The server is too busy. Try again in a moment.',
+    TIMEOUT: 'There was no answer in time.',
     ADD_REFUSED: 'One of these people does not allow you to add them. Send an invitation link.',
     ARCHIVE_UNAVAILABLE: 'Older messages are not available at the moment.',
     BAD_PROFILE:

@@ -1,9 +1,11 @@
+import { RingsetError } from 'ringset/client'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { FakeClient } from '../../../../test/page/fake-client.ts'
 import { loadLanguage } from '../language/language.ts'
 import { Chat } from './chat.ts'
 import { type Destination, parsePath, pathOf } from './destination.ts'
 import { draftsInMemory } from './draft.ts'
+import { Uploads } from './files/uploads.ts'
 import { findConversations } from './finder.ts'
 import type { OpenConversation } from './open-conversation.ts'
 
@@ -82,12 +84,41 @@ describe('the chat of a user', () => {
     expect(live.messages.map(({ text }) => text)).toEqual(['    if (a)\n\tb', 'half \ufffd'])
   })
 
-  it('mentions typed names while the members are unknown, and then only members', async () => {
-    const { live, write } = chatOfAnn({ kind: 'group', name: 'lake' })
-    await write('@bob, @cat')
-    live.change({ members: [{ uid: 'cat', role: 'member', sinceMs: 0, mutedUntilMs: 0 }] })
-    await write('@bob, @cat')
-    expect(live.messages.map(({ content }) => content.mentions)).toEqual([['bob', 'cat'], ['cat']])
+  it('looks up the handle of a mention, and says so if it cannot', async () => {
+    const { chat, live, open, write } = chatOfAnn({ kind: 'group', name: 'lake' })
+    const resolve = vi.spyOn(chat.people.directory, 'resolve')
+    resolve.mockRejectedValue(new RingsetError('NO_ENTRY_POINT'))
+    await write('hi @mei')
+    expect([open.draft.text, chat.notices.current.value?.isFailure]).toEqual(['hi @mei', true])
+    await open.sendDraft()
+    resolve.mockResolvedValueOnce({
+      uid: 'u7',
+      name: 'Mei',
+      handle: 'mei',
+      status: '',
+      pictureId: ''
+    })
+    await write('@mei你好')
+    await write('offline again, @Mei. `@code`')
+    expect(live.messages.map(({ content }) => content.mentions)).toEqual([
+      undefined,
+      ['u7'],
+      ['u7']
+    ])
+  })
+
+  it('sends a file after an outage of any length', async () => {
+    vi.useFakeTimers()
+    onTestFinished(() => void vi.useRealTimers())
+    const { fake, live, open } = chatOfAnn()
+    const upload = vi.fn().mockRejectedValue(new RingsetError('NO_ENTRY_POINT'))
+    const uploads = new Uploads(fake.asClient(), async () => ({ upload, discard: vi.fn() }))
+    uploads.attach(open.live.session, [new File([], 'a')])
+    uploads.send(open.live.session, { text: 'the plan' })
+    await vi.advanceTimersByTimeAsync(600_000)
+    upload.mockResolvedValue({ id: 'f' })
+    await vi.advanceTimersByTimeAsync(120_000)
+    expect(live.messages.map(({ text }) => text)).toEqual(['the plan'])
   })
 
   it('keeps the text of a refused edit, and the draft', async () => {

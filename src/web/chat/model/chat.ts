@@ -69,6 +69,7 @@ export class Chat {
         untracked(() => void this.conversations.refresh())
         void this.contacts.loadBlocked()
         void this.uploads.loadLimits()
+        this.uploads.resume()
         this.people.loadOwn().catch(() => {})
       }),
       effect(() => {

@@ -1,8 +1,7 @@
 import { type ConnectionStatus, type ErrorCode, RingsetError } from 'ringset/client'
 import { t } from '../language/language.ts'
 
-/** For the user these are all the same. */
-const unreachable = new Set(['TIMEOUT', 'NO_ENTRY_POINT', 'NO_GATEWAY'])
+const unanswered = /^(TIMEOUT|NO_ENTRY_POINT|UNREACHABLE|NOT_CONNECTED)$/
 
 /** An error of the page itself. Its message is in the user's language. */
 export class PageError extends Error {}
@@ -15,8 +14,22 @@ export function endOf({ error, replacedBy }: ConnectionStatus): string {
 /** A sentence for people, who do not know the names and terms of the server. */
 export function explanation(error: unknown): string {
   if (error instanceof PageError) return error.message
-  const texts: Partial<Record<ErrorCode, string>> = t.errors
-  const code = error instanceof RingsetError ? error.code : undefined
-  const known = code && texts[unreachable.has(code) ? 'UNREACHABLE' : code]
+  const known = error instanceof RingsetError ? causeOf(error) : undefined
   return known ?? t.otherError(error instanceof Error ? error.message : `${error}`)
+}
+
+/** Whether the network or the servers have failed, and not the request. */
+export function isOutage(error: unknown): boolean {
+  const { code } = error as RingsetError
+  return unanswered.test(code) || code === 'SET_UNAVAILABLE' || code === 'OVERLOADED'
+}
+
+function causeOf({ code, facts, message }: RingsetError): string | undefined {
+  const texts: Partial<Record<ErrorCode, string>> = t.errors
+  if (!unanswered.test(code)) return texts[code]
+  if (globalThis.navigator?.onLine === false) return t.causes.offline
+  // With a status, something has responded.
+  if (!facts.status) return texts[code] ?? texts.UNREACHABLE
+  if (code === 'NO_ENTRY_POINT') return t.causes.proxy(`${facts.status}`)
+  return /provider|verifies/.test(message) ? t.causes.provider : texts.SET_UNAVAILABLE
 }

@@ -6,18 +6,20 @@ import type {
   MessageItem
 } from 'ringset/client'
 import { t } from '../language/language.ts'
-import { mentionsIn } from '../text/markdown.ts'
+import { mentionsIn, unknownMentions } from '../text/markdown.ts'
 import type { Connection } from './connection.ts'
 import type { Destination } from './destination.ts'
 import { Draft, draftsInMemory } from './draft.ts'
+import { PageError } from './explanation.ts'
 import type { Uploads } from './files/uploads.ts'
 import type { Notices } from './notices.ts'
-import { loadNames, mentionNames, nameOf } from './people/names.ts'
+import { loadNames, mentionNames, nameOf, people } from './people/names.ts'
 
 /** A message counts as recent for this time after its arrival. */
 const recentMs = 1_000
 /** The limit of the cluster. */
 const maxMentions = 100
+const lookUpTimeoutMs = 5_000
 /** Edits, reactions and pins wait for a connection for this time. */
 const amendTimeoutMs = 3_600_000
 
@@ -58,6 +60,9 @@ export class OpenConversation {
   readonly #connection: Connection
   readonly #stops: (() => void)[]
   #stored: Stored | undefined
+  /** The last text whose mentions were looked up, also without success. */
+  #lookedUp = ''
+  #isLookingUp = false
   /** The newest msgid that this page has marked as read. */
   #seenTo = 0
   /** The first msgid of each recent change that has brought messages of others. */
@@ -130,6 +135,15 @@ export class OpenConversation {
   async sendDraft(): Promise<void> {
     const subject = this.subject.peek()
     const text = this.draft.message.peek()
+    if (this.#isLookingUp) return
+    const unknown = text === this.#lookedUp ? [] : this.#unknownMentions(text)
+    if (unknown.length > 0) {
+      this.#lookedUp = text
+      const isFound = await this.#notices.attempt(() => this.#lookUp(unknown))
+      // The user may have changed the text meanwhile.
+      if (!isFound || text !== this.draft.message.peek()) return
+    }
+    this.#lookedUp = ''
     const mentions = this.#mentionsIn(text)
     if (subject?.action === 'edit') {
       const { msgid, content } = subject.item
@@ -224,12 +238,36 @@ export class OpenConversation {
     this.snapshot.value = this.#stored ? withStored(snapshot, this.#stored) : snapshot
   }
 
+  /** Without the list of the members, any known user may be one. */
+  #mentionable(): Map<string, string> {
+    const members = this.live.snapshot.members?.map(({ uid }) => uid)
+    return mentionNames(members ?? people.value?.knownUids() ?? [])
+  }
+
+  #unknownMentions(text: string): string[] {
+    if (!this.live.group || !text.includes('@')) return []
+    const hasAll = this.live.snapshot.members?.every(({ uid }) => people.value?.known(uid))
+    return hasAll ? [] : unknownMentions(text, [...this.#mentionable().keys()])
+  }
+
+  async #lookUp(handles: readonly string[]): Promise<void> {
+    const { live } = this
+    this.#isLookingUp = true
+    try {
+      await Promise.all([
+        live.snapshot.members ?? live.loadMembers({ timeoutMs: lookUpTimeoutMs }),
+        ...handles.slice(0, maxMentions).map(handle => people.value?.find(handle))
+      ])
+    } catch {
+      throw new PageError(t.directory.notLookedUp(handles[0]!))
+    } finally {
+      this.#isLookingUp = false
+    }
+  }
+
   #mentionsIn(text: string): string[] | undefined {
-    if (!this.live.group) return undefined
-    const uids =
-      this.live.snapshot.members?.map(({ uid }) => uid) ??
-      text.match(/(?<=@)[\p{L}\p{N}_-]{1,21}/gu)?.slice(0, maxMentions)
-    const byName = mentionNames(uids ?? [])
+    if (!this.live.group || !text.includes('@')) return undefined
+    const byName = this.#mentionable()
     const mentions = new Set(mentionsIn(text, [...byName.keys()]).map(name => byName.get(name)!))
     return mentions.size > 0 ? [...mentions].slice(0, maxMentions) : undefined
   }

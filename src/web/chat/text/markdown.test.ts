@@ -55,9 +55,11 @@ describe('Markdown', () => {
     ['`**a** https://b.c` and ``a`b``', ['code{**a** https://b.c} and code{a`b}']],
     ['**https://b.c/a_b_c**', ['strong{link{https://b.c/a_b_c}}']],
     ['[map](https://b.c/x) [a](javascript:b)', ['link{map https://b.c/x} [a](javascript:b)']],
-    ['\\*a\\* 这是*重点*吗', ['*a* 这是em{重点}吗']],
-    ['a\n```js\n  *b*\n\n> c\n```\n\nd', ['a', 'pre{  *b*\n\n> c}', 'd']],
+    ['\\*a\\* 这是*重点*吗', ['\\*a\\* 这是em{重点}吗']],
+    ['a\n```js\n  *b*\n\n> c\n```\n\nd', ['a', 'pre{js\n  *b*\n\n> c}', 'd']],
     ['¯\\_(ツ)_/¯ _a_', ['¯\\_(ツ)_/¯ em{a}']],
+    ['```cd staging\nrm -rf data```\nok', ['pre{cd staging\nrm -rf data}', 'ok']],
+    ['1. a\n2. b\n7. c', ['1{a|b}', '7. c']],
     ['```\nnot closed', ['pre{not closed}']],
     ['> a\n> b\n- c\n* *d*\n3. e\n4. f', ['quote{a\nb}', '-{c|em{d}}', '3{e|f}']]
   ])('formats %j', (text, expected) => {
@@ -68,6 +70,28 @@ describe('Markdown', () => {
     'leaves %j as it is',
     text => expect(parsed(text)).toEqual([text])
   )
+
+  it.each([
+    '24. Dezember\n31. Dezember',
+    '01. a\n02. b',
+    'C:\\temp\\*.log and \\\\server\\_old\\[a]',
+    '__init__.py _old_.txt',
+    'src/**/*.ts lib/**/* *.*',
+    '2**3 + 4**5 = (a)*b*(c)',
+    'don`t, it`s',
+    '-_- ^_^ >_<',
+    'é*é*é',
+    '- 5 °C',
+    '> 50 people',
+    '```ls'
+  ])('changes no character of %j', text => {
+    expect([parsed(text), plainText(text)]).toEqual([[text], text.replace('\n', ' ')])
+  })
+
+  it('does not take the beginning of a longer handle', () => {
+    expect(mentionsIn('@john.doe @john_d @john-d @johné @john@x.org', ['john'])).toEqual([])
+    expect(mentionsIn('ask @john. Now', ['john'])).toEqual(['john'])
+  })
 
   it('finds a name in any case, and prefers the exact one', () => {
     expect(mentionsIn('@Bob, @Ann', ['bob', 'ann', 'Ann'])).toEqual(['bob', 'Ann'])

@@ -1,6 +1,7 @@
 /**
  * The Markdown of messages. Unlike CommonMark it keeps line breaks and indentation, and has no
- * HTML, images, headings or nested blocks. The time grows with the length of the text (ADR 101).
+ * HTML, images, headings or nested blocks. In doubt, a sign remains text.
+ * The time grows with the length of the text (ADR 101).
  */
 import { addressAt, addressStart, wordAt } from './links.ts'
 
@@ -39,12 +40,15 @@ const styles: Readonly<Record<string, readonly Style[]>> = {
   '*': ['em'],
   _: ['em'],
   '**': ['strong'],
-  __: ['strong'],
   '***': ['strong', 'em'],
   '~~': ['s']
 }
 const fence = /^(`{3,})[^`]*$/
-const linePrefixes = { quote: /^>(?: |$)/, bullet: /^[-*] (?=\S)/, number: /^\d{1,6}\. (?=\S)/ }
+const linePrefixes = {
+  quote: /^>(?: (?!\d)|$)/,
+  bullet: /^[-*] (?=\S)/,
+  number: /^[1-9]\d{0,5}\. (?=\S)/
+}
 /** Its backslash and underscores are no marks. */
 const shrug = /¯\\_\(ツ\)_\/¯/
 const marks = new RegExp(
@@ -52,7 +56,13 @@ const marks = new RegExp(
   'gi'
 )
 const label = /\[([^[\]\n\p{Bidi_Control}]{1,200})\]\(/uy
-const wordCharacter = /[\p{L}\p{N}]/u
+/** A character of a script whose words have spaces between them. */
+const wordCharacter =
+  /[[\p{L}\p{M}\p{N}]--[\p{scx=Han}\p{scx=Hira}\p{scx=Kana}\p{sc=Hang}\p{sc=Thai}]]/v
+/** A word, a file name or a path goes on with this. */
+const continuation = new RegExp(`^[._@\\-]?${wordCharacter.source}`, 'v')
+/** Beside these, a sign belongs to a path, a pattern or a formula. */
+const beforeNoStyle = /[./\\^=+)\]<>-]/
 
 /** @param mentions the handles and uids that `@` may precede */
 export function parseMarkdown(text: string, mentions: readonly string[] = []): Block[] {
@@ -86,18 +96,21 @@ class Parser {
   blocks(lines: readonly string[]): Block[] {
     const blocks: Block[] = []
     for (let at = 0, end = 0; at < lines.length; at = end) {
-      const kind = ++this.#marks > maxMarks ? 'rest' : kindOf(lines[at]!)
+      const kind = ++this.#marks > maxMarks ? ('rest' as const) : kindAt(lines, at)
       const closing = fence.exec(lines[at]!)?.[1]
-      const continues = (line: string): boolean => {
-        if (kind === 'code') return line.trimEnd() !== closing
+      const continues = (): boolean => {
+        if (kind === 'code') return end === at + 1 || !lines[end - 1]!.trimEnd().endsWith(closing!)
         if (kind === 'rest') return true
-        return kindOf(line) === kind && (kind === 'text' || ++this.#marks <= maxMarks)
+        if (kind === 'text') return kindAt(lines, end) === kind
+        return follows(lines[end - 1]!, lines[end]!) && ++this.#marks <= maxMarks
       }
-      for (end = at + 1; end < lines.length && continues(lines[end]!); ) end++
+      for (end = at + 1; end < lines.length && continues(); ) end++
       const own = lines.slice(at, end)
       if (kind === 'code') {
-        blocks.push({ kind, text: own.slice(1).join('\n') })
-        end++
+        // Text beside the backticks may be the name of a language, but also a command.
+        const rest = own.join('\n').trimEnd().slice(closing!.length)
+        const code = rest.endsWith(closing!) ? rest.slice(0, -closing!.length) : rest
+        blocks.push({ kind, text: code.replace(/^ *\n|\n$/g, '') })
       } else if (kind === 'text' || kind === 'rest') {
         // Blocks have a distance of their own.
         const text = own.slice(own[0] === '' ? 1 : 0).join('\n')
@@ -124,7 +137,7 @@ class Parser {
       if (index > at) spans.push(text.slice(at, index))
       at = index + mark.length
       if (Object.hasOwn(styles, mark)) {
-        addStyleMark(spans, openers, mark, text[index - 1] ?? ' ', text[at] ?? ' ')
+        addStyleMark(spans, openers, mark, text[index - 1] ?? ' ', text.slice(at, at + 2))
         continue
       }
       const [span, length] = this.#spanAt(text, index, mark, openers) ?? [mark, mark.length]
@@ -142,9 +155,11 @@ class Parser {
     mark: string,
     openers: Opener[]
   ): [Span, number] | undefined {
-    if (mark[0] === '\\') return [mark[1]!, 2]
+    if (mark[0] === '\\') return undefined
     if (mark[0] === '`') {
-      const end = mark.length > 3 ? -1 : text.indexOf(mark, index + mark.length)
+      // Some people type it as an apostrophe.
+      const isText = mark.length > 3 || wordCharacter.test(text[index - 1] ?? '')
+      const end = isText ? -1 : text.indexOf(mark, index + mark.length)
       if (end < 0) return undefined
       const code = text.slice(index + mark.length, end)
       return [{ kind: 'code', text: code }, code.length + 2 * mark.length]
@@ -180,6 +195,20 @@ class Parser {
   }
 }
 
+/** One line is neither a list nor a block of code: `- 5 °C`, `24. Dezember`. */
+function kindAt(lines: readonly string[], at: number): ReturnType<typeof kindOf> {
+  const [kind, next] = [kindOf(lines[at]!), lines[at + 1]]
+  if (kind === 'text' || kind === 'quote') return kind
+  return next !== undefined && (kind === 'code' || follows(lines[at]!, next)) ? kind : 'text'
+}
+
+/** Whether two lines belong to one list or quote. The browser counts the items itself. */
+function follows(line: string, next: string): boolean {
+  const kind = kindOf(line)
+  const isNext = kind !== 'number' || Number.parseInt(next, 10) === Number.parseInt(line, 10) + 1
+  return kind === kindOf(next) && isNext
+}
+
 function kindOf(line: string): 'code' | 'text' | keyof typeof linePrefixes {
   if (fence.test(line)) return 'code'
   const kinds = ['quote', 'bullet', 'number'] as const
@@ -194,15 +223,16 @@ function addStyleMark(
   before: string,
   after: string
 ): void {
-  // Chinese and Japanese have no spaces between words.
-  const inWord = mark[0] === '_' ? wordCharacter : mark === '*' ? /[a-z\d]/i : /^$/
+  const inWord = mark === '_' ? /[\p{L}\p{N}]/u : wordCharacter
+  const goesOn = inWord.test(after[0] ?? '') || /^(\.\w|[/\\])/.test(after)
   const open = openers.findIndex(opener => opener.mark === mark)
-  if (open >= 0 && /\S/.test(before) && !inWord.test(after)) {
+  if (open >= 0 && /\S/.test(before) && !goesOn) {
     const [, ...inner] = spans.splice(openers.splice(open)[0]!.at)
     spans.push(...styles[mark]!.reduce<Span[]>((spans, kind) => [{ kind, spans }], inner))
     return
   }
-  if (open < 0 && /\S/.test(after) && !inWord.test(before)) openers.push({ mark, at: spans.length })
+  const begins = /^[^\s./\\,)]/.test(after) && !inWord.test(before) && !beforeNoStyle.test(before)
+  if (open < 0 && begins) openers.push({ mark, at: spans.length })
   spans.push(mark)
 }
 
@@ -211,13 +241,15 @@ function addStyleMark(
  * between uids that differ in nothing else.
  */
 function mentionAt(text: string, index: number, names: readonly Name[]): string | undefined {
-  if (/[a-z\d]/i.test(text[index - 1] ?? '')) return undefined
+  if (wordCharacter.test(text[index - 1] ?? '')) return undefined
   const typed = (name: string): string => text.slice(index + 1, index + 1 + name.length)
   const longest = typed(names[0]?.[0] ?? '').toUpperCase()
   return names
     .filter(([, upperCase]) => longest.slice(0, upperCase.length) === upperCase)
     .map(([name]) => name)
-    .filter(name => !/[a-z\d]/i.test(text[index + 1 + name.length] ?? ''))
+    .filter(
+      name => !continuation.test(text.slice(index + 1 + name.length, index + 3 + name.length))
+    )
     .sort((a, b) => b.length - a.length || +(typed(b) === b) - +(typed(a) === a))
     .find(name => typed(name).toLowerCase() === name.toLowerCase())
 }
@@ -231,6 +263,17 @@ export function mentionsIn(text: string, names: readonly string[]): string[] {
     typeof span !== 'string' && 'name' in span ? [span.name] : []
   )
   return [...new Set(found)]
+}
+
+/** What looks like a mention, but is none of these names. */
+export function unknownMentions(text: string, names: readonly string[]): string[] {
+  const word = `${wordCharacter.source}{1,64}`
+  const handles = new RegExp(`(?<=@)(?:${word}(?:[._\\-]${word}){0,9}|\\p{L}{1,32})`, 'gv')
+  const typed = mentionsIn(text, text.match(handles)?.slice(0, maxMentions) ?? [])
+  const known = mentionsIn(text, names)
+  const isKnown = (one: string): boolean =>
+    mentionsIn(`@${one}`, known).length > 0 || known.some(name => name.startsWith(`${one} `))
+  return typed.filter(one => !isKnown(one))
 }
 
 /** The beginning of a text in one line, without the signs of Markdown. */
@@ -250,7 +293,11 @@ function leavesOfBlock(block: Block): Leaf[] {
   if (block.kind === 'code') return [block]
   return leavesOf(
     block.kind === 'list'
-      ? block.items.flatMap((item, at) => (at > 0 ? [', ', ...item] : item))
+      ? block.items.flatMap((item, at) => [
+          at > 0 ? ', ' : '',
+          block.start ? `${block.start + at}. ` : '',
+          ...item
+        ])
       : block.spans
   )
 }

@@ -1,4 +1,4 @@
-import { computed } from '@preact/signals'
+import { computed, signal } from '@preact/signals'
 import { locale, t } from '../language/language.ts'
 
 function dateFormat(options: Intl.DateTimeFormatOptions): (atMs: number) => string {
@@ -14,6 +14,12 @@ const shortDate = dateFormat({ day: 'numeric', month: 'short' })
 const shortDateOfYear = dateFormat({ dateStyle: 'short' })
 
 const dayMs = 24 * 3_600_000
+
+/** A timer until midnight would miss it after a suspension, or a change of the time zone. */
+const today = signal(startOfDay(Date.now()))
+setInterval(() => {
+  today.value = startOfDay(Date.now())
+}, 10_000)
 
 export function countText(value: number): string {
   return value.toLocaleString(locale.value)
@@ -49,6 +55,8 @@ export function agoText(atMs: number, nowMs: number): string {
 
 /** Calendar days. A day with a change of the clock has 23 or 25 hours. */
 function daysBetween(fromMs: number, toMs: number): number {
+  // A view that shows the result is rendered again on the next day.
+  void today.value
   return Math.round((startOfDay(toMs) - startOfDay(fromMs)) / dayMs)
 }
 

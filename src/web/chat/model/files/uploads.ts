@@ -1,10 +1,12 @@
 import { signal } from '@preact/signals'
 import type { Attachment, BasicClient, Content, FileLimits, MediaDetails } from 'ringset/client'
 import { t } from '../../language/language.ts'
-import { explanation, PageError } from '../explanation.ts'
+import { explanation, isOutage, PageError } from '../explanation.ts'
 
 /** The limit of the cluster. */
 const maxFiles = 10
+/** After an outage an upload begins again after this time, or with the next connection. */
+const retryMs = 30_000
 
 /** A file that the user has chosen for a message. */
 export class Upload {
@@ -19,6 +21,7 @@ export class Upload {
   readonly result = signal<Attachment | undefined>(undefined)
   readonly failure = signal<string | undefined>(undefined)
   readonly cancellation = new AbortController()
+  retryTimer: ReturnType<typeof setTimeout> | undefined
 
   constructor(session: string, file: File, details: MediaDetails) {
     this.session = session
@@ -89,6 +92,9 @@ export class Uploads {
 
   /** Also repeats an upload that has failed. */
   async begin(upload: Upload): Promise<void> {
+    clearTimeout(upload.retryTimer)
+    upload.retryTimer = undefined
+    if (upload.cancellation.signal.aborted) return
     upload.failure.value = undefined
     upload.sentBytes.value = 0
     try {
@@ -98,8 +104,19 @@ export class Uploads {
       upload.result.value = await transfer.upload(this.#client, upload)
     } catch (error) {
       upload.failure.value = explanation(error)
+      const mayPass = isOutage(error) || upload.failure.peek() === t.common.notLoaded
+      if (mayPass) upload.retryTimer = setTimeout(() => this.begin(upload), retryMs)
     }
     this.#sendComplete()
+  }
+
+  /** Repeats the uploads that an outage has ended. */
+  resume(): void {
+    for (const upload of this.#all()) if (upload.retryTimer) void this.begin(upload)
+  }
+
+  #all(): Upload[] {
+    return [...this.attached.peek(), ...this.waiting.peek().flatMap(one => one.uploads)]
   }
 
   /** Sends the content with the attached files, as soon as they are stored. */
@@ -129,7 +146,7 @@ export class Uploads {
   }
 
   stop(): void {
-    const uploads = [...this.attached.peek(), ...this.waiting.peek().flatMap(one => one.uploads)]
+    const uploads = this.#all()
     this.attached.value = []
     this.waiting.value = []
     for (const { cancellation } of uploads) cancellation.abort()

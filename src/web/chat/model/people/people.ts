@@ -1,4 +1,5 @@
 import { batch, type Signal, signal } from '@preact/signals'
+import type { RingsetError } from 'ringset/client'
 import {
   type BasicClient,
   Directory,
@@ -57,6 +58,20 @@ export class People {
   /** Like `profileOf`, but without a request. */
   known(uid: string): Profile | null | undefined {
     return this.#personOf(uid).profile.value
+  }
+
+  /** The users whose profiles are in memory. */
+  knownUids(): string[] {
+    return [...this.#known].flatMap(([uid, { profile }]) => (profile.peek() ? uid : []))
+  }
+
+  /** Loads the profile with this handle, if there is one. Rejects if that is unknown. */
+  async find(handle: string): Promise<void> {
+    try {
+      this.learn(await this.directory.resolve(handle, { timeoutMs: retryMs }))
+    } catch (error) {
+      if (!/^(USER_UNKNOWN|BAD_)/.test((error as RingsetError).code)) throw error
+    }
   }
 
   /** A local address of the user's picture. */

@@ -2,7 +2,6 @@ import { useEffect, useState } from 'preact/hooks'
 import type { Profile } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
-import { labelOf } from '../../model/people/names.ts'
 import { Avatar, Name } from '../avatar.tsx'
 import { addressOf, goTo } from '../page-state.ts'
 import { Dialog, useOverlay } from './overlay.tsx'
@@ -50,7 +49,6 @@ export function PeopleDialog({ chat }: { readonly chat: Chat }) {
             <a
               class="new-conversation"
               href={addressOf({ kind: 'user', name: uid })}
-              aria-label={t.common.writeTo(labelOf(uid))}
               onClick={event => open(event, uid)}
             >
               <Avatar name={uid} />

@@ -234,7 +234,7 @@ function NewConversation({ chat, uid }: { readonly chat: Chat; readonly uid: str
       <a
         class="new-conversation"
         href={addressOf(place)}
-        aria-label={label}
+        title={label}
         onClick={() => openFound(chat, place)}
       >
         <Avatar name={uid} isPlain={isTyped} />
