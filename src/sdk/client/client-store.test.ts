@@ -57,7 +57,7 @@ describe('a client with a store', () => {
     const got: string[] = []
     second.on('message', ({ text }) => got.push(text))
     await second.connect()
-    await second.send({ to: 'bob' }, 'new')
+    bench.gateway.say('bob', 'new')
     await until('the new message', () => got.includes('new'))
     expect(got).toEqual(['new'])
   })

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { type BasicClient, connect, Directory } from '../../src/sdk/client/node/node.ts'
-import { type ApiCluster, startApiCluster } from '../support/api-cluster.ts'
-import { CommandLine } from '../support/command-line.ts'
-import { pngOf } from '../support/pictures.ts'
+import { type BasicClient, connect, Directory } from '../../../src/sdk/client/node/node.ts'
+import { type ApiCluster, startApiCluster } from '../../support/api-cluster.ts'
+import { CommandLine } from '../../support/command-line.ts'
+import { pngOf } from '../../support/pictures.ts'
 
 let cluster: ApiCluster
 let cli: CommandLine

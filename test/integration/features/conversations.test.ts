@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { BasicClient, Conversation } from '../../src/sdk/client/api.ts'
-import type { LiveConversation, MessageItem } from '../../src/sdk/client/live/live-api.ts'
-import { CommandLine } from '../support/command-line.ts'
-import { eventually } from '../support/eventually.ts'
-import { TestCluster } from '../support/test-cluster.ts'
+import type { BasicClient, Conversation } from '../../../src/sdk/client/api.ts'
+import type { LiveConversation, MessageItem } from '../../../src/sdk/client/live/live-api.ts'
+import { CommandLine } from '../../support/command-line.ts'
+import { eventually } from '../../support/eventually.ts'
+import { TestCluster } from '../../support/test-cluster.ts'
 
 let cluster: TestCluster
 let cli: CommandLine

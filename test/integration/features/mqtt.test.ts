@@ -3,10 +3,10 @@ import { promisify } from 'node:util'
 import { connectAsync } from 'mqtt'
 import type { IConnectPacket } from 'mqtt-packet'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
-import type { ClusterConfigInput } from '../../src/config/schema/schema.ts'
-import { freePorts } from '../../src/operations/launch/free-ports.ts'
-import { RawMqtt } from '../support/mqtt.ts'
-import { builtProgram, TestCluster } from '../support/test-cluster.ts'
+import type { ClusterConfigInput } from '../../../src/config/schema/schema.ts'
+import { freePorts } from '../../../src/operations/launch/free-ports.ts'
+import { RawMqtt } from '../../support/mqtt.ts'
+import { builtProgram, TestCluster } from '../../support/test-cluster.ts'
 
 type Roles = ClusterConfigInput['nodes'][number]['roles']
 

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import type { ClusterConfigInput } from '../../src/config/schema/schema.ts'
-import { freePorts } from '../../src/operations/launch/free-ports.ts'
-import { CommandLine } from '../support/command-line.ts'
-import { eventually } from '../support/eventually.ts'
-import { TestCluster } from '../support/test-cluster.ts'
+import type { ClusterConfigInput } from '../../../src/config/schema/schema.ts'
+import { freePorts } from '../../../src/operations/launch/free-ports.ts'
+import { CommandLine } from '../../support/command-line.ts'
+import { eventually } from '../../support/eventually.ts'
+import { TestCluster } from '../../support/test-cluster.ts'
 
 let cluster: TestCluster
 let cli: CommandLine

@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { freePorts } from '../../src/operations/launch/free-ports.ts'
-import { Push } from '../../src/sdk/client/push/push.ts'
-import { eventually } from '../support/eventually.ts'
-import { allowLoopback, PushEndpoint } from '../support/push-endpoint.ts'
-import { TestCluster } from '../support/test-cluster.ts'
+import { freePorts } from '../../../src/operations/launch/free-ports.ts'
+import { Push } from '../../../src/sdk/client/push/push.ts'
+import { eventually } from '../../support/eventually.ts'
+import { allowLoopback, PushEndpoint } from '../../support/push-endpoint.ts'
+import { TestCluster } from '../../support/test-cluster.ts'
 
 let test: TestCluster
 let endpoint: PushEndpoint
