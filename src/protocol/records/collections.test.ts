@@ -7,6 +7,7 @@ it('the stored keys of the collections do not change', () => {
     "u/profile/
     u/profile-picture/
     s/profile-change/
+    u/wanted-handle/
     s/handle/
     s/person/
     u/account/
@@ -31,10 +32,15 @@ it('the stored keys of the collections do not change', () => {
     s/push-address/
     u/push-claim/
     s/push-keys/
+    s/local-push-keys/
     u/mqtt-session/
     u/mqtt-cursors/
+    u/local-entry/
+    s/index-change/
+    s/index-backfill/
     s/audit/
     s/audit-api/
+    s/local-audit/
     s/audit-head/
     s/open-alert/
     s/past-alert/
