@@ -31,7 +31,7 @@ describe('the listeners of a room', () => {
   })
 
   it('are told when its set is down, and join again', () => {
-    const verdict = play({ seed: 2, seconds: 11, world }, world => {
+    const verdict = play({ seed: 4, seconds: 11, world }, world => {
       world.kernel.schedule(3_000, () => {
         const home = homeOf(world, 'stage')
         for (const node of world.nodes) {
