@@ -150,6 +150,19 @@ const layers = {
     'operations/launch',
     'sdk/client'
   ],
+  'operations/machines': [
+    'base',
+    'protocol',
+    'config',
+    'net',
+    'services/control',
+    'services/files',
+    'operations/deploy',
+    'operations/launch',
+    'operations/roll',
+    'operations/backup',
+    'operations/doctor'
+  ],
   'console/api': [],
   console: [
     'base',

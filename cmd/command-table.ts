@@ -80,8 +80,18 @@ export const commandTable: readonly CommandEntry[] = [
   },
   {
     name: 'deploy',
-    summary: 'write the files for a cluster on several machines',
+    summary: 'set up a cluster on one server or on several machines',
     load: async () => (await import('./commands/cluster/deploy.ts')).configureDeploy
+  },
+  {
+    name: 'machine',
+    summary: 'add, replace or remove machines of a deployment',
+    load: async () => (await import('./commands/machines/machine.ts')).configureMachine
+  },
+  {
+    name: 'files',
+    summary: 'move the files of messages to another store',
+    load: async () => (await import('./commands/machines/files.ts')).configureFiles
   },
   {
     name: 'pki',

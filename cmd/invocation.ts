@@ -15,6 +15,8 @@ export const commandNames = [
   'takeover',
   'archive',
   'deploy',
+  'machine',
+  'files',
   'pki',
   'router',
   'arbiter',

@@ -1,6 +1,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { parseQuantity, timeUnits } from '../src/base/units/units.ts'
-import { defaultDataDirectory } from '../src/config/data-folder.ts'
+import { dataFolder, defaultDataDirectory } from '../src/config/data-folder.ts'
+import { textOf } from '../src/config/text-of.ts'
 import { movesAtOnce, slotsAtOnce } from '../src/services/control/operators/slot-operator.ts'
 import { withProgram } from './invocation.ts'
 import { columnsOf } from './output/wrap.ts'
@@ -65,6 +66,9 @@ function oneTarget(command: Command): void {
   if (source('data') === 'cli' && source('connect') === 'env') {
     command.setOptionValue('connect', undefined)
   }
+  const { data, connect } = command.opts<TargetOptions>()
+  const deployed = connect === undefined && textOf(dataFolder(data).connectFile)?.trim()
+  if (deployed) command.setOptionValueWithSource('connect', deployed, 'implied')
 }
 
 export function withJson(command: Command): Command {

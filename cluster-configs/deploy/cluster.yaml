@@ -1,9 +1,9 @@
-# The configuration of all machines. After a change, run `ringset deploy update`.
+# The configuration of all machines. After a change, run `ringset deploy install` and `ringset roll`.
 # `ringset config explain` describes all fields.
 cluster:
   name: {{name}}
   origins: [{{publicUrl}}]
-  # The addresses from which nginx connects. Add those of new machines.
+  # The addresses from which nginx connects.
   proxies: &proxies {{proxies}}
 
 entry:
@@ -16,9 +16,9 @@ entry:
 limits:
   storedBytesPerUser: 268435456
 
-# Users can send files only if all entry points share a store: see docs/use/files.md.
-# files:
-#   s3: { url: https://s3.example.com/bucket, credentialsFile: /etc/ringset/secrets/s3-key }
+# The journal of events: see docs/build/events.md.
+events:
+  keepMs: 86400000
 
 # nginx has the public certificate, and encrypts its connections to the nodes too.
 tls:

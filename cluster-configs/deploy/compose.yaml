@@ -21,7 +21,7 @@ services:
 {{services}}
   proxy:
     image: nginx:1.28
-    command: [nginx, -e, stderr, -c, /etc/ringset/proxy/nginx.conf, -g, "daemon off;"]
+    command: [sh, /etc/ringset/proxy/proxy.sh]
     network_mode: host
     restart: unless-stopped
     read_only: true

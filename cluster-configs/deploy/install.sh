@@ -1,38 +1,60 @@
 #!/bin/sh
 # Installs this folder on its machine, and starts the services. Run it as root, and again after each
 # `ringset deploy update`. Running nodes use new secrets at once, and a new configuration after
-# `ringset roll`.
+# `ringset roll`. It fails if a service does not start.
 set -eu
 cd "$(dirname "$0")"
+PATH=$PATH:/usr/local/bin
+target=/etc/ringset
+units=/etc/systemd/system
 
-for program in ringset /usr/sbin/nginx; do
-  command -v "$program" >/dev/null || { echo "install $program first" >&2; exit 1; }
-done
+{{functions}}
+
+need ringset
+need /usr/sbin/nginx nginx
+need ss iproute2
+[ ! -d store ] || need weed SeaweedFS
 if grep -q '^stream' proxy/nginx.conf; then
   { /usr/sbin/nginx -V; ls /etc/nginx/modules-enabled /usr/share/nginx/modules; } 2>&1 |
     grep -Eq -e '--with-stream( |$)|-stream\.conf$' ||
-    { echo "MQTT needs the stream module of nginx: install libnginx-mod-stream first" >&2; exit 1; }
+    fail "MQTT needs the stream module of nginx: install libnginx-mod-stream first"
 fi
-for user in ringset ringset-proxy; do
-  id "$user" >/dev/null 2>&1 ||
-    useradd --system --user-group --home-dir /nonexistent --shell /usr/sbin/nologin "$user"
-done
+add_user ringset
+add_user ringset-proxy
 
-# The services can read their files but not change them, and the proxy cannot read the secrets.
-copy() {
-  install -m 640 -g "$1" "$2" "/etc/ringset/$2.new"
-  mv "/etc/ringset/$2.new" "/etc/ringset/$2"
+# Files and folders that the configuration names, and that this folder does not bring.
+as_node() { setpriv --reuid ringset --regid ringset --init-groups "$@"; }
+readable() { as_node test -r "$1" || fail "the user ringset cannot read $1 ($2)"; }
+writable() { as_node test -w "$1" || fail "the user ringset cannot write to $1 ($2)"; }
+{{checks}}
+
+# These services cannot reload such a change.
+outdated=
+cmp -s ringset-proxy.service $units/ringset-proxy.service || outdated=ringset-proxy.service
+if [ -d store ] && [ -d $target/store ] && ! diff -r store $target/store >/dev/null; then
+  outdated="$outdated ringset-store-master ringset-store-volume ringset-store-filer"
+fi
+
+# copy_folder GROUP FOLDER. No service can read the secrets of another one.
+copy_folder() {
+  find "$2" ! -path proxy/certificate.pem ! -path proxy/key.pem | while IFS= read -r path; do
+    if [ -d "$path" ]; then install -d -m 750 -g "$1" "$target/$path"; else copy "$1" "$path"; fi
+  done
 }
-install -d -m 755 /etc/ringset
-install -d -m 750 -g ringset /etc/ringset/secrets /etc/ringset/secrets/pki
-install -d -m 750 -g ringset-proxy /etc/ringset/proxy
-for file in cluster.yaml secrets/* secrets/pki/*; do [ -d "$file" ] || copy ringset "$file"; done
-for file in proxy/*; do copy ringset-proxy "$file"; done
+install -d -m 755 $target
+copy_folder ringset secrets
+copy ringset cluster.yaml
+copy_folder ringset-proxy proxy
+copy_certificate ringset-proxy proxy
+if [ -d store ]; then
+  add_user ringset-store
+  copy_folder ringset-store store
+fi
 
 # With these links, commands need only `--data /var/lib/ringset`.
 install -d -m 700 -o ringset -g ringset /var/lib/ringset
 for name in secret credential pki; do
-  ln -sfT "/etc/ringset/secrets/$name" "/var/lib/ringset/$name"
+  ln -sfT "$target/secrets/$name" "/var/lib/ringset/$name"
 done
 # Restored or moved folders belong to the user who copied them.
 for folder in /var/lib/ringset/nodes /var/lib/ringset/files; do
@@ -40,9 +62,26 @@ for folder in /var/lib/ringset/nodes /var/lib/ringset/files; do
     find "$folder" -maxdepth 1 ! -user ringset -prune -exec chown -hR ringset: {} +
 done
 
-install -m 644 ./*.service ringset.target /etc/systemd/system/
+# Only units from an earlier run are removed, never those of the operator.
+for name in $(cat $target/units 2>/dev/null); do
+  [ ! -e "$name" ] && [ -e "$units/$name" ] || continue
+  systemctl disable --now "$name"
+  rm "$units/$name"
+done
+echo {{units}} >$target/units
+install -m 644 {{units}} $units/
 systemctl daemon-reload
-if systemctl is-active --quiet ringset-proxy.service; then
-  systemctl reload ringset-proxy.service
-fi
-systemctl enable --now {{units}}
+for name in $outdated; do systemctl try-restart "$name"; done
+case $outdated in
+  *proxy*) ;;
+  *) ! systemctl is-active --quiet ringset-proxy.service || systemctl reload ringset-proxy.service ;;
+esac
+systemctl enable --quiet --now {{enabled}}
+{{awaits}}
+# The other parts of a new store wait for a second machine.
+[ ! -d store ] || await ringset-store-master.service {{master}}
+# After a restart, the next machine must wait until this one serves files again.
+case $outdated in *store*)
+  await ringset-store-volume.service {{volume}}
+  await ringset-store-filer.service {{s3}}
+esac

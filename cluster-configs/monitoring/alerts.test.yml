@@ -381,6 +381,8 @@ tests:
         values: 1296000x20
       - series: ringset_certificate_expires_seconds{cluster="c",node="n3"}
         values: 1123200x20
+      - series: ringset_public_certificate_expires_seconds{cluster="c",node="n4"}
+        values: 1123200x20
     promql_expr_test:
       - expr: ALERTS{alertname="RingsetCertificateExpires",alertstate="firing"}
         eval_time: 9m
@@ -389,6 +391,7 @@ tests:
         exp_samples:
           - { value: 1, labels: '{cluster="c",node="n1",severity="warning"}' }
           - { value: 1, labels: '{cluster="c",node="n3",severity="warning"}' }
+          - { value: 1, labels: '{cluster="c",node="n4",severity="warning"}' }
 
   - name: SinkRefusesEvents
     interval: 1m

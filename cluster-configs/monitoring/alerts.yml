@@ -209,6 +209,7 @@ groups:
         expr: |
           min by (cluster, node) (ringset_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
           or min by (cluster, node) (ringset_certificate_expires_seconds) - time() < 14 * 86400
+          or min by (cluster, node) (ringset_public_certificate_expires_seconds) - time() < 14 * 86400
         for: 10m
         labels: { severity: warning }
         annotations:

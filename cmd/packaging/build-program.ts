@@ -9,6 +9,8 @@ const external = [
   'level',
   'msgpackr',
   'pg',
+  // Large, and only the renewal of certificates loads it.
+  'acme-client',
   // Libraries name them for features that ringset does not use.
   '@grpc/proto-loader',
   'bufferutil',

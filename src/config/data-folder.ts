@@ -40,6 +40,8 @@ export interface DataFolder {
   readonly reportsFolder: string
   /** The default place of the backups that the console creates. */
   readonly backupsFolder: string
+  /** In the folder of a deployment: the default of `--connect`. */
+  readonly connectFile: string
   /** The folders of the nodes, including those of removed nodes. */
   readonly nodesFolder: string
   /** The folder of one node: database and log. */
@@ -69,6 +71,7 @@ export function dataFolder(directory: string): DataFolder {
     issuedFile: (role, name) => join(pkiFolder, `${role}-${name}.pem`),
     configFile: join(root, 'config.yaml'),
     clusterFile: join(root, 'cluster.json'),
+    connectFile: join(root, 'connect'),
     lockFile: join(root, 'launch.lock'),
     rollLockFile: join(root, 'roll.lock'),
     drillFile: join(root, 'drill.json'),

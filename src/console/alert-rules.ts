@@ -3,6 +3,7 @@ import { connectionsWatermark } from '../operations/autoscale/measured-load.ts'
 import { reportsRefillMs } from '../operations/doctor/archive-checks.ts'
 import { pendingDeletions, untrustedClocks } from '../operations/doctor/deletion-checks.ts'
 import { impairedSets, unstableGroups } from '../operations/doctor/service-checks.ts'
+import { publicExpiryMs } from '../operations/doctor/security-checks.ts'
 import type { NodeStatus } from '../services/control/control-source.ts'
 import { ackQuantileMs } from '../services/control/history.ts'
 import { behindEntriesMax } from '../services/control/problems.ts'
@@ -212,8 +213,7 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
     perNode('has a certificate that expires within 14 days', ({ metrics }) => {
       const { certificate_expiry_timestamp_seconds: ownSeconds = Number.POSITIVE_INFINITY } =
         metrics
-      const { certificate_expires_ms: publicMs = Number.POSITIVE_INFINITY } = metrics
-      return Math.min(ownSeconds * 1_000, publicMs) - Date.now() < 14 * 24 * hourMs
+      return Math.min(ownSeconds * 1_000, publicExpiryMs(metrics)) - Date.now() < 14 * 24 * hourMs
     })
   ),
   BackupTooOld: rule('warning', 60, 'Create one, and check its job.', ({ sample }) => {

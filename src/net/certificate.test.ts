@@ -5,6 +5,7 @@ import type { TLSSocket } from 'node:tls'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { certificateFiles, testAuthorities } from '../../test/support/certificates.ts'
 import { startListener } from '../../test/support/client-listener-harness.ts'
+import { publicPem } from '../../test/support/deployment.ts'
 import { RawPeer } from '../../test/support/raw-peer.ts'
 import { noMetrics, silentLog } from '../base/ports.ts'
 import { Certificate, type CertificateFiles } from './certificate.ts'
@@ -86,4 +87,14 @@ it('is checked by clients in Node, who may name further authorities', async () =
     message: expect.stringContaining('self-signed certificate (for a private authority')
   })
   await under.listener.stop()
+})
+
+it('is not replaced by an expired one', async () => {
+  const certificate = new Certificate(files, log)
+  certificate.close()
+  const expired = await publicPem(-0.5)
+  for (const path of Object.values(files)) writeFileSync(path, expired)
+  certificate.reload()
+  expect(certificate.value.untilMs).toBeGreaterThan(Date.now())
+  expect(errors).toEqual([expect.stringContaining('has expired')])
 })

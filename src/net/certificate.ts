@@ -19,13 +19,22 @@ interface Loaded {
 
 /**
  * The certificate of the ports for clients. After a reload, new connections use the new
- * certificate; existing ones stay.
+ * certificate; existing ones stay. An expired certificate never replaces a valid one.
  */
 export class Certificate extends Reloaded<Loaded> {
   /** Throws CONFIG_INVALID when a file cannot be read, or the two do not belong together. */
   constructor(files: CertificateFiles, log: Log, metrics: Metrics = noMetrics) {
     const paths = [files.certificate, files.key]
-    super({ name: 'certificate', paths, parse: texts => load(texts, files), log, metrics })
+    let usedUntilMs = 0
+    const parse = (texts: readonly string[]): Loaded => {
+      const loaded = load(texts, files)
+      if (loaded.untilMs <= Date.now() && usedUntilMs > Date.now()) {
+        throw new RingsetError('CONFIG_INVALID', `${files.certificate} has expired`)
+      }
+      usedUntilMs = loaded.untilMs
+      return loaded
+    }
+    super({ name: 'certificate', paths, parse, log, metrics })
     const report = (): void => {
       const { untilMs } = this.value
       metrics.gauge('certificate_expires_ms', untilMs)

@@ -347,6 +347,7 @@ export class Node implements RunningNode {
       this.#exports = new EventExports(this.#parts)
       await this.#exports.start(routes)
       this.#control = await this.#startControl(routes, history)
+      this.#metrics.gauge('start_duration_ms', Math.round(performance.now()))
       log.info('node_started', { version, bootId: this.#parts.bootId })
     } catch (error) {
       await this.close()
@@ -493,7 +494,8 @@ function certificateOf(
   const own = { certificate: credentialFile, key: credentialFile }
   const { certificate, key } = tls.useNodeCertificate ? own : tls
   if (certificate === undefined || key === undefined) return undefined
-  return new Certificate({ certificate, key }, log, metrics)
+  // Users never see the certificate of the node, which has its own metric.
+  return new Certificate({ certificate, key }, log, tls.useNodeCertificate ? undefined : metrics)
 }
 
 function linkLimits({ nodes }: ClusterConfig): Partial<PeerLimits> {

@@ -1,7 +1,7 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
 import { once } from 'node:events'
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { request } from 'node:https'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -10,7 +10,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { checkConfigText, loadConfig } from '../../src/config/config.ts'
 import { relay } from '../../src/config/schema/relay-schema.ts'
-import { initDeployment } from '../../src/operations/deploy/deploy.ts'
+import { initDeployment, updateDeployment } from '../../src/operations/deploy/deploy.ts'
 import { chooseProcesses } from '../../src/operations/deploy/processes.ts'
 import { writeRelayFolder } from '../../src/operations/deploy/relay-folder.ts'
 import { clusterFile } from '../../src/operations/deploy/templates.ts'
@@ -29,6 +29,7 @@ interface Manifest {
 const publicUrl = 'https://chat.example.com'
 const folder = mkdtempSync(join(tmpdir(), 'ringset-deployment-'))
 const machine = join(folder, 'deploy', 'machines', '10.0.0.1')
+const full = join(folder, 'full')
 beforeAll(async () => {
   const hosts = ['10.0.0.1', '10.0.0.2', '10.0.0.3']
   await initDeployment({
@@ -39,6 +40,17 @@ beforeAll(async () => {
     sets: 3,
     processes: 'set'
   })
+  await initDeployment({
+    directory: full,
+    hosts,
+    publicUrl,
+    name: 'c',
+    sets: 1,
+    store: { kind: 'seaweedfs' },
+    acme: { email: 'a@example.com', server: 'https://acme.example.com' }
+  })
+  appendFileSync(join(full, 'cluster.yaml'), 'backup: { to: /mnt/backups }\n')
+  await updateDeployment(full)
   const data = join(folder, 'deploy')
   const config = loadConfig(join(data, 'cluster.yaml'))
   config.cluster.relays.push(relay.parse({ id: 'far', linkPort: 7300 }))
@@ -74,14 +86,19 @@ const variant = [
   'storage.className=fast'
 ]
 
-it.each(['ringset.service', 'ringset-proxy.service', 'ringset-relay.service'])(
-  'systemd finds %s valid and hardened',
-  name => {
-    const unit = join(name.includes('relay') ? join(folder, 'relay') : machine, name)
-    run('systemd-analyze', 'verify', '--recursive-errors=no', unit)
-    run('systemd-analyze', 'security', '--offline=true', '--threshold=20', unit)
-  }
-)
+it.each(
+  ['', '-proxy', '-relay', '-store-filer', '-certificate', '-backup'].map(
+    end => `ringset${end}.service`
+  )
+)('systemd finds %s valid and hardened', name => {
+  const unit = join(
+    name.includes('relay') ? join(folder, 'relay') : join(full, 'machines', '10.0.0.1'),
+    name
+  )
+  const timers = /certificate|backup/.test(name) ? [unit.replace(/service$/, 'timer')] : []
+  run('systemd-analyze', 'verify', '--recursive-errors=no', unit, ...timers)
+  run('systemd-analyze', 'security', '--offline=true', '--threshold=20', unit)
+})
 
 it('Compose accepts the file of a machine', () => {
   const text = run('Compose', '-f', join(machine, 'compose.yaml'), 'config', '--format', 'json')

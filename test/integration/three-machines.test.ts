@@ -7,21 +7,24 @@ import { readText } from '../tidy/files.ts'
 
 /** All machines have the same /mnt. */
 const addFiles = `
-mkdir -m 777 /mnt/files
-echo 'files: { folder: /mnt/files, reserveBytes: 0 }' >>deploy/cluster.yaml
+sed -i 's#^  folder: /mnt/files#&\\n  reserveBytes: 0#' deploy/cluster.yaml
 mkdir deploy/secrets
 echo 'key of the store' >deploy/secrets/s3-key
 `
 
 /**
- * The shell blocks of the page in order. Its YAML block replaces the line `signIn`, and is applied
- * together with a store for files.
+ * The shell blocks of the page in order. Its YAML block replaces the line `signIn`. ACME and
+ * SeaweedFS take long, so only test/long/production.test.ts uses them.
  */
 function scriptOf(page: string): string {
   const steps = [...page.matchAll(/^```(sh|yaml)\n([\s\S]*?)^```$/gm)]
   const edit = (yaml: string) =>
     `cat >edit.yaml <<'END'\n${yaml}END\nsed -i -e '/^  signIn:/{r edit.yaml' -e 'd}' deploy/cluster.yaml${addFiles}`
-  return steps.map(([, language, text]) => (language === 'sh' ? text : edit(text!))).join('')
+  const script = steps
+    .map(([, language, text]) => (language === 'sh' ? text : edit(text!)))
+    .join('')
+  const options = '--certificate fullchain.pem --key privkey.pem --files-folder /mnt/files'
+  return `mkdir -m 777 /mnt/files\n${script.replace(/--acme \S+ --seaweedfs/, options)}`
 }
 
 const afterwards = `
@@ -44,7 +47,7 @@ ssh a.example.com 'setpriv --reuid ringset-proxy --regid ringset-proxy --clear-g
 ssh a.example.com 'sed /listenHost/d /etc/ringset/cluster.yaml >/tmp/c.yaml; ringset node run m1 -c /tmp/c.yaml --data /tmp/d --secrets /etc/ringset/secrets 2>&1 || true'
 ssh c.example.com 'echo ${'0'.repeat(64)} >/etc/ringset/secrets/secret'
 until (ringset doctor --json || true) | grep -o 'secret differs between nodes[^"]*'; do :; done
-install_all
+ssh c.example.com /mnt/operator/deploy/machines/c.example.com/install.sh
 until ringset doctor >/dev/null; do :; done
 ip link set port-b down
 sed /10.99.0.2.chat/d /mnt/hosts >hosts && cat hosts >/mnt/hosts

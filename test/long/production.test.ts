@@ -1,33 +1,51 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { runOnMachines } from '../support/machines.ts'
+import { programPath } from '../support/programs.ts'
 import { readText } from '../tidy/files.ts'
 
-const runSeconds = 280
+const runSeconds = 1_500
+const timeout = (runSeconds + 20) * 1_000
 
-it(
-  'production loses nothing while a machine is replaced, a backup is restored, and nodes restart',
-  async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'ringset-production-'))
-    onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
-    const [restore] = /^ringset deploy init spare[^`]*/m.exec(readText('docs/operate/backup.md'))!
-    writeFileSync(join(folder, 'restore.sh'), restore)
-    const script = readText('test/support/machines/production.sh')
-    const spares = ['d', 'x', 'y', 'z']
-    const { code, stdout, transcript } = await runOnMachines(folder, script, runSeconds, spares)
-    expect(code, transcript).toBe(0)
+/** Returns a reader of the files that the script has written. */
+async function run(name: string, spares: string[]): Promise<(file: string) => string> {
+  const folder = mkdtempSync(join(tmpdir(), 'ringset-production-'))
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
+  mkdirSync(join(folder, 'programs'))
+  symlinkSync(programPath('SeaweedFS'), join(folder, 'programs', 'weed'))
+  symlinkSync(programPath('Pebble'), join(folder, 'programs', 'pebble'))
+  const script = readText(`test/support/machines/${name}.sh`)
+  const { code, stdout, transcript } = await runOnMachines(folder, script, runSeconds, spares)
+  expect(code, transcript).toBe(0)
+  console.log(stdout.slice(stdout.indexOf('== Check')))
+  return file => readFileSync(join(folder, file), 'utf8')
+}
 
-    const output = (name: string) => readFileSync(join(folder, name), 'utf8')
-    const messages = (name: string) => output(name).match(/(?<=ann: ).*/g)
-    expect(messages('production.txt')).toEqual(['before the loss', 'after the backup'])
-    expect(messages('restored.txt')).toEqual(['before the loss', 'on the spare machines'])
-    const { sent, acked } = JSON.parse(output('traffic.txt').split('\n')[1]!)
-    expect(sent).toBeGreaterThan(500)
-    expect(acked).toBe(sent)
-    expect(stdout).toMatch(/^pass: /m)
-    console.log(stdout.slice(stdout.indexOf('== Check')))
-  },
-  (runSeconds + 20) * 1_000
-)
+function expectAllAcknowledged(output: (file: string) => string): void {
+  const { sent, acked } = JSON.parse(output('traffic.txt').split('\n')[1]!)
+  expect(sent).toBeGreaterThan(500)
+  expect(acked).toBe(sent)
+  expect(output('check.txt')).toMatch(/^pass: /m)
+}
+
+it('one server grows to three, loses a machine and is restored, without loss', {
+  timeout
+}, async () => {
+  const output = await run('production', ['d', 'x', 'y', 'z'])
+  expectAllAcknowledged(output)
+  const messages = (name: string) => output(name).match(/(?<=ann: ).*/g)
+  expect(messages('production.txt')).toEqual(['before the loss', 'after the backup'])
+  expect(messages('restored.txt')).toEqual(['before the loss', 'on the spare machines'])
+})
+
+it('machines with several processes are added and removed, without loss', { timeout }, async () => {
+  const output = await run('processes', ['e', 'r'])
+  expectAllAcknowledged(output)
+  expect(output('deploy/cluster.yaml')).toContain('id: m4-r5')
+})
+
+it('files in SeaweedFS are read and written without any one machine', { timeout }, async () => {
+  expect((await run('store', []))('files.txt')).toContain('without-c')
+})

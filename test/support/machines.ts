@@ -12,7 +12,8 @@ import { programPath } from './programs.ts'
  * script.
  *
  * @param folder the working directory. It gets `fullchain.pem` and `privkey.pem` for
- * chat.example.com.
+ * chat.example.com, and `due.pem` and `expired.pem` with their keys. Links in its folder `programs`
+ * are on the PATH of all machines.
  * @param spares further machines, such as `d` for d.example.com at 10.99.0.4.
  */
 export async function runOnMachines(
@@ -24,12 +25,20 @@ export async function runOnMachines(
   for (const name of ['nginx', 'the stream module of nginx', 'ip', 'curl'] as const)
     programPath(name)
   const authority = await createAuthority()
-  const subject = { role: 'node', name: 'public', hosts: ['chat.example.com'] } as const
-  const { certificate, key } = await issueCertificate(authority, subject, 90)
+  const hosts = ['chat.example.com', '10.99.0.100']
+  const issue = (days: number) =>
+    issueCertificate(authority, { role: 'node', name: 'public', hosts }, days)
+  const [{ certificate, key }, due, expired] = await Promise.all([
+    issue(90),
+    issue(0.2),
+    issue(-0.5)
+  ])
   const files = {
     'public-ca.pem': authority.certificate,
     'fullchain.pem': certificate,
     'privkey.pem': key,
+    'due.pem': due.certificate + due.key,
+    'expired.pem': expired.certificate + expired.key,
     'script.sh': script
   }
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text)

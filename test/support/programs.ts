@@ -159,6 +159,7 @@ const programs = {
     variable: 'RINGSET_KUBE_APISERVER',
     condaPackage: 'kubernetes-server'
   },
+  Pebble: { executables: ['pebble'], variable: 'RINGSET_PEBBLE', aptPackage: 'pebble' },
   SeaweedFS: {
     executables: ['weed'],
     variable: 'RINGSET_SEAWEEDFS',

@@ -1,6 +1,6 @@
-import { isIP } from 'node:net'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
+import { letsEncrypt } from '../../../src/operations/deploy/acme.ts'
 import {
   type Deployment,
   initDeployment,
@@ -14,10 +14,20 @@ import {
 import { setsMax } from '../../../src/operations/deploy/templates.ts'
 import { type JsonOptions, wholeNumber, withExample, withJson } from '../../options.ts'
 import { note, paint, print, printJson, tableLines } from '../../output/terminal.ts'
+import { addInstallCommands } from '../machines/install.ts'
+import {
+  defaultDirectory,
+  hostList,
+  type StoreOptions,
+  storeOf,
+  withStore
+} from '../machines/site-options.ts'
 
-interface InitCommandOptions extends JsonOptions, ProcessOptions {
+interface InitCommandOptions extends JsonOptions, ProcessOptions, StoreOptions {
   readonly hosts: string[]
-  readonly publicUrl: string
+  readonly publicUrl?: string
+  readonly acme?: string
+  readonly acmeServer?: string
   readonly name: string
   readonly sets?: number
   readonly proxies?: string[]
@@ -26,10 +36,7 @@ interface InitCommandOptions extends JsonOptions, ProcessOptions {
   readonly key?: string
 }
 
-const defaultDirectory = 'deploy'
-const hostsMax = 100
-const example =
-  'ringset deploy init --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --public-url https://chat.example.com'
+const example = 'ringset deploy init --hosts chat.example.com --acme you@example.com'
 
 export function configureDeploy(command: Command): void {
   withExample(command, example)
@@ -37,8 +44,18 @@ export function configureDeploy(command: Command): void {
     .command('init')
     .description('write configuration, secrets, systemd units and nginx files for a new cluster')
     .argument('[dir]', 'a new folder', defaultDirectory)
-    .requiredOption('--hosts <hosts>', 'names or addresses of the machines, with commas', hosts)
-    .requiredOption('--public-url <url>', 'address for users: https://HOST[:PORT]', publicUrl)
+    .requiredOption('--hosts <hosts>', 'names or addresses of the machines, with commas', hostList)
+    .option(
+      '--public-url <url>',
+      'for users: https://HOST[:PORT] (default: the only host)',
+      publicUrl
+    )
+    .option('--acme <email>', "get and renew its certificate; accepts the authority's terms", email)
+    .addOption(
+      new Option('--acme-server <url>', "directory of that authority (default: Let's Encrypt)")
+        .env('RINGSET_ACME_SERVER')
+        .argParser(acmeServer)
+    )
     .option('--certificate <file>', 'for the public address (default: one for a trial)')
     .option('--key <file>', 'private key of that certificate')
     .option('--name <name>', 'name of the cluster', 'production')
@@ -55,27 +72,30 @@ export function configureDeploy(command: Command): void {
     )
     .option('--proxies <networks>', 'addresses of the machines, if unknown here', list)
     .option('--no-mqtt', 'do not accept MQTT at port 8883')
-  withExample(withJson(init), example).action(create)
+  withExample(withJson(withStore(init)), example).action(create)
   const update = command
     .command('update')
     .description('write the folders of the machines again, after a change of file or secrets')
     .argument('[dir]', 'the folder of `deploy init`', defaultDirectory)
   withExample(withJson(update), 'ringset deploy update').action(
     async (directory: string, options: JsonOptions) =>
-      report(await updateDeployment(directory), options)
+      report(await updateDeployment(directory), options, directory)
   )
+  addInstallCommands(command)
 }
 
 function list(text: string): string[] {
   return text.split(',').map(item => item.trim())
 }
 
-function hosts(text: string): string[] {
-  const all = list(text.toLowerCase())
-  const wrong = all.find(host => isIP(host) === 0 && !/^[a-z0-9][a-z0-9.-]{0,239}$/.test(host))
-  if (wrong !== undefined) throw new InvalidArgumentError(`"${wrong}" is not a name or an address.`)
-  if (new Set(all).size === all.length && all.length <= hostsMax) return all
-  throw new InvalidArgumentError(`It must be at most ${hostsMax} different hosts.`)
+function email(text: string): string {
+  if (/^[^\s@]+@[^\s@]+$/.test(text)) return text
+  throw new InvalidArgumentError('It must be an email address.')
+}
+
+function acmeServer(text: string): string {
+  if (URL.canParse(text) && text.startsWith('https://')) return text
+  throw new InvalidArgumentError('It must be an https URL.')
 }
 
 function publicUrl(text: string): string {
@@ -90,11 +110,19 @@ async function create(directory: string, options: InitCommandOptions): Promise<v
   if ((certificate === undefined) !== (key === undefined)) {
     throw new RingsetError('USAGE', '--certificate and --key belong together')
   }
+  const { hosts, acme, acmeServer: server = letsEncrypt } = options
+  if (acme && certificate) throw new RingsetError('USAGE', 'choose --acme or --certificate')
+  if (options.publicUrl === undefined && (hosts.length > 1 || hosts[0]!.includes(':'))) {
+    throw new RingsetError('USAGE', 'name the address for users with --public-url')
+  }
   const files = certificate === undefined || key === undefined ? undefined : { certificate, key }
   const { processes, reason } = chooseProcesses(options)
   const deployment = await initDeployment({
     ...options,
     directory,
+    publicUrl: options.publicUrl ?? `https://${hosts[0]}`,
+    acme: acme === undefined ? undefined : { email: acme, server },
+    store: storeOf(options),
     sets,
     processes,
     certificate: files
@@ -110,11 +138,11 @@ async function create(directory: string, options: InitCommandOptions): Promise<v
     print('Also open ports 7401 to 7600 to the machines, this computer and your back ends.')
   }
   print('')
-  report(deployment, options)
+  report(deployment, options, `${directory} --admin NAME`)
   print(`Keep ${directory} safe: it has the keys of the cluster.`)
 }
 
-function report(deployment: Deployment, { json }: JsonOptions): void {
+function report(deployment: Deployment, { json }: JsonOptions, installWords: string): void {
   if (json) {
     printJson(deployment)
     return
@@ -122,5 +150,5 @@ function report(deployment: Deployment, { json }: JsonOptions): void {
   const rows = deployment.machines.map(({ nodes, folder }) => [nodes.join(', '), folder])
   for (const line of tableLines(['nodes', 'folder'], rows)) print(line)
   for (const warning of deployment.warnings) note(`${paint('warning', 'yellow')}: ${warning}`)
-  print('\nCopy each folder to its machine, and run its install.sh there as root.')
+  print(`\nNext: ringset deploy install ${installWords}`)
 }

@@ -20,6 +20,7 @@ import { sampleOf, withControl } from '../../target.ts'
 interface RollCommandOptions extends ClusterOptions {
   readonly exec?: string
   readonly rate?: number
+  readonly dryRun?: true
   readonly timeout: number
   readonly sets?: readonly string[]
 }
@@ -46,6 +47,7 @@ export function configureRoll(command: Command): void {
     seconds,
     restartTimeoutMs / 1_000
   )
+  command.option('--dry-run', 'only check the cluster, and say whether users would wait')
   withCluster(
     withRate(command),
     'ringset roll',
@@ -69,7 +71,7 @@ async function run(control: ClusterControl, options: RollCommandOptions): Promis
 async function roll(
   control: ClusterControl,
   local: RunningCluster | undefined,
-  { sets, json, exec, timeout, rate }: RollCommandOptions
+  { sets, json, exec, timeout, rate, dryRun }: RollCommandOptions
 ): Promise<void> {
   const cluster = rolledCluster(control, await sampleOf(control), local?.config)
   const signals = new StopSignals()
@@ -82,6 +84,7 @@ async function roll(
     sets,
     local,
     command: exec,
+    mayPause: true,
     timeoutMs: timeout * 1_000,
     signal: signals.stop,
     onProgress: progress => view.show(progress, probe),
@@ -91,6 +94,9 @@ async function roll(
   const startMs = performance.now()
   try {
     await work.check()
+    if (dryRun && json) return printJson({ left: work.left, pauseMs: work.pauseMs })
+    if (dryRun) return print(pauseText(work))
+    if (work.pauseMs > 0 && !json) note(pauseText(work))
     const levelBefore = (await cluster.control.sample()).table?.level ?? 0
     probe = await Probe.start(cluster)
     await probe.pace(rate)
@@ -108,7 +114,7 @@ async function roll(
         ...versionLines(report),
         ...levelLines(report),
         ...upgradeLines(status),
-        ...reportLines(report, ok)
+        ...reportLines(report, ok, work.pauseMs > 0)
       ].forEach(print)
     for (const finding of findings) note(finding)
     if (!ok || work.left.length > 0) process.exitCode = exitCodes.refused
@@ -121,6 +127,12 @@ async function roll(
     await probe?.close()
     signals.release()
   }
+}
+
+function pauseText({ left, pauseMs }: Roll): string {
+  if (pauseMs === 0) return `${counted(left.length, 'node')} can be restarted without a pause`
+  const each = left.length > 1 ? ` for each of ${left.length} nodes` : ''
+  return `no other replica can take over: users will wait about ${Math.ceil(pauseMs / 1_000)} s${each}`
 }
 
 function versionLines({ nodes }: RollReport): string[] {
@@ -136,10 +148,11 @@ function levelLines({ levelBefore, level }: RollReport): string[] {
   return [`feature level raised from ${levelBefore} to ${level}: older versions no longer start`]
 }
 
-function reportLines(report: RollReport, ok: boolean): string[] {
+function reportLines(report: RollReport, ok: boolean, hasPaused: boolean): string[] {
   const { nodes, left, acked, lost, duplicated, errors, longestGapMs, seconds } = report
   const stopped = left.length === 0 ? '' : `, not restarted: ${clean(left.join(' '))}`
-  const verdict = ok ? paint('no effect on users', 'green') : paint('users were affected', 'red')
+  const success = hasPaused ? 'users have waited, and nothing was lost' : 'no effect on users'
+  const verdict = ok ? paint(success, 'green') : paint('users were affected', 'red')
   return [
     `${counted(nodes.length, 'node')} restarted in ${seconds.toFixed(1)} s${stopped}`,
     `${counted(acked, 'message')} acknowledged during the restarts: ${lost} lost, ${duplicated} duplicated, ${counted(errors, 'error')} reported to users, longest gap ${grouped(longestGapMs)} ms`,

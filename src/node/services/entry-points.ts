@@ -13,6 +13,7 @@ import type { EntryExtension } from '../../services/entry/entry-server.ts'
 import type { GatewayLoads } from '../../services/entry/gateway-loads.ts'
 import type { HookService } from '../../services/hooks/hooks.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
+import { watchPublicCertificate } from '../monitor/public-certificate.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { Administration } from './administration.ts'
 import { ensureDemoGroup } from './demo-group.ts'
@@ -50,6 +51,10 @@ export class EntryPoints {
   ): Promise<void> {
     await this.#startEntries(parts, shared, routes, administration)
     await this.#startApis(parts, routes, administration)
+    const { publicUrl } = parts.config.entry
+    if (publicUrl?.startsWith('https:') && parts.node.roles.some(({ role }) => role === 'entry')) {
+      this.#servers.push(watchPublicCertificate(publicUrl, parts.metrics))
+    }
   }
 
   async #startApis(

@@ -60,7 +60,7 @@ function planWithoutStore(files: NamedFile[], { acceptsLoss }: TakeoverContext):
 }
 
 /** The cluster decides, not the backup: a file that it has deleted since must not return. */
-async function filesOfCluster(control: ClusterControl): Promise<NamedFile[]> {
+export async function filesOfCluster(control: ClusterControl): Promise<NamedFile[]> {
   const files = new NamedFiles()
   const { snapshots } = await openCut(control)
   const { signal } = new AbortController()
@@ -73,7 +73,7 @@ async function filesOfCluster(control: ClusterControl): Promise<NamedFile[]> {
   return [...files.values()]
 }
 
-async function missingOf(
+export async function missingOf(
   calls: ControlCalls,
   all: readonly NamedFile[],
   acceptLoss = false

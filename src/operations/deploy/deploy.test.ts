@@ -2,8 +2,12 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { publicPem, testDeployment } from '../../../test/support/deployment.ts'
+import { readText } from '../../../test/tidy/files.ts'
 import { checkConfigText } from '../../config/config.ts'
+import { isDue } from './acme.ts'
 import { initDeployment, updateDeployment } from './deploy.ts'
+import { write } from './deploy-folder.ts'
 import { chooseProcesses } from './processes.ts'
 import { clusterFile, setsMax } from './templates.ts'
 
@@ -85,4 +89,49 @@ it('an update follows the configuration and keeps the secrets; a second init is 
   writeFileSync(join(directory, 'cluster.yaml'), withoutMqtt)
   await updateDeployment(directory)
   expect(read('machines', '10.0.0.1', 'proxy', 'nginx.conf')).not.toMatch(/^stream/m)
+})
+
+it('accepts the example of machines.md, and has the journal', async () => {
+  const { directory, paths, read } = await testDeployment(3)
+  const [example] = /^ {3}- id: m4[^`]*\n/m.exec(readText('docs/operate/machines.md'))!
+  write(paths.config, read('cluster.yaml') + example.replaceAll(/^ /gm, ''))
+  await updateDeployment(directory)
+  const { nodes, events } = checkConfigText(read('machines/10.0.0.4/cluster.yaml')).config!
+  expect(nodes[3]!.roles[2]).toMatchObject({ wsAddress: 'wss://chat.example.com/gateway/s1-t4' })
+  expect(events.keepMs).toBe(86_400_000)
+})
+
+it('copies or checks each file that the configuration names', async () => {
+  const { directory, paths, read } = await testDeployment(1)
+  const text = read('cluster.yaml')
+  const withHook = (path: string) => {
+    write(paths.config, `${text}hook: { module: ${path} }\n`)
+    return updateDeployment(directory)
+  }
+  await expect(withHook('/etc/ringset/secrets/hook/a.mjs')).rejects.toThrow('is missing')
+  await expect(withHook('/home/ann/a.mjs')).rejects.toThrow('hides')
+  await withHook('/opt/$a.mjs')
+  expect(read('machines/10.0.0.1/install.sh')).toContain("readable '/opt/$a.mjs' 'hook.module'")
+  const bytes = Buffer.from([0xff, 0, 0xfe])
+  write(join(paths.otherSecrets, 'hook/a.mjs'), bytes)
+  await withHook('/etc/ringset/secrets/hook/a.mjs')
+  expect(readFileSync(join(paths.machines, '10.0.0.1/secrets/hook/a.mjs'))).toEqual(bytes)
+})
+
+it('never replaces a valid certificate by an expired one, and renews in the last third', async () => {
+  const { directory, paths, read } = await testDeployment(1)
+  const trial = read('machines/10.0.0.1/proxy/certificate.pem')
+  const [expired, fresh] = await Promise.all([publicPem(-0.5), publicPem(89)])
+  for (const path of [paths.certificate, paths.key]) write(path, expired)
+  await expect(updateDeployment(directory)).rejects.toThrow('has expired')
+  expect(read('machines/10.0.0.1/proxy/certificate.pem')).toBe(trial)
+
+  const dueAfter = (pem: string, days: number) =>
+    isDue(pem, 'chat.example.com', Date.now() + days * 86_400_000)
+  expect([dueAfter(trial, 0), dueAfter(fresh, 58), dueAfter(fresh, 60)]).toEqual([
+    true,
+    false,
+    true
+  ])
+  expect(isDue(fresh, 'other.example.com', Date.now())).toBe(true)
 })

@@ -1,28 +1,40 @@
-import { X509Certificate } from 'node:crypto'
-import { lookup } from 'node:dns/promises'
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync
-} from 'node:fs'
+import { lookup, resolve4 } from 'node:dns/promises'
+import { chmodSync, existsSync, readdirSync, rmSync } from 'node:fs'
 import { isIP } from 'node:net'
-import { dirname, join, relative } from 'node:path'
+import { join, relative } from 'node:path'
 import { RingsetError } from '../../base/errors.ts'
-import { isLoopback } from '../../base/host-port.ts'
+import { hostPort, isLoopback } from '../../base/host-port.ts'
 import { silentLog } from '../../base/ports.ts'
-import { readYaml } from '../../config/checked-yaml.ts'
-import { checkConfigText, loadConfig } from '../../config/config.ts'
+import { describeProblem, readYaml } from '../../config/checked-yaml.ts'
+import { checkConfigText } from '../../config/config.ts'
 import { fileWarnings } from '../../config/rules/file-rules.ts'
 import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
 import { readCredential } from '../../config/secrets.ts'
-import { replaceFile } from '../../config/whole-file.ts'
 import { Certificate, type CertificateFiles } from '../../net/certificate.ts'
 import { Pki } from '../../services/pki/pki.ts'
-import { clusterFile, composeFile, type Layout, nginxFile, render, unitFiles } from './templates.ts'
+import { acmeAccount } from './acme.ts'
+import {
+  changeSetup,
+  hostOfUrl,
+  hostsOf,
+  isHost,
+  pathsOf,
+  readSetup,
+  type Setup,
+  write
+} from './deploy-folder.ts'
+import { edited, withPublicAddresses } from './edits.ts'
+import { foreignFiles, operatorFiles } from './named-files.ts'
+import { proxyFiles } from './nginx.ts'
+import {
+  certificateWarnings,
+  keepValidCertificate,
+  writeTrialCertificate
+} from './public-certificate.ts'
+import { storeFiles } from './seaweedfs.ts'
+import { addStore, type StoreChoice, storeFields } from './store-choice.ts'
+import { clusterFile, type Layout, render } from './templates.ts'
+import { composeFile, serviceFiles } from './units.ts'
 
 export interface InitOptions extends Omit<Layout, 'proxies'> {
   readonly directory: string
@@ -30,6 +42,9 @@ export interface InitOptions extends Omit<Layout, 'proxies'> {
   readonly proxies?: readonly string[] | undefined
   /** For the public address. Default: a certificate for a trial, which browsers do not trust. */
   readonly certificate?: CertificateFiles | undefined
+  readonly acme?: Setup['acme']
+  /** Default: the data folder, which only a single machine can use. */
+  readonly store?: StoreChoice | undefined
 }
 
 export interface Deployment {
@@ -38,35 +53,30 @@ export interface Deployment {
   readonly warnings: readonly string[]
 }
 
-const trialDays = 30
-const pathsOf = (directory: string) => ({
-  config: join(directory, 'cluster.yaml'),
-  certificate: join(directory, 'public', 'certificate.pem'),
-  key: join(directory, 'public', 'key.pem'),
-  trialAuthority: join(directory, 'public', 'trial-ca.pem'),
-  otherSecrets: join(directory, 'secrets'),
-  machines: join(directory, 'machines')
-})
+type Files = Record<string, string | Buffer>
 
 /**
  * Creates the folder of a new cluster: its configuration, its secrets, and a folder for each
  * machine. Throws USAGE if the folder is not empty, and CONFIG_INVALID.
  */
 export async function initDeployment(options: InitOptions): Promise<Deployment> {
-  const { directory, certificate, hosts } = options
+  const { directory, certificate, acme, store, publicUrl } = options
   const paths = pathsOf(directory)
   if (existsSync(directory) && readdirSync(directory).length > 0) {
     const text = `${directory} is not empty; for an existing cluster, use \`ringset deploy update\``
     throw new RingsetError('USAGE', text)
   }
+  const publicHost = await publicHostOf(options)
+  const hosts = options.hosts.map(host => (host === hostOfUrl(publicUrl) && publicHost) || host)
   const resolved = options.proxies ? [] : await Promise.all(hosts.map(addressesOf))
   const proxies = [...new Set(['127.0.0.1', ...(options.proxies ?? resolved.flat())])]
-  const text = clusterFile({ ...options, proxies })
-  const [problem] = checkConfigText(text).problems
-  if (problem) throw new RingsetError('CONFIG_INVALID', `${problem.field} ${problem.text}`)
+  const files = store && storeFields(store, publicUrl, hosts)
+  const text = edited(clusterFile({ ...options, hosts, publicHost, proxies }), { files })
   if (certificate !== undefined) new Certificate(certificate, silentLog).close()
 
   write(paths.config, text)
+  changeSetup(directory, { acme, lastNumber: hosts.length })
+  if (store) addStore(directory, store, hosts)
   if (certificate === undefined) await writeTrialCertificate(directory, options.publicUrl)
   else {
     write(paths.certificate, readCredential(certificate.certificate))
@@ -89,17 +99,27 @@ export async function initDeployment(options: InitOptions): Promise<Deployment> 
  */
 export async function updateDeployment(directory: string): Promise<Deployment> {
   const paths = pathsOf(directory)
-  const config = loadConfig(paths.config)
+  const { config, text, setup } = readDeployment(directory)
+  const publicUrl = config.entry.publicUrl!
+  const acme = setup.acme && (await acmeAccount(directory, setup.acme, hostOfUrl(publicUrl)))
+  const shared = { ...sharedFiles(directory, config), ...acme?.files, 'cluster.yaml': text }
   const pki = new Pki(directory)
-  const shared = sharedFiles(directory, config)
-  const warnings = certificateWarnings(directory, config)
-  const folders = new Map<string, Record<string, string>>()
+  const folders = new Map<string, Files>()
   const machines: Deployment['machines'][number][] = []
-  for (const host of new Set(config.nodes.map(node => node.host))) {
+  for (const host of hostsOf(config, setup)) {
     const nodes = config.nodes.filter(node => node.host === host)
-    if (/^\.+$/.test(host)) throw new RingsetError('CONFIG_INVALID', `${host} is not a host`)
     const folder = join(paths.machines, host)
-    folders.set(folder, { ...shared, ...(await machineFiles(pki, nodes, config.files.folder)) })
+    keepValidCertificate(paths.certificate, join(folder, 'proxy', 'certificate.pem'))
+    const proxy = proxyFiles(config, { ...setup, host, thumbprint: acme?.thumbprint })
+    folders.set(folder, {
+      ...shared,
+      ...proxy,
+      ...serviceFiles(config, setup, host, proxy['proxy/nginx.conf']),
+      ...(await nodeCredentials(pki, nodes)),
+      ...(setup.seaweedfs && (await storeFiles(directory, setup.seaweedfs, host))),
+      // Both need systemd.
+      ...(acme || setup.seaweedfs ? {} : containerFiles(config, nodes))
+    })
     machines.push({ host, nodes: nodes.map(({ id }) => id), folder })
   }
   rmSync(paths.machines, { recursive: true, force: true })
@@ -109,50 +129,65 @@ export async function updateDeployment(directory: string): Promise<Deployment> {
     // The user of a container reads it.
     chmodSync(join(folder, 'cluster.yaml'), 0o644)
   }
-  warnings.push(...fileWarnings(config).map(({ text }) => text))
+  const firsts = hostsOf(config).map(host => config.nodes.find(node => node.host === host)!)
+  write(pki.folder.connectFile, `${firsts.map(node => hostPort(node.host, node.controlPort))}\n`)
+  const warnings = [
+    ...(acme ? [] : certificateWarnings(directory, config)),
+    ...fileWarnings(config).map(({ text }) => text),
+    ...foreignFiles(config).map(
+      ({ field, path }) =>
+        `${path} (\`${field}\`) must be on each machine: only the files in ${paths.otherSecrets} are copied`
+    )
+  ]
   if (machines.length < 3) warnings.push('with fewer than three machines, none may fail')
-  return { publicUrl: config.entry.publicUrl!, machines, warnings }
+  return { publicUrl, machines, warnings }
+}
+
+/** The configuration as the machines get it. Throws CONFIG_INVALID. */
+export function readDeployment(directory: string): {
+  config: ClusterConfig
+  text: string
+  setup: Setup
+} {
+  const path = pathsOf(directory).config
+  const text = withPublicAddresses(readYaml(path))
+  const { config, problems } = checkConfigText(text)
+  const invalid = (reason: string) => new RingsetError('CONFIG_INVALID', reason)
+  if (config === undefined)
+    throw invalid(problems.map(one => describeProblem(path, one)).join('\n'))
+  if (config.entry.publicUrl === undefined || !config.tls.useNodeCertificate) {
+    throw invalid('a deployment needs `entry.publicUrl` and `tls.useNodeCertificate`')
+  }
+  const wrong = hostsOf(config).find(host => !isHost(host))
+  if (wrong !== undefined) throw invalid(`${wrong} is not a host`)
+  return { config, text, setup: readSetup(directory) }
 }
 
 /** By their paths in the folder of a machine. The key of the authority is not among them. */
-function sharedFiles(directory: string, config: ClusterConfig): Record<string, string> {
+function sharedFiles(directory: string, config: ClusterConfig): Files {
   const paths = pathsOf(directory)
   const { secretFile, credentialFile, trustFile } = new Pki(directory).folder
   new Certificate(paths, silentLog).close()
   return {
-    ...otherSecrets(paths.otherSecrets),
-    'cluster.yaml': readYaml(paths.config),
+    ...operatorFiles(directory, config),
     'secrets/secret': readCredential(secretFile),
     'secrets/credential': readCredential(credentialFile),
-    'proxy/nginx.conf': nginxFile(config),
     'proxy/ca.pem': readCredential(trustFile),
     'proxy/certificate.pem': readCredential(paths.certificate),
-    'proxy/key.pem': readCredential(paths.key),
+    'proxy/key.pem': readCredential(paths.key)
+  }
+}
+
+function containerFiles(config: ClusterConfig, nodes: readonly NodeConfig[]): Files {
+  return {
+    'compose.yaml': composeFile(nodes, config.files.folder),
     Containerfile: render('Containerfile'),
     '.dockerignore': '*\n!ringset-*.tgz\n'
   }
 }
 
-/** Files of the operator that the configuration names, such as the key of an S3 store. */
-function otherSecrets(folder: string): Record<string, string> {
-  const names = existsSync(folder) ? readdirSync(folder) : []
-  const files = names.filter(name => statSync(join(folder, name)).isFile())
-  return Object.fromEntries(
-    files.map(name => [`secrets/${name}`, readFileSync(join(folder, name), 'utf8')])
-  )
-}
-
-async function machineFiles(
-  pki: Pki,
-  nodes: readonly NodeConfig[],
-  filesFolder: string | undefined
-) {
-  const units = unitFiles(nodes, filesFolder)
-  const files: Record<string, string> = {
-    ...units,
-    'install.sh': render('install.sh', { units: Object.keys(units).join(' ') }),
-    'compose.yaml': composeFile(nodes, filesFolder)
-  }
+async function nodeCredentials(pki: Pki, nodes: readonly NodeConfig[]): Promise<Files> {
+  const files: Files = {}
   for (const { id, host } of nodes) {
     const path = pki.folder.issuedFile('node', id)
     if (!existsSync(path)) await pki.issue({ role: 'node', name: id, hosts: [host] })
@@ -161,47 +196,24 @@ async function machineFiles(
   return files
 }
 
-function certificateWarnings(directory: string, { entry }: ClusterConfig): string[] {
-  const paths = pathsOf(directory)
-  const certificate = new X509Certificate(readCredential(paths.certificate))
-  const host = hostOf(entry.publicUrl!)
-  const warnings: string[] = []
-  if (!(isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host))) {
-    warnings.push(`${paths.certificate} is not valid for ${host}`)
+/** The public name will lead to further machines, so a node needs the address behind it. */
+async function publicHostOf({ hosts, publicUrl, acme }: InitOptions): Promise<string | undefined> {
+  const name = hostOfUrl(publicUrl)
+  if (acme && isIP(name) !== 0)
+    throw new RingsetError('USAGE', '--acme needs a name in --public-url')
+  if (!hosts.includes(name) || isIP(name) !== 0) return undefined
+  const found = await addressesOf(name)
+  // On the server itself, its name may mean loopback.
+  const all = found.length > 0 || !acme ? found : await resolve4(name).catch(() => [])
+  if (acme && all.length === 0) {
+    throw new RingsetError('USAGE', `${name} has no address: add it to the DNS first`)
   }
-  if (Date.parse(certificate.validTo) < Date.now())
-    warnings.push(`${paths.certificate} has expired`)
-  if (certificate.subject.includes('CN=ringset-trial')) {
-    const replace = `replace ${paths.certificate} and ${paths.key}`
-    warnings.push(`clients must trust ${paths.trialAuthority} until you ${replace}`)
-  }
-  return warnings
-}
-
-/** The key of its authority is discarded, so trusting that authority allows nothing else. */
-async function writeTrialCertificate(directory: string, publicUrl: string): Promise<void> {
-  const paths = pathsOf(directory)
-  const { createAuthority, issueCertificate } = await import('../../services/pki/authority.ts')
-  const authority = await createAuthority()
-  const subject = { role: 'node', name: 'ringset-trial', hosts: [hostOf(publicUrl)] } as const
-  const { certificate, key } = await issueCertificate(authority, subject, trialDays)
-  write(paths.certificate, certificate)
-  write(paths.key, key)
-  write(paths.trialAuthority, authority.certificate)
-}
-
-function hostOf(url: string): string {
-  return new URL(url).hostname.replace(/^\[|\]$/g, '')
+  return all.find(address => isIP(address) === 4) ?? all[0]
 }
 
 /** Empty if the name is unknown, or means loopback on this machine. */
-async function addressesOf(host: string): Promise<string[]> {
+export async function addressesOf(host: string): Promise<string[]> {
   if (isIP(host) !== 0) return [host]
   const found = await lookup(host, { all: true }).catch(() => [])
   return found.map(({ address }) => address).filter(address => !isLoopback(address))
-}
-
-function write(path: string, text: string): void {
-  mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
-  replaceFile(path, text)
 }

@@ -11,6 +11,8 @@ import { readCredential } from '../../config/secrets.ts'
 import { replaceFile } from '../../config/whole-file.ts'
 import { Certificate, type CertificateFiles } from '../../net/certificate.ts'
 import { Pki } from '../../services/pki/pki.ts'
+import { hostOfUrl } from './deploy-folder.ts'
+import { keepValidCertificate } from './public-certificate.ts'
 import { render } from './templates.ts'
 
 export interface RelayFolderOptions {
@@ -40,7 +42,10 @@ export async function writeRelayFolder(options: RelayFolderOptions): Promise<str
       relay: id,
       hardening: render('hardening.conf').trim()
     }),
-    'install.sh': render('install-relay.sh')
+    'install.sh': render('install-relay.sh', {
+      functions: render('functions.sh').trim(),
+      ports: [relay.wsPort, relay.tcpPort, relay.linkPort].filter(Boolean).join(' ')
+    })
   }
   const warnings: string[] = []
   const addresses = relayAddresses(relay)
@@ -48,7 +53,7 @@ export async function writeRelayFolder(options: RelayFolderOptions): Promise<str
     const { certificate, key } = publicCertificate(options)
     Object.assign(files, { [relayFiles.certificate]: certificate, [relayFiles.key]: key })
     const parsed = new X509Certificate(certificate)
-    for (const host of new Set(addresses.map(hostOf))) {
+    for (const host of new Set(addresses.map(hostOfUrl))) {
       if (isIP(host) === 0 ? parsed.checkHost(host) : parsed.checkIP(host)) continue
       warnings.push(`the certificate is not valid for ${host}`)
     }
@@ -79,9 +84,6 @@ function publicCertificate({ certificate: given, folder, id }: RelayFolderOption
   }
   const paths = given ?? kept
   new Certificate(paths, silentLog).close()
+  keepValidCertificate(paths.certificate, kept.certificate)
   return { certificate: readCredential(paths.certificate), key: readCredential(paths.key) }
-}
-
-function hostOf(address: string): string {
-  return new URL(address).hostname.replace(/^\[|\]$/g, '')
 }

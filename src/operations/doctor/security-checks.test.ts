@@ -31,3 +31,12 @@ it('warns before a certificate expires', () => {
     { level: 'warn', text: expect.stringContaining('m1 expires in 5 days') }
   ])
 })
+
+it.each([
+  [20, 'ok'],
+  [3, 'warn'],
+  [-1, 'fail']
+])('a public certificate with %d days left: %s', (days, level) => {
+  const metrics = { public_certificate_expires_ms: Date.now() + days * 86_400_000 }
+  expect(findingsOf({ metrics })).toMatchObject([{ level }])
+})

@@ -48,7 +48,8 @@ export function nodeKeys({ nodes }: ClusterSample): Finding[] {
   const found = [
     ...disagreement(reports, 'cluster secret', ({ secretIds }) => secretIds),
     ...disagreement(reports, 'certificate authority', ({ authorityIds }) => authorityIds),
-    ...reports.flatMap(ownFiles)
+    ...reports.flatMap(ownFiles),
+    ...reports.flatMap(publicCertificate)
   ]
   return orOk(found, 'keys', 'all nodes accept the tokens and certificates of each other')
 }
@@ -63,6 +64,20 @@ function ownFiles({ nodeId, metrics }: NodeStatus): Finding[] {
     }),
     ...expiry('keys', `the certificate of node ${nodeId}`, expiresAtMs)
   ]
+}
+
+/** The first expiry among the certificates that users get from a node or from its proxy. */
+export function publicExpiryMs(metrics: NodeStatus['metrics']): number {
+  const { certificate_expires_ms: ownMs, public_certificate_expires_ms: proxyMs } = metrics
+  return Math.min(ownMs ?? Infinity, proxyMs ?? Infinity)
+}
+
+function publicCertificate({ nodeId, metrics }: NodeStatus): Finding[] {
+  const expiresAtMs = publicExpiryMs(metrics)
+  // ACME renews 15 to 30 days before the end.
+  if (expiresAtMs - Date.now() > 14 * dayMs) return []
+  const remedy = 'renew it; with ACME, see `journalctl -u ringset-certificate` on that machine'
+  return expiry('keys', `the public certificate at node ${nodeId}`, expiresAtMs, remedy)
 }
 
 /** @param idsOf the keys that a node accepts; it uses the first one. */
@@ -88,10 +103,14 @@ function disagreement(
   return [warn('keys', `the ${key} is being replaced: ${list}`, 'continue with ringset pki rotate')]
 }
 
-function expiry(check: string, subject: string, expiresAtMs: number): Finding[] {
+function expiry(
+  check: string,
+  subject: string,
+  expiresAtMs: number,
+  remedy = 'ringset pki renew, then copy the files to their machines'
+): Finding[] {
   const leftMs = expiresAtMs - Date.now()
   if (leftMs > expiryWarningMs) return []
-  const remedy = 'ringset pki renew, then copy the files to their machines'
   if (leftMs <= 0) return [fail(check, `${subject} has expired`, remedy)]
   return [warn(check, `${subject} expires in ${Math.ceil(leftMs / dayMs)} days`, remedy)]
 }

@@ -96,6 +96,24 @@ export function stopFault(
   return undefined
 }
 
+/** Whether no group could ever spare a voter, as on a single server. */
+export function lacksRedundancy(sample: ClusterSample): boolean {
+  return groupsOf(sample).every(({ view }) => view.replicas.filter(({ voter }) => voter).length < 3)
+}
+
+/** The stop, the delay of the supervisor, an election, and the next attempt of the clients. */
+const restartOverheadMs = 3_000
+/** After SIGTERM, a gateway waits this long for its clients and their requests. */
+const departureMs = 5_000
+/** For nodes of 1.0.0, which do not report it. */
+const usualStartMs = 2_000
+
+/** How long users wait for the restart of one node without redundancy, judged by the last starts. */
+export function expectedPauseMs({ nodes }: ClusterSample, getsSignal: boolean): number {
+  const starts = nodes.map(({ status }) => status?.metrics.start_duration_ms ?? usualStartMs)
+  return Math.round(Math.max(...starts)) + restartOverheadMs + (getsSignal ? departureMs : 0)
+}
+
 /**
  * The next node to restart: arbiters first, then routers, then the rest. Among equals, the node
  * that leads the fewest groups, to keep the number of elections low; then the order of the

@@ -41,8 +41,9 @@ export class Restarts {
    * Resolves with the status of the new process. Throws RESTART_FAILED, NODE_FAILED, TIMEOUT.
    * @param before the status of the running process.
    * @param onStopped called when that process has ended or was told to end.
+   * @param graceful false: a supervised node does not wait for others to take over its work.
    */
-  async restart(before: NodeStatus, onStopped: () => void): Promise<NodeStatus> {
+  async restart(before: NodeStatus, onStopped: () => void, graceful = true): Promise<NodeStatus> {
     const { local, command } = this.#options
     const { nodeId } = before
     if (command !== undefined) await this.#run(command, before)
@@ -52,14 +53,14 @@ export class Restarts {
       onStopped()
       await local.startNode(nodeId)
       return this.#replaced(before)
-    } else await this.#requestExit(nodeId)
+    } else await this.#requestExit(nodeId, graceful)
     onStopped()
     return this.#replaced(before)
   }
 
-  async #requestExit(nodeId: string): Promise<void> {
+  async #requestExit(nodeId: string, graceful: boolean): Promise<void> {
     try {
-      await this.#control.node(nodeId).calls.stop({ graceful: true, restart: true })
+      await this.#control.node(nodeId).calls.stop({ graceful, restart: true })
     } catch (error) {
       // The node may have closed the connection before its response was sent.
       if (!(error instanceof RingsetError) || error.outcome !== 'unknown') throw error

@@ -8,7 +8,14 @@ import {
   TransferOperator
 } from '../../services/control/operators/transfer-operator.ts'
 import { reportedConfig } from '../launch/reported-config.ts'
-import { groupFault, nextNode, stopFault, wholenessFault } from './fitness.ts'
+import {
+  expectedPauseMs,
+  groupFault,
+  lacksRedundancy,
+  nextNode,
+  stopFault,
+  wholenessFault
+} from './fitness.ts'
 import { type RestartOptions, Restarts } from './restarts.ts'
 
 export interface RolledCluster {
@@ -62,6 +69,8 @@ export interface RollProgress {
 export interface RollOptions extends RestartOptions {
   /** Restart only nodes with a role in these sets. Undefined: all nodes. */
   readonly sets?: readonly string[] | undefined
+  /** Also restarts a cluster without redundancy, whose users then wait. */
+  readonly mayPause?: boolean
   /** Aborted: stop after the present node. */
   readonly signal?: AbortSignal
   readonly onProgress: (progress: RollProgress) => void
@@ -87,6 +96,7 @@ export class Roll {
   readonly #total: number
   /** Nodes that were not restarted yet. */
   readonly #left: NodeConfig[]
+  #pauseMs = 0
 
   /** Throws SET_UNKNOWN. */
   constructor(cluster: RolledCluster, options: RollOptions) {
@@ -102,14 +112,22 @@ export class Roll {
     return this.#left.map(({ id }) => id)
   }
 
+  /** After `check`: how long users will wait for each node. 0 if they will not. */
+  get pauseMs(): number {
+    return this.#pauseMs
+  }
+
   /**
    * Throws, with the name of the group, when the cluster is not healthy or one of the nodes must
    * not stop.
    */
   async check(): Promise<void> {
+    const getsSignal = (this.#options.local ?? this.#options.command) !== undefined
     await this.#whole(checkMs, (sample, config) => {
+      this.#pauseMs =
+        this.#options.mayPause && lacksRedundancy(sample) ? expectedPauseMs(sample, getsSignal) : 0
       const faults = this.#left.map(({ id }) => {
-        return stopFault(config, sample, id) ?? this.#restarts.fault(statusOf(sample, id))
+        return this.#stopFault(config, sample, id) ?? this.#restarts.fault(statusOf(sample, id))
       })
       return faults.find(fault => fault !== undefined)
     })
@@ -131,10 +149,14 @@ export class Roll {
     }
   }
 
+  #stopFault(config: ClusterConfig, sample: ClusterSample, id: string): RingsetError | undefined {
+    return this.#pauseMs > 0 ? undefined : stopFault(config, sample, id)
+  }
+
   /** Waits until the cluster can spare the next node. */
   async #choose(): Promise<{ node: NodeConfig; before: NodeStatus }> {
     const sample = await this.#whole(settleMs, (sample, config) => {
-      return stopFault(config, sample, nextNode(this.#left, sample).id)
+      return this.#stopFault(config, sample, nextNode(this.#left, sample).id)
     })
     const node = nextNode(this.#left, sample)
     return { node, before: statusOf(sample, node.id) }
@@ -166,11 +188,16 @@ export class Roll {
     const id = before.nodeId
     const { table } = await this.#cluster.control.sample()
     const isListed = ({ set }: { set: string }) => table?.sets.some(one => one.id === set) ?? true
-    const gateways = before.transfers.filter(isListed).map(gateway => gateway.id)
+    const gateways =
+      this.#pauseMs > 0 ? [] : before.transfers.filter(isListed).map(gateway => gateway.id)
     const after = await this.#drain(id, gateways, startMs)
       .then(() => {
         this.#tell(id, 'stop', startMs)
-        return this.#restarts.restart(before, () => this.#tell(id, 'start', startMs))
+        return this.#restarts.restart(
+          before,
+          () => this.#tell(id, 'start', startMs),
+          this.#pauseMs === 0
+        )
       })
       .catch(async error => {
         // The old process may still run.

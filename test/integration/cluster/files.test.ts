@@ -1,13 +1,23 @@
 import { randomBytes } from 'node:crypto'
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { parse } from 'yaml'
+import { loadConfig } from '../../../src/config/config.ts'
 import { storedFilePath } from '../../../src/config/data-folder.ts'
 import { type BackupOptions, createBackup } from '../../../src/operations/backup/create-backup.ts'
 import { planTakeover } from '../../../src/operations/backup/takeover.ts'
 import { exclusionsOf } from '../../../src/operations/backup/verify-backup.ts'
+import { FileMove } from '../../../src/operations/machines/move-files.ts'
 import type { Attachment } from '../../../src/sdk/client/api.ts'
 import { CommandLine } from '../../support/command-line.ts'
 import { type FileCluster, filesIn, startFileCluster } from '../../support/file-cluster.ts'
@@ -126,4 +136,31 @@ it('a cluster with files claims a new folder only when that has them', async () 
     filter: path => !path.endsWith('.json')
   })
   await sendFile(user)
+})
+
+it('a move takes late uploads and deletions along, and empties the folder last', async () => {
+  const { test } = cluster
+  const configFile = join(test.directory, 'config.yaml')
+  const { files } = loadConfig(configFile)
+  const [from, folder] = [files.folder!, join(work, 'moved', 'files')]
+  const has = (store: string, { file }: { file: Attachment }) =>
+    existsSync(storedFilePath(store, file.id))
+  expect(() => new FileMove(`${from}/.`, files)).toThrow('is the store')
+  const move = new FileMove(from, { ...files, folder })
+  const user = await cluster.user('yan')
+  const [recalled, damaged] = [await sendFile(user), await sendFile(user)]
+  await move.copy()
+  expect(await move.copy()).toBe(0)
+  await expect(move.finish(test.cluster.control)).rejects.toThrow('still uses')
+
+  const late = await sendFile(user)
+  rmSync(storedFilePath(folder, damaged.file.id))
+  await user.client.recall(recalled.session, recalled.msgid)
+  await expect.poll(() => has(from, recalled), { timeout: 20_000 }).toBe(false)
+  await test.killAll()
+  writeFileSync(configFile, readFileSync(configFile, 'utf8').replace(from, folder))
+  await test.startAll()
+  await move.finish(test.cluster.control)
+  expect([recalled, damaged, late].map(one => has(folder, one))).toEqual([false, true, true])
+  expect(has(from, late)).toBe(false)
 })

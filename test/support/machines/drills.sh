@@ -1,12 +1,6 @@
 # Drills against the installation of docs/operate/three-machines.md, for world.sh. The steps are
 # those of docs/operate/chaos.md. Each drill leaves a report folder, which the test judges.
 PS4='+ $SECONDS s: '
-install_all() {
-  for host in $(ls deploy/machines); do
-    tar -c -C "deploy/machines/$host" . |
-      ssh "$host" 'd=$(mktemp -d) && tar -x -C $d && sudo $d/install.sh && rm -r $d'
-  done
-}
 healthy() { until ringset status >status.txt; do sleep 1; done; }
 # Waits until the drill in the background has printed a text.
 said() { until grep -qs "$1" "$2"; do kill -0 $!; sleep 0.2; done; }
@@ -17,8 +11,7 @@ ringset deploy init --hosts a.example.com,b.example.com,c.example.com \
 # All machines see this folder.
 install -d -m 777 /mnt/files
 echo 'files: { folder: /mnt/files, reserveBytes: 0 }' >>deploy/cluster.yaml
-ringset deploy update
-install_all
+ringset deploy install
 export RINGSET_DATA=deploy RINGSET_CONNECT=a.example.com:7011,b.example.com:7011,c.example.com:7011
 healthy
 ringset chaos list --attach >before.txt
@@ -38,8 +31,7 @@ wait $! || cat observe.txt
 
 echo '== Opt in'
 sed -i 's/^cluster:/&\n  faultControl: true/' deploy/cluster.yaml
-ringset deploy update
-install_all
+ringset deploy install
 ringset roll
 ringset chaos list --attach | tee after.txt
 

@@ -3,7 +3,9 @@
  * all are connected. After SIGTERM it waits for the last messages, reads them back, writes the
  * history and prints a summary. The exit code is 1 if a message is missing or cannot be read.
  */
+
 import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { loadConfig } from '../../../src/config/config.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
@@ -16,7 +18,10 @@ import { Workload } from '../../../src/verify/traffic/workload.ts'
 const [folder, historyFile] = process.argv.slice(2) as [string, string]
 const config = loadConfig(join(folder, 'cluster.yaml'))
 const secrets = readSecrets(folder)
-const control = await ClusterControl.discover(process.env.RINGSET_CONNECT!, secrets.credential)
+const control = await ClusterControl.discover(
+  readFileSync(join(folder, 'connect'), 'utf8').trim(),
+  secrets.credential
+)
 const table = compileTable(await control.any(node => node.table()))
 control.close()
 

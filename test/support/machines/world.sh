@@ -3,8 +3,8 @@
 # as root in new network, mount and process namespaces:
 # world.sh REPOSITORY NODE FOLDER SCRIPT SECONDS [SPARE...]
 #
-# A machine has its own network, /etc, /run, /tmp and /var/lib. `ssh`, `sudo` and `systemctl` are
-# the stand-ins in this folder. All machines trust FOLDER/public-ca.pem.
+# A machine has its own network, /etc, /run, /tmp and /var/lib. `ssh`, `sudo`, `systemctl` and
+# `journalctl` are the stand-ins in this folder. The operator trusts FOLDER/public-ca.pem.
 set -eu
 repository=$1 node=$2 folder=$3 script=$4 seconds=$5
 machines=()
@@ -18,8 +18,11 @@ mount --bind "$folder" /mnt/operator
 touch /mnt/bin/node
 mount --bind "$node" /mnt/bin/node
 ln -s /mnt/ringset/dist/bin/ringset.js /mnt/bin/ringset
-for name in ssh sudo systemctl; do
+for name in ssh sudo systemctl journalctl; do
   install -m 755 "/mnt/ringset/test/support/machines/$name.sh" "/mnt/bin/$name"
+done
+for path in "$folder"/programs/*; do
+  [[ -e $path ]] && touch "/mnt/bin/${path##*/}" && mount --bind "$path" "/mnt/bin/${path##*/}"
 done
 export PATH=/mnt/bin:/usr/sbin:/usr/bin:/sbin:/bin
 cd /mnt/operator
@@ -43,6 +46,7 @@ for entry in "${machines[@]}"; do
   name=${entry#*:} home=/mnt/machines/${entry#*:}.example.com
   mkdir -p "$home"/{etc,work,lib}
   hosts "$name" >"$home/etc/hosts"
+  ln -s "$home" "/mnt/machines/10.99.0.${entry%:*}"
   mkfifo "$home/ready"
   unshare --net --mount sh -ec "
     mount -t overlay -o lowerdir=/etc,upperdir=$home/etc,workdir=$home/work etc /etc
@@ -63,7 +67,7 @@ mount --bind /mnt/hosts /etc/hosts
 export NODE_EXTRA_CA_CERTS=/mnt/operator/public-ca.pem CURL_CA_BUNDLE=/mnt/operator/public-ca.pem
 status=0
 timeout --foreground "$seconds" bash -eux -o pipefail "$script" || status=$?
-((status == 0)) || for home in /mnt/machines/*; do ssh "${home##*/}" 'tail -n 15 /var/log/*.service'; done >&2
+((status == 0)) || for home in /mnt/machines/*.com; do ssh "${home##*/}" 'tail -n 15 /var/log/*.service'; done >&2
 # The test deletes the folder, possibly as another user.
-chown -R --reference=/mnt/operator /mnt/operator
+chown -hR --reference=/mnt/operator /mnt/operator
 exit "$status"

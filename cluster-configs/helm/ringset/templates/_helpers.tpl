@@ -64,6 +64,8 @@ entry:
   signIn: accounts
 limits:
   storedBytesPerUser: 268435456
+events:
+  keepMs: 86400000
 tls:
   useNodeCertificate: true
 sets:

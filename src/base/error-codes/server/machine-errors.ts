@@ -43,5 +43,19 @@ export const machineErrors = {
     true,
     'A set has acted on a newer routing table than any node that responds has.',
     'Start the other nodes, or restore the folder of an arbiter. If the table is on no disk any more, restore a backup.'
+  ),
+  MACHINE_FAILED: entry(
+    396,
+    'unknown',
+    true,
+    'A command has failed on a machine of the deployment.',
+    'The machine must accept `ssh`, as root or with `sudo` without a password; `--ssh` names another command. Correct the cause, then repeat the command: it continues.'
+  ),
+  ACME_FAILED: entry(
+    397,
+    'not-done',
+    true,
+    'The certificate authority has issued no public certificate.',
+    'All addresses of the public name, also those of IPv6, must lead to running machines of the cluster, with port 80 open. The machines try again each hour, and at `ringset deploy install`.'
   )
 } as const satisfies Record<string, ErrorCodeEntry>

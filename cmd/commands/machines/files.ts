@@ -1,0 +1,46 @@
+import type { Command } from 'commander'
+import { counted } from '../../../src/base/counted.ts'
+import { loadConfig } from '../../../src/config/config.ts'
+import { FileMove } from '../../../src/operations/machines/move-files.ts'
+import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
+import { print, printJson } from '../../output/terminal.ts'
+import { withControl } from '../../target.ts'
+import { type ChangeOptions, change, withChange } from './machine.ts'
+import { withStore } from './site-options.ts'
+
+interface CopyOptions extends ClusterOptions {
+  readonly config: string
+  readonly finish?: true
+}
+
+export function configureFiles(command: Command): void {
+  const example = 'ringset files move --s3 https://s3.example.com/bucket --s3-key key.txt'
+  withExample(command, example)
+  const move = command
+    .command('move')
+    .description('move the files of a deployment from their folder to another store')
+  withChange(withStore(move), example).action((options: ChangeOptions) =>
+    change('files move', { add: [], remove: [] }, options)
+  )
+  const copy = command
+    .command('copy')
+    .description(
+      'one step of a move: copy a folder of this machine to the store of a configuration'
+    )
+    .argument('<folder>', 'the former store')
+    .requiredOption('-c, --config <file>', 'configuration with the new store')
+    .option('--finish', 'when all nodes use the new store: also check it, and empty the folder')
+  withCluster(copy, 'ringset files copy .ringset/files -c new.yaml').action(run)
+}
+
+async function run(folder: string, options: CopyOptions): Promise<void> {
+  const move = new FileMove(folder, loadConfig(options.config).files)
+  const copied = await (options.finish
+    ? withControl(options, control => move.finish(control))
+    : move.copy())
+  if (options.json) printJson({ copied })
+  else
+    print(
+      `${counted(copied, 'file')} copied${options.finish ? '; the new store has all files' : ''}`
+    )
+}

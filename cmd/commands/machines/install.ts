@@ -1,0 +1,62 @@
+import type { Command } from 'commander'
+import { RingsetError } from '../../../src/base/errors.ts'
+import { renewCertificate } from '../../../src/operations/deploy/acme.ts'
+import { readDeployment } from '../../../src/operations/deploy/deploy.ts'
+import { hostsOf } from '../../../src/operations/deploy/deploy-folder.ts'
+import { awaitNodes, installAll } from '../../../src/operations/machines/install.ts'
+import { type Site, withNodes } from '../../../src/operations/machines/site.ts'
+import { type JsonOptions, withExample, withJson } from '../../options.ts'
+import { print, printJson } from '../../output/terminal.ts'
+import { atSite, defaultDirectory, hostList, type SiteOptions, withSite } from './site-options.ts'
+
+interface InstallOptions extends SiteOptions {
+  readonly admin?: string
+  readonly without?: string[]
+}
+
+/** The subcommands of `ringset deploy` that change machines. */
+export function addInstallCommands(command: Command): void {
+  const install = command
+    .command('install')
+    .description(
+      'update the folders of the machines, install them with ssh, and start the services'
+    )
+    .argument('[dir]', 'the folder of `deploy init`', defaultDirectory)
+    .option('--admin <name>', 'create the account of an administrator, and print its link')
+    .option('--without <hosts>', 'machines that are down, with commas', hostList)
+  withExample(withSite(install), 'ringset deploy install --admin ann').action(
+    (directory: string, options: InstallOptions) =>
+      atSite(directory, options, site => run(site, options))
+  )
+  const renew = command
+    .command('renew')
+    .description('on a machine: renew the public certificate if it is due; a timer does this')
+    .option('--force', 'also if it is not due')
+  withExample(withJson(renew), 'ringset deploy renew').action(
+    async ({ force = false, json }: JsonOptions & { force?: boolean }) => {
+      const report = await renewCertificate(force)
+      if (json) printJson(report)
+      else print(`the ${report.renewed ? 'new ' : ''}certificate is valid until ${report.expires}`)
+    }
+  )
+}
+
+async function run(site: Site, { admin, without = [], json }: InstallOptions): Promise<void> {
+  if (hostsOf(readDeployment(site.directory).config).every(host => without.includes(host))) {
+    throw new RingsetError('USAGE', '--without leaves no machine')
+  }
+  const deployment = await installAll(site, without, true)
+  await awaitNodes(site, without)
+  const invitation =
+    admin &&
+    (await withNodes(site, without, ({ api }) =>
+      api.inviteAccount({ uid: admin, role: 'administrator' })
+    ))
+  const link =
+    invitation && `${new URL(deployment.publicUrl).origin}/#invitation=${invitation.code}`
+  if (json) return printJson({ ...deployment, link })
+  deployment.warnings.forEach(site.onWarning)
+  print(`The cluster runs at ${deployment.publicUrl}.`)
+  if (link) print(`Open this link to choose the password of ${admin}:\n${link}`)
+  else print('Nodes that ran before use a changed configuration after `ringset roll`.')
+}

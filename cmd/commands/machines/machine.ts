@@ -1,0 +1,89 @@
+import { type Command, Option } from 'commander'
+import { type Change, openChange, runChange } from '../../../src/operations/machines/machines.ts'
+import type { Request } from '../../../src/operations/machines/plan.ts'
+import { withExample } from '../../options.ts'
+import { note, print, printJson } from '../../output/terminal.ts'
+import {
+  atSite,
+  defaultDirectory,
+  hostList,
+  type SiteOptions,
+  type StoreOptions,
+  storeOf,
+  withSite,
+  withStore
+} from './site-options.ts'
+
+export interface ChangeOptions extends SiteOptions, StoreOptions {
+  readonly data: string
+  readonly yes?: true
+  readonly abandon?: true
+}
+
+export function configureMachine(command: Command): void {
+  const example = 'ringset machine add b.example.com,c.example.com --seaweedfs'
+  withExample(command, example)
+  const adding = command
+    .command('add')
+    .description('install new machines, and give them replicas')
+    .argument('<hosts>', 'names or addresses, with commas', hostList)
+  withChange(withStore(adding), example).action((add: string[], options: ChangeOptions) =>
+    change(`machine add ${add}`, { add, remove: [] }, options)
+  )
+  const replacing = command
+    .command('replace')
+    .description('give the work of a machine, running or lost, to a new one')
+    .argument('<old>', 'its host in the configuration; several with commas', hostList)
+    .argument('<new>', 'names or addresses, with commas', hostList)
+  withChange(withStore(replacing), 'ringset machine replace c.example.com d.example.com').action(
+    (remove: string[], add: string[], options: ChangeOptions) =>
+      change(`machine replace ${remove} ${add}`, { add, remove }, options)
+  )
+  const removing = command
+    .command('remove')
+    .description('give the work of a machine, running or lost, to the others')
+    .argument('<hosts>', 'hosts in the configuration, with commas', hostList)
+  withChange(removing, 'ringset machine remove d.example.com').action(
+    (remove: string[], options: ChangeOptions) =>
+      change(`machine remove ${remove}`, { add: [], remove }, options)
+  )
+}
+
+export function withChange(command: Command, example: string): Command {
+  const data = new Option('--data <dir>', 'the folder of `deploy init`')
+  command
+    .option('--yes', 'do it; without this, only show the plan')
+    .option('--abandon', 'give up an unfinished change, and plan from the present state')
+    .addOption(data.env('RINGSET_DATA').default(defaultDirectory))
+  return withExample(withSite(command), example)
+}
+
+/** Shows the plan, and with `--yes` follows it. */
+export function change(words: string, hosts: Request, options: ChangeOptions): Promise<void> {
+  const { data, yes = false, abandon = false, json } = options
+  const request = { ...hosts, store: storeOf(options) }
+  return atSite(data, options, async site => {
+    const open = await openChange(data, request, `ringset ${words}`, abandon)
+    const steps = open.steps.map(({ text }) => text)
+    if (!json) planLines(open).forEach(print)
+    if (yes) {
+      await runChange(site, open, i => {
+        if (!json) note(`step ${i + 1} of ${steps.length}: ${steps[i]}`)
+      })
+    }
+    if (json)
+      printJson({
+        hosts: open.hosts,
+        steps,
+        done: yes ? steps.length : open.done,
+        notes: open.notes
+      })
+    else if (yes) [`Done. The machines are ${open.hosts.join(', ')}.`, ...open.notes].forEach(print)
+    else print('Nothing was changed. Add --yes to do it.')
+  })
+}
+
+function planLines({ steps, done, notes }: Change): string[] {
+  const lines = steps.map(({ text }, i) => `${i + 1}. ${text}${i < done ? ' (done)' : ''}`)
+  return [...lines, '', ...notes, 'After an interruption or an error, repeat the command.', '']
+}

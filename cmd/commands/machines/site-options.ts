@@ -1,0 +1,98 @@
+import { posix, resolve } from 'node:path'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { RingsetError } from '../../../src/base/errors.ts'
+import { dataFolder } from '../../../src/config/data-folder.ts'
+import { readDeployment } from '../../../src/operations/deploy/deploy.ts'
+import { isHost } from '../../../src/operations/deploy/deploy-folder.ts'
+import type { StoreChoice } from '../../../src/operations/deploy/store-choice.ts'
+import { withRollLock } from '../../../src/operations/launch/launch-lock.ts'
+import { defaultSsh, openShell } from '../../../src/operations/machines/shell.ts'
+import type { Site } from '../../../src/operations/machines/site.ts'
+import { type JsonOptions, seconds, withJson } from '../../options.ts'
+import { clean, note, noteJson, paint } from '../../output/terminal.ts'
+
+export interface SiteOptions extends JsonOptions {
+  readonly ssh?: string
+  readonly timeout: number
+}
+
+export interface StoreOptions {
+  readonly seaweedfs?: true
+  readonly filesFolder?: string
+  readonly s3?: string
+  readonly s3Key?: string
+  readonly s3Region?: string
+}
+
+export const defaultDirectory = 'deploy'
+const hostsMax = 100
+/** A wait is reported when it has lasted this long, and then at this interval. */
+const waitNoteMs = 5_000
+
+export function hostList(text: string): string[] {
+  const all = text.split(',').map(item => item.trim().toLowerCase())
+  const wrong = all.find(host => !isHost(host))
+  if (wrong !== undefined) throw new InvalidArgumentError(`"${wrong}" is not a name or an address.`)
+  if (new Set(all).size === all.length && all.length <= hostsMax) return all
+  throw new InvalidArgumentError(`It must be at most ${hostsMax} different hosts.`)
+}
+
+export function withStore(command: Command): Command {
+  return command
+    .option('--seaweedfs', 'keep files in a replicated SeaweedFS on the first three machines')
+    .option('--files-folder <path>', 'keep files in a folder that all machines mount')
+    .option('--s3 <url>', 'keep files in this bucket: https://HOST/BUCKET')
+    .option('--s3-key <file>', 'two lines: the id of its access key, and the secret')
+    .option('--s3-region <name>', 'its region')
+}
+
+/** Throws USAGE. */
+export function storeOf({
+  seaweedfs,
+  filesFolder,
+  s3,
+  s3Key,
+  s3Region
+}: StoreOptions): StoreChoice | undefined {
+  if ([seaweedfs, filesFolder, s3].filter(Boolean).length > 1) {
+    throw new RingsetError('USAGE', 'choose one of --seaweedfs, --s3 and --files-folder')
+  }
+  if (s3 && s3Key) return { kind: 's3', url: s3, keyFile: resolve(s3Key), region: s3Region }
+  if (s3 || s3Key || s3Region) throw new RingsetError('USAGE', '--s3 and --s3-key belong together')
+  if (filesFolder) return { kind: 'folder', path: posix.join(filesFolder, '.') }
+  return seaweedfs && { kind: 'seaweedfs' }
+}
+
+export function withSite(command: Command): Command {
+  const ssh = new Option('--ssh <command>', 'reaches a machine, such as "ssh -l root"')
+  return withJson(command)
+    .addOption(ssh.env('RINGSET_SSH'))
+    .option('--timeout <seconds>', 'limit of each wait', seconds, 600)
+}
+
+/** Runs `work` while no other command changes the deployment. */
+export function atSite<T>(
+  directory: string,
+  { ssh = defaultSsh, timeout, json }: SiteOptions,
+  work: (site: Site) => Promise<T>
+): Promise<T> {
+  readDeployment(directory)
+  let last = { text: '', atMs: 0 }
+  const onProgress = (text: string): void => {
+    const atMs = performance.now()
+    const isEarly = text.startsWith('waiting') && atMs - last.atMs < waitNoteMs
+    if (json || isEarly || text === last.text) return
+    last = { text, atMs }
+    note(`  ${clean(text)}`)
+  }
+  const onWarning = (warning: string): void =>
+    json ? noteJson({ warning }) : note(`${paint('warning', 'yellow')}: ${clean(warning)}`)
+  const site = {
+    directory,
+    shell: openShell(ssh, onWarning),
+    timeoutMs: timeout * 1_000,
+    onProgress,
+    onWarning
+  }
+  return withRollLock(dataFolder(directory), () => work(site))
+}

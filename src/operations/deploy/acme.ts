@@ -1,0 +1,88 @@
+import {
+  createPrivateKey,
+  createPublicKey,
+  generateKeyPairSync,
+  X509Certificate
+} from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { calculateJwkThumbprint } from 'jose'
+import { RingsetError, reasonOf } from '../../base/errors.ts'
+import { readCredential } from '../../config/secrets.ts'
+import { textOf } from '../../config/text-of.ts'
+import { installed, pathsOf, type Setup, write } from './deploy-folder.ts'
+import { isTrial } from './public-certificate.ts'
+
+export const letsEncrypt = 'https://acme-v02.api.letsencrypt.org/directory'
+
+type Account = NonNullable<Setup['acme']> & { readonly name: string; readonly key: string }
+
+function newKey(): string {
+  const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+  return String(privateKey.export({ type: 'pkcs8', format: 'pem' }))
+}
+
+/** The account that all machines share (ADR 182). Creates its key at the first call. */
+export async function acmeAccount(
+  directory: string,
+  acme: NonNullable<Setup['acme']>,
+  name: string
+) {
+  const path = pathsOf(directory).acmeKey
+  if (!existsSync(path)) write(path, newKey())
+  const account: Account = { ...acme, name, key: readCredential(path) }
+  return {
+    thumbprint: await calculateJwkThumbprint(createPublicKey(account.key)),
+    files: { 'proxy/acme.json': JSON.stringify(account) }
+  }
+}
+
+/** A certificate is renewed in the last third of its lifetime. */
+export function isDue(pem: string | undefined, name: string, nowMs: number): boolean {
+  if (!pem) return true
+  const certificate = new X509Certificate(pem)
+  if (isTrial(certificate) || !certificate.checkHost(name)) return true
+  const [fromMs, untilMs] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)]
+  return untilMs - nowMs < (untilMs - fromMs) / 3
+}
+
+/** Runs on a machine. After a failure the old certificate stays. Throws ACME_FAILED. */
+export async function renewCertificate(
+  force: boolean
+): Promise<{ renewed: boolean; expires: string }> {
+  const account: Account = JSON.parse(readCredential(join(installed.proxy, 'acme.json')))
+  const renewed = force || isDue(textOf(installed.issued), account.name, Date.now())
+  if (renewed) {
+    const pem = await order(account).catch(cause => {
+      const text = `no certificate for ${account.name} from ${account.server}: ${reasonOf(cause)}`
+      throw new RingsetError('ACME_FAILED', text, {}, cause)
+    })
+    // The unit reloads nginx until it has removed this file.
+    write(join(dirname(installed.issued), 'changed'), '')
+    write(installed.issued, pem)
+  }
+  const { validTo } = new X509Certificate(readCredential(installed.issued))
+  return { renewed, expires: new Date(validTo).toISOString() }
+}
+
+async function order({ server, email, name, key: accountKey }: Account): Promise<string> {
+  const { Client, crypto } = (await import('acme-client')).default
+  const key = newKey()
+  const [, csr] = await crypto.createCsr({ altNames: [name] }, key)
+  const nothing = async () => {}
+  const chain = await new Client({ directoryUrl: server, accountKey, backoffMin: 1_000 }).auto({
+    csr,
+    email,
+    termsOfServiceAgreed: true,
+    challengePriority: ['http-01'],
+    // nginx answers every challenge of this account.
+    challengeCreateFn: nothing,
+    challengeRemoveFn: nothing,
+    skipChallengeVerification: true
+  })
+  // Two machines that order at the same time may get the same order.
+  const isOwn = new X509Certificate(chain).checkPrivateKey(createPrivateKey(key))
+  if (!isOwn || isDue(chain, name, Date.now()))
+    throw new Error('the issued certificate is not usable')
+  return `${chain.trim()}\n${key}`
+}

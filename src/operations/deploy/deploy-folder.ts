@@ -1,0 +1,76 @@
+import { mkdirSync } from 'node:fs'
+import { isIP } from 'node:net'
+import { dirname, join } from 'node:path'
+import { stringify } from 'yaml'
+import { z } from 'zod'
+import { accepted, checkYaml } from '../../config/checked-yaml.ts'
+import type { ClusterConfig } from '../../config/schema/schema.ts'
+import { textOf } from '../../config/text-of.ts'
+import { replaceFile } from '../../config/whole-file.ts'
+
+/** Paths on each machine. */
+export const installed = {
+  config: '/etc/ringset/cluster.yaml',
+  secrets: '/etc/ringset/secrets',
+  proxy: '/etc/ringset/proxy',
+  store: '/etc/ringset/store',
+  data: '/var/lib/ringset',
+  /** The certificate from ACME, with its key. */
+  issued: '/var/lib/ringset-proxy/public.pem'
+}
+
+/** Paths in the folder of `ringset deploy init`. */
+export const pathsOf = (directory: string) => ({
+  config: join(directory, 'cluster.yaml'),
+  setup: join(directory, 'setup.yaml'),
+  change: join(directory, 'change.json'),
+  certificate: join(directory, 'public', 'certificate.pem'),
+  key: join(directory, 'public', 'key.pem'),
+  trialAuthority: join(directory, 'public', 'trial-ca.pem'),
+  acmeKey: join(directory, 'public', 'acme-key.pem'),
+  otherSecrets: join(directory, 'secrets'),
+  store: join(directory, 'store'),
+  machines: join(directory, 'machines')
+})
+
+/** Hosts become parts of paths, scripts and command lines. */
+export function isHost(text: string): boolean {
+  return isIP(text) !== 0 || /^[a-z0-9][\w.-]{0,239}$/i.test(text)
+}
+
+const setupSchema = z.strictObject({
+  acme: z.strictObject({ email: z.string().min(3), server: z.url() }).optional(),
+  /** The machines with SeaweedFS. The newest one is last. */
+  seaweedfs: z.array(z.string().refine(isHost)).length(3).optional(),
+  /** The highest number that a machine or a replica has had. */
+  lastNumber: z.int().min(0).optional()
+})
+
+/** What a deployment has besides its nodes. */
+export type Setup = z.infer<typeof setupSchema>
+
+/** Throws CONFIG_INVALID. Deployments of 1.0.0 have no such file. */
+export function readSetup(directory: string): Setup {
+  const path = pathsOf(directory).setup
+  const rules = { schema: setupSchema, violations: () => [] }
+  return accepted(path, checkYaml<Setup>(textOf(path) ?? '{}', rules))
+}
+
+export function changeSetup(directory: string, change: Setup): void {
+  write(pathsOf(directory).setup, stringify({ ...readSetup(directory), ...change }))
+}
+
+/** In the order of the configuration. While a cluster grows, a machine may have only the store. */
+export function hostsOf({ nodes }: ClusterConfig, { seaweedfs = [] }: Setup = {}): string[] {
+  return [...new Set([...nodes.map(({ host }) => host), ...seaweedfs])]
+}
+
+export function hostOfUrl(url: string): string {
+  return new URL(url).hostname.replace(/^\[|\]$/g, '')
+}
+
+/** Only the owner can read the file. */
+export function write(path: string, content: string | Buffer): void {
+  mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
+  replaceFile(path, content)
+}

@@ -1,0 +1,67 @@
+import { type Document, isMap, isSeq, parseDocument, type YAMLMap, type YAMLSeq } from 'yaml'
+import { RingsetError } from '../../base/errors.ts'
+import { checkConfigText } from '../../config/config.ts'
+import type { ClusterConfigInput } from '../../config/schema/schema.ts'
+import { publicAddresses } from './templates.ts'
+
+/** A change of the configuration. Applying it twice has the same result as once. */
+export interface ConfigEdit {
+  /** Replaces the store. */
+  readonly files?: Pick<NonNullable<ClusterConfigInput['files']>, 'folder' | 's3'> | undefined
+  /** A YAML list. */
+  readonly addNodes?: string
+  readonly removeHosts?: readonly string[]
+  readonly addProxies?: readonly string[]
+  readonly removeProxies?: readonly string[]
+  /** Removes `join` from all replicas. */
+  readonly hasJoined?: boolean
+}
+
+/** Keeps the comments. Throws CONFIG_INVALID. */
+export function edited(text: string, edit: ConfigEdit): string {
+  const { files, addNodes, removeHosts = [], addProxies = [], removeProxies = [] } = edit
+  const document: Document = parseDocument(text)
+  const nodes = document.get('nodes') as YAMLSeq<YAMLMap>
+  if (files !== undefined) {
+    if (document.has('files')) document.deleteIn(['files', 'folder'])
+    for (const [key, value] of Object.entries(files))
+      document.setIn(['files', key], document.createNode(value))
+  }
+  for (const node of mapsOf(parseDocument(addNodes ?? '').contents)) {
+    if (!nodes.items.some(known => known.get('id') === node.get('id'))) nodes.add(node)
+  }
+  nodes.items = nodes.items.filter(node => !removeHosts.includes(String(node.get('host'))))
+  if (edit.hasJoined) for (const role of rolesOf(document)) role.delete('join')
+  // The second list is usually an alias of the first.
+  for (const list of [
+    document.getIn(['cluster', 'proxies']),
+    document.getIn(['entry', 'trustedProxies'])
+  ]) {
+    if (!isSeq(list)) continue
+    const all = new Set([...(list.toJSON() as string[]), ...addProxies])
+    list.items = [...all].filter(address => !removeProxies.includes(address))
+  }
+  const result = document.toString({ lineWidth: 0 })
+  const [problem] = checkConfigText(withPublicAddresses(result)).problems
+  if (problem) throw new RingsetError('CONFIG_INVALID', `${problem.field} ${problem.text}`)
+  return result
+}
+
+/** Gives the address of the proxies to each gateway without one: clients cannot reach its ports. */
+export function withPublicAddresses(text: string): string {
+  const document = parseDocument(text)
+  const publicUrl = String(document.getIn(['entry', 'publicUrl']))
+  if (document.errors.length > 0 || !URL.canParse(publicUrl)) return text
+  const gateways = rolesOf(document).filter(role => role.has('wsPort') && !role.has('wsAddress'))
+  for (const role of gateways) {
+    const { wsAddress, mqttAddress } = publicAddresses(publicUrl, String(role.get('id')))
+    role.set('wsAddress', wsAddress)
+    if (role.has('mqttPort') && !role.has('mqttAddress')) role.set('mqttAddress', mqttAddress)
+  }
+  return gateways.length === 0 ? text : document.toString({ lineWidth: 0 })
+}
+
+const mapsOf = (list: unknown): YAMLMap[] => (isSeq(list) ? list.items.filter(isMap) : [])
+
+const rolesOf = (document: Document): YAMLMap[] =>
+  mapsOf(document.get('nodes')).flatMap(node => mapsOf(node.get('roles')))

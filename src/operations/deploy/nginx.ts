@@ -1,0 +1,116 @@
+import { isIP } from 'node:net'
+import { RingsetError } from '../../base/errors.ts'
+import { hostPort } from '../../base/host-port.ts'
+import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
+import { nodeServerName } from '../../net/tls/credential.ts'
+import { hostsOf, installed, type Setup } from './deploy-folder.ts'
+import { bucket, storePorts } from './seaweedfs.ts'
+import { gatewayPath, render } from './templates.ts'
+
+export interface ProxyOptions extends Setup {
+  /** The machine of this proxy. */
+  readonly host: string
+  /** Of the ACME account, if there is one. */
+  readonly thumbprint: string | undefined
+}
+
+/** The highest value that nginx accepts. */
+const connectionsPerAddressMax = 65_535
+
+/** The files of one machine. Throws CONFIG_INVALID if a gateway has another public address. */
+export function proxyFiles(config: ClusterConfig, options: ProxyOptions) {
+  // A machine may not reach its own public address.
+  const nodes = config.nodes.map(node =>
+    node.host === options.host && node.listenHost === '0.0.0.0'
+      ? { ...node, host: '127.0.0.1' }
+      : node
+  )
+  const names = hostsOf(config, options).filter(host => isIP(host) === 0)
+  return {
+    'proxy/nginx.conf': nginxFile({ ...config, nodes }, options),
+    'proxy/proxy.sh': render('proxy.sh', { names: names.join(' ') })
+  }
+}
+
+function listenLines(port: string | number, rest = ''): string {
+  return `    listen ${port}${rest};\n    listen [::]:${port}${rest};`
+}
+
+function nginxFile(
+  { entry, nodes, limits, presence }: ClusterConfig,
+  options: ProxyOptions
+): string {
+  const { thumbprint } = options
+  const url = new URL(entry.publicUrl!)
+  const entries: string[] = []
+  const apis: string[] = []
+  const gateways: string[] = []
+  for (const { host, roles } of nodes) {
+    for (const role of roles) {
+      if (role.role === 'entry') entries.push(`    server ${hostPort(host, role.httpPort)};`)
+      if (role.role === 'api') apis.push(`    server ${hostPort(host, role.httpPort)};`)
+      if (role.role !== 'transfer' || role.wsPort === undefined) continue
+      const path = `${gatewayPath}${role.id}`
+      if (!role.wsAddress?.endsWith(path)) {
+        const text = `the \`wsAddress\` of gateway ${role.id} must be wss://${url.host}${path}`
+        throw new RingsetError('CONFIG_INVALID', text)
+      }
+      const target = hostPort(host, role.wsPort)
+      gateways.push(`      location = ${path} { proxy_pass https://${target}; }`)
+    }
+  }
+  const common = {
+    nodeServerName,
+    connectionsPerAddress: Math.min(limits.connectionsPerAddress, connectionsPerAddressMax),
+    certificate: thumbprint ? installed.issued : 'certificate.pem',
+    key: thumbprint ? installed.issued : 'key.pem'
+  }
+  const acme = { ...common, thumbprint, origin: url.origin, listen: listenLines(80) }
+  return render('nginx.conf', {
+    ...common,
+    servers: (thumbprint ? render('nginx-acme.conf', acme) : '') + nginxStore(options),
+    downloads: options.seaweedfs ? render('store/nginx-location.conf', { bucket }) : '',
+    mqtt: nginxMqtt(nodes, url.hostname, common),
+    entries: entries.join('\n'),
+    // An upstream needs a server.
+    apis: apis.join('\n') || '    server 127.0.0.1:7090 down;',
+    gateways: gateways.join('\n'),
+    listen: listenLines(url.port || 443, ' ssl'),
+    serverName: url.hostname,
+    idleSeconds: Math.ceil((2 * presence.heartbeatMaxMs) / 1_000) + 60
+  })
+}
+
+/** Leads to the gateways whose `mqttAddress` has the public name. Empty if there are none. */
+function nginxMqtt(nodes: readonly NodeConfig[], publicName: string, common: object): string {
+  const prefix = `mqtts://${publicName}:`
+  const gateways: string[] = []
+  const listen = new Set<string>()
+  for (const { host, roles } of nodes) {
+    for (const role of roles) {
+      if (role.role !== 'transfer' || role.mqttPort === undefined) continue
+      if (!role.mqttAddress?.startsWith(prefix)) continue
+      gateways.push(`    server ${hostPort(host, role.mqttPort)};`)
+      listen.add(listenLines(role.mqttAddress.slice(prefix.length), ' ssl so_keepalive=on'))
+    }
+  }
+  if (gateways.length === 0) return ''
+  return render('nginx-mqtt.conf', {
+    gateways: gateways.join('\n'),
+    listen: [...listen].join('\n'),
+    ...common
+  })
+}
+
+/** The own machine is preferred, so that a node reads what it has written. */
+function nginxStore({ seaweedfs, host: own }: ProxyOptions): string {
+  if (seaweedfs === undefined) return ''
+  const preferred = seaweedfs.includes(own) ? own : seaweedfs[0]
+  const servers = seaweedfs.map(host => {
+    const address = hostPort(host === own ? '127.0.0.1' : host, storePorts.s3)
+    // One failed request must not exclude the last machine that works.
+    return `    server ${address}${host === preferred ? '' : ' backup'} max_fails=0;`
+  })
+  const values = { servers: servers.join('\n'), port: storePorts.proxy, nodeServerName }
+  return render('store/nginx-server.conf', values)
+}

@@ -1,0 +1,53 @@
+import { X509Certificate } from 'node:crypto'
+import { isIP } from 'node:net'
+import { RingsetError } from '../../base/errors.ts'
+import type { ClusterConfig } from '../../config/schema/schema.ts'
+import { readCredential } from '../../config/secrets.ts'
+import { textOf } from '../../config/text-of.ts'
+import { hostOfUrl, pathsOf, write } from './deploy-folder.ts'
+
+const trialDays = 30
+
+export const isTrial = ({ subject = '' }: X509Certificate): boolean =>
+  subject.includes('CN=ringset-trial')
+
+const hasExpired = ({ validTo }: X509Certificate): boolean => Date.parse(validTo) < Date.now()
+
+/** Throws CONFIG_INVALID if the file `next` has expired, and would replace one that has not. */
+export function keepValidCertificate(next: string, present: string): void {
+  const text = textOf(present)
+  if (!text || hasExpired(new X509Certificate(text))) return
+  if (!hasExpired(new X509Certificate(readCredential(next)))) return
+  throw new RingsetError(
+    'CONFIG_INVALID',
+    `${next} has expired, and would replace the valid ${present}`
+  )
+}
+
+export function certificateWarnings(directory: string, { entry }: ClusterConfig): string[] {
+  const paths = pathsOf(directory)
+  const certificate = new X509Certificate(readCredential(paths.certificate))
+  const host = hostOfUrl(entry.publicUrl!)
+  const warnings: string[] = []
+  if (!(isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host))) {
+    warnings.push(`${paths.certificate} is not valid for ${host}`)
+  }
+  if (hasExpired(certificate)) warnings.push(`${paths.certificate} has expired`)
+  if (isTrial(certificate)) {
+    const replace = `replace ${paths.certificate} and ${paths.key}`
+    warnings.push(`clients must trust ${paths.trialAuthority} until you ${replace}`)
+  }
+  return warnings
+}
+
+/** The key of its authority is discarded, so trusting that authority allows nothing else. */
+export async function writeTrialCertificate(directory: string, publicUrl: string): Promise<void> {
+  const paths = pathsOf(directory)
+  const { createAuthority, issueCertificate } = await import('../../services/pki/authority.ts')
+  const authority = await createAuthority()
+  const subject = { role: 'node', name: 'ringset-trial', hosts: [hostOfUrl(publicUrl)] } as const
+  const { certificate, key } = await issueCertificate(authority, subject, trialDays)
+  write(paths.certificate, certificate)
+  write(paths.key, key)
+  write(paths.trialAuthority, authority.certificate)
+}

@@ -1,0 +1,86 @@
+import { isIP } from 'node:net'
+import { join } from 'node:path'
+import { hostPort } from '../../base/host-port.ts'
+import { readKeyFile } from '../../config/secrets.ts'
+import { textOf } from '../../config/text-of.ts'
+import { pemBlocks } from '../../net/tls/credential.ts'
+import { installed, pathsOf, write } from './deploy-folder.ts'
+import { render } from './templates.ts'
+
+/**
+ * As in cluster-configs/deploy/store. `proxy` is that of nginx, on loopback. Each part has gRPC at
+ * its port plus 10,000: with other numbers, the S3 server of 4.18 does not find its filer.
+ */
+export const storePorts = { proxy: 7060, master: 7061, volume: 7062, filer: 7063, s3: 7064 }
+/** Separate processes: `weed server` 4.18 takes the same port of another machine for its own. */
+export const storeParts = ['master', 'volume', 'filer']
+export const bucket = 'ringset-files'
+/** In `secrets`. */
+export const storeKeyName = 'seaweedfs-key'
+const certificateDays = 3_650
+
+/**
+ * The files of one machine. The store has its own authority, because it accepts every certificate
+ * of that authority, and relays have one from the authority of the cluster.
+ */
+export async function storeFiles(
+  directory: string,
+  hosts: readonly string[],
+  host: string
+): Promise<Record<string, string>> {
+  const paths = pathsOf(directory)
+  const { createAuthority, issueCertificate } = await import('../../services/pki/authority.ts')
+  const authority = await kept(join(paths.store, 'authority.pem'), createAuthority)
+  const ofProxy = { 'proxy/store-ca.pem': authority.certificate }
+  if (!hosts.includes(host)) return ofProxy
+  const own = await kept(join(paths.store, `host-${host}.pem`), () =>
+    issueCertificate(
+      authority,
+      { role: 'node', name: 'store', hosts: [host, '127.0.0.1'] },
+      certificateDays
+    )
+  )
+  const [accessKey, secretKey] = readKeyFile(join(paths.otherSecrets, storeKeyName)).split(/\s+/)
+  const actions = ['Read', 'Write', 'List'].map(action => `${action}:${bucket}`)
+  const identities = [{ name: 'ringset', credentials: [{ accessKey, secretKey }], actions }]
+  const listenHost = isIP(host) === 6 ? '::' : '0.0.0.0'
+  const values = {
+    host,
+    place: host.replaceAll(':', '-'),
+    listenHost,
+    peers: hosts.map(one => hostPort(one, storePorts.master))
+  }
+  const names = ['filer.toml', 'master.toml', ...storeParts.map(part => `${part}.options`)]
+  return {
+    ...ofProxy,
+    'store/ca.pem': authority.certificate,
+    'store/own.pem': own.certificate + own.key,
+    'store/s3.json': JSON.stringify({ identities }),
+    ...Object.fromEntries(names.map(name => [`store/${name}`, render(`store/${name}`, values)])),
+    'store/security.toml': securityFile()
+  }
+}
+
+async function kept(path: string, create: () => Promise<{ certificate: string; key: string }>) {
+  let text = textOf(path)
+  if (text === undefined) {
+    const { certificate, key } = await create()
+    text = certificate + key
+    write(path, text)
+  }
+  return {
+    certificate: pemBlocks(text, 'CERTIFICATE')[0]!,
+    key: pemBlocks(text, 'PRIVATE KEY')[0]!
+  }
+}
+
+/** Mutual TLS on all ports except that of S3, which checks signatures. */
+function securityFile(): string {
+  const [own, ca] = [`"${installed.store}/own.pem"`, `ca = "${installed.store}/ca.pem"`]
+  const parts = ['master', 'volume', 'filer', 'client']
+  const sections = ['grpc.s3', ...parts.flatMap(part => [`grpc.${part}`, `https.${part}`])]
+  const texts = sections.map(
+    name => `[${name}]\nenabled = true\ncert = ${own}\nkey = ${own}\n${ca}\n`
+  )
+  return [`[grpc]\n${ca}\n`, ...texts].join('\n')
+}

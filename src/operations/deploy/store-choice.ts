@@ -1,0 +1,59 @@
+import { randomBytes } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { RingsetError } from '../../base/errors.ts'
+import { readKeyFile } from '../../config/secrets.ts'
+import { changeSetup, installed, pathsOf, write } from './deploy-folder.ts'
+import type { ConfigEdit } from './edits.ts'
+import { bucket, storeKeyName, storePorts } from './seaweedfs.ts'
+
+/** A store for files that several machines share. */
+export type StoreChoice =
+  | { readonly kind: 'seaweedfs' }
+  | { readonly kind: 'folder'; readonly path: string }
+  | {
+      readonly kind: 's3'
+      readonly url: string
+      readonly region?: string | undefined
+      readonly keyFile: string
+    }
+
+const s3KeyName = 's3-key'
+const storeMachines = 3
+
+/** The fields of the section `files`. Changes nothing. Throws USAGE and CONFIG_INVALID. */
+export function storeFields(
+  choice: StoreChoice,
+  publicUrl: string,
+  hosts: readonly string[]
+): ConfigEdit['files'] {
+  if (choice.kind === 'folder') return { folder: choice.path }
+  if (choice.kind === 's3') {
+    const { url, region, keyFile } = choice
+    if (readKeyFile(keyFile).split(/\s+/).length !== 2) {
+      throw new RingsetError(
+        'USAGE',
+        `${keyFile} must have two lines: the id of the key, and its secret`
+      )
+    }
+    return { s3: { url, region, credentialsFile: `${installed.secrets}/${s3KeyName}` } }
+  }
+  if (hosts.length < storeMachines)
+    throw new RingsetError('USAGE', '--seaweedfs needs three machines')
+  const s3 = {
+    url: `http://127.0.0.1:${storePorts.proxy}/${bucket}`,
+    publicUrl: `${new URL(publicUrl).origin}/${bucket}`,
+    credentialsFile: `${installed.secrets}/${storeKeyName}`
+  }
+  return { s3 }
+}
+
+/** Puts the key of the store into the deployment. May be repeated. */
+export function addStore(directory: string, choice: StoreChoice, hosts: readonly string[]): void {
+  const { otherSecrets } = pathsOf(directory)
+  if (choice.kind === 's3') write(join(otherSecrets, s3KeyName), `${readKeyFile(choice.keyFile)}\n`)
+  if (choice.kind !== 'seaweedfs') return
+  const path = join(otherSecrets, storeKeyName)
+  if (!existsSync(path)) write(path, `ringset\n${randomBytes(32).toString('hex')}\n`)
+  changeSetup(directory, { seaweedfs: hosts.slice(0, storeMachines) })
+}

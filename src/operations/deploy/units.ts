@@ -1,0 +1,86 @@
+import { version } from '../../base/version.ts'
+import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
+import { hostsOf, type Setup } from './deploy-folder.ts'
+import { foreignFiles, writtenFolders } from './named-files.ts'
+import { storeParts, storePorts } from './seaweedfs.ts'
+import { quoted, render } from './templates.ts'
+
+const unitOf = ({ id }: NodeConfig, index: number): string =>
+  index === 0 ? 'ringset.service' : `ringset-node-${id}.service`
+
+/** The systemd units of a machine and the script that installs them, by file name. */
+export function serviceFiles(
+  config: ClusterConfig,
+  setup: Setup,
+  host: string,
+  nginx: string
+): Record<string, string> {
+  const nodes = config.nodes.filter(node => node.host === host)
+  const folders = writtenFolders(config)
+  const hardening = render('hardening.conf').trim()
+  // With the hyphen, a node also starts while the folder is not mounted.
+  const writable = folders.map(
+    ({ path }) => `ReadWritePaths=${JSON.stringify(`-${path}`).replaceAll('%', '%%')}\n`
+  )
+  const ofNodes = { hardening: writable.join('') + hardening }
+  const units: Record<string, string> = {}
+  const add = (values: Record<string, string>, ...names: string[]): void => {
+    for (const name of names) units[name] = render(name, values)
+  }
+  for (const [i, node] of nodes.entries()) {
+    units[unitOf(node, i)] = render('ringset.service', { ...ofNodes, node: node.id })
+  }
+  add({ units: nodes.map(unitOf).join(' ') }, 'ringset.target')
+  add({ hardening }, 'ringset-proxy.service')
+  if (setup.acme) add({ hardening }, 'ringset-certificate.timer', 'ringset-certificate.service')
+  for (const part of setup.seaweedfs?.includes(host) ? storeParts : []) {
+    units[`ringset-store-${part}.service`] = render('ringset-store.service', { part, hardening })
+  }
+  const makesBackups = config.backup?.to !== undefined && host === hostsOf(config)[0]
+  if (makesBackups) add(ofNodes, 'ringset-backup.timer', 'ringset-backup.service')
+
+  const needed = folders.filter(({ field }) => makesBackups || !field.startsWith('backup.'))
+  const checks = [
+    ...foreignFiles(config).map(({ path, field }) => `readable ${quoted(path)} ${quoted(field)}`),
+    ...needed.map(({ path, field }) => `writable ${quoted(path)} ${quoted(field)}`)
+  ]
+  const awaits = [
+    `await ringset-proxy.service ${nginx.match(/(?<=^ +listen (127\.0\.0\.1:)?)\d+(?=[ ;])/gm)!.join(' ')}`,
+    // A node opens its control port last.
+    ...nodes.map((node, i) => `await ${unitOf(node, i)} ${node.controlPort}`)
+  ]
+  const names = Object.keys(units)
+  const script = render('install.sh', {
+    functions: render('functions.sh').trim(),
+    checks: checks.join('\n'),
+    units: names.join(' '),
+    enabled: names.filter(name => units[name]!.includes('[Install]')).join(' '),
+    awaits: awaits.join('\n'),
+    ...storePorts
+  })
+  return { ...units, 'install.sh': script }
+}
+
+export function composeFile(nodes: readonly NodeConfig[], filesFolder?: string): string {
+  const services = nodes.flatMap(({ id, monitorPort }, i) => {
+    const probe = `fetch('http://127.0.0.1:${monitorPort}/readyz').then(r => process.exit(+!r.ok))`
+    return [
+      `  ${id}:`,
+      '    <<: *node',
+      // The nodes share one image, which is built once.
+      i === 0 ? '    build: { context: ., dockerfile: Containerfile }' : '    pull_policy: never',
+      `    command: [node, run, "${id}", --config, /etc/ringset/cluster.yaml]`,
+      ...(monitorPort === undefined
+        ? []
+        : [`    healthcheck: { test: [CMD, node, -e, "${probe}"] }`])
+    ]
+  })
+  const volumes = ['data:/var/lib/ringset']
+  // Compose replaces variables that begin with a dollar sign.
+  if (filesFolder) volumes.push(`${filesFolder}:${filesFolder}`.replaceAll('$', () => '$$'))
+  return render('compose.yaml', {
+    version,
+    volumes: volumes.map(volume => `    - ${JSON.stringify(volume)}`).join('\n'),
+    services: services.join('\n')
+  })
+}

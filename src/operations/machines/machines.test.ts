@@ -1,0 +1,76 @@
+import { expect, it } from 'vitest'
+import { testDeployment } from '../../../test/support/deployment.ts'
+import { readDeployment } from '../deploy/deploy.ts'
+import { changeSetup, pathsOf, write } from '../deploy/deploy-folder.ts'
+import { edited } from '../deploy/edits.ts'
+import { openChange } from './machines.ts'
+import { replicasOf } from './placement.ts'
+import { planChange, type Request } from './plan.ts'
+import { copiesFault } from './store.ts'
+
+const at = (...numbers: number[]) => numbers.map(number => `10.0.0.${number}`)
+const store = { kind: 'seaweedfs' } as const
+
+/** Applies each edit twice, as after an interruption. */
+async function follow(directory: string, request: Partial<Request>) {
+  const { steps } = await planChange(directory, { add: [], remove: [], ...request })
+  for (const step of steps) {
+    if (step.do !== 'configure') continue
+    const once = edited(readDeployment(directory).text, step.edit)
+    write(pathsOf(directory).config, edited(once, step.edit))
+    changeSetup(directory, step.setup)
+  }
+  const { config, setup } = readDeployment(directory)
+  const replicas = replicasOf(config.nodes)
+  expect(replicas.filter(({ joins }) => joins)).toEqual([])
+  const routers = replicas.filter(({ group }) => group === 's1').map(({ node }) => node)
+  return {
+    steps: steps.map(step => step.do).join(' '),
+    routers,
+    setup,
+    proxies: config.entry.trustedProxies
+  }
+}
+
+it('one server grows with its layout, and its files move first', async () => {
+  const { directory } = await testDeployment(1, { processes: 'set' })
+  await expect(follow(directory, { add: at(2, 3) })).rejects.toThrow('must share the files')
+  await expect(follow(directory, { add: at(2), store })).rejects.toThrow('three machines')
+  await expect(follow(directory, { add: at(1) })).rejects.toThrow('already')
+  await expect(follow(directory, { remove: at(1) })).rejects.toThrow('last machine')
+  expect(await follow(directory, { add: at(2, 3), store })).toMatchObject({
+    steps: 'configure copy roll finish configure join configure roll verify',
+    routers: ['m1-s1', 'm2-s1', 'm3-s1']
+  })
+})
+
+it('groups and the store keep three machines, and no number is used twice', async () => {
+  const { directory, paths } = await testDeployment(3, { store, sets: 1 })
+  await expect(follow(directory, { remove: at(3) })).rejects.toThrow('three machines')
+  expect(await follow(directory, { remove: at(1), add: at(4) })).toMatchObject({
+    steps: 'configure join leave stop replicate configure roll verify',
+    routers: ['m2', 'm3', 'm4'],
+    setup: { seaweedfs: at(2, 3, 4) },
+    proxies: ['127.0.0.1', ...at(2, 3, 4)]
+  })
+  await follow(directory, { add: at(5) })
+  await follow(directory, { remove: at(5) })
+  await follow(directory, { add: at(5) })
+  expect((await follow(directory, { remove: at(2) })).routers).toEqual(['m3', 'm4', 'm6-r7'])
+
+  const open = (number: number, abandons = false) =>
+    openChange(directory, { add: at(number), remove: [] }, 'add', abandons)
+  write(paths.change, JSON.stringify({ ...(await open(8)), done: 1 }))
+  expect((await open(8)).done).toBe(1)
+  await expect(open(9)).rejects.toThrow('unfinished')
+  expect((await open(9, true)).done).toBe(0)
+})
+
+it('a copy on a lost machine does not count, although SeaweedFS still lists it', () => {
+  const server = (host: string, ...ids: number[]) =>
+    `  DataNode ${host}:7062 hdd\n${ids.map(id => `    volume Id:${id}, Size:8\n`).join('')}`
+  const listing = `${server('a', 1, 2)}${server('b', 1)}${server('c', 2)}total size`
+  expect(copiesFault(listing, ['a', 'b', 'c'])).toBeUndefined()
+  expect(copiesFault(listing, ['a', 'b'])).toContain('1 volume')
+  expect(copiesFault(listing, ['a', 'd'])).toContain('does not run')
+})

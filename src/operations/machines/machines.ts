@@ -1,0 +1,217 @@
+import { rmSync } from 'node:fs'
+import { RingsetError } from '../../base/errors.ts'
+import { readYaml } from '../../config/checked-yaml.ts'
+import { textOf } from '../../config/text-of.ts'
+import { clusterStatus, listedSets } from '../../services/control/cluster-status.ts'
+import { ReplicaOperator } from '../../services/control/operators/replica-operator.ts'
+import { TransferOperator } from '../../services/control/operators/transfer-operator.ts'
+import { changeSetup, installed, pathsOf, readSetup, write } from '../deploy/deploy-folder.ts'
+import { edited } from '../deploy/edits.ts'
+import { addStore } from '../deploy/store-choice.ts'
+import { quoted } from '../deploy/templates.ts'
+import { Roll } from '../roll/roll.ts'
+import { awaitNodes, checkMachines, installAll, uninstall } from './install.ts'
+import { checkAllFiles } from './move-files.ts'
+import { replicasOf } from './placement.ts'
+import { type Plan, planChange, type Request, type Step } from './plan.ts'
+import { persist, type Site, withNodes } from './site.ts'
+import { replicate } from './store.ts'
+
+/** A plan and its progress. It is in change.json from the first step to the last (ADR 183). */
+export interface Change extends Plan {
+  /** The command that continues it. */
+  readonly command: string
+  /** The number of completed steps. */
+  readonly done: number
+  readonly hasBegun: boolean
+}
+
+/**
+ * The unfinished change of the same request, or a new one. Changes nothing. Throws USAGE.
+ * @param abandons plan from the present configuration, although a change is unfinished.
+ */
+export async function openChange(
+  directory: string,
+  request: Request,
+  command: string,
+  abandons: boolean
+): Promise<Change> {
+  const text = abandons ? undefined : textOf(pathsOf(directory).change)
+  if (text === undefined)
+    return { ...(await planChange(directory, request)), command, done: 0, hasBegun: false }
+  const open: Change = JSON.parse(text)
+  // The store may be omitted in a repetition.
+  const repeated = { ...request, store: request.store ?? open.request.store }
+  if (JSON.stringify(repeated) === JSON.stringify(open.request)) return open
+  throw new RingsetError(
+    'USAGE',
+    `another change is unfinished: repeat \`${open.command} --yes\`, or add --abandon`
+  )
+}
+
+/** Does the remaining steps. After an error or a crash, `openChange` finds the progress. */
+export async function runChange(
+  site: Site,
+  change: Change,
+  onStep: (index: number) => void
+): Promise<void> {
+  const path = pathsOf(site.directory).change
+  const lost = await lostMachines(site, change)
+  if (!change.hasBegun) await checkMachines(site, change.hosts, change.storeHosts)
+  for (let done = change.done; done < change.steps.length; done++) {
+    write(path, `${JSON.stringify({ ...change, done, hasBegun: true }, null, 2)}\n`)
+    onStep(done)
+    await runStep({ ...site, ...change, lost }, change.steps[done]!)
+  }
+  rmSync(path)
+}
+
+/** The leaving machines that do not respond. A change begins only while all others work. */
+function lostMachines(
+  site: Site,
+  { request: { remove, store }, hasBegun }: Change
+): Promise<string[]> {
+  return withNodes(site, [], async (control, config) => {
+    const sample = await control.sample()
+    const silent = config.nodes.filter(
+      ({ id }) => !sample.nodes.some(one => one.id === id && one.status)
+    )
+    const lost = remove.filter(host =>
+      config.nodes.every(node => node.host !== host || silent.includes(node))
+    )
+    if (hasBegun) return lost
+    // A move of the files restarts all nodes.
+    const needed = silent.find(({ host }) => store !== undefined || !remove.includes(host))
+    if (needed !== undefined) {
+      const text = `node ${needed.id} on ${needed.host} does not respond: first start it, or replace that machine`
+      throw new RingsetError('UNREACHABLE', text)
+    }
+    const status = clusterStatus(sample)
+    if (
+      [status.arbiter, ...listedSets(status).map(({ router }) => router)].some(
+        ({ leader }) => leader === null
+      )
+    ) {
+      throw new RingsetError('NO_LEADER', 'a group has no leader: see `ringset doctor`')
+    }
+    return lost
+  })
+}
+
+type Run = Site & Plan & { readonly lost: readonly string[] }
+
+async function runStep(run: Run, step: Step): Promise<void> {
+  const { directory, request, lost } = run
+  switch (step.do) {
+    case 'configure': {
+      const path = pathsOf(directory).config
+      if (step.edit.files) addStore(directory, request.store!, run.hosts)
+      changeSetup(directory, step.setup)
+      write(path, edited(readYaml(path), step.edit))
+      await installAll(run, lost, false)
+      return awaitNodes(run, lost)
+    }
+    case 'copy':
+    case 'finish': {
+      const options = `--config ${installed.config} --data ${installed.data}${step.do === 'finish' ? ' --finish' : ''}`
+      const script = `setpriv --reuid ringset --regid ringset --init-groups ringset files copy ${quoted(step.folder)} ${options}`
+      return run.onProgress((await run.shell(step.host, script)).trim())
+    }
+    case 'join':
+      return join(run)
+    case 'leave':
+      return leave(run)
+    case 'stop':
+      return stop(run)
+    case 'replicate':
+      return replicate(
+        run,
+        readSetup(directory).seaweedfs!.filter(host => !request.remove.includes(host))
+      )
+    case 'roll':
+      return roll(run)
+    case 'verify':
+      return withNodes(run, [], control => persist(run, () => checkAllFiles(control)))
+  }
+}
+
+/** All learners come first: a group with two voters needs both. */
+function join(run: Run): Promise<void> {
+  return withNodes(run, run.lost, async (control, { nodes }) => {
+    const operator = new ReplicaOperator(control)
+    const joiners = replicasOf(nodes).filter(({ joins, host }) => joins && run.hosts.includes(host))
+    for (const { group, node, replica } of joiners) {
+      await persist(run, async () => {
+        const { arbiter, sets } = clusterStatus(await control.sample())
+        const view = sets.find(({ id }) => id === group)?.router ?? arbiter
+        if (view.replicas.some(({ id, voter }) => id === replica && voter)) return
+        // The plan has spread the replicas. The check of the zones would refuse a second voter.
+        await operator.add(group, node, true)
+      })
+    }
+    for (const { group, replica } of joiners)
+      await persist(run, () => operator.promote(group, replica, true))
+  })
+}
+
+function leave(run: Run): Promise<void> {
+  return withNodes(run, run.lost, async (control, { nodes }) => {
+    const operator = new ReplicaOperator(control)
+    for (const { group, replica, host } of replicasOf(nodes)) {
+      if (run.hosts.includes(host)) continue
+      await persist(run, () =>
+        operator.remove(group, replica).catch(error => {
+          if (error.code !== 'REPLICA_UNKNOWN') throw error
+        })
+      )
+    }
+  })
+}
+
+function stop(run: Run): Promise<void> {
+  return withNodes(run, run.lost, async (control, { nodes }) => {
+    const { seaweedfs = [] } = readSetup(run.directory)
+    const operator = new TransferOperator(control)
+    for (const host of run.request.remove) {
+      if (run.lost.includes(host)) {
+        await uninstall(run, host).catch(() =>
+          run.onWarning(
+            `${host} cannot be reached. It has the keys of the cluster, and must not start again`
+          )
+        )
+        continue
+      }
+      // The machine may have the only copy of a file.
+      if (seaweedfs.includes(host)) await replicate(run, seaweedfs)
+      const roles = nodes.flatMap(node => (node.host === host ? node.roles : []))
+      // Clients that remain reconnect after the stop.
+      await Promise.allSettled(
+        roles.map(role => role.role === 'transfer' && operator.drain(role.id))
+      )
+      await uninstall(run, host)
+    }
+  })
+}
+
+function roll(run: Run): Promise<void> {
+  return withNodes(run, [], async (control, config) => {
+    // An interrupted restart leaves its gateways drained.
+    const gateways = clusterStatus(await control.sample()).sets.flatMap(
+      ({ transfers }) => transfers
+    )
+    for (const { id, state } of gateways) {
+      if (state === 'draining') await new TransferOperator(control).undrain(id)
+    }
+    const work = new Roll(
+      { control, config, hasSettings: true },
+      {
+        mayPause: true,
+        timeoutMs: run.timeoutMs,
+        onProgress: ({ node }) => run.onProgress(`restarting ${node}`),
+        onNode: () => {}
+      }
+    )
+    await persist(run, () => work.check())
+    await work.run()
+  })
+}

@@ -1,0 +1,168 @@
+import { appendFileSync, existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { open } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import { Readable } from 'node:stream'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { RingsetError } from '../../base/errors.ts'
+import { storedFilePath } from '../../config/data-folder.ts'
+import type { ClusterConfig } from '../../config/schema/schema.ts'
+import { textOf } from '../../config/text-of.ts'
+import { constant } from '../../net/reloaded.ts'
+import { isFileId } from '../../protocol/files.ts'
+import type { ClusterControl } from '../../services/control/cluster-control.ts'
+import { markerName, type RawStore } from '../../services/files/file-store.ts'
+import { FolderStore } from '../../services/files/folder-store.ts'
+import { S3Store } from '../../services/files/s3-store.ts'
+import { filesText } from '../backup/copy-files.ts'
+import { filesOfCluster, missingOf } from '../backup/takeover-files.ts'
+
+const copiesAtOnce = 8
+/** A new SeaweedFS refuses uploads for about 20 seconds. */
+const retryDelaysMs = [500, 2_000, 5_000, 10_000, 20_000]
+
+/**
+ * Moves the files from a folder to the store of a configuration: `copy` while the nodes use the
+ * folder, and `finish` when they all use the store. Both may be repeated.
+ */
+export class FileMove {
+  readonly #folder: string
+  readonly #target: RawStore
+  /** Has `ID` before each copy, and `ID SIZE` after it. */
+  readonly #journal: string
+
+  /** Throws USAGE. */
+  constructor(folder: string, settings: ClusterConfig['files']) {
+    this.#folder = folder
+    this.#journal = join(folder, 'ringset-copied.txt')
+    const directory = settings.folder
+    if (settings.s3.url !== undefined) this.#target = new S3Store(settings.s3)
+    else if (directory !== undefined) {
+      this.#target = new FolderStore({
+        directory,
+        settings,
+        tokenKeys: constant([]),
+        clock: { wallMs: Date.now }
+      })
+    } else
+      throw new RingsetError('USAGE', 'the configuration has neither `files.s3` nor `files.folder`')
+    if (directory === undefined || !existsSync(folder)) return
+    // Paths do not show that two mounts are one folder.
+    writeFileSync(this.#journal, '', { flag: 'a' })
+    if (existsSync(join(directory, basename(this.#journal)))) {
+      throw new RingsetError('USAGE', `${folder} is the store of the configuration`)
+    }
+  }
+
+  /** Returns the number of files that it has copied. Throws the errors of the store. */
+  async copy(): Promise<number> {
+    const [own, other] = [
+      textOf(join(this.#folder, markerName)),
+      await retried(() => this.#target.readMarker())
+    ]
+    if (own !== undefined && other === undefined) await retried(() => this.#target.writeMarker(own))
+    else if (own !== undefined && own !== other) {
+      throw new RingsetError('FILE_STORE_NOT_OWNED', `${this.#target.location} has another owner`)
+    }
+    const copied = new Set(this.#lines())
+    let count = 0
+    await inParallel(this.#ids(), async id => {
+      if (await retried(() => this.#copyOne(id, copied))) count++
+    })
+    return count
+  }
+
+  /** Empties the folder if the store has all files of the cluster. Returns as `copy`. */
+  async finish(control: ClusterControl): Promise<number> {
+    for (const node of await entryNodes(control)) {
+      const { location } = await control.node(node).calls.getFileStore({})
+      if (location === this.#target.location) continue
+      throw new RingsetError(
+        'USAGE',
+        `node ${node} still uses ${location}: restart it with the new configuration`
+      )
+    }
+    let count = await this.copy()
+    const named = new Map((await filesOfCluster(control)).map(file => [file.id, file.sizeBytes]))
+    const known = new Set(this.#lines().filter(isFileId))
+    await inParallel([...known], async id => {
+      // The cluster has deleted this file since its copy, or its upload has failed.
+      if (!named.has(id)) return this.#target.remove(id)
+      if ((await this.#target.sizeOf(id)) === named.get(id)) return
+      if (await retried(() => this.#copyOne(id, new Set()))) count++
+    })
+    await checkAllFiles(control)
+    for (const id of this.#ids()) rmSync(storedFilePath(this.#folder, id), { force: true })
+    rmSync(this.#journal, { force: true })
+    return count
+  }
+
+  async #copyOne(id: string, copied: ReadonlySet<string>): Promise<boolean> {
+    const handle = await open(storedFilePath(this.#folder, id)).catch(error => {
+      if (error.code !== 'ENOENT') throw error
+    })
+    if (handle === undefined) return false
+    try {
+      // An upload may be in progress. The next pass then finds another size.
+      const { size } = await handle.stat()
+      if (copied.has(`${id} ${size}`)) return false
+      appendFileSync(this.#journal, `\n${id}\n`)
+      if (this.#target instanceof FolderStore) await this.#target.remove(id)
+      const content = size === 0 ? Readable.from([]) : handle.createReadStream({ end: size - 1 })
+      await this.#target.put(id, content, size).finally(() => content.destroy())
+      appendFileSync(this.#journal, `${id} ${size}\n`)
+      return true
+    } finally {
+      await handle.close()
+    }
+  }
+
+  #ids(): string[] {
+    if (!existsSync(this.#folder)) return []
+    const folders = readdirSync(this.#folder).filter(name => /^[0-9a-f]{2}$/.test(name))
+    return folders.flatMap(name => readdirSync(join(this.#folder, name)).filter(isFileId))
+  }
+
+  #lines(): string[] {
+    return textOf(this.#journal)?.split('\n') ?? []
+  }
+}
+
+/** Throws FILE_STORE_FAILED unless each entry point finds each file with its size. */
+export async function checkAllFiles(control: ClusterControl): Promise<void> {
+  const files = (await filesOfCluster(control)).filter(({ isLost }) => !isLost)
+  for (const node of await entryNodes(control)) {
+    const missing = await missingOf(control.node(node).calls, files)
+    if (missing.length === 0) continue
+    const text = `the store of node ${node} lacks ${filesText(missing)}; \`ringset takeover\` restores lost files or accepts their loss`
+    throw new RingsetError('FILE_STORE_FAILED', text)
+  }
+}
+
+async function entryNodes(control: ClusterControl): Promise<string[]> {
+  const { nodes } = await control.sample()
+  const silent = nodes.find(({ status }) => status === undefined)
+  if (silent !== undefined)
+    throw new RingsetError('UNREACHABLE', `node ${silent.id} does not respond`)
+  const ids = nodes.filter(({ status }) => status!.entries.length > 0).map(({ id }) => id)
+  if (ids.length === 0) throw new RingsetError('USAGE', 'the cluster has no entry point')
+  return ids
+}
+
+async function retried<T>(attempt: () => Promise<T>): Promise<T> {
+  for (const delayMs of retryDelaysMs) {
+    try {
+      return await attempt()
+    } catch (error) {
+      if (!(error instanceof RingsetError) || error.facts.retryAfterMs === undefined) throw error
+    }
+    await sleep(delayMs)
+  }
+  return attempt()
+}
+
+async function inParallel(ids: string[], work: (id: string) => Promise<void>): Promise<void> {
+  const worker = async (): Promise<void> => {
+    while (ids.length > 0) await work(ids.pop()!)
+  }
+  await Promise.all(Array.from({ length: copiesAtOnce }, worker)).finally(() => ids.splice(0))
+}

@@ -1,0 +1,61 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { RingsetError } from '../../base/errors.ts'
+import { hostPort } from '../../base/host-port.ts'
+import { dataFolder } from '../../config/data-folder.ts'
+import type { ClusterConfig } from '../../config/schema/schema.ts'
+import { readCredential } from '../../config/secrets.ts'
+import { ClusterControl } from '../../services/control/cluster-control.ts'
+import { readDeployment } from '../deploy/deploy.ts'
+import type { Shell } from './shell.ts'
+
+/** A deployment, and the way to its machines. */
+export interface Site {
+  readonly directory: string
+  readonly shell: Shell
+  /** Limit of each wait. */
+  readonly timeoutMs: number
+  /** What is done or awaited now. */
+  onProgress(text: string): void
+  onWarning(text: string): void
+}
+
+const pollMs = 500
+
+/** Repeats an attempt that throws a `RingsetError`. After the time limit, throws the last one. */
+export async function persist<T>(site: Site, attempt: () => Promise<T>): Promise<T> {
+  const endMs = performance.now() + site.timeoutMs
+  for (;;) {
+    try {
+      return await attempt()
+    } catch (error) {
+      if (!(error instanceof RingsetError) || performance.now() > endMs) throw error
+      site.onProgress(`waiting: ${error.message}`)
+    }
+    await sleep(pollMs)
+  }
+}
+
+/**
+ * Connects to the nodes of the configuration, and to no others: running nodes may still list a
+ * machine that has left.
+ * @param lost machines that would only delay each request.
+ */
+export async function withNodes<T>(
+  { directory }: Site,
+  lost: readonly string[],
+  work: (control: ClusterControl, config: ClusterConfig) => Promise<T>
+): Promise<T> {
+  const { config } = readDeployment(directory)
+  const nodes = config.nodes
+    .filter(({ host }) => !lost.includes(host))
+    .map(({ id, host, controlPort }) => ({ id, controlAddress: hostPort(host, controlPort) }))
+  const control = new ClusterControl({
+    nodes,
+    credential: readCredential(dataFolder(directory).credentialFile)
+  })
+  try {
+    return await work(control, config)
+  } finally {
+    control.close()
+  }
+}

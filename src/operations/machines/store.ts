@@ -1,0 +1,74 @@
+import { counted } from '../../base/counted.ts'
+import { RingsetError } from '../../base/errors.ts'
+import { hostPort } from '../../base/host-port.ts'
+import { installed } from '../deploy/deploy-folder.ts'
+import { bucket, storePorts } from '../deploy/seaweedfs.ts'
+import { persist, type Site } from './site.ts'
+
+const querySeconds = 20
+
+/** The shell of SeaweedFS also succeeds after an error, so callers must check the result. */
+function weed(
+  site: Site,
+  host: string,
+  commands: string[],
+  seconds = querySeconds
+): Promise<string> {
+  const addresses = `-master=127.0.0.1:${storePorts.master} -filer=127.0.0.1:${storePorts.filer}`
+  const script = `timeout -s KILL ${seconds} weed -logtostderr -config_dir=${installed.store} shell ${addresses} ||
+    { echo SeaweedFS does not respond >&2; exit 1; }`
+  return site.shell(host, script, `${commands.join('\n')}\n`)
+}
+
+/** Returns when each machine has joined the store and knows the bucket, which it creates. */
+export async function awaitStore(site: Site, hosts: readonly string[]): Promise<void> {
+  for (const host of hosts) {
+    site.onProgress(`checking SeaweedFS on ${host}`)
+    await persist(site, async () => {
+      const servers = await weed(site, host, ['cluster.ps'])
+      const absent = hosts.find(one => !servers.includes(hostPort(one, storePorts.volume)))
+      if (absent !== undefined) {
+        const text = `SeaweedFS on ${absent} has not joined: check the firewall, and \`journalctl -t ringset-store\``
+        throw new RingsetError('FILE_STORE_FAILED', text)
+      }
+      await site.shell(
+        host,
+        `ss -Hltn sport = :${storePorts.s3} | grep . || { echo no S3 server >&2; exit 1; }`
+      )
+      if ((await weed(site, host, ['s3.bucket.list'])).includes(bucket)) return
+      if (host === hosts[0]) await weed(site, host, [`s3.bucket.create -name ${bucket}`])
+      throw new RingsetError('FILE_STORE_FAILED', `SeaweedFS on ${host} has no bucket yet`)
+    })
+  }
+}
+
+/** Returns when these machines have two copies of each volume. */
+export function replicate(site: Site, hosts: readonly string[]): Promise<void> {
+  const ask = (commands: string[], seconds?: number) => weed(site, hosts[0]!, commands, seconds)
+  return persist(site, async () => {
+    const fault = copiesFault(await ask(['cluster.ps', 'volume.list']), hosts)
+    if (fault === undefined) return
+    site.onProgress(fault)
+    await ask(
+      ['lock', 'volume.fix.replication -apply', 'unlock'],
+      Math.ceil(site.timeoutMs / 1_000)
+    )
+    throw new RingsetError('FILE_STORE_FAILED', fault)
+  })
+}
+
+/** @param listing the output of `cluster.ps`, and of `volume.list`, which omits empty servers. */
+export function copiesFault(listing: string, hosts: readonly string[]): string | undefined {
+  if (!listing.includes('total size')) return 'SeaweedFS has not listed its volumes'
+  const servers = listing.split(/^ *DataNode /m).slice(1)
+  const idsIn = (text: string): string[] => text.match(/(?<=volume id:)\d+/gi) ?? []
+  const copies = new Map(idsIn(listing).map(id => [id, 0]))
+  for (const host of hosts) {
+    const address = hostPort(host, storePorts.volume)
+    const own = servers.filter(text => text.startsWith(address))
+    if (!listing.includes(` ${address}`)) return `SeaweedFS does not run on ${host}`
+    for (const id of new Set(own.flatMap(idsIn))) copies.set(id, copies.get(id)! + 1)
+  }
+  const lacking = [...copies.values()].filter(count => count < 2).length
+  return lacking === 0 ? undefined : `SeaweedFS lacks a copy of ${counted(lacking, 'volume')}`
+}
