@@ -254,6 +254,7 @@ const homes = {
   'openid-client': ['services/accounts'],
   'web-push': ['services/push'],
   zod: [
+    'operations/deploy',
     'protocol',
     'services/push',
     'console',
@@ -273,7 +274,7 @@ const homes = {
   aws4fetch: ['services/files', 'operations/backup'],
   nodemailer: ['services/accounts'],
   'file-type': ['services/files'],
-  yaml: ['config', 'verify/bench', 'verify/chaos'],
+  yaml: ['config', 'operations/deploy', 'operations/machines', 'verify/bench', 'verify/chaos'],
   '@peculiar/x509': ['services/pki'],
   unhomoglyph: ['services/directory'],
   'image-size': ['services/directory'],

@@ -42,7 +42,9 @@ export function reportFailure(error: unknown, json: boolean): number {
     const lines = message.split('\n').map(clean)
     // Several problems are printed as a list, followed by a line with the code and the remedy.
     if (lines.length > 1) lines.forEach(note)
-    const text = lines.length > 1 ? `${lines.length} problems.` : sentence(lines[0]!)
+    const isLog = code === 'MACHINE_FAILED' || code === 'ACME_FAILED'
+    const summary = isLog ? 'see the output of the machine above.' : `${lines.length} problems.`
+    const text = lines.length > 1 ? summary : sentence(lines[0]!)
     note(`${paint(`error ${code}`, 'red', coloured(process.stderr))}: ${text} ${remedy}`)
   }
   if (process.env.RINGSET_DEBUG === '1') console.error(error)

@@ -56,6 +56,7 @@ install -d -m 700 -o ringset -g ringset /var/lib/ringset
 for name in secret credential pki; do
   ln -sfT "$target/secrets/$name" "/var/lib/ringset/$name"
 done
+for folder in {{ownFolders}}; do as_node mkdir -p "$folder"; done
 # Restored or moved folders belong to the user who copied them.
 for folder in /var/lib/ringset/nodes /var/lib/ringset/files; do
   [ ! -d "$folder" ] ||

@@ -1,7 +1,7 @@
 // A hook that masks some words and refuses others. See docs/build/hooks.md.
 //
 //   hook:
-//     module: /etc/ringset/word-filter.mjs
+//     module: /etc/ringset/secrets/word-filter.mjs
 
 const masked = patternOf(['darn', 'heck', '笨蛋'])
 const refused = patternOf(['free crypto'])

@@ -109,7 +109,7 @@ it('copies or checks each file that the configuration names', async () => {
     return updateDeployment(directory)
   }
   await expect(withHook('/etc/ringset/secrets/hook/a.mjs')).rejects.toThrow('is missing')
-  await expect(withHook('/home/ann/a.mjs')).rejects.toThrow('hides')
+  await expect(withHook('/tmp/a.mjs')).rejects.toThrow('hides')
   await withHook('/opt/$a.mjs')
   expect(read('machines/10.0.0.1/install.sh')).toContain("readable '/opt/$a.mjs' 'hook.module'")
   const bytes = Buffer.from([0xff, 0, 0xfe])

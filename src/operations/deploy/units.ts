@@ -1,6 +1,6 @@
 import { version } from '../../base/version.ts'
 import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
-import { hostsOf, type Setup } from './deploy-folder.ts'
+import { installed, type Setup } from './deploy-folder.ts'
 import { foreignFiles, writtenFolders } from './named-files.ts'
 import { storeParts, storePorts } from './seaweedfs.ts'
 import { quoted, render } from './templates.ts'
@@ -36,13 +36,12 @@ export function serviceFiles(
   for (const part of setup.seaweedfs?.includes(host) ? storeParts : []) {
     units[`ringset-store-${part}.service`] = render('ringset-store.service', { part, hardening })
   }
-  const makesBackups = config.backup?.to !== undefined && host === hostsOf(config)[0]
-  if (makesBackups) add(ofNodes, 'ringset-backup.timer', 'ringset-backup.service')
+  if (config.backup.to && nodes.length > 0)
+    add(ofNodes, 'ringset-backup.timer', 'ringset-backup.service')
 
-  const needed = folders.filter(({ field }) => makesBackups || !field.startsWith('backup.'))
   const checks = [
     ...foreignFiles(config).map(({ path, field }) => `readable ${quoted(path)} ${quoted(field)}`),
-    ...needed.map(({ path, field }) => `writable ${quoted(path)} ${quoted(field)}`)
+    ...folders.map(({ path, field }) => `writable ${quoted(path)} ${quoted(field)}`)
   ]
   const awaits = [
     `await ringset-proxy.service ${nginx.match(/(?<=^ +listen (127\.0\.0\.1:)?)\d+(?=[ ;])/gm)!.join(' ')}`,
@@ -53,6 +52,7 @@ export function serviceFiles(
   const script = render('install.sh', {
     functions: render('functions.sh').trim(),
     checks: checks.join('\n'),
+    ownFolders: config.backup.to?.startsWith(`${installed.data}/`) ? quoted(config.backup.to) : '',
     units: names.join(' '),
     enabled: names.filter(name => units[name]!.includes('[Install]')).join(' '),
     awaits: awaits.join('\n'),

@@ -51,7 +51,9 @@ export async function installAll(
   return { ...deployment, machines }
 }
 
-/** Authorities limit the certificates for one name, so new machines begin with that of the first. */
+/**
+ * Authorities limit the certificates for one name, so new machines begin with that of the first.
+ */
 async function certify(site: Site, hosts: readonly string[], isNeeded: boolean): Promise<void> {
   let issued: string | undefined
   for (const host of hosts) {

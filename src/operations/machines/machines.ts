@@ -72,7 +72,9 @@ function lostMachines(
   { request: { remove, store }, hasBegun }: Change
 ): Promise<string[]> {
   return withNodes(site, [], async (control, config) => {
-    const sample = await control.sample()
+    let sample = await control.sample()
+    // A busy node may miss the first request, which includes the handshake.
+    if (sample.nodes.some(({ status }) => status === undefined)) sample = await control.sample()
     const silent = config.nodes.filter(
       ({ id }) => !sample.nodes.some(one => one.id === id && one.status)
     )

@@ -186,9 +186,6 @@ async function notesOf(
     notes.push(
       `All groups have their replicas, so ${host} only serves connections until you add a set.`
     )
-  if (config.backup?.to?.startsWith('/') && remove.includes(hostsOf(config)[0]!)) {
-    notes.push(`${hosts[0]} makes the next backups. Earlier ones are not copied there.`)
-  }
   if (config.cluster.relays.length > 0)
     notes.push('At the end, update each relay with `ringset relay init`.')
   if (hosts.length < 3) notes.push('With fewer than three machines, none may fail.')

@@ -108,7 +108,9 @@ const departureMs = 5_000
 /** For nodes of 1.0.0, which do not report it. */
 const usualStartMs = 2_000
 
-/** How long users wait for the restart of one node without redundancy, judged by the last starts. */
+/**
+ * How long users wait for the restart of one node without redundancy, judged by the last starts.
+ */
 export function expectedPauseMs({ nodes }: ClusterSample, getsSignal: boolean): number {
   const starts = nodes.map(({ status }) => status?.metrics.start_duration_ms ?? usualStartMs)
   return Math.round(Math.max(...starts)) + restartOverheadMs + (getsSignal ? departureMs : 0)

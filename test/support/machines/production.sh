@@ -53,9 +53,8 @@ healthy
 echo '== Back up'
 cp files.txt backed-up.txt
 ssh a.example.com 'test -e /etc/systemd/system/ringset-backup.timer && systemctl start ringset-backup'
-mkdir backups
-ssh a.example.com 'tar -c -C /var/lib/ringset/backups .' | tar -x -C backups
-mv backups/2* backups/monday
+ssh a.example.com 'cp -r /var/lib/ringset/repository /mnt/backups'
+ringset backup fetch latest backups/monday --to /mnt/backups
 ringset send --as ann --to bob 'after the backup'
 ringset history --as bob --with ann | tee production.txt
 check_traffic
