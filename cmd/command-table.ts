@@ -79,6 +79,7 @@ export const commandTable: readonly CommandEntry[] = [
     load: async () => (await import('./commands/cluster/archive.ts')).configureArchive
   },
   {
+    heading: 'Install and change machines',
     name: 'deploy',
     summary: 'set up a cluster on one server or on several machines',
     load: async () => (await import('./commands/cluster/deploy.ts')).configureDeploy

@@ -23,6 +23,7 @@ export const commandNames = [
   'transfer',
   'set',
   'slot',
+  'autoscale',
   'pin',
   'grey',
   'table',

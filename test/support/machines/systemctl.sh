@@ -34,14 +34,15 @@ supervise() {
   rm -r "/run/$unit"
 }
 
-start() {
+start() (
+  exec </dev/null >>"/var/log/$unit" 2>&1
   if [[ $(field Type) == oneshot ]]; then
     (execute ExecStart)
     sh -c "$(field ExecStartPost | cut -c 2-)"
   elif mkdir "/run/$unit" 2>/dev/null; then
     supervise &
   fi
-} </dev/null >>"/var/log/$unit" 2>&1
+)
 
 stop() {
   touch "/run/$unit/stop" 2>/dev/null || return 0
