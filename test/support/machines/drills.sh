@@ -3,7 +3,7 @@
 PS4='+ $SECONDS s: '
 healthy() { until ringset status >status.txt; do sleep 1; done; }
 # Waits until the drill in the background has printed a text.
-said() { until grep -qs "$1" "$2"; do kill -0 $!; sleep 0.2; done; }
+said() { until grep -qs "$1" "$2"; do kill -0 $! || { cat "$2"; exit 1; }; sleep 1; done; }
 
 echo '== Deploy'
 ringset deploy init --hosts a.example.com,b.example.com,c.example.com \
@@ -15,9 +15,6 @@ ringset deploy install
 export RINGSET_DATA=deploy RINGSET_CONNECT=a.example.com:7011,b.example.com:7011,c.example.com:7011
 healthy
 ringset chaos list --attach >before.txt
-
-# As in a temporary cluster, the test users must not wait for the processor behind the nodes.
-renice -n -5 $$
 
 echo '== Pull a cable'
 ringset chaos run observe --attach --report observe 2>observe.txt &
