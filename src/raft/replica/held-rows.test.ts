@@ -125,6 +125,16 @@ describe('rows that are held', () => {
     expect(bench.stored.get('row')?.toString()).toBe('r')
   })
 
+  it('that replace a deleted row wait for their index, because a replay reads the old one', () => {
+    const bench = new Bench()
+    bench.stored.set('m0', Buffer.from('old'))
+    bench.applied = 1
+    bench.held.delete('m0')
+    for (let i = 0; i <= 128; i++) bench.held.add(`m${i}`, Buffer.from('new'))
+    bench.write()
+    expect([bench.stored.get('m0')?.toString(), bench.text('m0')]).toEqual(['old', 'new'])
+  })
+
   it('are written before there are too many, and with any urgent write', () => {
     const bench = new Bench()
     bench.applied = 1

@@ -91,8 +91,11 @@ export class HeldRows implements Rows {
 
   add(key: string, value: Buffer): void {
     this.#ahead.delete(key)
-    // A pending deletion must not remove the new row.
-    this.#changed.delete(key)
+    // After a crash, the earlier entries are applied again, and must find the earlier row.
+    if (this.#changed.has(key)) {
+      this.#changed.set(key, value)
+      return
+    }
     this.#added.set(key, value)
     this.#addedBytes += value.length
   }
