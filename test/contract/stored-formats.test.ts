@@ -393,6 +393,20 @@ routerScript.push(
 )
 
 routerScript.push(step('markLeftGroups', { ...ann, left: [team] }))
+routerScript.push(
+  step('writeRecords', {
+    ...home,
+    owner: 'ann',
+    id: 78,
+    changes: [
+      {
+        key: 'u/local-a/',
+        version: 0,
+        content: { value: Buffer.from('1'), dueAtMs: 0, isTask: false }
+      }
+    ]
+  })
+)
 
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
