@@ -49,6 +49,10 @@ copy_certificate ringset-proxy proxy
 if [ -d store ]; then
   add_user ringset-store
   copy_folder ringset-store store
+  # SeaweedFS does not sync its writes. New files inherit this attribute, with which the kernel does.
+  install -d -m 700 -o ringset-store -g ringset-store /var/lib/ringset-store
+  chattr +S /var/lib/ringset-store 2>/dev/null ||
+    echo 'warning: `chattr +S /var/lib/ringset-store` has failed, so a power failure can lose the newest files' >&2
 fi
 
 # With these links, commands need only `--data /var/lib/ringset`.

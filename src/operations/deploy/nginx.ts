@@ -36,6 +36,14 @@ function listenLines(port: string | number, rest = ''): string {
   return `    listen ${port}${rest};\n    listen [::]:${port}${rest};`
 }
 
+/**
+ * nginx avoids a server for 10 s after a failure. If that has hit all, it uses the second lines.
+ */
+function serverLines(host: string, port: number): string {
+  const server = `    server ${hostPort(host, port)}`
+  return `${server};\n${server} backup max_fails=0;`
+}
+
 function nginxFile(
   { entry, nodes, limits, presence }: ClusterConfig,
   options: ProxyOptions
@@ -47,8 +55,8 @@ function nginxFile(
   const gateways: string[] = []
   for (const { host, roles } of nodes) {
     for (const role of roles) {
-      if (role.role === 'entry') entries.push(`    server ${hostPort(host, role.httpPort)};`)
-      if (role.role === 'api') apis.push(`    server ${hostPort(host, role.httpPort)};`)
+      if (role.role === 'entry') entries.push(serverLines(host, role.httpPort))
+      if (role.role === 'api') apis.push(serverLines(host, role.httpPort))
       if (role.role !== 'transfer' || role.wsPort === undefined) continue
       const path = `${gatewayPath}${role.id}`
       if (!role.wsAddress?.endsWith(path)) {

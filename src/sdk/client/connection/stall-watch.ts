@@ -7,6 +7,8 @@ const signOfLifeMs = 400
 const slowBytesPerMs = 4
 /** If the comparison takes longer, the network is slow, and silence proves nothing. */
 const comparisonMs = 1_000
+/** Between two comparisons. Their handshakes must not add to an overload of all gateways. */
+const pauseMs = 10_000
 
 export interface StallPorts {
   send(sent: Packet): void
@@ -30,6 +32,7 @@ export class StallWatch {
   #hasCaughtUp = false
   /** Size of the largest recent message. */
   #bodyBytes = 0
+  #comparesAtMs = 0
   #timer: ReturnType<typeof setTimeout> | undefined
   #endComparison: (() => void) | undefined
 
@@ -65,6 +68,11 @@ export class StallWatch {
 
   #compare(): void {
     const startMs = performance.now()
+    if (startMs < this.#comparesAtMs) {
+      this.stop()
+      return
+    }
+    this.#comparesAtMs = startMs + pauseMs
     // One address may stand for several gateways, or only this connection may be broken.
     const gateways = this.#others.length > 0 ? this.#others : [this.#address]
     const first = Math.floor(Math.random() * gateways.length)
