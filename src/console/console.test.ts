@@ -71,6 +71,15 @@ describe('the verdict', () => {
     expect(verdictOf(sampleOf(3, [2, 3])).service).toBe('Users are not served')
   })
 
+  it('warns if scheduled backups have stopped', () => {
+    const sample = sampleOf(1)
+    const { metrics } = sample.nodes[0]!.status!
+    Object.assign(metrics, { backup_scheduled: 1 })
+    expect(verdictOf(sample).warnings).toEqual([])
+    Object.assign(metrics, { backup_last_success_timestamp_seconds: 1 })
+    expect(verdictOf(sample).warnings).toEqual([expect.stringContaining('no backup')])
+  })
+
   it('does not count a replica in quarantine', () => {
     const sample = sampleOf(3)
     Object.assign(sample.nodes[2]!.status!.routers[0]!.raft!, { quarantined: true })

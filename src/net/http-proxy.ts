@@ -99,7 +99,7 @@ function toProxy(proxy: URL, headers: object): RequestOptions {
 }
 
 /** TLS inside a tunnel of CONNECT (RFC 9110, 9.3.6). */
-class TunnelAgent extends HttpsAgent {
+export class TunnelAgent extends HttpsAgent {
   readonly #proxy: URL
 
   constructor(proxy: URL) {

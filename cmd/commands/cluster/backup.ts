@@ -268,6 +268,9 @@ async function runCreate(directory: string, options: CreateOptions): Promise<voi
 }
 
 async function runVerify(directory: string, { json }: JsonOptions): Promise<void> {
+  if (existsSync(join(directory, 'backups'))) {
+    throw new RingsetError('USAGE', 'for a repository, `ringset backup fetch` verifies a backup')
+  }
   const { manifest } = (await verifyBackup(directory)).reader
   mustHaveFiles(manifest)
   const verdict = exclusionsOf(manifest).length === 0 ? 'complete and undamaged' : 'undamaged'
@@ -302,6 +305,9 @@ async function runRestore(directory: string, options: RestoreOptions): Promise<v
   print('It is a trial, which changes no other system. When it runs, put it into')
   print(`production with: ${withProgram(`ringset takeover --from ${directory} --data ${data}`)}`)
   if (node !== undefined) return print('Restore the other nodes with the same id, then start all.')
+  if (existsSync(join(data, 'machines'))) {
+    return print('Copy the data to the machines before you install: see docs/operate/backup.md.')
+  }
   print(`Start it on this machine with: ${withProgram(`ringset up --data ${data}`)}`)
   print('For several machines, see docs/operate/backup.md.')
 }

@@ -1,3 +1,5 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
@@ -30,7 +32,10 @@ export function configureAutoscale(command: Command): void {
     .option('-c, --config <file>', 'configuration file, for a cluster that `up` did not start')
     .option('--credential <file>', 'credential file for --config (default: the one in --data)')
   withExample(withJson(withData(command)), 'ringset autoscale', 'ringset autoscale --apply')
-  command.action((options: Options) => new Autoscaler(options).run())
+  command.action((options: Options) => {
+    const deployed = join(options.data, 'cluster.yaml')
+    return new Autoscaler(existsSync(deployed) ? { config: deployed, ...options } : options).run()
+  })
 }
 
 class Autoscaler {

@@ -1,3 +1,4 @@
+import { bech32 } from '@scure/base'
 import { z } from 'zod'
 import { count, file, line, listOf, text } from './fields.ts'
 
@@ -10,9 +11,13 @@ const kept = (initial: number, period: string) =>
     }
   )
 
-const recipient = z.string().regex(/^age1[a-z0-9]{58}$/, { error: 'must be a public key of age' })
+const recipient = z
+  .string()
+  .refine(key => /^age1\w{58}$/.test(key) && bech32.decodeUnsafe(key) !== undefined, {
+    error: 'must be a public key of age, without a typing error'
+  })
 
-/** For `ringset backup run`. The nodes do not use it. */
+/** For `ringset backup run`. */
 export const backup = z.strictObject({
   to: line(1_000, {
     about:

@@ -28,6 +28,7 @@ export class BackupHandler {
     this.#parts = parts
     this.#roles = roles
     this.#lastBackupFile = lastBackupFile
+    if (parts.config.backup.to !== undefined) parts.metrics.gauge('backup_scheduled', 1)
     this.#showLastBackup(Number(textOf(lastBackupFile)) || 0)
   }
 

@@ -10,6 +10,8 @@ import { calculateJwkThumbprint } from 'jose'
 import { RingsetError, reasonOf } from '../../base/errors.ts'
 import { readCredential } from '../../config/secrets.ts'
 import { textOf } from '../../config/text-of.ts'
+import { outboundFetch } from '../../net/http-client.ts'
+import { proxyFor, TunnelAgent } from '../../net/http-proxy.ts'
 import { installed, pathsOf, type Setup, write } from './deploy-folder.ts'
 import { isTrial } from './public-certificate.ts'
 
@@ -66,7 +68,13 @@ export async function renewCertificate(
 }
 
 async function order({ server, email, name, key: accountKey }: Account): Promise<string> {
-  const { Client, crypto } = (await import('acme-client')).default
+  // The library hides the reason of a request without an answer.
+  await outboundFetch(server, {}).catch(cause => {
+    throw new Error(`this machine cannot reach that server: ${reasonOf(cause)}`)
+  })
+  const { Client, crypto, axios } = (await import('acme-client')).default
+  const proxy = proxyFor(new URL(server))
+  Object.assign(axios.defaults, { proxy: false, httpsAgent: proxy && new TunnelAgent(proxy) })
   const key = newKey()
   const [, csr] = await crypto.createCsr({ altNames: [name] }, key)
   const nothing = async () => {}

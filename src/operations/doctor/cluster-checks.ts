@@ -13,7 +13,7 @@ import {
 import { foreignTables, type IssuedTable } from '../../services/control/issued-tables.ts'
 import { behindEntriesMax, problemsOf } from '../../services/control/problems.ts'
 import { clientPorts, relayChecks } from './client-checks.ts'
-import { modeChecks } from './copy-checks.ts'
+import { backupChecks, modeChecks } from './copy-checks.ts'
 import { deletionChecks } from './deletion-checks.ts'
 import { type Finding, fail, type Level, ok, orOk, warn } from './finding.ts'
 import { spaceFinding } from './machine-checks.ts'
@@ -74,6 +74,7 @@ export function clusterChecks(
     ...disks(sample, config),
     ...damage(sample),
     ...settings(sample),
+    ...backupChecks(sample),
     ...deletionChecks(sample),
     ...sinkChecks(sample),
     clockSkew(clocks),
@@ -98,6 +99,7 @@ export function attentionOf(sample: ClusterSample): Attention {
     ...clientPorts(sample).filter(({ level }) => level === 'fail'),
     ...nodeKeys(sample),
     ...settings(sample),
+    ...backupChecks(sample),
     ...deletionChecks(sample),
     ...sinkChecks(sample),
     ...relayChecks(sample),

@@ -48,3 +48,17 @@ export function modeChecks({ table }: ClusterSample): Finding[] {
   const remedy = 'send its users to the other cluster and stop it, or run `ringset takeover` here'
   return [fail('mode', text, remedy)]
 }
+
+/** Only for a cluster with `backup.to`. Before its first backup, the time counts from its start. */
+export function backupChecks({ nodes }: ClusterSample): Finding[] {
+  const all = nodes.flatMap(({ status }) => status ?? [])
+  if (!all.some(({ metrics }) => metrics.backup_scheduled)) return []
+  const seconds = Math.max(
+    ...all.map(one => one.metrics.backup_last_success_timestamp_seconds ?? 0)
+  )
+  const ageMs =
+    seconds > 0 ? Date.now() - 1_000 * seconds : Math.max(...all.map(one => one.uptimeMs))
+  if (ageMs < 26 * 3_600_000) return []
+  const remedy = 'read `journalctl -u ringset-backup`, or run `ringset backup run`'
+  return [warn('backups', 'there is no backup from the last 26 hours', remedy)]
+}

@@ -174,7 +174,7 @@ async function notesOf(
   const notes: string[] = []
   for (const host of remove) {
     notes.push(
-      `${name} must no longer lead to ${host}. Its data stays on its disk: switch it off and erase it.`
+      `${name} must no longer lead to ${host}. Its data stays on its disk: switch it off, keep any backups that are there, and erase it.`
     )
   }
   if (add.length > 0) notes.push(`At the end, let ${name} lead to ${add.join(', ')} too.`)

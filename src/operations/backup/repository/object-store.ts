@@ -1,4 +1,13 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmdirSync,
+  rmSync,
+  statSync
+} from 'node:fs'
+import { lchown } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { AwsV4Signer } from 'aws4fetch'
@@ -46,6 +55,7 @@ function folderStore(root: string, reserveBytes: number): ObjectStore {
       await mustHaveRoom(root, reserveBytes + content.length)
       const made = mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
       replaceFile(path, content)
+      if (process.getuid?.() === 0) await giveToOwner(root, name)
       if (made === undefined) return
       for (let at = dirname(name); at !== '.'; at = dirname(at)) syncFolder(join(root, dirname(at)))
     },
@@ -64,6 +74,13 @@ function folderStore(root: string, reserveBytes: number): ObjectStore {
       }
     }
   }
+}
+
+/** A run as root must not lock out the user of the timer. Some shared folders refuse this. */
+async function giveToOwner(root: string, name: string): Promise<void> {
+  const { uid, gid } = statSync(root)
+  for (let at = name; at !== '.'; at = dirname(at))
+    await lchown(join(root, at), uid, gid).catch(() => {})
 }
 
 class Bucket implements ObjectStore {

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { chownSync, mkdtempSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
@@ -18,6 +18,7 @@ it('keeps the newest backup of each period, also after one with a wrong time', (
 it('spares other clusters, and all files while another run is unfinished', async () => {
   const to = mkdtempSync(join(tmpdir(), 'ringset-repository-'))
   onTestFinished(() => rmSync(to, { recursive: true }))
+  if (process.getuid!() === 0) chownSync(to, 65_534, 65_534)
   const settings = backup.parse({ to, keepLast: 1, keepDaily: 0, keepWeekly: 0 })
   const repository = new Repository(openObjectStore(settings))
   const file = 'files/aa/plain/unused.0'
@@ -28,6 +29,7 @@ it('spares other clusters, and all files while another run is unfinished', async
     return (await prune(repository, { name, atMs, clusterId }, [file], settings)).length
   }
   await add(1, 'bb')
+  expect(statSync(join(to, 'backups')).uid).toBe(statSync(to).uid)
   await repository.store.put(file, Buffer.alloc(1))
   await repository.store.put(
     `backups/${backupName(Date.UTC(2026, 0, 1), 'aa')}/started`,
@@ -36,4 +38,8 @@ it('spares other clusters, and all files while another run is unfinished', async
   expect([await add(2, 'aa'), await repository.store.get(file)]).toEqual([0, Buffer.alloc(1)])
   expect([await add(9, 'aa'), await repository.store.get(file)]).toEqual([2, undefined])
   expect((await repository.backups()).map(({ clusterId }) => clusterId)).toEqual(['aa', 'bb'])
+})
+
+it('refuses a mistyped recipient before the first backup', () => {
+  expect(backup.safeParse({ recipients: [`age1${'q'.repeat(58)}`] }).success).toBe(false)
 })
