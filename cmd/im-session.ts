@@ -9,7 +9,7 @@ import { claimDevice } from './device.ts'
 import type { TargetOptions } from './options.ts'
 import { resetText } from './output/message-text.ts'
 import { note } from './output/terminal.ts'
-import { openTarget, withControl } from './target.ts'
+import { lookUpUser, openTarget, withControl } from './target.ts'
 
 const tokenSeconds = 3600
 const connectTimeoutMs = 10_000
@@ -103,7 +103,7 @@ export async function entryPointsOf(control: ClusterControl): Promise<string[] |
 
 /** Addresses of the gateways of the user's set. Throws SET_UNAVAILABLE when none is up. */
 async function gatewaysOf(control: ClusterControl, uid: string): Promise<string[]> {
-  const { set } = await control.any(({ calls }) => calls.route({ uid }))
+  const { set } = await lookUpUser(control, uid)
   const table = await control.any(node => node.table())
   const transfers = table.sets.find(({ id }) => id === set)?.transfers ?? []
   const addresses = transfers

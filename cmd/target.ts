@@ -56,3 +56,10 @@ export function withApi<T>(
 ): Promise<T> {
   return withControl(options, control => work(control.api))
 }
+
+/** The route and the state of a user. Throws SET_UNAVAILABLE. */
+export async function lookUpUser(control: ClusterControl, uid: string) {
+  const route = await control.any(({ calls }) => calls.route({ uid }))
+  if (route.unavailable) throw new RingsetError('SET_UNAVAILABLE', `set ${route.set} is down`)
+  return route
+}

@@ -1,5 +1,5 @@
 name: set-down
-proves: The outage of a whole set affects only its own users. Messages to them arrive later.
+proves: The outage of a whole set affects only its own users and conversations. Their messages arrive later.
 seconds: 70
 leastSeconds: 70
 workload: { messagesPerSecond: 400 }

@@ -109,7 +109,11 @@ export function printReport(report: ChaosReport, isVerbose: boolean): void {
   const rows = Object.entries(recoveryMs).map(([action, measured]) => {
     const times = timesOf(measured)
     // Without units and spaces, the table fits into 80 columns.
-    const cells = times.map(one => halfAndMost(one).replaceAll(/ |ms/g, ''))
+    const cells = times.map(one =>
+      halfAndMost(one)
+        .replaceAll(/ |ms/g, '')
+        .replace(/^(\d+)\/\1$/, '$1')
+    )
     return [action, Math.max(...times.map(({ count }) => count)), ...cells]
   })
   if (rows.length > 0) {

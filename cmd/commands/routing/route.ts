@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import type { ResponseOf } from '../../../src/services/control/control-source.ts'
+import { exitCodes } from '../../failure.ts'
 import { type ClusterOptions, withCluster } from '../../options.ts'
 import { paint, print, printJson, tableLines } from '../../output/terminal.ts'
 import { withControl } from '../../target.ts'
@@ -14,6 +15,7 @@ async function route(uid: string, options: ClusterOptions): Promise<void> {
   const answer = await withControl(options, control =>
     control.any(({ calls }) => calls.route({ uid }))
   )
+  if (answer.unavailable) process.exitCode = exitCodes.degraded
   if (options.json) printJson(answer)
   else describe(answer)
 }
@@ -33,7 +35,8 @@ function describe(answer: ResponseOf<'route'>): void {
     new Date(device.sinceMs).toISOString()
   ])
   const head = ['device', 'class', 'transfer', 'connection', 'since']
-  for (const line of rows.length === 0 ? ['offline'] : tableLines(head, rows)) print(line)
+  const absence = answer.unavailable ? `set ${set} is down: the devices are unknown` : 'offline'
+  for (const line of rows.length === 0 ? [absence] : tableLines(head, rows)) print(line)
 }
 
 function servedText({ version, rule, logics, asRuled }: ResponseOf<'route'>): string {

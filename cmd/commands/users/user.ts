@@ -4,7 +4,7 @@ import type { UserChange } from '../../../src/protocol/packets/layouts.ts'
 import type { ResponseOf } from '../../../src/services/control/control-source.ts'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'
-import { withApi, withControl } from '../../target.ts'
+import { lookUpUser, withApi, withControl } from '../../target.ts'
 import { addAccountCommands } from './user-accounts.ts'
 import { addUserDataCommands, type UidOptions } from './user-data.ts'
 import { addTraceCommand } from './user-trace.ts'
@@ -84,9 +84,7 @@ function changeText(
 }
 
 async function showUser(uid: string, options: ClusterOptions): Promise<void> {
-  const route = await withControl(options, control =>
-    control.any(({ calls }) => calls.route({ uid }))
-  )
+  const route = await withControl(options, control => lookUpUser(control, uid))
   const { set, online, bannedSinceMs, notBeforeMs } = route
   const banned = bannedSinceMs > 0
   const bannedSince = banned ? new Date(bannedSinceMs).toISOString() : null
@@ -102,9 +100,7 @@ function onlineText({ online }: ResponseOf<'route'>): string {
 }
 
 async function listDevices(uid: string, options: ClusterOptions): Promise<void> {
-  const { set, online } = await withControl(options, control =>
-    control.any(({ calls }) => calls.route({ uid }))
-  )
+  const { set, online } = await withControl(options, control => lookUpUser(control, uid))
   if (options.json) {
     printJson({ uid, set, devices: online })
     return

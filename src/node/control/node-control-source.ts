@@ -114,12 +114,16 @@ async function routeOf(parts: NodeParts, handler: RouteHandler, uid: string) {
   const view = parts.keeper.view()
   const route = explainRoute(view, uid)
   const { setId } = route
-  const { routes, bannedSinceMs, notBeforeMs } = await handler.lookup(uid)
+  const user = await handler.lookup(uid).catch(error => {
+    if (error.code !== 'SET_UNAVAILABLE') throw error
+  })
+  const { routes = [], bannedSinceMs = 0, notBeforeMs = 0 } = user || {}
   const leader = view
     .set(setId)
     ?.routers.find(({ replicaId }) => replicaId === handler.leaderOf(setId))
   return {
     uid,
+    ...(!user && { unavailable: true }),
     slot: route.slot,
     slotCount: route.slotCount,
     slotEpoch: route.slotEpoch,

@@ -209,6 +209,9 @@ describe.each([sets, sets.toReversed()])('while %s is down, users of %s', (down,
     expect([uidsOf(profiles), isPartial]).toEqual([expect.arrayContaining([ann, bob]), true])
     expect((await directory.search('absent')).isPartial).toBe(true)
     await expect(directory.update({ handle: absent })).rejects.toMatchObject(unavailable)
+    await expect
+      .poll(async () => (await cli.run('route', absent)).stdout, soon)
+      .toContain(`set ${down} is down`)
   })
 
   it('use files, push, MQTT and the search', async () => {

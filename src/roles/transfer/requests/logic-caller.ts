@@ -153,7 +153,8 @@ export class LogicCaller {
       nowMs + deadlineMs,
       onDone as (result: LogicResult<LogicRequest>) => void
     )
-    call.lateAtMs = nowMs + servedWithinMs
+    // The failure of another set must not count against this one.
+    if (set === this.#sets.get(this.#options.setId)) call.lateAtMs = nowMs + servedWithinMs
     this.#calls.add(call)
     quota.pending++
     this.#hold(quota, bytes)

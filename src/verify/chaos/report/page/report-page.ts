@@ -61,7 +61,7 @@ function factList(report: ChaosReport): Markup {
     ['slots sealed for', halfAndMost(report.sealedMs)],
     ['reconnected to a gateway after', halfAndMost(report.usersBackMs)],
     ['lookups returned a dead gateway for', halfAndMost(report.wrongOnlineMs)],
-    ['failed operations', failed.join(', ') || 'none'],
+    ['errors of messages and back ends', failed.join(', ') || 'none'],
     ['processors', processors === null ? 'unknown' : useText(processors)],
     ['history checked', `${grouped(historyLines)} lines`]
   ]
