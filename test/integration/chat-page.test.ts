@@ -385,8 +385,15 @@ describe('the chat page', () => {
 
   it('continues in a new tab without a sign-in, until the user signs out there', async () => {
     const tab = await bobPage.context().newPage()
+    const failures: string[] = []
+    tab.on('pageerror', error => failures.push(`${error}`))
+    tab.on('requestfailed', one => failures.push(`${one.url()}: ${one.failure()?.errorText}`))
     await tab.goto(url)
-    await openSettings(tab, 'Sign out')
+    await openSettings(tab, 'Sign out').catch(async cause => {
+      throw new Error(`the tab shows "${await tab.textContent('body')}" after [${failures}]`, {
+        cause
+      })
+    })
     await bobPage.getByText('You have been signed out').waitFor()
     await bobPage.reload()
     await bobPage.getByLabel('Name').waitFor()
