@@ -31,10 +31,7 @@ beforeAll(async () => {
     mail: { url: mail.url, from: 'Chat <chat@example.com>' },
     events: {
       keepMs: 3_600_000,
-      sinks: [
-        { ...sink, id: 'plain' },
-        { ...sink, id: 'texts', table: 'texts', texts: true }
-      ]
+      sinks: [{ ...sink, id: 'plain' }]
     }
   })
   cli = new CommandLine(test.directory, test.directory)
@@ -68,9 +65,9 @@ it('ClickHouse counts each event once, after a crash and a replay, through the p
   const [users, volume] = await Promise.all([...queries].map(([, sql]) => clickHouse.query(sql!)))
   expect(users).toMatch(/^[\d-]{10}\t1\b/)
   expect(volume).toMatch(/^[\d-]{10}\t2\t0\t0$/)
-  const wrong = "SELECT count() FROM ringset_events WHERE text != '' OR abs(now() - time) > 3000"
+  const wrong = 'SELECT count() FROM ringset_events WHERE abs(now() - time) > 3000'
   expect(await clickHouse.query(wrong)).toBe('0')
-  await expect.poll(() => clickHouse.query('SELECT text FROM texts'), patiently).toContain('秘密')
+  expect(await clickHouse.query('SELECT * FROM ringset_events')).not.toMatch(/秘密|second/)
   expect(proxy.log).toContain('POST http://0.0.0.0:')
 })
 

@@ -1,16 +1,5 @@
 import { z } from 'zod'
-import {
-  count,
-  file,
-  id,
-  line,
-  listOf,
-  milliseconds,
-  settable,
-  text,
-  word,
-  yesOrNo
-} from './fields.ts'
+import { count, file, id, line, listOf, milliseconds, settable, text, word } from './fields.ts'
 
 const dayMs = 86_400_000
 
@@ -54,10 +43,6 @@ const sink = z.strictObject({
     about:
       'For ClickHouse: `TABLE` or `DATABASE.TABLE`. The table is created if it does not exist.',
     tradeOff: 'Each cluster needs its own.'
-  }),
-  texts: yesOrNo(false, {
-    about: 'For ClickHouse: also store the texts of messages.',
-    tradeOff: 'Recalls, retention and erasure do not delete them there.'
   }),
   types: listOf(z.string().max(64), 32, {
     about: 'Filter: a [type of events](../build/events.md#types), or a family such as `message.*`.',

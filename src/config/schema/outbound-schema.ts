@@ -33,6 +33,6 @@ export const mail = z.strictObject({
   }),
   allowPlaintext: yesOrNo(false, {
     about: 'Send without TLS. A server on loopback never needs STARTTLS.',
-    tradeOff: 'Whoever reads a link on the network can take its account.'
+    tradeOff: 'An attacker who intercepts the mail can use its link to take over the account.'
   })
 })

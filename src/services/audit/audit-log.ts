@@ -169,7 +169,7 @@ export class AuditLog {
 
 type Source = (after?: string) => Promise<FoundPage<AuditEntry>>
 
-/** At least `limit` different entries, if there are so many. */
+/** Returns at least `limit` distinct entries, or all if fewer exist. */
 async function pagesOf(source: Source, limit: number): Promise<FoundPage<AuditEntry>[]> {
   const pages: FoundPage<AuditEntry>[] = []
   const keys = new Set<string>()

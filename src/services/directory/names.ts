@@ -126,7 +126,7 @@ export function handlesFor({ uid, name, userName }: NameHints): string[] {
       .map(text => cut(text.replace(/([._-])[._-]+/g, '$1'), nameLimits.handle - suffixLength))
       .map(text => text.replace(/^[._-]|[._-]$/g, ''))
       .find(text => handleFault(text) === undefined) ?? 'user'
-  // So many, because the claims of most of them may be in sets that are down.
+  // Extra candidates are needed, because most may belong to unavailable sets.
   const digits = [2, 3, 4, ...Array<number>(32).fill(suffixLength)]
   const numbers = [2, 3, ...digits.map(n => randomInt(10 ** (n - 1), 10 ** n))]
   return [stem, ...numbers.map(number => `${stem}${number}`)]

@@ -9,7 +9,7 @@ import { type Delivery, deliveryOf, type Sink, selected } from './sink.ts'
 /** A repeated event has the same key, so the engine keeps one row of it. */
 const definition = `(
   id String, time DateTime('UTC'), type String, uid String, conversation String, group_id String,
-  msgid UInt64, content_type String, files UInt16, missed UInt64, text String
+  msgid UInt64, content_type String, files UInt16, missed UInt64
 ) ENGINE = ReplacingMergeTree() PARTITION BY toYYYYMM(time) ORDER BY (time, id)`
 
 /** Inserts one row for each event into ClickHouse, by HTTP: see docs/build/analysis.md. */
@@ -38,8 +38,8 @@ export class ClickHouseSink implements Sink {
   }
 
   async #insert(events: readonly PublicEvent[]): Promise<void> {
-    const { table, texts } = this.#config
-    const rows = events.map(event => JSON.stringify(rowOf(event, texts)))
+    const { table } = this.#config
+    const rows = events.map(event => JSON.stringify(rowOf(event)))
     try {
       if (!this.#hasTable) await this.#ensureTable()
       await this.#query(`INSERT INTO ${table} FORMAT JSONEachRow\n${rows.join('\n')}`, /^$/)
@@ -70,7 +70,7 @@ export class ClickHouseSink implements Sink {
   }
 }
 
-function rowOf({ id, type, timestamp, data }: PublicEvent, withText: boolean): object {
+function rowOf({ id, type, timestamp, data }: PublicEvent): object {
   return {
     id,
     time: timestamp.slice(0, 19).replace('T', ' '),
@@ -81,7 +81,6 @@ function rowOf({ id, type, timestamp, data }: PublicEvent, withText: boolean): o
     msgid: data.msgid,
     content_type: data.contentType,
     files: Array.isArray(data.files) ? data.files.length : 0,
-    missed: data.missed,
-    text: withText && typeof data.text === 'string' ? data.text.toWellFormed() : ''
+    missed: data.missed
   }
 }
