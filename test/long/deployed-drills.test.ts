@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
@@ -9,10 +9,11 @@ import { readText } from '../tidy/files.ts'
 const runSeconds = 900
 
 it(
-  'drills run against three machines with TLS and nginx, and leave no faults or users',
+  'drills run against three machines with systemd, TLS and nginx, and leave no faults or users',
   async () => {
     const folder = mkdtempSync(join(tmpdir(), 'ringset-deployed-drills-'))
     onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
+    writeFileSync(join(folder, 'systemd'), '')
     const script = readText('test/support/machines/drills.sh')
     const { code, stdout, transcript } = await runOnMachines(folder, script, runSeconds)
     console.log(stdout.slice(stdout.indexOf('== Pull')))

@@ -5,6 +5,7 @@
 #
 # A machine has its own network, /etc, /run, /tmp and /var/lib. `ssh`, `sudo`, `systemctl` and
 # `journalctl` are the stand-ins in this folder. The operator trusts FOLDER/public-ca.pem.
+# If the file FOLDER/systemd exists, each machine runs the real systemd instead of the last two.
 set -eu
 repository=$1 node=$2 folder=$3 script=$4 seconds=$5
 machines=()
@@ -21,6 +22,15 @@ ln -s /mnt/ringset/dist/bin/ringset.js /mnt/bin/ringset
 for name in ssh sudo systemctl journalctl; do
   install -m 755 "/mnt/ringset/test/support/machines/$name.sh" "/mnt/bin/$name"
 done
+init='sleep infinity'
+if [[ -e $folder/systemd ]]; then
+  rm /mnt/bin/{systemctl,journalctl}
+  init='unshare --pid --ipc --uts --cgroup --kill-child --mount-proc sh /mnt/ringset/test/support/machines/boot.sh'
+  mkdir /mnt/cgroups
+  mount -t cgroup2 world /mnt/cgroups
+  cgroups=$(mktemp -d /mnt/cgroups/ringset-XXXXXX)
+  trap 'exec 2>/dev/null; echo 1 >$cgroups/cgroup.kill; until find $cgroups -type d -delete; do sleep 0.1; done' EXIT
+fi
 for path in "$folder"/programs/*; do
   [[ -e $path ]] && touch "/mnt/bin/${path##*/}" && mount --bind "$path" "/mnt/bin/${path##*/}"
 done
@@ -53,10 +63,17 @@ for entry in "${machines[@]}"; do
     mount --bind $home/lib /var/lib
     for path in /run /tmp /var/log; do mount -t tmpfs machine \$path; done
     mkdir -p /etc/systemd/system
+    ${cgroups:+mkdir $cgroups/$name; echo 0 >$cgroups/$name/cgroup.procs}
     echo >$home/ready
-    exec sleep infinity" &
+    exec $init" &
   echo $! >"$home/pid"
   read -r -t 20 <>"$home/ready"
+  if [[ -e $folder/systemd ]]; then
+    until pgrep --parent $! >"$home/pid" && ssh "$name.example.com" systemctl --quiet is-active multi-user.target 2>/dev/null; do
+      kill -0 $!
+      sleep 0.1
+    done
+  fi
   ip link add "port-$name" type veth peer name eth0 netns "$(<"$home/pid")"
   ip link set "port-$name" master switch up
   ssh "$name.example.com" "ip link set lo up; ip address add 10.99.0.${entry%:*}/24 dev eth0; ip link set eth0 up"
@@ -67,7 +84,7 @@ mount --bind /mnt/hosts /etc/hosts
 export NODE_EXTRA_CA_CERTS=/mnt/operator/public-ca.pem CURL_CA_BUNDLE=/mnt/operator/public-ca.pem
 status=0
 timeout --foreground "$seconds" bash -eux -o pipefail "$script" || status=$?
-((status == 0)) || for home in /mnt/machines/*.com; do ssh "${home##*/}" 'tail -n 15 /var/log/*.service'; done >&2
+((status == 0)) || for home in /mnt/machines/*.com; do ssh "${home##*/}" 'tail -n 15 /var/log/*.service || journalctl -n 30'; done >&2
 # The test deletes the folder, possibly as another user.
 chown -hR --reference=/mnt/operator /mnt/operator
 exit "$status"
