@@ -407,6 +407,8 @@ routerScript.push(
     ]
   })
 )
+routerScript.push(step('buildOrder', { ...ann, count: 9 }))
+routerScript.push(step('postponeRooms', { ...ann, beginsAtMs: 0, slots: [3, 4] }))
 
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {

@@ -371,7 +371,7 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   USER_DATA_OK: {
     privacy: { version: 1, firstMessage: 'request', groupAdds: 'everyone', blocked: ['eve'] },
     visible: true,
-    erasure: { isRunning: true, conversations: 3, finishedAtMs: 0 },
+    erasure: { isRunning: true, conversations: 3, finishedAtMs: 0, isPartial: true },
     conversations: [{ session, state: readState }]
   },
   ERASE: { uid, session, from: 1, inArchive: false },

@@ -6,6 +6,7 @@ import { RingsetError } from '../../../src/base/errors.ts'
 import { visibleJson } from '../../../src/base/visible-json.ts'
 import type { ApiCalls } from '../../../src/net/rpc/api-calls.ts'
 import { checkUid } from '../../../src/protocol/session.ts'
+import { exitCodes } from '../../failure.ts'
 import { type ClusterOptions, withCluster } from '../../options.ts'
 import { clean, note, print, printJson } from '../../output/terminal.ts'
 import { withApi } from '../../target.ts'
@@ -46,17 +47,25 @@ async function printExport(api: ApiCalls, uid: string, { exact }: UidOptions): P
   const exportedAt = new Date().toISOString()
   const head = { format: 'ringset-user-export', version: 1, exportedAt, user: page.user }
   await write(visibleJson(head).slice(0, -1))
+  let isPartial = false
   const lists = ['conversations', 'messages', 'roomMessages'] as const
   for (const [i, name] of lists.entries()) {
     await write(`,\n"${name}":[`)
     for (let count = 0; ; page = await api.exportUser({ uid, pageToken: page.nextPageToken })) {
       await write(page[name].map(one => `${count++ > 0 ? ',' : ''}\n${visibleJson(one)}`).join(''))
+      isPartial ||= page.isPartial
       const hasLaterList = lists.slice(i + 1).some(later => page[later].length > 0)
       if (hasLaterList || page.nextPageToken === undefined) break
     }
     await write('\n]')
   }
-  await write('}\n')
+  await write(`,\n"isPartial":${isPartial}}\n`)
+  if (isPartial) notePartial('the export lacks its rooms; repeat it when the set is back')
+}
+
+function notePartial(effect: string): void {
+  note(`a set is down: ${effect}`)
+  process.exitCode = exitCodes.degraded
 }
 
 async function erase(uid: string, options: EraseOptions): Promise<void> {
@@ -65,7 +74,7 @@ async function erase(uid: string, options: EraseOptions): Promise<void> {
     const text = `this erases all messages of ${clean(uid)} and cannot be undone; add --yes`
     throw new RingsetError('USAGE', text)
   }
-  const { state, finishedAtMs } = await withApi(options, async api => {
+  const { state, finishedAtMs, isPartial } = await withApi(options, async api => {
     let erasure = await api.eraseUser({ uid, exact: options.exact })
     if (!options.json) note(`${clean(uid)} is banned; the erasure continues if this command ends`)
     for (let polls = 1; options.wait && erasure.state === 'running'; polls++) {
@@ -77,6 +86,7 @@ async function erase(uid: string, options: EraseOptions): Promise<void> {
     return erasure
   })
   const erasedAt = state === 'finished' ? new Date(finishedAtMs!).toISOString() : null
-  if (options.json) printJson({ uid, state, erasedAt })
+  if (options.json) printJson({ uid, state, erasedAt, isPartial })
   else print(`${clean(uid)} ${state === 'finished' ? 'is erased' : 'is being erased'}`)
+  if (isPartial) notePartial('messages that its rooms keep are erased when it is back')
 }

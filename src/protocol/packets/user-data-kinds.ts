@@ -1,4 +1,15 @@
-import { bool, list, optional, record, struct, text, u16, uint, uintTo } from '../../base/fields.ts'
+import {
+  added,
+  bool,
+  list,
+  optional,
+  record,
+  struct,
+  text,
+  u16,
+  uint,
+  uintTo
+} from '../../base/fields.ts'
 import { privacy } from './conversation-layouts.ts'
 import { groupRole } from './group-layouts.ts'
 import { request } from './kind.ts'
@@ -27,8 +38,16 @@ const fromUsers = { ...fromBackEnds, gateways: true, users: true } as const
 const place = text(hardLimits.sessionBytes + 40)
 const rowKey = text(hardLimits.rowKeyBytes)
 
-/** `conversations`: how many of them are done. `finishedAtMs`: of the last erasure; 0 for none. */
-const erasure = record({ isRunning: bool(), conversations: uint(), finishedAtMs: uint() })
+/**
+ * `conversations`: how many of them are done. `finishedAtMs`: of the last erasure; 0 for none.
+ * `isPartial`: the rooms of a set that was down are left.
+ */
+const erasure = record({
+  isRunning: bool(),
+  conversations: uint(),
+  finishedAtMs: uint(),
+  isPartial: added(bool(), false)
+})
 
 /**
  * Requests that find, export and erase the data of a user: see docs/use/search.md and user-data.md.

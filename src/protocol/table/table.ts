@@ -202,3 +202,10 @@ export function nodesInUse({ arbiters, sets }: RoutingTable): Map<string, string
   const entries = [...arbiters, ...routers, ...all.filter(({ state }) => state !== 'down')]
   return new Map(entries.map(({ nodeId, address }) => [nodeId, address]))
 }
+
+/** A router that has never run is starting, and does not count as failed. */
+export function lacksMajority({ routers }: SetEntry): boolean {
+  const voters = routers.filter(({ role }) => role === 'voter')
+  const failed = voters.filter(({ state, bootId }) => state === 'down' && bootId !== 0)
+  return failed.length > 0 && 2 * failed.length >= voters.length
+}

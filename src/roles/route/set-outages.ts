@@ -1,7 +1,8 @@
 import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
-import type { RoutingTable, SetEntry } from '../../protocol/table/table.ts'
+import type { RoutingTable } from '../../protocol/table/table.ts'
+import { lacksMajority } from '../../protocol/table/table.ts'
 import type { RequestOptions, RouteEnv } from './route-types.ts'
 import { keyInSet } from './set-keys.ts'
 
@@ -76,11 +77,4 @@ export class SetOutages {
       }
     })
   }
-}
-
-/** A router that has never run is starting, and does not count as failed. */
-function lacksMajority({ routers }: SetEntry): boolean {
-  const voters = routers.filter(({ role }) => role === 'voter')
-  const failed = voters.filter(({ state, bootId }) => state === 'down' && bootId !== 0)
-  return failed.length > 0 && 2 * failed.length >= voters.length
 }

@@ -53,6 +53,8 @@ export interface RouterLimits {
   readonly indexedChanges: number
   /** Up to this number, the list and a new device examine all conversations of their user. */
   readonly scannedSessions: number
+  /** A user with more conversations gets a stored order. At least 1. */
+  readonly unorderedSessions: number
   /** Items and bytes of one channel batch, and batches in flight per target set. */
   readonly channelItems: number
   readonly channelBytes: number
@@ -86,6 +88,7 @@ export const defaultRouterLimits: RouterLimits = {
   pageMessages: 1_000,
   indexedChanges: 512 * 1024,
   scannedSessions: 32,
+  unorderedSessions: 512,
   channelItems: 512,
   channelBytes: 512 * 1024,
   channelWindow: 4

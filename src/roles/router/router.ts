@@ -144,6 +144,9 @@ export class Router implements Role {
       },
       unregistered: route => this.#leader.leases.evictions.unregistered(route),
       connectionsChanged: (slot, uid) => this.#leader.delivery.groups.connectionsChanged(slot, uid),
+      indexed: (slot, uid) => {
+        if (this.#ledTerm !== 0) this.#leader.orderBuilder.examine({ slot, uid })
+      },
       membersChanged: ({ session }, uids) => {
         this.#leader.delivery.groups.membersChanged(session, uids)
         this.#leader.notifier.groups.membersChanged(session, uids)

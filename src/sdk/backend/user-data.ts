@@ -46,6 +46,8 @@ export interface Erasure {
   readonly conversations: number
   /** When the last erasure has ended, in ms since 1970. */
   readonly finishedAtMs: number | undefined
+  /** The rooms of a set that is down are left. The cluster erases them when the set is back. */
+  readonly isPartial: boolean
 }
 
 type JsonObject = Readonly<Record<string, unknown>>
@@ -62,6 +64,8 @@ export interface ExportPage {
   readonly conversations: readonly SessionJson[]
   readonly messages: readonly SessionJson[]
   readonly roomMessages: readonly RoomJson[]
+  /** A set is down: its rooms are missing, and its conversations were read from a copy. */
+  readonly isPartial: boolean
   /** Undefined on the last page. */
   readonly next: string | undefined
 }
@@ -96,14 +100,14 @@ export async function exportPage(
   let page: PartPage
   if (name === 'rooms') page = await readRooms(calls, uid, index, position, roomSlots)
   else if (name.endsWith('messages')) {
-    const { messages, place = end } = await readMessages(calls, uid, listed, index, position)
-    page = { messages, place }
+    const { place = end, ...read } = await readMessages(calls, uid, listed, index, position)
+    page = { ...read, place }
   } else page = { conversations: listed.map(one => conversationJson(uid, one)), place: end }
-  const { conversations = [], messages = [], roomMessages = [], place } = page
+  const { conversations = [], messages = [], roomMessages = [], isPartial = false, place } = page
   const nextPart = name === 'rooms' ? undefined : `${part + 1}/0/`
   const next = place === undefined ? nextPart : `${part}/${place}`
   const user = after === '' ? await userJson(calls, uid, data) : undefined
-  return { user, conversations, messages, roomMessages, next }
+  return { user, conversations, messages, roomMessages, isPartial, next }
 }
 
 async function readMessages(
@@ -112,7 +116,8 @@ async function readMessages(
   listed: readonly Listed[],
   index: number,
   position: string
-): Promise<{ messages: SessionJson[]; place?: string }> {
+): Promise<{ messages: SessionJson[]; isPartial: boolean; place?: string }> {
+  let isPartial = false
   const messages: SessionJson[] = []
   let [count, bytes] = [0, 0]
   for (const [i, { session, state }] of listed.entries()) {
@@ -121,10 +126,12 @@ async function readMessages(
     // Without a state, the group no longer knows this former member.
     while (state !== undefined) {
       if (count >= pageMessages || bytes >= pageBytes) {
-        return { messages, place: `${index + i}/${from}` }
+        return { messages, isPartial, place: `${index + i}/${from}` }
       }
       const range = { uid, session, from, limit: pageMessages, copy: false }
-      const page = await calls.call(routingKey, 'HISTORY_READ', range)
+      const atHome = await calls.call(routingKey, 'HISTORY_READ', range).catch(ignoreOutage)
+      const page = atHome ?? (await calls.call(uid, 'HISTORY_READ', { ...range, copy: true }))
+      isPartial ||= atHome === undefined
       messages.push(
         ...page.messages
           .map(one => messageJson(uid, session, one))
@@ -136,7 +143,7 @@ async function readMessages(
       if (from > page.latest) break
     }
   }
-  return { messages }
+  return { messages, isPartial }
 }
 
 async function readRooms(
@@ -148,20 +155,27 @@ async function readRooms(
 ): Promise<PartPage> {
   const first = Math.max(index, slots.first)
   const roomMessages: RoomJson[] = []
-  let [slot, after, bytes] = [first, position, 0]
+  let [slot, after, bytes, isPartial] = [first, position, 0, false]
   while (slot < slots.first + slots.count) {
     if (slot >= first + pageSlots || bytes >= pageBytes) {
-      return { roomMessages, place: `${slot}/${after}` }
+      return { roomMessages, isPartial, place: `${slot}/${after}` }
     }
-    const page = await calls.call(slot, 'USER_ROOMS', { uid, slot, after, erases: false })
-    for (const { room, message } of page.messages) {
+    const page = await calls
+      .call(slot, 'USER_ROOMS', { uid, slot, after, erases: false })
+      .catch(ignoreOutage)
+    isPartial ||= page === undefined
+    for (const { room, message } of page?.messages ?? []) {
       roomMessages.push({ room, id: message.id, at: timeOf(message.atMs), ...bodyJson(message) })
       bytes += message.body.length
     }
-    after = page.next
+    after = page?.next ?? ''
     if (after === '') slot++
   }
-  return { roomMessages, place: undefined }
+  return { roomMessages, isPartial, place: undefined }
+}
+
+function ignoreOutage(error: unknown): undefined {
+  if (!(error instanceof RingsetError && error.code === 'SET_UNAVAILABLE')) throw error
 }
 
 const timeOf = (atMs: number): string | null => (atMs > 0 ? new Date(atMs).toISOString() : null)
@@ -298,8 +312,12 @@ export async function beginErasure(calls: UserDataCalls, uid: string): Promise<v
 
 export async function readErasure(calls: UserDataCalls, uid: string): Promise<Erasure> {
   const request = { uid, groups: false, skip: 0, limit: 0 }
-  const { isRunning, conversations, finishedAtMs } = (await calls.call(uid, 'USER_DATA', request))
-    .erasure
+  const {
+    isRunning,
+    conversations,
+    finishedAtMs,
+    isPartial = false
+  } = (await calls.call(uid, 'USER_DATA', request)).erasure
   const state = isRunning ? 'running' : finishedAtMs > 0 ? 'finished' : 'none'
-  return { state, conversations, finishedAtMs: finishedAtMs || undefined }
+  return { state, conversations, finishedAtMs: finishedAtMs || undefined, isPartial }
 }

@@ -167,6 +167,8 @@ describe.each([sets, sets.toReversed()])('while %s is down, users of %s', (down,
     await vi.waitUntil(async () => (await client.search('before')).messages.length > 0, soon)
     pushKey = await new Push(client).key()
     await client.close()
+    await api('update-room', { room: absent, keep: 5 })
+    await api('send-room-message', { room: absent, from: userOf('eve'), text: 'secret' })
     await test.cluster.killNode(down)
     await restartEntry({ signIn: 'accounts' })
     const ban = () => codeOf(api('ban-user', { uid: absent }))
@@ -188,7 +190,15 @@ describe.each([sets, sets.toReversed()])('while %s is down, users of %s', (down,
     await api('reset-account', { uid })
     for (const verb of ['kick', 'sign-out', 'unban', 'ban']) await api(`${verb}-user`, { uid })
     expect(await codeOf(clientOf(uid).connect())).toBe('BANNED')
-    await api('erase-user', { uid })
+    const exported = await cli.run('user', 'export', bob)
+    expect([exported.code, JSON.parse(exported.stdout)]).toMatchObject([
+      5,
+      { isPartial: true, messages: [{}, { text: 'before' }] }
+    ])
+    expect(await cli.run('user', 'erase', uid, '--yes')).toMatchObject({
+      code: 5,
+      stdout: `${uid} is erased\n`
+    })
     const tasks = expect.arrayContaining([
       expect.objectContaining({ title: `Ban ${uid}`, state: 'done' })
     ])
@@ -247,6 +257,8 @@ describe.each([sets, sets.toReversed()])('while %s is down, users of %s', (down,
     let pageToken: string | undefined
     do pageToken = (await api('export-user', { uid, pageToken }, tenant)).nextPageToken
     while (pageToken)
+    await api('erase-user', { uid }, tenant)
+    await expect.poll(() => api('list-accounts', {}, tenant), soon).toMatchObject({ accounts: [] })
   })
 
   it('sign in for the first time with a JWT and with a webhook', async () => {
@@ -311,6 +323,10 @@ describe.each([sets, sets.toReversed()])('while %s is down, users of %s', (down,
     await person.picture('set-down')
     await test.startAll()
     await reason.waitFor({ state: 'hidden' })
+    await expect
+      .poll(() => api('get-erasure', { uid: userOf('eve') }), soon)
+      .toMatchObject({ isPartial: false })
+    expect((await api('get-room', { room: absent })).messages).toEqual([])
     await expect.poll(async () => (await member.search('during')).messages, soon).toHaveLength(1)
   })
 })

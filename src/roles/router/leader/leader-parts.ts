@@ -6,6 +6,7 @@ import type { Admission, RouterParts } from './admission.ts'
 import { ChannelReceiver } from './channels/channel-receiver.ts'
 import { ChannelSender } from './channels/channel-sender.ts'
 import { GapPuller } from './channels/gap-puller.ts'
+import { OrderBuilder } from './conversations/order-builder.ts'
 import { OrderCache } from './conversations/order-cache.ts'
 import { Quotas } from './conversations/quotas.ts'
 import { RestrictionSender } from './conversations/restriction-sender.ts'
@@ -110,7 +111,7 @@ export function createLeaderParts(ports: LeaderPorts) {
   const requests = new Requests({ ...shared, ...handlers })
   const puller = new GapPuller(parts, routes, proposals)
   const eraser = new Eraser(parts, proposals)
-  const indexes = createIndexes(parts, limits, new LeftGroups(parts, routes, proposals), clock)
+  const indexes = createIndexes(parts, limits, routes, proposals, clock)
   const moving = { ...shared, survives, arbiterReachable }
   return {
     readAhead,
@@ -168,10 +169,13 @@ export type TurnSteps = ReturnType<typeof turnStepsOf>
 function createIndexes(
   parts: RouterParts,
   limits: RouterLimits,
-  leftGroups: LeftGroups,
+  routes: SessionRoutes,
+  proposals: Proposals,
   clock: DeletionClock
 ) {
+  const leftGroups = new LeftGroups(parts, routes, proposals)
+  const orderBuilder = new OrderBuilder(parts, limits, proposals)
   const changes = new ChangeIndex(parts, limits.indexedChanges)
   const orders = new OrderCache(parts, limits, changes, leftGroups)
-  return { changes, orders, leftGroups, startTimes: new StartTimes(parts, clock) }
+  return { changes, orders, orderBuilder, leftGroups, startTimes: new StartTimes(parts, clock) }
 }

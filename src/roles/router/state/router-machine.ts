@@ -16,6 +16,7 @@ export class RouterMachine extends RouterState implements StateMachine {
       results.push(handlerOf(reader.u8()).execute(this, reader, entry))
     }
     reader.end()
+    this.orders.update(entry)
     this.catalog.flush(rows)
     return results
   }

@@ -30,6 +30,7 @@ import { type SessionRow, Sessions } from './sessions/sessions.ts'
 import { timelineRows } from './sessions/timelines.ts'
 import { Access } from './users/access.ts'
 import { Presence } from './users/presence.ts'
+import { StoredOrders } from './users/stored-orders.ts'
 import { Transfers } from './users/transfers.ts'
 import { UserIndex } from './users/user-index.ts'
 
@@ -52,6 +53,8 @@ export interface MachineListener extends RecordListener {
   unregistered(route: Route): void
   /** A user has a new connection, or has lost one. */
   connectionsChanged?(slot: number, uid: string): void
+  /** A conversation was added to the index of a user. */
+  indexed?(slot: number, uid: string): void
   /** These users have joined or left a group, or were introduced. Undefined: any user. */
   membersChanged?(row: SessionRow, uids: readonly string[] | undefined): void
   /** Only this user sees a change: of settings, or of the read state in a group. */
@@ -91,6 +94,7 @@ export class RouterState {
   readonly storedBytes: StoredBytes
   readonly erasures: Erasures
   readonly records: Records
+  readonly orders: StoredOrders
   /** Index of the entry that is being applied, or that was applied last; 0 after a start. */
   index = 0
 
@@ -114,7 +118,7 @@ export class RouterState {
       listener.connectionsChanged?.(slot, uid)
     )
     this.access = new Access(catalog)
-    this.users = new UserIndex(catalog)
+    this.users = new UserIndex(catalog, (slot, uid) => listener.indexed?.(slot, uid))
     this.sequences = new Sequences(catalog)
     this.rooms = new Rooms(catalog)
     this.journal = new Journal(catalog, this.eras)
@@ -127,6 +131,7 @@ export class RouterState {
     this.storedBytes = new StoredBytes(catalog, this.ownership)
     this.erasures = new Erasures(catalog)
     this.records = new Records(catalog, listener)
+    this.orders = new StoredOrders(this)
   }
 
   /**
@@ -144,6 +149,7 @@ export class RouterState {
   /** The current entry has changed the settings of one member, or the read state in a group. */
   ownChanged(row: SessionRow, uid: string): void {
     this.changes.addOwn(this.index, uid, row.session)
+    this.orders.note(row, uid)
     this.listener.ownChanged?.(row, uid)
   }
 
@@ -156,7 +162,9 @@ export class RouterState {
     const { groups } = this
     for (const member of uids?.map(uid => groups.member(rows, row, uid)) ??
       groups.members(rows, row)) {
-      if (member === undefined || !isPresent(member)) continue
+      if (member === undefined) continue
+      this.orders.note(row, member.uid)
+      if (!isPresent(member)) continue
       const slot = slotOfKey(member.uid, space)
       const state = this.ownership.state(rows, slot)
       if (state !== 'owned' && state !== 'sealed') continue
@@ -168,6 +176,7 @@ export class RouterState {
   /** A message was added to a timeline, or is the first for a member here. */
   appended(row: SessionRow, msgid: number, message: Buffer): void {
     this.changes.add(this.index, row.session, bothMembers)
+    this.orders.note(row)
     this.listener.appended(row, msgid, message)
   }
 

@@ -120,6 +120,7 @@ export const userMethods = {
         conversations: page.conversations.filter(inTenant),
         messages: page.messages.filter(inTenant),
         roomMessages: page.roomMessages.filter(({ room }) => owns(room)),
+        isPartial: page.isPartial,
         nextPageToken: page.next && pageTokenOf(call, page.next, list)
       }
     }

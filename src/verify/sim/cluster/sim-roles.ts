@@ -80,6 +80,7 @@ const tinyLimits = {
   pageMessages: 3,
   indexedChanges: 128,
   scannedSessions: 0,
+  unorderedSessions: 1,
   channelItems: 2,
   channelWindow: 1
 }

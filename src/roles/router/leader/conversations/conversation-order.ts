@@ -1,8 +1,4 @@
-/** Where a session stands in the list: the pinned ones and the newest message first, then by id. */
-export interface ListPosition {
-  readonly atMs: number
-  readonly session: string
-}
+import type { ListPosition } from '../../state/users/stored-orders.ts'
 
 /** A longer chunk is divided, so that a change moves few items. */
 const chunkMax = 512

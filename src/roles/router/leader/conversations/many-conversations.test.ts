@@ -17,8 +17,8 @@ const withPeer = (i: number): string => p2pSession(ann, `u${i}`)
 class World extends GroupWorld {
   #sent = 0
 
-  constructor(peers: number) {
-    super()
+  constructor(peers: number, unorderedSessions = 512) {
+    super({ limits: { unorderedSessions } })
     this.change(owner, 'create', { uids: [ann] })
     for (let i = 0; i < peers; i++) this.write(i)
   }
@@ -85,8 +85,8 @@ it('a page and the start of a device read as many rows with 40 conversations as 
 })
 
 describe('the order of many conversations', () => {
-  it('follows messages, pins and groups, and is the same at a new leader', () => {
-    const world = new World(40)
+  it.each([512, 8])('follows messages, pins and groups, if it is stored above %i', limit => {
+    const world = new World(40, limit)
     world.page()
     world.write(3)
     world.send(owner)
@@ -108,6 +108,24 @@ describe('the order of many conversations', () => {
     expect([page.sessions[1], page.total]).toEqual([world.session, 42])
     world.lead('s2', 2)
     expect(world.page()).toEqual(page)
+    world.write(5)
+    world.change(owner, 'add', { uids: [ann] })
+    const all: string[] = []
+    for (let one = world.page(); ; one = world.page(one.next)) {
+      all.push(...one.sessions)
+      if (one.next === '') break
+    }
+    expect(all.slice(0, 3)).toEqual([withPeer(7), world.session, withPeer(5)])
+    expect([all.length, new Set(all).size, world.page().total]).toEqual([42, 42, 42])
+  })
+
+  it('costs a new leader as many rows for the first page with 20 as with 60', () => {
+    const [few, many] = [20, 60].map(peers => {
+      const world = new World(peers, 8)
+      world.lead('s2', 2)
+      return rowsReadBy(() => world.page())
+    })
+    expect(many).toBe(few)
   })
 
   it('equals a sorted list after random changes', () => {

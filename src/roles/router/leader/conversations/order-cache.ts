@@ -1,21 +1,22 @@
 import { LRUCache } from 'lru-cache'
+import { isGroup } from '../../../../protocol/session.ts'
 import type { RouterLimits } from '../../limits.ts'
 import type { UserRef } from '../../state/conversations/user-settings.ts'
+import { listTimeOf } from '../../state/users/stored-orders.ts'
 import type { RouterParts } from '../admission.ts'
 import type { LeftGroups } from '../groups/left-groups.ts'
 import type { ChangeIndex } from '../sync/change-index.ts'
 import { ConversationOrder } from './conversation-order.ts'
-import { listedParticipant, userOf } from './user-views.ts'
+import { listedParticipant } from './user-views.ts'
 
 /** The conversations in all orders of a leader. A larger order is kept alone. */
 const orderedSessionsMax = 250_000
-/** Added to the time of a pinned conversation. */
-const pinnedMs = 2 ** 48
 
 /** Requests of one user share the work on it, and continue that of a request that has timed out. */
 interface CachedOrder {
   readonly order: ConversationOrder
   readonly slotEpoch: number
+  readonly onlyPresentGroups: boolean
   /** The changes up to this index of the log are in `order` or in `outdated`. */
   index: number
   readonly outdated: Set<string>
@@ -50,52 +51,57 @@ export class OrderCache {
     this.#cached.clear()
   }
 
-  /** Includes all entries that were applied before the call. Examines one conversation per step. */
-  *of(uid: string): Generator<void, ConversationOrder> {
+  /**
+   * Includes all entries that were applied before the call. Examines one conversation per step.
+   * @param onlyPresentGroups the other conversations are in a stored order.
+   */
+  *of(user: UserRef, onlyPresentGroups: boolean): Generator<void, ConversationOrder> {
     const { machine, rows } = this.#parts
-    const user = userOf(this.#parts, uid)
-    const { order, outdated, examined } = yield* this.#withChanges(user)
+    const { slot, uid } = user
+    const { order, outdated, examined } = yield* this.#withChanges(user, onlyPresentGroups)
     for (const type of ['pairs', 'groups'] as const) {
-      for (;;) {
-        const [session] = machine.users.ofType(
-          rows,
-          user.slot,
-          uid,
-          type === 'groups',
-          examined[type]
-        )
+      while (type === 'groups' || !onlyPresentGroups) {
+        if (onlyPresentGroups)
+          examined.groups = machine.users.skipLeft(rows, slot, uid, examined.groups)
+        const [session] = machine.users.ofType(rows, slot, uid, type === 'groups', examined[type])
         if (session === undefined) break
         examined[type]++
         outdated.delete(session)
-        order.set(session, this.#timeOf(user, session))
+        order.set(session, this.#timeOf(user, session, onlyPresentGroups))
         yield
       }
     }
     for (const session of outdated) {
       outdated.delete(session)
-      if (order.has(session)) order.set(session, this.#timeOf(user, session))
+      if (order.has(session) || isGroup(session))
+        order.set(session, this.#timeOf(user, session, onlyPresentGroups))
       yield
     }
     return order
   }
 
   /** Begins anew if the changes since the last request are not known. */
-  *#withChanges(user: UserRef): Generator<void, CachedOrder> {
+  *#withChanges(user: UserRef, onlyPresentGroups: boolean): Generator<void, CachedOrder> {
     const { machine, replica, rows } = this.#parts
     const { slot, uid } = user
     const slotEpoch = machine.ownership.slotEpoch(rows, slot)
     let cached = this.#cached.get(uid)
-    if (cached?.slotEpoch !== slotEpoch || !(yield* this.#addChanges(user, cached))) {
+    if (
+      cached?.slotEpoch !== slotEpoch ||
+      cached.onlyPresentGroups !== onlyPresentGroups ||
+      !(yield* this.#addChanges(user, cached))
+    ) {
       cached = {
         order: new ConversationOrder(),
         slotEpoch,
+        onlyPresentGroups,
         index: replica.status().applied,
         outdated: new Set(),
         examined: { pairs: 0, groups: 0 }
       }
     }
     const { sessionCount, groupCount } = machine.users.counts(rows, slot, uid)
-    const size = Math.min(sessionCount + groupCount, orderedSessionsMax)
+    const size = Math.min((onlyPresentGroups ? 0 : sessionCount) + groupCount, orderedSessionsMax)
     // The cache ignores a new size for the same value.
     this.#cached.delete(uid)
     if (size > this.#limits.scannedSessions) this.#cached.set(uid, cached, { size })
@@ -117,13 +123,11 @@ export class OrderCache {
     return true
   }
 
-  #timeOf(user: UserRef, session: string): number | undefined {
+  #timeOf(user: UserRef, session: string, onlyPresent: boolean): number | undefined {
     const { machine, rows } = this.#parts
     const participant = listedParticipant(this.#parts, user.uid, session)
     if (!participant?.isPresent) this.#leftGroups.note(user.uid, session)
-    const preview = participant?.preview(rows)
-    return (
-      preview && preview.atMs + (machine.settings.of(rows, user, session)?.pinned ? pinnedMs : 0)
-    )
+    if (participant === undefined || (onlyPresent && !participant.isPresent)) return undefined
+    return listTimeOf(machine, rows, user, participant)
   }
 }

@@ -1,21 +1,28 @@
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { p2pSession, parseSession, peerOf } from '../../../../protocol/session.ts'
+import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import { isProduction } from '../../../../protocol/table/lineage.ts'
+import { lacksMajority } from '../../../../protocol/table/table.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { type CommandOf, writeCommand } from '../../state/commands.ts'
 import { nextVersion, type UserRef } from '../../state/conversations/user-settings.ts'
-import type { Erasure } from '../../state/erasure/erasures.ts'
+import { type Erasure, erasuresPerSlot } from '../../state/erasure/erasures.ts'
 import type { RouterParts } from '../admission.ts'
 import type { Proposals } from '../proposals.ts'
 import type { CallKind } from '../set-calls.ts'
 
 /** One attempt of a request or a command. It calls `done` once, without a result if it failed. */
-type Step = (done: (result: object | undefined) => void) => void
+interface Step {
+  (done: (result: object | undefined) => void): void
+  /** The slot to which a request goes. */
+  slot?: number
+}
 type Steps<T = void> = Generator<Step, T, unknown>
-type Progress = 'eraseSettings' | 'finishErasure'
+type Progress = 'eraseSettings' | 'postponeRooms' | 'finishErasure'
 
 interface Run {
   readonly user: UserRef
+  /** 0 for the postponed rooms of a finished erasure. */
   readonly beginsAtMs: number
   readonly steps: Steps
   step: Step | undefined
@@ -25,6 +32,8 @@ interface Run {
 
 /** Erasures of one set that are in progress at once. */
 const runsMax = 16
+/** The same, including those that wait for a set that is down. */
+const allRunsMax = 256
 const retryMs = 200
 const slotsPerTick = 64
 const checkedSessions = 500
@@ -87,14 +96,35 @@ export class Eraser {
       for (const erasure of isOwned ? machine.erasures.ofSlot(rows, slot) : []) {
         const { uid, beginsAtMs } = erasure
         if (this.#runs.get(uid)?.beginsAtMs === beginsAtMs) continue
-        if (this.#runs.size >= runsMax) return
+        if (this.#isFull()) return
         const user = { slot, uid }
         const dueAtMs = env.nowMs() + beginsAtMs - env.wallMs()
         const steps = this.#erase(user, erasure)
         this.#runs.set(uid, { user, beginsAtMs, steps, step: undefined, dueAtMs })
       }
+      for (const { uid, slots } of isOwned ? machine.erasures.postponedIn(rows, slot) : []) {
+        // A set that returns changes the table, and all slots are examined again.
+        if (this.#runs.has(uid) || slots.every(other => this.#isDown(other))) continue
+        if (this.#isFull()) return
+        const user = { slot, uid }
+        const steps = this.#eraseRooms(user, 0, slots)
+        this.#runs.set(uid, { user, beginsAtMs: 0, steps, step: undefined, dueAtMs: 0 })
+      }
       this.#unexamined.delete(slot)
     }
+  }
+
+  #isFull(): boolean {
+    const active = [...this.#runs.values()].filter(
+      ({ step }) => step?.slot === undefined || !this.#isDown(step.slot)
+    )
+    return active.length >= runsMax || this.#runs.size >= allRunsMax
+  }
+
+  #isDown(slot: number): boolean {
+    const view = this.#parts.env.table()
+    const { setId } = view.owner(slot)!
+    return setId !== this.#parts.setId && lacksMajority(view.set(setId)!)
   }
 
   #attempt(run: Run, result?: object): void {
@@ -102,7 +132,7 @@ export class Eraser {
     const { slot, uid } = run.user
     const isCurrent =
       machine.ownership.state(rows, slot) === 'owned' &&
-      machine.erasures.of(rows, run.user)?.beginsAtMs === run.beginsAtMs
+      (machine.erasures.of(rows, run.user)?.beginsAtMs ?? 0) === run.beginsAtMs
     if (isCurrent) run.step ??= run.steps.next(result).value ?? undefined
     if (!isCurrent || run.step === undefined) {
       this.#runs.delete(uid)
@@ -133,15 +163,43 @@ export class Eraser {
       yield* this.#eraseSession(user, p2pSession(uid, peer), { beginsAtMs, position })
     }
     // No index leads from a user to rooms.
-    for (let other = 0; other < env.table().table!.slotCount; other++) {
-      let after = ''
-      do {
-        const request = { uid, slot: other, after, erases: true }
-        after = (yield* this.#call(other, 'USER_ROOMS', request)).next
-      } while (after !== '')
-    }
+    yield* this.#eraseRooms(user, beginsAtMs, new Array(env.table().table!.slotCount).keys())
     yield* this.#awaitArchive(user)
     yield this.#command('finishErasure', { ...user, beginsAtMs })
+  }
+
+  /** Most users have no message in any room, so the slots of a set that is down are postponed. */
+  *#eraseRooms(user: UserRef, beginsAtMs: number, all: Iterable<number>): Steps {
+    const { env, machine, rows } = this.#parts
+    const { erasures } = machine
+    const mayPostpone =
+      hasLevel(env.table().table, 3) &&
+      erasures.postponedIn(rows, user.slot).length < erasuresPerSlot
+    const slots: number[] = []
+    for (const slot of all) {
+      if (mayPostpone && this.#isDown(slot)) {
+        slots.push(slot)
+        continue
+      }
+      let after = ''
+      do {
+        const request = this.#request(slot, 'USER_ROOMS', {
+          uid: user.uid,
+          slot,
+          after,
+          erases: true
+        })
+        // The set may fail between two attempts.
+        const answer = yield done => {
+          if (!mayPostpone || !this.#isDown(slot)) return request(done)
+          slots.push(slot)
+          done({ next: '' })
+        }
+        after = (answer as { next: string }).next
+      } while (after !== '')
+    }
+    if (slots.length === 0 && !erasures.isPostponed(rows, user)) return
+    yield this.#command('postponeRooms', { ...user, beginsAtMs, slots })
   }
 
   /** Waits until the archive has applied the recalls. A trial applies them when it takes over. */
@@ -187,15 +245,20 @@ export class Eraser {
     kind: K,
     payload: PayloadOf<K>
   ): Steps<PayloadOf<`${K}_OK`>> {
+    return (yield Object.assign(this.#request(slot, kind, payload), {
+      slot
+    })) as PayloadOf<`${K}_OK`>
+  }
+
+  #request<K extends CallKind>(slot: number, kind: K, payload: PayloadOf<K>): Step {
     const { env, calls } = this.#parts
-    const answer = yield done => {
+    return done => {
       const { setId, slotEpoch } = env.table().owner(slot)!
       const call = calls.send(setId, kind, payload, { slot, slotEpoch }, result =>
         done(typeof result === 'string' ? undefined : result)
       )
       if (call === undefined) done(undefined)
     }
-    return answer as PayloadOf<`${K}_OK`>
   }
 
   #command<K extends Progress>(name: K, fields: Omit<CommandOf<K>, 'slotEpoch'> & UserRef): Step {

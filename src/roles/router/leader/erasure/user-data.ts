@@ -20,7 +20,8 @@ export function userDataOf(
   const erasure = {
     isRunning: running !== undefined,
     conversations: running?.position ?? 0,
-    finishedAtMs: machine.erasures.finishedAtMs(rows, user)
+    finishedAtMs: machine.erasures.finishedAtMs(rows, user),
+    isPartial: machine.erasures.isPostponed(rows, user)
   }
   const { visible } = machine.access.visibility(rows, user.slot, uid)
   return { privacy: privacyOf(parts, uid), visible, erasure, conversations }

@@ -79,7 +79,8 @@ export function* findLocalRecords(
   return { records, next: (more && names.at(-1)?.[0]) || '' }
 }
 
-function* readPage(
+/** A read of a range of rows, as a step of a long read. */
+export function* readPage(
   replica: RouterParts['replica'],
   range: { after: string; before: string; maxBytes: number }
 ): Generator<Wait, RowPage> {

@@ -4,13 +4,22 @@ import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { messageBytes } from '../../../../protocol/packets/message-header.ts'
 import type { RouterLimits } from '../../limits.ts'
+import type { UserRef } from '../../state/conversations/user-settings.ts'
 import { placeholderFor } from '../../state/groups/member.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import { firstMessage } from '../../state/sessions/timelines.ts'
+import { type ListPosition, positionIn, positionsAfter } from '../../state/users/stored-orders.ts'
 import type { RouterParts } from '../admission.ts'
-import type { ListPosition } from '../conversations/conversation-order.ts'
+import type { OrderBuilder } from '../conversations/order-builder.ts'
 import type { OrderCache } from '../conversations/order-cache.ts'
-import { listedParticipant, messageViewOf, shownState } from '../conversations/user-views.ts'
+import {
+  listedParticipant,
+  messageViewOf,
+  shownState,
+  userOf
+} from '../conversations/user-views.ts'
+import { readPage } from '../records/record-reads.ts'
+import type { Wait } from '../search/searched-session.ts'
 
 type Answer = PayloadOf<'CONVERSATIONS_OK'>
 
@@ -18,23 +27,36 @@ type Answer = PayloadOf<'CONVERSATIONS_OK'>
 export const conversationsMax = 200
 /** Size of a conversation in an answer, without the body of its message. */
 const overheadBytes = 320
+const typicalPositionBytes = 160
 
 /** Reads the sessions of a user in the order of their newest content messages, in pages. */
 export class ConversationList {
   readonly #parts: RouterParts
   readonly #limits: RouterLimits
   readonly #orders: OrderCache
+  readonly #builder: OrderBuilder
 
-  constructor(parts: RouterParts, limits: RouterLimits, orders: OrderCache) {
+  constructor(parts: RouterParts, limits: RouterLimits, orders: OrderCache, builder: OrderBuilder) {
+    this.#builder = builder
     this.#orders = orders
     this.#parts = parts
     this.#limits = limits
   }
 
-  *page({ uid, limit, after }: PayloadOf<'CONVERSATIONS'>): Generator<void, Answer> {
-    const order = yield* this.#orders.of(uid)
+  *page({ uid, limit, after }: PayloadOf<'CONVERSATIONS'>): Generator<unknown, Answer> {
+    const { machine, rows } = this.#parts
+    const user = userOf(this.#parts, uid)
+    const begin = placeOf(after)
     const size = Math.min(Math.max(limit, 1), conversationsMax)
-    const following = order.after(placeOf(after), size + 1)
+    const isStored = this.#builder.examine(user)
+    let order = yield* this.#orders.of(user, isStored)
+    let following = order.after(begin, size + 1)
+    if (isStored) {
+      const stored = yield* this.#readStored(user, begin, size + 1)
+      // The user may have joined or left a group during that read.
+      order = yield* this.#orders.of(user, isStored)
+      following = merged([...following, ...stored, ...order.after(begin, size + 1)])
+    }
     const conversations: Answer['conversations'] = []
     let bytes = 0
     let passed = 0
@@ -58,7 +80,25 @@ export class ConversationList {
       conversations.push({ state, message, ...(group && { group }) })
     }
     const last = passed < following.length ? following[passed - 1] : undefined
-    return { conversations, next: last ? `${last.atMs}/${last.session}` : '', total: order.size }
+    const total = order.size + (isStored ? machine.orders.of(rows, user).size : 0)
+    return { conversations, next: last ? `${last.atMs}/${last.session}` : '', total }
+  }
+
+  /** At least `count` positions, if there are as many. */
+  *#readStored(
+    user: UserRef,
+    begin: ListPosition | undefined,
+    count: number
+  ): Generator<Wait, ListPosition[]> {
+    // One read, so that a conversation that moves meanwhile is not missed.
+    for (let maxBytes = count * typicalPositionBytes; ; maxBytes *= 4) {
+      const page = yield* readPage(this.#parts.replica, {
+        ...positionsAfter(user, begin),
+        maxBytes
+      })
+      if (page.rows.length >= count || !page.more)
+        return page.rows.map(([key]) => positionIn(user, key))
+    }
   }
 
   /** @param atMs of the message, if it has expired. */
@@ -73,6 +113,13 @@ export class ConversationList {
     assert(message !== undefined, 'a timeline has its newest message', { session, latest })
     return decodeMessage(message)
   }
+}
+
+/** Sorted as the stored keys are, with the last position of each session. */
+function merged(positions: readonly ListPosition[]): ListPosition[] {
+  return [...new Map(positions.map(one => [one.session, one])).values()].sort(
+    (a, b) => b.atMs - a.atMs || Buffer.from(a.session).compare(Buffer.from(b.session))
+  )
 }
 
 /** The place that `after` names; undefined: the beginning. Throws BAD_PACKET. */

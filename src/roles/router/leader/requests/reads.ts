@@ -14,6 +14,7 @@ import { encodeBase } from '../../state/retention/bases.ts'
 import type { Admission, RouterParts } from '../admission.ts'
 import { checkAppend } from '../conversations/append-check.ts'
 import { findAddRefusals, readPins, readReactions } from '../conversations/conversation-reads.ts'
+import type { OrderBuilder } from '../conversations/order-builder.ts'
 import type { OrderCache } from '../conversations/order-cache.ts'
 import { participantOf, privacyOf } from '../conversations/user-views.ts'
 import type { Receipts } from '../delivery/receipts.ts'
@@ -78,6 +79,7 @@ interface ReadHandlers extends SyncPorts {
   readonly replies: Replies
   readonly proposals: Proposals
   readonly orders: OrderCache
+  readonly orderBuilder: OrderBuilder
 }
 
 interface PendingRead {
@@ -144,7 +146,12 @@ export class Reads {
     this.#receipts = receipts
     this.#pages = new MessagePages(parts, limits)
     this.#sync = new DeviceSync(handlers, limits, this.#pages)
-    this.#conversations = new ConversationList(parts, limits, handlers.orders)
+    this.#conversations = new ConversationList(
+      parts,
+      limits,
+      handlers.orders,
+      handlers.orderBuilder
+    )
     this.#contacts = new Contacts(parts, routes)
     this.#targets = new ArchivedTargets(parts)
     this.#groups = new GroupReads(parts, routes)

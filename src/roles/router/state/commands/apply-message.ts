@@ -189,6 +189,7 @@ export function introduceMember(
   if (member === undefined) return isNew
   // The event of the join was faster. The devices get the newest message, and request the others.
   state.changes.addOwn(state.index, uid, row.session)
+  state.orders.note(row, uid)
   state.listener.membersChanged?.(row, [uid])
   const latest = latestFor(member, row.latest)
   const message = getMessage(rows, row.slot, row.session, latest)

@@ -54,6 +54,17 @@ export const settingsCommands = {
     }
   }),
 
+  /** Adds `count` conversations to the stored order of a user. */
+  buildOrder: ownerCommand({
+    number: 190,
+    level: 3,
+    layout: struct({ ...owned, uid, count: uint() }),
+    apply({ orders }, { slot, uid, count }, entry) {
+      orders.build(entry, { slot, uid }, count)
+      return done
+    }
+  }),
+
   privacy: ownerCommand({
     number: 57,
     level: 1,

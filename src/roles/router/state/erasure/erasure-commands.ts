@@ -112,6 +112,19 @@ export const erasureCommands = {
     }
   }),
 
+  /** Stores the slots whose rooms are left. `beginsAtMs` is 0 once the erasure has finished. */
+  postponeRooms: ownerCommand({
+    number: 191,
+    level: 3,
+    layout: struct({ ...ofErasure, slots: list(u16()) }),
+    apply({ erasures }, { slot, uid, beginsAtMs, slots }, { rows }) {
+      const user = { slot, uid }
+      if ((erasures.of(rows, user)?.beginsAtMs ?? 0) === beginsAtMs)
+        erasures.postpone(rows, user, slots)
+      return done
+    }
+  }),
+
   finishErasure: ownerCommand({
     number: 115,
     level: 2,

@@ -128,6 +128,7 @@ export function installBase(
   const base = Object.assign(state.retention.base(rows, row), { readableFrom })
   takeCounts(base, sent.state)
   takeCounts(row, sent.state)
+  state.orders.note(row)
   takeMembers(row, sent.state, 0, state.members.owned(rows, row.session, space))
   row.latest = first - 1
   countAsSeen(state, rows, row)

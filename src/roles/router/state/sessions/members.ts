@@ -11,6 +11,7 @@ interface Tables {
   readonly sessions: Sessions
   readonly users: UserIndex
   readonly counters: CountersTable
+  readonly orders: { note(row: SessionRow): void }
 }
 
 /** Which members of a session of two users live in this set and have it in their index. */
@@ -27,8 +28,9 @@ export class Members {
    */
   index(rows: Rows, row: SessionRow, localMembers: number, space: SlotSpace): boolean {
     if ((localMembers & ~row.localMembers) === 0 || isGroup(row.session)) return false
-    const { sessions, users, counters } = this.#tables
+    const { sessions, users, counters, orders } = this.#tables
     sessions.touch(row)
+    orders.note(row)
     const parts = parseSession(row.session)
     const members = parts.type === 'p2p' ? parts.members : []
     for (const [i, uid] of members.entries()) {

@@ -54,8 +54,10 @@ export class UserIndex {
   readonly #pages: Readonly<Record<Count, SlotTable<UserPageRow>>>
   readonly #leftRuns: SlotTable<LeftRunsRow>
   readonly #leftGroups: SlotTable<LeftGroupRow>
+  readonly #onAdded: ((slot: number, uid: string) => void) | undefined
 
-  constructor(catalog: RowCatalog) {
+  constructor(catalog: RowCatalog, onAdded?: (slot: number, uid: string) => void) {
+    this.#onAdded = onAdded
     this.#users = new SlotTable<UserRow>(catalog, {
       name: userRows,
       version: 1,
@@ -115,6 +117,7 @@ export class UserIndex {
     user[count]++
     this.#pages[count].touch(page)
     this.#users.touch(user)
+    this.#onAdded?.(slot, uid)
     return user.sessionCount + user.groupCount === 1
   }
 
@@ -133,6 +136,12 @@ export class UserIndex {
   /** All groups of which the user is a member, and others that are not marked as left yet. */
   *groups(rows: RowReader, slot: number, uid: string): Generator<string, void> {
     for (const [, session] of this.#unmarkedGroups(rows, slot, uid)) yield session
+  }
+
+  /** The first position of a group, from this one on, that is not marked as left. */
+  skipLeft(rows: RowReader, slot: number, uid: string, position: number): number {
+    const { runs } = this.#leftRuns.ofSlot(rows, slot, uid)
+    return runs.find(({ from, to }) => from <= position && position < to)?.to ?? position
   }
 
   isMarkedLeft(rows: RowReader, slot: number, uid: string, session: string): boolean {

@@ -1,0 +1,59 @@
+import { hasLevel } from '../../../../protocol/table/feature-level.ts'
+import type { RouterLimits } from '../../limits.ts'
+import { isCommandError } from '../../state/commands/command.ts'
+import { writeCommand } from '../../state/commands.ts'
+import type { UserRef } from '../../state/conversations/user-settings.ts'
+import type { RouterParts } from '../admission.ts'
+import type { Proposals } from '../proposals.ts'
+
+/** Conversations that one command adds. */
+const stepSessions = 128
+
+/** Builds the stored orders of users with many conversations, with at most one command per tick. */
+export class OrderBuilder {
+  readonly #parts: RouterParts
+  readonly #limits: RouterLimits
+  readonly #proposals: Proposals
+  /** uid → slot. */
+  readonly #wanted = new Map<string, number>()
+  #isProposing = false
+
+  constructor(parts: RouterParts, limits: RouterLimits, proposals: Proposals) {
+    this.#parts = parts
+    this.#limits = limits
+    this.#proposals = proposals
+  }
+
+  onLeadership(): void {
+    this.#wanted.clear()
+    this.#isProposing = false
+  }
+
+  /** Whether the user has a complete stored order. If the user needs one, it will be built. */
+  examine(user: UserRef): boolean {
+    const { env, machine, rows } = this.#parts
+    const { sessionCount, groupCount } = machine.users.counts(rows, user.slot, user.uid)
+    if (sessionCount + groupCount <= this.#limits.unorderedSessions) return false
+    if (machine.orders.of(rows, user).isComplete) return true
+    if (hasLevel(env.table().table, 3)) this.#wanted.set(user.uid, user.slot)
+    return false
+  }
+
+  tick(): void {
+    const [next] = this.#wanted
+    if (next === undefined || this.#isProposing) return
+    const { machine, rows } = this.#parts
+    const [uid, slot] = next
+    const writer = this.#proposals.open()
+    if (writer === undefined) return
+    const slotEpoch = machine.ownership.slotEpoch(rows, slot)
+    const count = Math.min(stepSessions, this.#limits.unorderedSessions)
+    writeCommand(writer, 'buildOrder', { slot, slotEpoch, uid, count })
+    this.#isProposing = true
+    this.#proposals.own(result => {
+      this.#isProposing = false
+      this.#wanted.delete(uid)
+      if (!isCommandError(result)) this.examine({ slot, uid })
+    })
+  }
+}
