@@ -38,7 +38,21 @@ const layers = {
     'services/records',
     'services/entry'
   ],
+  'services/team': [
+    'base',
+    'protocol/table',
+    'protocol',
+    'net',
+    'config',
+    'sdk/backend',
+    'services/accounts',
+    'services/directory',
+    'services/entry',
+    'services/records'
+  ],
   'services/api': [
+    'services/team',
+    'services/records',
     'base',
     'protocol/table',
     'protocol',
@@ -91,6 +105,7 @@ const layers = {
     'services/control',
     'services/pki',
     'services/accounts',
+    'services/team',
     'services/api',
     'services/audit',
     'services/archive',
@@ -254,6 +269,7 @@ const homes = {
   'openid-client': ['services/accounts'],
   'web-push': ['services/push'],
   zod: [
+    'services/team',
     'operations/deploy',
     'protocol',
     'services/push',

@@ -16,6 +16,8 @@ export interface GroupSettings {
   readonly posting: 'members' | 'admins'
   /** Who may add users and see the invitation. Default: `admins`. */
   readonly adding: 'members' | 'admins'
+  /** An archived group can be read, but gets no messages and no members. Default: `active`. */
+  readonly status: 'active' | 'archived'
 }
 
 /** A setting whose value is one of a few words. */
@@ -26,7 +28,8 @@ export const groupChoices: { readonly [K in GroupChoice]: readonly GroupSettings
   joining: ['closed', 'approval', 'open'],
   history: ['joined', 'all'],
   posting: ['members', 'admins'],
-  adding: ['admins', 'members']
+  adding: ['admins', 'members'],
+  status: ['active', 'archived']
 }
 
 /** What the SDK does not need: the feature level of each choice, and its line in `--help`. */
@@ -34,7 +37,8 @@ export const groupChoiceFacts: Record<GroupChoice, { level: number; help: string
   joining: { level: 1, help: 'joins without invitation' },
   history: { level: 1, help: 'what new members may read' },
   posting: { level: 1, help: 'who may write' },
-  adding: { level: 1, help: 'who may add users' }
+  adding: { level: 1, help: 'who may add users' },
+  status: { level: 3, help: 'archived: read-only' }
 }
 
 /** An object with one property for each choice. */

@@ -410,6 +410,21 @@ routerScript.push(
 routerScript.push(step('buildOrder', { ...ann, count: 9 }))
 routerScript.push(step('postponeRooms', { ...ann, beginsAtMs: 0, slots: [3, 4] }))
 
+routerScript.push(
+  step('writeRecords', {
+    ...home,
+    owner: 'ann',
+    id: 79,
+    changes: [
+      {
+        key: 's/deactivation-notice/bob',
+        version: undefined,
+        content: { value: Buffer.from('{"isDeactivated":true}'), dueAtMs: 0, isTask: false }
+      }
+    ]
+  })
+)
+
 const node = { nodeId: 'n7', address: '10.0.0.7:7000' }
 const gateway = {
   ...node,

@@ -91,15 +91,19 @@ async function download(client: BasicClient, session: string, msgid: number, dir
   const saved: { id: string; path: string; sizeBytes: number }[] = []
   for (const { id, name } of files) {
     const { body } = await new Files(client).download(session, { id })
-    const { path, handle } = await createFile(directory, name)
-    const output = handle.createWriteStream()
-    await pipeline(body!, output).catch(async cause => {
-      await rm(path)
-      throw new RingsetError('UNREACHABLE', `the download of ${path} has failed`, {}, cause)
-    })
-    saved.push({ id, path, sizeBytes: output.bytesWritten })
+    saved.push({ id, ...(await saveFile(directory, name, body!)) })
   }
   return saved
+}
+
+export async function saveFile(directory: string, name: string, body: ReadableStream) {
+  const { path, handle } = await createFile(directory, name)
+  const output = handle.createWriteStream()
+  await pipeline(body, output).catch(async cause => {
+    await rm(path)
+    throw new RingsetError('UNREACHABLE', `the download of ${path} has failed`, {}, cause)
+  })
+  return { path, sizeBytes: output.bytesWritten }
 }
 
 /** The sender chooses the name, so it must not leave the folder, hide or replace a file. */

@@ -6,7 +6,9 @@ import {
   groupChoiceFacts,
   mapChoices
 } from '../../../src/protocol/group-settings.ts'
+import type { OpenGroup } from '../../../src/protocol/records/profile.ts'
 import { groupSession } from '../../../src/protocol/session.ts'
+import { Team } from '../../../src/sdk/client/directory/team.ts'
 import type {
   Group,
   GroupInfo,
@@ -14,6 +16,7 @@ import type {
   GroupSettings
 } from '../../../src/sdk/client/groups/group-api.ts'
 import type { Patch } from '../../../src/sdk/client/message-api.ts'
+import { withEntry } from '../../im-session.ts'
 import { operatorGroup } from '../../operator-group.ts'
 import { type ClusterOptions, seconds, withCluster, withExample } from '../../options.ts'
 import { listPages } from '../../output/list-pages.ts'
@@ -67,6 +70,8 @@ function configureReads(command: Command): void {
   withCluster(listing, 'ringset group list --as ann').action(({ as, ...options }: GroupOptions) =>
     as === undefined ? listAll(options) : list({ ...options, as })
   )
+  const finding = command.command('find [text]').description('list or search the open groups')
+  withCluster(withUser(finding), 'ringset group find design --as ann').action(find)
   subcommand(command, 'show <name>', 'show the settings and the members', 'team')
     .option('--invitation <code>', 'shows a closed group to a user who is not a member')
     .action(show)
@@ -77,6 +82,20 @@ function configureReads(command: Command): void {
       if (options.json) printJson({ group: name, msgid, read, unread })
       else print(`read: ${namesOf(read)}\nunread: ${namesOf(unread)}`)
     })
+}
+
+async function find(text: string | undefined, options: UserOptions): Promise<void> {
+  const groups: OpenGroup[] = []
+  await withEntry(options.as, options, async client => {
+    const pages = listPages(async ({ pageToken }) => {
+      const page = await new Team(client).groups(text, pageToken)
+      return { ...page, nextPageToken: page.next }
+    })
+    for await (const page of pages) groups.push(...page.groups)
+  })
+  if (options.json) return printJson(groups)
+  const rows = groups.map(one => [clean(one.name), clean(one.title), `${one.memberCount}`])
+  for (const line of tableLines(['name', 'title', 'members'], rows)) print(line)
 }
 
 function configureMembers(command: Command): void {

@@ -98,7 +98,7 @@ async function createLink(
 }
 
 /** Empty while no entry point is running and none is configured. */
-async function pageOf(control: ClusterControl): Promise<string> {
+export async function pageOf(control: ClusterControl): Promise<string> {
   const { nodes } = await control.sample()
   const urls = [
     ...nodes.map(({ status }) => status?.publicUrl),
@@ -172,7 +172,7 @@ async function showSignIns(uid: string, options: ClusterOptions & { end?: number
   }
 }
 
-const timeOf = (atMs: number): string => new Date(atMs).toISOString()
+export const timeOf = (atMs: number): string => new Date(atMs).toISOString()
 
 /** Users choose these texts, which must not control the terminal. */
 const plain = (text: string): string => text.replace(/[\p{Cc}\p{Bidi_Control}]/gu, '\ufffd') || '-'

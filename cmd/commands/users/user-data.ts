@@ -1,18 +1,26 @@
 import { once } from 'node:events'
+import { mkdir } from 'node:fs/promises'
+import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Command } from 'commander'
 import { counted } from '../../../src/base/counted.ts'
 import { RingsetError } from '../../../src/base/errors.ts'
 import { visibleJson } from '../../../src/base/visible-json.ts'
 import type { ApiCalls } from '../../../src/net/rpc/api-calls.ts'
+import { isFileId } from '../../../src/protocol/files.ts'
 import { checkUid } from '../../../src/protocol/session.ts'
 import { exitCodes } from '../../failure.ts'
 import { type ClusterOptions, withCluster } from '../../options.ts'
 import { clean, note, print, printJson } from '../../output/terminal.ts'
 import { withApi } from '../../target.ts'
+import { saveFile } from './files.ts'
 
 export interface UidOptions extends ClusterOptions {
   readonly exact?: boolean
+}
+
+interface ExportOptions extends UidOptions {
+  readonly files?: string
 }
 
 interface EraseOptions extends UidOptions {
@@ -26,8 +34,9 @@ const progressMs = 5_000
 /** `user export` and `user erase`. */
 export function addUserDataCommands(user: Command): void {
   const exporting = user.command('export <uid>').description('print the data of a user as JSON')
+  exporting.option('--files <folder>', 'also save the files of the messages there')
   withCluster(exporting, 'ringset user export ann')
-  exporting.action((uid: string, options: UidOptions) =>
+  exporting.action((uid: string, options: ExportOptions) =>
     withApi(options, api => printExport(api, uid, options))
   )
   const erasing = user
@@ -39,7 +48,11 @@ export function addUserDataCommands(user: Command): void {
 }
 
 /** Prints one document, with a line for each entry. Only one page is in memory at a time. */
-async function printExport(api: ApiCalls, uid: string, { exact }: UidOptions): Promise<void> {
+async function printExport(
+  api: ApiCalls,
+  uid: string,
+  { exact, files }: ExportOptions
+): Promise<void> {
   const write = async (text: string): Promise<void> => {
     if (!process.stdout.write(text)) await once(process.stdout, 'drain')
   }
@@ -52,6 +65,7 @@ async function printExport(api: ApiCalls, uid: string, { exact }: UidOptions): P
   for (const [i, name] of lists.entries()) {
     await write(`,\n"${name}":[`)
     for (let count = 0; ; page = await api.exportUser({ uid, pageToken: page.nextPageToken })) {
+      if (files !== undefined && name === 'messages') await saveFiles(api, page.messages, files)
       await write(page[name].map(one => `${count++ > 0 ? ',' : ''}\n${visibleJson(one)}`).join(''))
       isPartial ||= page.isPartial
       const hasLaterList = lists.slice(i + 1).some(later => page[later].length > 0)
@@ -66,6 +80,52 @@ async function printExport(api: ApiCalls, uid: string, { exact }: UidOptions): P
 function notePartial(effect: string): void {
   note(`a set is down: ${effect}`)
   process.exitCode = exitCodes.degraded
+}
+
+interface ExportedMessage {
+  readonly kind: string
+  readonly session: string
+  readonly files?: { readonly id: string; readonly name: string; path?: string | null }[]
+}
+
+/** Adds `path` to each file; null if it no longer exists. The user may be banned. */
+async function saveFiles(
+  api: ApiCalls,
+  messages: readonly object[],
+  folder: string
+): Promise<void> {
+  for (const { kind, session, files = [] } of messages as ExportedMessage[]) {
+    for (const file of kind === 'message' ? files : []) {
+      const body = isFileId(file.id) ? await fetchFile(api, session, file.id) : undefined
+      file.path = null
+      if (body === undefined) {
+        note(`warning: the file ${clean(file.name)} no longer exists`)
+        continue
+      }
+      const directory = join(folder, file.id)
+      await mkdir(directory, { recursive: true, mode: 0o700 })
+      file.path = (await saveFile(directory, file.name, body)).path
+    }
+  }
+}
+
+async function fetchFile(
+  api: ApiCalls,
+  session: string,
+  id: string
+): Promise<ReadableStream | undefined> {
+  for (;;) {
+    const address = await api.getFileAddress({ session, id }).catch(error => {
+      if (error?.code !== 'FILE_NOT_FOUND') throw error
+    })
+    if (!address) return undefined
+    const answer = await fetch(address.url).catch(() => undefined)
+    if (answer?.ok) return answer.body!
+    await answer?.body?.cancel()
+    if (answer?.status !== 429)
+      throw new RingsetError('UNREACHABLE', `the download of the file ${id} has failed`)
+    await delay(progressMs)
+  }
 }
 
 async function erase(uid: string, options: EraseOptions): Promise<void> {

@@ -7,6 +7,7 @@ import { clean, note, print, printJson, tableLines } from '../../output/terminal
 import { lookUpUser, withApi, withControl } from '../../target.ts'
 import { addAccountCommands } from './user-accounts.ts'
 import { addUserDataCommands, type UidOptions } from './user-data.ts'
+import { addTeamCommands } from './user-team.ts'
 import { addTraceCommand } from './user-trace.ts'
 
 const changes: readonly { readonly change: UserChange; readonly about: string }[] = [
@@ -26,6 +27,7 @@ const methods = {
 export function configureUser(command: Command): void {
   withExample(command, 'ringset user invite ann', 'ringset user ban ann', 'ringset user show ann')
   addAccountCommands(command)
+  addTeamCommands(command)
   for (const { change, about } of changes) {
     const sub = command.command(`${change} <uid>`).description(about)
     withCluster(sub, `ringset user ${change} ann`)

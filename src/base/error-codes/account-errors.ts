@@ -9,6 +9,13 @@ export const accountErrors = {
     'The link was already used, has expired, or was replaced by a newer one.',
     'Sign in with your password, or ask an administrator for a new link.'
   ),
+  ACCOUNT_EXISTS: entry(
+    515,
+    'not-done',
+    false,
+    'An account with this name exists.',
+    'Choose another name, or reset its password.'
+  ),
   PASSWORD_WEAK: entry(
     511,
     'not-done',

@@ -15,6 +15,11 @@ export const directoryErrors = {
     'No user has this uid or handle.',
     'Check the spelling. A user is known after the first sign-in.'
   ),
+  USER_DEACTIVATED: refusal(
+    791,
+    'The user is deactivated.',
+    'An administrator can reactivate the user.'
+  ),
   BAD_PROFILE: refusal(
     531,
     'The name, handle, status or picture is not allowed.',

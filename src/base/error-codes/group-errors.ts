@@ -9,7 +9,7 @@ export const groupErrors = {
   GROUP_EXISTS: refusal(
     301,
     'A group with this name exists, or has existed.',
-    'Choose another name. The name of a dissolved group is not used again.'
+    'Choose another name; case is ignored. The name of a dissolved group is not used again.'
   ),
   GROUP_DISSOLVED: refusal(
     302,
@@ -50,6 +50,11 @@ export const groupErrors = {
     309,
     'Only admins may write to this group.',
     'An admin can change the setting `posting`.'
+  ),
+  GROUP_ARCHIVED: refusal(
+    790,
+    'The group is archived.',
+    'An admin can change the setting `status`.'
   ),
   GROUP_FULL: refusal(
     310,

@@ -1,10 +1,15 @@
 import { z } from 'zod'
-import { word, yesOrNo } from './fields.ts'
+import { listOf, word, yesOrNo } from './fields.ts'
 
 export const directory = z.strictObject({
   search: yesOrNo(true, {
-    about: 'Whether users can find each other by the beginning of a name or handle.',
+    about:
+      'Whether users can find each other by the beginning of a name or handle, and browse the open groups.',
     tradeOff: 'Any user can list the people of the own tenant. An exact handle always works.'
+  }),
+  defaultGroups: listOf(z.string().min(1).max(64), 50, {
+    about: 'A group to which the users of its tenant are added at their first sign-in.',
+    tradeOff: 'They are added even if the group is closed. Existing users are not added.'
   }),
   unknownUsers: word(['auto', 'refuse', 'allow'], 'auto', {
     about:

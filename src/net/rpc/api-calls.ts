@@ -18,6 +18,10 @@ export type ApiCalls = {
 export interface ApiOperator {
   /** For the audit log. */
   readonly name: string
+  /** Of a user with a role. */
+  readonly uid?: string | undefined
+  /** It may not replace the link of a reset, or of an account with a role. */
+  readonly isOnChatPage?: boolean
   readonly via: 'control' | 'console'
   /** False for the certificate of a node. */
   readonly isPerson: boolean

@@ -8,20 +8,26 @@ import type { EntryService } from '../../services/entry/service/service.ts'
 import { fileService } from '../../services/files/file-routes.ts'
 import { SessionStore } from '../../services/mqtt/stored-session.ts'
 import { indexBackfill } from '../../services/records/index-backfill.ts'
+import { defaultGroups } from '../../services/team/default-groups.ts'
+import { teamService } from '../../services/team/team.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
+import type { Administration } from './administration.ts'
 import { openFiles } from './open-files.ts'
 import { pushService } from './push-senders.ts'
+import { teamPorts } from './team-ports.ts'
 
 /** The services of an entry point. Only nodes with an entry point load this module. */
 export function entryServices(
   parts: NodeParts,
   routes: RouteHandler,
   directory: Directory,
+  administration: Administration,
   examine: ExamineField = async ({ text }) => text
 ): EntryService[] {
   const services: EntryService[] = []
-  services.push(directoryOf(parts, directory, examine))
+  const team = teamPorts(parts, routes, directory)
+  services.push(directoryOf(parts, directory, examine, defaultGroups(team)))
   services.push(() => new SessionStore(routes.records, parts.clock.wallMs).handleExpiry())
   const { config, clock, secrets, log, keeper } = parts
   services.push(
@@ -34,6 +40,14 @@ export function entryServices(
       tokenKeys: secrets.tokenKeys
     })
   )
+  services.push(
+    teamService({
+      ...team,
+      log,
+      nowMs: clock.nowMs,
+      api: async operator => (await administration.dispatcher()).callsOf(operator)
+    })
+  )
   services.push(fileService(openFiles(parts, routes), examine))
   services.push(pushService(parts, routes, uid => directory.displayName(uid)))
   services.push(({ records }) => records.onLayout(indexBackfill(records)))
@@ -43,8 +57,9 @@ export function entryServices(
 function directoryOf(
   { config, clock, log }: NodeParts,
   directory: Directory,
-  examine: ExamineField
+  examine: ExamineField,
+  welcome: (uid: string) => Promise<void>
 ): EntryService {
   const http = new PublicHttpClient(config.outbound)
-  return directoryService({ directory, config, http, log, clock, examine })
+  return directoryService({ directory, config, http, log, clock, examine, welcome })
 }

@@ -1,10 +1,10 @@
-import { Accounts } from '../../services/accounts/accounts.ts'
 import { Dispatcher } from '../../services/api/dispatcher.ts'
-import { type ApiPorts, backendOf } from '../../services/api/method.ts'
+import type { ApiPorts } from '../../services/api/method.ts'
 import type { AuditLog } from '../../services/audit/audit-log.ts'
 import type { Directory } from '../../services/directory/directory.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
+import { teamPorts } from './team-ports.ts'
 
 export function openDispatcher(
   parts: NodeParts,
@@ -12,17 +12,12 @@ export function openDispatcher(
   directory: Directory,
   audit: AuditLog
 ): Dispatcher {
-  const { config, clock, keeper, log, metrics, node, secrets } = parts
+  const { clock, log, metrics, node, secrets } = parts
   let addressOf: ApiPorts['fileAddress'] | undefined
   const ports: ApiPorts = {
-    config,
+    ...teamPorts(parts, routes, directory),
     clock,
-    directory,
     tokenKeys: secrets.tokenKeys,
-    backend: backendOf(routes.link),
-    accounts: new Accounts(routes.records, clock.wallMs),
-    table: () => keeper.view(),
-    request: (name, kind, payload) => routes.call(name, kind, payload),
     fileAddress: async (session, id) => {
       const { backendAddresses } = await import('./open-files.ts')
       addressOf ??= backendAddresses(parts, routes)

@@ -55,6 +55,7 @@ export const clientErrorCodes: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   ...(Object.keys(groupErrors) as ErrorCode[]),
   'OUTSIDE_TENANT',
   'USER_UNKNOWN',
+  'USER_DEACTIVATED',
   'KICKED',
   'DEVICE_REPLACED',
   ...(Object.keys(conversationErrors) as ErrorCode[])

@@ -20,6 +20,15 @@ it('the stored keys of the collections do not change', () => {
     u/known-source/
     s/known-name/
     u/sign-in/
+    s/local-team-link/
+    u/default-group/
+    s/local-open-group/
+    s/group-name/
+    s/group-backfill/
+    u/local-deactivation/
+    s/deactivation-change/
+    s/deactivation-notice/
+    s/informed-set/
     s/file/
     s/file-message/
     s/file-session/

@@ -5,11 +5,13 @@ import { directoryRecords } from './directory-records.ts'
 import { fileRecords } from './file-records.ts'
 import { indexRecords } from './index-records.ts'
 import { operatorRecords } from './operator-records.ts'
+import { teamRecords } from './team-records.ts'
 
 /** All collections of records. Access and the export of a user follow from this list. */
 export const collections = [
   directoryRecords,
   accountRecords,
+  teamRecords,
   fileRecords,
   pushRecords,
   mqttRecords,

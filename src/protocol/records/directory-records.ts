@@ -9,6 +9,9 @@ export interface StoredProfile {
   handle: string
   status: string
   isListed: boolean
+  /** Until the first sign-in. */
+  isInvited?: boolean | undefined
+  isDeactivated?: boolean | undefined
   picture?: { id: string; type: string; parts: number } | undefined
   /**
    * What the last sign-in has provided, unless the user has replaced it: the name, and a hash of

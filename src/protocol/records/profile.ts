@@ -8,6 +8,8 @@ export interface Profile {
   readonly status: string
   /** Changes with the picture; empty without one. */
   readonly pictureId: string
+  /** `invited`: has not signed in yet. Missing for an active user. */
+  readonly state?: 'invited' | 'deactivated' | undefined
 }
 
 /** The user's own profile, and how the directory works for this user. */
@@ -20,6 +22,8 @@ export interface OwnProfile extends Profile {
   readonly refusesUnknownUsers: boolean
   /** The names of the user's groups and rooms must begin with it. Empty without isolation. */
   readonly namePrefix: string
+  /** Whether the user may invite people with `Team`. */
+  readonly mayInvite?: boolean
 }
 
 /** Missing fields stay as they are. */
@@ -33,4 +37,13 @@ export interface ProfileChange {
   readonly isListed?: boolean | undefined
   /** PNG, JPEG or WebP of at most 32 KiB and 1,024 × 1,024 pixels. No bytes remove the picture. */
   readonly picture?: Uint8Array | undefined
+}
+
+/** A group that any user may join. */
+export interface OpenGroup {
+  readonly name: string
+  readonly title: string
+  readonly description: string
+  readonly memberCount: number
+  readonly isMember: boolean
 }

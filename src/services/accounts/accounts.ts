@@ -40,13 +40,15 @@ export interface AccountView {
 export interface Invitation {
   readonly name?: string | undefined
   readonly role?: UserRole | undefined
+  /** See `Account.isOfNarrowKey`. */
+  readonly isOfNarrowKey?: boolean | undefined
 }
 
 /**
  * For a caller that may not give roles. It sees the role of an account in the same write that
  * changes it, and throws to refuse that.
  */
-export type AccountGuard = (role: UserRole | undefined) => void
+export type AccountGuard = (role: UserRole | undefined, isReset?: boolean) => void
 
 /** The secret part of a link. */
 export interface Link {
@@ -90,14 +92,14 @@ export class Accounts {
   /** Creates an account, or replaces its unused link. Rejects with ACCOUNT_EXISTS. */
   async invite(
     uid: string,
-    { name, role }: Invitation,
+    { name, role, isOfNarrowKey }: Invitation,
     lifetimeMs: number,
     guard?: AccountGuard
   ): Promise<Link> {
     const { link, secret } = this.#newLink(uid, lifetimeMs)
     await this.#listed.write(uid, { owner: listOwner, key: uid, value: {} })
     await this.#accounts.update(uid, '', before => {
-      guard?.(before?.role)
+      guard?.(before?.role, before?.link?.isReset)
       if (before?.passwordHash ?? before?.provider) throw new RingsetError('ACCOUNT_EXISTS')
       const known = before ?? { name: '', role: 'none' as const, createdAtMs: this.#wallMs() }
       const isReset = before?.link?.isReset ?? false
@@ -106,7 +108,7 @@ export class Accounts {
         ...(name && { name }),
         ...(role && { role }),
         link: { ...link, isReset },
-        isOfNarrowKey: guard && true
+        isOfNarrowKey
       }
     })
     return secret
@@ -136,7 +138,7 @@ export class Accounts {
   async setRole(uid: string, role: UserRole): Promise<void> {
     await this.change(uid, before => {
       if (role === 'none' || !before.isOfNarrowKey) return { ...before, role }
-      const remedy = `first run \`ringset user reset ${uid} --second-factor\``
+      const remedy = 'first reset its password and its second factors'
       throw new RingsetError('FORBIDDEN', `an API key has had the link of this account: ${remedy}`)
     })
   }

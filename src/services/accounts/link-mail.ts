@@ -21,6 +21,14 @@ export function checkRecipient({ mail }: Pick<ClusterConfig, 'mail'>, address: s
   if (!addressPattern.test(address)) throw new RingsetError('BAD_REQUEST', 'invalid e-mail address')
 }
 
+/** The user name, if the cluster can send mail to it. */
+export function mailAddressOf(
+  { mail }: Pick<ClusterConfig, 'mail'>,
+  userName: string
+): string | undefined {
+  return mail.from !== undefined && addressPattern.test(userName) ? userName : undefined
+}
+
 /** Resolves when the server has accepted the mail. Callers can put no free text into it. */
 export async function mailLink(
   { mail, entry }: Pick<ClusterConfig, 'mail' | 'entry'>,

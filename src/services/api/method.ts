@@ -1,37 +1,20 @@
 import { RingsetError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
-import type { ClusterConfig } from '../../config/schema/schema.ts'
 import type { Current } from '../../net/reloaded.ts'
 import type { ApiRequest, ApiResponse, MethodName } from '../../net/rpc/api-calls.ts'
-import type { AnswerKind, PayloadOf, RequestKind } from '../../protocol/packets/kinds.ts'
 import { groupSession, namesOfSession, p2pSession } from '../../protocol/session.ts'
-import type { TableView } from '../../protocol/table/table-view.ts'
 import { BackendCalls } from '../../sdk/backend/logic-client.ts'
 import type { BackendLink } from '../../sdk/backend/node-links.ts'
-import type { Accounts } from '../accounts/accounts.ts'
-import type { Directory } from '../directory/directory.ts'
+import type { TeamPorts } from '../team/team-ports.ts'
 import type { Caller } from './callers.ts'
 
 /** What methods use of their node. */
-export interface ApiPorts {
-  /** Changes in place. */
-  readonly config: ClusterConfig
+export interface ApiPorts extends TeamPorts {
   readonly clock: Clock
   /** The accepted cluster secrets. The first one signs. */
   readonly tokenKeys: Current<readonly Buffer[]>
-  /** The calls of `LogicClient`, with all permissions. */
-  readonly backend: BackendCalls
-  readonly directory: Directory
-  readonly accounts: Accounts
-  table(): TableView
   /** A signed URL of a file of a message. Rejects with FILE_NOT_FOUND. */
   fileAddress(session: string, id: string): Promise<{ url: string; expiresInMs: number }>
-  /** Sends a request to the set of a uid, group, room or slot. */
-  request<K extends RequestKind>(
-    name: string | number,
-    kind: K,
-    payload: PayloadOf<K>
-  ): Promise<PayloadOf<AnswerKind<K>>>
 }
 
 /** Time limit of a request to the routers, with all its retries. */

@@ -10,6 +10,7 @@ import { FailureLog } from '../../net/failure-log.ts'
 import type { HttpClient } from '../../net/http-client.ts'
 import type { OwnProfile, ProfileChange } from '../../protocol/records/profile.ts'
 import { p2pSession } from '../../protocol/session.ts'
+import type { Caller } from '../entry/service/callers.ts'
 import type { ExamineField } from '../entry/service/examine-field.ts'
 import type { EntryService, ServiceContext } from '../entry/service/service.ts'
 import type { SigningIn } from '../entry/service/sign-in-hooks.ts'
@@ -30,12 +31,14 @@ export const serviceLimits = {
 export interface DirectoryServiceOptions {
   readonly directory: Directory
   /** Changes in place. */
-  readonly config: Pick<ClusterConfig, 'cluster' | 'directory' | 'entry'>
+  readonly config: Pick<ClusterConfig, 'cluster' | 'console' | 'directory' | 'entry'>
   /** Fetches the pictures of identity providers. It must refuse private addresses. */
   readonly http: Pick<HttpClient, 'request' | 'close'>
   readonly examine: ExamineField
   readonly log: Log
   readonly clock: Clock
+  /** Called at the first sign-in of a user, and at the next ones until it has resolved. */
+  welcome?(uid: string): Promise<void>
 }
 
 const text = (description: string) => z.string().max(1_024).meta({ description })
@@ -45,13 +48,15 @@ const profile = z.object({
   name: text('Not unique: show it together with the handle.'),
   handle: text('Unique, without `@`. That of another tenant ends with `@TENANT`.'),
   status: text('Empty without one.'),
-  pictureId: text('Changes with the picture; empty without one.')
+  pictureId: text('Changes with the picture; empty without one.'),
+  state: z.enum(['invited', 'deactivated']).optional()
 })
 const isListed = z.boolean().meta({ description: 'Whether a search finds the user.' })
 const isPartial = z.boolean().meta({ description: 'People of a set that is down may be missing.' })
 const ownProfile = profile.extend({
   isListed,
   canSearch: z.boolean(),
+  mayInvite: z.boolean().optional(),
   refusesUnknownUsers: z.boolean(),
   namePrefix: text("The names of the user's groups and rooms must begin with it.")
 })
@@ -74,11 +79,19 @@ export function directoryService(options: DirectoryServiceOptions): EntryService
   }
 }
 
-function addOwnProfile({ routes }: ServiceContext, options: DirectoryServiceOptions): void {
+function addOwnProfile(
+  { routes, callers }: ServiceContext,
+  options: DirectoryServiceOptions
+): void {
   const { directory, config } = options
   const changes = new RateLimit(() => serviceLimits.changesPerMinute, options.clock.nowMs)
-  const own = (full: FullProfile): OwnProfile => ({
+  const mayInvite = async (caller: Caller): Promise<boolean> =>
+    config.entry.signIn === 'accounts' &&
+    config.console.enabled &&
+    (await callers.roleOf(caller)) === 'administrator'
+  const own = async (caller: Caller, full: FullProfile): Promise<OwnProfile> => ({
     ...full,
+    ...((await mayInvite(caller)) && { mayInvite: true }),
     canSearch: config.directory.search,
     refusesUnknownUsers: refusesUnknownUsers(config),
     namePrefix: config.cluster.isolateTenants ? directory.prefixOf(full.uid) : ''
@@ -86,7 +99,7 @@ function addOwnProfile({ routes }: ServiceContext, options: DirectoryServiceOpti
   const route = { path: '/profile', access: 'user', answer: ownProfile } as const
   routes.add(
     { ...route, method: 'GET', summary: 'The own profile. It is created if it is missing' },
-    async ({ caller }) => own(await directory.ensure({ uid: caller.uid }))
+    async ({ caller }) => own(caller, await directory.ensure({ uid: caller.uid }))
   )
   routes.add(
     {
@@ -100,7 +113,7 @@ function addOwnProfile({ routes }: ServiceContext, options: DirectoryServiceOpti
       changes.take(caller.uid)
       const picture = body.picture === undefined ? undefined : Buffer.from(body.picture, 'base64')
       const change = await examined(options, caller.uid, { ...body, picture })
-      return own(await directory.update(caller.uid, change))
+      return own(caller, await directory.update(caller.uid, change))
     }
   )
 }
@@ -230,7 +243,7 @@ class SignInProfiles {
     const { directory, clock } = this.#options
     // An erased user is banned, and must not get a profile again.
     const before = await directory.fullProfile(uid)
-    const isNew = before === undefined
+    const isNew = before === undefined || before.state === 'invited'
     if (isNew && (await this.#context.callers.hasEnded({ uid, signInId: clock.wallMs() + 1 })))
       return
     // Users can choose their name at many identity providers.
@@ -240,7 +253,9 @@ class SignInProfiles {
     const allowed = isKnown
       ? text
       : await this.#options.examine({ ...about, text }).catch(() => undefined)
+    if (isNew) await this.#options.welcome?.(uid)
     await directory.ensure({ uid, name: allowed, userName })
+    if (before?.state === 'invited') await directory.label(uid, 'isInvited', false)
     // Otherwise the next sign-in fetches it.
     if (pictureUrl === undefined || this.#fetches >= serviceLimits.fetches) return
     const source = createHash('sha256').update(pictureUrl).digest('base64url').slice(0, 16)

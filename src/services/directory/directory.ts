@@ -20,7 +20,7 @@ import {
 } from './names.ts'
 import { listTermOf, matches } from './people-index.ts'
 import { checkedPicture, type Picture } from './pictures.ts'
-import { ProfileStore, storedPicture } from './profile-store.ts'
+import { isFindable, ProfileStore, storedPicture } from './profile-store.ts'
 
 export const directoryLimits = {
   /** Users in one request for profiles. */
@@ -160,13 +160,14 @@ export class Directory {
   /**
    * Gives a user a profile with a free handle, unless the user has one. Its name follows `hints`
    * until the user chooses one. Throws BAD_UID.
+   * @param isInvited for a new profile.
    */
-  async ensure(hints: NameHints): Promise<FullProfile> {
+  async ensure(hints: NameHints, isInvited?: true): Promise<FullProfile> {
     const { uid } = hints
     checkUid(uid)
     const given = nameFrom(hints.name)
     const profile = await this.#change(uid, before => {
-      if (before === undefined) return firstProfile(hints)
+      if (before === undefined) return { ...firstProfile(hints), isInvited }
       if (given === undefined || before.provided.name === undefined) return before
       return { ...before, name: given, provided: { ...before.provided, name: given } }
     })
@@ -250,6 +251,11 @@ export class Directory {
     await this.#change(uid, edit, picture)
   }
 
+  /** Changes what `Profile.state` says. Has no effect without a profile. */
+  async label(uid: string, label: 'isInvited' | 'isDeactivated', isSet: boolean): Promise<void> {
+    await this.#change(uid, before => before && { ...before, [label]: isSet || undefined })
+  }
+
   /** Deletes a profile, and frees its handle. */
   async remove(uid: string): Promise<void> {
     await this.#change(uid, () => undefined)
@@ -260,7 +266,7 @@ export class Directory {
 
   readonly #listed = async (uid: string): Promise<Profile | undefined> => {
     const stored = await this.#store.get(uid)
-    return stored?.isListed && stored.handle !== '' ? profileOf(uid, stored) : undefined
+    return isFindable(stored) && stored.handle !== '' ? profileOf(uid, stored) : undefined
   }
 
   #cached(uid: string): Promise<StoredProfile | undefined> {
@@ -313,8 +319,10 @@ function existing(profile: StoredProfile | undefined): StoredProfile {
   return profile
 }
 
-function profileOf(uid: string, { name, handle, status, picture }: StoredProfile): Profile {
-  return { uid, name, handle, status, pictureId: picture?.id ?? '' }
+function profileOf(uid: string, stored: StoredProfile): Profile {
+  const { name, handle, status, picture, isDeactivated, isInvited } = stored
+  const state = isDeactivated ? 'deactivated' : isInvited && 'invited'
+  return { uid, name, handle, status, pictureId: picture?.id ?? '', ...(state && { state }) }
 }
 
 function fullProfileOf(uid: string, stored: StoredProfile): FullProfile {

@@ -217,14 +217,17 @@ export function storedPicture({ id, type, bytes }: Picture): StoredProfile['pict
   return { id, type, parts: Math.ceil(bytes.length / (0.75 * partLength)) }
 }
 
+export const isFindable = (profile?: StoredProfile): profile is StoredProfile =>
+  profile?.isListed === true && !profile.isDeactivated
+
 const listedTerms = (profile?: StoredProfile): string[] =>
-  profile?.isListed ? termsOf(profile) : []
+  isFindable(profile) ? termsOf(profile) : []
 
 const partKeys = (count: number): string[] => Array.from({ length: count }, (_, i) => `${i}`)
 
 /** Differs if the index or the claims must change. */
 function derivedFrom(profile: StoredProfile | undefined): string {
-  return profile?.handle ? JSON.stringify([profile.name, profile.handle, profile.isListed]) : ''
+  return profile?.handle ? JSON.stringify([profile.name, profile.handle, isFindable(profile)]) : ''
 }
 
 function holds(profile: StoredProfile | undefined, handle: string): boolean {

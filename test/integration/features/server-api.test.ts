@@ -370,7 +370,7 @@ const nameFields = ['uid', 'uids', 'from', 'to', 'owner', 'members', 'group', 'r
 const restrictions = /^(Remove|Mute|Unmute)GroupMembers|^DeclineGroupRequests/
 
 /** Other tests cover these. */
-const withoutNames = /^(GetKey|SetAccountRole|List(Users|Groups|Accounts))$/
+const withoutNames = /TeamLink|^(GetKey|SetAccountRole|List(Users|Groups|Accounts))$/
 
 /** A request within the tenant, except for the field `foreign`. */
 function requestOf({ fields }: DescMessage, foreign?: string): object {
@@ -414,6 +414,10 @@ describe('a key', () => {
         expect(code, `${method.name}.${name}`).toBe('OUTSIDE_TENANT')
       }
     }
+  })
+
+  it('with a tenant creates no team link for other users', async () => {
+    expect(await codeOf('create-team-link', { limit: 1 }, tenant)).toBe('OUTSIDE_TENANT')
   })
 
   it('with a tenant does not see the other conversations of its users', async () => {

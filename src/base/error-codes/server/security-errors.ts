@@ -23,13 +23,6 @@ export const securityErrors = {
     'This step of replacing the certificate authority or the cluster secret is not safe yet.',
     'The steps are `begin`, `switch` and `finish`. Copy the changed files to all machines after each one. `ringset pki show` names the next step.'
   ),
-  ACCOUNT_EXISTS: entry(
-    515,
-    'not-done',
-    false,
-    'An account with this name has a password already.',
-    'Choose another name. If the user has forgotten the password, run `ringset user reset NAME`.'
-  ),
   ACCOUNT_NOT_FOUND: entry(
     516,
     'not-done',

@@ -14,6 +14,9 @@ export type CallKind =
   | 'RESTRICT'
   | 'READ'
   | 'STORAGE'
+  | 'LOOKUP'
+  | 'RECORDS_READ'
+  | 'RECORDS_WRITE'
 
 /** A request without an answer yet. */
 export interface SetCall {

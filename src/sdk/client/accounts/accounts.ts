@@ -124,6 +124,22 @@ export class Onboarding {
     )
   }
 
+  /** Checks what follows `#team=` in a link. Rejects with INVITATION_INVALID. */
+  teamLink(code: string, options?: CallOptions): Promise<{ prefix: string }> {
+    return this.#entry.call('POST', 'team-link', { ...options, body: { code }, idempotent: true })
+  }
+
+  /**
+   * Creates an account with a team link. Pass the new `code` and the password to `accept` at once.
+   * Rejects with INVITATION_INVALID, BAD_UID, ACCOUNT_EXISTS and PASSWORD_WEAK.
+   */
+  joinTeam(
+    body: Record<'code' | 'user' | 'name' | 'password', string>,
+    options?: CallOptions
+  ): Promise<{ uid: string; code: string }> {
+    return this.#entry.call('POST', 'team-link/join', { ...options, body })
+  }
+
   /**
    * Begins a sign-in with OpenID Connect. Keep `secret`, and send the browser to `url`. It returns
    * to the address of the chat page, with the response of the provider after `#oidc=`.

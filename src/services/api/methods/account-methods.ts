@@ -4,11 +4,15 @@ import { rolesScope } from '../../../protocol/table/api-keys.ts'
 import { mustBeProduction } from '../../../protocol/table/lineage.ts'
 import { type AccountGuard, accountUid } from '../../accounts/accounts.ts'
 import { checkRecipient, type MailedLink, mailLink } from '../../accounts/link-mail.ts'
+import { readAvailable } from '../../records/sets.ts'
+import { Deactivations } from '../../team/deactivations.ts'
+import { TeamLinks } from '../../team/team-links.ts'
 import { type Call, inRange, type Methods, pageCost, requireIsolation } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
 
 const linkSecondsMax = 90 * 86_400
 const nameLength = 256
+const teamLinkUsesMax = 5_000
 
 const names = ({ uid }: { readonly uid: string }): string[] => [uid]
 
@@ -28,15 +32,25 @@ function requireAccounts({ config: { entry } }: Call): void {
 function linkGuard(call: Call, uid: string): AccountGuard | undefined {
   requireAccounts(call)
   requireIsolation(call)
+  if (call.caller.isOnChatPage) {
+    return (role, isReset) => {
+      if (isReset || hasRole(call, uid, role)) throw new RingsetError('ACCOUNT_EXISTS')
+    }
+  }
   return call.caller.hasScope(rolesScope) ? undefined : roleGuard(call, uid)
 }
 
+function hasRole({ config: { entry } }: Call, uid: string, role = 'none'): boolean {
+  return role !== 'none' || entry.administrators.includes(uid) || entry.viewers.includes(uid)
+}
+
+const isNarrowKey = ({ caller }: Call): true | undefined =>
+  !caller.hasScope(rolesScope) || undefined
+
 /** Throws SCOPE_MISSING for a user who has a role in the console. */
 export function roleGuard(call: Call, uid: string): AccountGuard {
-  return (role = 'none') => {
-    const { administrators, viewers } = call.config.entry
-    const hasRole = role !== 'none' || administrators.includes(uid) || viewers.includes(uid)
-    if (!hasRole) return
+  return role => {
+    if (!hasRole(call, uid, role)) return
     const text = `an account with a role needs the scope ${rolesScope}, and a key without a tenant`
     throw new RingsetError('SCOPE_MISSING', text)
   }
@@ -82,7 +96,15 @@ export const accountMethods = {
       inRange('the length of name', name.length, 0, nameLength)
       // An invitation can also replace the link of a reset.
       const lifetimeMs = lifetimeOf(call, ttlSeconds, (await call.accounts.get(uid))?.link?.isReset)
-      return mail({ uid, ...(await call.accounts.invite(uid, { name, role }, lifetimeMs, guard)) })
+      if (await new Deactivations(call).has(uid)) throw new RingsetError('USER_DEACTIVATED')
+      const invitation = { name, role, isOfNarrowKey: isNarrowKey(call) }
+      const link = await call.accounts.invite(uid, invitation, lifetimeMs, guard)
+      // With a profile, other users can find the person and add them to groups.
+      await call.directory.ensure(
+        { uid, name: name || undefined, userName: uid.split('@')[0] },
+        true
+      )
+      return mail({ uid, ...link })
     }
   },
   resetAccount: {
@@ -126,11 +148,65 @@ export const accountMethods = {
         after,
         call.caller.tenant?.prefix
       )
+      const deactivations = new Deactivations(call)
+      const { found, hasGaps } = await readAvailable(
+        accounts.filter(({ uid }) => call.caller.owns(uid)),
+        async one => ({
+          ...one,
+          state: (await deactivations.has(one.uid)) ? 'deactivated' : one.state
+        })
+      )
       return {
-        accounts: accounts.filter(({ uid }) => call.caller.owns(uid)),
-        isPartial,
+        accounts: found,
+        isPartial: isPartial || hasGaps,
         nextPageToken: next && pageTokenOf(call, next, 'accounts')
       }
+    }
+  },
+  createTeamLink: {
+    audit: { of: 'all', title: ({ limit }) => `Create a team link with the limit ${limit}` },
+    names: ({ prefix }) => [prefix],
+    async run({ prefix, limit, ttlSeconds }, call) {
+      const { name: createdBy, uid: creatorUid, key } = call.caller
+      requireAccounts(call)
+      requireIsolation(call)
+      inRange('limit', limit, 1, teamLinkUsesMax)
+      if (call.directory.prefixOf(prefix) !== prefix) {
+        throw new RingsetError('BAD_REQUEST', 'prefix must be that of a tenant')
+      }
+      const keyLeftMs = (key?.expiresAtMs || Number.POSITIVE_INFINITY) - call.clock.wallMs()
+      return await new TeamLinks(call).create(
+        {
+          prefix,
+          limit,
+          createdBy,
+          creatorUid,
+          keyHash: key?.hash,
+          isOfNarrowKey: isNarrowKey(call)
+        },
+        Math.min(lifetimeOf(call, ttlSeconds), keyLeftMs)
+      )
+    }
+  },
+  listTeamLinks: {
+    names: () => [],
+    cost: pageCost,
+    async run({ pageToken }, call) {
+      const after = positionOf(call, pageToken, 'team links') || undefined
+      const { links, next, isPartial } = await new TeamLinks(call).list(after)
+      return {
+        links: links.filter(({ prefix }) => call.caller.owns(prefix)),
+        isPartial,
+        nextPageToken: next && pageTokenOf(call, next, 'team links')
+      }
+    }
+  },
+  revokeTeamLink: {
+    audit: { of: 'all', title: ({ id }) => `Revoke the team link ${id}` },
+    names: () => [],
+    async run({ id }, call) {
+      await new TeamLinks(call).revoke(id, prefix => call.caller.owns(prefix))
+      return {}
     }
   }
 } satisfies Partial<Methods>

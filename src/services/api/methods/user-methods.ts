@@ -2,6 +2,8 @@ import { RingsetError } from '../../../base/errors.ts'
 import { createToken, operatorOrigin } from '../../../net/clients/token.ts'
 import type { UserChange } from '../../../protocol/packets/layouts.ts'
 import { hasLevel } from '../../../protocol/table/feature-level.ts'
+import { Deactivations } from '../../team/deactivations.ts'
+import { isBanned } from '../../team/team-ports.ts'
 import { KeyCaller } from '../callers.ts'
 import {
   batchCost,
@@ -33,7 +35,29 @@ function changing(change: UserChange, verb: string): Methods['banUser'] {
     targets: names,
     async run({ uid }, call) {
       await protectOperator(call, uid)
+      const deactivations = new Deactivations(call)
+      if ((change === 'ban' || change === 'unban') && (await deactivations.has(uid))) {
+        if (change === 'unban') throw new RingsetError('USER_DEACTIVATED')
+        await deactivations.keepBanned(uid)
+      }
       return await call.backend.changeUser(uid, change)
+    }
+  }
+}
+
+function activating(change: 'deactivate' | 'reactivate', verb: string): Methods['deactivateUser'] {
+  return {
+    audit: { of: 'all', title: ({ uid }) => `${verb} ${uid}` },
+    names,
+    targets: names,
+    async run({ uid }, call) {
+      await protectOperator(call, uid)
+      const { groups, ...outcome } = await new Deactivations(call)[change](uid)
+      return {
+        ...outcome,
+        groups: groups.filter(({ group }) => call.caller.owns(group)),
+        banned: await isBanned(call, uid)
+      }
     }
   }
 }
@@ -98,6 +122,8 @@ export const userMethods = {
   signOutUser: changing('sign-out', 'Sign out'),
   banUser: changing('ban', 'Ban'),
   unbanUser: changing('unban', 'Unban'),
+  deactivateUser: activating('deactivate', 'Deactivate'),
+  reactivateUser: activating('reactivate', 'Reactivate'),
   exportUser: {
     audit: {
       of: 'all',

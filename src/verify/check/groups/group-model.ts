@@ -25,6 +25,7 @@ export class GroupModel {
   lastBreak = 0
   readonly #lost: Interval[] = []
   readonly #members = new Map<string, Membership>()
+  #owner = ''
   #history = 'joined'
 
   constructor(seen: Iterable<GroupEntry>) {
@@ -93,8 +94,10 @@ export class GroupModel {
         if (this.#history === 'all') membership.historyTo = msgid
       } else if (this.#isMember(uid)) membership.intervals.at(-1)!.to = msgid
     }
-    const isEmpty = ![...this.#members.keys()].some(uid => this.#isMember(uid))
-    if (!this.#isMember(owner) && action !== 'dissolve' && !isEmpty)
-      problem('no member is the owner')
+    // The group also ends if its owner leaves and all other members are banned.
+    const ends =
+      action === 'dissolve' || (action === 'leave' && from === this.#owner && owner === '')
+    this.#owner = owner
+    if (!this.#isMember(owner) && !ends) problem('no member is the owner')
   }
 }

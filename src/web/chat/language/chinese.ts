@@ -468,6 +468,11 @@ export const chinese: Texts = {
       label: '谁可以添加成员',
       values: { members: '所有成员', admins: '仅管理员' },
       events: { members: '允许所有成员添加成员', admins: '仅允许管理员添加成员' }
+    },
+    status: {
+      label: '状态',
+      values: { active: '使用中', archived: '已归档' },
+      events: { active: '恢复了群组', archived: '归档了群组' }
     }
   },
 

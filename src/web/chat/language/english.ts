@@ -495,6 +495,11 @@ export const english = {
       label: 'Who may add people',
       values: { members: 'All members', admins: 'Only admins' },
       events: { members: 'let all members add people', admins: 'let only admins add people' }
+    },
+    status: {
+      label: 'Status',
+      values: { active: 'Active', archived: 'Archived' },
+      events: { active: 'restored the group', archived: 'archived the group' }
     }
   },
 

@@ -36,6 +36,10 @@ export function blocksAtHome(
   return user.uid === uid ? [own, other] : [other, own]
 }
 
+export function hasDeactivated({ machine, rows }: RouterParts, uids: readonly string[]): boolean {
+  return uids.some(uid => machine.records.deactivated.includes(rows, uid))
+}
+
 /** What the command `append` would decide now about a message of a user, apart from its order. */
 export function checkAppend(
   parts: RouterParts,
@@ -57,6 +61,8 @@ export function checkAppend(
   const refusal = rulesOf(session).postRefusal(at, uid, kind, atMs)
   if (refusal !== undefined) return refusal
   if (blocksAtHome(parts, route, sent)[0]) return 'USER_BLOCKED'
+  if (kind !== messageKinds.recall && hasDeactivated(parts, route.members))
+    return 'USER_DEACTIVATED'
   if (!isAmendment(kind)) return {}
   const message = { ...sent, msgid: 0, from: uid, atMs }
   const verdict = judgeAmendment(

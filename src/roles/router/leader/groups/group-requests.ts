@@ -1,19 +1,23 @@
 import { RingsetError } from '../../../../base/errors.ts'
 import { levelOfSetting } from '../../../../protocol/group-settings.ts'
-import type { SettingsPatch } from '../../../../protocol/packets/group-layouts.ts'
+import type { GroupChange, SettingsPatch } from '../../../../protocol/packets/group-layouts.ts'
 import { groupLimits } from '../../../../protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { Packet } from '../../../../protocol/packets/packet.ts'
 import { checkUid, isGroup } from '../../../../protocol/session.ts'
 import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import type { AppendRouting } from '../../state/commands/append.ts'
-import { isCommandError } from '../../state/commands/command.ts'
+import { commandError, isCommandError } from '../../state/commands/command.ts'
 import type { SlotPlace } from '../../state/commands/group-commands.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { GroupRef } from '../../state/groups/groups.ts'
 import type { RouterParts } from '../admission.ts'
+import { hasDeactivated } from '../conversations/append-check.ts'
 import type { Proposals } from '../proposals.ts'
 import type { SessionRoutes } from '../session-routes.ts'
+import { prepareChange } from './prepare-change.ts'
+
+type Settle = (result: unknown, changed: boolean) => void
 
 /** The commands of a group that are being logged. */
 interface Unapplied {
@@ -73,11 +77,26 @@ export class GroupRequests {
     return !this.#unapplied.has(session)
   }
 
-  /** False if the log has no room. @param settle gets the result of the command. */
-  propose(
-    request: Packet<'GROUP_CHANGE'>,
-    settle: (result: unknown, changed: boolean) => void
-  ): boolean {
+  /** @param settle gets the result of the command, or a refusal; nothing if the term ends first. */
+  propose(request: Packet<'GROUP_CHANGE'>, settle: Settle): void {
+    const steps = prepareChange(this.#parts, request)
+    const resume = (): void => {
+      proceed()
+      this.#parts.env.flushIn(0)
+    }
+    const proceed = (): void => {
+      const { done, value } = steps.next()
+      if (!done) value(resume)
+      else if (typeof value === 'string') settle(commandError(value), false)
+      else if (!this.#log({ ...request, payload: { ...request.payload, change: value } }, settle)) {
+        settle(commandError('OVERLOADED'), false)
+      }
+    }
+    proceed()
+  }
+
+  /** False if the log has no room. */
+  #log(request: Packet<'GROUP_CHANGE'>, settle: Settle): boolean {
     const { env } = this.#parts
     const { slot, slotEpoch, payload } = request
     const { session } = payload
@@ -176,4 +195,17 @@ export function checkSettingLevels({ env }: RouterParts, settings: SettingsPatch
       throw new RingsetError('FEATURE_DISABLED')
     }
   }
+}
+
+/**
+ * Throws USER_DEACTIVATED. Only a back end may add such users, and no caller can transfer to one.
+ */
+export function checkDeactivated(
+  parts: RouterParts,
+  { action, role, uids }: GroupChange,
+  isUser: boolean
+): void {
+  const applies =
+    action === 'role' ? role === 'owner' : isUser && ['create', 'add'].includes(action)
+  if (applies && hasDeactivated(parts, uids)) throw new RingsetError('USER_DEACTIVATED')
 }

@@ -30,7 +30,7 @@ import { isLimited } from '../../state/retention/retention.ts'
 import { positionOf } from '../../state/sessions/session-state.ts'
 import type { Registration } from '../../state/users/presence.ts'
 import type { Admission, RouterParts } from '../admission.ts'
-import { blocksAtHome } from '../conversations/append-check.ts'
+import { blocksAtHome, hasDeactivated } from '../conversations/append-check.ts'
 import { withMarkedRecall } from '../conversations/marked-recall.ts'
 import type { Quotas } from '../conversations/quotas.ts'
 import {
@@ -42,7 +42,12 @@ import {
 } from '../conversations/settings-requests.ts'
 import { blocks, readStateFor } from '../conversations/user-views.ts'
 import { ChangeBudget } from '../groups/change-budget.ts'
-import { checkChange, checkSettingLevels, type GroupRequests } from '../groups/group-requests.ts'
+import {
+  checkChange,
+  checkDeactivated,
+  checkSettingLevels,
+  type GroupRequests
+} from '../groups/group-requests.ts'
 import type { Leases } from '../leases.ts'
 import type { Proposals } from '../proposals.ts'
 import type { Proposer } from '../proposer.ts'
@@ -269,7 +274,8 @@ export class Requests {
     const isFree = isBackEnd || payload.header?.kind === messageKinds.recall
     const isOverQuota = !isFree && this.#with.storage.isExceeded(payload.uid, payload.body.length)
     const { editWindowMs } = this.#with.limits
-    const rights = { isBackEnd, blocksPeer, isOverQuota, editWindowMs, archived }
+    const isToDeactivated = !isFree && hasDeactivated(this.#with.parts, route.members)
+    const rights = { isBackEnd, blocksPeer, isOverQuota, isToDeactivated, editWindowMs, archived }
     const header = withheld ? { ...(payload.header ?? plainHeader), withheld } : payload.header
     const message = withheld ? { ...payload, header } : payload
     if (archived !== undefined) this.#fetched.add(request)
@@ -371,6 +377,7 @@ export class Requests {
     checkSettingLevels(this.#with.parts, request.payload.change.settings)
     const refusal = admission.isBanned(from, uid) ? 'BANNED' : admission.room()
     const isUser = from.startsWith('logic/')
+    checkDeactivated(this.#with.parts, request.payload.change, isUser)
     const charge =
       refusal ??
       (isUser ? this.#changes.take(request.payload, groups.isSettled(session)) : undefined)
@@ -378,13 +385,10 @@ export class Requests {
       replies.error(from, request, charge)
       return
     }
-    const isProposed = groups.propose(request, (result, changed) => {
+    groups.propose(request, (result, changed) => {
       if (!changed) charge?.giveBack()
       this.settle(from, request, result)
     })
-    if (isProposed) return
-    charge?.giveBack()
-    replies.error(from, request, 'OVERLOADED')
   }
 
   #slotOf(key: string): number {

@@ -75,6 +75,8 @@ export const amendArchived: Handler = {
 const unrestricted: SenderRights & {
   readonly blocksPeer: boolean
   readonly isOverQuota?: boolean
+  /** Only from level 3 on. */
+  readonly isToDeactivated?: boolean
   readonly archived?: ArchivedTarget | undefined
 } = {
   isBackEnd: false,
@@ -84,6 +86,7 @@ const unrestricted: SenderRights & {
 const backEndFlag = 1
 const blocksPeerFlag = 2
 const overQuotaFlag = 4
+const toDeactivatedFlag = 64
 
 export function writeAppend(
   writer: ByteWriter,
@@ -111,6 +114,7 @@ export function writeAppend(
   appendOrder.write(writer, payload.order)
   writer.u8(
     (rights.isBackEnd ? backEndFlag : 0) |
+      (rights.isToDeactivated ? toDeactivatedFlag : 0) |
       (rights.blocksPeer ? blocksPeerFlag : 0) |
       (rights.isOverQuota ? overQuotaFlag : 0)
   )
@@ -289,6 +293,7 @@ function judge(
 ): Verdict | ErrorCode | undefined {
   const { kind, flags, editWindowMs } = sent
   if ((flags & blocksPeerFlag) !== 0 && kind !== messageKinds.recall) return 'USER_BLOCKED'
+  if ((flags & toDeactivatedFlag) !== 0) return 'USER_DEACTIVATED'
   if ((flags & overQuotaFlag) !== 0) return 'STORAGE_QUOTA_EXCEEDED'
   if (!isAmendment(kind)) return undefined
   const message = decodeMessage(layTimelineRow(0, wallMs, 0, sent).subarray(1))

@@ -12,6 +12,7 @@ import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import { slotOfKey } from '../../../../protocol/table/slot-of.ts'
 import { introductionId } from '../groups/group-copies.ts'
 import type { GroupRows } from '../groups/group-events.ts'
+import { reserveName, updateListing } from '../groups/group-records.ts'
 import { decide, updateOutsiders } from '../groups/group-rules.ts'
 import { isPresent, mayRead } from '../groups/member.ts'
 import { GroupParticipant } from '../participants/group-participant.ts'
@@ -64,9 +65,12 @@ const changeCommand = (number: number, level: number) =>
       const before = dedup.find(seen, clientMsgId)
       const at = { groups, rows, group: row }
       if (before > 0) return resultFor(at, uid, repeatedResult(entry, row, before, clientMsgId))
-      const request = { uid, change, wallMs, isStrict: level >= 2 }
+      const request = { uid, change, wallMs, isStrict: level >= 2, namesSuccessor: level >= 3 }
       const event = decide(at, request)
       if (typeof event === 'string') return commandError(event)
+      if (level >= 3 && event?.action === 'create' && !reserveName(state, entry, row)) {
+        return commandError('GROUP_EXISTS')
+      }
       const joins = event !== undefined && ['create', 'add', 'join'].includes(event.action)
       if (joins && !introduce(state, entry, row, event.uids, owners)) {
         return commandError('SLOT_SEALED')
@@ -86,6 +90,8 @@ const changeCommand = (number: number, level: number) =>
           new MessageFiles(state, entry, row).releaseBefore(row.latest)
         }
       } else if (change.action === 'invite') changed = replaceInvitation(state, entry, row, change)
+      const setsListing = ['create', 'update'].includes(change.action) || event?.owner === ''
+      if (level >= 3 && setsListing) updateListing(state, entry, row)
       // Also without a change: a late retry must not undo what has happened since.
       dedup.add(seen, clientMsgId, row.latest, keyWindow)
       dedup.save(seen)
@@ -97,7 +103,7 @@ const changeCommand = (number: number, level: number) =>
 export const groupCommands = {
   groupChange: changeCommand(32, 1),
   strictGroupChange: changeCommand(36, 2),
-  /** A group that is dissolved keeps its files. */
+  /** A dissolved group keeps its files. Also with `namesSuccessor`, and with group-records.ts. */
   groupChangeKeepingFiles: changeCommand(162, 3),
 
   /** Introduces the members of slots that have moved: their former set may have been lost. */

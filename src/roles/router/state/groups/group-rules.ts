@@ -25,6 +25,9 @@ export const membersPerShard = 1_024
 /** Each request to join is an event for all members, so a user must pause between two. */
 export const requestPauseMs = 60_000
 
+/** Callers repeat the request. Unlike after OVERLOADED, they send no less to this set. */
+export const retryLater = 'SLOT_SEALED'
+
 /** The event of a new group states these. It must have the same bytes in all versions. */
 const statedDefaults: SettingsPatch = Object.fromEntries(
   Object.entries(defaultGroupSettings).filter(([name, value]) => levelOfSetting(name, value) === 1)
@@ -42,6 +45,8 @@ export interface ChangeRequest {
   readonly wallMs: number
   /** From feature level 2 on: mutes and removals also hold against users who leave. */
   readonly isStrict: boolean
+  /** From level 3 on, the leader chooses who follows an owner who leaves: see `withSuccessor`. */
+  readonly namesSuccessor?: boolean
 }
 
 interface Context extends GroupRows, ChangeRequest {
@@ -70,7 +75,9 @@ export function postRefusal(
   const { groups, rows, group } = at
   const refusal = memberRefusal(at, uid)
   const member = groups.member(rows, group, uid)
-  if (refusal !== undefined || member === undefined || kind === messageKinds.recall) return refusal
+  if (refusal !== undefined || kind === messageKinds.recall) return refusal
+  if (groups.info(rows, group).settings.status === 'archived') return 'GROUP_ARCHIVED'
+  if (member === undefined) return undefined
   if (member.mutedUntilMs > wallMs) return 'MEMBER_MUTED'
   const isAllowed = groups.info(rows, group).settings.posting === 'members'
   return isAllowed || member.role !== 'member' ? undefined : 'GROUP_MUTED'
@@ -202,6 +209,7 @@ function addRefusal(context: Context): ErrorCode | undefined {
 
 function add({ groups, rows, group, info, member }: Context, wanted: readonly string[]): Draft {
   const uids = wanted.filter(uid => !isPresent(member(uid)))
+  if (uids.length > 0 && info.settings.status === 'archived') return 'GROUP_ARCHIVED'
   const isFull =
     info.memberCount + uids.length > groupLimits.members ||
     uids.some(uid => groups.shard(rows, group, shardOf(uid)).size >= membersPerShard)
@@ -218,6 +226,7 @@ function join(context: Context): Draft {
   if (isAdmitted && exclusion === undefined) return add(context, [uid])
   if (joining !== 'approval') return exclusion ?? 'GROUP_CLOSED'
   if (info.requests.includes(uid)) return undefined
+  if (info.settings.status === 'archived') return 'GROUP_ARCHIVED'
   if (info.requests.length >= groupLimits.requests) return 'GROUP_FULL'
   const { requestedAtMs } = groups.outsider(rows, group, uid)
   if (requestedAtMs > 0 && wallMs < requestedAtMs + requestPauseMs) return 'REQUEST_TOO_SOON'
@@ -228,22 +237,22 @@ function leave(context: Context): Draft {
   const { uid, info } = context
   if (info.requests.includes(uid)) return { action: 'decline', uids: [uid] }
   if (!isPresent(context.member(uid))) return undefined
-  return { uids: [uid], owner: uid === info.owner ? successor(context) : info.owner }
+  if (uid !== info.owner) return { uids: [uid] }
+  if (!context.namesSuccessor) return { uids: [uid], owner: successors(context)[0] ?? '' }
+  const [owner = ''] = context.uids
+  const isCurrent =
+    owner === '' ? context.change.untilMs === info.version : isPresent(context.member(owner))
+  // The group has changed since the choice. The retry chooses again.
+  return isCurrent ? { uids: [uid], owner } : retryLater
 }
 
-/** The admin who joined first, or else the member who did; empty if the owner is the last one. */
-function successor({ groups, rows, group, info }: Context): string {
-  let best: Member | undefined
-  for (const member of groups.members(rows, group)) {
-    if (!isPresent(member) || member.uid === info.owner) continue
-    const isBetter =
-      best === undefined ||
-      (member.role === best.role
-        ? lastInterval(member).from < lastInterval(best).from
-        : member.role === 'admin')
-    if (isBetter) best = member
-  }
-  return best?.uid ?? ''
+/** The admins and then the other members, each in the order in which they joined. */
+export function successors({ groups, rows, group }: GroupRows): string[] {
+  const { owner } = groups.info(rows, group)
+  return [...groups.members(rows, group)]
+    .filter(member => isPresent(member) && member.uid !== owner)
+    .sort((a, b) => rankOf(b.role) - rankOf(a.role) || lastInterval(a).from - lastInterval(b).from)
+    .map(({ uid }) => uid)
 }
 
 function changeRole({ uids, info, change: { role }, member }: Context, rank: number): Draft {

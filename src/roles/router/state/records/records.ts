@@ -11,6 +11,7 @@ import type { Rows } from '../../../../raft/replica/state-machine.ts'
 import { groupPrefix, slotRowKey, slotRowName, sortable } from '../rows/row-keys.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
+import { Deactivated } from '../users/deactivated.ts'
 
 /** A slot recognises a repetition of this many of its last writes, for this time. */
 export const recentWrites = { count: 256, ageMs: 60_000 } as const
@@ -61,11 +62,13 @@ interface WritesRow extends Row {
 
 /** The records of the services (docs/internals/records.md). Their rows are not cached. */
 export class Records {
+  readonly deactivated: Deactivated
   readonly #writes: SlotTable<WritesRow>
   readonly #listener: RecordListener
 
   constructor(catalog: RowCatalog, listener: RecordListener) {
     this.#listener = listener
+    this.deactivated = new Deactivated(catalog)
     catalog.addSlotRows({
       ...recordRows,
       onReplace: (rows, key, row) => this.#reindex(rows, key, row)
@@ -113,7 +116,10 @@ export class Records {
     const holds = ({ key, version }: RecordChange): boolean =>
       version === undefined || version === (this.get(rows, write, key)?.version ?? 0)
     if (!changes.every(holds)) return false
-    for (const change of changes) this.#replace(rows, write, change, id)
+    for (const change of changes) {
+      this.#replace(rows, write, change, id)
+      this.deactivated.onWrite(rows, change)
+    }
     recent.writes = [...recent.writes, { id, atMs: wallMs }]
       .filter(({ atMs }) => atMs > wallMs - recentWrites.ageMs)
       .slice(-recentWrites.count)

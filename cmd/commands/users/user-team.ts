@@ -1,0 +1,94 @@
+import type { Command } from 'commander'
+import type { ApiResponse } from '../../../src/net/rpc/api-calls.ts'
+import { type ClusterOptions, wholeNumber, wholeTime, withCluster } from '../../options.ts'
+import { listPages } from '../../output/list-pages.ts'
+import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'
+import { withApi, withControl } from '../../target.ts'
+import { pageOf, timeOf } from './user-accounts.ts'
+import type { UidOptions } from './user-data.ts'
+
+interface LinkOptions extends ClusterOptions {
+  readonly limit: number
+  readonly hours?: number
+  readonly prefix?: string
+}
+
+const changes = {
+  deactivate: 'for a person who has left: ban, label, and transfer the groups',
+  reactivate: 'undo a deactivation'
+}
+
+/** The subcommands of `ringset user` for team links and deactivation. */
+export function addTeamCommands(command: Command): void {
+  const creating = command
+    .command('team-link')
+    .description('print a link with which several people create their accounts')
+    .requiredOption('--limit <n>', 'number of accounts', wholeNumber(1, 5_000))
+    .option('--hours <n>', 'lifetime (default: entry.accounts.linkMs)', wholeTime('h', 1, 90 * 24))
+    .option('--prefix <prefix>', 'prefix of the tenant of the new users')
+  withCluster(creating, 'ringset user team-link --limit 30').action(createLink)
+  const listing = command
+    .command('team-links')
+    .description('list the team links')
+    .option('--revoke <id>', 'first end this one')
+  withCluster(listing, 'ringset user team-links').action(listLinks)
+  for (const change of ['deactivate', 'reactivate'] as const) {
+    withCluster(
+      command.command(`${change} <uid>`).description(changes[change]),
+      `ringset user ${change} ann`
+    ).action((uid: string, options: UidOptions) => changeUser(change, uid, options))
+  }
+}
+
+function createLink({ limit, hours, prefix, ...options }: LinkOptions): Promise<void> {
+  return withControl(options, async control => {
+    const page = await pageOf(control)
+    const { id, code, expiresAtMs } = await control.api.createTeamLink({
+      limit,
+      prefix,
+      ttlSeconds: hours && hours * 3_600
+    })
+    const [link, expires] = [`${page}/#team=${code}`, timeOf(expiresAtMs)]
+    if (options.json) return printJson({ id, link, limit, expires })
+    note(`Anyone with this link can create an account, ${limit} in all, until ${expires}.`)
+    print(link)
+  })
+}
+
+async function listLinks(options: ClusterOptions & { revoke?: string }): Promise<void> {
+  const links: ApiResponse<'createTeamLink'>[] = []
+  await withApi(options, async api => {
+    if (options.revoke !== undefined) await api.revokeTeamLink({ id: options.revoke })
+    for await (const page of listPages(api.listTeamLinks)) links.push(...page.links)
+  })
+  if (options.json) return printJson({ links })
+  const rows = links.map(one => [
+    one.id,
+    `${one.used} of ${one.limit}`,
+    timeOf(one.expiresAtMs),
+    clean(one.createdBy)
+  ])
+  for (const line of tableLines(['id', 'used', 'expires', 'created by'], rows)) print(line)
+}
+
+async function changeUser(
+  change: keyof typeof changes,
+  uid: string,
+  options: UidOptions
+): Promise<void> {
+  const result = await withApi(options, api => api[`${change}User`]({ uid, exact: options.exact }))
+  if (options.json) return printJson({ uid, ...result })
+  const state =
+    change === 'deactivate'
+      ? 'deactivated'
+      : result.banned
+        ? 'not deactivated, but banned'
+        : 'active'
+  print(`${clean(uid)} is ${state}`)
+  for (const { group, owner } of result.groups) {
+    print(
+      clean(owner === uid ? `${group} has no other active member` : `${owner} now owns ${group}`)
+    )
+  }
+  if (!result.isComplete) note('A set is down. The cluster does the rest when it is back.')
+}

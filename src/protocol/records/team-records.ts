@@ -1,0 +1,102 @@
+import { z } from 'zod'
+import { tenantOf } from '../table/slot-of.ts'
+import type { Tenant } from '../table/table.ts'
+import { collection, exporters } from './declaration.ts'
+
+const teamLink = z.looseObject({
+  hash: z.string(),
+  /** Of the tenant of the new users. */
+  prefix: z.string(),
+  limit: z.number(),
+  used: z.number(),
+  createdBy: z.string(),
+  /** The link ends with the ban of this user, or with this API key. */
+  creatorUid: z.string().optional(),
+  keyHash: z.string().optional(),
+  isOfNarrowKey: z.boolean().optional()
+})
+
+export type StoredTeamLink = z.output<typeof teamLink>
+
+/** The collections for users who join or leave. All need feature level 3. */
+export const teamRecords = {
+  /** By id. It expires with the link. */
+  link: collection({
+    name: 'local-team-link',
+    schema: teamLink,
+    erasure: 'kept',
+    export: 'secret'
+  }),
+  /** A task, by the name of a default group: add the user. */
+  defaultGroup: collection({
+    name: 'default-group',
+    schema: z.object({ id: z.string() }),
+    hasTasks: true,
+    erasure: 'owner',
+    export: 'operational'
+  }),
+  /** Owner and key are the name of an open group. Its home writes it with each change. */
+  openGroup: collection({
+    name: 'local-open-group',
+    schema: z.object({ title: z.string(), description: z.string() }),
+    erasure: 'kept',
+    export: 'derived'
+  }),
+  /** The only spelling that a new group with this `groupNameOwner` may have. */
+  groupName: collection({
+    name: 'group-name',
+    schema: z.object({ name: z.string() }),
+    erasure: 'kept',
+    export: 'derived'
+  }),
+  /** One record: how far the groups from before level 3 have got the two records above. */
+  groupBackfill: collection({
+    name: 'group-backfill',
+    schema: z.object({ slot: z.number(), after: z.string() }),
+    hasTasks: true,
+    erasure: 'kept',
+    export: 'operational'
+  }),
+  /** Owner and key are the uid. `staysBanned`: the user also has a ban for another reason. */
+  deactivation: collection({
+    name: 'local-deactivation',
+    schema: z.looseObject({ sinceMs: z.number(), staysBanned: z.boolean() }),
+    access: { read: exporters },
+    erasure: 'owner',
+    export: {
+      field: 'deactivatedSince',
+      json: ([record], { timeOf }) => timeOf(record?.value.sinceMs ?? 0)
+    }
+  }),
+  /** A task: ban, profile, sets and groups may not agree with `deactivation`. */
+  deactivationChange: collection({
+    name: 'deactivation-change',
+    schema: z.object({}),
+    hasTasks: true,
+    erasure: 'service',
+    export: 'derived'
+  }),
+  /** By uid. The set that applies its write updates its `Deactivated` rows. It expires at once. */
+  deactivationNotice: collection({
+    name: 'deactivation-notice',
+    schema: z.object({ isDeactivated: z.boolean() }),
+    erasure: 'service',
+    export: 'derived'
+  }),
+  /** By the id of a set: the users who were deactivated before it had slots have got a task. */
+  informedSet: collection({
+    name: 'informed-set',
+    schema: z.object({}),
+    erasure: 'kept',
+    export: 'operational'
+  })
+}
+
+/** The same for all spellings of a name in one tenant. Usually the name in lower case. */
+export function groupNameOwner(name: string, tenants: readonly Tenant[]): string {
+  const prefixOf = (text: string): string => tenantOf(text, tenants)?.prefix ?? ''
+  const prefix = prefixOf(name)
+  // The three steps also unify the forms of sigma and of the sharp s.
+  const rest = name.slice(prefix.length).toLowerCase().toUpperCase().toLowerCase().normalize()
+  return prefixOf(prefix + rest) === prefix ? prefix + rest : `#group/${rest}`
+}

@@ -1,0 +1,107 @@
+import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
+import type { GroupChange } from '../../../../protocol/packets/group-layouts.ts'
+import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
+import type { Packet } from '../../../../protocol/packets/packet.ts'
+import { recordFields } from '../../../../protocol/records/declaration.ts'
+import { groupNameOwner, teamRecords } from '../../../../protocol/records/team-records.ts'
+import { parseSession } from '../../../../protocol/session.ts'
+import { hasLevel } from '../../../../protocol/table/feature-level.ts'
+import type { GroupRows } from '../../state/groups/group-events.ts'
+import { groupNameKey, lastingContent } from '../../state/groups/group-records.ts'
+import { retryLater, successors } from '../../state/groups/group-rules.ts'
+import type { RouterParts } from '../admission.ts'
+import type { Wait } from '../search/searched-session.ts'
+import type { CallKind, CallResult } from '../set-calls.ts'
+
+type Steps<T = GroupChange | ErrorCode> = Generator<Wait, T>
+
+/** Enough to try each of three replicas, and to follow a redirect. */
+const attemptsMax = 4
+const lookupUsers = 200
+
+/** Asks other sets for what a change depends on. Returns the change to log, or its refusal. */
+export function* prepareChange(
+  parts: RouterParts,
+  { slot, payload }: Packet<'GROUP_CHANGE'>
+): Steps {
+  const { env, machine, rows } = parts
+  const { uid, session, change } = payload
+  if (!hasLevel(env.table().table, 3)) return change
+  const at = { groups: machine.groups, rows, group: { slot, session } }
+  const { owner, version } = at.groups.info(rows, at.group)
+  if (change.action === 'create' && version === 0) {
+    return (yield* nameRefusal(parts, parseSession(session).routingKey)) ?? change
+  }
+  if (change.action !== 'leave') return change
+  const plain = { ...change, uids: [], untilMs: 0 }
+  return uid === owner ? yield* withSuccessor(parts, at, plain) : plain
+}
+
+/** Reserves a name at the home of its lower-case form. For that form, the command does it. */
+function* nameRefusal(parts: RouterParts, name: string): Steps<ErrorCode | undefined> {
+  const owner = groupNameOwner(name, parts.env.table().table!.tenants)
+  if (owner === name) return undefined
+  const changes = [{ key: groupNameKey, version: 0, content: lastingContent({ name }) }]
+  const written = yield* ask(parts, owner, 'RECORDS_WRITE', {
+    owner,
+    id: parts.env.random.id48(),
+    changes
+  })
+  if (written?.isApplied) return undefined
+  const range = { owner, key: groupNameKey, after: '', limit: 0 }
+  const found = written && (yield* ask(parts, owner, 'RECORDS_READ', range))?.records[0]
+  if (found === undefined) return retryLater
+  return recordFields(teamRecords.groupName, found.value)?.name === name
+    ? undefined
+    : 'GROUP_EXISTS'
+}
+
+/**
+ * Puts the first successor who is not banned into `uids`, and skips sets that are down. If all are
+ * banned, `untilMs` is the version of the group for which that is true.
+ */
+function* withSuccessor(parts: RouterParts, at: GroupRows, change: GroupChange): Steps {
+  const { env, machine, rows } = parts
+  const view = env.table()
+  const { version } = at.groups.info(rows, at.group)
+  const setOf = (uid: string): string => view.owner(view.slotOf(uid))!.setId
+  const candidates = successors(at)
+  const bans = new Map<string, number>()
+  const silentSets = new Set<string>()
+  for (const [i, uid] of candidates.entries()) {
+    const [slot, setId] = [view.slotOf(uid), setOf(uid)]
+    if (machine.ownership.state(rows, slot) === 'owned') {
+      bans.set(uid, machine.access.bannedSinceMs(rows, slot, uid))
+    } else if (!bans.has(uid) && !silentSets.has(setId)) {
+      const uids = candidates.slice(i, i + lookupUsers).filter(one => setOf(one) === setId)
+      const answer = yield* ask(parts, uid, 'LOOKUP', { uids })
+      if (answer === undefined) silentSets.add(setId)
+      for (const user of answer?.users ?? []) bans.set(user.uid, user.bannedSinceMs)
+    }
+    if (bans.get(uid) === 0) return { ...change, uids: [uid] }
+  }
+  return silentSets.size > 0 ? retryLater : { ...change, untilMs: version }
+}
+
+/** Undefined if the set of the routing key does not answer. */
+function* ask<K extends CallKind>(
+  { env, calls }: RouterParts,
+  key: string,
+  kind: K,
+  payload: PayloadOf<K>
+): Steps<PayloadOf<`${K}_OK`> | undefined> {
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const slot = env.table().slotOf(key)
+    const { setId, slotEpoch } = env.table().owner(slot)!
+    let result = 'failed' as CallResult<K>
+    yield resume => {
+      const call = calls.send(setId, kind, payload, { slot, slotEpoch }, answer => {
+        result = answer
+        resume()
+      })
+      if (call === undefined) resume()
+    }
+    if (typeof result !== 'string') return result
+  }
+  return undefined
+}

@@ -1,0 +1,73 @@
+import type { OpenGroup } from '../../../protocol/records/profile.ts'
+import type { EntryClient } from '../api.ts'
+
+/** A link with which up to `limit` people create their own accounts. */
+export interface TeamLink {
+  readonly id: string
+  readonly limit: number
+  readonly used: number
+  readonly expiresAtMs: number
+}
+
+/** The link is the address of the chat page, `/#invitation=` and `code`. */
+export interface PersonalLink {
+  readonly uid: string
+  readonly code: string
+  readonly expiresAtMs: number
+  /** Missing if no mail was attempted. */
+  readonly mailed?: boolean
+}
+
+/** A slow mail server takes several steps of 8 s. */
+const inviteMs = 60_000
+
+/**
+ * Open groups and invitations: see docs/use/team.md. Calls reject as `request`. All except `groups`
+ * need `OwnProfile.mayInvite`, and otherwise reject with FORBIDDEN.
+ */
+export class Team {
+  readonly #client: Pick<EntryClient, 'request'>
+
+  constructor(client: Pick<EntryClient, 'request'>) {
+    this.#client = client
+  }
+
+  /**
+   * Up to 50 open groups. Each word of `text` must begin a word of the name, title or description.
+   * @param after `next` of the previous page, which may have been empty.
+   */
+  groups(
+    text?: string,
+    after?: string
+  ): Promise<{ groups: OpenGroup[]; next?: string; isPartial: boolean }> {
+    return this.#client.request('POST', 'find-groups', { body: { text, after }, idempotent: true })
+  }
+
+  /**
+   * Creates an account, or replaces its unused link. Rejects with ACCOUNT_EXISTS.
+   * @param user a user name, or an e-mail address. That gets the link if the cluster can send mail.
+   */
+  invite(user: string, name?: string): Promise<PersonalLink> {
+    return this.#client.request('POST', 'admin/invite', {
+      body: { user, name },
+      timeoutMs: inviteMs
+    })
+  }
+
+  /**
+   * The link is the address of the chat page, `/#team=` and `code`, which is returned only here.
+   */
+  createLink(body: { limit: number; ttlSeconds: number }): Promise<TeamLink & { code: string }> {
+    return this.#client.request('POST', 'admin/team-links', { body })
+  }
+
+  /** The links that have not expired. */
+  links(): Promise<{ links: TeamLink[]; isPartial: boolean }> {
+    return this.#client.request('GET', 'admin/team-links')
+  }
+
+  /** The accounts that the link has created stay. */
+  revokeLink(id: string): Promise<unknown> {
+    return this.#client.request('POST', 'admin/team-links/revoke', { body: { id } })
+  }
+}

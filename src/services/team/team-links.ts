@@ -1,0 +1,141 @@
+import { randomBytes } from 'node:crypto'
+import { RingsetError } from '../../base/errors.ts'
+import { probePrefix } from '../../protocol/records/directory-records.ts'
+import { type StoredTeamLink, teamRecords } from '../../protocol/records/team-records.ts'
+import { accountUid } from '../accounts/accounts.ts'
+import { hashOf } from '../entry/guesses/known-sources.ts'
+import type { Collection } from '../records/collection.ts'
+import { isBanned, requireSets, type TeamPorts } from './team-ports.ts'
+
+/** The page uses the personal link of a new account at once. */
+const personalLinkMs = 600_000
+
+const ownerOf = (id: string): string => `#team-link/${id}`
+const isId = (text: string): boolean => /^[0-9a-f]{12}$/.test(text)
+
+/** Links with which a limited number of people create their own accounts (ADR 191). */
+export class TeamLinks {
+  readonly #ports: TeamPorts
+  readonly #links: Collection<StoredTeamLink>
+
+  constructor(ports: TeamPorts) {
+    this.#ports = ports
+    this.#links = ports.records.collection(teamRecords.link)
+  }
+
+  /** Only the hash of the code is stored. */
+  async create(
+    facts: Pick<
+      StoredTeamLink,
+      'prefix' | 'limit' | 'createdBy' | 'creatorUid' | 'keyHash' | 'isOfNarrowKey'
+    >,
+    lifetimeMs: number
+  ) {
+    requireSets(this.#ports)
+    const id = randomBytes(6).toString('hex')
+    const code = `${id}.${randomBytes(24).toString('base64url')}`
+    const expiresAtMs = Math.ceil(this.#ports.records.wallMs() + lifetimeMs)
+    const link = { ...facts, hash: hashOf(code), used: 0 }
+    await this.#links.put(ownerOf(id), id, link, { dueAtMs: expiresAtMs })
+    return { ...shown(id, link, expiresAtMs), code }
+  }
+
+  async list(after: string | undefined) {
+    const { items, ...page } = await this.#links.find({ after })
+    return { links: items.map(({ key, value, dueAtMs }) => shown(key, value, dueAtMs)), ...page }
+  }
+
+  /** Rejects with INVITATION_INVALID. @param owns gets the prefix of the link. */
+  async revoke(id: string, owns: (prefix: string) => boolean): Promise<void> {
+    const found = isId(id) && (await this.#links.get(ownerOf(id), id))
+    if (!found || !owns(found.value.prefix)) {
+      throw new RingsetError('INVITATION_INVALID', 'no team link has this id')
+    }
+    await this.#links.delete(ownerOf(id), id)
+  }
+
+  /** Rejects with INVITATION_INVALID unless the link admits another person. */
+  async open(code: string): Promise<{ id: string; link: StoredTeamLink }> {
+    const id = code.split('.')[0]!
+    const link = usable(
+      isId(id) ? (await this.#links.get(ownerOf(id), id))?.value : undefined,
+      code
+    )
+    const { apiKeys = [] } = this.#ports.table().table ?? {}
+    const isRevoked =
+      (link.keyHash !== undefined && !apiKeys.some(({ hash }) => hash === link.keyHash)) ||
+      (link.creatorUid !== undefined && (await isBanned(this.#ports, link.creatorUid)))
+    if (isRevoked) throw new RingsetError('INVITATION_INVALID')
+    return { id, link }
+  }
+
+  /** The uid that a user name would get. Throws BAD_UID. */
+  #uidFor({ prefix }: StoredTeamLink, userName: string): string {
+    const name = accountUid(userName) ?? ''
+    const uid = name.startsWith(prefix) ? name : prefix + name
+    // Nothing proves that an e-mail address belongs to this person.
+    const isValid = uid !== prefix && uid === accountUid(uid) && !name.includes('@')
+    if (isValid && this.#ports.directory.prefixOf(uid) === prefix) return uid
+    throw new RingsetError('BAD_UID', 'a user name has up to 64 of a-z, 0-9 and . _ + -')
+  }
+
+  /**
+   * Creates an account, and resolves with the code of its personal link. The use is counted first,
+   * so a crash can waste one but not exceed the limit. Rejects with ACCOUNT_EXISTS.
+   * @param check may refuse the uid before anything changes.
+   */
+  async join(code: string, userName: string, name: string, check: (uid: string) => Promise<void>) {
+    const { id, link } = await this.open(code)
+    const uid = this.#uidFor(link, userName)
+    await check(uid)
+    if (await isTaken(this.#ports, uid)) throw taken()
+    await this.#links.update(ownerOf(id), id, now => ({
+      ...usable(now, code),
+      used: now!.used + 1
+    }))
+    try {
+      const invitation = { name, isOfNarrowKey: link.isOfNarrowKey }
+      const personal = await this.#ports.accounts.invite(uid, invitation, personalLinkMs, role => {
+        if (role !== undefined) throw taken()
+      })
+      return { id, uid, code: personal.code }
+    } catch (error) {
+      if (error instanceof RingsetError && error.code === 'ACCOUNT_EXISTS') {
+        await this.#links.update(ownerOf(id), id, now => now && { ...now, used: now.used - 1 })
+      }
+      throw error
+    }
+  }
+}
+
+/** A uid without an account may still have a role, a ban, or conversations, as a bot does. */
+export async function isTaken(ports: TeamPorts, uid: string): Promise<boolean> {
+  const { accounts, config, directory, request } = ports
+  const { administrators, viewers } = config.entry
+  if ([...administrators, ...viewers].includes(uid) || uid.startsWith(probePrefix)) return true
+  const hasConversation = async (groups: boolean) =>
+    (await request(uid, 'USER_DATA', { uid, groups, skip: 0, limit: 1 })).conversations.length > 0
+  const traces = await Promise.all([
+    accounts.get(uid),
+    directory.fullProfile(uid),
+    isBanned(ports, uid),
+    hasConversation(true),
+    hasConversation(false)
+  ])
+  return traces.some(Boolean)
+}
+
+const taken = () => new RingsetError('ACCOUNT_EXISTS', 'this user name is taken')
+
+function usable(link: StoredTeamLink | undefined, code: string): StoredTeamLink {
+  if (link?.hash === hashOf(code) && link.used < link.limit) return link
+  throw new RingsetError('INVITATION_INVALID')
+}
+
+function shown(
+  id: string,
+  { prefix, limit, used, createdBy }: StoredTeamLink,
+  expiresAtMs: number
+) {
+  return { id, prefix, limit, used, createdBy, expiresAtMs }
+}

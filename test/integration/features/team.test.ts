@@ -1,0 +1,178 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import type { ApiCalls } from '../../../src/net/rpc/api-calls.ts'
+import { CommandLine } from '../../support/command-line.ts'
+import { post } from '../../support/entry-harness.ts'
+import { teamPassword as password, startTeamCluster } from '../../support/team.ts'
+import { smallNodes, type TestCluster } from '../../support/test-cluster.ts'
+
+let test: TestCluster
+let url: string
+let api: ApiCalls
+let cli: CommandLine
+/** The token of an administrator. */
+let root: string
+
+const call = async (path: string, body: object, token = '') =>
+  (await post(`${url}/v1/${path}`, body, { authorization: `Bearer ${token}` })).body
+const joinAs = (code: string | undefined, user: string) =>
+  call('team-link/join', { code, user, name: '', password })
+const codeOf = (work: Promise<unknown>) =>
+  work.then(
+    () => 'done',
+    error => error.code
+  )
+const membersOf = async (group: string) =>
+  (await api.listGroupMembers({ group })).members.map(({ uid }) => uid)
+
+async function signIn(code: string): Promise<string> {
+  const { renewal } = await call('invitation/accept', { code, password })
+  return (await call('token', { renewal })).token
+}
+
+beforeAll(async () => {
+  ;({ test, url } = await startTeamCluster(smallNodes, {
+    cluster: { name: 'team', slotCount: 64, tenants: [{ id: 'acme', prefix: 'acme-', slots: 4 }] },
+    directory: { defaultGroups: ['all', 'acme-all', 'missing'] },
+    outbound: { allowedNetworks: ['127.0.0.1'] }
+  }))
+  api = test.cluster.control.api
+  cli = new CommandLine(test.directory, test.directory)
+  root = await signIn((await api.inviteAccount({ uid: 'root', role: 'administrator' })).code)
+  for (const group of ['all', 'acme-all']) {
+    await api.createGroup({
+      group,
+      owner: 'root',
+      settings: { joining: 'open', title: 'Café talk' }
+    })
+  }
+})
+afterAll(() => test?.close())
+
+describe('joining', () => {
+  it('adds an invited person to groups, and to the default groups of the tenant at the sign-in', async () => {
+    const { uid, code } = await call('admin/invite', { user: 'Mei@example.com' }, root)
+    const client = test.client('root')
+    await client.connect()
+    await client.group('closed').create({ members: [uid] })
+    const profile = async () => (await api.getProfiles({ uids: [uid] })).profiles[0]!
+    expect(await profile()).toMatchObject({ handle: 'mei', state: 'invited' })
+    await signIn(code)
+    await expect.poll(() => membersOf('all')).toContain(uid)
+    await expect.poll(async () => (await profile()).state).toBeUndefined()
+    expect(await membersOf('acme-all')).toEqual(['root'])
+    expect(await cli.json('group', 'find', 'CAFE', '--as', uid)).toMatchObject([
+      { name: 'all', isMember: true }
+    ])
+    expect((await call('find-groups', { text: 'closed' }, root)).groups).toEqual([])
+  })
+
+  it('gives neither the page nor a team link a role or the data of a user', async () => {
+    await api.resetAccount({ uid: 'mei@example.com' })
+    await api.inviteAccount({ uid: 'viewer', role: 'viewer' })
+    await api.updateProfile({ uid: 'bot' })
+    await api.addGroupMembers({ group: 'closed', uids: ['member'] })
+    await expect
+      .poll(async () => (await api.listConversations({ uid: 'member' })).conversations)
+      .toHaveLength(1)
+    const { code } = await api.createTeamLink({ limit: 1 })
+    for (const user of ['Root', 'viewer', 'listed', 'bot', 'member']) {
+      expect((await call('admin/invite', { user }, root)).code, user).toBe('ACCOUNT_EXISTS')
+      expect((await joinAs(code, user)).code, user).toBe('ACCOUNT_EXISTS')
+    }
+    expect((await call('admin/invite', { user: 'mei@example.com' }, root)).code).toBe(
+      'ACCOUNT_EXISTS'
+    )
+    expect((await call('admin/invite', { user: 'acme-x' }, root)).code).toBe('FORBIDDEN')
+    for (const user of ['acme-x', 'boss@example.com'])
+      expect((await joinAs(code, user)).code).toBe('BAD_UID')
+    expect((await joinAs(`${code}x`, 'new')).code).toBe('INVITATION_INVALID')
+    expect((await joinAs(code, 'New')).uid).toBe('new')
+  })
+
+  it('admits exactly the limit of a team link, until it expires or is revoked', async () => {
+    const { link, id } = await cli.json<{ link: string; id: string }>(
+      'user',
+      'team-link',
+      '--limit',
+      '3',
+      '--prefix',
+      'acme-'
+    )
+    const brief = await api.createTeamLink({ limit: 1, ttlSeconds: 1 })
+    const race = async (users: string[]) =>
+      (await Promise.all(users.map(user => joinAs(link.split('=')[1], user)))).flatMap(
+        ({ uid }) => uid ?? []
+      )
+    expect(await race(['a', 'a', 'a'])).toEqual(['acme-a'])
+    expect(await race([...'bcdefghijklm'])).toHaveLength(2)
+    const other = await api.createTeamLink({ limit: 1 })
+    const { links } = await cli.json('user', 'team-links', '--revoke', other.id)
+    expect(links).toContainEqual(expect.objectContaining({ id, used: 3 }))
+    for (const { code } of [other, brief]) {
+      await expect
+        .poll(() => call('team-link', { code }), { timeout: 10_000 })
+        .toMatchObject({ code: 'INVITATION_INVALID' })
+    }
+  })
+})
+
+describe('a deactivation', () => {
+  it('ends access, refuses messages in all sets, transfers groups, and can be undone', async () => {
+    const uid = 'dora'
+    const token = await signIn((await api.inviteAccount({ uid, role: 'administrator' })).code)
+    const link = await call('admin/team-links', { limit: 5, ttlSeconds: 600 }, token)
+    await api.createGroup({ group: 'hers', owner: uid, members: ['viewer', 'bot'] })
+    await api.addGroupMembers({ group: 'hers', uids: ['root'] })
+    await api.createGroup({ group: 'alone', owner: uid })
+    await api.banUser({ uid: 'bot' })
+    const file = join(test.directory, 'plan.txt')
+    writeFileSync(file, 'the plan')
+    await cli.json('send', '--as', uid, '--group', 'hers', '--file', file)
+    const senders = new Map<string, string>()
+    for (let i = 0; senders.size < 2; i++) senders.set(await test.homeOf(uid, `u${i}`), `u${i}`)
+    const clients = [...senders.values()].map(one => test.client(one))
+    await Promise.all(clients.map(one => one.connect()))
+    const sent = () => Promise.all(clients.map(one => codeOf(one.send({ to: uid }, 'hello'))))
+
+    expect(await cli.json('user', 'deactivate', uid)).toMatchObject({
+      isComplete: true,
+      groups: expect.arrayContaining([
+        { group: 'hers', owner: 'root' },
+        { group: 'alone', owner: uid }
+      ])
+    })
+    expect(await sent()).toEqual(['USER_DEACTIVATED', 'USER_DEACTIVATED'])
+    expect(await codeOf(clients[0]!.group('new').create({ members: [uid] }))).toBe(
+      'USER_DEACTIVATED'
+    )
+    expect(await codeOf(api.setGroupRole({ group: 'hers', uids: [uid], role: 'owner' }))).toBe(
+      'USER_DEACTIVATED'
+    )
+    expect(await codeOf(api.unbanUser({ uid }))).toBe('USER_DEACTIVATED')
+    expect((await call('login', { user: uid, password })).code).toBe('BANNED')
+    expect((await joinAs(link.code, 'back')).code).toBe('INVITATION_INVALID')
+    expect((await api.findProfiles({ text: uid })).profiles).toEqual([])
+    const { messages } = await cli.json<{ messages: { files?: { path: string }[] }[] }>(
+      'user',
+      'export',
+      uid,
+      '--files',
+      join(test.directory, 'out')
+    )
+    expect(
+      messages.flatMap(({ files = [] }) => files.map(({ path }) => readFileSync(path, 'utf8')))
+    ).toEqual(['the plan'])
+
+    expect(await api.reactivateUser({ uid })).toMatchObject({ changed: true, banned: false })
+    expect(await sent()).toEqual(['done', 'done'])
+    expect((await api.findProfiles({ text: uid })).profiles).toHaveLength(1)
+  })
+
+  it('does not end an earlier or a later ban when it is undone', async () => {
+    for (const uid of ['bot', 'new']) await api.deactivateUser({ uid })
+    await api.banUser({ uid: 'new' })
+    for (const uid of ['bot', 'new']) expect((await api.reactivateUser({ uid })).banned).toBe(true)
+  })
+})
