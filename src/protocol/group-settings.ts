@@ -16,6 +16,8 @@ export interface GroupSettings {
   readonly posting: 'members' | 'admins'
   /** Who may add users and see the invitation. Default: `admins`. */
   readonly adding: 'members' | 'admins'
+  /** Who may mention all members at once. Default: `admins`. */
+  readonly alerting: 'members' | 'admins'
   /** An archived group can be read, but gets no messages and no members. Default: `active`. */
   readonly status: 'active' | 'archived'
 }
@@ -29,6 +31,7 @@ export const groupChoices: { readonly [K in GroupChoice]: readonly GroupSettings
   history: ['joined', 'all'],
   posting: ['members', 'admins'],
   adding: ['admins', 'members'],
+  alerting: ['admins', 'members'],
   status: ['active', 'archived']
 }
 
@@ -38,6 +41,7 @@ export const groupChoiceFacts: Record<GroupChoice, { level: number; help: string
   history: { level: 1, help: 'what new members may read' },
   posting: { level: 1, help: 'who may write' },
   adding: { level: 1, help: 'who may add users' },
+  alerting: { level: 3, help: 'who may mention all' },
   status: { level: 3, help: 'archived: read-only' }
 }
 

@@ -4,7 +4,11 @@ import { ByteWriter } from '../../src/base/bytes.ts'
 import { added, list, struct, uint, variant } from '../../src/base/fields.ts'
 import { decodeMessage, encodeMessage } from '../../src/protocol/content/stored-message.ts'
 import { blankChange, type GroupChange } from '../../src/protocol/packets/group-layouts.ts'
-import { messageKinds, plainHeader } from '../../src/protocol/packets/message-header.ts'
+import {
+  type MessageHeader,
+  messageKinds,
+  plainHeader
+} from '../../src/protocol/packets/message-header.ts'
 import { encodeTable } from '../../src/protocol/table/table-codec.ts'
 import type { StateMachine } from '../../src/raft/replica/state-machine.ts'
 import {
@@ -422,6 +426,34 @@ routerScript.push(
         content: { value: Buffer.from('{"isDeactivated":true}'), dueAtMs: 0, isTask: false }
       }
     ]
+  })
+)
+
+const forum = { ...team, session: 'group/forum' }
+const post = (clientMsgId: number, fields: Partial<MessageHeader>): Step => {
+  const content = { type: 0, header: { ...plainHeader, ...fields }, body: Buffer.from('hi') }
+  const payload = { session: forum.session, uid: 'ann', deviceId: 'phone', clientMsgId, ...content }
+  return ['append', writer => writeAppend(writer, home.slot, home.slotEpoch, routing, payload)]
+}
+routerScript.push(
+  step('groupChange', {
+    ...forum,
+    owners: [...owners, { slot: table.slotOf('ann'), setId: 's2' }],
+    targetSets: [],
+    uid: 'ann',
+    id: 1,
+    change: { ...blankChange, action: 'create', uids: ['bob'] }
+  }),
+  post(1, { mentionsAll: true }),
+  post(2, { thread: { root: 2, broadcast: false, author: '' }, mentions: ['bob'] }),
+  step('markThread', {
+    ...forum,
+    homeSlot: home.slot,
+    uid: 'bob',
+    root: 2,
+    readTo: 0,
+    version: 0,
+    following: true
   })
 )
 

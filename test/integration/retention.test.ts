@@ -140,6 +140,39 @@ it('a file stays while its message is in the archive, until that is recalled', a
   expect(await (await files.download(session, file)).text()).toBe('bytes')
 })
 
+it('a thread continues across the archive, and can begin at an archived root', async () => {
+  const [ann, bob] = [await connected('s1', 'tia'), await connected('s2', 'tom')]
+  const to = { group: 'forum' }
+  await ann.group('forum').create({ members: [bob.uid] })
+  const [root, lonely] = [(await ann.send(to, 'root')).msgid, (await ann.send(to, 'lonely')).msgid]
+  const thread = bob.thread(to, root)
+  const [kept, recalled] = [await thread.send('olld'), await thread.send('wrong')]
+  await ann.send(to, 'newest')
+  await cli.json('config', 'set', 'retention.maxAgeMs', '1000', '--yes')
+  await poll(() => ann.unpin(to, recalled.msgid).catch(error => error.code)).toBe(
+    'MESSAGE_NOT_FOUND'
+  )
+  await thread.edit(kept.msgid, 'old')
+  await thread.recall(recalled.msgid)
+  await thread.send('new')
+  await expect(bob.thread(to, kept.msgid).send('nested')).rejects.toMatchObject({
+    code: 'MESSAGE_NOT_FOUND'
+  })
+  await bob.thread(to, lonely).send('first')
+  await poll(() => ann.threads()).toMatchObject([
+    { root: lonely, unread: 1 },
+    { root, unread: 1 }
+  ])
+  const read = ann.thread(to, root)
+  await read.open()
+  expect(read.snapshot.items).toMatchObject([
+    { replies: { count: 2, uids: [bob.uid] } },
+    { text: 'old' },
+    { text: 'new' }
+  ])
+  expect((await ann.search('old')).messages).toMatchObject([{ thread: { root } }])
+})
+
 it('amendments of archived messages count at once, also while the archive does not get them', async () => {
   const [eve, fay] = [await connected('s1', 'eve'), await connected('s2', 'fay')]
   const { session, msgid: edited } = await eve.send({ to: fay.uid }, 'helo')

@@ -30,6 +30,17 @@ const edit: Message = {
   clientMsgId: 8,
   header: { ordinalOffset: 1, kind: messageKinds.edit, target: 300, mentions: ['bob'] }
 }
+const thread = {
+  session: 'group/team',
+  root: 7,
+  latest: 300,
+  atMs: 1_700_000_000_000,
+  readTo: 290,
+  unread: 2,
+  mentions: 1,
+  following: true,
+  version: 1
+}
 const amended: Message = {
   ...hello,
   header: {
@@ -234,6 +245,18 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   PINS: { uid, session },
   PINS_OK: { asOf: 303, msgids: [300], messages: [amended] },
   REACTIONS: { uid, session, msgid: 300, emoji: '👍' },
+  THREAD: { uid, session: thread.session, root: 7, msgid: 400, backward: true, limit: 50 },
+  THREAD_OK: {
+    page: { session: thread.session, first: 7, latest: 303, messages: [], stale: false },
+    hasOlder: false,
+    state: thread
+  },
+  THREAD_MARK: { uid, session: thread.session, root: 7, readTo: 290, version: 0, following: true },
+  THREAD_MARK_OK: thread,
+  THREADS: { uid, session: '' },
+  THREADS_OK: { threads: [thread] },
+  MENTIONS: { uid, skip: 0 },
+  MENTIONS_OK: { results: [{ session: thread.session, message: amended }], next: 30 },
   RETENTION: { uid, session, version: 0, policy: { maxAgeMs: 86_400_000, maxCount: 0 } },
   RETENTION_OK: {
     version: 1,

@@ -35,6 +35,11 @@ export const conversationErrors = {
     'The message has reached its limit of 20 different emoji, or of 5,000 reactions.',
     'Use an emoji that the message already has, or remove a reaction.'
   ),
+  TOO_MANY_REPLIES: refusal(
+    349,
+    'The thread has reached its limit of 5,000 replies.',
+    'Send a new message.'
+  ),
   TOO_MANY_PINS: refusal(
     336,
     'The conversation has reached its limit of 20 pinned messages.',

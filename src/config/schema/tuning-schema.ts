@@ -96,7 +96,7 @@ export const limits = z.strictObject({
   ),
   editWindowMs: settable(
     milliseconds(
-      { initial: 3_600_000, min: 0, max: 31_536_000_000 },
+      { initial: 0, min: 0, max: 31_536_000_000 },
       {
         about:
           'Time after sending in which a user may edit or recall a message. Admins of groups and back ends may recall at any time. 0 turns the limit off.',

@@ -35,6 +35,13 @@ export interface Thumbnail extends Pick<Attachment, 'id' | 'type' | 'sizeBytes'>
   readonly height: number
 }
 
+/** What a web page says about itself. */
+export interface LinkPreview {
+  readonly url: string
+  readonly title: string
+  readonly description: string
+}
+
 /** The content of a structured message. */
 export interface Content {
   /** With a `customType`: what applications show that do not know the type. */
@@ -43,6 +50,14 @@ export interface Content {
   readonly mentions?: readonly string[] | undefined
   /** The msgid of the message of the same conversation that this one answers. */
   readonly replyTo?: number | undefined
+  /** In a group: the msgid of the root of a thread. Only that thread then shows the message. */
+  readonly thread?: number | undefined
+  /** With `thread`: the main timeline shows the reply too. */
+  readonly broadcast?: boolean | undefined
+  /** Mentions all members, if the group allows it to the sender. Only in the main timeline. */
+  readonly mentionsAll?: boolean | undefined
+  /** A result of `previewLink`, as the sender states it. */
+  readonly preview?: LinkPreview | undefined
   /** The original message, as the sender of the copy states it. The cluster does not check it. */
   readonly forwarded?: { readonly from: string; readonly atMs: number } | undefined
   /** At most 10 results of `Files.upload`. An edit cannot add any. */

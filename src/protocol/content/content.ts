@@ -66,15 +66,20 @@ const customType = rules.text(contentLimits.customTypeBytes)
 /** The last time that a `Date` can have. */
 const origin = { from: rules.uid, atMs: rules.integer(0, 8.64e15) }
 
-const contentFields = rules.fields({
+const contentRules = {
   text: anyText,
   mentions: rules.optional(mentions),
   replyTo: rules.optional(replyTo),
   forwarded: rules.optional(rules.fields(origin)),
   customType: rules.optional(customType),
   fields: rules.optional(customFields),
-  files: rules.optional(attachments)
-})
+  files: rules.optional(attachments),
+  thread: rules.optional(replyTo),
+  broadcast: rules.optional(rules.flag),
+  mentionsAll: rules.optional(rules.flag),
+  preview: rules.optional(rules.fields({ url: anyText, title: anyText, description: anyText }))
+}
+const contentFields = rules.fields(contentRules)
 
 function definedEntries(record: object): [string, unknown][] {
   return Object.entries(record).filter(([, value]) => value !== undefined)
@@ -94,7 +99,9 @@ export function encodeBody(given: unknown, name: string, as?: (typeof sentTypes)
   const checked = contentFields(given, name)
   const uids = checked.mentions?.length ? [...new Set(checked.mentions)] : undefined
   const files = checked.files?.length ? checked.files : undefined
-  const parts = definedEntries({ ...checked, mentions: uids, files })
+  // Clients that do not know threads show a reply to the root.
+  const replyTo = checked.replyTo ?? checked.thread
+  const parts = definedEntries({ ...checked, mentions: uids, replyTo, files })
   if (parts.length === 1) return encodeBody(checked.text, name)
   return { type: messageTypes.structured, body: rules.body(pack(new Map(parts)), name) }
 }
@@ -124,20 +131,40 @@ export function readableText({ type, body }: Encoded): string | undefined {
 function decodeContent(body: Uint8Array): Content | undefined {
   try {
     const parts = unpack(platformBytes.view(body), packLimits) as Content
-    const { text, mentions, replyTo, forwarded, customType, fields } = parts
-    const from = forwarded && { from: forwarded.from, atMs: forwarded.atMs }
-    const content = { text, mentions, replyTo, forwarded: from, customType, fields }
-    const { files } = contentFields({ ...content, files: parts.files }, 'content')
+    const { forwarded, preview } = parts
+    const content = {
+      ...Object.fromEntries(
+        Object.entries(parts).filter(([name]) => Object.hasOwn(contentRules, name))
+      ),
+      forwarded: forwarded && { from: forwarded.from, atMs: forwarded.atMs },
+      preview: preview && {
+        url: preview.url,
+        title: preview.title,
+        description: preview.description
+      }
+    }
+    const { files } = contentFields(content, 'content')
     return Object.fromEntries(definedEntries({ ...content, files })) as unknown as Content
   } catch {
     return undefined
   }
 }
 
-/** Routers never decode a body, so the header repeats the files, and the mentions in a group. */
+/** The header repeats what routers need: the files, and in a group the mentions and the thread. */
 export function contentHeader(session: string, encoded: Encoded): MessageHeader | undefined {
   if (encoded.type !== messageTypes.structured) return undefined
-  const { mentions, files } = decodeBody(encoded).content
-  const header = mentions && isGroup(session) ? { ...plainHeader, mentions } : undefined
+  const {
+    mentions,
+    files,
+    thread: root,
+    broadcast = false,
+    mentionsAll
+  } = decodeBody(encoded).content
+  const thread = root && { root, broadcast, author: '' }
+  const parts = definedEntries({ mentions, thread, mentionsAll })
+  const header =
+    parts.length > 0 && isGroup(session)
+      ? { ...plainHeader, ...Object.fromEntries(parts) }
+      : undefined
   return files?.length ? { ...(header ?? plainHeader), files: fileIdsOf(files) } : header
 }

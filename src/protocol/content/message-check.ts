@@ -34,14 +34,16 @@ export function checkMessage(message: Pick<Message, 'type' | 'header' | 'body'>)
   if (header === undefined) return
   const { kind, target, mentions, withheld, status, late, unknownFields } = header
   const isKnown = kind === messageKinds.content || isAmendment(kind)
-  if (!isKnown || withheld === true || (status ?? late ?? unknownFields) !== undefined) {
+  const isOfRouter =
+    withheld || status || late || header.replies || header.indexed || header.thread?.author
+  if (!isKnown || isOfRouter || unknownFields !== undefined) {
     throw new RingsetError('UNSUPPORTED_MESSAGE', undefined, { kind })
   }
   if (isAmendment(kind) !== target > 0) {
     throw new RingsetError('BAD_PACKET', 'amendments have a target, and content has none')
   }
-  if (header.notice === true && kind !== messageKinds.content) {
-    throw new RingsetError('BAD_PACKET', 'only content can be a notice')
+  if ((header.notice || header.thread || header.mentionsAll) && kind !== messageKinds.content) {
+    throw new RingsetError('BAD_PACKET', 'only content can be a notice or a reply, or mention all')
   }
   if (
     header.files !== undefined &&

@@ -1,4 +1,14 @@
-import { added, bool, id48, list, optional, struct, uint } from '../../base/fields.ts'
+import {
+  added,
+  bool,
+  id48,
+  list,
+  optional,
+  record,
+  struct,
+  uint,
+  type ValueOf
+} from '../../base/fields.ts'
 import {
   conversationLimits,
   conversationPatch,
@@ -8,7 +18,7 @@ import {
   privacy
 } from './conversation-layouts.ts'
 import { kind, request } from './kind.ts'
-import { message, readState, session, uid } from './layouts.ts'
+import { historyPage, message, readState, session, uid } from './layouts.ts'
 
 const fromLogics = { clients: false, gateways: false, users: false, waits: true } as const
 const fromUsers = { clients: true, gateways: true, users: true, waits: true } as const
@@ -16,6 +26,26 @@ const fromUsers = { clients: true, gateways: true, users: true, waits: true } as
 const empty = struct({})
 const users = list(uid, 1_000)
 const addedUsers = added(optional(users), undefined)
+
+/**
+ * A thread as one member sees it. `latest`, `atMs`: of the newest reply on the routers; 0 for none.
+ * `unread`, `mentions`: 0 unless the member follows it. `version`: see THREAD_MARK.
+ */
+export const threadState = record(
+  {
+    session,
+    root: uint(),
+    latest: uint(),
+    atMs: uint(),
+    readTo: uint(),
+    unread: uint(),
+    mentions: uint(),
+    following: bool(),
+    version: uint()
+  },
+  'threadState'
+)
+export type ThreadState = ValueOf<typeof threadState>
 
 /** Requests about amendments, settings and privacy: see docs/use/messages.md. */
 export const conversationKinds = {
@@ -65,6 +95,50 @@ export const conversationKinds = {
     166,
     struct({ uid, session, msgid: uint(), emoji }),
     struct({ uids: list(uid, conversationLimits.reactions) }),
+    fromUsers
+  ),
+  /**
+   * The root of a thread and its replies, ascending: the oldest from `msgid` on, or with `backward`
+   * the newest before it. A placeholder ends a page that covers later msgids of the group.
+   */
+  ...request(
+    'THREAD',
+    122,
+    struct({ uid, session, root: uint(), msgid: uint(), backward: bool(), limit: uint() }),
+    struct({ page: historyPage, hasOlder: bool(), state: threadState }),
+    fromUsers
+  ),
+  /** Moves the read cursor of a thread forward. `following` needs the current `version`. */
+  ...request(
+    'THREAD_MARK',
+    124,
+    struct({
+      uid,
+      session,
+      root: uint(),
+      readTo: uint(),
+      version: uint(),
+      following: optional(bool())
+    }),
+    threadState,
+    fromUsers
+  ),
+  /** The threads that the user follows in a group, or in all groups if `session` is empty. */
+  ...request(
+    'THREADS',
+    126,
+    struct({ uid, session }),
+    struct({ threads: list(threadState, conversationLimits.listedThreads) }),
+    fromUsers
+  ),
+  /**
+   * The messages that mention the user, the newest first. `next`: the next `skip`; 0 at the end.
+   */
+  ...request(
+    'MENTIONS',
+    176,
+    struct({ uid, skip: uint() }),
+    struct({ results: list(record({ session, message }), 100), next: uint() }),
     fromUsers
   ),
   /**

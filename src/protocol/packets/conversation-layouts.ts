@@ -14,6 +14,10 @@ export const conversationLimits = {
   namedUsers: 3,
   /** Pinned messages of one conversation. */
   pins: 20,
+  /** Replies of one thread on the routers. */
+  replies: 5_000,
+  /** Threads in the list of a user. */
+  listedThreads: 1_000,
   /** Users whom one user has blocked. */
   blockedUsers: 1_000,
   /** Conversations for which one user has settings. */
@@ -53,6 +57,24 @@ export const messageStatus = record(
   'messageStatus'
 )
 export type MessageStatus = ValueOf<typeof messageStatus>
+
+/**
+ * The thread of a reply: see docs/use/threads.md.
+ * - `broadcast`: the main timeline shows the reply too.
+ * - `author`: of the root, if only the archive has that. Set by the home set; otherwise empty.
+ */
+export const threadLink = record({ root: uint(), broadcast: bool(), author: uid }, 'threadLink')
+export type ThreadLink = ValueOf<typeof threadLink>
+
+/**
+ * The replies to a message that the reader may read, up to the msgid `asOf`. `uids`: the last few
+ * senders, the latest first.
+ */
+export const replySummary = record(
+  { asOf: uint(), count: uint(), uids: list(uid, conversationLimits.namedUsers) },
+  'replySummary'
+)
+export type ReplySummary = ValueOf<typeof replySummary>
 
 /**
  * What a user has set for one conversation. `version`: number of changes so far.

@@ -159,7 +159,9 @@ export const readState = record(
     /** Undefined while the user has changed none. */
     settings: added(optional(conversationSettings), undefined),
     /** True: the other member has begun the session, and the user has not accepted it yet. */
-    isRequest: added(optional(bool()), undefined)
+    isRequest: added(optional(bool()), undefined),
+    /** Changes when the user's threads in a group change, except by a further reply. */
+    threadsVersion: added(optional(uint()), undefined)
   },
   'readState'
 )

@@ -24,7 +24,8 @@ it.each<[string, Partial<MessageHeader>]>([
   ['050000000001', { withheld: true }],
   ['0b0000000000000000010161', { files: ['a'] }],
   ['0c000000000000000000010107', { late: [7] }],
-  ['0c00000000000000000000beef', { unknownFields: Buffer.from('beef', 'hex') }]
+  ['0f000000000000000000000103070100', { thread: { root: 7, broadcast: true, author: '' } }],
+  [`10${'00'.repeat(14)}beef`, { unknownFields: Buffer.from('beef', 'hex') }]
 ])('the header %s keeps its bytes', (hex, fields) => {
   expect(decoded(hex)).toEqual({ ...plainHeader, ...fields })
   expect(hexOf(decoded(hex))).toBe(hex)

@@ -2,7 +2,14 @@ import { ByteReader } from '../../base/bytes.ts'
 import { RingsetError } from '../../base/errors.ts'
 import { bool, type Field, list, optional, struct, text, u8, uint } from '../../base/fields.ts'
 import { fileLimits } from '../files.ts'
-import { type MessageStatus, messageStatus } from './conversation-layouts.ts'
+import {
+  type MessageStatus,
+  messageStatus,
+  type ReplySummary,
+  replySummary,
+  type ThreadLink,
+  threadLink
+} from './conversation-layouts.ts'
 
 /**
  * What a message does. Readers treat other numbers as kinds of a newer release.
@@ -63,6 +70,14 @@ export interface MessageHeader {
    * msgids of the edits that it erases on the routers. From level 3 on.
    */
   readonly late?: readonly number[] | undefined
+  /** Of a reply in a thread. Routers add it to the recall of one. From level 3 on. */
+  readonly thread?: ThreadLink | undefined
+  /** Added by routers to the root of a thread. */
+  readonly replies?: ReplySummary | undefined
+  /** It mentions all members of the group. From level 3 on. */
+  readonly mentionsAll?: boolean | undefined
+  /** Set by routers from level 3 on: copies add the message to the lists of mentions. */
+  readonly indexed?: boolean | undefined
   /** The encoded fields of a newer release. They are kept when the message is encoded again. */
   readonly unknownFields?: Buffer
 }
@@ -70,32 +85,35 @@ export interface MessageHeader {
 /** The values of the fields that a header omits. */
 export const plainHeader: MessageHeader = { ordinalOffset: 0, kind: 0, target: 0, mentions: [] }
 
+/** The fields after the first four. A decoded header lacks those that have their default. */
+const rareFields = {
+  withheld: bool(),
+  status: optional(messageStatus),
+  notice: bool(),
+  rewritten: bool(),
+  files: list(text(fileLimits.idBytes), 2 * fileLimits.filesPerMessage),
+  late: optional(list(uint(), headerLimits.edits)),
+  thread: optional(threadLink),
+  replies: optional(replySummary),
+  mentionsAll: bool(),
+  indexed: bool()
+}
+const rareNames = Object.keys(rareFields) as (keyof typeof rareFields)[]
+
+const isSet = (name: string, value: unknown): boolean =>
+  Boolean(name === 'files' ? (value as string[] | undefined)?.length : value)
+
 /**
  * A length, then the fields in their order. Fields at the end are omitted if they have their
  * default, so a plain message has the one byte 0, and its decoded header is undefined.
  */
 export function headerField(uidBytes: number): Field<MessageHeader | undefined> {
   const mentions = list(text(uidBytes), headerLimits.mentions)
-  const withheld = bool()
-  const status = optional(messageStatus)
-  const flag = bool()
-  const files = list(text(fileLimits.idBytes), 2 * fileLimits.filesPerMessage)
-  const late = optional(list(uint(), headerLimits.edits))
   const numbers = { ordinalOffset: uint(), kind: u8(), target: uint() }
-  const { parts } = struct({
-    ...numbers,
-    mentions,
-    withheld,
-    status,
-    notice: flag,
-    rewritten: flag,
-    files,
-    late
-  })
   return {
     minBytes: 1,
     type: 'messageHeader',
-    parts,
+    parts: struct({ ...numbers, mentions, ...rareFields }).parts,
     write(writer, header) {
       if (header === undefined) {
         writer.u8(0)
@@ -107,12 +125,13 @@ export function headerField(uidBytes: number): Field<MessageHeader | undefined> 
       if (count > 1) writer.u8(header.kind)
       if (count > 2) writer.varint(header.target)
       if (count > 3) mentions.write(writer, [...header.mentions])
-      if (count > 4) withheld.write(writer, header.withheld === true)
-      if (count > 5) status.write(writer, header.status)
-      if (count > 6) flag.write(writer, header.notice === true)
-      if (count > 7) flag.write(writer, header.rewritten === true)
-      if (count > 8) files.write(writer, [...(header.files ?? [])])
-      if (count > 9) late.write(writer, header.late && [...header.late])
+      for (let i = 4; i < count; i++) {
+        const name = rareNames[i - 4]!
+        rareFields[name].write(
+          writer,
+          (header[name] ?? (name === 'files' ? [] : undefined)) as never
+        )
+      }
       if (header.unknownFields !== undefined) writer.raw(header.unknownFields)
       writer.endSized(start)
     },
@@ -129,15 +148,11 @@ export function headerField(uidBytes: number): Field<MessageHeader | undefined> 
         target: reader.remaining > 0 ? reader.varint() : 0,
         mentions: reader.remaining > 0 ? mentions.read(reader) : plainHeader.mentions
       }
-      if (reader.remaining > 0 && withheld.read(reader)) header = { ...header, withheld: true }
-      const amended = reader.remaining > 0 ? status.read(reader) : undefined
-      if (amended !== undefined) header = { ...header, status: amended }
-      if (reader.remaining > 0 && flag.read(reader)) header = { ...header, notice: true }
-      if (reader.remaining > 0 && flag.read(reader)) header = { ...header, rewritten: true }
-      const ids = reader.remaining > 0 ? files.read(reader) : plainHeader.mentions
-      if (ids.length > 0) header = { ...header, files: ids }
-      const edits = reader.remaining > 0 ? late.read(reader) : undefined
-      if (edits !== undefined) header = { ...header, late: edits }
+      for (const name of rareNames) {
+        if (reader.remaining === 0) break
+        const value = rareFields[name].read(reader)
+        if (isSet(name, value)) header = { ...header, [name]: value }
+      }
       if (reader.remaining === 0) return header
       return { ...header, unknownFields: reader.raw(reader.remaining) }
     }
@@ -146,12 +161,9 @@ export function headerField(uidBytes: number): Field<MessageHeader | undefined> 
 
 /** The number of known fields that must be written. */
 function fieldCountOf(header: MessageHeader): number {
-  if (header.unknownFields !== undefined || header.late !== undefined) return 10
-  if (header.files?.length) return 9
-  if (header.rewritten === true) return 8
-  if (header.notice === true) return 7
-  if (header.status !== undefined) return 6
-  if (header.withheld === true) return 5
+  if (header.unknownFields !== undefined) return 4 + rareNames.length
+  const last = rareNames.findLastIndex(name => isSet(name, header[name]))
+  if (last >= 0) return 5 + last
   if (header.mentions.length > 0) return 4
   if (header.target !== 0) return 3
   if (header.kind !== messageKinds.content) return 2
@@ -161,6 +173,11 @@ function fieldCountOf(header: MessageHeader): number {
 /** Whether applications show the message. Breaks have this kind too. */
 export function isContent({ header }: { readonly header?: MessageHeader | undefined }): boolean {
   return header === undefined || header.kind === messageKinds.content
+}
+
+/** Whether only its thread shows a content message. */
+export function isThreadOnly({ header }: { readonly header?: MessageHeader | undefined }): boolean {
+  return header?.kind === messageKinds.content && header.thread?.broadcast === false
 }
 
 const amendmentKinds: ReadonlySet<number> = new Set([
@@ -204,6 +221,7 @@ export function messageBytes({
   let bytes = body.length + uidBytesMax * header.mentions.length
   bytes += (fileLimits.idBytes + 1) * (header.files?.length ?? 0)
   bytes += msgidBytesMax * (header.late?.length ?? 0)
+  bytes += uidBytesMax * (header.replies?.uids.length ?? 0)
   for (const { uids } of header.status?.reactions ?? []) {
     bytes += reactionBytesMax + uidBytesMax * uids.length
   }

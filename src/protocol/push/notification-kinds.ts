@@ -1,4 +1,5 @@
 import {
+  added,
   blob,
   bool,
   list,
@@ -44,7 +45,9 @@ export const notification = record(
     unread: uint(),
     isMention: bool(),
     isWithdrawn: bool(),
-    content: optional(record({ type: u8(), body: blob(notificationLimits.payloadBytes) }))
+    content: optional(record({ type: u8(), body: blob(notificationLimits.payloadBytes) })),
+    /** The root, if only its thread shows the message. */
+    thread: added(optional(uint()), undefined)
   },
   'notification'
 )

@@ -15,6 +15,8 @@ export interface PushPayload {
   readonly from?: string | undefined
   /** The name in the sender's profile. */
   readonly fromName?: string | undefined
+  /** The root, if only its thread shows the message. `unread` then includes that thread. */
+  readonly thread?: number | undefined
   readonly mentioned?: boolean | undefined
   /** Of a text or a URL. It ends with … if it was cut. */
   readonly text?: string | undefined

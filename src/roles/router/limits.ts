@@ -64,7 +64,7 @@ export interface RouterLimits {
 export const defaultRouterLimits: RouterLimits = {
   bodyBytes: 64 * 1024,
   devices: { mobile: 1, desktop: 1, web: 8, bot: 32 },
-  editWindowMs: 3_600_000,
+  editWindowMs: 0,
   newConversationsPerHour: 0,
   newGroupsPerHour: 0,
   joinsPerHour: 0,

@@ -78,7 +78,7 @@ export const defaultTransferLimits: TransferLimits = {
   unackedPerConnection: 1_000,
   readBytesPerSecond: 2 * 1024 * 1024,
   bodyBytes: 64 * 1024,
-  editWindowMs: 3_600_000,
+  editWindowMs: 0,
   pending: 100_000,
   heldBytes: 256 * 1024 * 1024,
   heldBytesPerUser: 8 * 1024 * 1024,

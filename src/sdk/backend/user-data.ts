@@ -102,7 +102,7 @@ export async function exportPage(
   else if (name.endsWith('messages')) {
     const { place = end, ...read } = await readMessages(calls, uid, listed, index, position)
     page = { ...read, place }
-  } else page = { conversations: listed.map(one => conversationJson(uid, one)), place: end }
+  } else page = { conversations: await conversationsJson(calls, uid, listed), place: end }
   const { conversations = [], messages = [], roomMessages = [], isPartial = false, place } = page
   const nextPart = name === 'rooms' ? undefined : `${part + 1}/0/`
   const next = place === undefined ? nextPart : `${part}/${place}`
@@ -241,6 +241,23 @@ async function readRecords(
   }))
 }
 
+async function conversationsJson(
+  calls: UserDataCalls,
+  uid: string,
+  listed: readonly Listed[]
+): Promise<SessionJson[]> {
+  const all: SessionJson[] = []
+  for (const one of listed) {
+    const { session, state } = one
+    const followed = state?.threadsVersion
+      ? await calls.call(uid, 'THREADS', { uid, session })
+      : undefined
+    const threads = followed?.threads.map(({ root, readTo }) => ({ root, readTo }))
+    all.push({ ...conversationJson(uid, one), ...(threads && { threads }) })
+  }
+  return all
+}
+
 function conversationJson(uid: string, { session, state, role }: Listed): SessionJson {
   const id = parseSession(session)
   const { version: _, ...settings } = state?.settings ?? {}
@@ -286,6 +303,7 @@ function messageJson(uid: string, session: string, message: Message): SessionJso
     kind: 'message',
     ...common,
     ...bodyJson(message),
+    ...(header?.thread && { thread: header.thread.root }),
     ...(header?.notice === true && { notice: true }),
     ...(editedAtMs > 0 && { editedAt: timeOf(editedAtMs) }),
     ...(recalledAtMs > 0 && { recalledAt: timeOf(recalledAtMs) }),

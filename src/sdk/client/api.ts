@@ -1,4 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
+
 import type { RingsetError } from '../../base/errors.ts'
 import type { Log } from '../../base/ports.ts'
 import type { Body } from '../../protocol/content/content-types.ts'
@@ -13,6 +14,7 @@ import type {
   Delivery,
   Disappearance,
   Expiry,
+  FollowedThread,
   Message,
   MessageUpdate,
   OutgoingMessage,
@@ -99,9 +101,11 @@ export interface ClientEvents {
   /**
    * A new message of another user. Among several tabs of a browser, only one emits this event, so
    * it is the place for sounds and notifications. It omits blocked users, and muted conversations
-   * unless the message mentions this user.
+   * unless the message mentions this user. Replies in a thread notify only its followers.
    */
   notify: Message
+  /** All threads that the user follows: once after a listener is added, and after each change. */
+  threads: readonly FollowedThread[]
   /** An edit, a recall, a reaction or a pin, in the order of its session. */
   update: MessageUpdate
   /** A change of one of the user's groups, in the order of its session. */

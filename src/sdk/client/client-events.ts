@@ -1,11 +1,12 @@
 import { callable, oneOf } from '../../protocol/arguments.ts'
 import type { Message } from '../../protocol/packets/layouts.ts'
-import { isContent } from '../../protocol/packets/message-header.ts'
+import { isContent, isThreadOnly } from '../../protocol/packets/message-header.ts'
 import { disappearanceIn, expiryIn } from '../../protocol/packets/retention-kinds.ts'
 import type { ClientEvents } from './api.ts'
 import { updateOf } from './conversations/amendments.ts'
 import type { Conversations } from './conversations/conversations.ts'
 import type { Presence } from './conversations/presence.ts'
+import type { ThreadList } from './conversations/thread-list.ts'
 import type { Emitter } from './emitter.ts'
 import { groupEventOf } from './groups/group-state.ts'
 import type { LiveConversations } from './live/live-conversation.ts'
@@ -19,6 +20,7 @@ export interface EventSources {
   readonly conversations: Conversations
   readonly presence: Presence
   readonly live: LiveConversations
+  readonly threads: ThreadList
   uid(): string
   /** Whether this tab of a browser emits `notify`. */
   notifies(): boolean
@@ -27,6 +29,7 @@ export interface EventSources {
 const names: Readonly<Record<keyof ClientEvents, true>> = {
   message: true,
   notify: true,
+  threads: true,
   update: true,
   membership: true,
   expiry: true,
@@ -45,6 +48,7 @@ const names: Readonly<Record<keyof ClientEvents, true>> = {
 /** Their listeners get messages even if `message` has none. */
 const eventsOfMessages = [
   'notify',
+  'threads',
   'update',
   'membership',
   'expiry',
@@ -70,6 +74,7 @@ export function listen(
   const isFirst = !events.hasListener(event)
   const remove = events.on(event, listener as (value: unknown) => unknown)
   if (event === 'conversation' && isFirst) conversations.refresh()
+  if (event === 'threads') sources.threads.refresh()
   if (event === 'visibility' && isFirst) sources.presence.refresh()
   if (!eventsOfMessages.includes(event)) return remove
   const stop = receiver.add(() => {})
@@ -84,6 +89,7 @@ export function dispatch(sources: EventSources, session: string, message: Messag
   const { events, conversations, live } = sources
   conversations.received(session, message)
   live.received(session, message)
+  sources.threads.received(session, message)
   if (!isContent(message)) {
     const update = events.hasListener('update') && updateOf(session, message)
     if (update) events.emit('update', update)
@@ -99,5 +105,8 @@ export function dispatch(sources: EventSources, session: string, message: Messag
   if (!events.hasListener('notify') || !sources.notifies()) return
   const received = new ReceivedMessage(session, message)
   if (received.from === sources.uid() || received.type === 'break' || received.recalled) return
-  void conversations.notifies(received).then(wanted => wanted && events.emit('notify', received))
+  const notify = (): void =>
+    void conversations.notifies(received).then(wanted => wanted && events.emit('notify', received))
+  if (isThreadOnly(message)) sources.threads.notifyIfUnread(received, notify)
+  else notify()
 }

@@ -35,6 +35,7 @@ import { ConversationClient, type ConversationParts } from './conversation-calls
 import { Conversations } from './conversations/conversations.ts'
 import type { ReadPage } from './conversations/page-before.ts'
 import { Presence } from './conversations/presence.ts'
+import { ThreadList } from './conversations/thread-list.ts'
 import type { ClientState, CoreEnv, DialEvents } from './core-env.ts'
 import { Emitter } from './emitter.ts'
 import { LiveConversations } from './live/live-conversation.ts'
@@ -427,6 +428,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       conversations: this.#conversations,
       presence: this.#presence,
       live: this.parts.live,
+      threads: new ThreadList(this.parts.call, () => this.uid, this.#events),
       uid: () => this.uid,
       notifies: () => this.#network.primary
     }
@@ -499,7 +501,10 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
         this.#rooms.received(received)
         if (received.kind === 'PRESENCE') this.#presence.received(received.payload.online)
         if (received.kind !== 'NOTICE') return
-        for (const state of received.payload.reads) this.#conversations.update(state)
+        for (const state of received.payload.reads) {
+          this.#conversations.update(state)
+          this.#sources.threads.stated(state)
+        }
         for (const signal of received.payload.signals) {
           this.parts.live.signalled(signal)
           this.#events.emit('signal', signal)
@@ -509,7 +514,10 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
         clearTimeout(this.#heartbeatTimer)
         this.#heartbeatTimer = setTimeout(() => this.#closeError || this.tick(), delayMs)
       },
-      onChangesUnknown: () => this.#conversations.refresh(),
+      onChangesUnknown: () => {
+        this.#conversations.refresh()
+        this.#sources.threads.refresh()
+      },
       onCluster: cluster => this.#start.onCluster(cluster),
       ...this.#start.begin()
     }
@@ -580,6 +588,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
     if (state === 'closed') {
       this.#receiver.endLoops(error)
       this.parts.live.end()
+      this.#sources.threads.end()
     }
     // Without a listener, the application would not notice that it receives nothing more.
     const isUnseen = state === 'closed' && error && this.#core && !this.#events.hasListener('state')

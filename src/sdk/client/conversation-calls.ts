@@ -1,3 +1,4 @@
+import { RingsetError } from '../../base/errors.ts'
 import * as rules from '../../protocol/arguments.ts'
 import type { Body } from '../../protocol/content/content-types.ts'
 import type { ConversationPatch } from '../../protocol/packets/conversation-layouts.ts'
@@ -17,6 +18,8 @@ import type {
   CallOptions,
   ConversationId,
   ConversationSettings,
+  FollowedThread,
+  MentionPage,
   Message,
   Patch,
   Privacy,
@@ -44,6 +47,35 @@ export abstract class ConversationClient implements ConversationCalls {
 
   conversation(to: ConversationId): LiveConversation {
     return this.parts.live.get(sessionOf(this.uid, to, 'conversation.to'))
+  }
+
+  thread(to: ConversationId, root: number): LiveConversation {
+    return this.parts.live.get(
+      sessionOf(this.uid, to, 'thread.to'),
+      rules.integer(1)(root, 'thread.root')
+    )
+  }
+
+  async threads(options: CallOptions = {}): Promise<readonly FollowedThread[]> {
+    return (await this.parts.call('THREADS', { uid: this.uid, session: '' }, options)).threads
+  }
+
+  async follow(
+    to: ConversationId,
+    root: number,
+    following = true,
+    options: CallOptions = {}
+  ): Promise<void> {
+    const request = { uid: this.uid, session: this.thread(to, root).session, root, readTo: 0 }
+    const { version } = await this.parts.call('THREAD_MARK', { ...request, version: 0 }, options)
+    const state = await this.parts.call('THREAD_MARK', { ...request, version, following }, options)
+    if (state.version === version) throw new RingsetError('MESSAGE_NOT_FOUND')
+  }
+
+  async mentions(after = 0, options: CallOptions = {}): Promise<MentionPage> {
+    const skip = rules.integer(0)(after, 'mentions.after')
+    const { results, next } = await this.parts.call('MENTIONS', { uid: this.uid, skip }, options)
+    return { messages: results.map(one => new ReceivedMessage(one.session, one.message)), next }
   }
 
   group(name: string): Group {

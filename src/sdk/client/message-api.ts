@@ -70,6 +70,34 @@ export interface Message {
   readonly recalledBy: string | undefined
   readonly reactions: readonly Reaction[]
   readonly pinned: boolean
+  /**
+   * Of a reply in a thread. `broadcast`: it also belongs to the main timeline. The cluster has
+   * checked this field and the next one, unlike those of `content`.
+   */
+  readonly thread: { readonly root: number; readonly broadcast: boolean } | undefined
+  readonly mentionsAll: boolean
+  /** Of the root of a thread. `uids`: the last three senders, the latest first. */
+  readonly replies: { readonly count: number; readonly uids: readonly string[] } | undefined
+}
+
+/** A thread that the user follows. It is the same on all devices of the user. */
+export interface FollowedThread {
+  readonly session: string
+  readonly root: number
+  /** The msgid and the time of the newest reply; 0 if there is none, or only archived ones. */
+  readonly latest: number
+  readonly atMs: number
+  readonly readTo: number
+  /** The replies above `readTo`, and how many of them mention the user. */
+  readonly unread: number
+  readonly mentions: number
+}
+
+export interface MentionPage {
+  /** The newest first. */
+  readonly messages: readonly Message[]
+  /** 0 at the end. */
+  readonly next: number
 }
 
 export interface SearchRange {

@@ -1,6 +1,7 @@
 import { decodeMessage, encodeMessage } from '../../protocol/content/stored-message.ts'
 import { breakAt } from '../../protocol/eras.ts'
 import { messageKinds } from '../../protocol/packets/message-header.ts'
+import { isGroup } from '../../protocol/session.ts'
 import type {
   ArchivedPage,
   ArchiveQuery,
@@ -30,6 +31,8 @@ export interface RangePage {
 
 /** A page ends before the message with which the amendments exceed this size. */
 export const amendmentBytesMax = 4 * 1024 * 1024
+/** A page ends before the message with which the replies reach this number. */
+const pageRepliesMax = 20_000
 /** Rows that one step of an erasure examines. */
 const erasedRows = 256
 
@@ -91,11 +94,26 @@ export async function readHistory(snapshot: Snapshot, query: ArchiveQuery): Prom
     (a, b) => a.msgid - b.msgid
   )
   if (found.length === 0) return { messages: [], amendments: [], isComplete: true }
-  const whole = { session, from: found[0]!.msgid, to: found.at(-1)!.msgid }
-  const { amendments, to } = await amendmentsOf(snapshot, whole)
+  const msgids = found.map(({ msgid }) => msgid)
+  const threads = await repliesTo(snapshot, session, msgids)
+  const { amendments, to } = await amendmentsOf(snapshot, session, threads.covered)
   const messages = found.filter(({ msgid }) => msgid <= to).map(({ encoded }) => encoded)
   const newest = snapshot.isOwn ? (await newestRows(snapshot, [session])).get(session) : undefined
-  return { messages, amendments, newest, isComplete: page.rest.length === 0 && to === whole.to }
+  const isComplete = page.rest.length === 0 && to === msgids.at(-1)
+  return { messages, amendments, replies: threads.replies, newest, isComplete }
+}
+
+/** The replies to the first of these messages, and the messages that they cover. */
+async function repliesTo({ sql, owner }: Snapshot, session: string, roots: readonly number[]) {
+  if (!owner.isMigrated || !isGroup(session)) return { replies: [], covered: roots }
+  const replies = await sql<{ root: number; msgid: number; from: string }>(
+    `SELECT root, msgid, sender AS "from" FROM replies JOIN messages USING (conversation, msgid)
+     WHERE conversation = $1 AND root = ANY ($2::bigint[]) AND NOT recalled
+     ORDER BY root, msgid LIMIT ${pageRepliesMax}`,
+    [session, roots]
+  )
+  const cut = replies[pageRepliesMax - 1]?.root ?? Number.POSITIVE_INFINITY
+  return { replies, covered: roots.filter((root, i) => i === 0 || root < cut) }
 }
 
 /** A break has the time of the message after it, so that times rise with msgids. */
@@ -112,14 +130,18 @@ async function breaksFor({ sql }: Snapshot, gaps: readonly Gap[]) {
   }))
 }
 
-/** The amendments of the first messages of a range, and the last message that they cover. */
-async function amendmentsOf({ sql, foreignFrom }: Snapshot, range: SessionRange) {
-  const { session, from, to: last } = range
-  const rows = `messages WHERE conversation = $1 AND target > 0 AND target BETWEEN $2 AND $3
-    AND msgid < $4`
+/** The amendments of the first of these messages, and the last message that they cover. */
+async function amendmentsOf(
+  { sql, foreignFrom }: Snapshot,
+  session: string,
+  targets: readonly number[]
+) {
+  const [from, last] = [targets[0]!, targets.at(-1)!]
+  const rows = `messages WHERE conversation = $1 AND target > 0 AND target = ANY ($2::bigint[])
+    AND target <= $3 AND msgid < $4`
   const sizes = await sql<{ target: number; bytes: number }>(
     `SELECT target, sum(length(encoded)) AS bytes FROM ${rows} GROUP BY target ORDER BY target`,
-    [session, from, last, foreignFrom]
+    [session, targets, last, foreignFrom]
   )
   if (sizes.length === 0) return { amendments: [], to: last }
   let sumBytes = 0
@@ -129,7 +151,7 @@ async function amendmentsOf({ sql, foreignFrom }: Snapshot, range: SessionRange)
   })
   const to = excess === undefined ? last : Math.max(excess.target - 1, from)
   const select = `SELECT encoded FROM ${rows} ORDER BY msgid`
-  const found = await sql<{ encoded: Buffer }>(select, [session, from, to, foreignFrom])
+  const found = await sql<{ encoded: Buffer }>(select, [session, targets, to, foreignFrom])
   return { amendments: found.map(({ encoded }) => encoded), to }
 }
 

@@ -69,6 +69,17 @@ export async function putRows(
      ON CONFLICT (conversation, msgid) DO ${replaces ? update : 'NOTHING'}`,
     await valuesOf(unique)
   )
+  const replies = unique.filter(({ message }) => isContent(message) && message.header?.thread)
+  if (replies.length === 0) return
+  await sql(
+    `INSERT INTO replies SELECT * FROM unnest($1::text[], $2::bigint[], $3::bigint[])
+     ON CONFLICT DO NOTHING`,
+    [
+      replies.map(({ session }) => session),
+      replies.map(({ message }) => message.header!.thread!.root),
+      replies.map(({ message }) => message.msgid)
+    ]
+  )
 }
 
 /** By column. The keys of a long text take milliseconds, so other work runs between the rows. */

@@ -63,7 +63,14 @@ const migrations: readonly (readonly string[])[] = [
       former_owner text NOT NULL,
       PRIMARY KEY (conversation, msgid, former_owner)
     )`,
-    'CREATE INDEX IF NOT EXISTS abandoned_by_sender ON abandoned_messages (sender)'
+    'CREATE INDEX IF NOT EXISTS abandoned_by_sender ON abandoned_messages (sender)',
+    // An index on `messages` could not be built in a constant time.
+    `CREATE TABLE IF NOT EXISTS replies (
+      conversation text NOT NULL,
+      root bigint NOT NULL,
+      msgid bigint NOT NULL,
+      PRIMARY KEY (conversation, root, msgid)
+    )`
   ]
 ]
 
@@ -75,6 +82,7 @@ const tables = [
   'positions',
   'gaps',
   'disappearances',
+  'replies',
   'abandoned_messages'
 ]
 

@@ -173,6 +173,9 @@ function contentOf(message: Message): object {
     text: readableText(message),
     body: isText ? undefined : body.toString('base64'),
     mentions: header?.mentions.length ? header.mentions : undefined,
+    mentionsAll: header?.mentionsAll,
+    thread: header?.thread?.root,
+    broadcast: header?.thread?.broadcast,
     files: header?.files,
     notice: header?.notice
   }

@@ -19,7 +19,13 @@ export function payloadOf(
   const place = { uid, session, msgid, atMs, unread, title: title || undefined }
   if (notification.isWithdrawn) return { type: 'withdrawn', ...place }
   const sender = { from, fromName: fromName === from ? undefined : fromName }
-  const bare = { type: 'message', ...place, ...sender, mentioned: isMention } as const
+  const bare = {
+    type: 'message',
+    ...place,
+    ...sender,
+    mentioned: isMention,
+    thread: notification.thread
+  } as const
   if (content === undefined) return bare
   if (content.type === messageTypes.text || content.type === messageTypes.url) {
     const roomBytes = limitBytes - jsonBytes({ ...bare, text: '' })

@@ -18,6 +18,9 @@ const ownDataKinds = new Set<Packet['kind']>([
   'SETTINGS',
   'PINS',
   'REACTIONS',
+  'THREAD',
+  'THREAD_MARK',
+  'THREADS',
   'SEARCH',
   'ROOM_LEAVE'
 ])

@@ -17,7 +17,16 @@ export function answerCostBytes(request: Packet, payload: Packet['payload']): nu
   if (request.kind === 'READ_BY') return groupCostBytes
   if ('results' in payload) {
     const messages = payload.results.map(({ message }) => message)
-    return pageCostBytes({ messages }) + payload.costBytes
+    return (
+      pageCostBytes({ messages }) + ('costBytes' in payload ? payload.costBytes : groupCostBytes)
+    )
+  }
+  if ('hasOlder' in payload) return pageCostBytes(payload.page)
+  if ('threads' in payload) {
+    const isOfAll = request.kind === 'THREADS' && request.payload.session === ''
+    return (
+      (isOfAll ? groupCostBytes : messageCostBytes) + examinedCostBytes * payload.threads.length
+    )
   }
   if ('members' in payload) return messageCostBytes + examinedCostBytes * payload.members.length
   if ('messages' in payload) return pageCostBytes(payload as Page)

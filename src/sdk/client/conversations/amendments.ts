@@ -113,6 +113,22 @@ export function amended(message: Message, amendment: Message, uid: string): Mess
   return withStatus({ reactions: reactionsAfter(status.reactions, change) })
 }
 
+/** The root of a thread after a reply, or after the recall of one. */
+export function withReply(root: Message, reply: Message): Message {
+  const { asOf = 0, count = 0, uids = [] } = root.header?.replies ?? {}
+  if (reply.msgid <= asOf) return root
+  const replies = isContent(reply)
+    ? {
+        count: count + 1,
+        uids: [...new Set([reply.from, ...uids])].slice(0, conversationLimits.namedUsers)
+      }
+    : { count: Math.max(count - 1, 0), uids }
+  return {
+    ...root,
+    header: { ...plainHeader, ...root.header, replies: { ...replies, asOf: reply.msgid } }
+  }
+}
+
 function reactionsAfter(
   reactions: MessageStatus['reactions'],
   { emoji, from, isOwn, adds }: { emoji: string; from: string; isOwn: boolean; adds: boolean }

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/ports.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { Message as ProtocolMessage, ReadState } from '../../../protocol/packets/layouts.ts'
-import { isContent, messageKinds } from '../../../protocol/packets/message-header.ts'
+import { isContent, isThreadOnly, messageKinds } from '../../../protocol/packets/message-header.ts'
 import { isGroup, parseSession, peerOf } from '../../../protocol/session.ts'
 import type {
   CallOptions,
@@ -200,11 +200,11 @@ export class Conversations {
   }
 
   /** Whether the user wants to be notified of a message. In doubt the answer is yes. */
-  async notifies({ session, from, content }: Message): Promise<boolean> {
+  async notifies({ session, from, content, mentionsAll }: Message): Promise<boolean> {
     const options = { timeoutMs: notifyTimeoutMs }
     const blocked = isGroup(session) ? this.preferences.loadBlocked(options) : undefined
     await Promise.allSettled([this.readState(session, options), blocked])
-    const isMention = content.mentions?.includes(this.#options.uid()) ?? false
+    const isMention = mentionsAll || content.mentions?.includes(this.#options.uid())
     const isMuted = this.#entries.get(session)?.state.settings?.muted ?? false
     return !this.preferences.blocked.has(from) && (isMention || !isMuted)
   }
@@ -248,7 +248,7 @@ export class Conversations {
     if (!isNew && message.msgid <= entry.latestMsgid) return
     const isNext = message.msgid > entry.latestMsgid
     const isExact = isNext && entry.apply(message, this.#options.uid())
-    if (isNext && isContent(message)) this.#keepMessage(entry, message)
+    if (isNext && isContent(message) && !isThreadOnly(message)) this.#keepMessage(entry, message)
     if (isNext) this.#keepEvent(session, message)
     if (listsAll && (isNew || !isExact)) {
       entry.isShown = true

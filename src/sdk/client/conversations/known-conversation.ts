@@ -1,6 +1,11 @@
 import { defaultConversationSettings } from '../../../protocol/packets/conversation-layouts.ts'
 import type { Message, ReadState } from '../../../protocol/packets/layouts.ts'
-import { isContent, isErasure, messageKinds } from '../../../protocol/packets/message-header.ts'
+import {
+  isContent,
+  isErasure,
+  isThreadOnly,
+  messageKinds
+} from '../../../protocol/packets/message-header.ts'
 import { isGroup, parseSession, peerOf } from '../../../protocol/session.ts'
 import type { Conversation } from '../api.ts'
 import type { GroupSummary } from '../groups/group-api.ts'
@@ -85,12 +90,16 @@ export class KnownConversation {
       const isUnread = isErasure(message) && msgid > latest && header!.target > this.state.readTo
       return follows && isCounted && !isUnread && !(event && changesMembership(event, uid))
     }
+    if (isThreadOnly(message)) return follows
     if (from === uid) {
       if (isGroup(session)) this.sentTo = msgid
       // An answer accepts a request.
       if (this.state.isRequest) this.state = { ...this.state, isRequest: false }
     } else if (msgid > latest && this.#newer.length < newerMax) {
-      this.#newer.push({ msgid, mentionBy: header?.mentions.includes(uid) ? from : undefined })
+      this.#newer.push({
+        msgid,
+        mentionBy: header?.mentionsAll || header?.mentions.includes(uid) ? from : undefined
+      })
     }
     // Only the cluster knows whether a first message is a request.
     return follows && latest > 0 && this.#newer.length < newerMax

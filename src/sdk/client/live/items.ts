@@ -50,12 +50,12 @@ export class Items {
     const { key, outgoing, result } = unsent
     let item = this.#plain.get(unsent)
     if (item === undefined) {
-      const { type, body, atMs } = outgoing
+      const { type, header, body, atMs } = outgoing
       const sender = { from: around.uid, deviceId: '', clientMsgId: 0 }
       const error = result instanceof RingsetError ? result : undefined
       const msgid = result instanceof RingsetError ? undefined : result?.msgid
       const state = error ? 'failed' : result ? 'sent' : 'waiting'
-      const message = { ...sender, msgid: 0, type, body, atMs }
+      const message = { ...sender, msgid: 0, type, header, body, atMs }
       item = { ...newItem(key, message, around), msgid, state, error }
       this.#plain.set(unsent, item)
     }
@@ -125,7 +125,10 @@ function newItem(
     pinned,
     isNotice: message.isNotice,
     own: from === uid && !message.isNotice,
-    mentionsMe: content.mentions?.includes(uid) ?? false,
+    mentionsMe: (message.mentionsAll && from !== uid) || (content.mentions?.includes(uid) ?? false),
+    thread: message.thread,
+    mentionsAll: message.mentionsAll,
+    replies: message.replies,
     replied: undefined,
     fromBlocked: false,
     state: 'sent',

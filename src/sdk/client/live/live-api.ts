@@ -5,6 +5,8 @@ import type {
   CallOptions,
   ConversationId,
   ConversationSettings,
+  FollowedThread,
+  MentionPage,
   Message,
   Patch,
   Privacy,
@@ -20,7 +22,7 @@ import type {
 } from '../message-api.ts'
 
 /** A message as an application shows it: stored or unsent, with its edits and reactions applied. */
-export interface MessageItem {
+export interface MessageItem extends Pick<Message, 'thread' | 'mentionsAll' | 'replies'> {
   readonly kind: 'message'
   /** Unique in the conversation, and the same before and after the message is stored. */
   readonly key: string
@@ -137,6 +139,8 @@ export interface ConversationSnapshot {
  */
 export interface LiveConversation {
   readonly session: string
+  /** Of a thread. */
+  readonly root: number | undefined
   /** The other user; undefined in a group. */
   readonly peer: string | undefined
   /** The operations on the group; undefined for two users. */
@@ -218,6 +222,33 @@ export interface ConversationCalls {
    * before the first sign-in.
    */
   conversation(to: ConversationId): LiveConversation
+
+  /**
+   * A thread of a group: its items are the root and the replies. `send` replies with a text or with
+   * content. `markRead`, `unread` and `readTo` concern the thread, and all else its group.
+   * @example
+   * ```ts
+   * await client.thread({ group: 'team' }, 7).send({ text: 'Agreed', broadcast: true })
+   * ```
+   */
+  thread(to: ConversationId, root: number): LiveConversation
+
+  /** The threads that the user follows: those with unread replies first, then the newest. */
+  threads(options?: CallOptions): Promise<readonly FollowedThread[]>
+
+  /**
+   * Follows a thread, or with `following` false stops until the user replies or is mentioned.
+   * @throws NOT_MEMBER, MESSAGE_NOT_FOUND
+   */
+  follow(
+    to: ConversationId,
+    root: number,
+    following?: boolean,
+    options?: CallOptions
+  ): Promise<void>
+
+  /** Recent messages of groups that mention the user. @param after `next` of the previous page. */
+  mentions(after?: number, options?: CallOptions): Promise<MentionPage>
 
   /** Throws BAD_SESSION for an invalid name. */
   group(name: string): Group

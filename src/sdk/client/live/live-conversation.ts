@@ -4,7 +4,7 @@ import type { Body } from '../../../protocol/content/content-types.ts'
 import { groupLimits } from '../../../protocol/packets/group-layouts.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
 import { isGroup, parseSession, peerOf } from '../../../protocol/session.ts'
-import type { BasicClient, Signal } from '../api.ts'
+import type { Signal } from '../api.ts'
 import { sendArguments } from '../client-arguments.ts'
 import { Emitter } from '../emitter.ts'
 import { copyFiles } from '../files/copy-files.ts'
@@ -22,10 +22,10 @@ import type { Sender } from '../sending/sender.ts'
 import { Items } from './items.ts'
 import type { ConversationSnapshot, LiveConversation, MessageItem } from './live-api.ts'
 import { OpenConversation, type OpenEnv } from './open-conversation.ts'
-import { Timeline } from './timeline.ts'
+import { RepeatedRead } from './repeated-read.ts'
+import { isItem, Timeline } from './timeline.ts'
 
 interface LiveEnv extends OpenEnv {
-  readonly client: BasicClient
   readonly sender: Sender
   onListenerFailure(event: string, error: unknown): void
 }
@@ -33,47 +33,51 @@ interface LiveEnv extends OpenEnv {
 /** The conversation objects of a client. A closed one holds no messages. */
 export class LiveConversations {
   readonly #env: LiveEnv
-  readonly #known = new Map<string, Live>()
+  /**
+   * By session: its threads, then its main timeline. The first one takes the key of a sent item.
+   */
+  readonly #known = new Map<string, Live[]>()
 
   constructor(env: LiveEnv) {
     this.#env = env
   }
 
-  get(session: string): LiveConversation {
-    const live = this.#known.get(session) ?? new Live(session, this.#env)
-    this.#known.set(session, live)
+  get(session: string, root?: number): LiveConversation {
+    const known = this.#of(session)
+    const live = known.find(one => one.root === root) ?? new Live(session, this.#env, root)
+    if (!known.includes(live)) this.#known.set(session, root ? [live, ...known] : [...known, live])
     return live
   }
 
   isOpen(session: string): boolean {
-    return this.#known.get(session)?.opened !== undefined
+    return this.#of(session).some(({ opened }) => opened)
   }
 
   /** A message of any kind, in the order of its session. */
   received(session: string, message: Message): void {
-    this.#known.get(session)?.opened?.received(message)
+    for (const { opened } of this.#of(session)) opened?.received(message)
   }
 
   signalled({ session, from, name }: Signal): void {
-    if (from !== this.#env.uid()) this.#known.get(session)?.opened?.typing.received(from, name)
+    if (from !== this.#env.uid()) this.#of(session).at(-1)?.opened?.typing.received(from, name)
   }
 
   unsentChanged(session: string): void {
-    this.#known.get(session)?.changed()
+    for (const live of this.#of(session)) live.changed()
   }
 
   /** Not every change of a group is an event, and only members get events. */
   groupChanged(session: string): void {
-    void this.#known.get(session)?.opened?.group?.refresh()
+    for (const { opened } of this.#of(session)) void opened?.group?.refresh()
   }
 
   connected(): void {
-    for (const { opened } of this.#known.values()) void opened?.retry()
+    for (const { opened } of this.#all) void opened?.retry()
   }
 
   /** The messages belong to another cluster. */
   reset(): void {
-    for (const live of [...this.#known.values()].filter(({ opened }) => opened)) {
+    for (const live of this.#all.filter(({ opened }) => opened)) {
       live.close()
       void live.open()
     }
@@ -81,7 +85,18 @@ export class LiveConversations {
 
   /** The client has ended. The snapshots remain. */
   end(): void {
-    for (const { opened } of this.#known.values()) opened?.close()
+    for (const live of this.#all) {
+      live.opened?.close()
+      live.ended.abort()
+    }
+  }
+
+  #of(session: string): Live[] {
+    return this.#known.get(session) ?? []
+  }
+
+  get #all(): Live[] {
+    return [...this.#known.values()].flat()
   }
 }
 
@@ -90,17 +105,23 @@ const noTimeline = new Timeline(String)
 class Live implements LiveConversation {
   readonly session: string
   readonly group: Group | undefined
+  readonly root: number | undefined
+  readonly ended = new AbortController()
   opened: OpenConversation | undefined
   readonly #env: LiveEnv
   readonly #events: Emitter<{ change: ConversationSnapshot }>
   readonly #items = new Items()
+  /** Stores the read cursor of a thread, also after `close`. */
+  readonly #marking = new RepeatedRead(this.ended.signal, () => {})
+  #markedTo = 0
   /** Undefined after a change. */
   #snapshot: ConversationSnapshot | undefined
   #isEmitDue = false
   #opening: Promise<void> | undefined
 
-  constructor(session: string, env: LiveEnv) {
+  constructor(session: string, env: LiveEnv, root?: number) {
     this.session = session
+    this.root = root
     this.group = isGroup(session) ? env.client.group(parseSession(session).routingKey) : undefined
     this.#env = env
     this.#events = new Emitter(env.onListenerFailure)
@@ -123,7 +144,13 @@ class Live implements LiveConversation {
 
   async open(): Promise<void> {
     if (this.opened === undefined) {
-      this.opened = new OpenConversation(this.session, this.group, this.#env, () => this.changed())
+      this.opened = new OpenConversation(
+        this.session,
+        this.group,
+        this.#env,
+        () => this.changed(),
+        this.root
+      )
       this.#opening = this.opened.load()
     }
     await this.#opening
@@ -165,7 +192,11 @@ class Live implements LiveConversation {
 
   send(body: Body, options?: SendOptions): Promise<Sent> {
     const { sender, uid } = this.#env
-    const request = sendArguments(uid(), this.session, body, options)
+    const reply = this.root && {
+      ...(typeof body === 'string' ? { text: body } : body),
+      thread: this.root
+    }
+    const request = sendArguments(uid(), this.session, reply || body, options)
     // With a random id, a failed message can be sent again without a duplicate.
     const sent = sender.send(request, freshKeyId())
     sent.catch(() => {})
@@ -240,12 +271,27 @@ class Live implements LiveConversation {
   markRead(given?: number): void {
     const to = this.opened?.timeline.to ?? 0
     const msgid = Math.min(optional(integer(0), to)(given, 'markRead.msgid'), to)
-    if (msgid > 0) this.#env.conversations.markRead(this.session, msgid, to)
+    const { session, root } = this
+    if (!root) {
+      if (msgid > 0) this.#env.conversations.markRead(session, msgid, to)
+      return
+    }
+    const readTo =
+      this.opened?.timeline.entries.findLast(one => one.message.msgid <= msgid)?.message.msgid ?? 0
+    if (readTo <= this.#markedTo) return
+    this.#markedTo = readTo
+    void this.#marking.run(async () => {
+      await this.#env.call(
+        'THREAD_MARK',
+        { uid: this.#env.uid(), session, root, readTo, version: 0 },
+        {}
+      )
+    })
   }
 
   setTyping(isTyping: boolean): void {
     const isLarge = (this.opened?.group?.info?.memberCount ?? 0) > groupLimits.signalMembers
-    if (!isLarge) this.opened?.typing.set(flag(isTyping, 'setTyping.isTyping'))
+    if (!isLarge && !this.root) this.opened?.typing.set(flag(isTyping, 'setTyping.isTyping'))
   }
 
   changed(): void {
@@ -266,14 +312,19 @@ class Live implements LiveConversation {
     const { session, opened } = this
     const { timeline = noTimeline, pins, range, group, typing } = opened ?? {}
     const conversation = this.#env.conversations.of(session)
-    const { unread, unreadMentions, readTo, settings, isRequest, isBlocked } = conversation
+    const { settings, isRequest, isBlocked } = conversation
+    const { unread, readTo } = opened?.thread ?? conversation
+    const unreadMentions = opened?.thread?.mentions ?? conversation.unreadMentions
     const { blocked } = this.#env.conversations.preferences
     const named = new Set<number>()
     const needs = (msgid: number): void => void named.add(msgid)
     const around = { session, uid: this.#env.uid(), timeline, conversation, blocked, needs }
     const entries = timeline.entries.filter(({ message }) => message.msgid > settings.clearedTo)
     const stored = entries.flatMap(entry => this.#items.stored(entry, around) ?? [])
-    const unsent = this.#env.unsent.of(session).map(item => this.#items.unsent(item, around))
+    const unsent = this.#env.unsent
+      .of(session)
+      .filter(({ outgoing }) => isItem(outgoing, this.root))
+      .map(item => this.#items.unsent(item, around))
     const pinned = (pins?.msgids ?? [])
       .map(msgid => this.#items.named(msgid, around))
       .filter(item => typeof item === 'object')

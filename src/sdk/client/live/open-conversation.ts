@@ -7,6 +7,7 @@ import {
   policyIn,
   type RetentionPolicy
 } from '../../../protocol/packets/retention-kinds.ts'
+import type { BasicClient } from '../api.ts'
 import type { Call } from '../calls.ts'
 import { type Pins, pinsAfter } from '../conversations/amendments.ts'
 import type { Conversations } from '../conversations/conversations.ts'
@@ -20,6 +21,7 @@ import {
 import { removedBy } from '../conversations/retention.ts'
 import type { Group } from '../groups/group-api.ts'
 import { changesMembership, groupEventOf } from '../groups/group-state.ts'
+import type { FollowedThread } from '../message-api.ts'
 import type { UnsentItems } from '../sending/unsent-items.ts'
 import { LiveGroup } from './live-group.ts'
 import { RepeatedRead } from './repeated-read.ts'
@@ -28,6 +30,7 @@ import { Typing } from './typing.ts'
 
 /** The parts of a client that an open conversation uses. */
 export interface OpenEnv {
+  readonly client: BasicClient
   uid(): string
   deviceId(): string
   /** Waits until a new device has its positions: it would miss messages after an earlier read. */
@@ -56,6 +59,9 @@ export class OpenConversation {
   readonly range: RepeatedRead
   pins: Pins = { asOf: 0, msgids: [] }
   timer: RetentionPolicy | undefined
+  /** The read state, if this is a thread. */
+  thread: Pick<FollowedThread, 'readTo' | 'unread' | 'mentions'> | undefined
+  readonly #root: number | undefined
   readonly #session: string
   readonly #env: OpenEnv
   readonly #onChange: () => void
@@ -84,12 +90,19 @@ export class OpenConversation {
   #pollTimer: ReturnType<typeof setTimeout> | undefined
   #polling: Promise<void> | undefined
 
-  constructor(session: string, group: Group | undefined, env: OpenEnv, onChange: () => void) {
+  constructor(
+    session: string,
+    group: Group | undefined,
+    env: OpenEnv,
+    onChange: () => void,
+    root?: number
+  ) {
+    this.#root = root
     const { signal } = this.#ended
     this.#session = session
     this.#env = env
     this.#onChange = onChange
-    this.timeline = new Timeline(message => this.#claim(message) ?? `${message.msgid}`)
+    this.timeline = new Timeline(message => this.#claim(message) ?? `${message.msgid}`, root)
     this.typing = new Typing(name => env.sendSignal(session, name), onChange)
     const onRead = (): void => {
       this.#schedulePoll()
@@ -101,12 +114,21 @@ export class OpenConversation {
     this.#pinsRead = new RepeatedRead(signal, onChange)
     this.#othersRead = new RepeatedRead(signal, onChange)
     this.#timerRead = new RepeatedRead(signal, onChange)
+    signal.addEventListener('abort', env.consume())
+    if (root) {
+      const stop = env.client.on('threads', all => {
+        const followed = all.find(one => one.session === session && one.root === root)
+        this.thread = followed ?? { readTo: 0, ...this.thread, unread: 0, mentions: 0 }
+        onChange()
+      })
+      signal.addEventListener('abort', stop)
+      return
+    }
     const unfollow = env.conversations.follow(session, isOutdated => {
       if (isOutdated) void this.#readState()
       onChange()
     })
     signal.addEventListener('abort', unfollow)
-    signal.addEventListener('abort', env.consume())
   }
 
   /** Reads everything. The range begins around the first unread message. */
@@ -131,11 +153,11 @@ export class OpenConversation {
 
   async #readFirstRange(read: ReadPage): Promise<void> {
     const { timeline } = this
-    const newest = await pageBefore(read, Number.MAX_SAFE_INTEGER, pageItems, isItem)
+    const newest = await this.#pageBefore(read, Number.MAX_SAFE_INTEGER, pageItems)
     // Without the state, all messages would look read.
     await this.#stateRead.running
     await this.#stateRead.retry()
-    const { unread, readTo } = this.#env.conversations.of(this.#session)
+    const { unread, readTo } = this.thread ?? this.#env.conversations.of(this.#session)
     const hasFirstUnread = !newest.hasOlder || (newest.messages[0]?.msgid ?? 0) <= readTo
     if (unread === 0 || hasFirstUnread) timeline.replace(newest)
     else await this.#replaceAround(read, readTo + 1)
@@ -149,9 +171,9 @@ export class OpenConversation {
   async #readUnarchived(read: ReadPage): Promise<void> {
     const { timeline } = this
     await this.#stateRead.running
-    const { unread, readTo } = this.#env.conversations.of(this.#session)
+    const { unread, readTo } = this.thread ?? this.#env.conversations.of(this.#session)
     const count = Math.min(Math.max(timeline.entries.length, unread + pageItems), keptItems)
-    const page = await pageBefore(withoutArchive(read), Number.MAX_SAFE_INTEGER, count, isItem)
+    const page = await this.#pageBefore(withoutArchive(read), Number.MAX_SAFE_INTEGER, count)
     if (!timeline.loaded && unread > 0) timeline.unreadAfter = readTo
     timeline.renew({ ...page, hasOlder: true })
     this.#appliedTo = page.latest
@@ -164,14 +186,14 @@ export class OpenConversation {
     const { entries, to } = timeline
     const wanted = entries.length + (this.#state === 'partial' ? pageItems : 0)
     const count = Math.min(Math.max(wanted, pageItems), keptItems)
-    const older = await pageBefore(read, to + 1, count, isItem)
+    const older = await this.#pageBefore(read, to + 1, count)
     if (older.stale && older.latest < to) throw copyIsBehind()
     const newer = { ...older, messages: [] as Message[] }
     for (let last = to, room = Math.max(keptItems - count, pageItems); room > 0; ) {
       if (last >= older.latest) break
-      const { messages } = await pageFrom(read, last + 1, room, isItem)
+      const { messages } = await this.#pageFrom(read, last + 1, room)
       newer.messages.push(...messages)
-      room -= messages.filter(isItem).length
+      room -= messages.filter(timeline.isItem).length
       last = messages.at(-1)?.msgid ?? older.latest
     }
     timeline.renew(older, newer.messages.length > 0 ? newer : undefined)
@@ -193,7 +215,10 @@ export class OpenConversation {
     if (!this.timeline.loaded || message.msgid <= this.#appliedTo) return
     const isNext = !isBreak(message) && message.msgid === this.#appliedTo + 1
     this.#appliedTo = message.msgid
-    if (isNext) return
+    if (!isNext) this.#readAgain()
+  }
+
+  #readAgain(): void {
     this.#state = 'outdated'
     void Promise.resolve(this.range.running).then(async () => {
       if (this.#state === 'outdated' && !this.range.running) await this.#readRange(async () => {})
@@ -234,7 +259,7 @@ export class OpenConversation {
   async #reread(read: ReadPage): Promise<void> {
     const { timeline } = this
     const count = Math.max(timeline.entries.length, pageItems)
-    const page = await pageBefore(read, timeline.to + 1, count, isItem)
+    const page = await this.#pageBefore(read, timeline.to + 1, count)
     if (page.stale) return
     const others = new Map<number, Message | undefined>()
     for (const msgid of timeline.others.keys())
@@ -251,7 +276,7 @@ export class OpenConversation {
       if (!timeline.hasOlder) return
       const [oldest] = timeline.entries
       const before = oldest?.message.msgid ?? timeline.to + 1
-      const page = await pageBefore(read, before, pageItems, isItem)
+      const page = await this.#pageBefore(read, before, pageItems)
       if (page.stale && page.latest < before - 1) throw copyIsBehind()
       // The range may have been trimmed meanwhile.
       if (timeline.entries[0] === oldest) timeline.prepend(page)
@@ -268,7 +293,7 @@ export class OpenConversation {
     await this.range.running
     if (!this.timeline.hasNewer) return
     await this.#readRange(async read => {
-      this.timeline.replace(await pageBefore(read, Number.MAX_SAFE_INTEGER, pageItems, isItem))
+      this.timeline.replace(await this.#pageBefore(read, Number.MAX_SAFE_INTEGER, pageItems))
     })
   }
 
@@ -351,13 +376,15 @@ export class OpenConversation {
 
   #apply(message: Message): void {
     const { timeline } = this
-    const { readTo } = this.#env.conversations.of(this.#session)
+    const { readTo } = this.thread ?? this.#env.conversations.of(this.#session)
     this.#detectSkip(message)
     this.pins = pinsAfter(this.pins, message)
     const isRemoved = removedBy(message)
     if (isRemoved !== undefined) {
       this.pins = { ...this.pins, msgids: this.pins.msgids.filter(msgid => !isRemoved(msgid)) }
       const expiry = expiryIn(message)
+      // A root that is older than the timer stays, and loses replies.
+      if (!expiry && timeline.entries.some(one => one.message.header?.replies)) this.#readAgain()
       if (expiry === undefined) timeline.removeContent(isRemoved)
       else if (expiry.outcome !== 'archived') timeline.expire(expiry.first)
       else timeline.archive(expiry.first)
@@ -420,7 +447,7 @@ export class OpenConversation {
 
   #readNewer(): Promise<void> {
     return this.#readRange(async read => {
-      const page = await pageFrom(read, this.timeline.to + 1, pageItems, isItem)
+      const page = await this.#pageFrom(read, this.timeline.to + 1, pageItems)
       if (page.messages.length > 0) this.timeline.append(page)
       else if (page.stale) throw copyIsBehind()
       else this.timeline.endReached()
@@ -429,8 +456,8 @@ export class OpenConversation {
 
   async #replaceAround(read: ReadPage, msgid: number): Promise<void> {
     const [older, newer] = await Promise.all([
-      pageBefore(read, msgid, pageItems, isItem),
-      pageFrom(read, msgid, pageItems, isItem)
+      this.#pageBefore(read, msgid, pageItems),
+      this.#pageFrom(read, msgid, pageItems)
     ])
     if (older.stale && older.latest < msgid - 1) throw copyIsBehind()
     this.timeline.replace(older, newer)
@@ -457,6 +484,30 @@ export class OpenConversation {
       this.#onChange()
       if (arrivals.length > arrivalsMax) void this.load()
     }
+  }
+
+  #pageBefore(read: ReadPage, before: number, limit: number) {
+    return this.#root
+      ? this.#threadPage(before, limit, true)
+      : pageBefore(read, before, limit, isItem)
+  }
+
+  #pageFrom(read: ReadPage, from: number, limit: number) {
+    return this.#root ? this.#threadPage(from, limit, false) : pageFrom(read, from, limit, isItem)
+  }
+
+  async #threadPage(msgid: number, limit: number, backward: boolean) {
+    const request = {
+      uid: this.#env.uid(),
+      session: this.#session,
+      root: this.#root!,
+      msgid,
+      limit,
+      backward
+    }
+    const { page, hasOlder, state } = await this.#env.call('THREAD', request, this.#callOptions)
+    this.thread = state
+    return { ...page, hasOlder }
   }
 
   readonly #readPage: ReadPage = async (from, limit) => {

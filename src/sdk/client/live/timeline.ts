@@ -1,7 +1,7 @@
 import { isBreak, isNext } from '../../../protocol/eras.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
-import { isContent, messageKinds } from '../../../protocol/packets/message-header.ts'
-import { amended } from '../conversations/amendments.ts'
+import { isContent, isThreadOnly, messageKinds } from '../../../protocol/packets/message-header.ts'
+import { amended, withReply } from '../conversations/amendments.ts'
 import type { Range } from '../conversations/page-before.ts'
 
 export const timelineLimits = { pageItems: 50, keptItems: 1_000 } as const
@@ -12,9 +12,12 @@ export interface TimelineMessage {
   message: Message
 }
 
-export function isItem(message: Message): boolean {
-  const kind = message.header?.kind
-  return isContent(message) || kind === messageKinds.membership || kind === messageKinds.retention
+/** Whether the main timeline shows a message, or the thread of this root. */
+export function isItem(message: Partial<Message>, root?: number): boolean {
+  const { kind, thread } = message.header ?? {}
+  if (root) return isContent(message) && (thread?.root ?? message.msgid) === root
+  if (isContent(message)) return !isThreadOnly(message)
+  return kind === messageKinds.membership || kind === messageKinds.retention
 }
 
 /** A range of one session without gaps, and single messages outside it. Synchronous. */
@@ -29,9 +32,11 @@ export class Timeline {
   unreadAfter: number | undefined
   /** The newest known msgid of the session. */
   newest = 0
+  readonly isItem: (message: Message) => boolean
   readonly #keyOf: (message: Message) => string
 
-  constructor(keyOf: (message: Message) => string) {
+  constructor(keyOf: (message: Message) => string, root?: number) {
+    this.isItem = message => isItem(message, root)
     this.#keyOf = keyOf
   }
 
@@ -138,9 +143,11 @@ export class Timeline {
     for (const entry of target === 0 ? [] : [this.find(target), this.others.get(target)]) {
       if (entry !== undefined) entry.message = amended(entry.message, message, uid)
     }
+    const root = this.find(message.header?.thread?.root ?? 0)
+    if (root) root.message = withReply(root.message, message)
     if (!this.loaded || msgid <= this.to) return false
     if (!isNext(message, this.to)) return wasComplete
-    if (isItem(message)) {
+    if (this.isItem(message)) {
       if (this.entries.length >= timelineLimits.keptItems && !mayDrop) return false
       this.entries.push({ key: this.#keyOf(message), message })
       this.keepLast(timelineLimits.keptItems)
@@ -158,7 +165,7 @@ export class Timeline {
 
   #entriesOf({ messages }: Range, after: number): TimelineMessage[] {
     return messages.flatMap(message => {
-      if (message.msgid <= after || !isItem(message)) return []
+      if (message.msgid <= after || !this.isItem(message)) return []
       return { key: this.#keyOf(message), message }
     })
   }

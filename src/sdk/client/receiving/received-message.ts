@@ -41,6 +41,9 @@ export class ReceivedMessage extends DecodedBody implements Delivery {
   readonly atMs: number
   readonly attempt: number
   readonly isNotice: boolean
+  readonly thread: Delivery['thread']
+  readonly mentionsAll: boolean
+  readonly replies: Delivery['replies']
   readonly #status: MessageStatus
 
   constructor(session: string, message: ProtocolMessage, attempt = 1) {
@@ -53,6 +56,9 @@ export class ReceivedMessage extends DecodedBody implements Delivery {
     this.atMs = message.atMs
     this.attempt = attempt
     this.isNotice = message.header?.notice === true
+    this.thread = message.header?.thread
+    this.mentionsAll = message.header?.mentionsAll === true
+    this.replies = message.header?.replies
     this.#status = statusOf(message)
   }
 

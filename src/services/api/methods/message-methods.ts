@@ -60,7 +60,10 @@ export function shownMessage(message: Message): Plain<api.Message> {
         ? { ...content, mentions: content.mentions ?? [], files: content.files ?? [] }
         : undefined,
     data: isOpaque ? Buffer.from(message.body) : undefined,
-    notice: message.isNotice
+    notice: message.isNotice,
+    thread: message.thread?.root,
+    broadcast: message.thread?.broadcast,
+    replies: message.replies && { count: message.replies.count, uids: message.replies.uids }
   }
 }
 
@@ -186,14 +189,50 @@ export const messageMethods = {
   },
   listMessages: {
     names: request => namesAt(request.uid, request),
-    async run(request, { backend }) {
-      const { uid, afterMsgid, beforeMsgid } = request
+    async run(request, call) {
+      const { backend } = call
+      const { uid, afterMsgid, beforeMsgid, thread: root } = request
       if (afterMsgid !== undefined) oneOf({ afterMsgid, beforeMsgid })
       const [session, limit] = [sessionAt(uid, request), limitOf(request.limit)]
+      if (root !== undefined) {
+        checkUid(uid)
+        const backward = afterMsgid === undefined
+        const msgid = backward ? (beforeMsgid ?? Number.MAX_SAFE_INTEGER) : afterMsgid + 1
+        const { page } = await call.request(uid, 'THREAD', {
+          uid,
+          session,
+          root,
+          msgid,
+          backward,
+          limit
+        })
+        const messages = page.messages
+          .filter(isContent)
+          .map(one => shownMessage(new ReceivedMessage(session, one)))
+        return { messages, latestMsgid: page.latest, stale: page.stale }
+      }
       const { messages, latest, stale } = await (afterMsgid === undefined
         ? backend.historyBefore(uid, session, beforeMsgid ?? Number.MAX_SAFE_INTEGER, limit)
         : backend.history(uid, session, afterMsgid + 1, limit))
       return { messages: messages.map(shownMessage), latestMsgid: latest, stale }
+    }
+  },
+  listThreads: {
+    names: ({ uid }) => [uid],
+    async run({ uid }, call) {
+      checkUid(uid)
+      const { threads } = await call.request(uid, 'THREADS', { uid, session: '' })
+      return {
+        threads: threads
+          .filter(({ session }) => ownsSession(call, session))
+          .map(({ session, root, latest, readTo, unread }) => ({
+            session,
+            root,
+            latest,
+            readTo,
+            unread
+          }))
+      }
     }
   },
   getFileAddress: {

@@ -13,6 +13,9 @@ const entry = z.object({
   /** Identifies a request within the group. */
   id: name.optional(),
   mentions: z.array(name).optional(),
+  /** Of a reply: its root, and whether the main timeline shows it too. */
+  thread: position.optional(),
+  broadcast: z.boolean().optional(),
   /** Of a recall: the msgid of its target. */
   recalls: position.optional(),
   /** Of an event. `history`: only if the event sets it. */
@@ -30,6 +33,18 @@ export const groupValues = {
   'group.device': z.object({ uid: name, device: name }),
   'group.result': z.object({ uid: name, id: name.optional(), msgid: count }),
   'group.message': z.object({ uid: name, device: name.optional(), entry }),
+  'group.thread': z.object({
+    uid: name,
+    root: position,
+    latest: position,
+    replies: z.array(position),
+    count: count.optional(),
+    following: z.boolean(),
+    readTo: count,
+    unread: count,
+    readMin: count,
+    readMax: count
+  }),
   'group.state': z.object({
     uid: name,
     latest: position.optional(),

@@ -12,6 +12,7 @@ class Observed {
   /** User → the msgids that were shown in any other way. */
   readonly read = new Map<string, Set<number>>()
   readonly results: GroupValue<'group.result'>[] = []
+  readonly threads: GroupValue<'group.thread'>[] = []
   readonly states: (GroupValue<'group.state'> & { readonly line: number })[] = []
 }
 
@@ -38,6 +39,7 @@ export class Groups {
     const session = keyOf(line, number)
     const group = within(this.#groups, session, () => new Observed())
     if (f === 'group.result') group.results.push(checked(groupValues[f], value, number, f))
+    else if (f === 'group.thread') group.threads.push(checked(groupValues[f], value, number, f))
     else if (f === 'group.state') {
       group.states.push({ ...checked(groupValues[f], value, number, f), line: number })
     } else this.#message(session, group, checked(groupValues['group.message'], value, number, f))
@@ -49,13 +51,17 @@ export class Groups {
       const model = new GroupModel(group.entries.values())
       const bad = (text: string): void => this.#findings.bad(() => `${quote(session)}: ${text}`)
       for (const problem of model.problems) bad(problem)
-      this.#findings.judged += group.results.length + group.states.length
+      this.#findings.judged += group.results.length + group.states.length + group.threads.length
       checkResults(group, model, bad)
       checkVisibility(group, model, bad)
       for (const { uid, device } of this.#devices) {
         const received = new Set(group.received.get(uid)?.get(device))
         const missing = model.deliveriesOf(uid).find(({ msgid }) => !received.has(msgid))
         if (missing !== undefined) bad(`${quote(`${uid}/${device}`)} lacks ${missing.msgid}`)
+      }
+      for (const seen of group.threads) {
+        const problem = threadProblem(model, seen)
+        if (problem !== undefined) bad(`${JSON.stringify(seen)}: expected ${problem}`)
       }
       for (const state of group.states) {
         const problem = stateProblem(model, state)
@@ -132,7 +138,9 @@ function stateProblem(model: GroupModel, state: GroupValue<'group.state'>): stri
   if (readTo < model.lastBreak) return undefined
   const interval = model.intervalAt(uid, latest)
   if (interval === undefined) return `knows of ${latest}, but was not a member then`
-  const content = model.entries.filter(one => one.kind === 'content' && one.msgid <= latest)
+  const content = model.entries.filter(
+    one => one.kind === 'content' && one.broadcast !== false && one.msgid <= latest
+  )
   const implied = Math.max(interval.from, content.findLast(({ from }) => from === uid)?.msgid ?? 0)
   if (readTo < Math.max(implied, readMin) || readTo > Math.max(implied, readMax)) {
     return `has read up to ${readTo}; expected ${readMin} to ${readMax}, and at least ${implied}`
@@ -149,6 +157,35 @@ function stateProblem(model: GroupModel, state: GroupValue<'group.state'>): stri
   if (unread.length === state.unread && hasMentions) return undefined
   const reported = `${state.unread} unread and ${state.mentions} mentions`
   return `has ${reported} instead of ${unread.length} and ${mentions}`
+}
+
+/** The model assumes that members make no choice about following. */
+function threadProblem(model: GroupModel, seen: GroupValue<'group.thread'>): string | undefined {
+  const { uid, root, latest, readTo } = seen
+  const interval = model.intervalAt(uid, latest)
+  // Counts may include messages that were lost. A former member also sees later recalls.
+  if (root < model.lastBreak || interval === undefined || interval.to === latest) return undefined
+  const known = model.entries.filter(({ msgid }) => msgid <= latest)
+  const recalled = new Set(known.map(one => one.recalls))
+  const all = known.filter(one => one.thread === root)
+  const then = new GroupModel(known)
+  const replies = all.map(one => one.msgid).filter(id => !recalled.has(id) && then.mayRead(uid, id))
+  if (`${replies}` !== `${seen.replies}` || (seen.count ?? replies.length) !== replies.length) {
+    return `the replies ${replies}`
+  }
+  const author = known.find(({ msgid }) => msgid === root)?.from
+  const cause = all.find(
+    ({ msgid, from, mentions = [] }) =>
+      [author, from, ...mentions].includes(uid) && model.intervalAt(uid, msgid)
+  )
+  if (seen.following !== (cause !== undefined)) return `following to be ${!seen.following}`
+  const sentTo = all.findLast(({ from }) => from === uid)?.msgid ?? 0
+  const implied = Math.max(interval.from, sentTo, (cause?.msgid ?? 0) - 1)
+  if (readTo < Math.max(implied, seen.readMin) || readTo > Math.max(implied, seen.readMax)) {
+    return `a cursor in the range, and at least ${implied}`
+  }
+  const unread = cause ? replies.filter(msgid => msgid > readTo).length : 0
+  return unread === seen.unread ? undefined : `${unread} unread`
 }
 
 function within<K, V>(map: Map<K, V>, key: K, make: () => V): V {

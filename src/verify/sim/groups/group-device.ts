@@ -2,6 +2,7 @@ import type { RingsetError } from '../../../base/errors.ts'
 import { Prng } from '../../../base/prng.ts'
 import { isBreak, lastBefore } from '../../../protocol/eras.ts'
 import { firstKeyId } from '../../../protocol/message-key.ts'
+import type { ThreadLink } from '../../../protocol/packets/conversation-layouts.ts'
 import {
   blankChange,
   decodeGroupEvent,
@@ -9,6 +10,7 @@ import {
 } from '../../../protocol/packets/group-layouts.ts'
 import type { Cursor, Message, Position, ReadState } from '../../../protocol/packets/layouts.ts'
 import {
+  isContent,
   type MessageHeader,
   messageKinds,
   plainHeader
@@ -80,6 +82,8 @@ export class GroupDevice implements ClientEnd {
   readonly #cursors = new Map<string, number>()
   #position: Position | undefined
   #connSeq = 0
+  /** By group: a few recent messages to which it replies. All devices prefer the same ones. */
+  readonly #roots = new Map<string, number[]>()
   /** Its newest message, for an edit or a recall. */
   #own: Cursor | undefined
 
@@ -108,6 +112,9 @@ export class GroupDevice implements ClientEnd {
     const cursors = [...this.#cursors].map(([session, msgid]) => ({ session, msgid }))
     const deliver = (session: string, message: Message): 'done' => {
       this.#cursors.set(session, message.msgid)
+      if (isContent(message) && !message.header?.thread && message.msgid % 4 === 3) {
+        this.#roots.set(session, [...(this.#roots.get(session) ?? []), message.msgid].slice(-3))
+      }
       this.#record('group.message', session, {
         device: this.#deviceId,
         entry: this.#entryOf(message)
@@ -217,7 +224,7 @@ export class GroupDevice implements ClientEnd {
 
   #act(session: string): void {
     const random = this.#random
-    const choice = random.below(40)
+    const choice = random.below(54)
     const msgid = this.cursor(session)
     if (choice < 14) this.#sendContent(session)
     else if (choice < 18) this.#amend(session)
@@ -227,6 +234,7 @@ export class GroupDevice implements ClientEnd {
       const range = { session, from: random.below(2) * Math.max(msgid - 8, 0), limit: 10 }
       this.#request('HISTORY', range, page => this.#recordRead(session, page?.messages ?? []))
     } else if (choice < 39) this.list()
+    else if (choice < 53) this.#useThread(session, choice < 45)
     else if (this.uid !== this.#plan.founder) this.#restart(random.below(1_500))
   }
 
@@ -247,11 +255,63 @@ export class GroupDevice implements ClientEnd {
     this.change(session, pick(random, choices))
   }
 
-  #sendContent(session: string): void {
-    const mentions = this.#random.below(3) === 0 ? [pick(this.#random, this.#plan.uids)] : []
-    this.#send(session, { ...plainHeader, mentions }, `text ${this.#plan.nextId()}`, msgid => {
-      this.#own = { session, msgid }
+  #useThread(session: string, replies: boolean): void {
+    const roots = this.#roots.get(session)
+    if (roots === undefined) return
+    const root = pick(this.#random, roots)
+    if (replies)
+      this.#sendContent(session, { root, broadcast: this.#random.below(4) === 0, author: '' })
+    else this.#readThread(session, root)
+  }
+
+  /** Records the whole thread, and sometimes marks a part of it as read. */
+  #readThread(session: string, root: number): void {
+    const thread = { uid: this.uid, session, root }
+    const cursor = this.#cursorOf(`${session} ${root}`)
+    const { stored } = cursor
+    this.#request('THREAD', { ...thread, msgid: 0, backward: false, limit: 200 }, answer => {
+      if (answer === undefined) return
+      const { latest, messages } = answer.page
+      const { following, readTo, unread } = answer.state
+      const replies = messages.filter(one => one.header?.thread).map(({ msgid }) => msgid)
+      const shown = messages.find(one => one.msgid === root && isContent(one))
+      const count = shown && (shown.header?.replies?.count ?? 0)
+      const bounds = {
+        readMin: this.#plan.ofLostSet.has(this.uid) ? 0 : stored,
+        readMax: cursor.asked
+      }
+      this.#recordRead(session, messages.filter(isContent))
+      if (messages.at(-1)?.msgid !== latest) return
+      this.#record('group.thread', session, {
+        root,
+        latest,
+        replies,
+        count,
+        following,
+        readTo,
+        unread,
+        ...bounds
+      })
+      if (replies.length === 0 || this.#random.below(2) === 0) return
+      const asked = pick(this.#random, replies)
+      cursor.asked = Math.max(cursor.asked, asked)
+      this.#request('THREAD_MARK', { ...thread, readTo: asked, version: 0 }, state => {
+        if (state?.following && asked <= state.latest)
+          cursor.stored = Math.max(cursor.stored, asked)
+      })
     })
+  }
+
+  #sendContent(session: string, thread?: ThreadLink): void {
+    const mentions = this.#random.below(3) === 0 ? [pick(this.#random, this.#plan.uids)] : []
+    this.#send(
+      session,
+      { ...plainHeader, mentions, thread },
+      `text ${this.#plan.nextId()}`,
+      msgid => {
+        this.#own = { session, msgid }
+      }
+    )
   }
 
   /** Edits or recalls the own newest message, or reacts to any earlier one. */
@@ -380,7 +440,13 @@ function entryOf(message: Message): GroupEntry {
   const known = { msgid, from, id: idOf(from, deviceId, clientMsgId) }
   switch (header.kind) {
     case messageKinds.content:
-      return { ...known, kind: 'content', mentions: [...header.mentions] }
+      return {
+        ...known,
+        kind: 'content',
+        mentions: [...header.mentions],
+        thread: header.thread?.root,
+        broadcast: header.thread?.broadcast
+      }
     case messageKinds.membership: {
       const { action, uids, owner, settings } = decodeGroupEvent(body)
       return { ...known, kind: 'event', action, uids, owner, history: settings.history }

@@ -20,5 +20,17 @@ export const groupMutants: readonly Mutant[] = [
         return machine
       }
     })
+  },
+  {
+    name: 'recalled-reply-is-counted',
+    breaks: 'A reply stays in the index of its thread after its recall.',
+    noticedBy: ['groups'],
+    world: { groups: true, faults: [] },
+    tamper: () => ({
+      machine: machine => {
+        if (machine instanceof RouterMachine) machine.groups.threads.withdraw = () => {}
+        return machine
+      }
+    })
   }
 ]

@@ -469,6 +469,11 @@ export const chinese: Texts = {
       values: { members: '所有成员', admins: '仅管理员' },
       events: { members: '允许所有成员添加成员', admins: '仅允许管理员添加成员' }
     },
+    alerting: {
+      label: '谁可以使用 @all',
+      values: { members: '所有成员', admins: '仅管理员' },
+      events: { members: '允许所有成员使用 @all', admins: '仅允许管理员使用 @all' }
+    },
     status: {
       label: '状态',
       values: { active: '使用中', archived: '已归档' },

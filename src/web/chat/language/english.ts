@@ -496,6 +496,11 @@ export const english = {
       values: { members: 'All members', admins: 'Only admins' },
       events: { members: 'let all members add people', admins: 'let only admins add people' }
     },
+    alerting: {
+      label: 'Who may use @all',
+      values: { members: 'All members', admins: 'Only admins' },
+      events: { members: 'let all members use @all', admins: 'let only admins use @all' }
+    },
     status: {
       label: 'Status',
       values: { active: 'Active', archived: 'Archived' },

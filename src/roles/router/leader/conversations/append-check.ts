@@ -9,6 +9,7 @@ import { isAmendment, messageKinds } from '../../../../protocol/packets/message-
 import { type ArchivedTarget, judgeAmendment } from '../../state/conversations/amendment-rules.ts'
 import { rulesOf } from '../../state/participants/session-rules.ts'
 import { readMessage } from '../../state/sessions/timelines.ts'
+import { contentRefusal } from '../../state/threads/thread-rules.ts'
 import type { RouterParts } from '../admission.ts'
 import type { SessionRoute } from '../session-routes.ts'
 
@@ -63,8 +64,9 @@ export function checkAppend(
   if (blocksAtHome(parts, route, sent)[0]) return 'USER_BLOCKED'
   if (kind !== messageKinds.recall && hasDeactivated(parts, route.members))
     return 'USER_DEACTIVATED'
-  if (!isAmendment(kind)) return {}
   const message = { ...sent, msgid: 0, from: uid, atMs }
+  if (!isAmendment(kind))
+    return (header && contentRefusal(at, message, false, archived?.target)) ?? {}
   const verdict = judgeAmendment(
     machine,
     rows,

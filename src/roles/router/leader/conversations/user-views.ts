@@ -1,7 +1,7 @@
 import { decodeMessage, isRecalled } from '../../../../protocol/content/stored-message.ts'
 import type { Privacy } from '../../../../protocol/packets/conversation-layouts.ts'
 import type { ReadState } from '../../../../protocol/packets/layouts.ts'
-import { parseSession, peerOf, readSession } from '../../../../protocol/session.ts'
+import { isGroup, parseSession, peerOf, readSession } from '../../../../protocol/session.ts'
 import { viewerBit } from '../../state/conversations/amendments.ts'
 import { MessageView } from '../../state/conversations/message-view.ts'
 import type { UserRef } from '../../state/conversations/user-settings.ts'
@@ -13,6 +13,7 @@ import { ordinalAt } from '../../state/sessions/ordinals.ts'
 import { positionOf } from '../../state/sessions/session-state.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import { firstMessage, readMessage } from '../../state/sessions/timelines.ts'
+import { FollowedThreads } from '../../state/threads/followed-threads.ts'
 import type { RouterParts } from '../admission.ts'
 
 /* What one user sees of a conversation, given the user's settings. */
@@ -64,6 +65,17 @@ export function listedParticipant(
   return participant?.isListed ? participant : undefined
 }
 
+/** Of a user of this set. Undefined for a conversation of two. */
+export function threadsOf(
+  parts: RouterParts,
+  { row, member }: Participant
+): FollowedThreads | undefined {
+  return (
+    member &&
+    new FollowedThreads(parts.machine, parts.rows, row, member, userOf(parts, member.uid).slot)
+  )
+}
+
 /** The read state of a user of this set; undefined if the conversation is not one of the user's. */
 export function readStateFor(
   parts: RouterParts,
@@ -81,7 +93,9 @@ export function readStateFor(
 export function shownState(parts: RouterParts, uid: string, participant: Participant): ReadState {
   const { machine, rows } = parts
   const { row } = participant
+  const threadsVersion = threadsOf(parts, participant)?.version
   const stored = readStateOf(participant)
+  if (threadsVersion) stored.threadsVersion = threadsVersion
   const state = stored.unread === 0 ? stored : withoutErased(parts, row, uid, stored)
   const user = userOf(parts, uid)
   const privacy = machine.settings.privacy(rows, user)
@@ -164,5 +178,8 @@ export function messageViewOf(parts: RouterParts, row: SessionRow, uid: string):
       : machine.settings.restriction(rows, row.slot, session, uid)
   const member = rulesOf(session).member({ groups: machine.groups, rows, group: row }, uid)
   const reader = { uid, member, clearedTo: restriction?.clearedTo ?? 0 }
-  return new MessageView(machine.amendments, rows, row, reader)
+  const { threads } = machine.groups
+  const hasThreads = isGroup(session) && threads.hasAny(rows, row)
+  const repliesTo = hasThreads ? (root: number) => threads.replies.peek(rows, row, root) : undefined
+  return new MessageView(machine.amendments, rows, row, reader, repliesTo)
 }

@@ -1,7 +1,7 @@
 import { messageTypes } from '../../../../protocol/content/message-check.ts'
 import { isRecalled } from '../../../../protocol/content/stored-message.ts'
 import type { Message, ReadState } from '../../../../protocol/packets/layouts.ts'
-import { isContent } from '../../../../protocol/packets/message-header.ts'
+import { isContent, isThreadOnly } from '../../../../protocol/packets/message-header.ts'
 import {
   type Notification,
   type NotificationRef,
@@ -12,12 +12,14 @@ import type { Participant } from '../../state/participants/participant.ts'
 import { rulesOf } from '../../state/participants/session-rules.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import { readMessage } from '../../state/sessions/timelines.ts'
+import type { FollowedThreads, ThreadProgress } from '../../state/threads/followed-threads.ts'
 import type { RouterParts } from '../admission.ts'
 import {
   blocks,
   listedParticipant,
   messageViewOf,
   shownState,
+  threadsOf,
   userOf
 } from '../conversations/user-views.ts'
 import { subscriptionsOf } from './subscribers.ts'
@@ -34,6 +36,7 @@ export class NotificationView {
   readonly #row: SessionRow
   readonly #state: ReadState
   readonly #mentions: readonly number[]
+  readonly #threads: FollowedThreads | undefined
   /** The user has read or cleared the messages up to this one. */
   readonly #seenTo: number
 
@@ -52,6 +55,7 @@ export class NotificationView {
     this.#row = participant.row
     this.#mentions = participant.mentions() ?? []
     this.#state = state
+    this.#threads = state.threadsVersion ? threadsOf(parts, participant) : undefined
     // A user who writes has seen the earlier messages.
     this.#seenTo = Math.max(state.readTo, state.settings?.clearedTo ?? 0, participant.sentTo)
   }
@@ -65,13 +69,23 @@ export class NotificationView {
     const oldest = Math.max(from, this.#seenTo + 1)
     const sinceMs = this.#parts.env.wallMs() - newsAgeMs
     const isNews = (msgid: number): boolean => (this.#wanted(msgid)?.atMs ?? 0) > sinceMs
-    const mentions = this.#mentions.slice(-examinedMessagesMax)
-    const mention = mentions.findLast(msgid => msgid >= oldest && isNews(msgid))
+    const newestOf = (msgids: number[]): number | undefined =>
+      msgids
+        .filter(msgid => msgid >= from)
+        .sort((a, b) => a - b)
+        .slice(-examinedMessagesMax)
+        .findLast(isNews)
+    const { machine, rows } = this.#parts
+    const hasReplies =
+      this.#threads && machine.groups.threads.countOmitted(rows, this.#row, from, this.latest) > 0
+    const threads = hasReplies ? this.#threads.all().filter(({ latest }) => latest >= from) : []
+    const mention = newestOf([...this.#mentions, ...threads.flatMap(thread => thread.mentions())])
     if (mention !== undefined || this.#state.settings?.muted) return mention
+    const reply = newestOf(threads.flatMap(thread => thread.unreadReplies.map(one => one.msgid)))
     const { preview } = this.#row.state
-    const last = Math.max(oldest, preview - examinedMessagesMax + 1)
+    const last = Math.max(oldest, preview - examinedMessagesMax + 1, reply ?? 0)
     for (let msgid = preview; msgid >= last; msgid--) if (isNews(msgid)) return msgid
-    return undefined
+    return reply
   }
 
   /** Whether an unread message was recalled, or has disappeared. */
@@ -80,7 +94,7 @@ export class NotificationView {
     // Messages that have expired count as read.
     if (msgid < this.#row.first) return msgid < machine.retention.base(rows, this.#row).readableFrom
     const message = readMessage(rows, this.#row, msgid)
-    return msgid > this.#seenTo && message !== undefined && isRecalled(message)
+    return message !== undefined && isRecalled(message) && this.#isUnread(message)
   }
 
   /** Undefined if the message is no reason for a notification now. */
@@ -93,7 +107,8 @@ export class NotificationView {
     const { session, settings, unread, mentions = 0 } = this.#state
     const isWithdrawn = this.isWithdrawn(msgid)
     const stored = isWithdrawn ? undefined : this.#wanted(msgid)
-    const isMention = stored !== undefined && this.#mentions.includes(msgid)
+    const thread = stored && this.#threadOf(stored)
+    const isMention = stored !== undefined && (thread?.mentions() ?? this.#mentions).includes(msgid)
     if (!isWithdrawn && (stored === undefined || (settings?.muted && !isMention))) return undefined
     const shown = stored && messageViewOf(this.#parts, this.#row, this.#uid).show(stored)
     return {
@@ -107,16 +122,30 @@ export class NotificationView {
       from: stored?.from ?? '',
       atMs: Math.floor(stored?.atMs ?? env.wallMs()),
       title: rulesOf(session).title({ groups: machine.groups, rows, group: this.#row }),
-      unread: settings?.muted ? mentions : unread,
+      unread: settings?.muted
+        ? mentions + (thread?.mentions().length ?? 0)
+        : unread + (thread?.unread() ?? 0),
+      thread: thread?.root,
       content: shown && mayShowText && subscription.showsText ? contentOf(shown) : undefined
     }
   }
 
+  #threadOf(message: Message): ThreadProgress | undefined {
+    return isThreadOnly(message) ? this.#threads?.of(message.header!.thread!.root) : undefined
+  }
+
+  #isUnread(message: Message): boolean {
+    if (!isThreadOnly(message)) return message.msgid > this.#seenTo
+    const { following = false, readTo = 0 } = this.#threadOf(message) ?? {}
+    return following && message.msgid > Math.max(readTo, this.#state.settings?.clearedTo ?? 0)
+  }
+
   /** An unread message of another user, with its content. */
   #wanted(msgid: number): Message | undefined {
-    if (msgid <= this.#seenTo || msgid < this.#row.first || msgid > this.latest) return undefined
+    if (msgid < this.#row.first || msgid > this.latest) return undefined
     const message = readMessage(this.#parts.rows, this.#row, msgid)
     if (message === undefined || !isContent(message) || isRecalled(message)) return undefined
+    if (!this.#isUnread(message)) return undefined
     const { from, header } = message
     const isUnwanted = from === '' || from === this.#uid || header?.withheld === true
     return isUnwanted || blocks(this.#parts, this.#uid, from) ? undefined : message

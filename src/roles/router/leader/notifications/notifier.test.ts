@@ -287,6 +287,27 @@ describe('a group', () => {
     expect(world.texts()).toEqual([])
   })
 
+  it('shows replies only to followers of their thread, and a mention of all while muted', () => {
+    const { world, ann, bob } = group(1)
+    let clientMsgId = 0
+    const post = (uid: string, fields: Partial<MessageHeader>) => {
+      const message = { session: team, uid, deviceId: 'desk', clientMsgId: ++clientMsgId, type: 0 }
+      return world.call(
+        'APPEND',
+        { ...message, header: { ...plainHeader, ...fields }, body: Buffer.from('a') }).msgid
+    }
+    const [other, own] = [post(ann, {}), post(bob, {})]
+    world.subscribe(bob)
+    post(ann, { thread: { root: other, broadcast: false, author: '' } })
+    expect(world.texts()).toEqual([])
+    post(ann, { thread: { root: own, broadcast: false, author: '' } })
+    post(bob, {})
+    expect(world.notifications()).toMatchObject([{ thread: own, unread: 1 }])
+    world.change(bob, team, { muted: true })
+    post(ann, { mentionsAll: true })
+    expect(world.notifications()).toMatchObject([{ isMention: true }])
+  })
+
   it('costs one examination for each subscriber and round, whatever the number of messages', () => {
     const { world, say, ann, uids } = group(190)
     for (let i = 0; i < 20; i++) say('a')

@@ -20,6 +20,7 @@ import { participantOf, privacyOf } from '../conversations/user-views.ts'
 import type { Receipts } from '../delivery/receipts.ts'
 import { userDataOf } from '../erasure/user-data.ts'
 import { GroupReads } from '../groups/group-reads.ts'
+import { listMentions, listThreads, readThread } from '../groups/thread-requests.ts'
 import { type Proposals, refusalCode } from '../proposals.ts'
 import { checkRecordNames, findLocalRecords, readRecords } from '../records/record-reads.ts'
 import type { Replies } from '../replies.ts'
@@ -48,6 +49,9 @@ const readKinds = [
   'PRIVACY',
   'PINS',
   'REACTIONS',
+  'THREAD',
+  'THREADS',
+  'MENTIONS',
   'MAY_ADD',
   'RETENTION',
   'STORAGE',
@@ -64,6 +68,8 @@ const readKinds = [
 ] as const
 /** Reads that may examine all sessions of a user, or wait for the disk. */
 const longKinds = [
+  'THREADS',
+  'MENTIONS',
   'SYNC',
   'CONVERSATIONS',
   'SEARCH',
@@ -338,6 +344,9 @@ export class Reads {
     if (request.kind === 'CONVERSATIONS') return this.#conversations.page(request.payload)
     if (request.kind === 'RECORDS_READ') return readRecords(this.#parts, from, request.payload)
     if (request.kind === 'RECORDS_FIND') return findLocalRecords(this.#parts, request.payload)
+    if (request.kind === 'THREADS') return listThreads(this.#parts, request.payload)
+    if (request.kind === 'MENTIONS')
+      return listMentions(this.#parts, request.payload, this.#limits.pageBytes)
     if (request.kind === 'NAMES') return slotNames(this.#parts, request.payload)
     return search(this.#parts, request.payload, this.#limits.pageBytes)
   }
@@ -394,25 +403,16 @@ export class Reads {
         const slot = this.#routes.homeSlot(request.payload.session)
         return { code: this.#admission.refusal(request, slot), slot }
       }
-      case 'STORAGE':
-      case 'PRIVACY':
-      case 'PINS':
-      case 'REACTIONS':
-      case 'CONTACTS':
-      case 'SEARCH':
-      case 'USER_DATA':
-      case 'SYNC':
-      case 'CONVERSATIONS': {
+      default: {
         if (request.kind === 'SEARCH') checkSearch(request.payload)
-        else if ('session' in request.payload) parseSession(request.payload.session)
+        else if (request.kind !== 'THREADS' && 'session' in request.payload)
+          parseSession(request.payload.session)
         if (request.kind === 'CONVERSATIONS') placeOf(request.payload.after)
         if (request.kind === 'CONTACTS') for (const uid of request.payload.uids) checkUid(uid)
         checkUid(request.payload.uid)
         const slot = this.#slotOf(request.payload.uid)
         return { code: this.#admission.refusal(request, slot), slot }
       }
-      default:
-        throw new RingsetError('UNKNOWN_KIND')
     }
   }
 
@@ -495,6 +495,14 @@ export class Reads {
         return
       case 'REACTIONS':
         readReactions(this.#parts, request.payload, this.#answerLater(from, request))
+        return
+      case 'THREAD':
+        readThread(
+          this.#parts,
+          request.payload,
+          this.#limits.pageBytes,
+          this.#answerLater(from, request)
+        )
         return
       case 'USER_DATA':
         this.#answer(from, request, userDataOf(this.#parts, request.payload))

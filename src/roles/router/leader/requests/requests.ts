@@ -48,6 +48,7 @@ import {
   checkSettingLevels,
   type GroupRequests
 } from '../groups/group-requests.ts'
+import { checkGroupFields, withIndexedMentions } from '../groups/thread-requests.ts'
 import type { Leases } from '../leases.ts'
 import type { Proposals } from '../proposals.ts'
 import type { Proposer } from '../proposer.ts'
@@ -137,6 +138,9 @@ export class Requests {
       case 'READ':
         this.#onRead(from, received)
         break
+      case 'THREAD_MARK':
+        this.#onThreadMark(from, received)
+        break
       case 'GROUP_CHANGE':
         this.#onGroupChange(from, received)
         break
@@ -175,6 +179,7 @@ export class Requests {
     if (payload.body.length > limits.bodyBytes) throw new RingsetError('BODY_TOO_LARGE')
     // Logic clients send requests here directly.
     checkMessage(payload)
+    checkGroupFields(this.#with.parts, payload)
     if (payload.header?.files?.length && !hasLevel(this.#with.parts.env.table().table, 2)) {
       throw new RingsetError('FEATURE_DISABLED')
     }
@@ -277,7 +282,9 @@ export class Requests {
     const isToDeactivated = !isFree && hasDeactivated(this.#with.parts, route.members)
     const rights = { isBackEnd, blocksPeer, isOverQuota, isToDeactivated, editWindowMs, archived }
     const header = withheld ? { ...(payload.header ?? plainHeader), withheld } : payload.header
-    const message = withheld ? { ...payload, header } : payload
+    const message = withheld
+      ? { ...payload, header }
+      : withIndexedMentions(this.#with.parts, payload)
     if (archived !== undefined) this.#fetched.add(request)
     this.#with.proposer.propose(from, request, writer =>
       writeAppend(writer, route.slot, request.slotEpoch, routing, message, rights)
@@ -470,6 +477,16 @@ export class Requests {
         writeCommand(writer, 'read', { slot, slotEpoch, ...routing, session, msgid })
       })
     }
+  }
+
+  #onThreadMark(from: EndpointId, request: Packet<'THREAD_MARK'>): void {
+    const { admission, proposer } = this.#with
+    const { slot, slotEpoch, payload } = request
+    const homeSlot = this.#routeOf(payload.session, payload.uid).slot
+    if (!this.#admitted(from, request, this.#slotOf(payload.uid))) return
+    if (admission.isBanned(from, payload.uid)) throw new RingsetError('BANNED')
+    const command = { slot, slotEpoch, homeSlot, ...payload }
+    proposer.propose(from, request, writer => writeCommand(writer, 'markThread', command))
   }
 
   #onSequence(from: EndpointId, request: Packet<'SEQUENCE'>): void {

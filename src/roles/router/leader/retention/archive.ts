@@ -1,5 +1,6 @@
 import type { MsgidRange } from '../../../../protocol/packets/group-layouts.ts'
 import type { Withdrawal } from '../../state/retention/archive-commands.ts'
+import type { Reply } from '../../state/threads/threads.ts'
 import type { ArchivePosition } from './archive-position.ts'
 
 export type SessionRange = MsgidRange & { readonly session: string }
@@ -19,6 +20,8 @@ export interface ArchivedPage {
   readonly messages: readonly Buffer[]
   /** All amendments of these messages, ascending for each of them. */
   readonly amendments: readonly Buffer[]
+  /** The replies to these messages, ascending. A search omits them. */
+  readonly replies?: readonly (Reply & { readonly root: number })[]
   /** The last message of the session in the archive, if that belongs to this cluster. */
   readonly newest?: number | undefined
   /** The ranges have no further messages. */

@@ -9,6 +9,7 @@ import { MessageView, type Reader } from '../../state/conversations/message-view
 import { RowCatalog } from '../../state/rows/row-kind.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import { messagesOf, putMessage, readMessage, timelineRow } from '../../state/sessions/timelines.ts'
+import type { Reply } from '../../state/threads/threads.ts'
 import type { RouterParts } from '../admission.ts'
 import { sessionRowOf } from '../conversations/user-views.ts'
 import { messageOverheadBytes } from '../sync/message-pages.ts'
@@ -33,11 +34,13 @@ export class ArchivedMessages {
   readonly #parts: RouterParts
   readonly #msgids: number[] = []
   readonly #hasLate: boolean
+  readonly #replies: ArchivedPage['replies']
   #storedBytes = 0
 
   constructor(parts: RouterParts, row: SessionRow, page: ArchivedPage) {
     this.#parts = parts
     this.row = { ...row }
+    this.#replies = page.replies
     this.#hasLate = parts.machine.amendments.late.newest(parts.rows, row) >= row.first
     const byTarget = new Map<number, Message[]>()
     for (const amendment of page.amendments.map(decodeMessage)) {
@@ -66,7 +69,8 @@ export class ArchivedMessages {
   }
 
   viewOf(reader: Reader): MessageView {
-    return new MessageView(this.amendments, this.rows, this.row, reader)
+    const repliesTo = this.#replies && ((root: number) => this.#repliesTo(root))
+    return new MessageView(this.amendments, this.rows, this.row, reader, repliesTo)
   }
 
   shownTo(reader: Reader): Message[] {
@@ -101,9 +105,23 @@ export class ArchivedMessages {
 
   /** The target may be on another page, and the archive may lack its recall. */
   #isErasedEdit({ header }: Message): boolean {
-    if (!this.#hasLate || header?.kind !== messageKinds.edit) return false
+    return header?.kind === messageKinds.edit && this.#hasLateRecall(header.target)
+  }
+
+  #repliesTo(root: number): Reply[] {
     const { machine, rows } = this.#parts
-    const last = machine.amendments.late.msgids(rows, this.row, header.target).at(-1)
+    return [
+      ...this.#replies!.filter(
+        one => one.root === root && one.msgid < this.row.first && !this.#hasLateRecall(one.msgid)
+      ),
+      ...machine.groups.threads.replies.peek(rows, this.row, root)
+    ]
+  }
+
+  #hasLateRecall(target: number): boolean {
+    if (!this.#hasLate) return false
+    const { machine, rows } = this.#parts
+    const last = machine.amendments.late.msgids(rows, this.row, target).at(-1)
     const message = last === undefined ? undefined : readMessage(rows, this.row, last)
     return message?.header?.kind === messageKinds.recall
   }

@@ -16,6 +16,9 @@ type Done = (found: ArchivedTarget | ErrorCode) => void
 /** Amendments that wait for the archive: in all, and of one user. */
 const waitingMax = { all: 256, user: 16 } as const
 
+/** The target of an amendment, or the root of a reply; 0 for none. */
+const targetOf = ({ header }: Amendment): number => header?.thread?.root ?? header?.target ?? 0
+
 /** Fetches the targets of amendments from the archive, at the home of their sessions. */
 export class ArchivedTargets {
   readonly #parts: RouterParts
@@ -26,16 +29,16 @@ export class ArchivedTargets {
   }
 
   /** Whether a message amends an archived one. Only messages on the routers have pins. */
-  isNeededFor({ session, header }: Amendment): boolean {
-    const { kind, target = 0 } = header ?? {}
+  isNeededFor(sent: Amendment): boolean {
+    const kind = sent.header?.kind
     if (kind === messageKinds.pin || kind === messageKinds.unpin) return false
-    return isInArchive(this.#parts, sessionRowOf(this.#parts, session), target)
+    return isInArchive(this.#parts, sessionRowOf(this.#parts, sent.session), targetOf(sent))
   }
 
   /** Requests for one target share a read, so that a request and its retry have the same result. */
   fetch(sent: Amendment, done: Done): void {
     const { session, uid } = sent
-    const { target } = sent.header!
+    const target = targetOf(sent)
     const own = this.#waiting.filter(other => other.sent.uid === uid)
     const isFull = this.#waiting.length >= waitingMax.all || own.length >= waitingMax.user
     if (isFull || !hasLevel(this.#parts.env.table().table, lateLevel)) {
@@ -43,7 +46,7 @@ export class ArchivedTargets {
       return
     }
     const shares = (other: { sent: Amendment }): boolean =>
-      other.sent.session === session && other.sent.header!.target === target
+      other.sent.session === session && targetOf(other.sent) === target
     const isReading = this.#waiting.some(shares)
     this.#waiting.push({ sent, done })
     if (isReading) return
@@ -59,7 +62,7 @@ export class ArchivedTargets {
   #describe(found: ArchivedMessages, sent: Amendment): ArchivedTarget | ErrorCode {
     if (found.hasGap) return 'ARCHIVE_UNAVAILABLE'
     const { amendments, rows, row } = found
-    const target = found.read(sent.header!.target)
+    const target = found.read(targetOf(sent))
     if (target === undefined || !this.isNeededFor(sent)) return 'MESSAGE_NOT_FOUND'
     const edits = amendments.ofMessage(rows, row, target.msgid).edits.map(({ msgid }) => msgid)
     return {
@@ -75,7 +78,7 @@ export class ArchivedTargets {
     sent: Amendment
   ): ArchivedTarget['effect'] {
     const { kind, target } = sent.header!
-    if (kind === messageKinds.recall) return 'changes'
+    if (kind === messageKinds.recall || kind === messageKinds.content) return 'changes'
     const effect = effectOf(amendments, rows, row, { ...sent, from: sent.uid })
     if (effect === false) return 'none'
     if (effect === 'TOO_MANY_EDITS') return effect

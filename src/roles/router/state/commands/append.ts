@@ -10,6 +10,7 @@ import { breakMessage, eraMessages, ordinalOf } from '../../../../protocol/eras.
 import { fileLimits } from '../../../../protocol/files.ts'
 import { firstKeyId } from '../../../../protocol/message-key.ts'
 import { type AppendOrder, appendOrder, defaultWindow } from '../../../../protocol/message-order.ts'
+import type { ThreadLink } from '../../../../protocol/packets/conversation-layouts.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { hardLimits, type Message, messageHeader } from '../../../../protocol/packets/layouts.ts'
 import {
@@ -37,6 +38,7 @@ import type { RouterState } from '../router-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import { advanceStream, orderRefusal } from '../sessions/streams.ts'
 import { getMessage, layTimelineRow, type SentFields, timelineRow } from '../sessions/timelines.ts'
+import { contentRefusal } from '../threads/thread-rules.ts'
 import { applyMessage } from './apply-message.ts'
 import { type AppliedEntry, type CommandError, commandError, type Handler } from './command.ts'
 
@@ -238,7 +240,7 @@ function executeAppend(
   const msgid = row.latest + 1
   const ordinal = row.state.ordinal + Number(kind === messageKinds.content)
   const laid = layTimelineRow(msgid, wallMs, ordinal, sent)
-  const stored = verdict === undefined ? laid : amendmentRow(laid, verdict)
+  const stored = verdict === undefined ? laid : judgedRow(laid, verdict)
   const message = applyMessage(state, entry, row, localMembers, msgid, stored)
   attach?.(msgid)
   state.dedup.add(seen, clientMsgId, msgid, order?.window ?? defaultWindow)
@@ -283,7 +285,7 @@ function announce(
   releaseFiles(state, entry, row, message)
 }
 
-/** Whether the sender may send this message. @returns for an amendment, how it is stored. */
+/** Whether the sender may send this message. @returns how it is stored, unless as it was sent. */
 function judge(
   state: RouterState,
   { rows, wallMs }: AppliedEntry,
@@ -295,13 +297,21 @@ function judge(
   if ((flags & blocksPeerFlag) !== 0 && kind !== messageKinds.recall) return 'USER_BLOCKED'
   if ((flags & toDeactivatedFlag) !== 0) return 'USER_DEACTIVATED'
   if ((flags & overQuotaFlag) !== 0) return 'STORAGE_QUOTA_EXCEEDED'
-  if (!isAmendment(kind)) return undefined
+  const hasGroupHeader = sent.headerEnd > sent.kindStart && isGroup(row.session)
+  if (!isAmendment(kind) && !hasGroupHeader) return undefined
   const message = decodeMessage(layTimelineRow(0, wallMs, 0, sent).subarray(1))
   const isBackEnd = (flags & backEndFlag) !== 0
-  return judgeAmendment(state, rows, row, message, { isBackEnd, editWindowMs }, archived)
+  if (isAmendment(kind)) {
+    return judgeAmendment(state, rows, row, message, { isBackEnd, editWindowMs }, archived)
+  }
+  const at = { groups: state.groups, rows, group: row }
+  const refusal = contentRefusal(at, message, isBackEnd, archived?.target)
+  if (refusal !== undefined || archived === undefined) return refusal
+  const thread = { ...message.header!.thread!, author: archived.target.from }
+  return { hasEffect: true, withheld: false, thread }
 }
 
-function amendmentRow(sent: Buffer, { hasEffect, ...marks }: Verdict): Buffer {
+function judgedRow(sent: Buffer, { hasEffect, ...marks }: Verdict): Buffer {
   const message = marked(decodeMessage(sent.subarray(1)), marks)
   return timelineRow(encodeMessage(hasEffect ? message : voided(message)))
 }
@@ -309,9 +319,12 @@ function amendmentRow(sent: Buffer, { hasEffect, ...marks }: Verdict): Buffer {
 /** Adds the fields of the header that the home decides. */
 function marked(
   message: Message,
-  { withheld, late }: Pick<MessageHeader, 'withheld' | 'late'>
+  { withheld, late, thread, indexed }: Partial<MessageHeader>
 ): Message {
-  return { ...message, header: { ...(message.header ?? plainHeader), withheld, late } }
+  return {
+    ...message,
+    header: { ...(message.header ?? plainHeader), withheld, late, thread, indexed }
+  }
 }
 
 /** The same id again: returns the first result, unless the content differs. */
@@ -381,6 +394,7 @@ interface OwnMessage extends Pick<Message, 'from' | 'clientMsgId' | 'type' | 'bo
   readonly target?: number
   readonly withheld?: boolean | undefined
   readonly late?: readonly number[] | undefined
+  readonly thread?: ThreadLink | undefined
 }
 
 /** Appends a message that the router has made. It is not content. */
@@ -388,7 +402,7 @@ export function appendOwnMessage(
   state: RouterState,
   entry: AppliedEntry,
   row: SessionRow,
-  { kind, target = 0, withheld, late, ...fields }: OwnMessage,
+  { kind, target = 0, withheld, late, thread, ...fields }: OwnMessage,
   targetSets: readonly string[]
 ): void {
   const msgid = row.latest + 1
@@ -398,6 +412,7 @@ export function appendOwnMessage(
     target,
     withheld,
     late,
+    thread,
     ordinalOffset: msgid - row.state.ordinal
   }
   const made = { ...fields, msgid, deviceId: '', atMs: entry.wallMs, header }

@@ -11,6 +11,7 @@ import { scheduleNewest } from '../retention/schedule.ts'
 import type { RouterState } from '../router-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import { firstMessage, getMessage, kindOf, putMessage, readMessage } from '../sessions/timelines.ts'
+import { applyToThreads } from '../threads/thread-rules.ts'
 import type { AppliedEntry } from './command.ts'
 
 /*
@@ -133,7 +134,11 @@ function changeGroup(
 ): void {
   const { rows, space } = entry
   const at = { groups: state.groups, rows, group: row }
-  const uids = applyToGroup(at, decodeMessage(message), space)
+  const decoded = decodeMessage(message)
+  for (const uid of applyToThreads(at, decoded)) {
+    if (state.ownership.state(rows, slotOfKey(uid, space)) !== 'none') state.ownChanged(row, uid)
+  }
+  const uids = applyToGroup(at, decoded, space)
   if (uids?.length === 0) return
   state.rosterChanged(entry, row, uids)
   // Heartbeats ignore the changes of a group that their user has left.

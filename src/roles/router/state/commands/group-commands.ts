@@ -1,4 +1,4 @@
-import { id48, list, struct, u16, uint } from '../../../../base/fields.ts'
+import { bool, id48, list, optional, struct, u16, uint } from '../../../../base/fields.ts'
 import { messageTypes } from '../../../../protocol/content/message-check.ts'
 import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import { firstKeyId } from '../../../../protocol/message-key.ts'
@@ -23,6 +23,8 @@ import { keyWindow } from '../sessions/dedup.ts'
 import { emptyState } from '../sessions/session-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import { getMessage } from '../sessions/timelines.ts'
+import { FollowedThreads } from '../threads/followed-threads.ts'
+import { threadLevel } from '../threads/thread-rules.ts'
 import { appendOwnMessage, beginEra } from './append.ts'
 import { acceptsIntroductions, introduceMember } from './apply-message.ts'
 import { type AppliedEntry, command, commandError, owned, ownerCommand } from './command.ts'
@@ -146,6 +148,30 @@ export const groupCommands = {
       state.ownChanged(row, uid)
       state.journal.add(entry, slot, { type: 'read', session, uid, msgid })
       return readStateOf(reader)
+    }
+  }),
+
+  /** See THREAD_MARK. `slot`: of the member. */
+  markThread: ownerCommand({
+    number: 45,
+    level: threadLevel,
+    layout: struct({
+      ...owned,
+      homeSlot: u16(),
+      session,
+      uid,
+      root: uint(),
+      readTo: uint(),
+      version: uint(),
+      following: optional(bool())
+    }),
+    apply(state, change, { rows }) {
+      const row = state.sessions.get(rows, change.homeSlot, change.session)
+      const member = state.groups.member(rows, row, change.uid)
+      if (member === undefined) return commandError('NOT_MEMBER')
+      const threads = new FollowedThreads(state, rows, row, member, change.slot)
+      if (threads.mark(change)) state.ownChanged(row, change.uid)
+      return threads.stateOf(threads.of(change.root))
     }
   }),
 

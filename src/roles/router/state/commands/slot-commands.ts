@@ -28,7 +28,7 @@ import { noteImportedCopy } from '../sessions/imported-copies.ts'
 import { membersIn } from '../sessions/members.ts'
 import { takeCounts, takeMembers } from '../sessions/session-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
-import { getMessage, kindOf, timelineRow } from '../sessions/timelines.ts'
+import { getMessage, kindOf, readMessage, timelineRow } from '../sessions/timelines.ts'
 import { appendBreak } from './append.ts'
 import { advanceSession, applyMessage, publishStored, storeMessage } from './apply-message.ts'
 import { type AppliedEntry, type Command, command, sizedMessage } from './command.ts'
@@ -319,7 +319,10 @@ function dropRow(state: RouterState, entry: AppliedEntry, slot: number, name: Sl
       const row = state.sessions.get(entry.rows, name.slot, name.id.slice(0, slash))
       if (row.latest > 0) break
       state.retention.timers.putStubs(entry.rows, row, [])
-      state.amendments.drop(entry.rows, row, numberOf(name.id.slice(slash + 1)))
+      const msgid = numberOf(name.id.slice(slash + 1))
+      if (isGroup(row.session))
+        state.groups.threads.remove(entry.rows, row, readMessage(entry.rows, row, msgid))
+      state.amendments.drop(entry.rows, row, msgid)
       replaceRow(state, entry, name, undefined)
       break
     }

@@ -3,7 +3,10 @@ import { list, oneOf, struct, uint, type ValueOf } from '../../../../base/fields
 import { platformBytes } from '../../../../base/platform-bytes.ts'
 import { isRecalled } from '../../../../protocol/content/stored-message.ts'
 import { isBreak } from '../../../../protocol/eras.ts'
-import { conversationLimits } from '../../../../protocol/packets/conversation-layouts.ts'
+import {
+  conversationLimits,
+  type ThreadLink
+} from '../../../../protocol/packets/conversation-layouts.ts'
 import { type Message, message as messageField } from '../../../../protocol/packets/layouts.ts'
 import {
   headerLimits,
@@ -39,6 +42,7 @@ export interface Verdict {
   readonly withheld: boolean
   /** See `MessageHeader`. */
   readonly late?: readonly number[] | undefined
+  readonly thread?: ThreadLink | undefined
 }
 
 /**
@@ -92,8 +96,14 @@ export function judgeAmendment(
   else hasEffect = isRecall || effectOf(amendments, rows, row, message)
   if (typeof hasEffect === 'string') return hasEffect
   const late = archived && (isRecall ? archived.edits : [])
+  const thread = isRecall ? target.header?.thread : undefined
   // A recall erases the body for both members, also if its sender is blocked.
-  return { hasEffect, late, withheld: isTargetWithheld || (withheld && !(isRecall && hasEffect)) }
+  return {
+    hasEffect,
+    late,
+    thread,
+    withheld: isTargetWithheld || (withheld && !(isRecall && hasEffect))
+  }
 }
 
 /** The request is repeated if an amendment since the leader's read may change the result. */

@@ -14,6 +14,7 @@ import { latestFor, type Member, mayRead, placeholderFor, shownTo } from '../gro
 import type { RowReader } from '../rows/row-table.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import { readMessage } from '../sessions/timelines.ts'
+import type { Reply } from '../threads/threads.ts'
 import {
   type AmendedRow,
   type Amendments,
@@ -31,7 +32,10 @@ export interface Reader {
   readonly clearedTo: number
 }
 
-/** Work to read one stored reaction, in bytes of a page. */
+/** The replies to a message, ascending. */
+type RepliesTo = (root: number) => readonly Reply[]
+
+/** Work to read one stored reaction or reply, in bytes of a page. */
 const reactionCostBytes = 16
 
 /**
@@ -57,9 +61,17 @@ export class MessageView {
   readonly #viewer: number
   /** For a former member: the last message of the membership. */
   readonly #horizon: number | undefined
+  readonly #repliesTo: RepliesTo | undefined
   #workBytes = 0
 
-  constructor(amendments: Amendments, rows: RowReader, row: SessionRow, reader: Reader) {
+  constructor(
+    amendments: Amendments,
+    rows: RowReader,
+    row: SessionRow,
+    reader: Reader,
+    repliesTo?: RepliesTo
+  ) {
+    this.#repliesTo = repliesTo
     this.reader = reader
     this.#amendments = amendments
     this.#rows = rows
@@ -72,6 +84,26 @@ export class MessageView {
 
   /** @param stored a message in the reader's intervals of membership. */
   show(stored: Message): Message {
+    const message = this.#amendedMessage(stored)
+    if (!this.#repliesTo || !isContent(message) || message.header?.thread) return message
+    const all = this.replies(message.msgid)
+    if (all.length === 0) return message
+    const uids = [...new Set(all.map(({ from }) => from).reverse())].slice(
+      0,
+      conversationLimits.namedUsers
+    )
+    const replies = { asOf: this.#horizon ?? this.#row.latest, count: all.length, uids }
+    return { ...message, header: { ...(message.header ?? plainHeader), replies } }
+  }
+
+  /** The replies to a message that the reader may read. */
+  replies(root: number): Reply[] {
+    const all = this.#repliesTo?.(root) ?? []
+    this.#workBytes += all.length * reactionCostBytes
+    return all.filter(({ msgid }) => this.mayRead(msgid))
+  }
+
+  #amendedMessage(stored: Message): Message {
     const { uid, member, clearedTo } = this.reader
     if (stored.msgid <= clearedTo) return placeholderFor(stored)
     const message = member === undefined ? unlessWithheld(stored, uid) : shownTo(member, stored)
@@ -93,19 +125,19 @@ export class MessageView {
   pins(): number[] {
     if (this.#horizon !== undefined) return []
     return this.#amended.pins
-      .filter(({ msgid, viewers }) => (viewers & this.#viewer) !== 0 && this.#mayRead(msgid))
+      .filter(({ msgid, viewers }) => (viewers & this.#viewer) !== 0 && this.mayRead(msgid))
       .map(({ msgid }) => msgid)
       .slice(0, conversationLimits.pins)
   }
 
   /** The users who have reacted to a message with an emoji. */
   reactions(msgid: number, emoji: string): string[] {
-    if (this.#horizon !== undefined || !this.#mayRead(msgid)) return []
+    if (this.#horizon !== undefined || !this.mayRead(msgid)) return []
     const { reactions } = this.#amendments.ofMessage(this.#rows, this.#row, msgid)
     return this.#visibleUsers(reactions.get(emoji) ?? new Map())
   }
 
-  #mayRead(msgid: number): boolean {
+  mayRead(msgid: number): boolean {
     const { member, clearedTo } = this.reader
     const isKnown = msgid > clearedTo && msgid <= this.#row.latest
     return isKnown && (member === undefined || mayRead(member, msgid))

@@ -71,8 +71,8 @@ export const erasureCommands = {
         if (!withdrawal) continue
         beginEra(state, entry, row, targetSets)
         const fields = { from: uid, clientMsgId: 0, type: messageTypes.text, ...withdrawal }
-        const withheld = message.header?.withheld
-        appendOwnMessage(state, entry, row, { ...fields, withheld }, targetSets)
+        const { withheld, thread } = message.header ?? {}
+        appendOwnMessage(state, entry, row, { ...fields, withheld, thread }, targetSets)
       }
       return { next, latest: row.latest }
     }
@@ -90,6 +90,7 @@ export const erasureCommands = {
       const version = settings.of(rows, user, session)?.version ?? 0
       const patch = { ...defaultConversationSettings, clearedTo }
       settings.change(rows, user, session, { version, patch }, eras.get(rows, slot))
+      state.groups.threads.marks.update(rows, { slot, session }, uid, () => [])
       state.ownChanged(sessions.get(rows, homeSlot, session), uid)
       erasures.put(rows, slot, { uid, beginsAtMs, position })
       return done

@@ -7,7 +7,7 @@ import {
   type SettingsPatch
 } from '../../../../protocol/packets/group-layouts.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
-import { messageKinds } from '../../../../protocol/packets/message-header.ts'
+import { isThreadOnly, messageKinds } from '../../../../protocol/packets/message-header.ts'
 import { type SlotSpace, slotOfKey } from '../../../../protocol/table/slot-of.ts'
 import type { RowReader } from '../rows/row-table.ts'
 import { type GroupRef, type Groups, infoFields, shardCount, shardOf } from './groups.ts'
@@ -43,7 +43,7 @@ export function applyToGroup(
 ): readonly string[] | undefined {
   switch (message.header?.kind ?? messageKinds.content) {
     case messageKinds.content:
-      countContent(at, message)
+      if (!isThreadOnly(message)) countContent(at, message)
       return []
     case messageKinds.membership:
       return applyEvent(at, message, decodeGroupEvent(message.body), space)

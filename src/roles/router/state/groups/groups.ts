@@ -5,6 +5,7 @@ import { groupSettings, inviteCode } from '../../../../protocol/packets/group-la
 import { uid } from '../../../../protocol/packets/layouts.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
+import { allMembers, Threads } from '../threads/threads.ts'
 import { type Member, memberList } from './member.ts'
 
 /** A group: its session, and the home slot of that. */
@@ -93,9 +94,11 @@ export class Groups {
   readonly activities: SlotTable<ActivityRow>
   readonly homes: SlotTable<HomeRow>
   readonly outsiders: SlotTable<OutsiderRow>
+  readonly threads: Threads
   readonly #shards: SlotTable<ShardRow>
 
   constructor(catalog: RowCatalog) {
+    this.threads = new Threads(catalog)
     this.infos = new SlotTable<InfoRow>(catalog, {
       name: groupInfoRows,
       version: 1,
@@ -204,6 +207,7 @@ export class Groups {
     const row = this.#shardRow(rows, group, shardOf(uid))
     row.members.delete(uid)
     this.#shards.touch(row)
+    this.threads.forget(rows, group, uid)
     const activity = this.activity(noRows, group, uid)
     this.activities.touch(Object.assign(activity, { sentTo: 0, mentions: [] }))
   }
@@ -211,6 +215,7 @@ export class Groups {
   /** Deletes all derived rows. */
   clear(rows: RowReader, group: GroupRef): void {
     for (const { uid } of [...this.members(rows, group)]) this.forget(rows, group, uid)
+    this.threads.forget(rows, group, allMembers)
     this.infos.touch(Object.assign(this.info(rows, group), blankInfo(), { shards: [] }))
   }
 

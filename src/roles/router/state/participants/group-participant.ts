@@ -10,6 +10,7 @@ import { isPresent, lastInterval, latestFor, readableRanges, stateOf } from '../
 import type { RowReader } from '../rows/row-table.ts'
 import { ordinalAt } from '../sessions/ordinals.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
+import { allMembers } from '../threads/threads.ts'
 import type { Participant, Preview } from './participant.ts'
 
 export interface GroupTables {
@@ -93,13 +94,20 @@ export class GroupParticipant implements Participant {
   unread(): number {
     const { row, readTo, latest } = this
     if (readTo >= latest) return 0
+    const { threads } = this.#tables.groups
+    const all = ordinalAt(this.#rows, row, latest) - ordinalAt(this.#rows, row, readTo)
+    const omitted = threads.countOmitted(this.#rows, row, Math.max(readTo + 1, row.first), latest)
     // Ordinals may repeat after a break.
-    return Math.max(ordinalAt(this.#rows, row, latest) - ordinalAt(this.#rows, row, readTo), 0)
+    return Math.max(all - omitted, 0)
   }
 
   mentions(): number[] {
     const { row, readTo, latest } = this
-    return this.#activity.mentions.filter(id => id > readTo && id >= row.first && id <= latest)
+    if (readTo >= latest) return []
+    const ofAll = this.#tables.groups.threads.mentions.get(this.#rows, row, allMembers)
+    return [...new Set([...this.#activity.mentions, ...ofAll.map(({ msgid }) => msgid)])]
+      .filter(id => id > readTo && id >= row.first && id <= latest)
+      .sort((a, b) => a - b)
   }
 
   preview(): Preview {

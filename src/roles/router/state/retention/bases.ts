@@ -16,6 +16,7 @@ import type { RowReader } from '../rows/row-table.ts'
 import { countMessage, takeCounts, takeMembers } from '../sessions/session-state.ts'
 import { newState, type SessionRow } from '../sessions/sessions.ts'
 import { firstMessage, getMessage, timelineKey } from '../sessions/timelines.ts'
+import { readInvolvements, writeInvolvements } from '../threads/thread-rules.ts'
 
 /*
  * The base of a session is what a copy would have derived from the deleted messages: the counts,
@@ -57,6 +58,7 @@ export function deleteExpired(
     state.storedBytes.free(entry, message)
     state.amendments.expire(rows, row, msgid)
     state.amendments.late.remove(rows, row, message)
+    state.groups.threads.remove(rows, row, message)
     rows.delete(timelineKey(slot, session, msgid))
     found = firstMessage(rows, slot, session, msgid + 1, last)
   }
@@ -100,6 +102,7 @@ export function encodeBase(
     .filter(({ sentTo }) => sentTo > 0)
   const writer = new ByteWriter(256)
   sentBase.write(writer, { ...base, state: { ...base.state, members }, roster, senders })
+  if (isGroup(row.session)) writeInvolvements({ ...at, group: row }, row.first, writer)
   return writer.finish()
 }
 
@@ -115,7 +118,8 @@ export function installBase(
 ): void {
   const { rows, space } = entry
   const { groups } = state
-  const { first, readableFrom, roster, senders, ...sent } = sentBase.read(new ByteReader(encoded))
+  const reader = new ByteReader(encoded)
+  const { first, readableFrom, roster, senders, ...sent } = sentBase.read(reader)
   if (row.latest === 0) state.counters.add(rows, 'sessions', 1)
   // A slot move may have stored further messages, which are not visible yet.
   const { slot, session } = row
@@ -140,6 +144,7 @@ export function installBase(
       groups.activities.touch(Object.assign(groups.activity(rows, at.group, uid), { sentTo }))
     }
   }
+  readInvolvements({ groups, rows, group: row }, reader)
   state.rosterChanged(entry, row, undefined)
 }
 

@@ -33,7 +33,7 @@ export function stubOf(
 
 /** Applies a message of the kind `disappearance` to a copy. A repetition has no effect. */
 export function applyDisappearance(
-  { amendments, retention, storedBytes }: RouterState,
+  { amendments, groups, retention, storedBytes }: RouterState,
   entry: AppliedEntry,
   row: SessionRow,
   range: Disappearance
@@ -57,6 +57,7 @@ export function applyDisappearance(
       replace(readMessage(rows, row, edit.msgid))
     }
     amendments.expire(rows, row, msgid)
+    groups.threads.remove(rows, row, message)
     if (header?.withheld === true || countErased(erased, msgid, msgid) > 0) continue
     runs = withErased(runs, ordinalOf(message)!, recipientsOf(row.session, from))
   }

@@ -5,7 +5,7 @@ import {
   type SessionState,
   sessionState
 } from '../../../../protocol/packets/layouts.ts'
-import { isContent } from '../../../../protocol/packets/message-header.ts'
+import { isContent, isThreadOnly } from '../../../../protocol/packets/message-header.ts'
 import { parseSession } from '../../../../protocol/session.ts'
 import type { RowReader } from '../rows/row-table.ts'
 import { newState, type OwnState, type SessionRow } from './sessions.ts'
@@ -42,7 +42,7 @@ export function countMessage(
   const header = messageHeader.read(reader)
   // Breaks have neither a sender nor an ordinal.
   if (from !== '' || header !== undefined) state.ordinal = msgid - (header?.ordinalOffset ?? 0)
-  if (!isContent({ header })) return 0
+  if (!isContent({ header }) || isThreadOnly({ header })) return 0
   const position = positionOf(session, from)
   const member = state.members[position]
   if (member !== undefined) member.newest = msgid

@@ -1,0 +1,160 @@
+import { describe, expect, it } from 'vitest'
+import { far, GroupWorld, near } from '../../../../../test/support/group-world.ts'
+import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
+import {
+  isContent,
+  messageKinds,
+  plainHeader
+} from '../../../../protocol/packets/message-header.ts'
+import { p2pSession } from '../../../../protocol/session.ts'
+
+const [ann, local] = near
+const [bob, cid, eve] = far
+const root = 2
+
+/** `ann` has written the root. */
+class ThreadWorld extends GroupWorld {
+  constructor() {
+    super()
+    this.change(ann, 'create', { uids: [local, bob, cid] })
+    this.send(ann, 'root')
+  }
+
+  reply(
+    uid: string,
+    { to = root, broadcast = false, mentions = [] as string[] } = {},
+    id?: number
+  ) {
+    const thread = { root: to, broadcast, author: '' }
+    return this.send(uid, 'reply', { ...plainHeader, thread, mentions }, id) as number
+  }
+
+  recall(uid: string, target: number) {
+    return this.send(uid, '', { ...plainHeader, kind: messageKinds.recall, target })
+  }
+
+  page(uid: string, range: Partial<PayloadOf<'THREAD'>> = {}) {
+    const all = { uid, session: this.session, root, msgid: 0, backward: false, limit: 50 }
+    const { page, hasOlder } = this.get(uid, 'THREAD', { ...all, ...range })
+    const msgids = page.messages.filter(isContent).map(({ msgid }) => msgid)
+    return { msgids, hasOlder, replies: page.messages[0]?.header?.replies }
+  }
+
+  mark(uid: string, change: Partial<PayloadOf<'THREAD_MARK'>>) {
+    return this.get(uid, 'THREAD_MARK', {
+      uid,
+      session: this.session,
+      root,
+      readTo: 0,
+      version: 0,
+      ...change
+    })
+  }
+
+  unread(uid: string): number[] {
+    return this.get(uid, 'THREADS', { uid, session: '' }).threads.map(({ unread }) => unread)
+  }
+
+  mentioned(uid: string): number[] {
+    return this.get(uid, 'MENTIONS', { uid, skip: 0 }).results.map(one => one.message.msgid)
+  }
+}
+
+describe('a thread', () => {
+  it('changes the main timeline only by a broadcast, and is counted at its root', () => {
+    const world = new ThreadWorld()
+    const first = world.reply(bob, { mentions: [cid] }, 900)
+    expect(world.reply(bob, { mentions: [cid] }, 900)).toBe(first)
+    for (const uid of [bob, cid, local]) {
+      expect(world.listed(uid)).toMatchObject({
+        state: { unread: 1, mentions: 0 },
+        message: { msgid: root }
+      })
+    }
+    const second = world.reply(local, { broadcast: true })
+    expect(world.listed(cid)).toMatchObject({ state: { unread: 2 }, message: { msgid: second } })
+    expect(world.page(cid).replies).toMatchObject({ count: 2, uids: [local, bob] })
+    world.recall(bob, first)
+    expect(world.page(cid)).toMatchObject({ msgids: [root, second], replies: { count: 1 } })
+    expect(world.listed(cid)!.state.unread).toBe(2)
+    expect(world.page(cid, { msgid: 99, backward: true, limit: 1 })).toMatchObject({
+      msgids: [second],
+      hasOlder: true
+    })
+  })
+
+  it('is followed by its author, by senders, by mentioned members and by choice', () => {
+    const world = new ThreadWorld()
+    const unread = () => [ann, bob, cid, local].map(uid => world.unread(uid))
+    const first = world.reply(bob)
+    expect(unread()).toEqual([[1], [0], [], []])
+    world.mark(local, { following: true })
+    world.reply(bob, { mentions: [cid] })
+    expect(unread()).toEqual([[2], [0], [1], [1]])
+    world.mark(ann, { readTo: first })
+    world.mark(local, { following: false, version: 1 })
+    expect(world.mark(local, { following: true }).following).toBe(false)
+    world.mark(bob, { following: false })
+    world.reply(cid)
+    expect(unread()).toEqual([[2], [], [0], []])
+    world.reply(cid, { mentions: [bob] })
+    expect(world.mark(bob, {})).toMatchObject({ following: true, unread: 2, mentions: 1 })
+  })
+
+  it('shows each user only the replies of the own membership', () => {
+    const world = new ThreadWorld()
+    const first = world.reply(bob)
+    expect(() => world.page(eve)).toThrow('NOT_MEMBER')
+    world.change(ann, 'remove', { uids: [bob] })
+    world.change(ann, 'add', { uids: [eve] })
+    expect([world.reply(eve), ...[0, 1, first, 99].map(to => world.reply(ann, { to }))]).toEqual(
+      Array(5).fill('MESSAGE_NOT_FOUND')
+    )
+    const later = [world.reply(ann), world.reply(eve)]
+    expect(world.page(eve).msgids).toEqual(later)
+    expect(world.page(bob)).toMatchObject({ msgids: [root, first], replies: { count: 1, asOf: 4 } })
+    expect(world.unread(bob)).toEqual([])
+  })
+
+  it('is not followed because of a mention by a blocked user', () => {
+    const world = new ThreadWorld()
+    world.get(cid, 'SETTINGS', {
+      uid: cid,
+      session: p2pSession(cid, bob),
+      version: 0,
+      patch: { blocked: true }
+    })
+    world.reply(bob, { mentions: [cid] })
+    expect([world.unread(cid), world.mentioned(cid)]).toEqual([[], []])
+  })
+
+  it('loses the replies whose timer has ended, and both counts stay exact', () => {
+    const world = new ThreadWorld()
+    const policy = { maxAgeMs: 1_000, maxCount: 0 }
+    world.get(world.name, 'RETENTION', { uid: ann, session: world.session, version: 0, policy })
+    world.reply(bob)
+    world.pass(4_000)
+    expect(world.page(cid)).toMatchObject({ msgids: [root], replies: undefined })
+    expect([world.unread(ann), world.listed(cid)!.state.unread]).toEqual([[0], 1])
+  })
+})
+
+it('a mention of all needs a permission, and mentions stay listed after they were read', () => {
+  const world = new ThreadWorld()
+  const toAll = { ...plainHeader, mentionsAll: true }
+  expect(world.send(bob, '@all', toAll)).toBe('NOT_ADMIN')
+  const first = world.send(ann, '@all', { ...toAll, mentions: [cid] })
+  world.change(ann, 'update', { settings: { alerting: 'members' } })
+  const second = world.send(bob, '@all', toAll)
+  const third = world.send(bob, '@cid', { ...plainHeader, mentions: [cid] }) as number
+  expect(world.listed(cid)!.state.mentions).toBe(3)
+  world.send(cid)
+  world.change(ann, 'add', { uids: [eve] })
+  expect([cid, bob, eve].map(uid => world.mentioned(uid))).toEqual([
+    [third, second, first],
+    [first],
+    []
+  ])
+  world.recall(bob, third)
+  expect(world.mentioned(cid)).toEqual([second, first])
+})

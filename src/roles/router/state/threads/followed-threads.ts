@@ -1,0 +1,156 @@
+import type { ThreadState } from '../../../../protocol/packets/conversation-kinds.ts'
+import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
+import type { UserRef } from '../conversations/user-settings.ts'
+import { isPresent, lastInterval, type Member, mayRead } from '../groups/member.ts'
+import type { ReadProgress } from '../participants/participant.ts'
+import type { RouterState } from '../router-state.ts'
+import type { RowReader } from '../rows/row-table.ts'
+import type { SessionRow } from '../sessions/sessions.ts'
+import type { SessionRef } from '../sessions/timelines.ts'
+import { readMessage } from '../sessions/timelines.ts'
+import type { ThreadMark } from './threads.ts'
+import { type Reply, threadLimits } from './threads.ts'
+
+/** How far a member has read one thread. */
+export interface ThreadProgress extends Omit<ReadProgress, 'sentTo'> {
+  readonly root: number
+  readonly following: boolean
+  readonly version: number
+  /** Empty unless the member follows the thread. */
+  readonly unreadReplies: readonly Reply[]
+  mentions(): readonly number[]
+}
+
+/** The threads of one member of a group, in the member's set. Valid until the next entry. */
+export class FollowedThreads {
+  readonly #state: RouterState
+  readonly #rows: RowReader
+  readonly #row: SessionRow
+  readonly #user: UserRef
+  readonly #member: Member
+
+  constructor(
+    state: RouterState,
+    rows: RowReader,
+    row: SessionRow,
+    member: Member,
+    userSlot: number
+  ) {
+    this.#state = state
+    this.#rows = rows
+    this.#row = row
+    this.#member = member
+    this.#user = { slot: userSlot, uid: member.uid }
+  }
+
+  /** See `ReadState.threadsVersion`. 0 for a member without threads. */
+  get version(): number {
+    const { seenTo = 0, last = 0 } = this.#involvements.at(-1) ?? {}
+    return Math.max(2 * seenTo + 1, 2 * last) - 1 + (this.#marks.at(-1)?.serial ?? 0)
+  }
+
+  all(): ThreadProgress[] {
+    const entries = [...this.#involvements, ...this.#marks.filter(mark => mark.following)]
+    return [...new Set(entries.map(({ root }) => root))]
+      .map(root => this.of(root))
+      .filter(thread => thread.following)
+  }
+
+  of(root: number): ThreadProgress {
+    const { groups, settings } = this.#state
+    const [rows, row, member] = [this.#rows, this.#row, this.#member]
+    const { blocked } = settings.privacy(rows, this.#user)
+    const clearedTo = settings.of(rows, this.#user, row.session)?.clearedTo ?? 0
+    const involved = this.#involvements.find(one => one.root === root && !blocked.includes(one.by))
+    const mark = this.#marks.find(one => one.root === root)
+    const isChosen = mark?.following === true
+    const following =
+      isPresent(member) && (isChosen || (involved?.last ?? 0) > (mark?.chosenAt ?? 0))
+    const replies = groups.threads.replies
+      .get(rows, row, root)
+      .filter(
+        ({ msgid }) =>
+          msgid >= row.first && msgid <= row.latest && msgid > clearedTo && mayRead(member, msgid)
+      )
+    // A mention does not skip the replies of a thread that the member has chosen to follow.
+    const seenTo = isChosen
+      ? replies.findLast(one => one.from === member.uid)?.msgid
+      : involved?.seenTo
+    const readTo = Math.max(mark?.readTo ?? 0, seenTo ?? 0, lastInterval(member).from)
+    const unreadReplies = following ? replies.filter(({ msgid }) => msgid > readTo) : []
+    return {
+      root,
+      following,
+      readTo,
+      unreadReplies,
+      version: mark?.version ?? 0,
+      latest: replies.at(-1)?.msgid ?? 0,
+      unread: () => unreadReplies.length,
+      mentions: () => {
+        const listed = new Set(
+          groups.threads.mentions.get(rows, row, member.uid).map(one => one.msgid)
+        )
+        return unreadReplies
+          .filter(({ msgid, from }) => listed.has(msgid) && !blocked.includes(from))
+          .map(({ msgid }) => msgid)
+      }
+    }
+  }
+
+  stateOf(thread: ThreadProgress): ThreadState {
+    const { root, latest, readTo, following, version } = thread
+    const atMs = readMessage(this.#rows, this.#row, latest)?.atMs ?? 0
+    const counts = { unread: thread.unread(), mentions: thread.mentions().length }
+    return { session: this.#row.session, root, latest, atMs, readTo, following, version, ...counts }
+  }
+
+  /** Only a command may call it. False if nothing has changed. */
+  mark({ root, readTo, version, following }: PayloadOf<'THREAD_MARK'>): boolean {
+    const { latest } = this.#row
+    const thread = this.of(root)
+    const chooses = following !== undefined && version === thread.version
+    // A cursor above the newest message is not lowered: each retry would read further replies.
+    const reads = readTo > thread.readTo && readTo <= latest
+    if (!isPresent(this.#member) || root > latest || !(chooses || reads)) return false
+    const begins = chooses && following && !thread.following
+    const marks = this.#marks
+    const changed: ThreadMark = {
+      ...(marks.find(one => one.root === root) ?? {
+        root,
+        following: false,
+        chosenAt: 0,
+        version: 0
+      }),
+      ...(chooses && { following, chosenAt: latest, version: version + 1 }),
+      readTo: Math.max(reads ? readTo : thread.readTo, begins ? thread.latest : 0),
+      serial: (marks.at(-1)?.serial ?? 0) + 1
+    }
+    const others = this.#withRoom(marks.filter(one => one.root !== root))
+    this.#state.groups.threads.marks.update(this.#rows, this.#marksAt, this.#user.uid, () => [
+      ...others,
+      changed
+    ])
+    return true
+  }
+
+  /** The mark of an involvement stays, or its replies would be unread again. */
+  #withRoom(marks: ThreadMark[]): ThreadMark[] {
+    if (marks.length < threadLimits.marks) return marks
+    const involved = new Set(this.#involvements.map(({ root }) => root))
+    const spare = marks.filter(({ root }) => !involved.has(root))
+    const dropped = spare.find(mark => !mark.following) ?? spare[0]
+    return marks.filter(mark => mark !== dropped)
+  }
+
+  get #involvements() {
+    return this.#state.groups.threads.involvements.get(this.#rows, this.#row, this.#user.uid)
+  }
+
+  get #marksAt(): SessionRef {
+    return { slot: this.#user.slot, session: this.#row.session }
+  }
+
+  get #marks(): readonly ThreadMark[] {
+    return this.#state.groups.threads.marks.get(this.#rows, this.#marksAt, this.#user.uid)
+  }
+}

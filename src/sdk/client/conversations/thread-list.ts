@@ -1,0 +1,89 @@
+import type { Message, ReadState } from '../../../protocol/packets/layouts.ts'
+import type { ClientEvents } from '../api.ts'
+import type { Call } from '../calls.ts'
+import type { Emitter } from '../emitter.ts'
+import { RepeatedRead } from '../live/repeated-read.ts'
+import type { FollowedThread } from '../message-api.ts'
+import type { ReceivedMessage } from '../receiving/received-message.ts'
+
+/** Replies that are kept until it is known whether the user follows their threads. */
+const undecidedMax = 100
+
+/** Keeps the followed threads up to date, while the application listens to them or to `notify`. */
+export class ThreadList {
+  readonly #call: Call
+  readonly #uid: () => string
+  readonly #events: Emitter<ClientEvents>
+  readonly #ended = new AbortController()
+  readonly #read = new RepeatedRead(this.#ended.signal, () => {})
+  /** Sessions; the empty text stands for all. */
+  readonly #outdated = new Set([''])
+  readonly #versions = new Map<string, number>()
+  #threads: readonly FollowedThread[] = []
+  #undecided: { reply: ReceivedMessage; notify: () => void }[] = []
+
+  constructor(call: Call, uid: () => string, events: Emitter<ClientEvents>) {
+    this.#call = call
+    this.#uid = uid
+    this.#events = events
+  }
+
+  /** @param session by default all. */
+  refresh(session = ''): void {
+    this.#outdated.add(session)
+    this.#update()
+  }
+
+  /** The cluster's state of a session. Clearing a conversation also clears its threads. */
+  stated({ session, threadsVersion, settings }: ReadState): void {
+    const version = threadsVersion && threadsVersion + (settings?.clearedTo ?? 0)
+    if (!version || version === this.#versions.get(session)) return
+    this.#versions.set(session, version)
+    this.refresh(session)
+  }
+
+  received(session: string, { header }: Message): void {
+    // Events of the group, expiries and disappearances have a kind and no target.
+    const concernsAll = header?.kind && !header.target
+    const isAffected = (one: FollowedThread) =>
+      one.session === session && (concernsAll || one.root === header?.thread?.root)
+    if (header && this.#threads.some(isAffected)) this.refresh(session)
+  }
+
+  /** The notice that the user follows a thread may arrive after its first reply. */
+  notifyIfUnread(reply: ReceivedMessage, notify: () => void): void {
+    this.#undecided = [...this.#undecided, { reply, notify }].slice(-undecidedMax)
+    this.#update()
+  }
+
+  end(): void {
+    this.#ended.abort()
+  }
+
+  #update(): void {
+    if (!this.#events.hasListener('threads') && this.#undecided.length === 0) return
+    void this.#read.run(async () => {
+      for (const session of this.#outdated) {
+        this.#outdated.delete(session)
+        const { threads } = await this.#call('THREADS', { uid: this.#uid(), session }, {}).catch(
+          error => {
+            this.#outdated.add(session)
+            throw error
+          }
+        )
+        this.#threads = [
+          ...threads,
+          ...this.#threads.filter(one => session && one.session !== session)
+        ]
+        this.#events.emit('threads', this.#threads)
+      }
+      this.#undecided = this.#undecided.filter(({ reply, notify }) => {
+        const thread = this.#threads.find(
+          one => one.session === reply.session && one.root === reply.thread!.root
+        )
+        if (thread && reply.msgid > thread.readTo) notify()
+        return !thread
+      })
+    })
+  }
+}
