@@ -3,6 +3,7 @@ import { route } from '../../../../../test/support/router-entries.ts'
 import { uidsOf } from '../../../../../test/support/router-table.ts'
 import { UserWorld } from '../../../../../test/support/user-world.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
+import { type MessageHeader, plainHeader } from '../../../../protocol/packets/message-header.ts'
 import { answer } from '../../../../protocol/packets/packet.ts'
 import { recordKey } from '../../../../protocol/packets/record-kinds.ts'
 import type { Notification } from '../../../../protocol/push/notification-kinds.ts'
@@ -292,9 +293,11 @@ describe('a group', () => {
     let clientMsgId = 0
     const post = (uid: string, fields: Partial<MessageHeader>) => {
       const message = { session: team, uid, deviceId: 'desk', clientMsgId: ++clientMsgId, type: 0 }
-      return world.call(
-        'APPEND',
-        { ...message, header: { ...plainHeader, ...fields }, body: Buffer.from('a') }).msgid
+      return world.call('APPEND', {
+        ...message,
+        header: { ...plainHeader, ...fields },
+        body: Buffer.from('a')
+      }).msgid
     }
     const [other, own] = [post(ann, {}), post(bob, {})]
     world.subscribe(bob)
