@@ -62,6 +62,7 @@ const layers = {
     'sdk/backend',
     'services/accounts',
     'services/audit',
+    'services/bots',
     'services/directory'
   ],
   'services/archive': ['base', 'protocol/table', 'protocol', 'config', 'roles/router'],
@@ -75,6 +76,21 @@ const layers = {
     'config',
     'services/archive',
     'services/push'
+  ],
+  'services/slack': [],
+  'services/bots': [
+    'base',
+    'protocol/table',
+    'protocol',
+    'net',
+    'config',
+    'sdk/backend',
+    'services/records',
+    'services/entry',
+    'services/directory',
+    'services/events',
+    'services/team',
+    'services/slack'
   ],
   'services/hooks': ['base', 'protocol', 'net', 'config'],
   'services/mqtt': [
@@ -110,6 +126,7 @@ const layers = {
     'services/audit',
     'services/archive',
     'services/directory',
+    'services/bots',
     'services/hooks',
     'services/push',
     'services/mqtt',
@@ -270,6 +287,7 @@ const homes = {
   'web-push': ['services/push'],
   zod: [
     'services/team',
+    'services/bots',
     'operations/deploy',
     'protocol',
     'services/push',
@@ -297,7 +315,7 @@ const homes = {
   pino: ['node/observe'],
   hashring: ['protocol/table'],
   'linkify-it': ['web/chat'],
-  'emoji-picker-element-data': ['web/chat'],
+  'emoji-picker-element-data': ['web/chat', 'services/slack'],
   uplot: ['web/console'],
   preact: ['web/chat', 'web/console'],
   '@preact/signals': ['web/chat', 'web/console'],

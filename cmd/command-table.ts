@@ -234,6 +234,16 @@ export const commandTable: readonly CommandEntry[] = [
     load: async () => (await import('./commands/cluster/key.ts')).configureKey
   },
   {
+    name: 'bot',
+    summary: 'create, list, change or delete bots',
+    load: async () => (await import('./commands/integrations/bot.ts')).configureBot
+  },
+  {
+    name: 'webhook',
+    summary: 'manage the incoming webhooks of a group',
+    load: async () => (await import('./commands/integrations/webhook.ts')).configureWebhook
+  },
+  {
     name: 'events',
     summary: 'print the journal of events, or manage its sinks',
     load: async () => (await import('./commands/cluster/events.ts')).configureEvents

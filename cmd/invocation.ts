@@ -44,6 +44,8 @@ export const commandNames = [
   'group',
   'room',
   'key',
+  'bot',
+  'webhook',
   'events',
   'bench',
   'sim',

@@ -123,3 +123,8 @@ export function namesOfSession(session: string): readonly string[] {
   const parts = parseSession(session)
   return parts.type === 'p2p' ? parts.members : [parts.routingKey]
 }
+
+/** Ends the uid of each bot. No built-in account can have such a uid. */
+export const botSuffix = ':bot'
+
+export const isBotUid = (uid: string): boolean => uid.endsWith(botSuffix)

@@ -131,6 +131,7 @@ beforeAll(async () => {
   // A token from a key has no role, also with the uid of an administrator.
   const { token } = await post('api', 'issue-token', { uid: 'ada' }, bearers.get('`tokens`'))
   bearers.set('user', token)
+  bearers.set('bot', (await cluster.cluster.control.api.createBot({ uid: 'probe' })).key)
   const pki = new Pki(cluster.directory)
   for (const role of credentialRoles) {
     await pki.issue({ role, name: 'probe' })

@@ -39,6 +39,11 @@ const programs = {
     aptPackage: 'prometheus',
     macInstall: 'brew install prometheus'
   },
+  Alertmanager: {
+    executables: ['prometheus-alertmanager', 'alertmanager'],
+    variable: 'RINGSET_ALERTMANAGER',
+    aptPackage: 'prometheus-alertmanager'
+  },
   promtool: {
     executables: ['promtool'],
     variable: 'RINGSET_PROMTOOL',

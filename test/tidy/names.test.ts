@@ -45,7 +45,7 @@ describe('names in the pages', () => {
     let seen = 0
     for (const page of pages) {
       for (const name of named(page, /^[A-Z]+(_[A-Z]+)+$/)) {
-        const setting = /^(RINGSET|RAFT|UPDATE|ECHO)_|_PROXY$/.test(name)
+        const setting = /^(RINGSET|RAFT|UPDATE|ECHO|BOT|SLACK)_|_PROXY$/.test(name)
         expect(known.has(name) || setting, `${page}: ${name}`).toBe(true)
         seen++
       }

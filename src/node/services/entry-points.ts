@@ -124,7 +124,7 @@ export class EntryPoints {
         metrics,
         // Without a table, the stricter rules apply.
         hasLevel: level => keeper.view().epoch === 0 || hasLevel(keeper.view().table, level),
-        services: entryServices(parts, routes, directory, administration, hook?.examine),
+        services: entryServices(parts, routes, directory, administration, hook),
         accessOf: uid => routes.lookup(uid, lookupMs),
         endSignIns: async (uid, ids) => {
           await routes.call(uid, 'END_SIGN_INS', { uid, ids: [...ids] })

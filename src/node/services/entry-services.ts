@@ -1,6 +1,8 @@
 import { PublicHttpClient } from '../../net/http-client.ts'
 import { hasLevel } from '../../protocol/table/feature-level.ts'
 import { accountService } from '../../services/accounts/account-service.ts'
+import { botService } from '../../services/bots/bot-service.ts'
+import type { Moderation } from '../../services/bots/incoming-webhooks.ts'
 import type { Directory } from '../../services/directory/directory.ts'
 import { directoryService } from '../../services/directory/directory-service.ts'
 import type { ExamineField } from '../../services/entry/service/examine-field.ts'
@@ -13,6 +15,7 @@ import { teamService } from '../../services/team/team.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { Administration } from './administration.ts'
+import { botPorts } from './bot-ports.ts'
 import { openFiles } from './open-files.ts'
 import { pushService } from './push-senders.ts'
 import { teamPorts } from './team-ports.ts'
@@ -23,8 +26,9 @@ export function entryServices(
   routes: RouteHandler,
   directory: Directory,
   administration: Administration,
-  examine: ExamineField = async ({ text }) => text
+  moderation?: Moderation
 ): EntryService[] {
+  const examine: ExamineField = moderation?.examine ?? (async ({ text }) => text)
   const services: EntryService[] = []
   const team = teamPorts(parts, routes, directory)
   services.push(directoryOf(parts, directory, examine, defaultGroups(team)))
@@ -49,6 +53,7 @@ export function entryServices(
     })
   )
   services.push(fileService(openFiles(parts, routes), examine))
+  services.push(botService(botPorts(parts, routes, directory), moderation))
   services.push(pushService(parts, routes, uid => directory.displayName(uid)))
   services.push(({ records }) => records.onLayout(indexBackfill(records)))
   return services

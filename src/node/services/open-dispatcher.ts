@@ -1,10 +1,10 @@
 import { Dispatcher } from '../../services/api/dispatcher.ts'
-import type { ApiPorts } from '../../services/api/method.ts'
+import type { ApiFiles, ApiPorts } from '../../services/api/method.ts'
 import type { AuditLog } from '../../services/audit/audit-log.ts'
 import type { Directory } from '../../services/directory/directory.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
-import { teamPorts } from './team-ports.ts'
+import { botPorts } from './bot-ports.ts'
 
 export function openDispatcher(
   parts: NodeParts,
@@ -12,16 +12,14 @@ export function openDispatcher(
   directory: Directory,
   audit: AuditLog
 ): Dispatcher {
-  const { clock, log, metrics, node, secrets } = parts
-  let addressOf: ApiPorts['fileAddress'] | undefined
+  const { log, metrics, node, secrets } = parts
+  let files: Promise<ApiFiles> | undefined
   const ports: ApiPorts = {
-    ...teamPorts(parts, routes, directory),
-    clock,
+    ...botPorts(parts, routes, directory),
     tokenKeys: secrets.tokenKeys,
-    fileAddress: async (session, id) => {
-      const { backendAddresses } = await import('./open-files.ts')
-      addressOf ??= backendAddresses(parts, routes)
-      return await addressOf(session, id)
+    files: () => {
+      files ??= import('./open-files.ts').then(({ apiFiles }) => apiFiles(parts, routes))
+      return files
     }
   }
   const confirmKeys = () => routes.confirmTable()

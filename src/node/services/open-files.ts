@@ -3,6 +3,7 @@ import { decodeValue, keyIn } from '../../protocol/records/declaration.ts'
 import { fileRecords } from '../../protocol/records/file-records.ts'
 import { hasLevel } from '../../protocol/table/feature-level.ts'
 import { lineageLevel } from '../../protocol/table/lineage.ts'
+import type { ApiFiles } from '../../services/api/method.ts'
 import { Files } from '../../services/files/files.ts'
 import { reportTakeover } from '../backup/report-takeover.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
@@ -22,14 +23,28 @@ export function openFiles(parts: NodeParts, routes: RouteHandler): Files {
 }
 
 /** For the server API, whose callers do not know the address of an entry point. */
-export function backendAddresses(parts: NodeParts, routes: RouteHandler) {
+export function apiFiles(parts: NodeParts, routes: RouteHandler): ApiFiles {
   const { config, node } = parts
   const files = openFiles(parts, routes)
-  return async (session: string, id: string) => {
-    const { url, expiresInMs } = await files.address(undefined, { session, id }, false)
+  const absolute = (url: string): string => {
     const [entry] = [node, ...config.nodes].flatMap(one => entriesOf(config, one))
     const base = (config.entry.publicUrl ?? entry?.url ?? '').replace(/\/+$/, '')
-    return { url: url.startsWith('/') ? base + url : url, expiresInMs }
+    return url.startsWith('/') ? base + url : url
+  }
+  return {
+    async address(reader, session, id) {
+      const { url, expiresInMs } = await files.address(reader, { session, id }, false)
+      return { url: absolute(url), expiresInMs }
+    },
+    async beginUpload(uid, file) {
+      const id = await files.reserveForAnyone(uid, file)
+      const query = new URLSearchParams({
+        session: file.session,
+        uid,
+        signature: files.uploadSignatures(id)[0]!
+      })
+      return { id, url: absolute(`/v1/files/${id}/content?${query}`) }
+    }
   }
 }
 

@@ -39,6 +39,7 @@ import {
   name,
   notice,
   page,
+  piece,
   position,
   session,
   sessionRange,
@@ -209,7 +210,7 @@ export const kinds = {
    * A notice for the devices of the other member that are online. Not answered, not stored and not
    * repeated.
    */
-  SIGNAL: kind(50, struct({ uid, session, name: text(hardLimits.signalNameBytes) })),
+  SIGNAL: kind(50, struct({ uid, session, name: text(hardLimits.signalNameBytes), piece })),
 
   ...requestKinds,
   ...conversationKinds,

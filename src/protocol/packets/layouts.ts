@@ -189,8 +189,26 @@ export const changeFields = {
  */
 export const startMs = added(optional(uint()), undefined)
 
+export const signalPieceBytes = 1_024
+
+/**
+ * A part of a streamed message. `offset`: the UTF-16 code units before it. Without `text`, the
+ * stream has ended. Only the server API and entry points send it, from level 3 on.
+ */
+export const piece = added(
+  optional(
+    record({
+      id: name,
+      offset: uint(),
+      text: optional(text(signalPieceBytes)),
+      thread: optional(uint())
+    })
+  ),
+  undefined
+)
+
 /** A short-lived notice of a member of a session, such as `typing`. */
-const signal = record({ session, from: uid, name: text(hardLimits.signalNameBytes) })
+const signal = record({ session, from: uid, name: text(hardLimits.signalNameBytes), piece })
 export type Signal = ValueOf<typeof signal>
 
 /**

@@ -1,4 +1,5 @@
 import { accountRecords } from './account-records.ts'
+import { botRecords } from './bot-records.ts'
 import { type Declaration, encodeValue, recordFields } from './declaration.ts'
 import { mqttRecords, pushRecords } from './device-records.ts'
 import { directoryRecords } from './directory-records.ts'
@@ -12,6 +13,7 @@ export const collections = [
   directoryRecords,
   accountRecords,
   teamRecords,
+  botRecords,
   fileRecords,
   pushRecords,
   mqttRecords,

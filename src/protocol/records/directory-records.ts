@@ -12,6 +12,7 @@ export interface StoredProfile {
   /** Until the first sign-in. */
   isInvited?: boolean | undefined
   isDeactivated?: boolean | undefined
+  isBot?: boolean | undefined
   picture?: { id: string; type: string; parts: number } | undefined
   /**
    * What the last sign-in has provided, unless the user has replaced it: the name, and a hash of
@@ -25,6 +26,7 @@ const profileSchema: z.ZodType<StoredProfile> = z.looseObject({
   handle: z.string(),
   status: z.string(),
   isListed: z.boolean(),
+  isBot: z.boolean().optional(),
   picture: z.object({ id: z.string(), type: z.string(), parts: z.int() }).optional(),
   provided: z.looseObject({ name: z.string().optional(), picture: z.string().optional() })
 })

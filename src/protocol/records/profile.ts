@@ -10,6 +10,8 @@ export interface Profile {
   readonly pictureId: string
   /** `invited`: has not signed in yet. Missing for an active user. */
   readonly state?: 'invited' | 'deactivated' | undefined
+  /** A bot or an incoming webhook. Applications should show a label. */
+  readonly isBot?: boolean | undefined
 }
 
 /** The user's own profile, and how the directory works for this user. */

@@ -28,6 +28,7 @@ export const apiScopes = {
   'accounts:read': 'list accounts',
   'accounts:write': 'invite and reset accounts, and so act as users without a role',
   'accounts:roles': 'give roles, and so control the cluster; not part of `all`',
+  bots: 'create, change and delete bots, and so act as any bot',
   'groups:read': 'see groups and their members',
   'groups:write': 'create, change and dissolve groups',
   'rooms:read': 'see rooms and their kept messages',

@@ -5,14 +5,14 @@ import { checkMessage } from '../../protocol/content/message-check.ts'
 import type { EndpointId } from '../../protocol/endpoint.ts'
 import type { Hook } from '../../protocol/hook.ts'
 import { type PayloadOf, type RequestWith, requestsWith } from '../../protocol/packets/kinds.ts'
-import { answer, type Packet, packet, priorities } from '../../protocol/packets/packet.ts'
+import { answer, type Packet } from '../../protocol/packets/packet.ts'
 import type { Role, RoleEnv } from '../../protocol/role.ts'
-import { parseSession, peerOf, readSession, type SessionParts } from '../../protocol/session.ts'
+import { parseSession, type SessionParts } from '../../protocol/session.ts'
 import { hasLevel } from '../../protocol/table/feature-level.ts'
 import { findReaders } from '../route/group-readers.ts'
 import { HistoryReads } from '../route/history-reads.ts'
 import { refusal } from '../route/message-refusal.ts'
-import { postOnce } from '../route/post-once.ts'
+import { postSignal } from '../route/post-once.ts'
 import { RouteClient } from '../route/route-client.ts'
 import type { RequestOptions } from '../route/route-types.ts'
 import { outageError } from '../route/set-outages.ts'
@@ -94,15 +94,8 @@ export class Logic implements Role {
     return isIdle || now >= this.#stopByMs
   }
 
-  /** Any router of the other member's set can deliver a signal; in a group, of the sender's set. */
   #signal({ payload }: Packet<'SIGNAL'>): void {
-    const parts = readSession(payload.session)
-    const peer = parts?.type === 'group' ? payload.uid : parts && peerOf(parts, payload.uid)
-    const view = this.#env.table()
-    if (peer === undefined || view.epoch === 0) return
-    const setId = view.owner(view.slotOf(peer))?.setId
-    const signal = packet('SIGNAL', payload, { priority: priorities.low })
-    const sent = setId !== undefined && postOnce(this.#env, this.#route, setId, signal)
+    const sent = postSignal(this.#env, this.#route, payload)
     this.#env.metrics.count(sent ? 'logic_signals_total' : 'logic_signals_dropped_total')
   }
 

@@ -55,6 +55,15 @@ export interface Signal {
   readonly session: string
   readonly from: string
   readonly name: string
+  /** A part of a streamed message. `Bots.watchStreams` joins them. */
+  readonly piece?:
+    | {
+        readonly id: string
+        readonly offset: number
+        readonly text?: string | undefined
+        readonly thread?: number | undefined
+      }
+    | undefined
 }
 
 /** `online`: false also for users who hide it, or who have never written to this user. */

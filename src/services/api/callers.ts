@@ -1,12 +1,16 @@
+import { LRUCache } from 'lru-cache'
 import { RingsetError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
+import { RateLimit } from '../../base/rate-limit.ts'
 import { rateOf, TokenBucket } from '../../base/token-bucket.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { hashOfApiKey } from '../../net/clients/token.ts'
 import type { ApiOperator } from '../../net/rpc/api-calls.ts'
+import type { StoredBot } from '../../protocol/records/bot-records.ts'
 import { type ApiKey, rolesScope } from '../../protocol/table/api-keys.ts'
 import type { RoutingTable, Tenant } from '../../protocol/table/table.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
+import { type BotPorts, Bots, botLimits, uidOfBotKey } from '../bots/bots.ts'
 
 /** Limit of the calls of one key that are in progress at one server. */
 export const callsPerKey = 256
@@ -19,6 +23,8 @@ export interface Caller extends Omit<ApiOperator, 'via'> {
   /** Operators have none. */
   readonly key?: ApiKey
   readonly tenant?: Tenant | undefined
+  /** For the key of a bot: its uid. */
+  readonly bot?: string
   /** Whether it may use this uid, group or room. */
   owns(name: string): boolean
   hasScope(scope: string): boolean
@@ -91,6 +97,56 @@ export class KeyCaller implements Caller {
   }
 }
 
+/** It has no scopes: see bot-rules.ts. Like a user, it is confined only by isolated tenants. */
+class BotCaller extends KeyCaller {
+  readonly bot = this.name
+  readonly #ports: BotPorts
+
+  constructor(name: string, { keyHash: hash, createdAtMs }: StoredBot, ports: BotPorts) {
+    const { callsPerSecond } = botLimits
+    const key = { name, hash, createdAtMs, callsPerSecond, scopes: [], tenant: '', expiresAtMs: 0 }
+    super(key, ports.table().table!, ports.config, ports.clock)
+    this.#ports = ports
+  }
+
+  override owns(name: string): boolean {
+    const { config, directory } = this.#ports
+    return (
+      !config.cluster.isolateTenants || directory.prefixOf(name) === directory.prefixOf(this.bot)
+    )
+  }
+}
+
+/** Finds the keys of bots in their records. A replaced key or a ban counts after a second. */
+export class BotCallers {
+  readonly #ports: BotPorts
+  readonly #bots = new LRUCache<string, Promise<StoredBot | undefined>>({ max: 10_000, ttl: 1_000 })
+  readonly #byHash = new LRUCache<string, BotCaller>({ max: 10_000 })
+  readonly #newKeys: RateLimit
+
+  constructor(ports: BotPorts) {
+    this.#ports = ports
+    this.#newKeys = new RateLimit(60_000, ports.clock.nowMs, 1_000)
+  }
+
+  /** Rejects with API_KEY_INVALID, RATE_LIMITED, and the errors of the bot's set. */
+  async authenticate(secret: string): Promise<KeyCaller> {
+    const [uid, hash] = [uidOfBotKey(secret), hashOfApiKey(secret)]
+    if (uid === undefined) throw new RingsetError('API_KEY_INVALID')
+    // Guessed keys must not overload the routers.
+    if (!this.#byHash.has(hash)) this.#newKeys.take('')
+    if (!this.#bots.has(hash)) this.#bots.set(hash, new Bots(this.#ports).active(uid))
+    const bot = await this.#bots.get(hash, { allowStale: true })
+    if (bot?.keyHash !== hash) throw new RingsetError('API_KEY_INVALID')
+    const caller = this.#byHash.get(hash) ?? new BotCaller(uid, bot, this.#ports)
+    this.#byHash.set(hash, caller)
+    return caller
+  }
+}
+
+export const secretOf = (authorization: string | undefined): string | undefined =>
+  /^Bearer +(\S{1,200})$/i.exec(authorization ?? '')?.[1]
+
 /** Finds keys in the routing table. A revoked key is refused as soon as the node has the table. */
 export class Callers {
   readonly #view: () => TableView
@@ -107,7 +163,7 @@ export class Callers {
 
   /** Throws API_KEY_INVALID, API_KEY_EXPIRED and NO_TABLE. */
   authenticate(authorization: string | undefined): KeyCaller {
-    const secret = /^Bearer +(\S{1,200})$/i.exec(authorization ?? '')?.[1]
+    const secret = secretOf(authorization)
     if (secret === undefined) {
       throw new RingsetError('API_KEY_INVALID', 'the header `Authorization: Bearer KEY` is missing')
     }

@@ -18,7 +18,16 @@ import type { Plain } from '../../net/rpc/plain.ts'
 import { decodePlain, encodePlain } from '../../net/rpc/plain.ts'
 import { probePrefix } from '../../protocol/records/directory-records.ts'
 import type { AuditLog } from '../audit/audit-log.ts'
-import { type Caller, Callers, type KeyCaller, operatorCaller } from './callers.ts'
+import { botKeyPrefix } from '../bots/bots.ts'
+import { actingAs, botRuleOf } from './bot-rules.ts'
+import {
+  BotCallers,
+  type Caller,
+  Callers,
+  type KeyCaller,
+  operatorCaller,
+  secretOf
+} from './callers.ts'
 import type { ApiPorts, Call, Idempotency, Method } from './method.ts'
 import { methods } from './methods/methods.ts'
 import { refuseMistakenUids } from './mistaken-uids.ts'
@@ -68,6 +77,7 @@ export class Dispatcher {
   readonly #log: Log
   readonly #metrics: Metrics
   readonly #callers: Callers
+  readonly #botCallers: BotCallers
   readonly #options: DispatcherOptions
   /** Actor and title of the recent entries about test users. */
   readonly #probeEntries = new LRUCache<string, true>({ max: 100, ttl: 600_000 })
@@ -82,6 +92,7 @@ export class Dispatcher {
     this.#log = log
     this.#metrics = metrics
     this.#callers = new Callers(ports.table, ports.config, ports.clock)
+    this.#botCallers = new BotCallers(ports)
     this.#failures = new FailureLog(log, 'api_failed')
     this.#bugs = new FailureLog(log, 'api_failed', 'error')
   }
@@ -106,6 +117,8 @@ export class Dispatcher {
 
   /** Rejects with API_KEY_INVALID, API_KEY_EXPIRED and NO_TABLE. */
   async authenticate(authorization: string | undefined): Promise<KeyCaller> {
+    const secret = secretOf(authorization)
+    if (secret?.startsWith(botKeyPrefix)) return await this.#botCallers.authenticate(secret)
     await this.#options.confirmKeys()
     return this.#callers.authenticate(authorization)
   }
@@ -138,12 +151,14 @@ export class Dispatcher {
   async #authorize(incoming: Incoming, caller: Caller): Promise<Outcome> {
     const { method: described } = incoming
     const needed = getOption(described, scope)
-    if (needed !== '' && !caller.hasScope(needed)) {
+    const botRule = caller.bot === undefined ? undefined : botRuleOf(described)
+    if (botRule === undefined && needed !== '' && !caller.hasScope(needed)) {
       throw new RingsetError('SCOPE_MISSING', `${described.name} needs the scope ${needed}`)
     }
-    const request = await incoming.read(described.input)
+    const given = await incoming.read(described.input)
+    const request = botRule ? actingAs(caller.bot!, botRule, given) : given
     // The key may have been revoked while a slow request arrived.
-    this.#callers.authenticate(incoming.header('authorization'))
+    await this.authenticate(incoming.header('authorization'))
     return await this.#execute(caller, described, request, incoming.header(idempotencyHeader))
   }
 
@@ -157,12 +172,14 @@ export class Dispatcher {
     const request = method.resolve?.(given) ?? given
     caller.charge((method.cost?.(request) ?? 1) - 1)
     if (!method.names(request).every(name => caller.owns(name))) {
-      const text = `the key may use only names that begin with ${caller.tenant?.prefix}`
+      const text =
+        caller.tenant && `the key may use only names that begin with ${caller.tenant.prefix}`
       throw new RingsetError('OUTSIDE_TENANT', text)
     }
     const idempotency = idempotencyOf(described, request, idempotencyKey)
     const call: Call = { ...this.#ports, caller, idempotency, isPartial: false }
     const run = async (): Promise<JsonObject> => {
+      if (caller.bot) await botRuleOf(described).check?.(request, call, caller.bot)
       const isExact = 'exact' in request && request.exact === true
       if (method.targets && !isExact) await refuseMistakenUids(call, method.targets(request))
       return jsonOf(described.output, await method.run(request, call))

@@ -1,20 +1,32 @@
 import { RingsetError } from '../../base/errors.ts'
-import type { Clock } from '../../base/ports.ts'
 import type { Current } from '../../net/reloaded.ts'
 import type { ApiRequest, ApiResponse, MethodName } from '../../net/rpc/api-calls.ts'
+import type { FileRecord } from '../../protocol/records/file-records.ts'
 import { groupSession, namesOfSession, p2pSession } from '../../protocol/session.ts'
 import { BackendCalls } from '../../sdk/backend/logic-client.ts'
 import type { BackendLink } from '../../sdk/backend/node-links.ts'
-import type { TeamPorts } from '../team/team-ports.ts'
+import type { BotPorts } from '../bots/bots.ts'
 import type { Caller } from './callers.ts'
 
+export interface ApiFiles {
+  /** A signed URL. Without `reader`, for any file of a message. Rejects with FILE_NOT_FOUND. */
+  address(
+    reader: string | undefined,
+    session: string,
+    id: string
+  ): Promise<{ url: string; expiresInMs: number }>
+  /** Reserves a file, and returns the signed URL for its content. */
+  beginUpload(
+    uid: string,
+    file: Pick<FileRecord, 'session' | 'name' | 'type' | 'sizeBytes'>
+  ): Promise<{ id: string; url: string }>
+}
+
 /** What methods use of their node. */
-export interface ApiPorts extends TeamPorts {
-  readonly clock: Clock
+export interface ApiPorts extends BotPorts {
   /** The accepted cluster secrets. The first one signs. */
   readonly tokenKeys: Current<readonly Buffer[]>
-  /** A signed URL of a file of a message. Rejects with FILE_NOT_FOUND. */
-  fileAddress(session: string, id: string): Promise<{ url: string; expiresInMs: number }>
+  files(): Promise<ApiFiles>
 }
 
 /** Time limit of a request to the routers, with all its retries. */

@@ -14,6 +14,7 @@ import {
 import { RingsetError } from '../../base/errors.ts'
 import { required, values } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { type Fields, isStruct } from '../../net/rpc/plain.ts'
+import { withBase64 } from '../../protocol/content/content-json.ts'
 
 const utf8 = new TextDecoder('utf-8', { fatal: true })
 const shownChars = 300
@@ -88,17 +89,9 @@ export function jsonOf(schema: DescMessage, message: object): JsonObject {
 }
 
 function jsonValue(field: DescField, value: unknown): JsonValue {
-  if (isStruct(field) || field.scalar === ScalarType.BYTES) return withBase64(value)
+  if (isStruct(field) || field.scalar === ScalarType.BYTES) return withBase64(value) as JsonValue
   if (field.message !== undefined) return jsonOf(field.message, value as object)
   return typeof value === 'string' ? value.toWellFormed() : (value as JsonValue)
-}
-
-function withBase64(value: unknown): JsonValue {
-  if (value instanceof Uint8Array) return Buffer.from(value).toString('base64')
-  if (Array.isArray(value)) return value.map(withBase64)
-  if (typeof value !== 'object' || value === null) return value as JsonValue
-  const present = Object.entries(value).filter(([, item]) => item !== undefined)
-  return Object.fromEntries(present.map(([key, item]) => [key, withBase64(item)]))
 }
 
 export function binaryOf(schema: DescMessage, json: JsonObject): Buffer {

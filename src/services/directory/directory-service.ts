@@ -49,7 +49,8 @@ const profile = z.object({
   handle: text('Unique, without `@`. That of another tenant ends with `@TENANT`.'),
   status: text('Empty without one.'),
   pictureId: text('Changes with the picture; empty without one.'),
-  state: z.enum(['invited', 'deactivated']).optional()
+  state: z.enum(['invited', 'deactivated']).optional(),
+  isBot: z.boolean().optional()
 })
 const isListed = z.boolean().meta({ description: 'Whether a search finds the user.' })
 const isPartial = z.boolean().meta({ description: 'People of a set that is down may be missing.' })

@@ -175,6 +175,16 @@ export class Directory {
     return fullProfileOf(uid, await this.#giveHandle({ ...hints, name: profile.name }))
   }
 
+  /** Like `ensure`, for a bot. Rejects with ACCOUNT_EXISTS if a person has the uid. */
+  async ensureBot(hints: NameHints, isListed: boolean): Promise<FullProfile> {
+    checkUid(hints.uid)
+    await this.#change(hints.uid, before => {
+      if (before && !before.isBot) throw new RingsetError('ACCOUNT_EXISTS', 'a person has this uid')
+      return { ...(before ?? firstProfile(hints)), isBot: true, isListed }
+    })
+    return await this.ensure(hints)
+  }
+
   /** A handle whose claim is in a set that is down is skipped, and a task tries it again. */
   async #giveHandle(hints: NameHints): Promise<StoredProfile> {
     const { records, wallMs } = this.#options
@@ -320,9 +330,17 @@ function existing(profile: StoredProfile | undefined): StoredProfile {
 }
 
 function profileOf(uid: string, stored: StoredProfile): Profile {
-  const { name, handle, status, picture, isDeactivated, isInvited } = stored
+  const { name, handle, status, picture, isDeactivated, isInvited, isBot } = stored
   const state = isDeactivated ? 'deactivated' : isInvited && 'invited'
-  return { uid, name, handle, status, pictureId: picture?.id ?? '', ...(state && { state }) }
+  return {
+    uid,
+    name,
+    handle,
+    status,
+    pictureId: picture?.id ?? '',
+    ...(state && { state }),
+    ...(isBot && { isBot })
+  }
 }
 
 function fullProfileOf(uid: string, stored: StoredProfile): FullProfile {

@@ -4,7 +4,8 @@ import {
   matchesType,
   type SinkConfig
 } from '../../config/schema/events-schema.ts'
-import { readableText } from '../../protocol/content/content.ts'
+import { decodeBody, readableText } from '../../protocol/content/content.ts'
+import { withBase64 } from '../../protocol/content/content-json.ts'
 import { messageTypes } from '../../protocol/content/message-check.ts'
 import { decodeMessage, isRecalled } from '../../protocol/content/stored-message.ts'
 import { isBreak, lastBefore } from '../../protocol/eras.ts'
@@ -76,10 +77,11 @@ export function publicEvent({
   }
   switch (fact.type) {
     case 'message': {
-      const place = { ...conversationOf(fact.session), msgid: fact.msgid }
-      if (message === undefined) return made('message.expired', place)
-      const described = describe(decodeMessage(message))
-      return described && made(described[0], { ...place, ...described[1] })
+      const { session, msgid } = fact
+      if (message === undefined)
+        return made('message.expired', { ...conversationOf(session), msgid })
+      const event = messageEvent(session, decodeMessage(message))
+      return event && made(event.type, event.data)
     }
     case 'read':
       return made('conversation.read', {
@@ -98,6 +100,15 @@ export function publicEvent({
       return made(`user.${type}`, { ...fields, ...device, version: versionOf(placed) })
     }
   }
+}
+
+/** The event of a message in its stored form. Undefined as for `publicEvent`. */
+export function messageEvent(
+  session: string,
+  message: Message
+): Pick<PublicEvent, 'type' | 'data'> | undefined {
+  const [type, fields] = describe(message) ?? []
+  return type && { type, data: { ...conversationOf(session), msgid: message.msgid, ...fields } }
 }
 
 /** Undefined if the device has changed to Web Push since. */
@@ -171,6 +182,7 @@ function contentOf(message: Message): object {
   return {
     contentType: contentTypes[type] ?? 'other',
     text: readableText(message),
+    content: structuredOf(message),
     body: isText ? undefined : body.toString('base64'),
     mentions: header?.mentions.length ? header.mentions : undefined,
     mentionsAll: header?.mentionsAll,
@@ -179,6 +191,13 @@ function contentOf(message: Message): object {
     files: header?.files,
     notice: header?.notice
   }
+}
+
+/** The parts of structured content other than its text. */
+function structuredOf(message: Message): unknown {
+  if (message.type !== messageTypes.structured) return undefined
+  const { type, content } = decodeBody(message)
+  return type === 'structured' ? withBase64({ ...content, text: undefined }) : undefined
 }
 
 /** What remains of the text of an event that is too large. */
@@ -200,6 +219,10 @@ export function encodeEvent(event: PublicEvent, limitBytes: number): string {
   const { text, body } = event.data
   const sizeBytes = Buffer.byteLength(whole)
   if (sizeBytes <= limitBytes || typeof text !== 'string') return whole
+  // Receivers of version 1.0.0 get the whole text of the same events as before.
+  if (event.data.content !== undefined) {
+    return encodeEvent({ ...event, data: { ...event.data, content: undefined } }, limitBytes)
+  }
   const data = {
     ...event.data,
     text: text.slice(0, truncatedCharacters).toWellFormed(),

@@ -1,3 +1,4 @@
+import { timingSafeEqual } from 'node:crypto'
 import send from '@fastify/send'
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { z } from 'zod'
@@ -10,6 +11,7 @@ import { readSession } from '../../protocol/session.ts'
 import type { ExamineField } from '../entry/service/examine-field.ts'
 import type { EntryService, ServiceContext } from '../entry/service/service.ts'
 import { DownloadBudget } from './download-budget.ts'
+import type { FileRef } from './file-catalog.ts'
 import type { Files } from './files.ts'
 import type { FolderStore } from './folder-store.ts'
 import type { OwnedStore } from './owned-store.ts'
@@ -68,6 +70,7 @@ export function fileService(files: Files, examine?: ExamineField): EntryService 
     files.catalog.handleTasks()
     if (files.store?.isShared) watchOwner(context, files.store)
     addUploads(context, files, examine)
+    addContents(context, files)
     addDownloads(context, files)
   }
 }
@@ -78,13 +81,7 @@ function watchOwner({ routes }: ServiceContext, store: OwnedStore): void {
   routes.app.addHook('onClose', async () => clearInterval(timer))
 }
 
-function addUploads(
-  { routes, extendDeadline }: ServiceContext,
-  files: Files,
-  examine?: ExamineField
-): void {
-  // The handler reads the stream itself.
-  routes.app.addContentTypeParser('application/octet-stream', (_, __, done) => done(null))
+function addUploads({ routes }: ServiceContext, files: Files, examine?: ExamineField): void {
   const access = 'user'
   routes.add(
     {
@@ -106,28 +103,6 @@ function addUploads(
       answer: withId
     },
     async ({ caller, body }) => ({ id: await files.reserve(caller.uid, body, examine) })
-  )
-  routes.add(
-    {
-      ...ofFile,
-      method: 'PUT',
-      statuses: { 204: 'The content is stored.' },
-      summary: 'Send the content of an upload, as application/octet-stream'
-    },
-    async ({ caller, params, query, request, reply }) => {
-      const { raw: content, headers } = request
-      if (headers['content-length'] === undefined || request.body !== undefined) {
-        const text = 'an upload needs a Content-Length, and the type application/octet-stream'
-        throw new RingsetError('BAD_REQUEST', text)
-      }
-      const sizeBytes = Number(headers['content-length'])
-      const upload = { content, sizeBytes, onProgress: () => extendDeadline(request) }
-      // Browsers read a refusal only after they have sent the rest.
-      await files
-        .receive(caller.uid, { ...params, ...query }, upload)
-        .finally(() => content.unpipe().resume())
-      return reply.code(204).send()
-    }
   )
   routes.add(
     {
@@ -154,6 +129,59 @@ function addUploads(
     async ({ caller, params, body }) => ({
       id: await files.copy(caller.uid, { ...params, session: body.session }, body.to)
     })
+  )
+}
+
+function addContents({ routes, callers, extendDeadline }: ServiceContext, files: Files): void {
+  // The handler reads the stream itself.
+  routes.app.addContentTypeParser('application/octet-stream', (_, __, done) => done(null))
+  const receive = async (
+    uid: string,
+    ref: FileRef,
+    request: FastifyRequest,
+    reply: FastifyReply
+  ) => {
+    const { raw: content, headers } = request
+    if (headers['content-length'] === undefined || request.body !== undefined) {
+      const text = 'an upload needs a Content-Length, and the type application/octet-stream'
+      throw new RingsetError('BAD_REQUEST', text)
+    }
+    const sizeBytes = Number(headers['content-length'])
+    const upload = { content, sizeBytes, onProgress: () => extendDeadline(request) }
+    // Browsers read a refusal only after they have sent the rest.
+    await files.receive(uid, ref, upload).finally(() => content.unpipe().resume())
+    return reply.code(204).send()
+  }
+  const put = { ...ofFile, method: 'PUT', statuses: { 204: 'The content is stored.' } } as const
+  routes.add(
+    { ...put, summary: 'Send the content of an upload, as application/octet-stream' },
+    ({ caller, params, query, request, reply }) =>
+      receive(caller.uid, { ...params, ...query }, request, reply)
+  )
+  routes.add(
+    {
+      ...put,
+      path: '/files/:id/content',
+      access: 'custom',
+      summary: 'Send the content of an upload that the server API has begun',
+      query: z.object({
+        session,
+        uid: z.string().max(64),
+        signature: z.string().regex(/^[0-9a-f]{64}$/)
+      })
+    },
+    async ({ params: { id }, query: { session, uid, signature }, request, reply }) => {
+      const isSigned = files
+        .uploadSignatures(id)
+        .some(one => timingSafeEqual(Buffer.from(one), Buffer.from(signature)))
+      try {
+        if (!isSigned) throw new RingsetError('FILE_NOT_FOUND')
+        return await receive(uid, { session, id }, request, reply)
+      } catch (error) {
+        callers.limitAddress(request)
+        throw error
+      }
+    }
   )
 }
 

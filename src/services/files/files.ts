@@ -1,3 +1,4 @@
+import { createHmac } from 'node:crypto'
 import type { Readable } from 'node:stream'
 import { RingsetError } from '../../base/errors.ts'
 import type { Clock, Metrics } from '../../base/ports.ts'
@@ -98,7 +99,20 @@ export class Files {
    * Checks an upload before its transfer, takes its size from the quota, and returns its id. Throws
    * FILE_UPLOADS_OFF, FILE_TOO_LARGE, FILE_TYPE_REFUSED, FILE_QUOTA_EXCEEDED and FORBIDDEN.
    */
-  async reserve(
+  async reserve(uid: string, file: NewFile, examine?: ExamineField): Promise<string> {
+    await this.#checkMember(uid, file.session)
+    return await this.reserveForAnyone(uid, file, examine)
+  }
+
+  /** With one of these, `receive` needs no token. Each file is received only once. */
+  uploadSignatures(id: string): string[] {
+    return this.#options.tokenKeys.value.map(key =>
+      createHmac('sha256', key).update(`ringset upload ${id}`).digest('hex')
+    )
+  }
+
+  /** Like `reserve`, also for a user who is not a member. */
+  async reserveForAnyone(
     uid: string,
     { session, name, type, sizeBytes }: NewFile,
     examine?: ExamineField
@@ -110,7 +124,6 @@ export class Files {
       throw new RingsetError('FILE_TOO_LARGE', `a file may have at most ${maxBytes} bytes`)
     }
     checkType(types, essenceOf(type))
-    await this.#checkMember(uid, session)
     await store.checkRoom(sizeBytes)
     const allowed = await examine?.({ field: 'file.name', uid, place: session, text: name })
     const about = {

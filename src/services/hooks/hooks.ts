@@ -1,8 +1,10 @@
-import { createHash } from 'node:crypto'
+import { createHash, randomInt } from 'node:crypto'
 import { RingsetError, reasonOf } from '../../base/errors.ts'
 import type { Log, Metrics } from '../../base/ports.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { FailureLog } from '../../net/failure-log.ts'
+import { readableText } from '../../protocol/content/content.ts'
+import { messageTypes } from '../../protocol/content/message-check.ts'
 import {
   type FieldText,
   HookCalls,
@@ -65,13 +67,29 @@ export class HookService {
   /** The `ExamineField` of the entry points. */
   readonly examine = async (given: FieldText): Promise<string> => {
     if (!this.#config.fields || given.text === '') return given.text
-    const refusal = this.#fieldCalls.enter(given.uid, this.#config.concurrency)
+    return await this.#examine(messageOfField(given))
+  }
+
+  /** Like `examine`, for the text of a message that an incoming webhook posts. */
+  async examineMessage(uid: string, place: string, text: string): Promise<string> {
+    const content = { type: messageTypes.text, body: Buffer.from(text) }
+    return await this.#examine({
+      kind: 'message',
+      uid,
+      place,
+      deviceId: '',
+      clientMsgId: randomInt(2 ** 47),
+      target: 0,
+      ...content
+    })
+  }
+
+  async #examine(message: HookedMessage): Promise<string> {
+    const refusal = this.#fieldCalls.enter(message.uid, this.#config.concurrency)
     if (refusal !== undefined) throw refusal
-    const verdict = await this.#call(messageOfField(given)).finally(() =>
-      this.#fieldCalls.leave(given.uid)
-    )
+    const verdict = await this.#call(message).finally(() => this.#fieldCalls.leave(message.uid))
     if (verdict instanceof RingsetError) throw verdict
-    return verdict === 'allow' ? given.text : verdict.body.toString()
+    return readableText(verdict === 'allow' ? message : verdict) ?? ''
   }
 
   async #call(

@@ -4,7 +4,7 @@ import { groupRoles } from '../../protocol/packets/group-layouts.ts'
 import type { RecordChange } from '../../protocol/packets/record-kinds.ts'
 import { userDataPage } from '../../protocol/packets/user-data-kinds.ts'
 import { teamRecords } from '../../protocol/records/team-records.ts'
-import { checkUid, parseSession } from '../../protocol/session.ts'
+import { checkUid, isBotUid, parseSession } from '../../protocol/session.ts'
 import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import { taskRetryMs } from '../records/records.ts'
 import { ignoreUnavailable, readAvailable, type Sets } from '../records/sets.ts'
@@ -154,7 +154,9 @@ export class Deactivations {
       const { found, hasGaps } = await readAvailable(
         others.splice(0, candidatesAtOnce),
         async uid =>
-          (await isBanned(this.#ports, uid)) || (await directory.fullProfile(uid))?.state
+          isBotUid(uid) ||
+          (await isBanned(this.#ports, uid)) ||
+          (await directory.fullProfile(uid))?.state
             ? undefined
             : uid
       )

@@ -43,6 +43,11 @@ export const apiErrors = {
     'A call with this Idempotency-Key is still in progress.',
     'Repeat the call after a moment to get its answer.'
   ),
+  STREAM_ENDED: refusal(
+    830,
+    'The streamed message has ended.',
+    'Begin a stream with another id. Send an empty piece to keep an idle stream open.'
+  ),
   API_KEY_EXISTS: refusal(
     463,
     'Another API key has this name.',

@@ -33,7 +33,7 @@ export class Signals {
     const parts = readSession(payload.session)
     if (parts === undefined) return 'BAD_SESSION'
     const peer = parts.type === 'group' ? '' : peerOf(parts, uid)
-    if (payload.uid !== uid || peer === undefined) return 'FORBIDDEN'
+    if (payload.uid !== uid || peer === undefined || payload.piece) return 'FORBIDDEN'
     if (payload.name === '') return 'BAD_PACKET'
     const nowMs = this.#env.nowMs()
     const accepted = peer !== uid && this.#rates.of(uid, nowMs).take(nowMs) > 0

@@ -2,7 +2,7 @@ import { RingsetError } from '../../../base/errors.ts'
 import type * as api from '../../../net/rpc/gen/ringset/api/v1/api_pb.ts'
 import type { Plain } from '../../../net/rpc/plain.ts'
 import type { Body } from '../../../protocol/content/content-types.ts'
-import { isFileId } from '../../../protocol/files.ts'
+import { fileLimits, isFileId } from '../../../protocol/files.ts'
 import { isContent } from '../../../protocol/packets/message-header.ts'
 import { searchLimits } from '../../../protocol/packets/user-data-kinds.ts'
 import {
@@ -237,11 +237,28 @@ export const messageMethods = {
   },
   getFileAddress: {
     names: ({ session }) => namesOfSession(session),
-    async run({ session, id }, { fileAddress, clock }) {
+    async run({ session, id }, { files, caller, clock }) {
       if (!isFileId(id)) throw new RingsetError('BAD_REQUEST', 'id must be 32 hex digits')
       const nowMs = Math.floor(clock.wallMs())
-      const { url, expiresInMs } = await fileAddress(session, id)
+      const { url, expiresInMs } = await (await files()).address(caller.bot, session, id)
       return { url, expiresAtMs: nowMs + expiresInMs }
+    }
+  },
+  createUpload: {
+    // The message that gets the file has an entry.
+    audit: { of: 'people', title: () => undefined },
+    names,
+    async run(request, { files }) {
+      const { from, name, type, sizeBytes } = request
+      checkUid(from)
+      inRange('the size of name', Buffer.byteLength(name), 1, fileLimits.nameBytes)
+      inRange('the size of type', Buffer.byteLength(type), 1, fileLimits.typeBytes)
+      return await (await files()).beginUpload(from, {
+        session: sessionAt(from, request),
+        name,
+        type,
+        sizeBytes
+      })
     }
   },
   searchMessages: {

@@ -1,5 +1,6 @@
 import type { Methods } from '../method.ts'
 import { accountMethods } from './account-methods.ts'
+import { botMethods } from './bot-methods.ts'
 import { groupMethods } from './group-methods.ts'
 import { messageMethods } from './message-methods.ts'
 import { profileMethods } from './profile-methods.ts'
@@ -10,6 +11,7 @@ export const methods: Methods = {
   ...userMethods,
   ...accountMethods,
   ...messageMethods,
+  ...botMethods,
   ...groupMethods,
   ...profileMethods,
   ...roomMethods

@@ -6,6 +6,7 @@ const number = new Intl.NumberFormat('zh-Hans').format
 
 export const chinese: Texts = {
   common: {
+    bot: '机器人',
     cancel: '取消',
     close: '关闭',
     save: '保存',
@@ -195,6 +196,7 @@ export const chinese: Texts = {
   },
 
   composer: {
+    commands: '命令',
     label: name => `发给 ${name} 的消息`,
     placeholder: '输入消息',
     send: '发送',
@@ -207,6 +209,7 @@ export const chinese: Texts = {
   },
 
   message: {
+    interrupted: '机器人未能完成这条消息。',
     states: {
       waiting: '尚未发送',
       failed: '发送失败',

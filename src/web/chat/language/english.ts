@@ -16,6 +16,7 @@ export type Texts = typeof english
 
 export const english = {
   common: {
+    bot: 'Bot',
     cancel: 'Cancel',
     close: 'Close',
     save: 'Save',
@@ -212,6 +213,7 @@ export const english = {
   },
 
   composer: {
+    commands: 'Commands',
     label: (name: string) => `Message to ${name}`,
     placeholder: 'Write a message',
     send: 'Send',
@@ -225,6 +227,7 @@ export const english = {
   },
 
   message: {
+    interrupted: 'The bot did not finish this message.',
     states: {
       waiting: 'Not sent yet',
       failed: 'Not sent',

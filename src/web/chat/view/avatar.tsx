@@ -1,4 +1,5 @@
 import type { ComponentChildren } from 'preact'
+import { t } from '../language/language.ts'
 import type { Destination } from '../model/destination.ts'
 import { handleOf, nameOf, people } from '../model/people/names.ts'
 import { RoomIcon } from './icons.tsx'
@@ -46,6 +47,7 @@ export function Name({ uid }: { readonly uid: string }) {
   return (
     <span class="user-name">
       <bdi>{nameOf(uid)}</bdi>
+      {people.value?.profileOf(uid)?.isBot && <span class="handle bot-label"> {t.common.bot}</span>}
       {handle && (
         <>
           {' '}

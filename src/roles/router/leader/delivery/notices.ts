@@ -40,6 +40,10 @@ interface Change {
 /** Further signals of a turn are dropped. */
 const signalsMax = 1_000
 
+/** The server API limits pieces by the size of their group. Users cannot send any. */
+const isOrigin = (from: EndpointId, { piece }: PayloadOf<'SIGNAL'>): boolean =>
+  from.startsWith(piece ? 'control/' : 'logic/')
+
 /**
  * Sends changes to the devices of the users in this set, once per turn, without retries. A device
  * gets missed changes with the response to its next PING.
@@ -89,37 +93,37 @@ export class Notices {
 
   /** Informs the devices of the other members. Works at leaders and followers. */
   signal(from: EndpointId, payload: PayloadOf<'SIGNAL'>): void {
-    const { uid: sender, session, name } = payload
+    const { uid: sender, session, name, piece } = payload
     if (isGroup(session)) {
       this.#signalGroup(from, payload)
       return
     }
     const uid = peerOf(parseSession(session), sender)
-    if (uid === undefined || !from.startsWith('logic/')) throw new RingsetError('FORBIDDEN')
+    if (uid === undefined || !isOrigin(from, payload)) throw new RingsetError('FORBIDDEN')
     const { machine, rows } = this.#parts
     if (this.#signals >= signalsMax) return
     this.#signals++
     const row = machine.sessions.get(rows, this.#routes.route(session).slot, session)
-    if (!isContact(row, positionOf(session, sender))) return
+    if (!piece && !isContact(row, positionOf(session, sender))) return
     if (blocks(this.#parts, uid, sender) || isBlocked(this.#parts, uid, session, sender)) return
-    this.#addSignal(uid, { session, from: sender, name })
+    this.#addSignal(uid, { session, from: sender, name, ...(piece && { piece }) })
   }
 
   /** The set of the sender has the roster, and forwards the signal to the other sets. */
   #signalGroup(from: EndpointId, payload: PayloadOf<'SIGNAL'>): void {
-    const { uid: sender, session, name } = payload
+    const { uid: sender, session, name, piece } = payload
     const isForwarded = from.startsWith('router/')
-    if (sender === '' || !(isForwarded || from.startsWith('logic/'))) {
+    if (sender === '' || !(isForwarded || isOrigin(from, payload))) {
       throw new RingsetError('FORBIDDEN')
     }
     const { env, hints, machine, rows, setId } = this.#parts
     const { groups } = machine
     const group = { slot: this.#routes.homeSlot(session), session }
     const { memberCount } = groups.info(rows, group)
-    if (this.#signals >= signalsMax || memberCount > groupLimits.signalMembers) return
+    if (this.#signals >= signalsMax || (!piece && memberCount > groupLimits.signalMembers)) return
     if (memberRefusal({ groups, rows, group }, sender) !== undefined) return
     const table = env.table()
-    const signal = { session, from: sender, name }
+    const signal = { session, from: sender, name, ...(piece && { piece }) }
     const otherSets = new Set<string>()
     for (const member of groups.members(rows, group)) {
       this.#signals++

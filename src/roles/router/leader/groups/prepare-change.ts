@@ -4,7 +4,7 @@ import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { Packet } from '../../../../protocol/packets/packet.ts'
 import { recordFields } from '../../../../protocol/records/declaration.ts'
 import { groupNameOwner, teamRecords } from '../../../../protocol/records/team-records.ts'
-import { parseSession } from '../../../../protocol/session.ts'
+import { isBotUid, parseSession } from '../../../../protocol/session.ts'
 import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import type { GroupRows } from '../../state/groups/group-events.ts'
 import { groupNameKey, lastingContent } from '../../state/groups/group-records.ts'
@@ -57,15 +57,15 @@ function* nameRefusal(parts: RouterParts, name: string): Steps<ErrorCode | undef
 }
 
 /**
- * Puts the first successor who is not banned into `uids`, and skips sets that are down. If all are
- * banned, `untilMs` is the version of the group for which that is true.
+ * Puts the first successor who is neither banned nor a bot into `uids`, and skips sets that are
+ * down. If all are banned, `untilMs` is the version of the group for which that is true.
  */
 function* withSuccessor(parts: RouterParts, at: GroupRows, change: GroupChange): Steps {
   const { env, machine, rows } = parts
   const view = env.table()
   const { version } = at.groups.info(rows, at.group)
   const setOf = (uid: string): string => view.owner(view.slotOf(uid))!.setId
-  const candidates = successors(at)
+  const candidates = successors(at).filter(uid => !isBotUid(uid))
   const bans = new Map<string, number>()
   const silentSets = new Set<string>()
   for (const [i, uid] of candidates.entries()) {

@@ -47,7 +47,9 @@ interface TimeRow extends Row {
   atMs: number | undefined
 }
 
-/** Hashes of the users who have had an order in this set. Messages of others read no further row. */
+/**
+ * Hashes of the users who have had an order in this set. Messages of others read no further row.
+ */
 interface FilterRow extends Row {
   hashes: Set<number>
 }

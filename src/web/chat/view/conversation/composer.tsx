@@ -1,6 +1,7 @@
 import { useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
-import { useLayoutEffect, useRef } from 'preact/hooks'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import type { SlashCommand } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import type { Draft } from '../../model/draft.ts'
@@ -23,6 +24,8 @@ interface ComposerProps {
   readonly onSend: () => unknown
   /** The users who can be mentioned. */
   readonly names?: readonly string[] | undefined
+  /** The conversation whose bots offer commands. */
+  readonly session?: string
   /** What the text answers or replaces. The field takes the focus when it changes. */
   readonly subject?: object | undefined
   readonly onInput?: () => void
@@ -46,7 +49,7 @@ export function Composer(props: ComposerProps) {
     field.current!.focus()
     onInput()
   }
-  const completion = useCompletion(props.chat, draft.text, props.names ?? [], insert)
+  const completion = useCompletion(props, insert)
   const onInput = (): void => {
     draft.text = field.current!.value
     completion.moveCaret(field.current!.selectionEnd)
@@ -130,13 +133,43 @@ function TooLong({ sizeBytes, limitBytes }: Record<'sizeBytes' | 'limitBytes', n
   )
 }
 
-/** Offers names after an `@`. The focus remains in the field. */
-function useCompletion(
-  chat: Chat,
-  text: string,
-  names: readonly string[],
-  insert: (text: string, start: number) => void
-) {
+/** What the list offers: the text to insert, and its user or bot. */
+interface Choice {
+  readonly text: string
+  readonly uid: string
+  /** Only commands have one. */
+  readonly description?: string
+}
+
+/** The commands that begin with the typed text. They are read when it begins with a slash. */
+function useCommands({ chat, session, draft }: ComposerProps, typed: string): Choice[] {
+  const [commands, setCommands] = useState<SlashCommand[]>([])
+  const isWanted = draft.text[0] === '/'
+  useLayoutEffect(() => {
+    if (!isWanted || !session) return
+    // Without the list, a command can still be typed.
+    import('../bots/commands.ts')
+      .then(({ commandsOf }) => commandsOf(chat, session))
+      .then(setCommands, () => {})
+  }, [isWanted])
+  return commands
+    .map(({ name, bot, description }) => ({ text: `/${name}`, uid: bot, description }))
+    .filter(({ text }) => typed !== '' && text !== typed && text.startsWith(typed))
+}
+
+function ChoiceLabel({ text, uid, description }: Choice) {
+  if (description === undefined) return <Name uid={uid} />
+  return (
+    <span class="person-text">
+      {text} <span class="hint">{description}</span>
+    </span>
+  )
+}
+
+/** Offers names after an `@`, and commands after a `/`. The focus remains in the field. */
+function useCompletion(props: ComposerProps, insert: (text: string, start: number) => void) {
+  const { chat, names = [] } = props
+  const { text } = props.draft
   /** The position after the last input; 0 while the list is closed. */
   const caret = useSignal(0)
   const selected = useSignal(0)
@@ -144,15 +177,18 @@ function useCompletion(
   // The page knows the profiles of small groups. The search adds those of large ones.
   usePeopleSearch(chat, names.length > loadedMax ? (typing?.typed ?? '') : '')
   const matches = typing ? bestMatches(names, searchedNames, typing.typed) : []
-  const shown = matches.slice(0, maxCompletions)
+  const commands = useCommands(props, text.slice(0, caret.value))
+  const shown = typing
+    ? matches.slice(0, maxCompletions).map(uid => ({ uid, text: `@${mentionOf(uid)}` }))
+    : commands.slice(0, maxCompletions)
   const index = Math.min(selected.value, shown.length - 1)
   const moveCaret = (position: number): void => {
     caret.value = position
     selected.value = 0
   }
   const close = (): void => moveCaret(0)
-  const choose = (name: string): void => {
-    insert(`@${mentionOf(name)} `, typing!.start)
+  const choose = (choice: Choice): void => {
+    insert(`${choice.text} `, typing?.start ?? 0)
     close()
   }
   const takeKey = ({ key, shiftKey }: KeyboardEvent): boolean => {
@@ -166,21 +202,26 @@ function useCompletion(
     return true
   }
   const list = shown.length > 0 && (
-    <div class="completions" id="completions" role="listbox" aria-label={t.group.members}>
-      {shown.map((name, at) => (
+    <div
+      class="completions"
+      id="completions"
+      role="listbox"
+      aria-label={typing ? t.group.members : t.composer.commands}
+    >
+      {shown.map((choice, at) => (
         <button
           type="button"
-          key={name}
+          key={choice.uid + choice.text}
           class="person"
           id={`completion-${at}`}
           role="option"
           aria-selected={at === index}
           tabIndex={-1}
           onMouseDown={event => event.preventDefault()}
-          onClick={() => choose(name)}
+          onClick={() => choose(choice)}
         >
-          <Avatar name={name} />
-          <Name uid={name} />
+          <Avatar name={choice.uid} />
+          <ChoiceLabel {...choice} />
         </button>
       ))}
     </div>

@@ -111,6 +111,7 @@ function Writing({ chat, open }: FooterProps) {
       draft={draft}
       limitBytes={chat.bodyLimitBytes.value}
       names={names}
+      session={live.session}
       subject={subject}
       onSend={() => open.sendDraft()}
       onInput={() => live.setTyping(subject?.action !== 'edit' && draft.message.value !== '')}

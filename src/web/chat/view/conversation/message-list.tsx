@@ -8,6 +8,7 @@ import { labelOf } from '../../model/people/names.ts'
 import { type MessageRow, type Row, rowsOf } from '../../model/rows.ts'
 import { eventText, retentionText } from '../../text/event-text.ts'
 import { Avatar } from '../avatar.tsx'
+import { OpenStreams } from '../bots/open-streams.tsx'
 import { dayText, timeText } from '../format.ts'
 import { DownIcon } from '../icons.tsx'
 import { Message } from '../message/message.tsx'
@@ -48,6 +49,7 @@ export function MessageList({ chat, open }: PartProps) {
         {!isRefused && (!loaded || (hasOlder && error)) && <Loading chat={chat} open={open} />}
         <Rows chat={chat} open={open} rows={rows} />
         {hasNewer && <Loading chat={chat} open={open} />}
+        {loaded && !hasNewer && <OpenStreams chat={chat} open={open} />}
         {!hasNewer && typing.length > 0 && (
           <li class="typing" aria-hidden="true">
             <span />

@@ -1,12 +1,14 @@
 import { useSignal } from '@preact/signals'
 import { useEffect, useRef } from 'preact/hooks'
 import type { Group, GroupInfo, GroupMember } from 'ringset/client'
+import { botTexts } from '../../language/bot-texts.ts'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import type { OpenConversation } from '../../model/open-conversation.ts'
 import { labelOf, loadedMax, loadNames, searchedNames } from '../../model/people/names.ts'
 import { bestMatches } from '../../text/completion.ts'
 import { Person } from '../avatar.tsx'
+import { WebhooksDialog } from '../bots/webhooks.tsx'
 import { copyText } from '../clipboard.ts'
 import { blockItem } from '../conversation/conversation-menu.tsx'
 import { countText, untilText } from '../format.ts'
@@ -79,8 +81,23 @@ export function GroupDetails({
       {info.requests.length > 0 && <Requests {...parts} />}
       <Members {...parts} members={members ?? []} />
       {mayAdd && <InvitationLink {...parts} />}
+      {isAdmin && <Integrations {...parts} />}
       <Endings {...parts} />
     </Dialog>
+  )
+}
+
+function Integrations({ chat, group }: PartProps) {
+  return (
+    <div class="buttons">
+      <button
+        type="button"
+        class="secondary"
+        onClick={() => showOverlay(<WebhooksDialog chat={chat} group={group.name} />)}
+      >
+        {botTexts().webhooks}
+      </button>
+    </div>
   )
 }
 

@@ -43,16 +43,18 @@ interface MessageTextProps {
   readonly mentions: readonly string[] | undefined
   /** The user of the page. */
   readonly uid: string
+  /** A long text is not folded. */
+  readonly isWhole?: boolean
 }
 
 /** Preact creates elements and text nodes, so HTML in the text has no effect. */
-export function MessageText({ text, mentions = [], uid }: MessageTextProps) {
+export function MessageText({ text, mentions = [], uid, isWhole }: MessageTextProps) {
   if (isOnlyEmoji(text)) return <span class="large-emoji">{text}</span>
   loadNames(mentions)
   const users = { own: uid, byName: mentionNames(mentions) }
   const nodesOf = (text: string) =>
     parseMarkdown(text, [...users.byName.keys()]).map(one => blockNode(one, users))
-  if (!isLong(text)) return nodesOf(text)
+  if (isWhole || !isLong(text)) return nodesOf(text)
   return <LongText folded={nodesOf(foldedText(text))}>{nodesOf(text)}</LongText>
 }
 

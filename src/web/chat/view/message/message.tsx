@@ -140,6 +140,9 @@ function Body({ chat, open, item }: Omit<PartProps, 'open'> & Pick<MessageProps,
         <Attachments chat={chat} session={open.live.session} files={files} />
       )}
       <MessageText text={item.text} mentions={mentions} uid={chat.uid} />
+      {item.content.customType === 'ringset.interrupted' && (
+        <em class="placeholder">{t.message.interrupted}</em>
+      )}
     </>
   )
 }

@@ -1,0 +1,119 @@
+import type { BasicClient, Signal } from '../api.ts'
+
+/** A message that a bot is writing. */
+export interface StreamedMessage {
+  readonly id: string
+  readonly from: string
+  /** The text so far. */
+  readonly text: string
+  /** The root, if it is a reply in a thread. */
+  readonly thread?: number | undefined
+}
+
+/** To use it, send a message that begins with `/` and the name. */
+export interface SlashCommand {
+  /** The uid of the bot that declares it. */
+  readonly bot: string
+  readonly name: string
+  readonly description: string
+}
+
+export interface IncomingWebhook {
+  readonly id: string
+  readonly name: string
+  readonly createdBy: string
+  readonly createdAtMs: number
+  /** False while it or its creator is banned, or is not a member. */
+  readonly isActive: boolean
+}
+
+/** Signals can be lost, so open streams are read again after this time without a piece. */
+const silenceMs = 5_000
+
+/**
+ * Streamed messages, slash commands and incoming webhooks: see docs/build/bots.md. The client needs
+ * an entry point. Calls reject like `EntryClient.request`.
+ */
+export class Bots {
+  readonly #client: Pick<BasicClient, 'request' | 'on'>
+
+  constructor(client: Pick<BasicClient, 'request' | 'on'>) {
+    this.#client = client
+  }
+
+  /** The commands of the bots in a conversation. */
+  commands(session: string): Promise<SlashCommand[]> {
+    return this.#post('commands', { session })
+  }
+
+  /** Rejects with FORBIDDEN unless the user is an admin of the group, like the next two. */
+  webhooks(group: string): Promise<IncomingWebhook[]> {
+    return this.#post('webhooks/list', { group })
+  }
+
+  /** `url` is a secret that cannot be read again. @param name is shown as the sender. */
+  createWebhook(group: string, name: string): Promise<{ id: string; url: string }> {
+    return this.#post('webhooks/create', { group, name }, false)
+  }
+
+  /** Its messages stay. */
+  removeWebhook(group: string, id: string): Promise<unknown> {
+    return this.#post('webhooks/remove', { group, id })
+  }
+
+  /**
+   * Reports the open streams of a conversation after each change, until the returned function is
+   * called. A stream that ends leaves the list, and arrives as an ordinary message.
+   */
+  watchStreams(session: string, listener: (streams: StreamedMessage[]) => void): () => void {
+    let streams = new Map<string, StreamedMessage>()
+    /** The signals that have arrived during a read. */
+    let waiting: Signal[] | undefined
+    let timer: ReturnType<typeof setTimeout> | undefined
+    let isStopped = false
+    const apply = (signals: readonly Signal[], mayRead: boolean): void => {
+      if (isStopped) return
+      const hasGap = signals.filter(signal => !addPiece(streams, signal)).length > 0
+      clearTimeout(timer)
+      if (hasGap && mayRead) void read()
+      else if (hasGap || streams.size > 0) timer = setTimeout(read, silenceMs)
+      listener([...streams.values()])
+    }
+    const read = async (): Promise<void> => {
+      if (waiting) return
+      const signals: Signal[] = []
+      waiting = signals
+      const found = await this.#post<StreamedMessage[]>('streams', { session }).catch(() => {})
+      if (found) streams = new Map(found.map(one => [one.id, one]))
+      waiting = undefined
+      apply(signals, !!found)
+    }
+    const stops = [
+      this.#client.on('signal', signal => {
+        if (signal.session !== session || !signal.piece) return
+        if (waiting) waiting.push(signal)
+        else apply([signal], true)
+      }),
+      this.#client.on('state', ({ state }) => void (state === 'connected' && read()))
+    ]
+    void read()
+    return () => {
+      isStopped = true
+      clearTimeout(timer)
+      for (const stop of stops) stop()
+    }
+  }
+
+  #post<T>(path: string, body: object, idempotent = true): Promise<T> {
+    return this.#client.request('POST', path, { body, idempotent })
+  }
+}
+
+/** False if an earlier piece is missing. */
+function addPiece(streams: Map<string, StreamedMessage>, { from, piece }: Signal): boolean {
+  const { id, offset, text, thread } = piece!
+  const known = streams.get(id)?.text ?? ''
+  if (text === undefined) streams.delete(id)
+  else if (offset === known.length) streams.set(id, { id, from, text: known + text, thread })
+  return offset <= known.length
+}

@@ -1,0 +1,59 @@
+import fc from 'fast-check'
+import { expect, it } from 'vitest'
+import { slackEmoji } from './emoji.ts'
+import { slackMessageText } from './slack-text.ts'
+
+const names = { emoji: await slackEmoji(), user: (id: string) => (id === 'U1' ? 'ann' : undefined) }
+const textOf = (message: unknown) => slackMessageText(message, names)
+
+it.for([
+  ['*bold* _italic_ ~gone~ 2*3*4', '**bold** _italic_ ~~gone~~ 2*3*4'],
+  ['`*a* :tada:` &amp;lt; 1 < 2 > 0', '`*a* :tada:` &lt; 1 < 2 > 0'],
+  ['run ```rm *a*``` now', 'run\n```\nrm *a*\n```\nnow'],
+  ['<@U1> <@U2|bob> <#C1|dev> <!here>', '@ann @bob #dev @here'],
+  ['*<https://a.test/(x)?b&amp;c|site>*', '**[site](https://a.test/%28x%29?b&c)**'],
+  ['<mailto:a@b.test|a@b.test> <javascript:x|y>', 'a@b.test y (javascript:x)'],
+  ['&gt;quote\n:+1: :+1::skin-tone-3: :custom: 1:100:2', '> quote\n👍 👍🏼 :custom: 1:100:2']
+])('converts %j', ([text, expected]) => {
+  expect(textOf({ text })).toBe(expected)
+})
+
+it('prefers blocks to their fallback, and adds attachments', () => {
+  const text = (type: string, text: string) => ({ type, text })
+  const item = {
+    type: 'rich_text_section',
+    elements: [
+      { ...text('text', 'one '), style: { bold: true } },
+      { type: 'user', user_id: 'U1' }
+    ]
+  }
+  const blocks = [
+    { type: 'header', text: text('plain_text', 'Down') },
+    { type: 'section', fields: [text('mrkdwn', '*Host*\ndb1')] },
+    {
+      type: 'actions',
+      elements: [{ type: 'button', text: text('plain_text', 'Open'), url: 'https://a.test' }]
+    },
+    {
+      type: 'rich_text',
+      elements: [{ type: 'rich_text_list', style: 'ordered', elements: [item] }]
+    }
+  ]
+  const attachments = [
+    { color: 'danger', title: 'Disk', fields: [{ title: 'Free', value: 0 }] },
+    { fallback: 'old' }
+  ]
+  expect(textOf({ text: 'fallback', blocks, attachments })).toBe(
+    '**Down**\n**Host**\ndb1\n[Open](https://a.test)\n1. **one** @ann\n\n🔴 **Disk**\n**Free**: 0\n\nold'
+  )
+})
+
+it('accepts any JSON, also deeply nested', () => {
+  const deep = JSON.parse(`${'{"type":"context","elements":['.repeat(5_000)}${']}'.repeat(5_000)}`)
+  expect(textOf({ blocks: [deep] })).toBe('')
+  fc.assert(
+    fc.property(fc.jsonValue(), value =>
+      textOf({ text: value, blocks: value, attachments: [value, { fields: value }] }).isWellFormed()
+    )
+  )
+})

@@ -1,0 +1,239 @@
+import type { EmojiOf } from './emoji.ts'
+
+// Converts messages of Slack to the Markdown of the chat page. Any JSON value is a valid input, and
+// the time is linear in its size. https://docs.slack.dev/messaging/formatting-message-text
+
+export interface SlackNames {
+  readonly emoji: EmojiOf
+  /** The handle of a user, and the name of a channel, by their ids. */
+  user?(id: string): string | undefined
+  channel?(id: string): string | undefined
+  /** Gets the type of each block or element that is left out. */
+  onUnknown?(type: string): void
+}
+
+export type JsonFields = Readonly<Record<string, unknown>>
+
+export const asFields = (value: unknown): JsonFields =>
+  typeof value === 'object' && value !== null ? (value as JsonFields) : {}
+export const asList = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : [])
+export const asText = (value: unknown): string =>
+  typeof value === 'string' || typeof value === 'number' ? `${value}`.toWellFormed() : ''
+
+const depthMax = 6
+const entities: JsonFields = { '&amp;': '&', '&lt;': '<', '&gt;': '>' }
+const unescaped = (text: string): string =>
+  text.replace(/&(?:amp|lt|gt);/g, one => `${entities[one]}`)
+const lines = (parts: readonly string[]): string =>
+  parts
+    .map(part => part.trimEnd())
+    .filter(Boolean)
+    .join('\n')
+const fenced = (code: string): string => `\`\`\`\n${code.replace(/^\n|\n$/g, '')}\n\`\`\``
+
+/** Marks must touch their text, and cannot span lines. */
+function styled(text: string, mark: string): string {
+  return text
+    .split('\n')
+    .map(line =>
+      line.trim() === '' ? line : line.replace(line.trim(), core => mark + core + mark)
+    )
+    .join('\n')
+}
+
+function link(url: string, label = ''): string {
+  if (label === '' || label === url) return url
+  if (url === '' || url === `mailto:${label}` || url === `tel:${label}`) return label
+  if (!/^https?:\/\//i.test(url) || label.length > 200) return `${label} (${url})`
+  const address = url.replace(/[() ]/g, one => `%${one.charCodeAt(0).toString(16)}`)
+  // The label of a link cannot have brackets.
+  return /[[\]\n]/.test(label) ? `${label} [↗](${address})` : `[${label}](${address})`
+}
+
+/** The text of a message: its `blocks` or else its `text`, and then its `attachments`. */
+export function slackMessageText(message: unknown, names: SlackNames): string {
+  const { text, blocks, attachments, mrkdwn } = asFields(message)
+  const converter = new Converter(names)
+  const main =
+    converter.blocks(blocks) ||
+    (mrkdwn === false ? unescaped(asText(text)) : converter.mrkdwn(text))
+  return [main, ...asList(attachments).map(one => converter.attachment(asFields(one)))]
+    .filter(Boolean)
+    .join('\n\n')
+    .trim()
+}
+
+class Converter {
+  readonly #names: SlackNames
+
+  constructor(names: SlackNames) {
+    this.#names = names
+  }
+
+  mrkdwn(given: unknown): string {
+    const parts = asText(given).split('```')
+    if (parts.length % 2 === 0) parts.push(parts.splice(-2).join('```'))
+    return lines(
+      parts.map((part, i) =>
+        i % 2 === 1 ? fenced(this.#code(part)) : this.#inline(i > 0 ? part.trimStart() : part)
+      )
+    )
+  }
+
+  attachment(one: JsonFields): string {
+    const title = this.#plain(one.title)
+    const fields = asList(one.fields)
+      .map(asFields)
+      .map(field =>
+        [styled(this.#plain(field.title), '**'), this.mrkdwn(field.value)]
+          .filter(Boolean)
+          .join(': ')
+      )
+    const body = lines([
+      link(asText(one.author_link), this.#plain(one.author_name)),
+      title && styled(link(asText(one.title_link), title.trim()), '**'),
+      this.mrkdwn(one.text),
+      ...fields,
+      this.blocks(one.blocks),
+      asText(one.image_url),
+      this.#all(one.actions, 1).filter(Boolean).join(' · ')
+    ])
+    const color = new Map([
+      ['danger', '🔴 '],
+      ['warning', '🟡 '],
+      ['good', '🟢 ']
+    ]).get(asText(one.color))
+    const marked = title && color ? color + body : body
+    return lines([
+      this.mrkdwn(one.pretext),
+      marked || this.mrkdwn(one.fallback),
+      this.mrkdwn(one.footer)
+    ])
+  }
+
+  blocks(given: unknown): string {
+    return lines(this.#all(given, 0))
+  }
+
+  #all(given: unknown, depth: number): string[] {
+    if (depth > depthMax) return []
+    return asList(given)
+      .filter(Boolean)
+      .map(one => this.#block(asFields(one), depth + 1))
+  }
+
+  #block(one: JsonFields, depth: number): string {
+    const children = (): string[] => this.#all(one.elements, depth)
+    switch (one.type) {
+      case 'section':
+        return lines(this.#all([one.text, ...asList(one.fields), one.accessory], depth))
+      case 'header':
+        return styled(this.#plain(one.text), '**')
+      case 'divider':
+        return '———'
+      case 'context':
+      case 'actions':
+        return children().filter(Boolean).join(' · ')
+      case 'rich_text':
+        return lines(children())
+      case 'rich_text_section':
+        return children().join('')
+      case 'rich_text_quote':
+        return children().join('').replace(/^/gm, '> ')
+      case 'rich_text_preformatted':
+        return fenced(
+          asList(one.elements)
+            .map(asFields)
+            .map(({ text, url }) => asText(text ?? url))
+            .join('')
+        )
+      case 'rich_text_list': {
+        const indent = '  '.repeat(Math.max(0, Math.min(Number(asText(one.indent)) || 0, 8)))
+        const first = (Number(asText(one.offset)) || 0) + 1
+        return lines(
+          children().map(
+            (item, i) => `${indent}${one.style === 'ordered' ? `${first + i}.` : '-'} ${item}`
+          )
+        )
+      }
+      default:
+        return this.#element(one)
+    }
+  }
+
+  #element(one: JsonFields): string {
+    switch (one.type) {
+      case 'mrkdwn':
+        return this.mrkdwn(one.text)
+      case 'plain_text':
+      case 'markdown':
+        return this.#plain(one.text)
+      case 'image':
+        return link(asText(one.image_url), this.#plain(one.title ?? one.alt_text))
+      case 'text': {
+        const { code, italic, bold, strike } = asFields(one.style)
+        const marks = [code && '`', italic && '_', bold && '**', strike && '~~']
+        return marks.map(asText).reduce(styled, asText(one.text))
+      }
+      case 'emoji':
+        return this.#plain(
+          `:${asText(one.name)}:${one.skin_tone ? `:skin-tone-${asText(one.skin_tone)}:` : ''}`
+        )
+      case 'user':
+        return this.#reference(`@${asText(one.user_id)}`)
+      case 'channel':
+        return this.#reference(`#${asText(one.channel_id)}`)
+      case 'broadcast':
+      case 'usergroup':
+        return `@${asText(one.range ?? one.usergroup_id)}`
+      case 'date':
+      case 'color':
+        return asText(one.fallback ?? one.value)
+      default:
+        // Links, and buttons that open one.
+        if (one.url) return link(asText(one.url), this.#plain(one.text))
+        this.#names.onUnknown?.(asText(one.type).slice(0, 32))
+        return ''
+    }
+  }
+
+  /** @param given a string or a text object. */
+  #plain(given: unknown): string {
+    const text = unescaped(asText(asFields(given).text ?? given))
+    return text.replace(
+      /(?<![a-z\d]):([\w+-]{1,64}(?:::skin-tone-\d)?):/gi,
+      (all, name) => this.#names.emoji(name) ?? all
+    )
+  }
+
+  #code(text: string): string {
+    return unescaped(
+      text.replace(/<((?:https?|mailto):[^<>]*)>/g, (_, inner) => inner.split('|').at(-1))
+    )
+  }
+
+  /** Code, references and addresses are replaced by NUL while the other text changes. */
+  #inline(text: string): string {
+    const kept: string[] = []
+    const rest = text
+      .replaceAll('\0', '')
+      .replace(/`[^`\n]+`|<(?:[@#!]|[a-z]{2,16}:)[^<>\n]*>|https?:\/\/[^\s<>*]+/g, found => {
+        kept.push(found[0] === '<' ? this.#reference(found.slice(1, -1)) : this.#code(found))
+        return '\0'
+      })
+      .replace(/(?<![\w*])\*(?!\s)([^*\n]+)(?<!\s)\*(?![\w*])/g, '**$1**')
+      .replace(/(?<![\w~])~(?!\s)([^~\n]+)(?<!\s)~(?![\w~])/g, '~~$1~~')
+      .replace(/^(?:&gt;){1,3} ?/gm, '> ')
+    let next = 0
+    return this.#plain(rest).replaceAll('\0', () => kept[next++]!)
+  }
+
+  #reference(inner: string): string {
+    const [target = '', ...labels] = unescaped(inner).split('|')
+    const [label, id] = [labels.join('|'), target.slice(1)]
+    if (target[0] === '@') return `@${this.#names.user?.(id) ?? (label || id)}`
+    if (target[0] === '#') return `#${this.#names.channel?.(id) ?? (label || id)}`
+    if (target[0] === '!') return id.includes('^') && label ? label : `@${id}`
+    return link(target, label)
+  }
+}

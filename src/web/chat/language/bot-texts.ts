@@ -1,0 +1,42 @@
+import { language } from './language.ts'
+
+/** The texts of streams and incoming webhooks. They are loaded with their screens. */
+const english = {
+  writing: 'writing…',
+  webhooks: 'Incoming webhooks',
+  hint: 'A program can post to this group through a secret address, in the format of Slack.',
+  name: 'Name of the sender',
+  create: 'Create webhook',
+  address: 'Address of the webhook',
+  shownOnce: 'Copy the address now: it is not shown again. Anyone who has it can post here.',
+  copy: 'Copy address',
+  createdBy: (name: string) => `created by ${name}`,
+  suspended: 'suspended: it or its creator is no longer an active member',
+  remove: (name: string) => `Remove the webhook ${name}`,
+  removeQuestion: (name: string) => ({
+    title: `Remove ${name}?`,
+    text: 'Its address stops working. Its messages stay.',
+    action: 'Remove'
+  })
+}
+
+const chinese: typeof english = {
+  writing: '正在生成…',
+  webhooks: '传入 Webhook',
+  hint: '程序可以通过保密地址，以 Slack 的格式向本群发送消息。',
+  name: '发送者名称',
+  create: '创建 Webhook',
+  address: 'Webhook 地址',
+  shownOnce: '请立即复制，此地址不会再次显示。任何持有该地址的人都可以在本群发消息。',
+  copy: '复制地址',
+  createdBy: name => `由 ${name} 创建`,
+  suspended: '已暂停：它或其创建者已不是有效成员',
+  remove: name => `移除 Webhook ${name}`,
+  removeQuestion: name => ({
+    title: `移除 ${name}？`,
+    text: '其地址将失效，已发送的消息会保留。',
+    action: '移除'
+  })
+}
+
+export const botTexts = () => ({ en: english, zh: chinese })[language.value]

@@ -1,0 +1,25 @@
+import { useLayoutEffect, useState } from 'preact/hooks'
+import type { Chat } from '../../model/chat.ts'
+import type { OpenConversation } from '../../model/open-conversation.ts'
+import { lazy } from '../lazy.tsx'
+
+const Streams = lazy(
+  async () => (await import('./streams.tsx')).Streams,
+  () => null
+)
+
+/** Loads the code for streamed messages when a conversation has one. */
+export function OpenStreams(props: { readonly chat: Chat; readonly open: OpenConversation }) {
+  const [isNeeded, setNeeded] = useState(false)
+  useLayoutEffect(() => {
+    const { client } = props.chat
+    const { session } = props.open.live
+    if (props.open.peer?.endsWith(':bot') === false) return
+    client.request<unknown[]>('POST', 'streams', { body: { session } }).then(
+      found => found[0] && setNeeded(true),
+      () => {}
+    )
+    return client.on('signal', ({ piece }) => piece && setNeeded(true))
+  }, [])
+  return isNeeded && <Streams {...props} />
+}

@@ -1,0 +1,37 @@
+import { useEffect, useState } from 'preact/hooks'
+import { Bots, type StreamedMessage } from 'ringset/client'
+import { botTexts } from '../../language/bot-texts.ts'
+import type { Chat } from '../../model/chat.ts'
+import type { OpenConversation } from '../../model/open-conversation.ts'
+import { Avatar, Name } from '../avatar.tsx'
+import { MessageText } from '../message/message-text.tsx'
+
+/** The messages that bots are writing, as further items of the list of messages. */
+export function Streams({ chat, open }: { readonly chat: Chat; readonly open: OpenConversation }) {
+  const [streams, setStreams] = useState<StreamedMessage[]>([])
+  useEffect(() => new Bots(chat.client).watchStreams(open.live.session, setStreams), [open])
+  return streams
+    .filter(
+      ({ from, thread }) => thread === open.live.root && !chat.contacts.blocked.value.has(from)
+    )
+    .map(({ id, from, text }) => (
+      <li
+        key={id}
+        class={`message other starts ends ${open.peer ? '' : 'with-sender'}`}
+        aria-busy="true"
+      >
+        {!open.peer && (
+          <p class="sender">
+            <Avatar name={from} />
+            <Name uid={from} />
+          </p>
+        )}
+        <div class="bubble-line">
+          <div class="bubble" dir="auto">
+            <MessageText text={text || '…'} mentions={undefined} uid={chat.uid} isWhole />
+          </div>
+        </div>
+        <p class="meta">{botTexts().writing}</p>
+      </li>
+    ))
+}

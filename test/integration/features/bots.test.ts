@@ -1,0 +1,351 @@
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import type { Browser } from 'playwright-core'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
+import { silentLog } from '../../../src/base/ports.ts'
+import type { ApiCalls } from '../../../src/net/rpc/api-calls.ts'
+import { freePorts } from '../../../src/operations/launch/free-ports.ts'
+import { groupSession } from '../../../src/protocol/session.ts'
+import type { BasicClient } from '../../../src/sdk/client/api.ts'
+import { Bots, type StreamedMessage } from '../../../src/sdk/client/bots/bots.ts'
+import { createClient } from '../../../src/sdk/client/node/node.ts'
+import type { PublicEvent } from '../../../src/services/events/event-format.ts'
+import { startWithFront } from '../../support/bot-cluster.ts'
+import { launchBrowser } from '../../support/browser.ts'
+import { eventually } from '../../support/eventually.ts'
+import { visit } from '../../support/page-person.ts'
+import { programPath } from '../../support/programs.ts'
+import { withoutRepeats } from '../../support/receivers.ts'
+
+let site: Awaited<ReturnType<typeof startWithFront>>
+let api: ApiCalls
+let browser: Browser
+const servers: Server[] = []
+const children: ChildProcess[] = []
+const clients: BasicClient[] = []
+const patient = { timeout: 30_000 }
+
+beforeAll(async () => {
+  ;[site, browser] = await Promise.all([startWithFront(), launchBrowser()])
+  api = site.test.cluster.control.api
+})
+afterAll(async () => {
+  for (const child of children) child.kill('SIGKILL')
+  for (const server of servers) server.close().closeAllConnections()
+  await Promise.all([browser?.close(), ...clients.map(client => client.close())])
+  await site?.test.close()
+})
+
+async function serve(listener: RequestListener): Promise<string> {
+  const server = createServer(listener).listen(0, '127.0.0.1')
+  servers.push(server)
+  await once(server, 'listening')
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+}
+
+async function connected(uid: string): Promise<BasicClient> {
+  const client = createClient({
+    uid,
+    token: site.test.token(uid),
+    entry: site.entry,
+    log: silentLog
+  })
+  clients.push(client)
+  await client.connect()
+  return client
+}
+
+/** A bot in a new group of its name, with `ann` as the owner. */
+async function botIn(group: string, members: string[] = [], webhookUrl?: string) {
+  const secrets = await api.createBot({ uid: group, webhookUrl })
+  await api.createGroup({ group, owner: 'ann', members: [secrets.uid, ...members] })
+  const call = async (method: string, request: object) => {
+    const init = {
+      method: 'POST',
+      headers: { authorization: `Bearer ${secrets.key}` },
+      body: JSON.stringify(request)
+    }
+    return (await (await fetch(`${site.url}/v1/${method}`, init)).json()) as Record<string, unknown>
+  }
+  return { ...secrets, group, call }
+}
+
+const textsIn = async (group: string) =>
+  (await api.listMessages({ uid: 'ann', group })).messages.map(one => one.text)
+
+it('the key of a bot acts only as that bot, with the rights of a user', async () => {
+  const { uid, group, call } = await botIn('thief')
+  await api.createGroup({ group: 'secret', owner: 'ann' })
+  const { msgid } = await api.sendMessage({ from: 'ann', group, text: 'mine' })
+  const { session } = await api.sendMessage({ from: 'ann', to: 'bob', text: 'private' })
+  const file = { name: 'a.txt', type: 'text/plain', sizeBytes: 2 }
+  const { id, url } = await api.createUpload({ from: 'ann', session, ...file })
+  const put = async (to: string) =>
+    (
+      await fetch(to, {
+        method: 'PUT',
+        headers: { 'content-type': 'application/octet-stream' },
+        body: 'hi'
+      })
+    ).status
+  expect([await put(url.replace(/.{8}$/, '00000000')), await put(url), await put(url)]).toEqual([
+    404, 204, 409
+  ])
+  await api.sendMessage({
+    from: 'ann',
+    session,
+    content: { text: '', mentions: [], files: [{ id, ...file }] }
+  })
+  for (const [method, request, code] of [
+    ['send-message', { group, text: 'x' }, undefined],
+    ['send-message', { to: 'ann', text: 'x' }, undefined],
+    ['send-message', { from: 'ann', group, text: 'x' }, 'FORBIDDEN'],
+    ['send-message', { group, text: 'x', notice: true }, 'FORBIDDEN'],
+    ['send-message', { group, content: { text: 'x', mentionsAll: true } }, 'NOT_ADMIN'],
+    ['send-message', { session, text: 'x' }, 'FORBIDDEN'],
+    ['send-message', { group: 'secret', text: 'x' }, 'NOT_MEMBER'],
+    ['stream-message', { group: 'secret', id: 'x' }, 'NOT_MEMBER'],
+    ['stream-message', { session, id: 'x' }, 'FORBIDDEN'],
+    ['create-upload', { group: 'secret', ...file }, 'NOT_MEMBER'],
+    ['recall-message', { group, msgid }, 'NOT_AUTHOR'],
+    ['edit-message', { group, msgid, text: 'x' }, 'NOT_AUTHOR'],
+    ['edit-message', { group, msgid: msgid + 1, text: 'y' }, undefined],
+    ['list-messages', { uid: 'ann', session }, 'FORBIDDEN'],
+    ['list-messages', { uid, session }, 'FORBIDDEN'],
+    ['list-messages', { uid, group: 'secret' }, 'NOT_MEMBER'],
+    ['list-reactors', { uid, session, msgid: 1, emoji: '👍' }, 'FORBIDDEN'],
+    ['list-group-members', { group: 'secret' }, 'NOT_MEMBER'],
+    ['get-file-address', { session, id }, 'FILE_NOT_FOUND'],
+    ['set-bot-commands', { uid: 'other:bot' }, 'FORBIDDEN']
+  ] as const) {
+    expect
+      .soft((await call(method, request)).code, `${method} ${JSON.stringify(request)}`)
+      .toBe(code)
+  }
+  await api.updateProfile({ uid: 'human:bot' })
+  await expect(api.createBot({ uid: 'human' })).rejects.toMatchObject({ code: 'ACCOUNT_EXISTS' })
+
+  const others = [await botIn('banned'), await botIn('deleted')]
+  await Promise.all([
+    api.updateBot({ uid, newKey: true }),
+    api.banUser({ uid: 'banned:bot' }),
+    api.deleteBot({ uid: 'deleted' })
+  ])
+  for (const one of [{ call }, ...others]) {
+    await expect
+      .poll(() => one.call('get-key', {}), patient)
+      .toMatchObject({ code: 'API_KEY_INVALID' })
+  }
+  expect((await api.listBots({})).bots.map(one => one.uid)).toEqual(['banned:bot', uid])
+})
+
+it('a webhook gets only the conversations of its bot, in order, also after failures', async () => {
+  const events: PublicEvent[] = []
+  let failures = 1
+  const url = await serve(async (request, response) => {
+    const body = JSON.parse(await text(request))
+    if (failures-- > 0) response.statusCode = 500
+    else events.push(...body.data)
+    response.end()
+  })
+  const { uid, group, call } = await botIn('hooked', [], url)
+  await call('set-bot-commands', { commands: [{ name: 'ship' }] })
+  const say = (place: object, text: string) => api.sendMessage({ from: 'ann', ...place, text })
+  await say({ to: 'bob' }, 'between others')
+  await call('send-message', { group, text: 'own' })
+  const { msgid } = await say({ group }, '/ship it')
+  await api.addReaction({ uid: 'ann', group, msgid, emoji: '👍' })
+  const content = { replyTo: msgid, fields: { order: [7] } }
+  await api.sendMessage({
+    from: 'ann',
+    group,
+    content: { text: 'reply', mentions: [], files: [], ...content }
+  })
+  await api.removeGroupMembers({ group, uids: [uid] })
+  await say({ group }, 'while outside')
+  await api.addGroupMembers({ group, uids: [uid] })
+  await say({ group }, 'back')
+  const received = () =>
+    withoutRepeats(events).flatMap(({ type, data }) => (type === 'message.created' ? data : []))
+  const expected = [
+    { text: '/ship it', command: { name: 'ship', text: 'it' } },
+    { text: 'reply', content },
+    { text: 'back' }
+  ]
+  await expect.poll(received, patient).toMatchObject(expected)
+  await say({ to: uid }, 'direct')
+  await expect.poll(received, patient).toMatchObject([...expected, { text: 'direct' }])
+})
+
+it('an incoming webhook needs its secret, and ends with the rights of its creator', async () => {
+  const group = 'ops/数据'
+  await api.createGroup({ group, owner: 'ann', members: ['eve'] })
+  const [ann, eve] = [new Bots(await connected('ann')), new Bots(await connected('eve'))]
+  await expect(eve.createWebhook(group, 'CI')).rejects.toMatchObject({ code: 'FORBIDDEN' })
+  await api.setGroupRole({ group, uids: ['eve'], role: 'admin' })
+  const [own, other] = [
+    await ann.createWebhook(group, 'CI'),
+    await eve.createWebhook(group, 'Spam')
+  ]
+  const post = async (url: string, body: string | URLSearchParams = '{"text":"a"}') => {
+    const answer = await fetch(url, { method: 'POST', body })
+    return answer.ok ? await answer.text() : answer.status
+  }
+  expect(await post(other.url)).toBe('ok')
+  expect(
+    await post(own.url, new URLSearchParams({ payload: '{"text":"*b*","channel":"secret"}' }))
+  ).toBe('ok')
+  expect([await post(`${own.url}x`), await post(own.url, '{'), await post(own.url, '{}')]).toEqual([
+    403, 400, 400
+  ])
+  await api.banUser({ uid: 'eve' })
+  await ann.removeWebhook(group, own.id)
+  expect([await post(own.url), await post(other.url)]).toEqual([403, 403])
+  expect(await ann.webhooks(group)).toMatchObject([{ name: 'Spam', isActive: false }])
+  expect(await textsIn(group)).toEqual(['a', '**b**'])
+})
+
+async function fireAlert(webhookUrl: string): Promise<void> {
+  const { directory } = site.test
+  const [file, address] = [join(directory, 'alerts.json'), `127.0.0.1:${(await freePorts(1))[0]}`]
+  const receivers = [{ name: 'team', slack_configs: [{ api_url: webhookUrl, channel: '#alerts' }] }]
+  writeFileSync(
+    file,
+    JSON.stringify({
+      route: { receiver: 'team', group_by: ['alertname'], group_wait: '0s' },
+      receivers
+    })
+  )
+  const words = [
+    `--config.file=${file}`,
+    `--storage.path=${directory}`,
+    `--web.listen-address=${address}`,
+    '--cluster.listen-address='
+  ]
+  children.push(spawn(programPath('Alertmanager'), words, { stdio: 'ignore' }))
+  const body = JSON.stringify([{ labels: { alertname: 'DiskFull', instance: 'db1' } }])
+  const init = { method: 'POST', headers: { 'content-type': 'application/json' }, body }
+  await expect
+    .poll(async () => (await fetch(`http://${address}/api/v2/alerts`, init)).status, patient)
+    .toBe(200)
+}
+
+it('the page creates a webhook for Alertmanager, and shows the stream of the example bot', async () => {
+  let model: ServerResponse | undefined
+  const modelUrl = await serve((_, response) => {
+    model = response
+  })
+  const [port] = await freePorts(1)
+  const { key, webhookSecret, group } = await botIn('helper', ['bob'], `http://127.0.0.1:${port}`)
+  const env = {
+    ...process.env,
+    PORT: `${port}`,
+    BOT_KEY: key,
+    BOT_WEBHOOK_SECRET: webhookSecret,
+    RINGSET_API: site.url,
+    OPENAI_BASE_URL: modelUrl
+  }
+  const bot = spawn(process.execPath, ['--import', 'tsx', 'docs/examples/llm-bot.ts'], { env })
+  children.push(bot)
+  const problems: string[] = []
+  const open = async (uid: string, isPhone: boolean) => {
+    const person = await visit(browser, site.entry, problems, { isPhone })
+    await person.signIn(uid)
+    await person.listed(new RegExp(group)).click()
+    return person
+  }
+  const [ann] = await Promise.all([open('ann', false), once(bot.stdout, 'data')])
+  await ann.choose('Members and settings', 'Incoming webhooks')
+  await ann.page.getByLabel('Name of the sender').fill('Alerts')
+  await ann.picture('webhook-form')
+  await ann.choose('Create webhook')
+  await fireAlert(await ann.page.getByLabel('Address of the webhook').inputValue())
+  await ann.picture('webhook')
+  expect(await ann.violations()).toEqual([])
+  while ((await ann.dialog.count()) > 0) await ann.page.keyboard.press('Escape')
+  await ann.message('[FIRING:1] DiskFull (db1)').getByText('Bot', { exact: true }).waitFor()
+
+  await ann.field.fill('/a')
+  const option = ann.page.getByRole('option', { name: '/ask Ask the model' })
+  await option.waitFor()
+  await ann.picture('command')
+  await option.click()
+  await ann.page.keyboard.type('why?\n')
+  await expect.poll(() => model !== undefined, patient).toBe(true)
+  const generate = (content: string) =>
+    model!.write(`data: ${JSON.stringify({ choices: [{ delta: { content } }] })}\n\n`)
+  generate('The disk ')
+  await ann.sees('The disk')
+  const bob = await open('bob', true)
+  await bob.sees('The disk')
+  generate('is **full**.')
+  await bob.sees('The disk is full.')
+  await bob.picture('stream')
+  model!.end('data: [DONE]\n\n')
+  await bob.message('The disk is full.').waitFor()
+  await bob.page.getByText('writing…').waitFor({ state: 'detached' })
+
+  await api.streamMessage({ from: 'helper:bot', group, id: 'dies', text: 'Delete', idleSeconds: 1 })
+  await ann.sees('The bot did not finish this message.')
+  await ann.picture('interrupted')
+  await expect(
+    api.streamMessage({ from: 'helper:bot', group, id: 'dies', index: 1 })
+  ).rejects.toMatchObject({ code: 'STREAM_ENDED' })
+  expect((await textsIn(group)).slice(1)).toEqual([
+    '/ask why?',
+    'The disk is **full**.',
+    'Delete […]'
+  ])
+  expect(problems).toEqual([])
+  await browser.close()
+})
+
+it('a stream reaches only members, also of a large group, and survives a failover', async () => {
+  const readers = [...(await site.test.usersOf('s1', 1)), ...(await site.test.usersOf('s2', 1))]
+  const { group, call } = await botIn('writer', [
+    ...readers,
+    ...Array.from({ length: 60 }, (_, i) => `m${i}`)
+  ])
+  const session = groupSession(group)
+  const seen = new Map<string, StreamedMessage[]>()
+  const signalled = new Set<string>()
+  for (const uid of [...readers, 'outsider']) {
+    const client = await connected(uid)
+    client.on('signal', () => void signalled.add(uid))
+    onTestFinished(new Bots(client).watchStreams(session, streams => seen.set(uid, streams)))
+  }
+  const pieces = [...Array.from({ length: 55 }, (_, i) => `${i} 😀 `), '长'.repeat(2_000), 'end']
+  const send = (index: number, last = false) =>
+    eventually('the piece is accepted', patient.timeout, async () => {
+      const answer = await call('stream-message', {
+        group,
+        id: 'a',
+        index,
+        text: pieces[index],
+        last,
+        idleSeconds: 300
+      })
+      return answer.retry ? undefined : answer
+    })
+  for (const index of pieces.keys()) {
+    if (index === 50) await site.test.killLeader(await site.test.setOf(group))
+    expect(await send(index)).toEqual({})
+  }
+  await send(3)
+  const whole = pieces.join('')
+  await expect
+    .poll(() => readers.map(uid => seen.get(uid)?.[0]?.text), patient)
+    .toEqual([whole, whole])
+  expect([...signalled].sort()).toEqual(readers.sort())
+  expect(await clients.at(-1)!.request('POST', 'streams', { body: { session } })).toEqual([])
+  expect(await textsIn(group)).toEqual([])
+  const end = await send(pieces.length, true)
+  expect(await send(pieces.length, true)).toEqual(end)
+  expect(await textsIn(group)).toEqual([whole])
+  await expect.poll(() => [...seen.values()].flat(), patient).toEqual([])
+})
