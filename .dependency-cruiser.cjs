@@ -282,6 +282,7 @@ const homes = {
   '@simplewebauthn/server': ['services/accounts'],
   '@zxcvbn-ts/language-common': ['services/accounts'],
   otpauth: ['services/accounts'],
+  'any-ascii': ['services/directory'],
   uqr: ['web/chat'],
   'openid-client': ['services/accounts'],
   'web-push': ['services/push'],

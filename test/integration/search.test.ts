@@ -1,5 +1,8 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import type { BasicClient } from '../../src/sdk/client/api.ts'
+import { SearchQuery } from '../../src/protocol/search/words.ts'
+import type { BasicClient, Message } from '../../src/sdk/client/api.ts'
+import { Archive } from '../../src/services/archive/archive.ts'
+import { Reindexer } from '../../src/services/archive/reindex.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { Postgres } from '../support/receivers.ts'
 import { TestCluster } from '../support/test-cluster.ts'
@@ -65,8 +68,28 @@ it('search, export and erasure cover the messages that are only in the archive',
     'MESSAGE_NOT_FOUND'
   )
   expect(await found(bob, '上海')).toEqual(expected)
-  expect([await found(bob, 'old'), await found(bob, 'NEW')]).toEqual([[], ['上海 new']])
+  expect([await found(bob, 'old'), await found(bob, 'NEW')]).toEqual([[], ['newest', '上海 new']])
   expect(await cli.json('search', '--as', ann.uid, '上海', 'before')).toMatchObject([{ msgid: 2 }])
+  const filtered = (...flags: string[]) =>
+    cli.json('search', '--as', bob.uid, '--from', ann.uid, ...flags)
+  expect(await filtered('--since', '2020-01-01')).toHaveLength(2)
+  expect(await filtered('--before', '2020-01-01')).toEqual([])
+  const [, { atMs }] = (await ann.search('', { from: bob.uid })).messages as [never, Message]
+  const range = { from: bob.uid, sinceMs: atMs, beforeMs: atMs + 1 }
+  expect((await ann.search('', range)).messages.map(({ text }) => text)).toContain('海上 of bob')
+
+  // The index of version 1.0.0 has only whole words.
+  await postgres.query(
+    `UPDATE ringset.messages SET word_keys = '{${new SearchQuery('before').wholeKeys()}}' WHERE text LIKE '%before%'`
+  )
+  await postgres.query('DROP TABLE ringset.reindex')
+  const table = await cluster.newestTable()
+  const archive = new Archive(cluster.cluster.config.events.sinks[0]!, () => table)
+  await archive.write(async () => {})
+  expect(await found(ann, 'before')).toContain('上海 before bob')
+  await archive.write(sql => new Reindexer(archive, () => true).check(sql))
+  await poll(() => found(ann, 'bef')).toEqual(['上海 before bob'])
+  await archive.close()
   expect(await cli.json('user', 'export', ann.uid)).toMatchObject({
     user: { uid: ann.uid },
     conversations: [{ with: bob.uid }, { group: 'team', role: 'owner' }],

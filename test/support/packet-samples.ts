@@ -383,7 +383,16 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   ROOM_PUBLISH_OK: { id: 41, atMs },
   ROOM_CHANGE: { room, nonce: bootId, keep: 50, readOnly: false, ban: ['eve'], unban: ['bob'] },
   ROOM_CHANGE_OK: roomSettings,
-  SEARCH: { uid, words: 'lunch', session: '', limit: 20, after: '', prefix: 'acme-' },
+  SEARCH: {
+    uid,
+    words: 'lunch',
+    session: '',
+    limit: 20,
+    after: '',
+    prefix: 'acme-',
+    from: uid,
+    hasFiles: true
+  },
   SEARCH_OK: {
     results: [{ session, message: amended }],
     next: `${atMs}/300/${session}`,

@@ -1,4 +1,4 @@
-import { type Command, Option } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import { counted } from '../../../src/base/counted.ts'
 import { searchLimits } from '../../../src/protocol/packets/user-data-kinds.ts'
 import { parseSession, peerOf } from '../../../src/protocol/session.ts'
@@ -10,27 +10,55 @@ import { type ConversationOptions, sessionOf, withClient, withUser } from './use
 
 interface SearchOptions extends ConversationOptions {
   readonly limit: number
+  readonly from?: string
+  readonly files?: boolean
+  readonly since?: number
+  readonly before?: number
 }
 
 export function configureSearch(command: Command): void {
   withUser(command)
-    .argument('<words...>', 'a message must contain all of them')
+    .argument('[words...]', 'a message must contain all of them')
     .addOption(new Option('--with <uid>', 'only the conversation with a user').conflicts('group'))
     .option('--group <name>', 'only a group')
+    .option('--from <uid>', 'only the messages of a user')
+    .option('--files', 'only messages with files')
+    .option('--since <date>', 'only from this day on, as YYYY-MM-DD', dayStartMs)
+    .option('--before <date>', 'only before this day', dayStartMs)
     .option('--limit <n>', 'maximum number of messages', wholeNumber(1, 10_000), 20)
-  withCluster(command, 'ringset search --as ann lunch friday')
+  withCluster(
+    command,
+    'ringset search --as ann lunch friday',
+    'ringset search --as ann --group team --files'
+  )
   command.action((words: string[], options: SearchOptions) => search(words.join(' '), options))
+}
+
+/** In the local time zone. */
+function dayStartMs(text: string): number {
+  const day = new Date(`${text}T00:00`)
+  if (day.toLocaleDateString('sv-SE') === text) return Math.max(day.getTime(), 0)
+  throw new InvalidArgumentError('expected a date such as 2026-03-01')
 }
 
 async function search(words: string, options: SearchOptions): Promise<void> {
   const session = (options.with ?? options.group) === undefined ? undefined : sessionOf(options)
+  const { from, files: hasFiles, since: sinceMs, before: beforeMs } = options
   const messages: Message[] = []
   let after: string | undefined
   let isPartial = false
   await withClient(options, async client => {
     do {
       const limit = Math.min(options.limit - messages.length, searchLimits.results)
-      const page = await client.search(words, { in: session, limit, after })
+      const page = await client.search(words, {
+        in: session,
+        from,
+        hasFiles,
+        sinceMs,
+        beforeMs,
+        limit,
+        after
+      })
       messages.push(...page.messages)
       isPartial ||= page.partial
       after = page.next
@@ -42,7 +70,7 @@ async function search(words: string, options: SearchOptions): Promise<void> {
     const more = after === undefined ? '' : '; a higher --limit may find older ones'
     note(`${counted(messages.length, 'message')}${more}`)
   }
-  if (isPartial) note('the archive is not available, so older messages may be missing')
+  if (isPartial) note('the archive or its index is not complete, so older messages may be missing')
 }
 
 /** `2026-03-01 12:03 [team] #7 ann: hello`, or `[with bob]` for a conversation of two. */

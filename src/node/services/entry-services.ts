@@ -55,7 +55,7 @@ export function entryServices(
   services.push(fileService(openFiles(parts, routes), examine))
   services.push(botService(botPorts(parts, routes, directory), moderation))
   services.push(pushService(parts, routes, uid => directory.displayName(uid)))
-  services.push(({ records }) => records.onLayout(indexBackfill(records)))
+  services.push(({ records }) => records.onLayout(indexBackfill(records, directory.reindex)))
   return services
 }
 

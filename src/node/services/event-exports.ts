@@ -103,7 +103,13 @@ export class EventExports {
         return new (await import('../../services/events/clickhouse-sink.ts')).ClickHouseSink(config)
       case 'postgres': {
         const { ArchiveSink } = await import('../../services/events/archive-sink.ts')
-        return new ArchiveSink(config, () => this.#parts.keeper.view().table!)
+        const table = () => this.#parts.keeper.view().table!
+        const { events } = this.#parts.config
+        return new ArchiveSink(
+          config,
+          table,
+          () => hasLevel(table(), 3) && !events.paused.includes(config.id)
+        )
       }
     }
   }

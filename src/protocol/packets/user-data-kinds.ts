@@ -57,6 +57,7 @@ export const userDataKinds = {
    * The messages that the user may read and that have all words, the newest first. `session`: empty
    * for all. `after`, `next`: as in CONVERSATIONS; an answer may have `next` and no message.
    * `prefix`: only the conversations whose group, or both users, have it.
+   * `from`: only this sender. With it or with `hasFiles`, `words` may be empty.
    * `isPartial`: the archive was not searched. `costBytes`: the work, for the budget of the user.
    */
   ...request(
@@ -68,7 +69,9 @@ export const userDataKinds = {
       session,
       limit: uintTo(searchLimits.results),
       after: place,
-      prefix: optional(name)
+      prefix: optional(name),
+      from: added(optional(uid), undefined),
+      hasFiles: added(optional(bool()), undefined)
     }),
     struct({
       results: list(record({ session, message }), searchLimits.results),

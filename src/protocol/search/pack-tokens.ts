@@ -29,15 +29,40 @@ export function tokenAt(bytes: Uint8Array, at: number): Token | undefined {
 
 /** The bytes of the string that a MessagePack map has for a key of ASCII. Decodes nothing else. */
 export function stringAtKey(bytes: Uint8Array, key: string): Uint8Array | undefined {
-  const map = tokenAt(bytes, 0)
+  return stringAt(bytes, valueAtKey(bytes, 0, key))
+}
+
+/** The same for `field` of the first `count` maps in the array at `key`. */
+export function stringsInList(
+  bytes: Uint8Array,
+  key: string,
+  field: string,
+  count: number
+): Uint8Array[] {
+  const found: Uint8Array[] = []
+  const start = valueAtKey(bytes, 0, key) ?? bytes.length
+  const array = tokenAt(bytes, start)
+  // The end is looked up only to bound the work.
+  if (array?.kind !== 'array' || endOf(bytes, start) === undefined) return found
+  let at = start + array.headBytes
+  for (let i = 0; i < Math.min(array.length, count); i++, at = endOf(bytes, at)!) {
+    const value = stringAt(bytes, valueAtKey(bytes, at, field))
+    if (value !== undefined) found.push(value)
+  }
+  return found
+}
+
+/** The offset of a value in the map that begins at `start`. */
+function valueAtKey(bytes: Uint8Array, start: number, key: string): number | undefined {
+  const map = tokenAt(bytes, start)
   if (map?.kind !== 'map') return undefined
-  let at: number | undefined = map.headBytes
+  let at: number | undefined = start + map.headBytes
   for (let pair = 0; pair < Math.min(map.length, pairsMax) && at !== undefined; pair++) {
     const name = stringAt(bytes, at)
     at = endOf(bytes, at)
     if (at === undefined) break
     const isKey = name?.length === key.length && name.every((b, i) => b === key.charCodeAt(i))
-    if (isKey) return stringAt(bytes, at)
+    if (isKey) return at
     at = endOf(bytes, at)
   }
   return undefined
@@ -47,7 +72,7 @@ export function stringAtKey(bytes: Uint8Array, key: string): Uint8Array | undefi
 const pairsMax = 16
 const tokensMax = 2_500
 
-function stringAt(bytes: Uint8Array, at: number): Uint8Array | undefined {
+function stringAt(bytes: Uint8Array, at = bytes.length): Uint8Array | undefined {
   const token = tokenAt(bytes, at)
   if (token?.kind !== 'string') return undefined
   return bytes.subarray(at + token.headBytes, at + token.headBytes + token.length)

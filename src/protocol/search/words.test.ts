@@ -1,10 +1,20 @@
 import { expect, test } from 'vitest'
 import { encodeBody } from '../content/content.ts'
-import { indexKeys, SearchQuery, searchedText } from './words.ts'
+import { indexKeys, messageKeys, SearchQuery, searchedText } from './words.ts'
 
 test.each([
   ['lunch FRIDAY', 'Friday: lunch?', true],
-  ['lunch', 'lunchbox', false],
+  ['mockup', 'the mockups', true],
+  ['lunch', 'lunchbox', true],
+  ['box', 'lunchbox', false],
+  ['lu', 'lunch', false],
+  ['ışık', 'Işık', true],
+  ['istanbul', 'İSTANBUL', true],
+  ['lodz', 'Łódź', true],
+  ['oeuvre', 'Œuvres', true],
+  ['οδος', 'ΟΔΌΣ', true],
+  ['שלום', 'שָׁלוֹם', true],
+  ['احمد', 'أَحْـمَد', true],
   ['lunch monday', 'lunch on Friday', false],
   ['cafe strasse', 'Café, Straße', true],
   ['abc', 'ＡＢＣ', true],
@@ -42,10 +52,24 @@ test('a text that expands costs the work for its expansion', () => {
   expect([query.takeWork(), query.takeWork()]).toEqual([1_800, 0])
 })
 
-test('the keys are those that archives of 1.0.0 have', () => {
+test('the keys include those that archives of 1.0.0 have', () => {
   const stored = [
     -2104822050, 77316350, -44045149, 457667603, -2037627246, -1231942630, 1523831527, -1491496553,
     -1255607808, 365892252, -1553888868, -1582536972
   ]
-  expect(new Set(indexKeys('Tiếng Привет 上海𠀀 ﾊﾟ 한국 हिन्दी'))).toEqual(new Set(stored))
+  expect(indexKeys('Tiếng Привет 上海𠀀 ﾊﾟ 한국 हिन्दी')).toEqual(expect.arrayContaining(stored))
+})
+
+test.each([
+  ['report 2026', {}, true],
+  ['salesreport2026.pdf', {}, true],
+  ['', { hasFiles: true, from: 'ann' }, true],
+  ['report', { from: 'bob' }, false]
+])('a file by %j and %j: %s', (words, filters, isMatch) => {
+  const files = [{ id: 'a'.repeat(32), name: 'SalesReport2026.pdf', type: 'a/b', sizeBytes: 1 }]
+  const message = { ...encodeBody({ text: '', files }, 'body'), from: 'ann' }
+  const query = new SearchQuery(words, filters)
+  expect(query.finds(message)).toBe(isMatch)
+  expect(query.keys().every(key => messageKeys(message).includes(key))).toBe(isMatch)
+  expect(query.finds({ ...message, body: message.body.subarray(0, 30) })).toBe(false)
 })

@@ -103,6 +103,14 @@ export interface MentionPage {
 export interface SearchRange {
   /** Default: all conversations of the user. */
   readonly in?: ConversationId | undefined
+  /** Only the messages of this uid. With it or with `hasFiles`, the words may be empty. */
+  readonly from?: string | undefined
+  /** Only messages with files. */
+  readonly hasFiles?: boolean | undefined
+  /** Only messages from this time on, in ms since 1970. */
+  readonly sinceMs?: number | undefined
+  /** Only messages before this time. */
+  readonly beforeMs?: number | undefined
   /** 1 to 100; default 20. */
   readonly limit?: number | undefined
   /** `next` of the previous page. */

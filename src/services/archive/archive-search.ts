@@ -3,6 +3,7 @@ import type { Snapshot } from './archive.ts'
 import { checkRanges, lastArchived, newestRows } from './archive-history.ts'
 import type { Sql } from './database.ts'
 import { gapsIn } from './gaps.ts'
+import { isIndexOutdated } from './reindex.ts'
 
 interface CandidateRow {
   readonly conversation: string
@@ -29,7 +30,9 @@ export async function searchArchive(
   const ranges = isOwn
     ? query.ranges
     : archived.map(range => ({ ...range, to: Math.min(range.to, range.first - 1) }))
-  const found = await findCandidates(sql, { ...query, ranges })
+  const isOutdated = !owner.isMigrated || (await isIndexOutdated(sql))
+  const wholeKeys = isOutdated ? query.wholeKeys : []
+  const found = await findCandidates(sql, { ...query, wholeKeys, ranges })
   const rows = found.length === 0 ? [] : await readCandidates(sql, found)
   const candidates = found.slice(0, rows.at(-1)?.n ?? 0).map(row => ({
     session: row.conversation,
@@ -42,18 +45,19 @@ export async function searchArchive(
     candidates[n - 1]![target === 0 ? 'messages' : 'amendments'].push(encoded)
   }
   const isComplete = candidates.length === found.length && found.length < query.limit
-  return { archivedTo, candidates, isComplete, hasGaps }
+  return { archivedTo, candidates, isComplete, isOutdated, hasGaps }
 }
 
 /** Only readable messages count: the position of a page would reveal that another one matches. */
 function findCandidates(sql: Sql, query: CandidateQuery): Promise<CandidateRow[]> {
-  const { uid, keys, ranges, after, limit } = query
-  const follows = `AND (sent_at < $8 OR sent_at = $8 AND
-    (conversation COLLATE "C" > $9 OR conversation = $9 AND msgid < $10))`
+  const { uid, keys, wholeKeys, ranges, after, limit } = query
+  const follows = `AND (sent_at < $9 OR sent_at = $9 AND
+    (conversation COLLATE "C" > $10 OR conversation = $10 AND msgid < $11))`
   return sql<CandidateRow>(
     `WITH hits AS (
        SELECT conversation, msgid, target, sent_at FROM messages
-       WHERE conversation = ANY ($1) AND word_keys @> $5::integer[] AND (NOT withheld OR sender = $6)
+       WHERE conversation = ANY ($1) AND (NOT withheld OR sender = $6)
+         AND (word_keys @> $5::integer[] OR word_keys @> $8::integer[])
      ), versions AS (
        SELECT conversation, msgid, sent_at, msgid AS version FROM hits WHERE target = 0
        UNION ALL
@@ -71,6 +75,7 @@ function findCandidates(sql: Sql, query: CandidateQuery): Promise<CandidateRow[]
       keys,
       uid,
       limit,
+      wholeKeys.length > 0 ? wholeKeys : null,
       ...(after ? [new Date(after.atMs), after.session, after.msgid] : [])
     ]
   )

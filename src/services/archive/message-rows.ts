@@ -3,7 +3,7 @@ import { readableText } from '../../protocol/content/content.ts'
 import { decodeMessage, encodeMessage, isRecalled } from '../../protocol/content/stored-message.ts'
 import type { Message } from '../../protocol/packets/layouts.ts'
 import { isContent, messageKinds } from '../../protocol/packets/message-header.ts'
-import { indexKeys, searchedText } from '../../protocol/search/words.ts'
+import { messageKeys } from '../../protocol/search/words.ts'
 import type { SessionRange } from '../../roles/router/leader/retention/archive.ts'
 import type { Sql } from './database.ts'
 import { givenRanges, rangeArrays } from './gaps.ts'
@@ -148,9 +148,10 @@ export function reclaimSome(
   return moveSome(sql, statements, ranges, formerOwner)
 }
 
-function keysColumn(message: Message): string | null {
+/** The value of `word_keys`, as the text of an array. */
+export function keysColumn(message: Message): string | null {
   const hasText = isContent(message) || message.header!.kind === messageKinds.edit
-  const keys = hasText ? indexKeys(searchedText(message)) : []
+  const keys = hasText ? messageKeys(message) : []
   return keys.length === 0 ? null : `{${keys.join()}}`
 }
 

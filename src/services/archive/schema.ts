@@ -70,7 +70,13 @@ const migrations: readonly (readonly string[])[] = [
       root bigint NOT NULL,
       msgid bigint NOT NULL,
       PRIMARY KEY (conversation, root, msgid)
-    )`
+    )`,
+    `CREATE TABLE IF NOT EXISTS reindex (
+      one boolean PRIMARY KEY CHECK (one),
+      conversation text NOT NULL,
+      msgid bigint NOT NULL
+    )`,
+    "INSERT INTO reindex SELECT true, '', 0 FROM cluster ON CONFLICT DO NOTHING"
   ]
 ]
 
@@ -83,7 +89,8 @@ const tables = [
   'gaps',
   'disappearances',
   'replies',
-  'abandoned_messages'
+  'abandoned_messages',
+  'reindex'
 ]
 
 /** Throws ARCHIVE_UNSUITABLE unless the server can store every message durably. */

@@ -8,6 +8,7 @@ import { indexBackfill } from '../records/index-backfill.ts'
 import { Records, taskRetryMs } from '../records/records.ts'
 import { Directory } from './directory.ts'
 import { checkedHandle, handlesFor } from './names.ts'
+import { PeopleIndex, termsOf } from './people-index.ts'
 import { checkedPicture } from './pictures.ts'
 
 const tenants = [{ id: 'acme', prefix: 'acme-', first: 1_000, count: 24 }]
@@ -233,6 +234,36 @@ it('other tenants see a handle with its tenant, or nothing if they are isolated'
   expect((await directory.resolve('ann', 'acme-2')).uid).toBe('acme-1')
 })
 
+it.each([
+  ['Søren Holm', ['soren', 'SØREN'], ['søren holm', '* søren holm x']],
+  ['Đức', ['duc'], ['đuc', '* đuc x']],
+  ['陈美玲', ['chen', 'meiling', 'chen mei', 'chenmeiling', '美玲'], ['* 陈 美 玲 x']],
+  ['曾伟', ['zeng'], ['* 曾 伟 x']],
+  ['Иван', ['ivan', 'иван'], ['* иван x']]
+])('%s is found by %j, also from an index of 1.0.0', async (name, queries, formerTerms) => {
+  const { store, directory, runTasks } = setUp()
+  const profile = { name, handle: 'x' }
+  const check = async () => {
+    for (const query of queries)
+      expect((await directory.search('', query)).profiles, query).toMatchObject([profile])
+    expect((await directory.list('')).profiles).toHaveLength(1)
+  }
+  store.level = 2
+  await directory.update('u1', profile)
+  await check()
+  await new PeopleIndex(store.records).write(
+    '',
+    'u1',
+    new Set([...termsOf(profile), ...formerTerms]),
+    formerTerms
+  )
+  expect((await directory.list('')).profiles).toHaveLength(1)
+  store.level = 3
+  await indexBackfill(store.records, directory.reindex)()
+  await runTasks()
+  await check()
+})
+
 describe('while a set is down', () => {
   it('the people of the others are found, also those from before level 3', async () => {
     const { store, directory, runTasks } = setUp()
@@ -240,7 +271,7 @@ describe('while a set is down', () => {
       store.level = i < 60 ? 2 : 3
       await directory.ensure({ uid: `${i < 30 ? 'down' : 'up'}${i}`, name: `Ann ${100 + i}` })
     }
-    await indexBackfill(store.records)()
+    await indexBackfill(store.records, directory.reindex)()
     await runTasks()
     for (const down of [/^down/, /^down|#/]) {
       store.isDown = owner => down.test(owner)

@@ -18,7 +18,7 @@ import {
   nameFrom,
   normalHandle
 } from './names.ts'
-import { listTermOf, matches } from './people-index.ts'
+import { listTermOf, matches, spellingsOf } from './people-index.ts'
 import { checkedPicture, type Picture } from './pictures.ts'
 import { isFindable, ProfileStore, storedPicture } from './profile-store.ts'
 
@@ -81,6 +81,9 @@ export class Directory {
     })
   }
 
+  /** See `ProfileStore.reindex`. */
+  readonly reindex = (uid: string, term: string) => this.#store.reindex(uid, term)
+
   /** The prefix of the tenant of a user; empty without a tenant. Throws NO_TABLE. */
   prefixOf(uid: string): string {
     return tenantOf(uid, this.#tenants())?.prefix ?? ''
@@ -138,7 +141,7 @@ export class Directory {
     } while (isPartial && uids.length > 0 && found.length < searchResults)
     const isExact = ({ handle }: Profile): number => Number(handle === normalHandle(text.trim()))
     const profiles = found
-      .filter(({ name, handle }) => [name, handle].some(one => matches(query, nameWords(one))))
+      .filter(profile => spellingsOf(profile).some(words => matches(query, words)))
       .sort((a, b) => isExact(b) - isExact(a))
     return { profiles: profiles.slice(0, searchResults), isPartial }
   }
@@ -152,7 +155,9 @@ export class Directory {
     const { entries, next, isPartial } = await this.#store.index.list(prefix, after, listedPerPage)
     const { found, hasGaps } = await readAvailable(entries, async ({ uid, term }) => {
       const profile = await this.#listed(uid)
-      return profile && listTermOf(profile) === term ? profile : undefined
+      // Version 1.0.0 folded fewer letters.
+      const present = listTermOf({ name: term, handle: '' })
+      return profile && listTermOf(profile) === present ? profile : undefined
     })
     return { profiles: found, isPartial: isPartial || hasGaps, ...(next !== undefined && { next }) }
   }

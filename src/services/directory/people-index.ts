@@ -1,3 +1,4 @@
+import anyAscii from 'any-ascii'
 import type { RecordChange } from '../../protocol/packets/record-kinds.ts'
 import {
   directoryRecords,
@@ -22,11 +23,30 @@ const listMark = '*'
  */
 export function termsOf({ name, handle }: { name: string; handle: string }): string[] {
   if (handle === '') return []
-  const terms = [name, handle].flatMap(text => {
-    const words = nameWords(text).slice(0, wordsMax)
+  const terms = spellingsOf({ name, handle }).flatMap(all => {
+    const words = all.slice(0, wordsMax)
     return words.map((_, i) => termOf([...words.slice(i), ...words.slice(0, i)]))
   })
-  return [...new Set(terms), listTermOf({ name, handle })]
+  return [...[...new Set(terms)].slice(0, 2 * wordsMax), listTermOf({ name, handle })]
+}
+
+/** Chinese family names that differ from the usual reading of their character. */
+const familyNames = new Map(
+  '曾zeng 单shan 單shan 解xie 仇qiu 区ou 區ou 朴piao 查zha 乐yue 樂yue 沈shen 翟zhai 覃qin 缪miao'
+    .split(' ')
+    .map(entry => [entry[0]!, entry.slice(1)])
+)
+
+/** The words of the name, of the handle, and of the name in Latin letters. */
+export function spellingsOf({ name, handle }: { name: string; handle: string }): string[][] {
+  const words = nameWords(name)
+  const latin = words
+    .map((word, i) => (i === 0 && familyNames.get(word)) || nameWords(anyAscii(word)).join(''))
+    .filter(word => word !== '')
+  const spellings = [words, nameWords(handle), latin]
+  if (latin.length < 2 || !/^[\p{sc=Han}\p{sc=Hangul}]/u.test(name)) return spellings
+  // Each syllable is a word, but people type `chen meiling` and `chenmeiling`.
+  return [...spellings, [latin[0]!, latin.slice(1).join('')], [latin.join('')]]
 }
 
 /** The list of all people is sorted by this term. */

@@ -7,6 +7,7 @@ import { recordGaps } from '../archive/gaps.ts'
 import { type Decoded, decoded, putRows, reclaimSome, rowOf } from '../archive/message-rows.ts'
 import type { Identity } from '../archive/owner.ts'
 import { advancePositions } from '../archive/positions.ts'
+import { Reindexer } from '../archive/reindex.ts'
 import { schemaVersion } from '../archive/schema.ts'
 import { storeMessages } from '../archive/store-messages.ts'
 import type { Sink } from './sink.ts'
@@ -15,10 +16,13 @@ import type { Sink } from './sink.ts'
 export class ArchiveSink implements Sink {
   readonly #archive: Archive
   readonly #schema: string
+  readonly #reindexer: Reindexer
 
-  constructor(config: SinkConfig, cluster: () => Identity | undefined) {
+  /** @param mayReindex see `Reindexer`. */
+  constructor(config: SinkConfig, cluster: () => Identity | undefined, mayReindex = () => true) {
     this.#archive = new Archive(config, cluster)
     this.#schema = config.schema
+    this.#reindexer = new Reindexer(this.#archive, mayReindex)
   }
 
   async deliver(
@@ -36,6 +40,7 @@ export class ArchiveSink implements Sink {
       if (archivedFrom !== undefined) archived.push({ session, from: archivedFrom, to: msgid })
     }
     await this.#archive.write(async sql => {
+      await this.#reindexer.check(sql)
       await advancePositions(sql, progress, events)
       await storeMessages(sql, messages)
       while (!(await reclaimSome(sql, archived, this.#archive.cluster.clusterId)));
@@ -54,6 +59,7 @@ export class ArchiveSink implements Sink {
       )
       await putRows(sql, [rowOf('', breakAt(1, 0, Date.now()))], true)
       await sql('ROLLBACK TO test')
+      await this.#reindexer.check(sql)
     })
   }
 
@@ -63,6 +69,7 @@ export class ArchiveSink implements Sink {
   }
 
   close(): Promise<void> {
+    this.#reindexer.stop()
     return this.#archive.close()
   }
 }

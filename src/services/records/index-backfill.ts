@@ -21,8 +21,12 @@ const pagesPerRun = 16
 /**
  * Copies the entries of indexes from before feature level 3 to their users, once in the life of a
  * cluster. Returns the function that creates the task.
+ * @param reindex gets each entry of a person that is not ASCII: its terms may differ now.
  */
-export function indexBackfill(records: Records): () => Promise<unknown> {
+export function indexBackfill(
+  records: Records,
+  reindex: (uid: string, term: string) => Promise<void>
+): () => Promise<unknown> {
   const progress = records.collection(indexRecords.backfill)
   const copiers = new Map([
     copier(records, directoryRecords.person, key => splitPersonKey(key).uid),
@@ -32,8 +36,13 @@ export function indexBackfill(records: Records): () => Promise<unknown> {
     copier(records, accountRecords.knownName, (_, uid) => uid),
     copier(records, pushRecords.holder, (_, { uid }) => uid)
   ])
-  const copy = (record: StoredRecord) =>
-    copiers.get(parseRecordKey(record.key).collection)?.(record)
+  const copy = (record: StoredRecord) => {
+    const { collection, key } = parseRecordKey(record.key)
+    const { term, uid } = splitPersonKey(key)
+    const isOutdated =
+      collection === directoryRecords.person.name && /[^ -~]/.test(term) && isUid(uid)
+    return isOutdated ? reindex(uid, term) : copiers.get(collection)?.(record)
+  }
   records.onDue(progress, async ({ value, version }) => {
     const { sets } = records
     if (sets === undefined) throw new RingsetError('FEATURE_DISABLED')

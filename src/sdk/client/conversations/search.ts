@@ -10,8 +10,13 @@ export type ReadResults = (request: PayloadOf<'SEARCH'>) => Promise<PayloadOf<'S
 /** Without an archive, each request examines about 5,000 messages. */
 const requestsMax = 20
 
+const time = rules.integer(0, 1e14 - 1)
 const rangeFields = rules.fields({
   in: (value: unknown) => value,
+  from: rules.optional(rules.uid),
+  hasFiles: rules.optional(rules.flag),
+  sinceMs: rules.optional(time, 0),
+  beforeMs: rules.optional(time),
   limit: rules.optional(rules.integer(1, searchLimits.results), 20),
   after: rules.optional(rules.text(440), '')
 })
@@ -23,23 +28,31 @@ export async function searchMessages(
   words: string,
   range: SearchRange
 ): Promise<SearchPage> {
-  rules.text(searchLimits.queryBytes)(words, 'search.words')
+  if (words !== '') rules.text(searchLimits.queryBytes)(words, 'search.words')
   const checked = rangeFields(range, 'search.range')
   const session = checked.in === undefined ? '' : sessionOf(uid, checked.in, 'search.range.in')
   const messages: Message[] = []
-  let { after } = checked
+  const { from, hasFiles, sinceMs, beforeMs } = checked
+  // A position is a time, a msgid and a session. No session sorts after `~`.
+  let after = checked.after || (beforeMs === undefined ? '' : `${beforeMs}/0/~`)
   let partial = false
   for (let count = 0; count < requestsMax && messages.length < checked.limit; count++) {
     const answer = await read({
       uid,
       words,
       session,
+      from,
+      hasFiles,
       limit: checked.limit - messages.length,
       after
     })
-    messages.push(...answer.results.map(one => new ReceivedMessage(one.session, one.message)))
+    for (const { session, message } of answer.results) {
+      // Servers of version 1.0.0 ignore the filters.
+      const passes = (!from || message.from === from) && (!hasFiles || message.header?.files)
+      if (passes && message.atMs >= sinceMs) messages.push(new ReceivedMessage(session, message))
+    }
     partial ||= answer.isPartial
-    after = answer.next
+    after = Number.parseInt(answer.next, 10) < sinceMs ? '' : answer.next
     if (after === '') break
   }
   return { messages, next: after || undefined, partial }

@@ -264,8 +264,12 @@ export const messageMethods = {
   searchMessages: {
     names: request => (hasPlace(request) ? namesAt(request.uid, request) : [request.uid]),
     async run(request, call) {
-      const { uid, words, limit = 20, pageToken } = request
+      const { uid, words = '', limit = 20, pageToken, from, hasFiles, sinceMs, beforeMs } = request
       const range = {
+        from,
+        hasFiles,
+        sinceMs,
+        beforeMs,
         in: hasPlace(request) ? sessionAt(uid, request) : undefined,
         limit: inRange('limit', limit, 1, searchLimits.results),
         after: positionOf(call, pageToken) || undefined

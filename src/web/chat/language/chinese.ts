@@ -309,7 +309,15 @@ export const chinese: Texts = {
   search: {
     title: '搜索消息',
     label: '要搜索的词',
-    placeholder: '关键词',
+    placeholder: '关键词或文件名',
+    sender: '发送者',
+    anyone: '任何人',
+    conversation: '会话',
+    everywhere: '所有会话',
+    since: '开始日期',
+    until: '结束日期',
+    onlyFiles: '仅文件',
+    files: '文件',
     found: n => (n === 0 ? '没有找到消息。' : `${number(n)} 条消息`),
     partial: '暂时无法搜索更早的消息。',
     older: '搜索更早的消息'

@@ -329,7 +329,15 @@ export const english = {
   search: {
     title: 'Search messages',
     label: 'Words to find',
-    placeholder: 'Whole words',
+    placeholder: 'Words or file names',
+    sender: 'From',
+    anyone: 'Anyone',
+    conversation: 'In',
+    everywhere: 'All conversations',
+    since: 'First day',
+    until: 'Last day',
+    onlyFiles: 'Only files',
+    files: 'Files',
     found: (n: number) => (n === 0 ? 'No messages found.' : count(n, 'message')),
     partial: 'Older messages cannot be searched at the moment.',
     older: 'Search older messages'

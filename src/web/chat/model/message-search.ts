@@ -1,5 +1,6 @@
 import { signal } from '@preact/signals'
-import type { BasicClient, Message } from 'ringset/client'
+import type { BasicClient, Message, SearchRange } from 'ringset/client'
+import { folded } from '../text/completion.ts'
 import { explanation } from './explanation.ts'
 
 interface SearchState {
@@ -9,6 +10,8 @@ interface SearchState {
   /** Where older results begin; undefined if there are none. */
   readonly next?: string | undefined
   readonly isPartial?: boolean
+  /** Nothing is searched without words, a sender or the filter for files. */
+  readonly isEmpty?: boolean
   readonly isLoading?: boolean
   readonly failure?: string
 }
@@ -21,14 +24,17 @@ const excerptLength = 160
 export class MessageSearch {
   readonly state = signal<SearchState>({ words: '', messages: [] })
   readonly #client: Pick<BasicClient, 'search'>
+  #filters: SearchRange = {}
 
   constructor(client: Pick<BasicClient, 'search'>) {
     this.#client = client
   }
 
-  async find(words: string): Promise<void> {
-    this.state.value = { words: words.trim(), messages: [] }
-    if (words.trim() !== '') await this.loadMore()
+  async find(words: string, filters: SearchRange = {}): Promise<void> {
+    const isEmpty = words.trim() === '' && !filters.from && !filters.hasFiles
+    this.#filters = filters
+    this.state.value = { words: words.trim(), messages: [], isEmpty }
+    if (!isEmpty) await this.loadMore()
   }
 
   async loadMore(): Promise<void> {
@@ -36,7 +42,7 @@ export class MessageSearch {
     const before = { words, messages, next, isPartial }
     const loading = { ...before, isLoading: true }
     this.state.value = loading
-    const result = await this.#client.search(words, { after: next }).then(
+    const result = await this.#client.search(words, { ...this.#filters, after: next }).then(
       page => ({
         words,
         messages: [...messages, ...page.messages],
@@ -52,7 +58,17 @@ export class MessageSearch {
 
 /** The part of a text around the searched words. The parts at odd positions are these words. */
 export function excerptOf(text: string, words: string): string[] {
-  const terms = words.match(/[\p{L}\p{N}\p{M}]+/gu) ?? []
+  const wordsOf = (some: string): string[] => some.match(/[\p{L}\p{N}\p{M}]+/gu) ?? []
+  const typed = wordsOf(words)
+  const withAccents = wordsOf(text).filter(
+    word =>
+      folded(word) !== word.toLowerCase() && typed.some(one => folded(word).startsWith(folded(one)))
+  )
+  // The last one matches nothing.
+  const terms = [
+    ...new Set([...withAccents, ...typed, ...typed.map(folded).flatMap(wordsOf)]),
+    '(?!)'
+  ]
   const pattern = new RegExp(`(${terms.join('|')})`, 'iu')
   const start = Math.max(text.search(pattern) - leadLength, 0)
   const shown = text.slice(start, start + excerptLength).replace(/^\p{Cs}|\p{Cs}$/gu, '')

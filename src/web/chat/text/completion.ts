@@ -40,9 +40,11 @@ export function namesIn(text = ''): string[] {
   return [...new Set(names)].filter(name => name !== '' && name !== '@')
 }
 
-function folded(name: string): string {
+/** Without case and accents. */
+export function folded(name: string): string {
   return name
     .normalize('NFKD')
     .replace(/[\u0300-\u036f]/g, '')
     .toLowerCase()
+    .replace(/[ıłøđðħ]/g, letter => 'iloddh'['ıłøđðħ'.indexOf(letter)]!)
 }

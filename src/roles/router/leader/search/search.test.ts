@@ -30,7 +30,7 @@ test('finds the messages of all conversations, the newest first, in pages of any
   for (let i = 0; i < 4; i++) {
     world.send(ann, `plan g${i}`)
     send(world, cid, bob, `plan c${i}`)
-    send(world, bob, ann, i === 2 ? 'planet' : `plan a${i}`)
+    send(world, bob, ann, i === 2 ? 'airplane' : `plan a${i}`)
     send(world, ann, cid, 'plan of others')
   }
   const expected = 'a3 c3 g3 c2 g2 a1 c1 g1 a0 c0 g0'.split(' ').map(name => `plan ${name}`)

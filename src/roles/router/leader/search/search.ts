@@ -6,7 +6,7 @@ import {
   messageBytes,
   messageKinds
 } from '../../../../protocol/packets/message-header.ts'
-import { SearchQuery, searchedText } from '../../../../protocol/search/words.ts'
+import { SearchQuery } from '../../../../protocol/search/words.ts'
 import { namesOfSession, parseSession } from '../../../../protocol/session.ts'
 import { unlessWithheld } from '../../state/conversations/message-view.ts'
 import type { RouterParts } from '../admission.ts'
@@ -34,8 +34,8 @@ const textCostShare = 1 / 8
 const pageWorkBytes = 192 * 1024
 
 /** Throws BAD_SEARCH, BAD_SESSION and FORBIDDEN. */
-export function checkSearch({ uid, words, session, after }: Request): void {
-  new SearchQuery(words)
+export function checkSearch({ uid, words, session, after, ...filters }: Request): void {
+  new SearchQuery(words, filters)
   parsePlace(after)
   const parts = session === '' ? undefined : parseSession(session)
   if (parts?.type === 'p2p' && !parts.members.includes(uid)) throw new RingsetError('FORBIDDEN')
@@ -54,8 +54,8 @@ class Results {
   #sizeBytes = 0
   #workBytes = 0
 
-  constructor({ words, limit }: Request, limitBytes: number) {
-    this.query = new SearchQuery(words)
+  constructor({ words, limit, ...filters }: Request, limitBytes: number) {
+    this.query = new SearchQuery(words, filters)
     this.#limit = Math.max(limit, 1)
     this.#limitBytes = limitBytes
   }
@@ -75,8 +75,7 @@ class Results {
   }
 
   examine({ row, view }: SearchedSession, message: Message): void {
-    const text = isContent(message) ? searchedText(message) : ''
-    const matches = this.query.matches(text)
+    const matches = isContent(message) && this.query.finds(message)
     this.#workBytes +=
       readCostBytes + (this.query.takeWork() + view.takeWorkBytes()) * textCostShare
     if (!matches) return
@@ -115,16 +114,17 @@ export function* search(
   const results = new Results(request, limitBytes)
   const after = parsePlace(request.after)
   const found = archive && (yield* askArchive(archive, request, sessions, results))
+  const needsArchive = sessions.some(one => one.needsArchive)
   if (
     found !== undefined &&
+    (needsArchive || !found.isOutdated) &&
     countUnarchived(sessions, found) <= unarchivedMax &&
     !isRewound(parts, sessions, found)
   ) {
     const next = yield* verify(sessions, after, found, results)
-    return results.answer(sessions, next, results.isPartial || found.hasGaps)
+    return results.answer(sessions, next, results.isPartial || found.hasGaps || found.isOutdated)
   }
-  const isPartial = sessions.some(({ needsArchive }) => needsArchive)
-  return results.answer(sessions, yield* scan(sessions, after, results), isPartial)
+  return results.answer(sessions, yield* scan(sessions, after, results), needsArchive)
 }
 
 /** Undefined if the archive has failed. */
@@ -141,10 +141,13 @@ function* askArchive(
   let found: Candidates | undefined
   results.queries++
   yield resume =>
-    archive.search({ uid, keys: results.query.keys(), ranges, ...page }, answer => {
-      found = answer
-      resume()
-    })
+    archive.search(
+      { uid, keys: results.query.keys(), wholeKeys: results.query.wholeKeys(), ranges, ...page },
+      answer => {
+        found = answer
+        resume()
+      }
+    )
   return found
 }
 
@@ -226,7 +229,7 @@ function* placeFor(
   const isReadable = source.ranges.some(({ from, to }) => from <= target && target <= to)
   const stored = isReadable ? source.read(target) : message
   if (stored !== undefined) return source.placeOf(stored)
-  const matches = results.query.matches(searchedText(message))
+  const matches = results.query.finds(message)
   const [shown] = matches ? yield* results.fetch(source, target) : []
   return shown === undefined ? source.placeOf(message) : { ...source.placeOf(shown), shown }
 }

@@ -7,6 +7,7 @@ import { lazyDialog } from '../lazy.tsx'
 import { type MenuEntries, type MenuItem, showMenu } from '../overlays/menu.tsx'
 import { confirmAction, showOverlay } from '../overlays/overlay.tsx'
 import { returnToList } from '../page-state.ts'
+import { SearchDialog } from '../shortcuts.tsx'
 
 const RetentionDialog = lazyDialog(
   async () => (await import('../overlays/retention-dialog.tsx')).RetentionDialog
@@ -39,6 +40,8 @@ function settingsOf(chat: Chat, { session, settings }: Target): MenuEntries {
     return update(change)
   }
   const texts = t.conversationMenu
+  const search = (hasFiles: boolean) => () =>
+    showOverlay(<SearchDialog chat={chat} words="" range={{ in: session, hasFiles }} />)
   const clear = () => chat.client.clear(session)
   return [
     {
@@ -61,6 +64,8 @@ function settingsOf(chat: Chat, { session, settings }: Target): MenuEntries {
       icon: icons.ArchiveIcon,
       run: () => (archived ? update({ archived: false }) : closeAndUpdate({ archived: true }))
     },
+    { label: t.search.title, icon: icons.SearchIcon, run: search(false) },
+    { label: t.search.files, icon: icons.AttachIcon, run: search(true) },
     {
       label: t.retention.title,
       icon: icons.ClockIcon,

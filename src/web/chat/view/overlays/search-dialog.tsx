@@ -1,28 +1,35 @@
-import { useLayoutEffect, useState } from 'preact/hooks'
-import type { Message } from 'ringset/client'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import type { Message, SearchRange } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { placeOfSession, titleOf } from '../../model/destination.ts'
+import { sizeText } from '../../model/files/size-text.ts'
 import { excerptOf, MessageSearch } from '../../model/message-search.ts'
 import { labelOf, nameOf } from '../../model/people/names.ts'
 import { agoText } from '../format.ts'
 import { goTo } from '../page-state.ts'
 import { Dialog, useOverlay } from './overlay.tsx'
+import { SearchFilters } from './search-filters.tsx'
 import './search-dialog.css'
 
 export interface SearchProps {
   readonly chat: Chat
   readonly words: string
+  /** The filters at the beginning. */
+  readonly range?: SearchRange
 }
 
 /** Finds words in all conversations. A result opens its conversation at that message. */
-export function SearchDialog({ chat, words }: SearchProps) {
+export function SearchDialog({ chat, words, range = {} }: SearchProps) {
   const [search] = useState(() => new MessageSearch(chat.client))
+  const [filters, setFilters] = useState(range)
+  const field = useRef<HTMLInputElement>(null)
+  const find = () => void search.find(field.current?.value ?? words, filters)
   // Before the first paint, so that it cannot replace a search of the user.
-  useLayoutEffect(() => void search.find(words), [])
+  useLayoutEffect(find, [filters])
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault()
-    void search.find(`${new FormData(event.currentTarget as HTMLFormElement).get('words')}`)
+    find()
   }
   const state = search.state.value
   const blocked = chat.contacts.blocked.value
@@ -34,6 +41,7 @@ export function SearchDialog({ chat, words }: SearchProps) {
     <Dialog title={t.search.title}>
       <form onSubmit={onSubmit}>
         <input
+          ref={field}
           type="search"
           name="words"
           dir="auto"
@@ -45,8 +53,13 @@ export function SearchDialog({ chat, words }: SearchProps) {
           autofocus
         />
       </form>
+      <SearchFilters
+        chat={chat}
+        filters={filters}
+        onChange={change => setFilters({ ...filters, ...change })}
+      />
       <p class="hint" role="status">
-        {state.isLoading ? t.common.searching : (state.failure ?? (state.words && summary))}
+        {state.isLoading ? t.common.searching : (state.failure ?? (!state.isEmpty && summary))}
         {state.isPartial && ` ${t.search.partial}`}
       </p>
       <ul class="search-results">
@@ -73,6 +86,8 @@ function Result({ chat, words, message }: SearchProps & { readonly message: Mess
   const { session, from, text, atMs, msgid } = message
   const place = placeOfSession(chat.uid, session)
   const listed = chat.conversations.of(session)
+  const marked = (all: string) =>
+    excerptOf(all, words).map((part, i) => (i % 2 ? <mark key={i}>{part}</mark> : part))
   const show = (): void => {
     close()
     chat.showMessage(place, msgid)
@@ -86,9 +101,14 @@ function Result({ chat, words, message }: SearchProps & { readonly message: Mess
         </b>
         <time>{agoText(atMs, Date.now())}</time>
         <span dir="auto">
-          <bdi>{from === chat.uid ? t.common.you : nameOf(from)}</bdi>:{' '}
-          {excerptOf(text, words).map((part, i) => (i % 2 ? <mark key={i}>{part}</mark> : part))}
+          <bdi>{from === chat.uid ? t.common.you : nameOf(from)}</bdi>: {marked(text)}
         </span>
+        {message.content.files?.map(({ id, name, sizeBytes }) => (
+          <span class="search-file" key={id}>
+            <bdi>{marked(name)}</bdi>
+            <small>{sizeText(sizeBytes)}</small>
+          </span>
+        ))}
       </button>
     </li>
   )

@@ -1,0 +1,96 @@
+import { useState } from 'preact/hooks'
+import type { SearchRange } from 'ringset/client'
+import { t } from '../../language/language.ts'
+import type { Chat } from '../../model/chat.ts'
+import { titleOf } from '../../model/destination.ts'
+import { labelOf, searchedNames } from '../../model/people/names.ts'
+import { bestMatches } from '../../text/completion.ts'
+import { usePeopleSearch } from '../use-people-search.ts'
+import './fields.css'
+
+interface FilterProps {
+  readonly chat: Chat
+  readonly filters: SearchRange
+  onChange(change: SearchRange): void
+}
+
+const suggestionsMax = 6
+
+/** The beginning of a day in the user's time zone, or of a later one. */
+function dayStartMs({ currentTarget }: { currentTarget: HTMLInputElement }, laterDays = 0) {
+  const day = new Date(`${currentTarget.value}T00:00`)
+  const atMs = day.setDate(day.getDate() + laterDays)
+  return atMs > 0 && day.getFullYear() < 5000 ? atMs : undefined
+}
+
+/** Limits a search to a sender, a conversation, some days, and files. */
+export function SearchFilters({ chat, filters, onChange }: FilterProps) {
+  const [typed, setTyped] = useState('')
+  const conversations = Object.values(chat.finder.folders.value).flat()
+  const wanted = filters.from ? '' : typed.trim()
+  const known = [chat.uid, ...conversations.flatMap(({ peer }) => peer || [])]
+  const found = usePeopleSearch(chat, wanted)
+  const suggested = wanted
+    ? [...new Set([...bestMatches(known, searchedNames, wanted), ...found])]
+    : []
+  return (
+    <div class="search-filters">
+      <label>
+        {t.search.sender}
+        <input
+          value={filters.from ? labelOf(filters.from) : typed}
+          placeholder={t.search.anyone}
+          autocomplete="off"
+          onInput={event => {
+            setTyped(event.currentTarget.value)
+            if (filters.from) onChange({ from: undefined })
+          }}
+          onKeyDown={({ key }) =>
+            key === 'Enter' && suggested[0] && onChange({ from: suggested[0] })
+          }
+        />
+      </label>
+      <label>
+        {t.search.conversation}
+        <select
+          value={`${filters.in ?? ''}`}
+          onChange={event => onChange({ in: event.currentTarget.value || undefined })}
+        >
+          <option value="">{t.search.everywhere}</option>
+          {conversations.map(one => (
+            <option key={one.session} value={one.session}>
+              {one.peer ? labelOf(one.peer) : titleOf(one)}
+            </option>
+          ))}
+        </select>
+      </label>
+      {suggested.length > 0 && (
+        <div>
+          {suggested.slice(0, suggestionsMax).map(from => (
+            <button type="button" class="chip" key={from} onClick={() => onChange({ from })}>
+              {labelOf(from)}
+            </button>
+          ))}
+        </div>
+      )}
+      <label>
+        {t.search.since}
+        <input type="date" onChange={event => onChange({ sinceMs: dayStartMs(event) })} />
+      </label>
+      <label>
+        {t.search.until}
+        <input type="date" onChange={event => onChange({ beforeMs: dayStartMs(event, 1) })} />
+      </label>
+      <div>
+        <button
+          type="button"
+          class="chip"
+          aria-pressed={!!filters.hasFiles}
+          onClick={() => onChange({ hasFiles: !filters.hasFiles })}
+        >
+          {t.search.onlyFiles}
+        </button>
+      </div>
+    </div>
+  )
+}
