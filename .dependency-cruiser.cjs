@@ -50,7 +50,9 @@ const layers = {
     'services/entry',
     'services/records'
   ],
+  'services/sms': ['base', 'protocol', 'net', 'config', 'services/records'],
   'services/api': [
+    'services/sms',
     'services/team',
     'services/records',
     'base',
@@ -122,6 +124,7 @@ const layers = {
     'services/pki',
     'services/accounts',
     'services/team',
+    'services/sms',
     'services/api',
     'services/audit',
     'services/archive',

@@ -1,9 +1,12 @@
 /** `npm run build`: builds the program, the SDK and the web pages into `dist/` (ADR 63). */
+
 import { execFile, spawnSync } from 'node:child_process'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { buildConsole, buildPage } from './build-page.ts'
 import { buildProgram } from './build-program.ts'
+import { reactNativeBundle } from './build-react-native.ts'
 import { updateDist } from './update-dist.ts'
 
 const root = join(import.meta.dirname, '../..')
@@ -36,7 +39,9 @@ await updateDist({
   mayBeRunning,
   build: async folder => {
     const parts = [
-      buildSdk(folder),
+      buildSdk(folder).then(async () =>
+        writeFile(join(folder, 'src/sdk/react-native.cjs'), await reactNativeBundle())
+      ),
       buildProgram(join(folder, 'bin')),
       buildPage(join(folder, 'page')),
       buildConsole(join(folder, 'console'))

@@ -14,7 +14,8 @@ const dist = join(root, 'dist')
 const entries = {
   backend: 'src/sdk/backend/backend',
   client: 'src/sdk/client/node/node',
-  browser: 'src/sdk/client/browser/browser'
+  browser: 'src/sdk/client/browser/browser',
+  native: 'src/sdk/client/react-native/react-native'
 }
 
 const importedTypes = /['"](\.{1,2}\/[^'"]+)\.ts['"]/g
@@ -51,7 +52,7 @@ async function bundle(folder: string): Promise<void> {
 function readme(): string {
   return readFileSync(join(root, 'docs/build/client.md'), 'utf8')
     .replaceAll(/\[([^\]]+)\]\((?!#|http)[^)]+\)/g, '$1')
-    .replaceAll(/'ringset(\/client)?'/g, "'ringset-sdk$1'")
+    .replaceAll(/'ringset(\/client|\/react-native)?'/g, "'ringset-sdk$1'")
 }
 
 function write(folder: string): void {
@@ -72,16 +73,22 @@ function write(folder: string): void {
         types: `./types/${entries.client}.d.ts`,
         browser: './browser.js',
         default: './client.js'
-      }
+      },
+      './react-native': { types: `./types/${entries.native}.d.ts`, default: './react-native.cjs' }
     }
   }
   writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest, undefined, 2))
   cpSync(join(root, 'LICENSE'), join(folder, 'LICENSE'))
+  cpSync(join(dist, 'src/sdk/react-native.cjs'), join(folder, 'react-native.cjs'))
+  cpSync(
+    join(root, 'node_modules/@kayahr/text-encoding/LICENSE.md'),
+    join(folder, 'LICENSE-text-encoding')
+  )
   for (const name of ['msgpackr', '@noble/hashes', 'ws', 'zod']) {
     cpSync(join(root, 'node_modules', name, 'LICENSE'), join(folder, `LICENSE-${basename(name)}`))
   }
   writeFileSync(join(folder, 'README.md'), readme())
-  const needed = [entries.backend, entries.client].flatMap(entry => [
+  const needed = [entries.backend, entries.client, entries.native].flatMap(entry => [
     ...declarations(join(dist, `${entry}.d.ts`))
   ])
   for (const path of needed) {

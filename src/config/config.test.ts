@@ -314,6 +314,8 @@ describe('each cross-field rule', () => {
       c.nodes[0]!.roles.push({ role: 'entry', id: 'e1', httpPort: 7030 })
     },
     'mail-complete': c => Object.assign(c, { mail: { url: 'smtp://localhost' } }),
+    'apns-complete': c => Object.assign(c, { push: { apns: { keyId: 'K' } } }),
+    'sms-complete': c => Object.assign(c, { sms: { url: 'http://localhost' } }),
     'demo-without-proxy': c =>
       Object.assign(c.entry!, { signIn: 'demo', trustedProxies: ['10.0.0.0/8'] }),
     'jwt-has-one-key': c => Object.assign(c.entry!, { signIn: 'jwt' }),

@@ -287,6 +287,7 @@ class RoleBuilder implements NodeRoles {
       })),
       notifications: settings.derive(() => ({
         ...config.push,
+        services: (['apns', 'fcm'] as const).filter(service => config.push[service].keyFile),
         senders: config.nodes
           .filter(({ roles }) => roles.some(({ role }) => role === 'entry'))
           .map(({ id }) => pushEndpoint(id))

@@ -57,6 +57,24 @@ describe('the client in Chromium', () => {
     expect(await page.evaluate(texts)).toEqual(['grüße 🙂', 'hello'])
   })
 
+  it('runs in a Web Worker, and shares its connection with a page', async () => {
+    const page = await pages.open(profile)
+    const script = `import { connect } from '${page.url()}client.js'
+      const client = await connect({ uid: 'ann', token: 'good', addresses: ['${gateway.address}'] })
+      client.on('message', ({ text }) => postMessage(text))
+      await client.send({ to: 'bob' }, 'of the worker')`
+    await page.evaluate(`
+      const code = new Blob([${JSON.stringify(script)}], { type: 'text/javascript' })
+      globalThis.worker = new Worker(URL.createObjectURL(code), { type: 'module' })
+      worker.onmessage = ({ data }) => { globalThis.last = data }; 0`)
+    await holds(page, `globalThis.last === 'of the worker'`)
+    await start(page)
+    await send(page, 'of the page')
+    await holds(page, `last === 'of the page'`)
+    await page.evaluate('worker.terminate()')
+    expect(await send(page, 'alone')).toBe(3)
+  })
+
   it('receives large messages compressed, in order with others', async () => {
     const page = await pages.open(profile)
     await page.evaluate(`

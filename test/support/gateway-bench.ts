@@ -2,22 +2,34 @@ import { afterEach, beforeEach } from 'vitest'
 import type { BasicClient, ClientSettings, TokenSource } from '../../src/sdk/client/api.ts'
 import { createClient } from '../../src/sdk/client/node/node.ts'
 import { FakeGateway } from './fake-gateway.ts'
+import { AppState, loadReactNative } from './react-native.ts'
 
 export interface GatewayClientOptions extends ClientSettings {
   readonly uid?: string
   readonly token?: TokenSource
 }
 
+/** The tests of the client's contract run on each of them. */
+export const platforms = ['Node', 'React Native'] as const
+
 /** A new gateway for each test of a suite, and clients that are closed after the test. */
 export class GatewayBench {
   gateway = new FakeGateway()
   #clients: BasicClient[] = []
+  #create = createClient
+  AbortController = AbortController
 
-  constructor() {
+  constructor(platform: (typeof platforms)[number] = 'Node') {
     beforeEach(async () => {
       this.gateway = new FakeGateway()
       this.#clients = []
-      await this.gateway.listen()
+      if (platform === 'Node') return void (await this.gateway.listen())
+      await this.gateway.listen('ws')
+      const { sdk, AbortController } = await loadReactNative()
+      const asInNode = { class: 'bot', startAt: 'oldest', keepUnsent: false, store: false } as const
+      this.AbortController = AbortController
+      this.#create = options =>
+        sdk.createClient({ ...asInNode, ...options, appState: new AppState() })
     })
     afterEach(async () => {
       await Promise.all(this.#clients.map(client => client.close()))
@@ -27,7 +39,7 @@ export class GatewayBench {
 
   make(options: GatewayClientOptions = {}): BasicClient {
     const addresses = [this.gateway.address]
-    const client = createClient({ uid: 'ann', token: 'good', addresses, ...options })
+    const client = this.#create({ uid: 'ann', token: 'good', addresses, ...options })
     this.#clients.push(client)
     return client
   }

@@ -27,6 +27,18 @@ const programs = {
     aptPackage: 'fish',
     macInstall: 'brew install fish'
   },
+  bearerbox: {
+    executables: ['bearerbox'],
+    folders: ['/usr/sbin'],
+    variable: 'RINGSET_BEARERBOX',
+    aptPackage: 'kannel'
+  },
+  smsbox: {
+    executables: ['smsbox'],
+    folders: ['/usr/sbin'],
+    variable: 'RINGSET_SMSBOX',
+    aptPackage: 'kannel'
+  },
   zsh: {
     executables: ['zsh'],
     variable: 'RINGSET_ZSH',

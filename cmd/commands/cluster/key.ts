@@ -1,6 +1,11 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
-import { type ApiKey, apiScopes, rolesScope } from '../../../src/protocol/table/api-keys.ts'
+import {
+  type ApiKey,
+  apiScopes,
+  rolesScope,
+  smsScope
+} from '../../../src/protocol/table/api-keys.ts'
 import {
   type KeyChange,
   KeyOperator
@@ -41,7 +46,7 @@ function scopes(text: string, before: readonly string[] = []): string[] {
   const known = Object.keys(apiScopes)
   const given =
     text === 'all'
-      ? known.filter(one => one !== rolesScope)
+      ? known.filter(one => one !== rolesScope && one !== smsScope)
       : text.split(',').map(one => one.trim())
   if (given.every(one => known.includes(one))) return [...before, ...given]
   throw new InvalidArgumentError(`The scopes are ${known.join(', ')}.`)

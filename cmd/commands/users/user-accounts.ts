@@ -16,6 +16,7 @@ interface LinkOptions extends ClusterOptions {
   readonly secondFactor?: boolean
   readonly hours?: number
   readonly email?: string
+  readonly phone?: string
 }
 
 const roles = ['administrator', 'viewer', 'none']
@@ -32,6 +33,7 @@ export function addAccountCommands(command: Command): void {
     .option('--name <text>', 'full name of the user')
     .addOption(new Option('--role <role>', 'role in the console').choices(roles))
     .option('--email <address>', 'also send the link to this address')
+    .option('--phone <number>', 'also send the link by SMS, as +4915112345678')
     .addOption(lifetime('linkMs'))
   withCluster(invite, 'ringset user invite ann --name "Ann Lee" --role administrator')
   invite.action((user: string, options: LinkOptions) => createLink('invite', user, options))
@@ -70,29 +72,33 @@ async function createLink(
   user: string,
   options: LinkOptions
 ): Promise<void> {
-  const { name, role, hours, email, secondFactor: secondFactors } = options
+  const { name, role, hours, email, phone, secondFactor: secondFactors } = options
   const request = { uid: user, email, ttlSeconds: hours && hours * 3_600 }
-  const { uid, code, expiresAtMs, page, mailed, mailError } = await withControl(
+  const { uid, code, expiresAtMs, page, mailed, mailError, texted, smsError } = await withControl(
     options,
     async control => ({
       page: await pageOf(control),
       ...(await (change === 'invite'
-        ? control.api.inviteAccount({ ...request, name, role })
+        ? control.api.inviteAccount({ ...request, phone, name, role })
         : control.api.resetAccount({ ...request, secondFactors })))
     })
   )
   const link = `${page}/#invitation=${code}`
   const expires = new Date(expiresAtMs).toISOString()
   const isUnsent = email !== undefined && !mailed
-  if (isUnsent) process.exitCode = exitCodes.refused
+  if (isUnsent || (phone && !texted)) process.exitCode = exitCodes.refused
   if (options.json) {
-    printJson({ uid, link, expires, mailed, mailError })
+    printJson({ uid, link, expires, mailed, mailError, texted, smsError })
     return
   }
   if (change !== 'invite') note(`${uid} is signed out, and the old password is deleted.`)
   if (options.secondFactor) note('The second factors are deleted too.')
   if (isUnsent) note(`The mail was not sent: ${plain(mailError ?? 'the nodes are too old')}`)
-  const delivery = mailed ? `This link was sent to ${email}` : `Send this link to ${uid}`
+  if (phone && !texted) note(`The SMS was not sent: ${plain(smsError ?? 'the nodes are too old')}`)
+  const delivery =
+    mailed || texted
+      ? `This link was sent to ${mailed ? email : phone}`
+      : `Send this link to ${uid}`
   note(`${delivery}. It works once, until ${expires}.`)
   print(link)
 }

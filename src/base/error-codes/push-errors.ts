@@ -21,6 +21,6 @@ export const pushErrors = {
     'not-done',
     false,
     'The cluster sends no push notifications of this kind.',
-    'An operator can set `push.enabled`. APNs and FCM also need a sink of events.'
+    'An operator can set `push.enabled`. APNs and FCM also need `push.apns` or `push.fcm`.'
   )
 } as const

@@ -21,6 +21,16 @@ export const entryRules: Readonly<Record<string, Rule>> = {
       report(['mail', 'url'], 'must begin with smtp:// or smtps://')
     } else if (entry.publicUrl === undefined) report(['mail'], 'needs `entry.publicUrl` for links')
   },
+  'apns-complete': ({ push: { apns } }, report) => {
+    const given = [apns.keyFile, apns.keyId, apns.teamId, apns.topic]
+    if (given.some(Boolean) && !given.every(Boolean))
+      report(['push', 'apns'], 'must have keyFile, keyId, teamId and topic')
+  },
+  'sms-complete': ({ sms: { url, urlFile, allowedPrefixes } }, report) => {
+    if ((url ?? urlFile) === undefined) return
+    if ((url && urlFile) || allowedPrefixes.length === 0)
+      report(['sms'], 'must have allowedPrefixes, and either url or urlFile')
+  },
   'demo-without-proxy': ({ entry }, report) => {
     if (entry.signIn !== 'demo' || entry.trustedProxies.length === 0) return
     const text = 'let others reach the entry points, where anyone could sign in as any user'

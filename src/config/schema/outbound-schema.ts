@@ -1,5 +1,15 @@
 import { z } from 'zod'
-import { file, line, listOf, networkText, yesOrNo } from './fields.ts'
+import {
+  count,
+  file,
+  line,
+  listOf,
+  networkText,
+  settable,
+  webAddress,
+  word,
+  yesOrNo
+} from './fields.ts'
 
 /** Requests to addresses that users supply. */
 export const outbound = z.strictObject({
@@ -35,4 +45,43 @@ export const mail = z.strictObject({
     about: 'Send without TLS. A server on loopback never needs STARTTLS.',
     tradeOff: 'An attacker who intercepts the mail can use its link to take over the account.'
   })
+})
+
+/** The HTTP gateway for text messages to phones. */
+export const sms = z.strictObject({
+  url: webAddress({
+    about: 'Address of the [SMS gateway](../operate/company-networks.md#sms).',
+    tradeOff: 'Use `urlFile` for an address with a password.'
+  }),
+  urlFile: file({
+    about: 'File on each node that contains the address, instead of `url`.',
+    tradeOff: 'Only the user of the node should be able to read it.'
+  }),
+  format: word(['kannel', 'json'], 'kannel', {
+    about: '`kannel`: its `sendsms` interface. `json`: a POST with `to`, `from` and `text`.',
+    tradeOff: 'Providers with another interface need Kannel or an adapter.'
+  }),
+  from: line(20, {
+    about: 'The number or name of the sender.',
+    tradeOff: 'Without it, the gateway chooses one.'
+  }),
+  allowedPrefixes: listOf(
+    z.string().regex(/^\+\d{0,15}$/, { error: 'must be + and digits, in quotes' }),
+    256,
+    {
+      about:
+        'The beginning of the numbers that may get messages, such as `"+49"`. At least one is required.',
+      tradeOff: '`"+"` allows all, including expensive ones.'
+    }
+  ),
+  partsPerDay: settable(
+    count(
+      { initial: 100, min: 0, max: 1_000_000 },
+      {
+        about:
+          'The budget of each API key, and that of all operators, for a day in UTC. A long text has several parts.',
+        tradeOff: 'It limits the cost of a stolen key.'
+      }
+    )
+  )
 })

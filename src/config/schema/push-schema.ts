@@ -1,7 +1,39 @@
 import { z } from 'zod'
-import { line, milliseconds, settable, yesOrNo } from './fields.ts'
+import { file, line, milliseconds, settable, webAddress, yesOrNo } from './fields.ts'
 
 const dayMs = 86_400_000
+
+const keepPrivate = 'Only the user of the node should be able to read it.'
+
+const apns = z.strictObject({
+  keyFile: file({
+    about:
+      'The `.p8` signing key for [APNs](../use/push.md#apns-and-fcm), on each node with an entry point.',
+    tradeOff: keepPrivate
+  }),
+  keyId: line(64, { about: 'The id of that key.', tradeOff: 'Change it together with the file.' }),
+  teamId: line(64, {
+    about: 'The id of your team at Apple.',
+    tradeOff: 'It must own the key and the app.'
+  }),
+  topic: line(200, { about: 'The bundle id of the app.', tradeOff: 'A cluster serves one app.' }),
+  url: webAddress({
+    about: 'Default: `https://api.push.apple.com`.',
+    tradeOff: 'Development builds need `https://api.sandbox.push.apple.com`.'
+  })
+})
+
+const fcm = z.strictObject({
+  keyFile: file({
+    about:
+      'The JSON key of a service account for [FCM](../use/push.md#apns-and-fcm), on each node with an entry point.',
+    tradeOff: keepPrivate
+  }),
+  url: webAddress({
+    about: 'Default: `https://fcm.googleapis.com`.',
+    tradeOff: 'It receives the access token of the account.'
+  })
+})
 
 /** Push notifications: see docs/use/push.md. */
 export const push = z.strictObject({
@@ -61,5 +93,7 @@ export const push = z.strictObject({
       'Without any, a placeholder is sent, and a service cannot warn you before it blocks you.'
   }).refine(value => value === undefined || /^(mailto:\S+@|https:\/\/)[\w.-]+\S*$/.test(value), {
     error: 'must be a mailto: or https: address'
-  })
+  }),
+  apns: apns.prefault({}),
+  fcm: fcm.prefault({})
 })

@@ -37,7 +37,7 @@ const claim = z.object({ address: z.string(), atMs: z.number() })
 /** Where the notifications of one signed-in device go: see docs/use/push.md. */
 const subscription = z.object({
   deviceId: z.string(),
-  /** `web`: Web Push or UnifiedPush. The others get events, which a gateway delivers. */
+  /** `web`: Web Push or UnifiedPush. */
   service: z.enum(['web', 'apns', 'fcm']),
   /** The endpoint, or the token of APNs or FCM. */
   address: z.string(),

@@ -29,6 +29,7 @@ export const apiScopes = {
   'accounts:write': 'invite and reset accounts, and so act as users without a role',
   'accounts:roles': 'give roles, and so control the cluster; not part of `all`',
   bots: 'create, change and delete bots, and so act as any bot',
+  'sms:send': 'send text messages to phones, which cost money; not part of `all`',
   'groups:read': 'see groups and their members',
   'groups:write': 'create, change and dissolve groups',
   'rooms:read': 'see rooms and their kept messages',
@@ -37,6 +38,8 @@ export const apiScopes = {
 
 /** It makes its holder an administrator, so an operator must name it. */
 export const rolesScope: keyof typeof apiScopes = 'accounts:roles'
+
+export const smsScope: keyof typeof apiScopes = 'sms:send'
 
 export const apiKeyLimits = { keys: 256, scopes: 64 } as const
 

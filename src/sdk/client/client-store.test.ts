@@ -2,7 +2,11 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { GatewayBench, type GatewayClientOptions } from '../../../test/support/gateway-bench.ts'
+import {
+  GatewayBench,
+  type GatewayClientOptions,
+  platforms
+} from '../../../test/support/gateway-bench.ts'
 import { until } from '../../../test/support/until.ts'
 import { silentLog } from '../../base/ports.ts'
 import { packet } from '../../protocol/packets/packet.ts'
@@ -12,8 +16,8 @@ import { type ClientStore, MemoryStore } from './store/store.ts'
 
 const session = p2pSession('ann', 'bob')
 
-describe('a client with a store', () => {
-  const bench = new GatewayBench()
+describe.each(platforms)('a client with a store in %s', platform => {
+  const bench = new GatewayBench(platform)
   const make = (options?: GatewayClientOptions): BasicClient => bench.make(options)
 
   it('starts at the newest messages once, also after interrupted starts', async () => {

@@ -1,5 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import { GatewayBench, type GatewayClientOptions } from '../../../test/support/gateway-bench.ts'
+import {
+  GatewayBench,
+  type GatewayClientOptions,
+  platforms
+} from '../../../test/support/gateway-bench.ts'
 import { startNetwork } from '../../../test/support/peer-network-harness.ts'
 import { until } from '../../../test/support/until.ts'
 import { silentLog } from '../../base/ports.ts'
@@ -10,8 +14,8 @@ import type { BasicClient, HistoryRange, Signal } from './api.ts'
 
 const session = p2pSession('ann', 'bob')
 
-describe('a client', () => {
-  const bench = new GatewayBench()
+describe.each(platforms)('a client in %s', platform => {
+  const bench = new GatewayBench(platform)
   const make = (options?: GatewayClientOptions): BasicClient => bench.make(options)
 
   it('sends, receives its own message, reads history, sends BYE', async () => {
@@ -190,7 +194,7 @@ describe('a client', () => {
     for (const name of ['first', 'second']) {
       client.on('message', ({ text }) => got.push(`${name}: ${text}`))
     }
-    const stop = new AbortController()
+    const stop = new bench.AbortController()
     client.on('message', ({ text }) => got.push(`third: ${text}`), { signal: stop.signal })
     await until('the message', () => got.length === 3)
     stop.abort()
@@ -226,7 +230,7 @@ describe('a client', () => {
 
   it('ends calls when their signal is aborted', async () => {
     const client = make()
-    const stop = new AbortController()
+    const stop = new bench.AbortController()
     const { signal } = stop
     const waiting = client.send({ to: 'bob' }, 'x', { signal })
     stop.abort(new Error('enough'))
@@ -239,7 +243,7 @@ describe('a client', () => {
     })
     expect(bench.gateway.timeline).toEqual([])
     const late = make()
-    const ended = new AbortController()
+    const ended = new bench.AbortController()
     const connecting = late.connect({ signal: ended.signal })
     ended.abort()
     await expect(connecting).rejects.toMatchObject({ code: 'CANCELLED' })

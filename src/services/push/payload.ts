@@ -1,9 +1,13 @@
+import { createHash } from 'node:crypto'
+import { decodeBody } from '../../protocol/content/content.ts'
 import { messageTypes } from '../../protocol/content/message-check.ts'
-import type { Notification } from '../../protocol/push/notification-kinds.ts'
+import { type Notification, notificationLimits } from '../../protocol/push/notification-kinds.ts'
 import type { PushPayload } from '../../protocol/push/payload.ts'
+import { isGroup, parseSession } from '../../protocol/session.ts'
 
 /** Created on demand: the first one of a process takes many milliseconds. */
 let graphemes: Intl.Segmenter | undefined
+const headingBytes = 256
 const ellipsis = '…'
 
 /**
@@ -33,6 +37,37 @@ export function payloadOf(
   }
   const whole = { ...bare, bodyType: content.type, body: content.body.toString('base64') }
   return jsonBytes(whole) <= limitBytes ? whole : bare
+}
+
+/** Equal for the notifications that replace each other. APNs allows 64 bytes. */
+export function collapseKeyOf({ uid, session }: PushPayload): string {
+  return createHash('sha256').update(`${uid} ${session}`).digest('base64url').slice(0, 22)
+}
+
+const defaultTexts = {
+  message: 'New message',
+  withdrawn: 'Message deleted',
+  test: 'Test notification'
+}
+
+/**
+ * A message for a service whose phones show it themselves. Its JSON fits the limit of APNs and FCM.
+ * @param wrap gets the texts to show, and the payload without them.
+ */
+export function fittedAlert<T>(
+  { text, bodyType, body, title, fromName, ...facts }: PushPayload,
+  wrap: (alert: { title: string; body: string }, facts: PushPayload) => T
+): T {
+  const content =
+    bodyType === messageTypes.structured
+      ? decodeBody({ type: bodyType, body: Buffer.from(body!, 'base64') }).content
+      : undefined
+  const shown = text || content?.text || content?.files?.[0]?.name || defaultTexts[facts.type]
+  const group = title ?? (isGroup(facts.session) ? parseSession(facts.session).routingKey : '')
+  const heading = cutText([fromName ?? facts.from, group].filter(Boolean).join(' · '), headingBytes)
+  const roomBytes =
+    notificationLimits.payloadBytes - jsonBytes(wrap({ title: heading, body: '' }, facts))
+  return wrap({ title: heading, body: cutText(shown, roomBytes) }, facts)
 }
 
 const jsonBytes = (value: unknown): number => Buffer.byteLength(JSON.stringify(value))

@@ -1,14 +1,13 @@
 import { RingsetError, reasonOf } from '../../base/errors.ts'
 import type { Clock, Log, Metrics } from '../../base/ports.ts'
 import { FailureLog } from '../../net/failure-log.ts'
-import { retryAfterMsOf } from '../../net/http-client.ts'
 import type { Notification, NotificationRef } from '../../protocol/push/notification-kinds.ts'
 import type { PushPayload } from '../../protocol/push/payload.ts'
 import type { Subscription } from '../../protocol/records/device-records.ts'
 import { payloadOf } from './payload.ts'
+import type { Delivery, PushClients } from './push-client.ts'
 import { type Outcome, SendQueue } from './send-queue.ts'
 import type { Subscriptions } from './subscriptions.ts'
-import { plainBytes, type WebPushClient } from './web-push-client.ts'
 
 /** A notification that has waited longer is read again: its message may have been recalled. */
 const freshMs = 1_000
@@ -16,7 +15,7 @@ const freshMs = 1_000
 const failuresToWarn = 3
 
 export interface SenderOptions {
-  readonly client: Pick<WebPushClient, 'send'>
+  readonly clients: PushClients
   readonly subscriptions: Pick<Subscriptions, 'remove'>
   /** NOTIFICATION_READ. */
   reread(ref: NotificationRef): Promise<Notification | undefined>
@@ -29,13 +28,11 @@ export interface SenderOptions {
   readonly metrics: Metrics
 }
 
-/** The result of a request to a push service. `detail`: a status, or why there is none. */
-export interface Delivery extends Outcome {
-  readonly result: 'sent' | 'ended' | 'failed'
-  readonly detail: string
-}
+/** The path of an endpoint is a secret, and so is a token. */
+const hostOf = ({ service, address }: Subscription): string =>
+  service === 'web' ? new URL(address).host : service
 
-/** Sends the notifications of the leaders by Web Push. */
+/** Sends the notifications of the leaders to the push services. */
 export class PushSender {
   readonly #options: SenderOptions
   readonly #queue: SendQueue<Notification>
@@ -57,14 +54,16 @@ export class PushSender {
   }
 
   add(notification: Notification): void {
-    const { address } = JSON.parse(notification.subscription) as Subscription
+    const subscription = JSON.parse(notification.subscription) as Subscription
+    const { service, address } = subscription
     // Back ends can write any record.
-    if (!URL.canParse(address)) return
-    this.#queue.add(new URL(address).host, `${address} ${notification.session}`, notification)
+    if (service === 'web' && !URL.canParse(address)) return
+    this.#queue.add(hostOf(subscription), `${address} ${notification.session}`, notification)
   }
 
   close(): void {
     this.#queue.close()
+    for (const client of Object.values(this.#options.clients)) client?.close?.()
   }
 
   /** One request, without the queue. Rejects only with the errors of the routers. */
@@ -76,9 +75,8 @@ export class PushSender {
     metrics.count(`push_${result}_total`)
     this.#failuresInARow = result === 'failed' ? this.#failuresInARow + 1 : 0
     metrics.gauge('push_failing', Number(this.#failuresInARow >= failuresToWarn))
-    // Only the host: the path of an endpoint is a secret.
     if (result === 'failed')
-      this.#failures.warn('host', { host: new URL(address).host, reason: detail })
+      this.#failures.warn('host', { host: hostOf(subscription), reason: detail })
     if (result === 'ended') await subscriptions.remove(payload.uid, one => one.address === address)
     return delivery
   }
@@ -91,23 +89,19 @@ export class PushSender {
       waitedMs > freshMs ? await reread({ uid, deviceId, session, msgid }) : queued
     if (notification === undefined) return { isHostFault: false }
     const subscription = JSON.parse(notification.subscription) as Subscription
-    if (subscription.service !== 'web') return { isHostFault: false }
+    const client = this.#options.clients[subscription.service]
+    if (client === undefined) return { isHostFault: false }
     const fromName = notification.isWithdrawn ? undefined : await nameOf(notification.from)
-    return await this.deliver(subscription, payloadOf(notification, plainBytes, fromName))
+    return await this.deliver(subscription, payloadOf(notification, client.payloadBytes, fromName))
   }
 
   async #request(subscription: Subscription, payload: PushPayload): Promise<Delivery> {
     try {
-      const { status, headers } = await this.#options.client.send(subscription, payload)
-      const answered = { detail: `status ${status}`, isHostFault: status >= 500 }
-      if (status >= 200 && status < 300) return { ...answered, result: 'sent' }
-      if (status === 404 || status === 410) return { ...answered, result: 'ended' }
-      const isTemporary = status === 408 || status === 429 || status >= 500
-      const retryAfterMs = isTemporary ? retryAfterMsOf(headers['retry-after']) : undefined
-      return { ...answered, result: 'failed', retryAfterMs }
+      return await this.#options.clients[subscription.service]!.send(subscription, payload)
     } catch (error) {
       const code = error instanceof RingsetError ? error.code : undefined
-      if (code !== 'HTTP_FAILED' && code !== 'ADDRESS_FORBIDDEN') throw error
+      if (code !== 'HTTP_FAILED' && code !== 'ADDRESS_FORBIDDEN' && code !== 'CONFIG_INVALID')
+        throw error
       const retryAfterMs = code === 'HTTP_FAILED' ? 0 : undefined
       return { result: 'failed', detail: reasonOf(error), isHostFault: true, retryAfterMs }
     }

@@ -9,6 +9,9 @@ import type { Notification } from '../../protocol/push/notification-kinds.ts'
 import type { Subscription } from '../../protocol/records/device-records.ts'
 import type { Caller } from '../entry/service/callers.ts'
 import type { ServiceContext } from '../entry/service/service.ts'
+import { ApnsClient } from './apns-client.ts'
+import { FcmClient } from './fcm-client.ts'
+import type { PushClients } from './push-client.ts'
 import { PushSender, type SenderOptions } from './push-sender.ts'
 import { Subscriptions } from './subscriptions.ts'
 import { WebPushClient } from './web-push-client.ts'
@@ -81,7 +84,7 @@ export interface PushOptions
 }
 
 /**
- * The subscriptions of devices and the sender of Web Push, once for each node: see
+ * The subscriptions of devices and their sender, once for each node: see
  * docs/use/push.md.
  */
 export class PushService {
@@ -90,6 +93,7 @@ export class PushService {
   readonly #http: PublicHttpClient
   readonly #subscriptions: Subscriptions
   readonly #client: WebPushClient
+  readonly #clients: PushClients
   readonly #sender: PushSender
   readonly #tests: RateLimit
 
@@ -103,7 +107,12 @@ export class PushService {
     this.#http = http
     this.#subscriptions = subscriptions
     this.#client = client
-    this.#sender = new PushSender({ ...options, client, subscriptions })
+    this.#clients = {
+      web: client,
+      apns: config.push.apns.keyFile ? new ApnsClient(config.push, clock) : undefined,
+      fcm: config.push.fcm.keyFile ? new FcmClient(config.push, clock) : undefined
+    }
+    this.#sender = new PushSender({ ...options, clients: this.#clients, subscriptions })
     this.#tests = new RateLimit(() => testsPerMinute, clock.nowMs)
   }
 
@@ -200,9 +209,13 @@ export class PushService {
       this.#http.check(body.endpoint)
       const keys = { p256dh: body.keys.p256dh, auth: body.keys.auth }
       subscription = { ...common, service: 'web', address: body.endpoint, keys }
-    } else if (config.events.keepMs > 0 || config.events.sinks.length > 0) {
+    } else if (
+      this.#clients[body.service] ||
+      config.events.keepMs > 0 ||
+      config.events.sinks.length > 0
+    ) {
       subscription = { ...common, service: body.service, address: body.token }
-    } else throw new RingsetError('PUSH_DISABLED', 'APNs and FCM need the journal of events')
+    } else throw new RingsetError('PUSH_DISABLED', `\`push.${body.service}\` is not configured`)
     await this.#subscriptions.add(uid, subscription)
     return subscription
   }
@@ -224,7 +237,7 @@ export class PushService {
     const skipped = { result: 'skipped', detail: 'a gateway delivers its notifications' } as const
     const test = async (one: Subscription) => ({
       ...describe(one),
-      ...(one.service === 'web' ? await this.#sender.deliver(one, payload) : skipped)
+      ...(this.#clients[one.service] ? await this.#sender.deliver(one, payload) : skipped)
     })
     return await Promise.all((await this.#inForce(uid)).map(test))
   }

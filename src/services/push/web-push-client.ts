@@ -1,18 +1,15 @@
 import { createHmac } from 'node:crypto'
 import type { Clock } from '../../base/ports.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
-import type { HttpAnswer, HttpClient } from '../../net/http-client.ts'
+import type { HttpClient } from '../../net/http-client.ts'
 import { notificationLimits } from '../../protocol/push/notification-kinds.ts'
 import type { PushPayload } from '../../protocol/push/payload.ts'
 import type { KeyPair, Subscription } from '../../protocol/records/device-records.ts'
 import { RecentAnswers } from '../entry/service/recent-answers.ts'
 import type { Records } from '../records/records.ts'
+import { type Delivery, deliveryOf, type PushClient, requestLimits } from './push-client.ts'
 import { VapidKeys } from './vapid-keys.ts'
 
-/** The encryption of RFC 8291 adds 103 bytes. */
-export const plainBytes = notificationLimits.payloadBytes - 103
-export const requestTimeoutMs = 10_000
-const answerBytes = 16 * 1024
 /** A signature is valid for 12 hours. Apple asks not to make one more often than hourly. */
 const signatureMs = 3_600_000
 const signaturesMax = 1_000
@@ -27,7 +24,9 @@ export interface WebPushOptions {
 }
 
 /** Encrypts, signs and sends requests of Web Push (RFC 8030, 8291 and 8292). */
-export class WebPushClient {
+export class WebPushClient implements PushClient {
+  /** The encryption of RFC 8291 adds 103 bytes. */
+  readonly payloadBytes = notificationLimits.payloadBytes - 103
   readonly #options: WebPushOptions
   readonly #stored: VapidKeys
   readonly #keys: RecentAnswers<KeyPair>
@@ -44,8 +43,7 @@ export class WebPushClient {
     return this.#keys.get('', () => this.#stored.get())
   }
 
-  /** Rejects with HTTP_FAILED, ADDRESS_FORBIDDEN, and the errors of the routers. */
-  async send({ address, keys }: Subscription, payload: PushPayload): Promise<HttpAnswer> {
+  async send({ address, keys }: Subscription, payload: PushPayload): Promise<Delivery> {
     const { config, http } = this.#options
     const { p256dh, auth } = keys!
     const authorization = await this.#signature(new URL(address).origin)
@@ -64,8 +62,8 @@ export class WebPushClient {
       'content-type': 'application/octet-stream',
       'content-encoding': 'aes128gcm'
     }
-    const limits = { timeoutMs: requestTimeoutMs, answerBytes }
-    return await http.request(address, { method: 'POST', headers, body, ...limits })
+    const answer = await http.request(address, { method: 'POST', headers, body, ...requestLimits })
+    return deliveryOf(answer, answer.status === 404 || answer.status === 410)
   }
 
   async #signature(origin: string): Promise<string> {

@@ -16,7 +16,9 @@ export interface NotificationOptions {
   readonly showsText: boolean
   readonly delayMs: number
   readonly pauseMs: number
-  /** The endpoints that send Web Push. */
+  /** What the senders deliver besides Web Push. Notifications for other services become events. */
+  readonly services?: readonly string[]
+  /** The endpoints that send to push services. */
   readonly senders: readonly EndpointId[]
 }
 

@@ -1,25 +1,11 @@
-import { RingsetError } from '../../../base/errors.ts'
-import type { ClientTransports } from '../../../net/clients/client-connection.ts'
-import { WriteTurn } from '../../../net/packet-stream.ts'
-import { connectFirst } from '../connection/gateway-race.ts'
-import { openWebSocket } from '../connection/web-sockets.ts'
-import type { DeviceEnv, Network, Platform } from '../platform.ts'
+import { webSocketAddresses, webSocketDialer } from '../connection/web-socket-dialer.ts'
+import type { DeviceEnv, Platform } from '../platform.ts'
 import { warningLog } from '../safe-log.ts'
 import { IndexedDbStore } from './indexed-db-store.ts'
 import { openChannel, TabNetwork } from './tab-network.ts'
 import { TabStore } from './tab-store.ts'
 
-const transports: ClientTransports = {
-  turn: new WriteTurn(run => {
-    queueMicrotask(run)
-    return () => {}
-  }),
-  open: address => openWebSocket(url => new WebSocket(url), address)
-}
-
-const dial: Network['dial'] = (routes, events) => {
-  connectFirst(transports, routes, events)
-}
+const dial = webSocketDialer(url => new WebSocket(url))
 
 export const browserPlatform: Platform = {
   class: 'web',
@@ -29,11 +15,8 @@ export const browserPlatform: Platform = {
   entry: globalThis.location?.origin,
   pageUrl: globalThis.location?.href,
   // A page that was loaded by HTTPS may not open other connections.
-  schemes: globalThis.location?.protocol === 'https:' ? ['wss'] : ['ws', 'wss'],
-  addressForm: 'ws://host:port/path or wss://…',
-  checkAddress: address => {
-    if (!/^wss?:$/.test(new URL(address).protocol)) throw new RingsetError('CONFIG_INVALID')
-  },
+  schemes: globalThis.location?.origin.startsWith('https:') ? ['wss'] : ['ws', 'wss'],
+  ...webSocketAddresses,
   open(store, user, onSignOut): DeviceEnv {
     const name = `ringset ${typeof store === 'string' ? store : user}`
     // Independent of the connection and of the store, so that it reaches every tab.

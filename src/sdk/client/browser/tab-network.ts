@@ -341,7 +341,7 @@ export class TabNetwork implements Network, Tabs {
     this.#post({ from: this.id })
     clearTimeout(this.#silenceTimer)
     this.#silenceTimer = setTimeout(() => {
-      if (document.visibilityState === 'visible') this.#lock.steal()
+      if (globalThis.document?.visibilityState !== 'hidden') this.#lock.steal()
       else this.#joinPrimaryTab()
     }, silentMs)
   }

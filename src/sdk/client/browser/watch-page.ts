@@ -1,5 +1,8 @@
 import type { NetworkEvents } from '../platform.ts'
 
+/** Undefined in a Web Worker. */
+const page = globalThis.document as Document | undefined
+
 /**
  * Reports when a page was hidden, frozen or offline: its timers run rarely then, and its connection
  * may have been lost without a notice. Returns a function that stops this.
@@ -12,10 +15,10 @@ export function watchPage({ wake, ticksRarely }: NetworkEvents): () => void {
     ticksRarely(hidden)
     if (!hidden) wake()
   }
-  document.addEventListener('visibilitychange', changed, { signal })
+  page?.addEventListener('visibilitychange', changed, { signal })
   // After the browser has frozen the page.
-  document.addEventListener('resume', wake, { signal })
-  window.addEventListener('pageshow', ({ persisted }) => persisted && wake(), { signal })
+  page?.addEventListener('resume', wake, { signal })
+  addEventListener('pageshow', ({ persisted }) => persisted && wake(), { signal })
   addEventListener('online', wake, { signal })
   // Loopback and local networks may still work, so the connection is checked and not closed.
   addEventListener('offline', wake, { signal })
@@ -26,7 +29,7 @@ export function watchPage({ wake, ticksRarely }: NetworkEvents): () => void {
 export function watchFreeze(freeze: () => void, resume: () => void): () => void {
   const stop = new AbortController()
   const { signal } = stop
-  document.addEventListener('freeze', freeze, { signal })
-  document.addEventListener('resume', resume, { signal })
+  page?.addEventListener('freeze', freeze, { signal })
+  page?.addEventListener('resume', resume, { signal })
   return () => stop.abort()
 }

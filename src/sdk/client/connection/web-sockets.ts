@@ -7,7 +7,8 @@ import { headerBytes } from '../../../protocol/packets/frame.ts'
 export interface StandardWebSocket {
   binaryType: string
   readonly readyState: number
-  readonly bufferedAmount: number
+  /** React Native does not have it. */
+  readonly bufferedAmount?: number
   onopen: ((event: never) => void) | null
   onmessage: ((event: never) => void) | null
   onclose: ((event: never) => void) | null
@@ -56,7 +57,8 @@ export function openWebSocket(create: CreateWebSocket, address: string): Promise
 /** Asks the gateway to compress large messages, and to tell a page why it is refused. */
 function withOptions(address: string): string {
   const url = new URL(address)
-  if ('DecompressionStream' in globalThis) url.searchParams.set('compress', 'zlib')
+  if ('DecompressionStream' in globalThis && 'stream' in Blob.prototype)
+    url.searchParams.set('compress', 'zlib')
   if ('location' in globalThis) url.searchParams.set('refusal', 'frame')
   return url.href
 }
@@ -115,7 +117,7 @@ class WebSocketClientTransport implements Transport {
   }
 
   get pendingBytes(): number {
-    return this.#socket.bufferedAmount
+    return this.#socket.bufferedAmount ?? 0
   }
 
   /** Gateways authenticate with every packet of the cluster, from the first one on. */

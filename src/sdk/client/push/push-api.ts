@@ -9,7 +9,7 @@ export type PushTarget =
       readonly endpoint?: string | undefined
       readonly keys?: Readonly<Record<string, string>> | undefined
     }
-  /** A token for your own gateway, which gets the event `push.requested`. */
+  /** The token of an app. That of APNs is hexadecimal. */
   | { readonly service: 'apns' | 'fcm'; readonly token: string }
 
 export interface SubscribeOptions extends CallOptions {

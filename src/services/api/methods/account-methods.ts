@@ -9,6 +9,7 @@ import { Deactivations } from '../../team/deactivations.ts'
 import { TeamLinks } from '../../team/team-links.ts'
 import { type Call, inRange, type Methods, pageCost, requireIsolation } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
+import { invitationTexter, maskedNumber } from './sms-methods.ts'
 
 const linkSecondsMax = 90 * 86_400
 const nameLength = 256
@@ -82,8 +83,8 @@ export const accountMethods = {
   inviteAccount: {
     audit: {
       of: 'all',
-      title: ({ uid, role, email }) =>
-        `Invite ${uid}${role ? ` with the role ${role}` : ''}${mailText(email)}`
+      title: ({ uid, role, email, phone }) =>
+        `Invite ${uid}${role ? ` with the role ${role}` : ''}${mailText(email)}${phone ? `, by SMS to ${maskedNumber(phone)}` : ''}`
     },
     resolve,
     names,
@@ -93,6 +94,7 @@ export const accountMethods = {
       const guard = linkGuard(call, uid)
       guard?.(role)
       const mail = mailerOf(call, request.email, false)
+      const text = invitationTexter(call, request.phone)
       inRange('the length of name', name.length, 0, nameLength)
       // An invitation can also replace the link of a reset.
       const lifetimeMs = lifetimeOf(call, ttlSeconds, (await call.accounts.get(uid))?.link?.isReset)

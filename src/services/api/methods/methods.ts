@@ -5,6 +5,7 @@ import { groupMethods } from './group-methods.ts'
 import { messageMethods } from './message-methods.ts'
 import { profileMethods } from './profile-methods.ts'
 import { roomMethods } from './room-methods.ts'
+import { smsMethods } from './sms-methods.ts'
 import { userMethods } from './user-methods.ts'
 
 export const methods: Methods = {
@@ -13,6 +14,7 @@ export const methods: Methods = {
   ...messageMethods,
   ...botMethods,
   ...groupMethods,
+  ...smsMethods,
   ...profileMethods,
   ...roomMethods
 }

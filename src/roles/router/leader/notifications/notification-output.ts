@@ -52,7 +52,8 @@ export class NotificationOutput {
   /** The next `tick` sends it. */
   add(notification: Notification, service: Subscription['service']): void {
     this.#parts.env.metrics.count('push_notifications_total')
-    if (service === 'web') this.#forSenders.push(notification)
+    if (service === 'web' || this.#parts.notifications!.services?.includes(service))
+      this.#forSenders.push(notification)
     else this.#forJournal.push(refOf(notification))
   }
 

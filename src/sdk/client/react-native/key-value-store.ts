@@ -1,0 +1,123 @@
+import { RingsetError } from '../../../base/errors.ts'
+import { applyChanges, type ClientStore, type StoredValues } from '../store/store.ts'
+
+/** The used part of `AsyncStorage`. Each call must be atomic. */
+export interface KeyValueStorage {
+  getItem(key: string): Promise<string | null | undefined>
+  setItem(key: string, value: string): Promise<unknown>
+  removeItem(key: string): Promise<unknown>
+}
+
+/** Android cannot read a value above 2 MB. */
+const partLength = 500_000
+
+/** The names of the stores that are in use. */
+const locks = new WeakMap<KeyValueStorage, Set<string>>()
+
+/**
+ * A store on a storage without transactions. The state is written in parts, alternately as copy 0
+ * and copy 1. One further value names the copy that is complete, and the number of its parts.
+ */
+export class KeyValueStore implements ClientStore {
+  readonly #storage: KeyValueStorage
+  readonly #name: string
+  #values = new Map<string, string>()
+  #copy = 0
+  #isLocked = false
+  #last: Promise<unknown> = Promise.resolve()
+
+  constructor(storage: KeyValueStorage, name: string) {
+    this.#storage = storage
+    this.#name = name
+  }
+
+  /** Rejects with DATA_LOCKED, STORE_FAILED and STORE_DAMAGED. */
+  load(): Promise<StoredValues> {
+    return this.#inTurn(async () => {
+      const head = await this.#storage.getItem(this.#name)
+      const [copy = 0, count = 0] = head?.split(' ').map(Number) ?? []
+      let json = head ? '' : '[]'
+      for (let i = 0; i < count; i++) json += await this.#storage.getItem(this.#keyOf(copy, i))
+      this.#copy = copy
+      this.#values = parse(json)
+      return new Map(this.#values)
+    })
+  }
+
+  save(changes: ReadonlyMap<string, string | undefined>): Promise<void> {
+    return this.#inTurn(async () => {
+      const values = new Map(this.#values)
+      applyChanges(values, changes)
+      // A part must not end within a surrogate pair.
+      const json = JSON.stringify([...values]).replace(
+        /[\ud800-\udfff]/g,
+        half => `\\u${half.charCodeAt(0).toString(16)}`
+      )
+      const copy = 1 - this.#copy
+      let count = 0
+      for (let at = 0; at < json.length; at += partLength) {
+        await this.#storage.setItem(this.#keyOf(copy, count++), json.slice(at, at + partLength))
+      }
+      await this.#storage.setItem(this.#name, `${copy} ${count}`)
+      this.#copy = copy
+      this.#values = values
+      await this.#remove(1 - copy)
+    })
+  }
+
+  clear(): Promise<void> {
+    return this.#inTurn(async () => {
+      await this.#storage.removeItem(this.#name)
+      this.#values = new Map()
+      for (const copy of [0, 1]) await this.#remove(copy)
+      this.#unlock()
+    })
+  }
+
+  async close(): Promise<void> {
+    await this.#last
+    this.#unlock()
+  }
+
+  /** From the last part, so that an interruption leaves none that cannot be found. */
+  async #remove(copy: number): Promise<void> {
+    let count = 0
+    while (await this.#storage.getItem(this.#keyOf(copy, count))) count++
+    while (count > 0) await this.#storage.removeItem(this.#keyOf(copy, --count))
+  }
+
+  #keyOf(copy: number, part: number): string {
+    return `${copy}.${part} ${this.#name}`
+  }
+
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const result = this.#last.then(() => this.#lock()).then(work)
+    this.#last = result.catch(() => {})
+    return result.catch(cause => {
+      throw cause instanceof RingsetError
+        ? cause
+        : new RingsetError('STORE_FAILED', `${cause}`, {}, cause)
+    })
+  }
+
+  #lock(): void {
+    const names = locks.get(this.#storage) ?? new Set()
+    if (!this.#isLocked && names.has(this.#name))
+      throw new RingsetError('DATA_LOCKED', 'another client uses this store; close it first')
+    locks.set(this.#storage, names.add(this.#name))
+    this.#isLocked = true
+  }
+
+  #unlock(): void {
+    if (this.#isLocked) locks.get(this.#storage)!.delete(this.#name)
+    this.#isLocked = false
+  }
+}
+
+function parse(json: string): Map<string, string> {
+  try {
+    return new Map(JSON.parse(json))
+  } catch (cause) {
+    throw new RingsetError('STORE_DAMAGED', undefined, {}, cause)
+  }
+}

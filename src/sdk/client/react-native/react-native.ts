@@ -1,0 +1,88 @@
+/** `ringset/react-native`. It has the exports of `ringset/client`. */
+import './globals.ts'
+import { RingsetError } from '../../../base/errors.ts'
+import type { BasicClient, CallOptions, ClientOptions } from '../api.ts'
+import { connectOn, MessengerClient } from '../client.ts'
+import { webSocketAddresses, webSocketDialer } from '../connection/web-socket-dialer.ts'
+import type { StandardWebSocket } from '../connection/web-sockets.ts'
+import type { Network, Platform } from '../platform.ts'
+import { warningLog } from '../safe-log.ts'
+import { type KeyValueStorage, KeyValueStore } from './key-value-store.ts'
+
+export * from '../sdk.ts'
+
+export interface NativeSettings {
+  /** Such as `AsyncStorage`. Required unless `store` is false or an own store. */
+  readonly storage?: KeyValueStorage | undefined
+  /** `AppState` of React Native. */
+  readonly appState: {
+    addEventListener(type: 'change', listener: (state: string) => void): { remove(): void }
+  }
+}
+
+type Options = ClientOptions & NativeSettings
+
+declare const WebSocket: new (
+  url: string,
+  protocols: undefined,
+  options: { headers: object }
+) => StandardWebSocket
+
+/** Signs a user in and connects. See `connect` of `ringset/client`. */
+export async function connect(options: Options & CallOptions): Promise<BasicClient> {
+  const { storage: _, appState: __, ...given } = options ?? {}
+  return await connectOn(platformOf(options), given as ClientOptions & CallOptions)
+}
+
+/** Creates a client that is not connected yet. Throws INVALID_ARGUMENT. */
+export function createClient(options: Options): BasicClient {
+  const { storage: _, appState: __, ...given } = options ?? {}
+  return new MessengerClient(given as ClientOptions, platformOf(options))
+}
+
+const missing = (text: string) => new RingsetError('INVALID_ARGUMENT', `the client needs ${text}`)
+
+function platformOf(options: Options): Platform {
+  if (!options?.appState) throw missing('the option `appState`')
+  // The key of a device must not be predictable, so `Math.random` is no substitute.
+  if (!globalThis.crypto?.getRandomValues)
+    throw missing('`crypto.getRandomValues`: import react-native-get-random-values')
+  return {
+    class: 'mobile',
+    startAt: 'newest',
+    keepUnsent: true,
+    log: warningLog((_, line) => console.warn(`ringset: ${line}`)),
+    entry: undefined,
+    pageUrl: undefined,
+    schemes: ['ws', 'wss'],
+    ...webSocketAddresses,
+    open(store, user) {
+      const network = networkOf(options)
+      if (store === false || typeof store === 'object')
+        return { network, store: store || undefined }
+      if (!options.storage) throw missing('the option `storage`, or `store: false`')
+      return { network, store: new KeyValueStore(options.storage, `ringset ${store ?? user}`) }
+    }
+  }
+}
+
+function networkOf({ appState, entry }: Options): Network {
+  const [first] = [entry].flat()
+  // By default React Native sends the origin of the gateway, which the cluster may not allow.
+  const headers = first ? { origin: new URL(first).origin } : {}
+  let subscription: { remove(): void } | undefined
+  return {
+    primary: true,
+    dial: webSocketDialer(url => new WebSocket(url, undefined, { headers })),
+    start({ wake, ticksRarely }) {
+      subscription ??= appState.addEventListener('change', state => {
+        ticksRarely(state === 'background')
+        if (state === 'active') wake()
+      })
+    },
+    close() {
+      subscription?.remove()
+      subscription = undefined
+    }
+  }
+}

@@ -1,0 +1,133 @@
+import { EventEmitter } from 'node:events'
+import { readFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { createContext, runInContext } from 'node:vm'
+import { WebSocket } from 'ws'
+import { reactNativeBundle } from '../../cmd/packaging/build-react-native.ts'
+import type { KeyValueStorage } from '../../src/sdk/client/react-native/key-value-store.ts'
+
+type Sdk = typeof import('../../src/sdk/client/react-native/react-native.ts')
+
+/** Like `AsyncStorage` on Android: it stores UTF-8, and no large values. */
+export class MemoryStorage implements KeyValueStorage {
+  readonly values = new Map<string, string>()
+  writesLeft = Number.POSITIVE_INFINITY
+
+  async getItem(key: string) {
+    return this.values.get(key) ?? null
+  }
+
+  async setItem(key: string, value: string) {
+    if (this.writesLeft-- <= 0 || Buffer.byteLength(value) > 2e6) throw new Error('write failed')
+    this.values.set(key, value.toWellFormed())
+  }
+
+  async removeItem(key: string) {
+    if (this.writesLeft-- <= 0) throw new Error('write failed')
+    this.values.delete(key)
+  }
+}
+
+export class AppState extends EventEmitter {
+  addEventListener(type: 'change', listener: (state: string) => void) {
+    this.on(type, listener)
+    return { remove: () => void this.off(type, listener) }
+  }
+}
+
+class NativeWebSocket extends WebSocket {
+  override readonly bufferedAmount = undefined as never
+  constructor(url: string, _: undefined, { headers }: { headers: object }) {
+    super(url, { headers: { origin: new URL(url).origin.replace('ws', 'http'), ...headers } })
+    this.on('error', () => {})
+  }
+}
+
+/** It has no setters, and parses only addresses of HTTP. */
+class NativeUrl {
+  constructor(href: string) {
+    const { origin, pathname } = /^https?:/.test(href)
+      ? new URL(href)
+      : { origin: '', pathname: '/' }
+    Object.assign(this, { href, origin, pathname, protocol: /^\w+:/.exec(href)?.[0] ?? '' })
+  }
+}
+
+/** Its answers have no stream. */
+async function nativeFetch(url: string, { signal, ...init }: RequestInit) {
+  const controller = new AbortController()
+  if (signal?.aborted) controller.abort()
+  signal?.addEventListener('abort', () => controller.abort())
+  const response = await fetch(url, { ...init, signal: controller.signal })
+  const { ok, status, headers } = response
+  const text = await response.text()
+  return { ok, status, headers, text: async () => text }
+}
+
+/** The part of `XMLHttpRequest` that uploads a file. */
+class NativeRequest {
+  status = 0
+  responseText = ''
+  readonly upload = {}
+  onloadend = (): void => {}
+  readonly #request = { method: '', url: '', headers: new Headers() }
+
+  open(method: string, url: string): void {
+    Object.assign(this.#request, { method, url })
+  }
+
+  setRequestHeader(name: string, value: string): void {
+    this.#request.headers.set(name, value)
+  }
+
+  async send(body: Blob): Promise<void> {
+    const { status, text } = await nativeFetch(this.#request.url, { ...this.#request, body })
+    Object.assign(this, { status, responseText: await text() }).onloadend()
+  }
+}
+
+/** Standard features of V8 that some versions of Hermes lack. */
+const absent = `WebAssembly SharedArrayBuffer Atomics FinalizationRegistry Iterator Intl.Segmenter
+  String.prototype.isWellFormed String.prototype.toWellFormed Array.prototype.toSorted Array.fromAsync
+  Object.groupBy Map.groupBy Promise.withResolvers Set.prototype.union`.split(/\s+/)
+
+let loaded: Promise<{ sdk: Sdk; AbortController: typeof AbortController }> | undefined
+
+/**
+ * Runs the bundle in a context with only the globals of React Native, and `crypto.getRandomValues`
+ * of the application. `AbortController` is the library that React Native uses.
+ */
+export function loadReactNative() {
+  loaded ??= reactNativeBundle().then(code => {
+    const timers = { setTimeout, clearTimeout, setInterval, clearInterval, queueMicrotask }
+    const network = {
+      WebSocket: NativeWebSocket,
+      URL: NativeUrl,
+      fetch: nativeFetch,
+      XMLHttpRequest: NativeRequest,
+      Blob
+    }
+    // The bytes of the test must be instances of the classes of the context.
+    const bytes = { ArrayBuffer, Uint8Array, TextEncoder, atob, btoa }
+    const others = {
+      console,
+      performance: { now: () => performance.now() },
+      crypto: { getRandomValues: crypto.getRandomValues.bind(crypto) },
+      navigator: { product: 'ReactNative' },
+      process: { env: {} }
+    }
+    const context = createContext(
+      { ...timers, ...network, ...bytes, ...others },
+      { codeGeneration: { strings: false } }
+    )
+    runInContext(`window = self = global = globalThis; delete ${absent.join('; delete ')}`, context)
+    const library = createRequire(import.meta.url).resolve(
+      'abort-controller/dist/abort-controller.umd.js'
+    )
+    runInContext(readFileSync(library, 'utf8'), context)
+    const module = { exports: {} as Sdk }
+    runInContext(`module => {${code}\n}`, context)(module)
+    return { sdk: module.exports, AbortController: context.AbortController }
+  })
+  return loaded
+}
