@@ -65,10 +65,7 @@ export async function startAppPushServices(folder: string) {
     alerts.fcm.push(message.notification)
     return [200, {}]
   })
-  const servers = [
-    createHttp2Server().on('request', onApns as () => void),
-    createServer(onFcm)
-  ] as const
+  const servers = [createHttp2Server().on('request', onApns as never), createServer(onFcm)] as const
   const apns = {
     url: await urlOf(servers[0]),
     keyFile: join(folder, 'apns.p8'),

@@ -2,7 +2,7 @@ import { afterEach, beforeEach } from 'vitest'
 import type { BasicClient, ClientSettings, TokenSource } from '../../src/sdk/client/api.ts'
 import { createClient } from '../../src/sdk/client/node/node.ts'
 import { FakeGateway } from './fake-gateway.ts'
-import { AppState, loadReactNative } from './react-native.ts'
+import { AppState, loadReactNative, MemoryStorage } from './react-native.ts'
 
 export interface GatewayClientOptions extends ClientSettings {
   readonly uid?: string
@@ -27,9 +27,10 @@ export class GatewayBench {
       await this.gateway.listen('ws')
       const { sdk, AbortController } = await loadReactNative()
       const asInNode = { class: 'bot', startAt: 'oldest', keepUnsent: false, store: false } as const
+      const storage = new MemoryStorage()
       this.AbortController = AbortController
       this.#create = options =>
-        sdk.createClient({ ...asInNode, ...options, appState: new AppState() })
+        sdk.createClient({ ...asInNode, ...options, storage, appState: new AppState() })
     })
     afterEach(async () => {
       await Promise.all(this.#clients.map(client => client.close()))

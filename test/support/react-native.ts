@@ -107,8 +107,8 @@ export function loadReactNative() {
       XMLHttpRequest: NativeRequest,
       Blob
     }
-    // The bytes of the test must be instances of the classes of the context.
-    const bytes = { ArrayBuffer, Uint8Array, TextEncoder, atob, btoa }
+    // The values of the test must be instances of the classes of the context.
+    const values = { Map, Promise, Error, ArrayBuffer, Uint8Array, TextEncoder, atob, btoa }
     const others = {
       console,
       performance: { now: () => performance.now() },
@@ -116,10 +116,7 @@ export function loadReactNative() {
       navigator: { product: 'ReactNative' },
       process: { env: {} }
     }
-    const context = createContext(
-      { ...timers, ...network, ...bytes, ...others },
-      { codeGeneration: { strings: false } }
-    )
+    const context = createContext({ ...timers, ...network, ...values, ...others })
     runInContext(`window = self = global = globalThis; delete ${absent.join('; delete ')}`, context)
     const library = createRequire(import.meta.url).resolve(
       'abort-controller/dist/abort-controller.umd.js'

@@ -2,6 +2,7 @@ import { Dispatcher } from '../../services/api/dispatcher.ts'
 import type { ApiFiles, ApiPorts } from '../../services/api/method.ts'
 import type { AuditLog } from '../../services/audit/audit-log.ts'
 import type { Directory } from '../../services/directory/directory.ts'
+import { SmsGateway } from '../../services/sms/sms-gateway.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 import { botPorts } from './bot-ports.ts'
@@ -16,6 +17,7 @@ export function openDispatcher(
   let files: Promise<ApiFiles> | undefined
   const ports: ApiPorts = {
     ...botPorts(parts, routes, directory),
+    sms: new SmsGateway(parts.config, routes.records, parts.clock.wallMs),
     tokenKeys: secrets.tokenKeys,
     files: () => {
       files ??= import('./open-files.ts').then(({ apiFiles }) => apiFiles(parts, routes))

@@ -20,7 +20,9 @@ const letter = '[\\p{L}\\p{N}\\p{M}]'
 const termPattern = new RegExp(`(?:(?=${letter})${unspaced})+|(?:(?!${unspaced})${letter})+`, 'gu')
 const runPattern = new RegExp(`^${unspaced}`, 'u')
 const nonAscii = /[^\0-\x7f]/
-/** Accents, optional vowel marks, variation selectors, and the stroke that stretches Arabic words. */
+/**
+ * Accents, optional vowel marks, variation selectors, and the stroke that stretches Arabic words.
+ */
 const ignoredMarks = /(?=[\0-\u074f\u1aad-\u1aff\u1dbf-\u1e00\ufdff-\ufe30])\p{Mn}|\u0640/gu
 /** Letters that Unicode does not decompose, each with the letters that people type for it. */
 const plainLetters = new Map(
@@ -29,7 +31,9 @@ const plainLetters = new Map(
     .map(entry => [entry[0]!, entry.slice(1)])
 )
 const specialLetters = new RegExp(`[${[...plainLetters.keys()].join('')}]`, 'g')
-/** The beginnings of a word that are indexed. A shorter word of a search matches only as a whole. */
+/**
+ * The beginnings of a word that are indexed. A shorter word of a search matches only as a whole.
+ */
 const prefixLengths = [3, 4, 6, 8, 12, 16]
 /** A letter decomposes into at most four characters, but some signs expand to whole phrases. */
 const decomposedLength = 4 * searchLimits.textLength

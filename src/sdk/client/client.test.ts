@@ -235,7 +235,9 @@ describe.each(platforms)('a client in %s', platform => {
     const waiting = client.send({ to: 'bob' }, 'x', { signal })
     stop.abort(new Error('enough'))
     for (const call of [waiting, client.send({ to: 'bob' }, 'y', { signal })]) {
-      await expect(call).rejects.toMatchObject({ code: 'CANCELLED', cause: new Error('enough') })
+      await expect(call).rejects.toSatisfy(
+        ({ code, cause }) => code === 'CANCELLED' && cause === stop.signal.reason
+      )
     }
     await client.connect()
     await expect(client.history(session, { newest: 1 }, { signal })).rejects.toMatchObject({
@@ -294,41 +296,12 @@ describe.each(platforms)('a client in %s', platform => {
     expect(() => make({ uid: '' })).toThrowError()
   })
 
-  it('stops connecting after `close`', async () => {
-    const client = make({ addresses: ['tcp://127.0.0.1:1'] })
-    const sent = expect(client.send({ to: 'bob' }, 'x')).rejects.toMatchObject({
-      outcome: 'not-done'
-    })
-    await expect(client.connect({ timeoutMs: 50 })).rejects.toMatchObject({
-      code: 'NO_GATEWAY',
-      message: expect.stringMatching(
-        /^could not connect: .* tcp:\/\/127\.0\.0\.1:1: .*ECONNREFUSED/
-      )
-    })
-    await sent
-    await expect(client.connect()).rejects.toMatchObject({ code: 'NO_GATEWAY' })
-    expect(client.status).toMatchObject({ state: 'closed', error: { code: 'NO_GATEWAY' } })
-  })
-
   it('rejects an entry point that is not an HTTP URL', () => {
     for (const entry of ['127.0.0.1:7080', 'localhost:7080', 'tcp://127.0.0.1:7121', '']) {
       const wrong = expect.objectContaining({ code: 'INVALID_ARGUMENT' })
       expect(() => make({ entry }), entry).toThrow(wrong)
     }
     make({ entry: 'http://127.0.0.1:7080' })
-  })
-
-  it('reports the peer port of a node as a wrong port', async () => {
-    const network = await startNetwork({ nodeId: 'n1' })
-    try {
-      const addresses = [`tcp://${network.address}`]
-      await expect(make({ addresses }).connect()).rejects.toMatchObject({
-        code: 'WRONG_PORT',
-        message: `${addresses[0]} is not the client port of a gateway`
-      })
-    } finally {
-      await network.network.close()
-    }
   })
 
   it('rejects a token of another user, and accepts unknown formats', async () => {
@@ -390,3 +363,36 @@ describe.each(platforms)('a client in %s', platform => {
 function fail(): never {
   throw new Error('no')
 }
+
+describe('a client with TCP', () => {
+  const bench = new GatewayBench()
+
+  it('stops connecting after `close`', async () => {
+    const client = bench.make({ addresses: ['tcp://127.0.0.1:1'] })
+    const sent = expect(client.send({ to: 'bob' }, 'x')).rejects.toMatchObject({
+      outcome: 'not-done'
+    })
+    await expect(client.connect({ timeoutMs: 50 })).rejects.toMatchObject({
+      code: 'NO_GATEWAY',
+      message: expect.stringMatching(
+        /^could not connect: .* tcp:\/\/127\.0\.0\.1:1: .*ECONNREFUSED/
+      )
+    })
+    await sent
+    await expect(client.connect()).rejects.toMatchObject({ code: 'NO_GATEWAY' })
+    expect(client.status).toMatchObject({ state: 'closed', error: { code: 'NO_GATEWAY' } })
+  })
+
+  it('reports the peer port of a node as a wrong port', async () => {
+    const network = await startNetwork({ nodeId: 'n1' })
+    try {
+      const addresses = [`tcp://${network.address}`]
+      await expect(bench.make({ addresses }).connect()).rejects.toMatchObject({
+        code: 'WRONG_PORT',
+        message: `${addresses[0]} is not the client port of a gateway`
+      })
+    } finally {
+      await network.network.close()
+    }
+  })
+})

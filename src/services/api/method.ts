@@ -6,6 +6,7 @@ import { groupSession, namesOfSession, p2pSession } from '../../protocol/session
 import { BackendCalls } from '../../sdk/backend/logic-client.ts'
 import type { BackendLink } from '../../sdk/backend/node-links.ts'
 import type { BotPorts } from '../bots/bots.ts'
+import type { SmsGateway } from '../sms/sms-gateway.ts'
 import type { Caller } from './callers.ts'
 
 export interface ApiFiles {
@@ -27,6 +28,7 @@ export interface ApiPorts extends BotPorts {
   /** The accepted cluster secrets. The first one signs. */
   readonly tokenKeys: Current<readonly Buffer[]>
   files(): Promise<ApiFiles>
+  readonly sms: SmsGateway
 }
 
 /** Time limit of a request to the routers, with all its retries. */

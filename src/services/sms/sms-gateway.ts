@@ -5,14 +5,15 @@ import { HttpClient } from '../../net/http-client.ts'
 import { operatorRecords } from '../../protocol/records/operator-records.ts'
 import type { Collection } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
-import { ignoreUnavailable } from '../records/sets.ts'
 
 const partsMax = 10
 const dayMs = 86_400_000
 /** While the set of a budget is down, the first of these owners in another set has one. */
 const budgetOwners = 16
 const requestLimits = { timeoutMs: 8_000, answerBytes: 'ignored' } as const
-/** The default alphabet of 3GPP TS 23.038, and the characters of its extension, which count twice. */
+/**
+ * The default alphabet of 3GPP TS 23.038, and the characters of its extension, which count twice.
+ */
 const sevenBitText = /^[ -_a-~\n\r£¥èéùìòÇØøÅåΔΦΓΛΩΠΨΣΘΞÆæßÉ¤¡ÄÖÑÜ§¿äöñüà€]*$/
 const extension = /[[\\\]^{|}~€]/g
 
@@ -90,7 +91,9 @@ export class SmsGateway {
     for (let i = 0; i < budgetOwners; i++) {
       const used = await this.#budgets
         .update(`${payer}/${i}`, `${day}`, add, endMs + dayMs)
-        .catch(ignoreUnavailable)
+        .catch(error => {
+          if (error.code !== 'SET_UNAVAILABLE') throw error
+        })
       if (used !== undefined) return partsPerDay - used
     }
     throw new RingsetError('SET_UNAVAILABLE')

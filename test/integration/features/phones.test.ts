@@ -37,7 +37,7 @@ beforeAll(async () => {
           { role: 'transfer', id: 't1', set: 's1', tcpPort },
           { role: 'logic', id: 'l1', set: 's1' },
           { role: 'entry', id: 'e1', httpPort: entryPort! },
-          { role: 'api', id: 'api1', httpPort: apiPort }
+          { role: 'api', id: 'api1', httpPort: apiPort! }
         ]
       }
     ]

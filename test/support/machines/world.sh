@@ -28,7 +28,7 @@ if [[ -e $folder/systemd ]]; then
   init='unshare --pid --ipc --uts --cgroup --kill-child --mount-proc sh /mnt/ringset/test/support/machines/boot.sh'
   mkdir /mnt/cgroups
   mount -t cgroup2 world /mnt/cgroups
-  cgroups=$(mktemp -d /mnt/cgroups/ringset-XXXXXX)
+  cgroups=$(mktemp -d -p /mnt/cgroups)
   trap 'exec 2>/dev/null; echo 1 >$cgroups/cgroup.kill; until find $cgroups -type d -delete; do sleep 0.1; done' EXIT
 fi
 for path in "$folder"/programs/*; do

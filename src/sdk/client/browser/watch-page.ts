@@ -18,7 +18,7 @@ export function watchPage({ wake, ticksRarely }: NetworkEvents): () => void {
   page?.addEventListener('visibilitychange', changed, { signal })
   // After the browser has frozen the page.
   page?.addEventListener('resume', wake, { signal })
-  addEventListener('pageshow', ({ persisted }) => persisted && wake(), { signal })
+  self.addEventListener('pageshow', ({ persisted }) => persisted && wake(), { signal })
   addEventListener('online', wake, { signal })
   // Loopback and local networks may still work, so the connection is checked and not closed.
   addEventListener('offline', wake, { signal })

@@ -106,7 +106,7 @@ export const accountMethods = {
         { uid, name: name || undefined, userName: uid.split('@')[0] },
         true
       )
-      return mail({ uid, ...link })
+      return mail({ uid, ...link }).then(text)
     }
   },
   resetAccount: {
