@@ -200,6 +200,7 @@ const layers = {
   ],
   'console/api': [],
   console: [
+    'services/accounts',
     'base',
     'protocol/table',
     'protocol',

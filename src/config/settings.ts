@@ -1,3 +1,4 @@
+import { parse } from 'yaml'
 import { z } from 'zod'
 import { RingsetError } from '../base/errors.ts'
 import type { Setting } from '../protocol/table/table.ts'
@@ -37,6 +38,25 @@ export function checkSettable(name: string): void {
       ? `there is no setting ${name.slice(0, 100)}${near ? `; did you mean ${near}?` : ''}`
       : `${name} can be changed only in the configuration file, with a restart`
   throw new RingsetError('SETTING_INVALID', text)
+}
+
+/** What the reference says about a field, without its links. */
+export function descriptionOf(name: string): string {
+  return (fields.get(name)?.schema.meta()?.description ?? '').replace(
+    /\[([^\]]*)\]\([^)]*\)/g,
+    '$1'
+  )
+}
+
+/** Like `settingOf`, for a value as in the file. */
+export function settingOfYaml(name: string, text: string): Setting {
+  let json: string
+  try {
+    json = JSON.stringify(parse(text, { logLevel: 'error' }))
+  } catch {
+    throw new RingsetError('SETTING_INVALID', `the value of ${name} is not YAML`)
+  }
+  return settingOf(name, json)
 }
 
 /** The value of a field such as `limits.bodyBytes`. */

@@ -12,7 +12,7 @@ import type { NodeParts } from '../node/node-parts.ts'
 import { allowedPages } from '../node/services/entry-points.ts'
 import type { Directory } from '../services/directory/directory.ts'
 import { bearerOf, type Callers } from '../services/entry/service/callers.ts'
-import { type Action, consoleHeader, type Operator } from './api/console-api.ts'
+import { type Action, consoleHeader, type Issue, type Operator } from './api/console-api.ts'
 
 /** More would only lengthen the header with the policy. */
 const originsMax = 8
@@ -75,7 +75,13 @@ const knownMax = 256
 /** Destructive actions need a sign-in of at most this age. */
 const recentSignInMs = 900_000
 /** All other actions count as destructive. */
-const harmless: readonly Action['do'][] = ['undrain', 'restore', 'traffic', 'trace', 'backup']
+const harmless: readonly (Action | Issue)['do'][] = [
+  'undrain',
+  'restore',
+  'traffic',
+  'trace',
+  'backup'
+]
 
 /** Decides who may use the console. */
 export class Operators {
@@ -111,7 +117,7 @@ export class Operators {
   }
 
   /** Rejects with SIGN_IN_TOO_OLD. */
-  async requireRecent(request: FastifyRequest, action: Action): Promise<void> {
+  async requireRecent(request: FastifyRequest, action: Action | Issue): Promise<void> {
     if (this.#config.entry.signIn === 'demo' || harmless.includes(action.do)) return
     const { signInId } = await this.#callers.authenticate(request)
     if (this.#parts.clock.wallMs() - signInId > recentSignInMs)

@@ -30,16 +30,10 @@ import { TransferOperator } from '../services/control/operators/transfer-operato
 import type { Action, Plan } from './api/console-api.ts'
 import type { ConsoleHost } from './console-host.ts'
 import { prepareLabOrder } from './lab/lab-orders.ts'
-import type { Observer } from './observer.ts'
+import { prepareSettingsAction } from './manage/settings-actions.ts'
+import { prepareTeamAction } from './manage/team-actions.ts'
+import type { Of, Preparation, Scene } from './scene.ts'
 import type { Prepared, Progress } from './tasks.ts'
-
-type Of<Name extends Action['do']> = Action & { readonly do: Name }
-
-interface Scene {
-  readonly place: ConsoleHost
-  readonly observer: Observer
-  readonly actor: string
-}
 
 /** For changes in progress: a slow machine must not interrupt them. */
 const longTimeoutMs = 60_000
@@ -53,8 +47,6 @@ const backupBytesPerSecond = 16 * 1024 * 1024
 export async function prepare(scene: Scene, action: Action): Promise<Plan & Prepared> {
   return { action, ...(await prepareOne(scene, action)) }
 }
-
-type Preparation = Promise<Omit<Plan, 'action'> & Prepared & { readonly action?: Action }>
 
 function prepareOne(scene: Scene, action: Action): Preparation {
   switch (action.do) {
@@ -80,6 +72,19 @@ function prepareOne(scene: Scene, action: Action): Preparation {
       return trace(scene, action)
     case 'revoke-key':
       return revokeKey(scene, action)
+    case 'deactivate':
+    case 'reactivate':
+    case 'role':
+    case 'revoke-link':
+    case 'archive':
+    case 'transfer':
+      return prepareTeamAction(scene, action)
+    case 'setting':
+    case 'default-group':
+    case 'pause-sink':
+    case 'remove-sink':
+    case 'key-scopes':
+      return prepareSettingsAction(scene, action)
     default:
       return prepareLabOrder(scene.place, scene.observer, action)
   }

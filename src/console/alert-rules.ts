@@ -184,12 +184,16 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
     'Keep the data and the logs, and read the findings of the doctor.',
     perNode('has seen inconsistent routing', hasBrokenInvariant)
   ),
-  SinkRefusesEvents: rule('warning', 5, 'Run `ringset events refused SINK`.', ({ status }) =>
-    status.sinks
-      .filter(({ setAside }) => setAside > 0)
-      .map(({ id }) => [id, `Sink ${id} has refused events, which are set aside.`])
+  SinkRefusesEvents: rule(
+    'warning',
+    5,
+    'See Integrations, and the log of the receiver.',
+    ({ status }) =>
+      status.sinks
+        .filter(({ setAside }) => setAside > 0)
+        .map(({ id }) => [id, `Sink ${id} has refused events, which are set aside.`])
   ),
-  SinkBehind: rule('warning', 5, 'Run `ringset events attempts --failed`.', ({ status }) =>
+  SinkBehind: rule('warning', 5, 'Integrations shows the last error.', ({ status }) =>
     status.sinks
       .filter(({ lagMs, missed }) => lagMs > 5 * minuteMs || missed > 0)
       .map(({ id }) => [id, `Sink ${id} is over 5 minutes behind, or has missed events.`])
@@ -197,7 +201,7 @@ export const alertRules: Readonly<Record<string, AlertRule>> = {
   ArchiveLostRows: rule(
     'critical',
     0,
-    'Run `ringset archive status`.',
+    'See the findings of the doctor.',
     ({ status: { archive } }) =>
       archive && (archive.missing > 0 || Date.now() - archive.behindAtMs < reportsRefillMs)
         ? [['archive', 'The archive lacks messages, or had to be refilled in the last hour.']]

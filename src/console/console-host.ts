@@ -3,7 +3,7 @@ import { dataFolder } from '../config/data-folder.ts'
 import type { ClusterConfig } from '../config/schema/schema.ts'
 import { readCredential } from '../config/secrets.ts'
 import { textOf } from '../config/text-of.ts'
-import type { ApiCalls } from '../net/rpc/api-calls.ts'
+import type { ApiCalls, ApiOperator } from '../net/rpc/api-calls.ts'
 import type { RouteHandler } from '../node/control/route-handler.ts'
 import type { NodeParts } from '../node/node-parts.ts'
 import type { Administration } from '../node/services/administration.ts'
@@ -52,9 +52,20 @@ export class ConsoleHost {
   }
 
   /** The server API, for a user whose role the console has checked. */
-  async api(name: string, { hasAuditEntry = false } = {}): Promise<ApiCalls> {
+  async api(
+    name: string,
+    facts: Pick<ApiOperator, 'hasAuditEntry' | 'uid'> = {}
+  ): Promise<ApiCalls> {
     const dispatcher = await this.#administration.dispatcher()
-    return dispatcher.callsOf({ name, via: 'console', isPerson: true, hasAuditEntry })
+    return dispatcher.callsOf({ name, via: 'console', isPerson: true, ...facts })
+  }
+
+  /** For a change that is neither an action nor a call of the server API. */
+  audited<T>(actor: string, title: string, work: () => Promise<T>): Promise<T> {
+    return this.#administration.audit.record(
+      { actor, via: 'console', node: this.parts.node.id, title },
+      work
+    )
   }
 
   /** The file may have got sets and nodes since this node started. An invalid file is ignored. */

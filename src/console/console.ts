@@ -5,7 +5,16 @@ import { Alerts } from './alerts.ts'
 import type { Action, Finding, Operator, Overview } from './api/console-api.ts'
 import { ConsoleHost, type PlaceOptions } from './console-host.ts'
 import { LabFiles } from './lab/lab-files.ts'
-import { findPeople, groupFacts, keyFacts, settingsFacts, userFacts } from './lookups.ts'
+import {
+  findPeople,
+  groupFacts,
+  keyFacts,
+  settingsFacts,
+  tasksWithNames,
+  userFacts,
+  withNames
+} from './lookups.ts'
+import { choices, listGroups, listPeople, listTeamLinks } from './manage/lists.ts'
 import { Observer } from './observer.ts'
 import { clusterFacts, historyColumns, withoutSecrets } from './overview.ts'
 import { Reports } from './reports.ts'
@@ -59,9 +68,13 @@ class ConsoleService {
   calls(): ConsoleCalls {
     const [place, observer, tasks] = [this.#place, this.#observer, this.#tasks]
     const reports = new Reports(place)
+    const sceneOf = (operator: Operator) => {
+      const uid = place.parts.config.entry.signIn === 'demo' ? undefined : operator.uid
+      return { place, observer, actor: actorOf(operator), uid }
+    }
     // The code of the actions is loaded with the first one.
     const prepare = async (action: Action, operator: Operator) =>
-      (await import('./actions.ts')).prepare({ place, observer, actor: actorOf(operator) }, action)
+      (await import('./actions.ts')).prepare(sceneOf(operator), action)
     return {
       reads: {
         overview: ({ known }, operator) => this.#overview(known, operator),
@@ -70,6 +83,10 @@ class ConsoleService {
         'past-alerts': () => this.#alerts.past(),
         doctor: () => this.#findings(),
         people: ({ name }) => findPeople(place, name),
+        'all-people': ({ name }) => listPeople(place, name),
+        groups: ({ name }) => listGroups(place, name),
+        'team-links': ({ name }) => listTeamLinks(place, name),
+        choices: () => choices(place),
         user: ({ name }) => userFacts(place, name),
         group: ({ name }) => groupFacts(place, name),
         trace: async ({ name }) => {
@@ -77,15 +94,20 @@ class ConsoleService {
           return new TraceOperator(observer.control, sample).read(name)
         },
         keys: () => keyFacts(observer),
-        settings: () => settingsFacts(observer),
-        audit: ({ name }) => tasks.page(name || undefined),
+        settings: () => settingsFacts(place, observer),
+        audit: async ({ name }) => {
+          const page = await tasks.page(name || undefined)
+          return { ...page, tasks: await tasksWithNames(place, page.tasks) }
+        },
         reports: async () => ({ folder: place.folder.reportsFolder, reports: await reports.list() })
       },
       writes: {
         plan: async (asked, operator) => {
           const { title, effects, action } = await prepare(asked, operator)
-          return { title, effects, action }
+          return { title: await withNames(place, title), effects, action }
         },
+        issue: async (asked, operator) =>
+          (await import('./manage/issue.ts')).issue(sceneOf(operator), asked),
         run: async (action, operator) =>
           tasks.start(actorOf(operator), await prepare(action, operator)),
         stop: ({ id }, operator) => tasks.stop(id, actorOf(operator)).then(() => ({}))
@@ -120,7 +142,7 @@ class ConsoleService {
       atMs: Date.now(),
       servedBy: node.id,
       operator,
-      tasks,
+      tasks: await tasksWithNames(this.#place, tasks),
       alerts: this.#alerts.evaluate(observation, config).alerts,
       lab: isLocal ? { ...new LabFiles(folder).state(), canCut } : null
     }

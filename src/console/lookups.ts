@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
+import { descriptionOf } from '../config/settings.ts'
 import { checkUid, groupSession, parseSession, peerOf } from '../protocol/session.ts'
 import { SettingsOperator } from '../services/control/operators/settings-operator.ts'
 import type { Directory } from '../services/directory/directory.ts'
@@ -8,6 +9,7 @@ import type {
   GroupFacts,
   Person,
   SettingsFacts,
+  Task,
   UserFacts
 } from './api/console-api.ts'
 import type { ConsoleHost } from './console-host.ts'
@@ -22,10 +24,42 @@ const listedMembers = 200
 /** A list does not wait longer for names, because the sets of some users may be down. */
 const nameWaitMs = 1_000
 
-async function personOf(directory: Directory, uid: string): Promise<Person> {
-  const profile = directory.profile(uid).catch(() => undefined)
-  const { name = '', handle = '' } = (await Promise.race([profile, sleep(nameWaitMs)])) ?? {}
-  return { uid, name, handle }
+/** @param isFresh bypasses the cache of profiles. */
+export async function personOf(
+  directory: Directory,
+  uid: string,
+  isFresh = false
+): Promise<Person> {
+  const profile = (isFresh ? directory.fullProfile(uid) : directory.profile(uid)).catch(
+    () => undefined
+  )
+  const { name = '', handle = '', state } = (await Promise.race([profile, sleep(nameWaitMs)])) ?? {}
+  return { uid, name, handle, state }
+}
+
+/** The uids that OpenID Connect derives from a hash. */
+const opaqueUids = /(\(?)([^\s(]{0,32}[0-9a-f]{32})\b/g
+
+/** Shows such uids as names and handles. The stored texts keep the uids. */
+export async function withNames({ directory }: ConsoleHost, text: string): Promise<string> {
+  const people = await Promise.all(
+    [...text.matchAll(opaqueUids)].map(found => personOf(directory, found[2]!))
+  )
+  return text.replace(opaqueUids, (found, bracket) => {
+    const { name, handle } = people.shift()!
+    return handle === '' ? found : bracket ? `(@${handle}` : `${name} (@${handle})`
+  })
+}
+
+export function tasksWithNames(place: ConsoleHost, tasks: readonly Task[]): Promise<Task[]> {
+  return Promise.all(
+    tasks.map(async task => {
+      const [actor = '', title = '', text = ''] = await Promise.all(
+        [task.actor, task.title, task.text].map(one => withNames(place, one))
+      )
+      return { ...task, actor, title, text }
+    })
+  )
 }
 
 /** The users with this uid or handle, and the listed users without a tenant who have this name. */
@@ -45,7 +79,7 @@ export async function userFacts(
 ): Promise<UserFacts> {
   checkUid(uid)
   const [person, user, { conversations, total }] = await Promise.all([
-    personOf(directory, uid),
+    personOf(directory, uid, true),
     routes.lookup(uid),
     routes.call(uid, 'CONVERSATIONS', { uid, limit: listedConversations, after: '' })
   ])
@@ -99,6 +133,7 @@ export async function groupFacts(
     createdAtMs,
     dissolved,
     choices,
+    isDefault: parts.config.directory.defaultGroups.includes(name),
     memberCount,
     set: view.owner(view.slotOf(routingKey))?.setId ?? '',
     members: await Promise.all(
@@ -121,25 +156,33 @@ export async function keyFacts(observer: Observer): Promise<ApiKeyFacts[]> {
   })
 }
 
-export async function settingsFacts(observer: Observer): Promise<SettingsFacts> {
+export async function settingsFacts(
+  place: ConsoleHost,
+  observer: Observer
+): Promise<SettingsFacts> {
   const operator = new SettingsOperator(observer.control, 1_000)
   const [{ version, settings }, versions] = await Promise.all([
     operator.get(),
     operator.history().catch(() => undefined)
   ])
   const shown = (value: unknown): string => withoutSecrets(JSON.stringify(value))
-  const history = versions?.map(({ version, atMs, comment, values }, i) => {
+  const history = versions?.map(async ({ version, atMs, comment, values }, i) => {
     const before = versions[i + 1]?.values ?? {}
     const changes = Object.keys({ ...before, ...values })
       .filter(name => !isDeepStrictEqual(values[name], before[name]))
       .map(name => (name in values ? `${name} = ${shown(values[name])}` : `${name} as in the file`))
-    return { version, atMs, comment, changes }
+    return { version, atMs, comment: await withNames(place, comment), changes }
   })
   return {
     version,
     settings: settings.map(({ name, value, fileValue, overridden }) => {
-      return { name, value: shown(value), fileValue: overridden ? shown(fileValue) : null }
+      return {
+        name,
+        about: descriptionOf(name),
+        value: shown(value),
+        fileValue: overridden ? shown(fileValue) : null
+      }
     }),
-    history: history ?? null
+    history: history ? await Promise.all(history) : null
   }
 }

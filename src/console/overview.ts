@@ -104,7 +104,7 @@ function dataVerdictOf(sample: ClusterSample): Omit<Verdict, 'service'> {
     return verdict('critical', 'The state of the data is unknown', detail)
   }
   if (lost !== undefined) {
-    const detail = `The last copy of ${counted(lost.slots, 'slot')} is on one replica. Complete \`ringset set recover ${lost.id}\`.`
+    const detail = `The last copy of ${counted(lost.slots, 'slot')} is on one replica. The recovery of set ${lost.id} must be completed.`
     return verdict('critical', `Data is at risk: set ${lost.id} is lost`, detail)
   }
   const { id, spare, voters, sound } = weakest

@@ -7,21 +7,30 @@ import { errorCodes } from '../base/error-codes/error-codes.ts'
 import { RingsetError } from '../base/errors.ts'
 import { packagePath } from '../config/package-path.ts'
 import type { ClusterConfig } from '../config/schema/schema.ts'
+import { userRoles } from '../protocol/records/account-records.ts'
+import { apiScopes } from '../protocol/table/api-keys.ts'
 import { codedError, failureOf } from '../services/entry/http-errors.ts'
 import { refuseForeignHosts } from '../services/entry/known-hosts.ts'
 import type { Callers } from '../services/entry/service/callers.ts'
 import { failoverOrigins, type Operators, pagePolicy, refuseOtherPages } from './access.ts'
-import type { Action, Greeting, Operator, Reads, Writes } from './api/console-api.ts'
+import type { Action, Greeting, Issue, Operator, Reads, Writes } from './api/console-api.ts'
 
 const query = z.object({
-  /** A uid, the name of a group, or the id of the last entry of a page. */
-  name: z.string().max(256).default(''),
+  /** A uid, the name of a group, or the position after a page. */
+  name: z.string().max(2_048).default(''),
   /** The epoch of the ring, or the time of the newest point, that the page has. */
   known: z.coerce.number().min(0).default(0)
 })
 
 const id = z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/)
 const uid = z.string().min(1).max(64)
+const keyName = z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._:-]{0,63}$/)
+const scopes = z
+  .array(z.enum(Object.keys(apiScopes)))
+  .min(1)
+  .max(64)
+const role = z.enum(userRoles)
+const text = z.string().max(256)
 const perSecond = z.number().min(1).max(10_000).optional()
 
 const action: z.ZodType<Action> = z.discriminatedUnion('do', [
@@ -46,12 +55,52 @@ const action: z.ZodType<Action> = z.discriminatedUnion('do', [
   z.strictObject({ do: z.literal('backup') }),
   z.strictObject({ do: z.enum(['ban', 'unban', 'sign-out']), uid }),
   z.strictObject({ do: z.literal('trace'), uid, minutes: z.int().min(0).max(15) }),
-  z.strictObject({ do: z.literal('revoke-key'), name: id }),
+  z.strictObject({ do: z.literal('revoke-key'), name: keyName }),
+  z.strictObject({ do: z.enum(['deactivate', 'reactivate']), uid }),
+  z.strictObject({ do: z.literal('role'), uid, role }),
+  z.strictObject({ do: z.literal('revoke-link'), id }),
+  z.strictObject({ do: z.literal('archive'), group: uid, on: z.boolean() }),
+  z.strictObject({ do: z.literal('transfer'), group: uid, uid }),
+  z.strictObject({
+    do: z.literal('setting'),
+    name: id,
+    value: z.string().max(8_192).optional(),
+    deletes: z.boolean().optional()
+  }),
+  z.strictObject({ do: z.enum(['default-group', 'pause-sink']), name: uid, on: z.boolean() }),
+  z.strictObject({ do: z.literal('remove-sink'), name: id }),
+  z.strictObject({ do: z.literal('key-scopes'), name: keyName, scopes }),
   z.strictObject({ do: z.literal('traffic'), on: z.boolean() }),
   z.strictObject({ do: z.enum(['kill', 'pause', 'cut', 'restore']), node: id })
 ])
 
-const bodies = { plan: action, run: action, stop: z.object({ id: z.string().max(32) }) }
+const issue: z.ZodType<Issue> = z.discriminatedUnion('do', [
+  z.strictObject({ do: z.literal('invite'), user: text, name: text, role: role.optional() }),
+  z.strictObject({ do: z.literal('reset'), uid, secondFactors: z.boolean() }),
+  z.strictObject({
+    do: z.literal('team-link'),
+    limit: z.uint32(),
+    days: z.int().min(1).max(90),
+    prefix: text
+  }),
+  z.strictObject({
+    do: z.literal('key'),
+    name: keyName,
+    scopes,
+    tenant: text,
+    days: z.int().min(0).max(3_650)
+  }),
+  z.strictObject({
+    do: z.literal('sink'),
+    name: id,
+    isNew: z.boolean(),
+    url: z.string().max(1_000),
+    types: z.array(text),
+    prefixes: z.array(text)
+  })
+])
+
+const bodies = { issue, plan: action, run: action, stop: z.object({ id: z.string().max(32) }) }
 
 /** What the routes call. */
 export interface ConsoleCalls {
@@ -153,7 +202,9 @@ async function addCalls(api: FastifyInstance, options: RouteOptions) {
     // Also after the body, which a client can hold back until it has lost its role.
     api.post(`/${name}`, { schema, onRequest, preHandler: onRequest }, async request => {
       const given = parsed(body, request.body)
-      if (name === 'run') await options.operators.requireRecent(request, given as Action)
+      if (name === 'run' || name === 'issue') {
+        await options.operators.requireRecent(request, given as Action | Issue)
+      }
       return write(given as never, operators.get(request)!)
     })
   }

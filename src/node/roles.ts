@@ -11,7 +11,7 @@ import {
 } from '../config/node-ports.ts'
 import { raftSettings } from '../config/raft-timing.ts'
 import { refusesUnknownUsers } from '../config/schema/directory-schema.ts'
-import { archiveOf } from '../config/schema/events-schema.ts'
+import { archiveOf, sinksOf } from '../config/schema/events-schema.ts'
 import type { RoleConfigOf } from '../config/schema/schema.ts'
 import type { ClientListener, ClientPort, Translate } from '../net/clients/client-listener.ts'
 import { verifyToken } from '../net/clients/token.ts'
@@ -283,7 +283,7 @@ class RoleBuilder implements NodeRoles {
       events: settings.derive(() => ({
         keepMs: config.events.keepMs,
         backlogMs: config.events.backlogMs,
-        sinks: config.events.sinks.map(({ id, type }) => ({ id, isArchive: type === 'postgres' }))
+        sinks: sinksOf(config).map(({ id, type }) => ({ id, isArchive: type === 'postgres' }))
       })),
       notifications: settings.derive(() => ({
         ...config.push,

@@ -520,7 +520,8 @@ const arbiterScript: readonly ArbiterCommand[] = [
   { type: 'revokeKey', hash: 'ab'.repeat(32) },
   { type: 'level', level: 3 },
   { type: 'replaced', knownEpoch: 7 },
-  { type: 'takeOver' }
+  { type: 'takeOver' },
+  { type: 'keyScopes', hash: 'ab'.repeat(32), scopes: ['tokens'] }
 ]
 
 /**

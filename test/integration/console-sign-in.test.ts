@@ -67,6 +67,6 @@ describe('the sign-in to the console', { timeout: 60_000 }, () => {
     await confirm(page, 'Ban')
     await page.getByRole('button', { name: 'Unban' }).waitFor()
     await page.getByRole('link', { name: 'Audit log' }).click()
-    await page.getByRole('row', { name: /Ban u-.*Ann Lee \(u-/ }).waitFor()
+    await page.getByRole('row', { name: /Ban Bob Ray \(@.*Ann Lee \(@/ }).waitFor()
   })
 })

@@ -102,7 +102,7 @@ describe('the console in Chromium', () => {
     const folder = join(test.directory, 'reports', 'today')
     mkdirSync(folder, { recursive: true })
     writeFileSync(join(folder, 'report.html'), '<title>leader-kill: pass</title><h1>A report</h1>')
-    await open('Users')
+    await open('People')
     await page.getByLabel('Uid, @handle or name').fill('ann')
     await press(page, 'Find user')
     await press(page, 'Trace for 5 minutes')

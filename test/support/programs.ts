@@ -15,12 +15,21 @@ interface Program {
   readonly aptPackage?: string
   /** Package of conda-forge, if Debian has none. `.ci/run` installs it too. */
   readonly condaPackage?: string
+  /** `.ci/run` does not install it. */
+  readonly isForLongTests?: boolean
   /** Undefined if the test needs Linux. */
   readonly macInstall?: string
 }
 
 /** The programs other than Node that integration tests need. */
 const programs = {
+  Firefox: {
+    executables: ['firefox-esr', 'firefox'],
+    variable: 'RINGSET_FIREFOX',
+    aptPackage: 'firefox-esr',
+    isForLongTests: true,
+    macInstall: 'brew install --cask firefox'
+  },
   fish: {
     executables: ['fish'],
     variable: 'RINGSET_FISH',
@@ -218,7 +227,7 @@ export function programPath(name: keyof typeof programs, env = process.env): str
 
 export function missingPackages(kind: 'aptPackage' | 'condaPackage', env = process.env): string[] {
   return Object.values<Program>(programs)
-    .filter(program => find(program, env) === undefined)
+    .filter(program => !program.isForLongTests && find(program, env) === undefined)
     .flatMap(program => program[kind] ?? [])
 }
 

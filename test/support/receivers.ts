@@ -208,6 +208,8 @@ export class WebhookReceiver {
   readonly requests: { readonly events: number; readonly bytes: number }[] = []
   readonly #directory = mkdtempSync(join(tmpdir(), 'ringset-receiver-'))
   readonly secretFile = join(this.#directory, 'secret')
+  /** The one that it accepts. */
+  secret: string
   /** The answer to requests with a valid signature. */
   status = 204
   /** A larger body gets status 413. */
@@ -218,11 +220,14 @@ export class WebhookReceiver {
   constructor() {
     const secrets = [1, 2].map(() => `whsec_${randomBytes(32).toString('base64')}`)
     writeFileSync(this.secretFile, `${secrets.join('\n')}\n`)
-    const verifier = new Webhook(secrets[1]!)
+    this.secret = secrets[1]!
     this.#server = createServer(async (request, response) => {
       try {
         const body = await text(request)
-        const batch = verifier.verify(body, request.headers as Record<string, string>)
+        const batch = new Webhook(this.secret).verify(
+          body,
+          request.headers as Record<string, string>
+        )
         const { data } = batch as { data: PublicEvent[] }
         const status = Buffer.byteLength(body) > this.limitBytes ? 413 : this.status
         if (status < 300 && data.length > 0) {

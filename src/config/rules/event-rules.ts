@@ -1,5 +1,5 @@
 import { isLoopback } from '../../base/host-port.ts'
-import { archiveOf, eventTypes, matchesType } from '../schema/events-schema.ts'
+import { archiveOf, eventTypes, matchesType, sinksMax } from '../schema/events-schema.ts'
 import type { Rule } from './rule.ts'
 
 const schemes = {
@@ -9,12 +9,18 @@ const schemes = {
   postgres: ['postgresql', 'postgres']
 } as const
 
+const allSinks = ({ events }: Parameters<Rule>[0]) =>
+  (['sinks', 'webhooks'] as const).flatMap(list =>
+    events[list].map(({ id, types }, i) => ({ id, types, path: ['events', list, i] }))
+  )
+
 /** Rules for the section `events`, by name. */
 export const eventRules: Readonly<Record<string, Rule>> = {
-  'sink-id-unique': ({ events: { sinks } }, report) => {
-    const ids = sinks.map(({ id }) => id)
-    for (const [i, id] of ids.entries()) {
-      if (ids.indexOf(id) < i) report(['events', 'sinks', i, 'id'], `${id} is already used`)
+  'sink-id-unique': (config, report) => {
+    const ids = new Set<string>()
+    for (const { id, path } of allSinks(config)) {
+      if (ids.has(id)) report([...path, 'id'], `${id} is already used`)
+      if (ids.add(id).size > sinksMax) report(path, `exceeds the limit of ${sinksMax} sinks`)
     }
   },
   'sink-has-address': ({ events: { sinks } }, report) => {
@@ -49,12 +55,12 @@ export const eventRules: Readonly<Record<string, Rule>> = {
       }
     }
   },
-  'event-types-exist': ({ events: { sinks } }, report) => {
-    for (const [i, { types }] of sinks.entries()) {
+  'event-types-exist': (config, report) => {
+    for (const { types, path } of allSinks(config)) {
       for (const [j, pattern] of types.entries()) {
         if (eventTypes.some(type => matchesType(pattern, type))) continue
         const text = `is ${pattern}, but the types are ${eventTypes.join(', ')}`
-        report(['events', 'sinks', i, 'types', j], text)
+        report([...path, 'types', j], text)
       }
     }
   }

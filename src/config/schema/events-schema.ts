@@ -75,7 +75,18 @@ const sink = z.strictObject({
     }
   )
 })
-export type SinkConfig = z.output<typeof sink>
+/** `record`: set for one of `events.webhooks`. */
+export type SinkConfig = z.output<typeof sink> & { readonly record?: string }
+
+export const sinksMax = 16
+
+const webhook = sink.pick({ id: true, types: true, prefixes: true }).extend({
+  record: id({
+    about: 'Key of the record with the address and the secret of this webhook.',
+    tradeOff:
+      'Only the [console](../operate/console.md#keys-sinks-and-settings) creates such records.'
+  })
+})
 
 /** The journal of events, and the systems that receive them. */
 export const events = z.strictObject({
@@ -115,8 +126,15 @@ export const events = z.strictObject({
       tradeOff: 'Its events wait in the journal for `backlogMs`.'
     })
   ),
-  sinks: z.array(sink).max(16).default([])
+  sinks: z.array(sink).max(sinksMax).default([]),
+  webhooks: settable(z.array(webhook).max(sinksMax).default([]))
 })
+
+/** The sinks of the file, and the webhooks of the console. */
+export function sinksOf(config: { readonly events: z.output<typeof events> }): SinkConfig[] {
+  const { sinks, webhooks } = config.events
+  return [...sinks, ...webhooks.map(({ record, ...fields }) => ({ ...sink.parse(fields), record }))]
+}
 
 /** The sink that is the archive, if there is one. */
 export function archiveOf(config: { readonly events: z.output<typeof events> }) {

@@ -148,7 +148,112 @@ export type Action =
   | { readonly do: 'ban' | 'unban' | 'sign-out'; readonly uid: string }
   | { readonly do: 'trace'; readonly uid: string; readonly minutes: number }
   | { readonly do: 'revoke-key'; readonly name: string }
+  | TeamAction
+  | SettingsAction
   | LabOrder
+
+export type Role = 'none' | 'viewer' | 'administrator'
+
+export type TeamAction =
+  | { readonly do: 'deactivate' | 'reactivate'; readonly uid: string }
+  | { readonly do: 'role'; readonly uid: string; readonly role: Role }
+  | { readonly do: 'revoke-link'; readonly id: string }
+  | { readonly do: 'archive'; readonly group: string; readonly on: boolean }
+  | { readonly do: 'transfer'; readonly group: string; readonly uid: string }
+
+/** `value`: YAML; absent: the file applies again. `deletes`: the plan has shown a deletion. */
+export type SettingsAction =
+  | {
+      readonly do: 'setting'
+      readonly name: string
+      readonly value?: string | undefined
+      readonly deletes?: boolean | undefined
+    }
+  | { readonly do: 'default-group' | 'pause-sink'; readonly name: string; readonly on: boolean }
+  | { readonly do: 'remove-sink'; readonly name: string }
+  | { readonly do: 'key-scopes'; readonly name: string; readonly scopes: readonly string[] }
+
+/** A change with a secret in its request or its answer. The audit log gets only a title. */
+export type Issue =
+  | {
+      readonly do: 'invite'
+      readonly user: string
+      readonly name: string
+      readonly role?: Role | undefined
+    }
+  | { readonly do: 'reset'; readonly uid: string; readonly secondFactors: boolean }
+  | {
+      readonly do: 'team-link'
+      readonly limit: number
+      readonly days: number
+      readonly prefix: string
+    }
+  /** `days`: 0 for no expiry. */
+  | {
+      readonly do: 'key'
+      readonly name: string
+      readonly scopes: readonly string[]
+      readonly tenant: string
+      readonly days: number
+    }
+  /** An empty `url` keeps the address and the secret of an existing sink. */
+  | {
+      readonly do: 'sink'
+      readonly name: string
+      readonly isNew: boolean
+      readonly url: string
+      readonly types: readonly string[]
+      readonly prefixes: readonly string[]
+    }
+
+/** A secret that begins with `#` is a link, relative to the chat page. */
+export interface Issued {
+  readonly secret: string
+  readonly note: string
+}
+
+export interface ListPage<T> {
+  readonly items: readonly T[]
+  readonly next?: string | undefined
+  readonly isPartial: boolean
+}
+
+export interface ListedPerson extends Person {
+  readonly state: string
+  readonly role: string
+  /** False without a built-in account, and if the settings give the role. */
+  readonly canChangeRole: boolean
+}
+
+export interface ListedGroup {
+  readonly name: string
+  readonly title: string
+  readonly owner: Person
+  readonly memberCount: number
+  /** `dissolved`, `archived`, or the value of `joining`. */
+  readonly state: string
+  readonly isDefault: boolean
+}
+
+export interface ListedLink {
+  readonly id: string
+  readonly used: number
+  readonly limit: number
+  readonly expiresAtMs: number
+  readonly createdBy: string
+}
+
+/** What the forms offer. */
+export interface Choices {
+  readonly scopes: Readonly<Record<string, string>>
+  readonly tenants: readonly { readonly id: string; readonly prefix: string }[]
+  readonly webhooks: readonly {
+    readonly id: string
+    readonly host: string
+    readonly types: readonly string[]
+    readonly prefixes: readonly string[]
+  }[]
+}
 
 type Pace = number | undefined
 
@@ -269,6 +374,8 @@ export interface Person {
   /** Both are empty for a user without a profile. */
   readonly name: string
   readonly handle: string
+  /** `invited` or `deactivated`. */
+  readonly state?: string | undefined
 }
 
 export interface UserFacts extends Person {
@@ -303,6 +410,7 @@ export interface GroupFacts {
   readonly owner: string
   readonly createdAtMs: number
   readonly dissolved: boolean
+  readonly isDefault: boolean
   /** The settings other than title and description. */
   readonly choices: Readonly<Record<string, string>>
   readonly memberCount: number
@@ -343,6 +451,7 @@ export interface SettingsFacts {
   readonly settings: readonly {
     readonly name: string
     readonly value: string
+    readonly about: string
     readonly fileValue: string | null
   }[]
   /** Newest first; null while the arbiters have no leader. */
@@ -373,6 +482,10 @@ export interface Reads {
   readonly 'past-alerts': readonly Alert[]
   readonly doctor: readonly Finding[]
   readonly people: readonly Person[]
+  readonly 'all-people': ListPage<ListedPerson>
+  readonly groups: ListPage<ListedGroup>
+  readonly 'team-links': ListPage<ListedLink>
+  readonly choices: Choices
   readonly user: UserFacts
   readonly group: GroupFacts
   readonly trace: Trace
@@ -385,6 +498,7 @@ export interface Reads {
 /** Name of a call with POST → its body and answer. */
 export interface Writes {
   readonly plan: readonly [Action, Plan]
+  readonly issue: readonly [Issue, Issued]
   readonly run: readonly [Action, Task]
   readonly stop: readonly [{ readonly id: string }, object]
 }

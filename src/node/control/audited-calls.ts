@@ -34,6 +34,7 @@ const titles: { readonly [Name in CallName]?: (request: RequestOf<Name>) => stri
     restoreVersion === undefined
       ? `Change ${[...Object.keys(set), ...unset].join(', ')}`
       : `Restore version ${restoreVersion} of the settings`,
+  setApiKeyScopes: ({ name, scopes }) => `Give the API key ${name} the scopes ${scopes.join(', ')}`,
   addApiKey: ({ name }) => `Create the API key ${name}`,
   revokeApiKey: () => 'Revoke an API key'
 }

@@ -1,4 +1,5 @@
 import { RingsetError } from '../../base/errors.ts'
+import { sinksOf } from '../../config/schema/events-schema.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { settableFields, withOverrides } from '../../config/settings.ts'
 import { policyFor, stricterJournal, stricterPolicy } from '../../protocol/stricter-limits.ts'
@@ -10,7 +11,7 @@ const namedMax = 4
 
 /** Throws DELETION_UNCONFIRMED if `after` deletes data sooner than `before`. */
 export function refuseDeletion(before: ClusterConfig, after: ClusterConfig): void {
-  const { sinks } = after.events
+  const sinks = sinksOf(after)
   const named = [...before.retention.tenants, ...after.retention.tenants].map(
     ({ tenant }) => tenant
   )

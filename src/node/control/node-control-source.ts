@@ -89,6 +89,7 @@ export function nodeControlSource(
     getSettingsHistory: async () => changes.settings.history(),
     changeSettings: request => changes.settings.change(request),
     measureDeletion: request => measureSettings(parts, roles, request),
+    setApiKeyScopes: async key => ({ epoch: await changes.setKeyScopes(key) }),
     addApiKey: async key => ({ epoch: await changes.addKey(key) }),
     revokeApiKey: async ({ hash }) => ({ epoch: await changes.revokeKey(hash) }),
     takeOver: async () => ({ epoch: await changes.takeOver() }),

@@ -145,6 +145,17 @@ export class TableHandler {
     return this.#parts.keeper.view().epoch
   }
 
+  /** Returns the epoch of a table with the change. */
+  async setKeyScopes(key: Pick<ApiKey, 'hash' | 'scopes'>): Promise<number> {
+    const { changes } = this.#leading()
+    await this.#changed(
+      [key],
+      (one, done) => changes.setKeyScopes(one, done),
+      () => undefined
+    )
+    return this.#parts.keeper.view().epoch
+  }
+
   /** Returns the epoch of a table without the key. */
   async revokeKey(hash: string): Promise<number> {
     const { changes } = this.#leading()

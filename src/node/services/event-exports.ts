@@ -1,6 +1,8 @@
+import { isDeepStrictEqual } from 'node:util'
 import { RingsetError } from '../../base/errors.ts'
-import type { SinkConfig } from '../../config/schema/events-schema.ts'
+import { type SinkConfig, sinksOf } from '../../config/schema/events-schema.ts'
 import { setAsideLevel } from '../../protocol/packets/event-kinds.ts'
+import { operatorRecords, webhookOwner } from '../../protocol/records/operator-records.ts'
 import { hasLevel } from '../../protocol/table/feature-level.ts'
 import { isProduction, mustBeProduction } from '../../protocol/table/lineage.ts'
 import { largestEventBytes } from '../../services/events/event-format.ts'
@@ -27,45 +29,76 @@ interface SinkRecord {
 export class EventExports {
   readonly records = new Map<string, SinkRecord>()
   readonly #parts: NodeParts
-  readonly #sinks: Sink[] = []
-  readonly #exporters: Exporter[] = []
+  readonly #running = new Set<{ config: SinkConfig; sink: Sink; exporters: Exporter[] }>()
+  #routes: RouteHandler | undefined
+  #isClosed = false
 
   constructor(parts: NodeParts) {
     this.#parts = parts
   }
 
   async start(routes: RouteHandler): Promise<void> {
-    const { config, node, bootId, log, keeper } = this.#parts
-    const sets = new Set(node.roles.flatMap(role => (role.role === 'logic' ? [role.set] : [])))
-    if (sets.size === 0) return
-    for (const sinkConfig of config.events.sinks) {
+    const { node, log, settings } = this.#parts
+    this.#routes = routes
+    const sets = [...new Set(node.roles.flatMap(role => (role.role === 'logic' ? [role.set] : [])))]
+    if (sets.length === 0) return
+    let updated = this.#update(sets)
+    await updated
+    settings.watch(() => {
+      updated = updated
+        .then(() => this.#update(sets))
+        .catch(error => log.error('sinks_failed', { error }))
+    })
+  }
+
+  /** Starts and stops exporters until they match the settings. */
+  async #update(sets: readonly string[]): Promise<void> {
+    const wanted = sinksOf(this.#parts.config)
+    this.#stopExcept(wanted)
+    for (const config of wanted.filter(({ id }) => !this.records.has(id))) {
+      const sink = await this.#open(config)
+      if (this.#isClosed) return await sink.close()
       const record: SinkRecord = { events: 0, failures: 0, succeeded: [], failed: [] }
-      const sink = await this.#open(sinkConfig)
-      this.records.set(sinkConfig.id, record)
-      this.#sinks.push(sink)
-      for (const setId of sets) {
-        const exporter = new Exporter({
-          setId,
-          bootId,
-          config: sinkConfig,
-          sink,
-          log,
-          call: routes.callSet,
-          isPaused: () =>
-            !isProduction(keeper.view().table) || config.events.paused.includes(sinkConfig.id),
-          canSetAside: () => hasLevel(keeper.view().table, setAsideLevel),
-          check: () => this.#check(sink),
-          onAttempt: attempt => addAttempt(record, attempt)
-        })
-        this.#exporters.push(exporter)
-      }
+      this.records.set(config.id, record)
+      this.#running.add({
+        config,
+        sink,
+        exporters: sets.map(id => this.#export(id, config, sink, record))
+      })
+    }
+  }
+
+  #export(setId: string, sinkConfig: SinkConfig, sink: Sink, record: SinkRecord): Exporter {
+    const { config, bootId, log, keeper } = this.#parts
+    return new Exporter({
+      setId,
+      bootId,
+      config: sinkConfig,
+      sink,
+      log,
+      call: this.#routes!.callSet,
+      isPaused: () =>
+        !isProduction(keeper.view().table) || config.events.paused.includes(sinkConfig.id),
+      canSetAside: () => hasLevel(keeper.view().table, setAsideLevel),
+      check: () => this.#check(sink),
+      onAttempt: attempt => addAttempt(record, attempt)
+    })
+  }
+
+  #stopExcept(wanted: readonly SinkConfig[]): void {
+    for (const running of this.#running) {
+      if (wanted.some(config => isDeepStrictEqual(config, running.config))) continue
+      for (const exporter of running.exporters) exporter.stop()
+      running.sink.close().catch(() => {})
+      this.#running.delete(running)
+      this.records.delete(running.config.id)
     }
   }
 
   /** Uses a new connection. Rejects with SINK_UNKNOWN, SINK_FAILED or NOT_IN_PRODUCTION. */
   async test(id: string): Promise<string> {
     const { config, node } = this.#parts
-    const sinkConfig = config.events.sinks.find(sink => sink.id === id)
+    const sinkConfig = sinksOf(config).find(sink => sink.id === id)
     if (sinkConfig === undefined) throw new RingsetError('SINK_UNKNOWN', undefined, { sink: id })
     mustBeProduction(this.#parts.keeper.view().table)
     const timeoutMs = Math.min(sinkConfig.timeoutMs, testMs)
@@ -84,19 +117,33 @@ export class EventExports {
 
   /** Does not wait for receivers: one that hangs must not delay the stop of the node. */
   close(): void {
-    for (const exporter of this.#exporters) exporter.stop()
-    for (const sink of this.#sinks) sink.close().catch(() => {})
+    this.#isClosed = true
+    this.#stopExcept([])
   }
 
   #check(sink: Sink): Promise<void> | undefined {
     return sink.check?.(largestEventBytes(this.#parts.config.limits.bodyBytes))
   }
 
+  /** A webhook of the console reaches only the addresses that users may reach (ADR 192). */
+  async #openWebhook(config: SinkConfig): Promise<Sink> {
+    const { WebhookSink } = await import('../../services/events/webhook-sink.ts')
+    if (config.record === undefined) return new WebhookSink(config)
+    const { PublicHttpClient } = await import('../../net/http-client.ts')
+    const webhooks = this.#routes!.records.collection(operatorRecords.webhook)
+    let stored: Awaited<ReturnType<typeof webhooks.get>>
+    return new WebhookSink(config, new PublicHttpClient(this.#parts.config.outbound), async () => {
+      stored ??= await webhooks.get(webhookOwner, config.record)
+      if (stored !== undefined) return stored.value
+      throw new RingsetError('SINK_FAILED', 'its address is deleted: enter it in the console')
+    })
+  }
+
   /** The libraries take several megabytes, which a node without such a sink does not need. */
   async #open(config: SinkConfig): Promise<Sink> {
     switch (config.type) {
       case 'webhook':
-        return new (await import('../../services/events/webhook-sink.ts')).WebhookSink(config)
+        return await this.#openWebhook(config)
       case 'nats':
         return new (await import('../../services/events/nats-sink.ts')).NatsSink(config)
       case 'clickhouse':

@@ -56,6 +56,13 @@ export const operatorRecords = {
     erasure: 'kept',
     export: 'operational'
   }),
+  /** By `record` of `events.webhooks`. Back ends and viewers can read settings, but not this. */
+  webhook: collection({
+    name: 'sink-webhook',
+    schema: z.object({ url: z.string(), secret: z.string() }),
+    erasure: 'kept',
+    export: 'secret'
+  }),
   /** Alerts whose condition holds. */
   openAlert: collection({
     name: 'open-alert',
@@ -85,3 +92,5 @@ export const operatorRecords = {
     export: 'operational'
   })
 }
+
+export const webhookOwner = '#sink-webhooks'

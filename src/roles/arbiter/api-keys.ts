@@ -23,3 +23,13 @@ export function withoutKey(table: RoutingTable, hash: string): RoutingTable {
   if (others.length === apiKeys.length) return table
   return { ...table, apiKeys: others.length === 0 ? undefined : others }
 }
+
+/** Has no effect on a key that was revoked. */
+export function withScopes(
+  table: RoutingTable,
+  { hash, scopes }: Pick<ApiKey, 'hash' | 'scopes'>
+): RoutingTable | KeyRefusal {
+  const known = table.apiKeys?.find(key => key.hash === hash)
+  if (known === undefined || `${known.scopes}` === `${scopes}`) return table
+  return withKey(withoutKey(table, hash), { ...known, scopes })
+}

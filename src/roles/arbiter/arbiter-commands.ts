@@ -13,7 +13,7 @@ import {
   type ValueOf,
   variant
 } from '../../base/fields.ts'
-import { apiKeyField } from '../../protocol/table/api-keys.ts'
+import { apiKeyField, apiKeyLimits } from '../../protocol/table/api-keys.ts'
 import { tableLimits } from '../../protocol/table/table-rules.ts'
 import { orderField } from './orders.ts'
 import { settingsRevision } from './settings.ts'
@@ -96,9 +96,10 @@ const commands = list(
       revokeKey: struct({ hash: text(64) }),
       takeOver: struct({}),
       /** Another cluster has taken over; see `withReplacement`. */
-      replaced: struct({ knownEpoch: uint() })
+      replaced: struct({ knownEpoch: uint() }),
+      keyScopes: struct({ hash: text(64), scopes: list(text(64), apiKeyLimits.scopes) })
     },
-    { settings: 40, addKey: 41, revokeKey: 42, takeOver: 50, replaced: 51 }
+    { settings: 40, addKey: 41, revokeKey: 42, keyScopes: 43, takeOver: 50, replaced: 51 }
   )
 )
 export type ArbiterCommand = ValueOf<typeof commands>[number]
@@ -118,6 +119,7 @@ export const commandLevels: Readonly<Record<ArbiterCommand['type'], number>> = {
   settings: 1,
   addKey: 2,
   revokeKey: 2,
+  keyScopes: 3,
   takeOver: 3,
   replaced: 3
 }

@@ -13,7 +13,7 @@ import {
   storedRow
 } from '../../raft/replica/row-format.ts'
 import type { Rows, StateMachine } from '../../raft/replica/state-machine.ts'
-import { type KeyRefusal, withKey, withoutKey } from './api-keys.ts'
+import { type KeyRefusal, withKey, withoutKey, withScopes } from './api-keys.ts'
 import {
   type AnnouncedProcess,
   type ArbiterCommand,
@@ -168,6 +168,7 @@ function applyCommand(
   if (command.type === 'settings') return applySettings(table, command.revision, rows)
   if (command.type === 'addKey') return withKey(table, command.key)
   if (command.type === 'revokeKey') return withoutKey(table, command.hash)
+  if (command.type === 'keyScopes') return withScopes(table, command)
   if (command.type === 'takeOver') return withTakeover(table, epoch)
   if (command.type === 'replaced') return withReplacement(table, command.knownEpoch)
   if (command.type === 'level') {

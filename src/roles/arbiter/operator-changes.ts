@@ -10,7 +10,7 @@ import {
   type Settings,
   type SlotMove
 } from '../../protocol/table/table.ts'
-import { withKey, withoutKey } from './api-keys.ts'
+import { withKey, withoutKey, withScopes } from './api-keys.ts'
 import type { PlacedReplica, SetChange } from './arbiter-commands.ts'
 import { type GetRow, judgePlace } from './arbiter-machine.ts'
 import {
@@ -85,6 +85,13 @@ export class OperatorChanges {
     const command: Change['command'] = { type: 'addKey', key: { ...key, scopes: [...key.scopes] } }
     const change = { endpoint: `add-key/${key.hash}`, command, caller: done }
     this.#apply(change, table => withKey(table, key))
+  }
+
+  setKeyScopes({ hash, scopes }: Pick<ApiKey, 'hash' | 'scopes'>, done: Done): void {
+    const command = { type: 'keyScopes' as const, hash, scopes: [...scopes] }
+    this.#apply({ endpoint: `key-scopes/${hash}`, command, caller: done }, table =>
+      withScopes(table, command)
+    )
   }
 
   revokeKey(hash: string, done: Done): void {

@@ -42,6 +42,7 @@ const tableChanges: ReadonlySet<CallName> = new Set([
   'setGrey',
   'undoGrey',
   'addApiKey',
+  'setApiKeyScopes',
   'revokeApiKey',
   'takeOver',
   'changeSettings',

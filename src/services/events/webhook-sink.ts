@@ -29,14 +29,27 @@ interface Encoded {
   readonly text: string
 }
 
+/** The address, and the secrets that sign the requests. */
+type Receiver = () => Promise<{ readonly url: string; readonly secret: string }>
+
 /** Sends batches of events as HTTP requests, by the Standard Webhooks specification. */
 export class WebhookSink implements Sink {
   readonly #config: SinkConfig
-  readonly #http = new HttpClient()
+  readonly #http: HttpClient
+  readonly #receiver: Receiver
   #isClosed = false
   #smaller = { limitBytes: requestBytes, untilMs: 0 }
 
-  constructor(config: SinkConfig) {
+  constructor(
+    config: SinkConfig,
+    http = new HttpClient(),
+    receiver: Receiver = async () => ({
+      url: addressOf(config),
+      secret: readKeyFile(config.secretFile!)
+    })
+  ) {
+    this.#http = http
+    this.#receiver = receiver
     this.#config = config
   }
 
@@ -129,12 +142,16 @@ export class WebhookSink implements Sink {
     const padding = sizeBytes > 0 ? `,"padding":"${'x'.repeat(sizeBytes - envelopeBytes)}"` : ''
     const data = `"data":[${batch.map(({ text }) => text)}]`
     const body = Buffer.from(`{"type":"events","timestamp":"${timestamp}",${data}${padding}}`)
-    const path = this.#config.secretFile!
-    const headers = webhookHeaders(parseWebhookSecrets(readKeyFile(path), path), id, body)
+    const { url, secret } = await this.#receiver()
+    const headers = webhookHeaders(
+      parseWebhookSecrets(secret, this.#config.secretFile ?? 'the secret'),
+      id,
+      body
+    )
     if (this.#isClosed) throw new RingsetError('CANCELLED')
     const { timeoutMs } = this.#config
     const request = { method: 'POST', headers, body, timeoutMs, answerBytes: 'ignored' } as const
-    const answer = await this.#http.request(addressOf(this.#config), request)
+    const answer = await this.#http.request(url, request)
     return { ...answer, ok: answer.status >= 200 && answer.status < 300 }
   }
 }

@@ -2,6 +2,7 @@ import { ECDH } from 'node:crypto'
 import { z } from 'zod'
 import { RingsetError } from '../../base/errors.ts'
 import { RateLimit } from '../../base/rate-limit.ts'
+import { sinksOf } from '../../config/schema/events-schema.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { PublicHttpClient } from '../../net/http-client.ts'
 import { hardLimits } from '../../protocol/packets/layouts.ts'
@@ -212,7 +213,7 @@ export class PushService {
     } else if (
       this.#clients[body.service] ||
       config.events.keepMs > 0 ||
-      config.events.sinks.length > 0
+      sinksOf(config).length > 0
     ) {
       subscription = { ...common, service: body.service, address: body.token }
     } else throw new RingsetError('PUSH_DISABLED', `\`push.${body.service}\` is not configured`)

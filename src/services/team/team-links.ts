@@ -63,7 +63,8 @@ export class TeamLinks {
     )
     const { apiKeys = [] } = this.#ports.table().table ?? {}
     const isRevoked =
-      (link.keyHash !== undefined && !apiKeys.some(({ hash }) => hash === link.keyHash)) ||
+      (link.keyHash !== undefined &&
+        !apiKeys.some(key => key.hash === link.keyHash && key.scopes.includes('accounts:write'))) ||
       (link.creatorUid !== undefined && (await isBanned(this.#ports, link.creatorUid)))
     if (isRevoked) throw new RingsetError('INVITATION_INVALID')
     return { id, link }

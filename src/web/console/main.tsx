@@ -5,6 +5,7 @@ import '@fontsource-variable/hanken-grotesk/index.css'
 import 'uplot/dist/uPlot.min.css'
 import '../chat/style/tokens.css'
 import './style/console.css'
+import './style/forms.css'
 import './style/overview.css'
 
 void watchCluster()

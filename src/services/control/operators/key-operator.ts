@@ -39,9 +39,21 @@ export class KeyOperator {
   }
 
   /** Throws API_KEY_UNKNOWN. */
-  async revoke(name: string): Promise<KeyChange> {
+  async setScopes(name: string, scopes: readonly string[]): Promise<KeyChange> {
+    const key = { ...(await this.#named(name)), scopes: [...new Set(scopes)].sort() }
+    const { epoch } = await this.#arbiters.ask(({ calls }) => calls.setApiKeyScopes(key))
+    return { key, pending: await this.#arbiters.spread(epoch) }
+  }
+
+  async #named(name: string): Promise<ApiKey> {
     const key = (await this.list()).find(one => one.name === name)
     if (key === undefined) throw new RingsetError('API_KEY_UNKNOWN', `there is no key ${name}`)
+    return key
+  }
+
+  /** Throws API_KEY_UNKNOWN. */
+  async revoke(name: string): Promise<KeyChange> {
+    const key = await this.#named(name)
     const { epoch } = await this.#arbiters.ask(({ calls }) => calls.revokeApiKey(key))
     return { key, pending: await this.#arbiters.spread(epoch) }
   }

@@ -116,13 +116,14 @@ export class SettingsOperator {
       return await this.#write({ ...change, confirmed: false })
     } catch (error) {
       if (!(error instanceof RingsetError) || error.code !== 'DELETION_UNCONFIRMED') throw error
-      const deletion = `${error.message}: ${await this.#extentOf(change)}`
+      const deletion = `${error.message}: ${await this.extentOf(change)}`
       if (!mayDelete) throw new RingsetError('DELETION_UNCONFIRMED', deletion)
       return { ...(await this.#write({ ...change, confirmed: true })), deletion }
     }
   }
 
-  async #extentOf({ set, unset, restoreVersion }: Change): Promise<string> {
+  /** How much a change would delete, and when. */
+  async extentOf({ set, unset, restoreVersion }: Change): Promise<string> {
     const base =
       restoreVersion === undefined
         ? (await this.get()).settings

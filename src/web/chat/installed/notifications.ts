@@ -32,6 +32,8 @@ export class Notifications {
   readonly isOn = computed(
     () => this.permission.value === 'granted' && this.settings.value?.isOn === true
   )
+  /** The user has not answered the question about notifications in this browser. */
+  readonly isUndecided = signal(false)
   readonly push = signal<PushState>('pending')
   readonly #chat: Chat
   readonly #store: UserStore
@@ -76,12 +78,13 @@ export class Notifications {
   async change(change: Partial<NotificationSettings>): Promise<void> {
     if (change.isOn) {
       this.permission.value = await Notification.requestPermission()
-      if (this.permission.peek() !== 'granted') return
+      if (this.permission.peek() !== 'granted') return await this.change({ isOn: false })
       localValues.set(pushUserKey, this.#chat.uid)
     }
     const settings = { ...(await this.readSettings()), ...change }
     await this.#store.set('notifications', settings)
     this.settings.value = settings
+    this.isUndecided.value = false
     await this.#updateSubscription()
   }
 
@@ -89,6 +92,7 @@ export class Notifications {
   async readSettings(): Promise<NotificationSettings> {
     const stored = await this.#store.get<NotificationSettings>('notifications')
     this.permission.value = Notification.permission
+    this.isUndecided.value = !stored && Notification.permission !== 'denied'
     this.settings.value = stored ?? { isOn: false, showsText: true }
     return this.settings.peek()!
   }

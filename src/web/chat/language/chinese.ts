@@ -128,6 +128,16 @@ export const chinese: Texts = {
     nothingOpen: '选择一个会话，或输入名称发起会话。'
   },
 
+  team: {
+    groups: '浏览群组',
+    invite: '邀请成员',
+    invited: '（已邀请）',
+    deactivated: '（已停用）',
+    question: '收到新消息时，是否要在此设备上通知你？',
+    yes: '通知我',
+    no: '不用了'
+  },
+
   directory: {
     profile: '个人资料',
     handle: '用户名',
@@ -588,7 +598,7 @@ export const chinese: Texts = {
     BAD_SEARCH: '请输入文字或数字。',
     BAD_SESSION: '名称为空、太长，或含有不允许的字符。',
     BAD_UID: '名称为空、太长、已被保留，或含有不允许的字符。',
-    BANNED: '此账号已被管理员封禁。',
+    BANNED: '此账号已被管理员停用或封禁。',
     BODY_TOO_LARGE: '消息太长。',
     DEVICE_REPLACED: '你已在另一台设备上登录。',
     EDIT_WINDOW_OVER: '已超过可修改此消息的时间。',
@@ -599,6 +609,7 @@ export const chinese: Texts = {
     FILE_STORE_NOT_OWNED: '服务器暂时无法保存文件。',
     NOT_IN_PRODUCTION: '此服务器只是副本，无法执行此操作。',
     FILE_TYPE_REFUSED: '此服务器不接受这种文件。',
+    GROUP_ARCHIVED: '此群组已归档。',
     GROUP_CLOSED: '需要邀请才能加入此群组。',
     GROUP_EXISTS: '此名称已被使用。',
     GROUP_NOT_FOUND: '没有这个名称的群组。',
@@ -626,6 +637,7 @@ export const chinese: Texts = {
     SET_UNAVAILABLE: '部分服务器不可用，请稍后再试。',
     UNREACHABLE: '服务器没有响应。',
     USER_BLOCKED: '你已屏蔽此用户。',
+    USER_DEACTIVATED: '该用户已被停用。',
     USER_UNKNOWN: '该用户不存在。',
     WRONG_CLUSTER: '服务器已被更换或重置，请刷新页面。'
   }

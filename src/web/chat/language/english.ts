@@ -144,6 +144,16 @@ export const english = {
     nothingOpen: 'Select a conversation, or enter a name to start one.'
   },
 
+  team: {
+    groups: 'Browse groups',
+    invite: 'Invite people',
+    invited: '(invited)',
+    deactivated: '(deactivated)',
+    question: 'Do you want to be notified of new messages?',
+    yes: 'Notify me',
+    no: 'No, thanks'
+  },
+
   directory: {
     profile: 'Profile',
     handle: 'Handle',
@@ -619,7 +629,7 @@ export const english = {
     BAD_SEARCH: 'Enter a word or a number.',
     BAD_SESSION: 'This name is empty, too long, or has characters that are not allowed.',
     BAD_UID: 'This name is empty, too long, reserved, or has characters that are not allowed.',
-    BANNED: 'An administrator has banned this account.',
+    BANNED: 'An administrator has deactivated or banned this account.',
     BODY_TOO_LARGE: 'The message is too long.',
     DEVICE_REPLACED: 'You are now connected on another device.',
     EDIT_WINDOW_OVER: 'It is too late to change this message.',
@@ -630,6 +640,7 @@ export const english = {
     FILE_STORE_NOT_OWNED: 'The server cannot store files now.',
     NOT_IN_PRODUCTION: 'This server is only a copy, and cannot do this.',
     FILE_TYPE_REFUSED: 'This server does not accept this type of file.',
+    GROUP_ARCHIVED: 'This group is archived.',
     GROUP_CLOSED: 'You need an invitation to join this group.',
     GROUP_EXISTS: 'This name is taken.',
     GROUP_NOT_FOUND: 'There is no group with this name.',
@@ -657,6 +668,7 @@ export const english = {
     SET_UNAVAILABLE: 'Some servers are down. Try again later.',
     UNREACHABLE: 'The server does not respond.',
     USER_BLOCKED: 'You have blocked this user.',
+    USER_DEACTIVATED: 'This person is deactivated.',
     USER_UNKNOWN: 'There is no such person.',
     WRONG_CLUSTER: 'The server was replaced or reset. Reload the page.'
   } satisfies Partial<Record<ErrorCode, string>>

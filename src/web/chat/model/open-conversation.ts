@@ -115,6 +115,7 @@ export class OpenConversation {
   get mayWrite(): boolean {
     const { group } = this.snapshot.value
     if (!group) return true
+    if (group.status === 'archived') return false
     return group.mutedUntilMs <= Date.now() && (group.posting === 'members' || this.isAdmin.value)
   }
 

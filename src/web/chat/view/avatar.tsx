@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { t } from '../language/language.ts'
 import type { Destination } from '../model/destination.ts'
-import { handleOf, nameOf, people } from '../model/people/names.ts'
+import { handleOf, nameOf, people, profileOf } from '../model/people/names.ts'
 import { RoomIcon } from './icons.tsx'
 
 const characters = new Intl.Segmenter()
@@ -43,7 +43,8 @@ export function Avatar({
  * The name of a user, with the handle. A long name is shortened, so that the handle stays visible.
  */
 export function Name({ uid }: { readonly uid: string }) {
-  const handle = handleOf(uid)
+  const state = profileOf(uid)?.state
+  const handle = `${handleOf(uid)} ${(state && t.team[state]) ?? ''}`.trim()
   return (
     <span class="user-name">
       <bdi>{nameOf(uid)}</bdi>

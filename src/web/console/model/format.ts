@@ -41,3 +41,12 @@ export function moment(atMs: number): string {
 export function sentence(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1) + (/[.!?]$/.test(text) ? '' : '.')
 }
+
+/** Messages and remedies are shared with the command line. This omits their advice for it. */
+export function withoutCommands(text: string, keepsFirst = true): string {
+  const clauses = text.split(/(?<=[.;]) |(?<=:) (?=(?:\w+ )?`ringset )/)
+  const kept = clauses.filter(
+    (one, i) => (keepsFirst && i === 0) || !/`(ringset|npm|npx) |(^|[ `])--[a-z]/.test(one)
+  )
+  return kept.length === clauses.length ? text : kept.join(' ').replace(/[;:](?=$| [A-Z])/g, '.')
+}

@@ -17,7 +17,15 @@ const dismissed = signal<ReadonlySet<string>>(new Set())
 /** Slots per second, unless the operator asks for full speed. */
 const gentlePace = 40
 const movesSlots = ['add-set', 'remove-set', 'move', 'rebalance']
-const isFinal = ['remove-set', 'revoke-key', 'ban', 'kill']
+const isFinal = [
+  'remove-set',
+  'revoke-key',
+  'ban',
+  'kill',
+  'deactivate',
+  'remove-sink',
+  'revoke-link'
+]
 /** Their effect is visible elsewhere on the page. */
 const isQuiet = ['traffic', 'trace', 'kill', 'pause', 'cut', 'restore']
 

@@ -1,5 +1,5 @@
 import type { Alert, Overview } from '../../../console/api/console-api.ts'
-import { duration, moment, sentence } from '../model/format.ts'
+import { duration, moment, sentence, withoutCommands } from '../model/format.ts'
 import { Badge, Card, Loaded, Prose, Table, useRead } from './parts.tsx'
 
 const levels = { fail: 'bad', warn: 'warn', ok: 'good' } as const
@@ -44,7 +44,7 @@ export function AlertsPage({ now }: { readonly now: Overview }) {
           )}
         </Loaded>
       </Card>
-      <Card title="Doctor" note={<Prose text="The findings of `ringset doctor`." />}>
+      <Card title="Doctor" note="Checks of the whole cluster.">
         <Loaded answer={doctor}>
           {findings => (
             <Table
@@ -91,9 +91,14 @@ function Severity({ alert: { firing, severity } }: { readonly alert: Alert }) {
 function Advice({ text, remedy }: { readonly text: string; readonly remedy: string }) {
   return (
     <div class="wide">
-      <Prose text={text} />
+      <Prose text={withoutCommands(text)} />
       <p class="note">
-        <Prose text={remedy} />
+        <Prose
+          text={
+            remedy &&
+            (withoutCommands(remedy, false) || 'See Troubleshooting in the documentation.')
+          }
+        />
       </p>
     </div>
   )

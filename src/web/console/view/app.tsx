@@ -5,19 +5,22 @@ import { localValues, preferenceKeys } from '../../chat/model/browser-storage.ts
 import { failure, greeting, needsSignIn, overview, signOut } from '../model/cluster.ts'
 import { Confirmation, Progress } from './actions.tsx'
 import { AlertsPage } from './alerts.tsx'
+import { openForm } from './forms.tsx'
 import { AuditPage, DrillsPage } from './history-pages.tsx'
+import { IntegrationsPage } from './integrations.tsx'
 import { MetricsPage } from './metrics.tsx'
 import { OverviewPage } from './overview/overview.tsx'
 import { Badge, FailureNote, IconButton } from './parts.tsx'
-import { IntegrationsPage, SettingsPage } from './settings.tsx'
+import { SettingsPage } from './settings.tsx'
 import { SignIn } from './sign-in.tsx'
-import { UsersPage } from './users.tsx'
+import { GroupsPage, UsersPage } from './users.tsx'
 
 const pages = [
   { id: 'cluster', title: 'Cluster', Page: OverviewPage },
   { id: 'metrics', title: 'Metrics', Page: MetricsPage },
   { id: 'alerts', title: 'Alerts', Page: AlertsPage },
-  { id: 'users', title: 'Users', Page: UsersPage },
+  { id: 'users', title: 'People', Page: UsersPage },
+  { id: 'groups', title: 'Groups', Page: GroupsPage },
   { id: 'integrations', title: 'Integrations', Page: IntegrationsPage },
   { id: 'settings', title: 'Settings', Page: SettingsPage },
   { id: 'audit', title: 'Audit log', Page: AuditPage },
@@ -67,6 +70,7 @@ export function App() {
         )}
       </main>
       {now && <Progress />}
+      {now && openForm.value}
       {now && <Confirmation />}
     </>
   )

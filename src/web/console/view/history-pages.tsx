@@ -66,8 +66,7 @@ export function AuditPage({ query }: { readonly query: URLSearchParams }) {
 export function DrillsPage() {
   const answer = useRead('reports', 5_000)
   const folder = answer.value?.folder
-  const hint =
-    folder && `To add one: \`ringset chaos run leader-kill --report ${folder}/leader-kill\``
+  const hint = folder && `The reports in \`${folder}\`.`
   return (
     <Card title="Reports of drills" note={hint && <Prose text={hint} />}>
       <Loaded answer={answer}>

@@ -1,7 +1,9 @@
+import { computed, signal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useEffect, useId, useRef, useState } from 'preact/hooks'
 import type { Reads } from '../../../console/api/console-api.ts'
-import { sentence } from '../model/format.ts'
+import { overview } from '../model/cluster.ts'
+import { sentence, withoutCommands } from '../model/format.ts'
 import { type Failure, read } from '../model/server.ts'
 
 interface CardProps {
@@ -104,7 +106,7 @@ export function FailureNote({ failure }: { readonly failure: Failure | undefined
   if (failure === undefined) return null
   return (
     <p class="failure" role="alert">
-      <Prose text={`${sentence(failure.message)} ${failure.remedy}`} />
+      <Prose text={withoutCommands(`${sentence(failure.message)} ${failure.remedy}`)} />
     </p>
   )
 }
@@ -114,9 +116,20 @@ export interface Answer<T> {
   readonly failure?: Failure | undefined
 }
 
-/** Reads again at an interval while the page is visible. After a failure, the last value stays. */
+/** Counts the changes that this page has made without a task. */
+export const ownChanges = signal(0)
+const lastChange = computed(() => {
+  const ended = overview.value?.tasks.find(({ state }) => state !== 'running')
+  return `${ownChanges.value} ${ended?.id}`
+})
+
+/**
+ * Reads again after each change, and at an interval while the page is visible. After a failure, the
+ * last value stays.
+ */
 export function useRead<Name extends keyof Reads>(call: Name, everyMs: number, name = '') {
   const [answer, setAnswer] = useState<Answer<Reads[Name]>>({})
+  useEffect(() => setAnswer({}), [call, name])
   useEffect(() => {
     let isMounted = true
     let timer: number | undefined
@@ -130,13 +143,12 @@ export function useRead<Name extends keyof Reads>(call: Name, everyMs: number, n
       }
       if (isMounted) timer = setTimeout(poll, everyMs)
     }
-    setAnswer({})
     void poll(true)
     return () => {
       isMounted = false
       clearTimeout(timer)
     }
-  }, [call, everyMs, name])
+  }, [call, everyMs, name, lastChange.value])
   return answer
 }
 

@@ -1,72 +1,52 @@
 import { useState } from 'preact/hooks'
-import type { Overview } from '../../../console/api/console-api.ts'
-import { duration, moment, number } from '../model/format.ts'
-import { ActionButton } from './actions.tsx'
-import { Badge, Card, Loaded, Prose, Table, type Tone, useRead } from './parts.tsx'
+import type { SettingsFacts } from '../../../console/api/console-api.ts'
+import { moment, withoutCommands } from '../model/format.ts'
+import { ActionButton, ask } from './actions.tsx'
+import { Field, FormButton, FormDialog } from './forms.tsx'
+import { Badge, Card, Loaded, Prose, Table, useRead } from './parts.tsx'
 
-const sinkTones: Readonly<Record<string, Tone>> = { ok: 'good', failing: 'bad', behind: 'warn' }
-
-export function IntegrationsPage({ now }: { readonly now: Overview }) {
-  const keys = useRead('keys', 2_000)
-  return (
-    <div class="stack">
-      <Card title="Sinks" note="The receivers of events.">
-        <Table
-          label="sinks"
-          columns={[
-            'Sink',
-            'State',
-            '#Waiting events',
-            '#Lag',
-            '#Missed',
-            '#Set aside',
-            'Exported by',
-            'Last error'
-          ]}
-          empty={<Prose text="There is no sink. Add one to `events.sinks` in the configuration." />}
-          rows={now.sinks.map(
-            ({ id, state, waiting, lagMs, missed, setAside, exporters, error, warning }) => [
-              <strong key="id">{id}</strong>,
-              <Badge key="state" tone={sinkTones[state] ?? 'quiet'}>
-                {state}
-              </Badge>,
-              number(waiting),
-              duration(lagMs),
-              number(missed),
-              number(setAside),
-              exporters.join(', '),
-              error || warning
-            ]
-          )}
-        />
-      </Card>
-      <Card title="API keys" note="The cluster does not know the keys themselves.">
-        <Loaded answer={keys}>
-          {all => (
-            <Table
-              label="API keys"
-              columns={['Name', 'Scopes', 'Tenant', 'Created', 'Expires', '#']}
-              empty={<Prose text="There is no key. `ringset key create` makes one." />}
-              rows={all.map(({ name, scopes, tenant, createdAtMs, expiresAtMs }) => [
-                <strong key="name">{name}</strong>,
-                scopes.join(', '),
-                tenant || 'all',
-                moment(createdAtMs),
-                expiresAtMs ? moment(expiresAtMs) : 'never',
-                <ActionButton
-                  key="revoke"
-                  action={{ do: 'revoke-key', name }}
-                  label={`Revoke ${name}`}
-                >
-                  Revoke
-                </ActionButton>
-              ])}
-            />
-          )}
-        </Loaded>
-      </Card>
-    </div>
+function settingRow({ name, about, value, fileValue }: SettingsFacts['settings'][number]) {
+  const form = (
+    <FormDialog
+      title={name}
+      action="Continue"
+      onSubmit={({ value }) => void ask({ do: 'setting', name, value })}
+    >
+      <p>
+        <Prose text={withoutCommands(about)} />
+      </p>
+      <Field
+        label="Value"
+        name="value"
+        defaultValue={value}
+        required
+        hint="Such as true, 90d, 16KiB or [first, second]."
+      />
+    </FormDialog>
   )
+  return [
+    <span key="name" class="setting">
+      {name}
+    </span>,
+    <div key="value" class="value">
+      <code>{value}</code>{' '}
+      {fileValue !== null && (
+        <p class="note">
+          <Badge tone="gold">changed</Badge> from <code>{fileValue}</code>
+        </p>
+      )}
+    </div>,
+    <div key="tools" class="tools">
+      {fileValue !== null && (
+        <ActionButton action={{ do: 'setting', name }} label={`Reset ${name}`}>
+          Reset
+        </ActionButton>
+      )}
+      <FormButton form={form} label={`Change ${name}`}>
+        Change
+      </FormButton>
+    </div>
+  ]
 }
 
 export function SettingsPage() {
@@ -78,7 +58,7 @@ export function SettingsPage() {
         <div class="columns">
           <Card
             title="Settings"
-            note={<Prose text={`Version ${version}. Change them with \`ringset config set\`.`} />}
+            note={`Version ${version}. Changes need no restart.`}
             tools={
               <input
                 type="search"
@@ -90,24 +70,14 @@ export function SettingsPage() {
           >
             <Table
               label="settings"
-              columns={['Name', 'Value']}
+              columns={['Name', 'Value', '#']}
               empty="No setting has this name."
               rows={settings
-                .filter(({ name }) => name.toLowerCase().includes(filter))
+                .filter(
+                  ({ name }) => name !== 'events.webhooks' && name.toLowerCase().includes(filter)
+                )
                 .sort((a, b) => Number(a.fileValue === null) - Number(b.fileValue === null))
-                .map(({ name, value, fileValue }) => [
-                  <span key="name" class="setting">
-                    {name}
-                  </span>,
-                  <div key="value" class="value">
-                    <code>{value}</code>{' '}
-                    {fileValue !== null && (
-                      <p class="note">
-                        <Badge tone="gold">changed</Badge> from <code>{fileValue}</code>
-                      </p>
-                    )}
-                  </div>
-                ])}
+                .map(settingRow)}
             />
           </Card>
           <Card title="History">

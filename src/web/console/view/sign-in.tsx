@@ -7,7 +7,7 @@ import { FailureNote, Prose } from './parts.tsx'
 
 /** `entry.signIn` → how a user gets a role. */
 const roleHints: Readonly<Record<string, string>> = {
-  accounts: '`ringset user role NAME administrator` gives that role.',
+  accounts: 'An administrator gives that role on the page People.',
   oidc: 'The role comes from `entry.oidc.roles`, or from `entry.administrators`.',
   none: 'List the uid in `entry.administrators`. `ringset token UID` prints a token.'
 }

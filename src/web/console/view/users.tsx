@@ -3,28 +3,21 @@ import type { Overview, Person, Trace, UserFacts } from '../../../console/api/co
 import { bytes, clock, duration, moment, number } from '../model/format.ts'
 import { ActionButton, act } from './actions.tsx'
 import { Badge, Card, Facts, Loaded, Table, useRead } from './parts.tsx'
+import {
+  ActivationButton,
+  GroupList,
+  hasAccounts,
+  Link,
+  linkTo,
+  PeopleList,
+  PersonLink,
+  ResetButton,
+  State,
+  TeamLinks
+} from './team.tsx'
 
 const traceMinutes = 5
 const shownEvents = 200
-
-const linkTo = (kind: string, name: string): string =>
-  `#users?${new URLSearchParams({ [kind]: name })}`
-
-function Link(props: {
-  readonly kind: 'user' | 'group'
-  readonly name: string
-  readonly title?: string
-}) {
-  const { kind, name, title = '' } = props
-  return (
-    <>
-      <a href={linkTo(kind, name)}>
-        <bdi>{title || name}</bdi>
-      </a>{' '}
-      {title !== '' && title !== name && <bdi class="note">{name}</bdi>}
-    </>
-  )
-}
 
 export function UsersPage({
   now,
@@ -33,22 +26,29 @@ export function UsersPage({
   readonly now: Overview
   readonly query: URLSearchParams
 }) {
-  const [text, user, group] = ['find', 'user', 'group'].map(name => query.get(name))
+  const [text, user] = ['find', 'user'].map(name => query.get(name))
   return (
     <div class="stack">
       <div class="finders">
-        <Finder kind="find" label="Uid, @handle or name" button="Find user" value={text ?? user} />
-        <Finder kind="group" label="Name of a group" button="Show group" value={group} />
+        <Finder kind="find" label="Uid, @handle or name" button="Find user" value={text} />
       </div>
       {text && <People text={text} />}
       {user && <User uid={user} />}
       {user && <UserTrace uid={user} nowMs={now.atMs} />}
-      {group && <Group name={group} />}
-      {!text && !user && !group && (
-        <p class="empty">
-          Look up a user or a group. The console never shows the content of messages.
-        </p>
-      )}
+      {!text && !user && <PeopleList />}
+      {!text && !user && hasAccounts() && <TeamLinks />}
+    </div>
+  )
+}
+
+export function GroupsPage({ query }: { readonly now: Overview; readonly query: URLSearchParams }) {
+  const group = query.get('group')
+  return (
+    <div class="stack">
+      <div class="finders">
+        <Finder kind="group" label="Name of a group" button="Show group" value={group} />
+      </div>
+      {group ? <Group name={group} /> : <GroupList />}
     </div>
   )
 }
@@ -117,18 +117,23 @@ function People({ text }: { readonly text: string }) {
 function User({ uid }: { readonly uid: string }) {
   const answer = useRead('user', 2_000, uid)
   const isBanned = (answer.value?.bannedAtMs ?? 0) > 0
+  const isDeactivated = answer.value?.state === 'deactivated'
   const tools = answer.value && (
     <>
       <ActionButton action={{ do: 'sign-out', uid }}>Sign out everywhere</ActionButton>
-      <ActionButton action={{ do: isBanned ? 'unban' : 'ban', uid }}>
-        {isBanned ? 'Unban' : 'Ban'}
-      </ActionButton>
+      <ResetButton {...answer.value} />
+      {!isDeactivated && (
+        <ActionButton action={{ do: isBanned ? 'unban' : 'ban', uid }}>
+          {isBanned ? 'Unban' : 'Ban'}
+        </ActionButton>
+      )}
+      <ActivationButton {...answer.value} />
     </>
   )
   return (
     <Card
       title={<bdi>{answer.value?.name || uid}</bdi>}
-      note={isBanned && <Badge tone="bad">banned</Badge>}
+      note={isBanned && <State state={isDeactivated ? 'deactivated' : 'banned'} />}
       tools={tools}
     >
       <Loaded answer={answer}>{user => <UserDetails user={user} />}</Loaded>
@@ -246,9 +251,21 @@ function traceRow(event: Trace['events'][number]) {
 
 function Group({ name }: { readonly name: string }) {
   const answer = useRead('group', 10_000, name)
-  const { title, dissolved } = answer.value ?? {}
+  const { title, dissolved, isDefault, choices } = answer.value ?? {}
+  const isArchived = choices?.status === 'archived'
+  const tools = dissolved === false && (
+    <>
+      <ActionButton action={{ do: 'default-group', name, on: !isDefault }}>
+        {isDefault ? 'Stop adding new users' : 'Add new users'}
+      </ActionButton>
+      <ActionButton action={{ do: 'archive', group: name, on: !isArchived }}>
+        {isArchived ? 'Restore' : 'Archive'}
+      </ActionButton>
+    </>
+  )
   return (
     <Card
+      tools={tools}
       title={<bdi>{name}</bdi>}
       note={dissolved ? <Badge tone="quiet">dissolved</Badge> : <bdi>{title}</bdi>}
     >
@@ -273,12 +290,21 @@ function Group({ name }: { readonly name: string }) {
             </h3>
             <Table
               label="members"
-              columns={['User', 'Role', 'Joined']}
+              columns={['User', 'Role', 'Joined', '#']}
               empty="The group has no member."
-              rows={group.members.map(({ uid, name, role, joinedAtMs }) => [
-                <Link key="uid" kind="user" name={uid} title={name} />,
+              rows={group.members.map(({ role, joinedAtMs, ...person }) => [
+                <PersonLink key="uid" {...person} />,
                 role,
-                moment(joinedAtMs)
+                moment(joinedAtMs),
+                role !== 'owner' && !dissolved && person.state !== 'deactivated' && (
+                  <ActionButton
+                    key="transfer"
+                    action={{ do: 'transfer', group: name, uid: person.uid }}
+                    label={`Make owner: ${person.name || person.uid}`}
+                  >
+                    Make owner
+                  </ActionButton>
+                )
               ])}
             />
           </>

@@ -113,9 +113,9 @@ export class People {
   }
 
   learn(profile: Profile): void {
-    const { uid, name, handle, status, pictureId, isBot } = profile
+    const { uid, name, handle, status, pictureId, isBot, state } = profile
     const known = this.#personOf(uid).profile
-    const learned = { uid, name, handle, status, pictureId, isBot }
+    const learned = { uid, name, handle, status, pictureId, isBot, state }
     if (JSON.stringify(known.peek()) === JSON.stringify(learned)) return
     known.value = learned
     this.#saveSoon()

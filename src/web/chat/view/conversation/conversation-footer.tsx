@@ -4,7 +4,7 @@ import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { explanation } from '../../model/explanation.ts'
 import type { OpenConversation } from '../../model/open-conversation.ts'
-import { labelOf } from '../../model/people/names.ts'
+import { labelOf, profileOf } from '../../model/people/names.ts'
 import { Attach } from '../files/attach.tsx'
 import { untilText } from '../format.ts'
 import { IconButton } from '../icon-button.tsx'
@@ -50,6 +50,7 @@ export function ConversationFooter({ chat, open }: FooterProps) {
 function userObstacle(chat: Chat, open: OpenConversation): Obstacle | undefined {
   const { live, snapshot } = open
   const peer = open.peer!
+  if (profileOf(peer)?.state === 'deactivated') return { text: t.errors.USER_DEACTIVATED }
   const { run } = blockItem(chat, peer)
   if (chat.contacts.blocked.value.has(peer)) {
     return {
@@ -71,6 +72,7 @@ function groupObstacle(open: OpenConversation): Obstacle | undefined {
     return isRefused ? { text: t.errors.GROUP_CLOSED } : undefined
   }
   const texts = t.groupObstacles
+  if (group.status === 'archived') return { text: t.errors.GROUP_ARCHIVED }
   if (group.mutedUntilMs > Date.now()) return { text: texts.muted(untilText(group.mutedUntilMs)) }
   return open.mayWrite ? undefined : { text: texts.adminsOnly }
 }

@@ -26,6 +26,7 @@ import { showOverlay } from '../overlays/overlay.tsx'
 import { addressOf, goTo, hasKeyboard, placeInAddress, signInQuery } from '../page-state.ts'
 import { showSettings } from '../settings/settings.tsx'
 import { SearchDialog } from '../shortcuts.tsx'
+import { FirstSteps, teamSteps } from '../team/first-steps.tsx'
 import { ConversationItem, DraftItem, RoomItem } from './conversation-item.tsx'
 
 const NewGroupDialog = lazyDialog(
@@ -74,6 +75,7 @@ export function Sidebar({ account, chat }: SidebarProps) {
       </header>
       <FinderField chat={chat} />
       <Conversations chat={chat} />
+      <FirstSteps chat={chat} />
       <footer>
         <Avatar name={uid} />
         <span class="own-name" dir="auto">
@@ -126,7 +128,8 @@ function showNewMenu(event: MouseEvent, chat: Chat): void {
       label: t.groupForms.open.room.title,
       icon: RoomIcon,
       run: () => showOverlay(<OpenPlaceDialog chat={chat} kind="room" />)
-    }
+    },
+    ...teamSteps(chat)
   ])
 }
 

@@ -1,8 +1,8 @@
 import { signal } from '@preact/signals'
 
-/** What a link or the identity provider has put after `#invitation=` or `#oidc=`. */
+/** What a link or the identity provider has put after `#invitation=`, `#team=` or `#oidc=`. */
 export interface Arrival {
-  readonly kind: 'invitation' | 'oidc'
+  readonly kind: 'invitation' | 'team' | 'oidc'
   readonly value: string
 }
 
@@ -29,5 +29,5 @@ export function nextPage(): string | undefined {
 function readArrival(): Arrival | undefined {
   const [entry] = new URLSearchParams(location.hash.slice(1))
   const [kind, value = ''] = entry ?? []
-  return kind === 'invitation' || kind === 'oidc' ? { kind, value } : undefined
+  return kind === 'invitation' || kind === 'team' || kind === 'oidc' ? { kind, value } : undefined
 }

@@ -1,10 +1,10 @@
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
-import { type InvitedAccount, Onboarding, RingsetError } from 'ringset/client'
+import { type InvitedAccount, Onboarding } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import { isolated } from '../../text/event-text.ts'
 import { arrival, endArrival } from './arrival.ts'
-import { NewPassword, newPasswordOf } from './new-password.tsx'
+import { leaveIfInvalid, NewPassword, newPasswordOf } from './new-password.tsx'
 import { type MethodProps, SignInForm } from './sign-in-form.tsx'
 
 /** The form of a link from `ringset user invite` or `reset`. */
@@ -12,12 +12,6 @@ export function InvitationForm({ account, offer, form }: MethodProps) {
   const code = arrival.peek()?.value ?? ''
   const invited = useSignal<InvitedAccount | undefined>(undefined)
   const onboarding = new Onboarding(account.entry)
-  /** After a link that is not valid, the user may have a password. */
-  const leaveIfInvalid = (error: unknown): never => {
-    const usedUp = ['INVITATION_INVALID', 'SECOND_FACTOR_REQUIRED']
-    if (error instanceof RingsetError && usedUp.includes(error.code)) endArrival()
-    throw error
-  }
   const load = async (): Promise<void> => {
     invited.value = await onboarding.invitation(code).catch(leaveIfInvalid)
   }

@@ -2,6 +2,7 @@ import { useId } from 'preact/hooks'
 import { RingsetError } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import { PageError } from '../../model/explanation.ts'
+import { endArrival } from './arrival.ts'
 
 interface NewPasswordProps {
   readonly minLength: number
@@ -46,4 +47,11 @@ export function newPasswordOf(values: FormData): string {
 export function explainWrongPassword(error: unknown): never {
   const isRefused = error instanceof RingsetError && error.code === 'SIGN_IN_REFUSED'
   throw isRefused ? new PageError(t.accounts.wrongPassword) : error
+}
+
+/** After a link that is not valid, the user may have a password. */
+export function leaveIfInvalid(error: unknown): never {
+  const usedUp = ['INVITATION_INVALID', 'SECOND_FACTOR_REQUIRED']
+  if (error instanceof RingsetError && usedUp.includes(error.code)) endArrival()
+  throw error
 }

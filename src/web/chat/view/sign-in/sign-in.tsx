@@ -6,6 +6,7 @@ import type { Account, Proof, SignInOffer } from '../../model/account.ts'
 import { claimOf } from '../../model/claim-of.ts'
 import { PageError } from '../../model/explanation.ts'
 import { lazy } from '../lazy.tsx'
+import { teamScreens } from '../team/first-steps.tsx'
 import { arrival } from './arrival.ts'
 import { SignInForm, useFormState } from './sign-in-form.tsx'
 
@@ -19,6 +20,7 @@ interface SignInProps {
 const offerRetryMs = 2_000
 
 const InvitationForm = lazy(async () => (await import('./invitation.tsx')).InvitationForm)
+const JoinForm = lazy(async () => (await teamScreens()).JoinForm)
 const FactorSignIn = lazy(async () => (await import('../factors/factor-screens.tsx')).FactorSignIn)
 const ProviderForm = lazy(async () => (await import('./provider.tsx')).ProviderForm)
 
@@ -46,6 +48,9 @@ export function SignIn({ account, isSignedOut = false, name = '' }: SignInProps)
   if (offer && method === 'oidc') return <ProviderForm {...{ account, offer, form }} />
   if (offer?.passwordMinLength && arrival.value?.kind === 'invitation') {
     return <InvitationForm {...{ account, offer, form }} />
+  }
+  if (offer?.passwordMinLength && arrival.value?.kind === 'team') {
+    return <JoinForm {...{ account, offer, form }} />
   }
   if (method === 'none' || (!offer && arrival.value)) {
     return <SignInForm form={form}>{offer && <p>{t.signIn.elsewhere}</p>}</SignInForm>

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
 import type { Overview } from '../../../../console/api/console-api.ts'
 import { failure, mayAct, ring } from '../../model/cluster.ts'
-import { clock, duration, number, sentence } from '../../model/format.ts'
+import { clock, duration, number, sentence, withoutCommands } from '../../model/format.ts'
 import { ActionButton, ask } from '../actions.tsx'
 import { Badge, Card, Dialog, Facts, Icon, Prose, Table } from '../parts.tsx'
 import { GroupCard } from './groups.tsx'
@@ -28,7 +28,7 @@ export function OverviewPage({ now }: { readonly now: Overview }) {
           <Card title="Recommendation">
             <ul class="effects">
               <li>
-                <Prose text={now.scaling} />
+                <Prose text={withoutCommands(now.scaling)} />
               </li>
             </ul>
           </Card>
@@ -58,7 +58,7 @@ function Verdict({ now }: { readonly now: Overview }) {
           <span>{title}</span>
         </h1>
         <p>
-          <Prose text={sentence(detail)} />
+          <Prose text={withoutCommands(sentence(detail))} />
         </p>
       </div>
       <Facts
@@ -109,7 +109,7 @@ function Problems({ now: { verdict } }: { readonly now: Overview }) {
       <ul class="effects">
         {texts.map(text => (
           <li key={text}>
-            <Prose text={sentence(text)} />
+            <Prose text={withoutCommands(sentence(text))} />
           </li>
         ))}
       </ul>

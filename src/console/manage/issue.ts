@@ -1,0 +1,101 @@
+import { randomBytes } from 'node:crypto'
+import { RingsetError } from '../../base/errors.ts'
+import { withOverrides } from '../../config/settings.ts'
+import { PublicHttpClient } from '../../net/http-client.ts'
+import type { ApiResponse } from '../../net/rpc/api-calls.ts'
+import { operatorRecords, webhookOwner } from '../../protocol/records/operator-records.ts'
+import { hasLevel } from '../../protocol/table/feature-level.ts'
+import { mailAddressOf } from '../../services/accounts/link-mail.ts'
+import { KeyOperator } from '../../services/control/operators/key-operator.ts'
+import type { Issue, Issued } from '../api/console-api.ts'
+import type { Scene } from '../scene.ts'
+import { pendingText, replaceWebhook, webhookOf } from './settings-actions.ts'
+import { refuseOwn } from './team-actions.ts'
+
+const daySeconds = 86_400
+
+/** Makes a change, and returns its secret. No call shows that secret again. */
+export async function issue(scene: Scene, asked: Issue): Promise<Issued> {
+  const { place, actor, uid } = scene
+  const { config } = place.parts
+  const api = await place.api(actor, { uid })
+  const page = config.entry.publicUrl?.replace(/\/*$/, '/') ?? ''
+  const personal = ({ code, mailed, mailError }: ApiResponse<'inviteAccount'>): Issued => ({
+    secret: `${page}#invitation=${code}`,
+    note: mailed
+      ? 'Sent by mail.'
+      : `${mailError ? `The mail has failed: ${mailError}. ` : ''}Pass this link on. It works once.`
+  })
+  switch (asked.do) {
+    case 'invite': {
+      const { user, name, role } = asked
+      return personal(
+        await api.inviteAccount({ uid: user, name, role, email: mailAddressOf(config, user) })
+      )
+    }
+    case 'reset':
+      refuseOwn(scene, asked.uid)
+      return personal(await api.resetAccount(asked))
+    case 'team-link': {
+      const { code } = await api.createTeamLink({ ...asked, ttlSeconds: asked.days * daySeconds })
+      return { secret: `${page}#team=${code}`, note: 'Anyone who has this link can join.' }
+    }
+    case 'key':
+      return await createKey(scene, asked)
+    case 'sink':
+      return await saveSink(scene, asked)
+  }
+}
+
+async function createKey(
+  { place, actor }: Scene,
+  { name, scopes, tenant, days }: Issue & { do: 'key' }
+): Promise<Issued> {
+  const rights = {
+    name,
+    scopes,
+    tenant,
+    callsPerSecond: 0,
+    expiresAtMs: days && Date.now() + days * daySeconds * 1_000
+  }
+  const title = `Create the API key ${name} with the scopes ${scopes.join(', ')}`
+  const { secret, pending } = await place.audited(actor, title, () =>
+    place.withControl(control => new KeyOperator(control).create(rights))
+  )
+  return { secret, note: pendingText(pending) }
+}
+
+/** A new address gets a new secret, so that it receives no signature that the old one accepts. */
+async function saveSink(
+  scene: Scene,
+  { name, isNew, url, types, prefixes }: Issue & { do: 'sink' }
+): Promise<Issued> {
+  const { place, actor } = scene
+  const { config, keeper } = place.parts
+  if (!hasLevel(keeper.view().table, 3)) throw new RingsetError('FEATURE_DISABLED')
+  const before = webhookOf(scene, name)
+  if (isNew === (before !== undefined)) {
+    throw new RingsetError(
+      'BAD_REQUEST',
+      isNew ? 'a sink has this name' : 'the console has created no such sink'
+    )
+  }
+  const keepsAddress = before !== undefined && url === ''
+  const record = keepsAddress ? before.record : `r${randomBytes(8).toString('hex')}`
+  const webhook = { id: name, types: [...types], prefixes: [...prefixes], record }
+  // Before the record is written.
+  withOverrides(config, [{ name: 'events.webhooks', json: JSON.stringify([webhook]) }])
+  if (!keepsAddress) new PublicHttpClient(config.outbound).check(url)
+  const secret = keepsAddress ? '' : `whsec_${randomBytes(32).toString('base64')}`
+  const title = keepsAddress
+    ? `Change the filters of the sink ${name}`
+    : `Send events to ${new URL(url).host} as the sink ${name}`
+  const note = await place.audited(actor, title, async () => {
+    if (!keepsAddress)
+      await place.routes.records
+        .collection(operatorRecords.webhook)
+        .put(webhookOwner, record, { url, secret })
+    return await replaceWebhook(scene, name, [webhook])
+  })
+  return { secret, note: keepsAddress ? note : `This secret signs the requests. ${note}` }
+}

@@ -1,0 +1,67 @@
+import { language } from './language.ts'
+
+const english = {
+  findGroups: 'Search the open groups',
+  noGroups: 'No open group was found.',
+  partial: 'A part of the server is down, so this list may be incomplete.',
+  more: 'Show more',
+  members: (count: number) => `${count} ${count === 1 ? 'member' : 'members'}`,
+  join: 'Join',
+  open: 'Open',
+  people: 'E-mail addresses or user names',
+  peopleHint: (max: number) => `Up to ${max}, on separate lines or with commas.`,
+  invite: 'Invite',
+  mailed: 'Sent by mail.',
+  notMailed: 'The mail could not be sent. Pass this link on.',
+  passOn: 'Pass this link on. It works once.',
+  copy: 'Copy',
+  copyAll: 'Copy all links',
+  teamLink: 'Team link',
+  teamLinkHint: 'Anyone who has this link can join. It is shown only now.',
+  limit: 'Number of people',
+  days: 'Valid for days',
+  createLink: 'Create a team link',
+  linkState: (used: number, limit: number, until: string) =>
+    `${used} of ${limit} used, valid until ${until}`,
+  revoke: 'Revoke',
+  console: 'Manage people and groups in the console',
+  welcome: 'Welcome! Create your account.',
+  fullName: 'Full name',
+  taken: 'This user name is taken.',
+  badName: 'A user name has only a–z, 0–9 and . _ + -',
+  forbidden: 'You may not invite this person.'
+}
+
+const chinese: typeof english = {
+  findGroups: '搜索公开群组',
+  noGroups: '未找到公开群组。',
+  partial: '部分服务器不可用，此列表可能不完整。',
+  more: '显示更多',
+  members: count => `${count} 位成员`,
+  join: '加入',
+  open: '打开',
+  people: '电子邮件地址或用户名',
+  peopleHint: max => `最多 ${max} 个，每行一个或用逗号分隔。`,
+  invite: '邀请',
+  mailed: '已通过邮件发送。',
+  notMailed: '邮件发送失败，请转发此链接。',
+  passOn: '请转发此链接。它只能使用一次。',
+  copy: '复制',
+  copyAll: '复制所有链接',
+  teamLink: '团队链接',
+  teamLinkHint: '任何持有此链接的人都可以加入。链接仅显示这一次。',
+  limit: '人数',
+  days: '有效天数',
+  createLink: '创建团队链接',
+  linkState: (used, limit, until) => `已使用 ${used}/${limit}，有效期至 ${until}`,
+  revoke: '撤销',
+  console: '在控制台中管理成员和群组',
+  welcome: '欢迎！请创建你的账号。',
+  fullName: '姓名',
+  taken: '此用户名已被使用。',
+  badName: '用户名只能包含 a–z、0–9 和 . _ + -',
+  forbidden: '你无权邀请此人。'
+}
+
+/** The texts of invitations and open groups. They are loaded with their screens. */
+export const teamTexts = () => ({ en: english, zh: chinese })[language.value]

@@ -1,0 +1,347 @@
+import { useSignal } from '@preact/signals'
+import { useEffect, useRef } from 'preact/hooks'
+import { Onboarding, type OpenGroup, type RingsetError, Team } from 'ringset/client'
+import { locale, t } from '../../language/language.ts'
+import { teamTexts } from '../../language/team-texts.ts'
+import type { Chat } from '../../model/chat.ts'
+import { explanation, PageError } from '../../model/explanation.ts'
+import { inviteesMax, inviteesOf } from '../../text/invitees.ts'
+import { Avatar } from '../avatar.tsx'
+import { copyText } from '../clipboard.ts'
+import { Dialog, useOverlay } from '../overlays/overlay.tsx'
+import { goTo } from '../page-state.ts'
+import { arrival, endArrival } from '../sign-in/arrival.ts'
+import { leaveIfInvalid, NewPassword, newPasswordOf } from '../sign-in/new-password.tsx'
+import { type MethodProps, SignInForm } from '../sign-in/sign-in-form.tsx'
+import './team.css'
+
+interface Props {
+  readonly chat: Chat
+}
+
+const typingPauseMs = 250
+const daySeconds = 86_400
+
+/** The directory of open groups. */
+export function GroupsDialog({ chat }: Props) {
+  const { notices, close } = useOverlay()
+  const texts = teamTexts()
+  const text = useSignal('')
+  const found = useSignal<Awaited<ReturnType<Team['groups']>> | undefined>(undefined)
+  const load = (before?: typeof found.value) =>
+    notices.attempt(async () => {
+      const asked = text.peek()
+      const page = await new Team(chat.client).groups(asked, before?.next)
+      if (asked !== text.peek()) return
+      const groups = [...(before?.groups ?? []), ...page.groups]
+      found.value = { ...page, groups, isPartial: page.isPartial || before?.isPartial === true }
+    })
+  useEffect(() => {
+    const timer = setTimeout(load, text.value ? typingPauseMs : 0)
+    return () => clearTimeout(timer)
+  }, [text.value])
+  const enter = async ({ name, isMember }: OpenGroup): Promise<void> => {
+    if (!isMember) await chat.client.group(name).join()
+    close()
+    goTo({ kind: 'group', name })
+  }
+  const { groups, next, isPartial } = found.value ?? {}
+  return (
+    <Dialog title={t.team.groups} class="team">
+      <div class="field">
+        <input
+          type="search"
+          dir="auto"
+          maxLength={256}
+          autofocus
+          aria-label={texts.findGroups}
+          placeholder={texts.findGroups}
+          onInput={event => {
+            text.value = event.currentTarget.value
+          }}
+        />
+      </div>
+      <ul>
+        {groups?.map(group => (
+          <GroupItem
+            key={group.name}
+            group={group}
+            onEnter={() => notices.attempt(() => enter(group))}
+          />
+        ))}
+      </ul>
+      <p class="hint" role="status">
+        {!groups
+          ? t.common.loading
+          : isPartial
+            ? texts.partial
+            : groups.length === 0 && !next && texts.noGroups}
+      </p>
+      {next && (
+        <button type="button" class="text-button" onClick={() => load(found.value)}>
+          {texts.more}
+        </button>
+      )}
+    </Dialog>
+  )
+}
+
+function GroupItem({ group, onEnter }: { readonly group: OpenGroup; onEnter(): void }) {
+  const { name, title, description, memberCount, isMember } = group
+  const texts = teamTexts()
+  const verb = isMember ? texts.open : texts.join
+  return (
+    <li class="team-row">
+      <Avatar name={title || name} kind="group" />
+      <div>
+        <b dir="auto">{title || name}</b>
+        <p class="hint">
+          {[title && name, texts.members(memberCount), description].filter(Boolean).join(' · ')}
+        </p>
+      </div>
+      <button
+        type="button"
+        class="secondary"
+        aria-label={`${verb} ${title || name}`}
+        onClick={onEnter}
+      >
+        {verb}
+      </button>
+    </li>
+  )
+}
+
+function reasonOf(error: unknown): string {
+  const { taken, badName, forbidden } = teamTexts()
+  const known: Record<string, string> = {
+    ACCOUNT_EXISTS: taken,
+    BAD_UID: badName,
+    BAD_REQUEST: badName,
+    FORBIDDEN: forbidden
+  }
+  return known[(error as RingsetError).code] ?? explanation(error)
+}
+
+const linkOf = (fragment: string): string => `${location.origin}${location.pathname}#${fragment}`
+
+interface Outcome {
+  readonly label: string
+  readonly note: string
+  /** Missing after a refusal. */
+  readonly link?: string
+}
+
+function OutcomeItem({ label, note, link }: Outcome) {
+  const { notices } = useOverlay()
+  const { copy } = teamTexts()
+  return (
+    <div class="field">
+      <b>{label}</b>
+      {link && (
+        <div class="team-row">
+          <input readOnly aria-label={label} value={link} />
+          <button
+            type="button"
+            class="secondary"
+            aria-label={`${copy}: ${label}`}
+            onClick={() => copyText(notices, link)}
+          >
+            {copy}
+          </button>
+        </div>
+      )}
+      <p class={link ? 'hint' : 'problem'} role="status">
+        {note}
+      </p>
+    </div>
+  )
+}
+
+/** The properties of a form that runs `work`, once at a time. */
+function useSubmit(work: (values: FormData, form: HTMLFormElement) => Promise<void>) {
+  const { notices } = useOverlay()
+  const isBusy = useSignal(false)
+  const onSubmit = async (event: SubmitEvent): Promise<void> => {
+    event.preventDefault()
+    if (isBusy.value) return
+    const form = event.currentTarget as HTMLFormElement
+    isBusy.value = true
+    await notices.attempt(() => work(new FormData(form), form))
+    isBusy.value = false
+  }
+  return { onSubmit, class: 'fields', 'aria-busy': isBusy.value }
+}
+
+export function InviteDialog({ chat }: Props) {
+  const texts = teamTexts()
+  const team = new Team(chat.client)
+  const outcomes = useSignal<Outcome[]>([])
+  const form = useSubmit(async (values, element) => {
+    const invitees = inviteesOf(`${values.get('people')}`)
+    if (invitees.length > inviteesMax) throw new PageError(texts.peopleHint(inviteesMax))
+    element.reset()
+    for (const { user: label, name } of invitees) {
+      const outcome = await team.invite(label, name).then(
+        ({ code, mailed }) => ({
+          link: linkOf(`invitation=${code}`),
+          note: mailed ? texts.mailed : mailed === false ? texts.notMailed : texts.passOn
+        }),
+        error => ({ note: reasonOf(error) })
+      )
+      outcomes.value = [...outcomes.value.filter(one => one.label !== label), { label, ...outcome }]
+    }
+  })
+  const lines = outcomes.value.flatMap(({ label, link }) => (link ? `${label}\t${link}` : []))
+  return (
+    <Dialog title={t.team.invite} class="team">
+      <form {...form}>
+        <div class="field">
+          <label for="invitees">{texts.people}</label>
+          <textarea
+            id="invitees"
+            name="people"
+            rows={4}
+            required
+            autofocus
+            autocapitalize="none"
+            spellcheck={false}
+            placeholder={'Ann Lee <ann@example.com>\nbob'}
+          />
+          <p class="hint">{texts.peopleHint(inviteesMax)}</p>
+        </div>
+        <div class="buttons">
+          <button type="submit" class="primary">
+            {texts.invite}
+          </button>
+          {lines.length > 1 && (
+            <button
+              type="button"
+              class="secondary"
+              onClick={() => copyText(chat.notices, lines.join('\n'))}
+            >
+              {texts.copyAll}
+            </button>
+          )}
+        </div>
+        {outcomes.value.map(one => (
+          <OutcomeItem key={one.label} {...one} />
+        ))}
+      </form>
+      <TeamLinks team={team} />
+      <a class="text-button" href="console/#users" target="_blank" rel="noopener">
+        {texts.console}
+      </a>
+    </Dialog>
+  )
+}
+
+function TeamLinks({ team }: { readonly team: Team }) {
+  const { notices } = useOverlay()
+  const texts = teamTexts()
+  const listed = useSignal<Awaited<ReturnType<Team['links']>> | undefined>(undefined)
+  const created = useSignal<{ id: string; code: string } | undefined>(undefined)
+  const load = async (): Promise<void> => {
+    listed.value = await team.links()
+  }
+  useEffect(() => void notices.attempt(load), [])
+  const form = useSubmit(async values => {
+    created.value = await team.createLink({
+      limit: Number(values.get('limit')),
+      ttlSeconds: Number(values.get('days')) * daySeconds
+    })
+    await load()
+  })
+  const revoke = async (id: string): Promise<void> => {
+    await team.revokeLink(id)
+    if (created.value?.id === id) created.value = undefined
+    await load()
+  }
+  return (
+    <form {...form}>
+      <div class="team-row">
+        <label class="field">
+          {texts.limit}
+          <input name="limit" type="number" min={1} max={5_000} defaultValue="30" required />
+        </label>
+        <label class="field">
+          {texts.days}
+          <input name="days" type="number" min={1} max={90} defaultValue="7" required />
+        </label>
+      </div>
+      <div class="buttons">
+        <button type="submit" class="secondary">
+          {texts.createLink}
+        </button>
+      </div>
+      {created.value && (
+        <OutcomeItem
+          label={texts.teamLink}
+          note={texts.teamLinkHint}
+          link={linkOf(`team=${created.value.code}`)}
+        />
+      )}
+      {listed.value?.links.map(({ id, used, limit, expiresAtMs }) => (
+        <div key={id} class="team-row">
+          <p>
+            {texts.linkState(used, limit, new Date(expiresAtMs).toLocaleDateString(locale.value))}
+          </p>
+          <button
+            type="button"
+            class="secondary danger"
+            onClick={() => notices.attempt(() => revoke(id))}
+          >
+            {texts.revoke}
+          </button>
+        </div>
+      ))}
+      {listed.value?.isPartial && <p class="hint">{texts.partial}</p>}
+    </form>
+  )
+}
+
+/** The form of a team link. */
+export function JoinForm({ account, offer, form }: MethodProps) {
+  const code = arrival.peek()?.value ?? ''
+  const texts = teamTexts()
+  const onboarding = new Onboarding(account.entry)
+  const prefix = useSignal('')
+  /** A second attempt must not use the team link again. */
+  const joined = useRef<{ code: string } | undefined>(undefined)
+  const load = async (): Promise<void> => {
+    prefix.value = (await onboarding.teamLink(code).catch(leaveIfInvalid)).prefix
+  }
+  useEffect(() => void form.attempt(load), [])
+  const join = async (values: FormData): Promise<void> => {
+    const password = newPasswordOf(values)
+    joined.current ??= await onboarding
+      .joinTeam({ code, password, user: `${values.get('user')}`, name: `${values.get('name')}` })
+      .catch(error => Promise.reject(new PageError(reasonOf(error))))
+    const proof = await onboarding
+      .accept(joined.current!.code, password, { deviceKey: form.deviceKey() })
+      .catch(leaveIfInvalid)
+    endArrival()
+    await form.signIn(proof)
+  }
+  return (
+    <SignInForm form={form} action={t.accounts.setPassword} onSubmit={join}>
+      <p>{texts.welcome}</p>
+      <label>
+        {texts.fullName}
+        <input name="name" autocomplete="name" dir="auto" maxLength={64} required autofocus />
+      </label>
+      <label>
+        {t.accounts.userName}
+        <input
+          name="user"
+          autocomplete="username"
+          autocapitalize="none"
+          spellcheck={false}
+          defaultValue={prefix.value}
+          readOnly={joined.current !== undefined}
+          required
+        />
+      </label>
+      <NewPassword minLength={offer.passwordMinLength!} />
+    </SignInForm>
+  )
+}

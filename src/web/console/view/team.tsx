@@ -1,0 +1,317 @@
+import type { ComponentChildren } from 'preact'
+import { useState } from 'preact/hooks'
+import type { ListedPerson, Person, Reads, Role } from '../../../console/api/console-api.ts'
+import { inviteesMax, inviteesOf } from '../../chat/text/invitees.ts'
+import { greeting, mayAct, overview } from '../model/cluster.ts'
+import { moment, number, sentence } from '../model/format.ts'
+import { Failure } from '../model/server.ts'
+import { ActionButton, ask } from './actions.tsx'
+import { Field, FormButton, FormDialog, issue, type Result, TenantField } from './forms.tsx'
+import { Badge, Card, Loaded, Table, type Tone, useRead } from './parts.tsx'
+
+const roles: Record<string, string> = {
+  none: 'Member',
+  viewer: 'Viewer',
+  administrator: 'Administrator'
+}
+const tones: Record<string, Tone> = {
+  active: 'good',
+  open: 'good',
+  invited: 'gold',
+  reset: 'gold',
+  expired: 'warn',
+  banned: 'bad'
+}
+
+export const hasAccounts = (): boolean => greeting.value?.signIn === 'accounts'
+
+export const linkTo = (kind: string, name: string): string =>
+  `#${kind === 'group' ? 'groups' : 'users'}?${new URLSearchParams({ [kind]: name })}`
+
+/** The uid of a user with a name is only in the address: it may be a hash. */
+export function Link(props: {
+  readonly kind: 'user' | 'group'
+  readonly name: string
+  readonly title: string
+  readonly handle?: string
+}) {
+  const { kind, name, title, handle } = props
+  return (
+    <>
+      <a href={linkTo(kind, name)}>
+        <bdi>{title || name}</bdi>
+      </a>{' '}
+      <bdi class="note">{kind === 'user' ? handle && `@${handle}` : title && name}</bdi>
+    </>
+  )
+}
+
+export function PersonLink({ uid, name, handle, state }: Person) {
+  return (
+    <>
+      <Link kind="user" name={uid} title={name} handle={handle} />{' '}
+      {state && <State state={state} />}
+    </>
+  )
+}
+
+export function State({ state }: { readonly state: string }) {
+  return <Badge tone={tones[state] ?? 'quiet'}>{state}</Badge>
+}
+
+function PagedTable<Name extends 'all-people' | 'groups' | 'team-links'>(props: {
+  readonly call: Name
+  readonly label: string
+  readonly columns: readonly string[]
+  rows(items: Reads[Name]['items']): ComponentChildren[][]
+}) {
+  const { call, label, columns, rows } = props
+  const [positions, setPositions] = useState<string[]>([])
+  return (
+    <Loaded answer={useRead(call, 60_000, positions.at(-1))}>
+      {({ items, next, isPartial }) => (
+        <>
+          {isPartial && <p class="failure">A set is down, and its {label} are missing.</p>}
+          <Table
+            label={label}
+            columns={columns}
+            empty={`There are no ${label}.`}
+            rows={rows(items)}
+          />
+          <div class="tools pages">
+            {positions.length > 0 && (
+              <button
+                type="button"
+                class="button"
+                onClick={() => setPositions(positions.slice(0, -1))}
+              >
+                Previous
+              </button>
+            )}
+            {next && (
+              <button
+                type="button"
+                class="button"
+                onClick={() => setPositions([...positions, next])}
+              >
+                Next
+              </button>
+            )}
+          </div>
+        </>
+      )}
+    </Loaded>
+  )
+}
+
+const byName = <T extends { readonly name: string }>(items: readonly T[]): T[] =>
+  items.toSorted((a, b) => a.name.localeCompare(b.name))
+const isOwn = (uid: string): boolean =>
+  greeting.value?.signIn !== 'demo' && overview.value?.operator.uid === uid
+
+export function PeopleList() {
+  return (
+    <Card
+      title="People"
+      tools={
+        hasAccounts() && <FormButton form={<InviteForm people="" />}>Invite people</FormButton>
+      }
+    >
+      <PagedTable
+        call="all-people"
+        label="people"
+        columns={['Person', 'State', 'Role', '#']}
+        rows={people =>
+          byName(people).map(person => [
+            <PersonLink key="name" {...person} state={undefined} />,
+            <State key="state" state={person.state} />,
+            <RoleChoice key={person.uid} {...person} />,
+            <div key="tools" class="tools">
+              {['invited', 'expired'].includes(person.state) && (
+                <FormButton
+                  form={<InviteForm people={person.uid} />}
+                  label={`New link for ${person.name}`}
+                >
+                  New link
+                </FormButton>
+              )}
+              <ActivationButton {...person} />
+            </div>
+          ])
+        }
+      />
+    </Card>
+  )
+}
+
+export function ActivationButton({ uid, name, state }: Person) {
+  const [change, verb] =
+    state === 'deactivated'
+      ? (['reactivate', 'Reactivate'] as const)
+      : (['deactivate', 'Deactivate'] as const)
+  if (isOwn(uid)) return null
+  return (
+    <ActionButton action={{ do: change, uid }} label={`${verb} ${name || uid}`}>
+      {verb}
+    </ActionButton>
+  )
+}
+
+const roleOptions = () =>
+  Object.entries(roles).map(([role, text]) => (
+    <option key={role} value={role}>
+      {text}
+    </option>
+  ))
+
+function RoleChoice({ uid, name, role, canChangeRole }: ListedPerson) {
+  if (!canChangeRole || !mayAct.value || isOwn(uid)) return <>{roles[role]}</>
+  return (
+    <select
+      aria-label={`Role of ${name || uid}`}
+      value={role}
+      onChange={({ currentTarget }) => {
+        ask({ do: 'role', uid, role: currentTarget.value as Role })
+        currentTarget.value = role
+      }}
+    >
+      {roleOptions()}
+    </select>
+  )
+}
+
+async function inviteAll({ people = '', role }: Record<string, string>): Promise<Result[]> {
+  const invitees = inviteesOf(people)
+  if (invitees.length > inviteesMax)
+    throw new Failure({ message: `Enter at most ${inviteesMax} people.` })
+  const results: Result[] = []
+  for (const one of invitees) {
+    const refused = (failure: Failure): Result => {
+      if (failure.code === 'SIGN_IN_TOO_OLD' && results.length === 0) throw failure
+      return { label: one.user, secret: '', note: `Not invited. ${sentence(failure.message)}` }
+    }
+    results.push(
+      await issue(one.user, { do: 'invite', ...one, role: role as Role | undefined }).catch(refused)
+    )
+  }
+  return results
+}
+
+/** @param people a new link for an invited person keeps the role. */
+function InviteForm({ people }: { readonly people: string }) {
+  return (
+    <FormDialog title="Invite people" action="Invite" onSubmit={inviteAll}>
+      <label>
+        E-mail addresses or user names
+        <textarea
+          name="people"
+          rows={6}
+          required
+          defaultValue={people}
+          placeholder={'Ann Lee <ann@example.com>\nbob'}
+        />
+      </label>
+      {people === '' && (
+        <label>
+          Role<select name="role">{roleOptions()}</select>
+        </label>
+      )}
+    </FormDialog>
+  )
+}
+
+export function ResetButton({ uid, name }: Person) {
+  const form = (
+    <FormDialog
+      title={`Reset the password of ${name || uid}`}
+      action="Reset"
+      onSubmit={({ factors }) =>
+        issue('Link', { do: 'reset', uid, secondFactors: Boolean(factors) })
+      }
+    >
+      <p>Deletes the password, signs all devices out, and shows a new link.</p>
+      <label class="choice">
+        <input type="checkbox" name="factors" />
+        Also delete the second factors
+      </label>
+    </FormDialog>
+  )
+  return hasAccounts() && !isOwn(uid) ? <FormButton form={form}>Reset password</FormButton> : null
+}
+
+export function TeamLinks() {
+  const form = (
+    <FormDialog
+      title="New team link"
+      action="Create"
+      onSubmit={({ limit, days, tenant = '' }) =>
+        issue('Link', { do: 'team-link', limit: Number(limit), days: Number(days), prefix: tenant })
+      }
+    >
+      <Field
+        label="Number of people"
+        name="limit"
+        type="number"
+        min={1}
+        max={5_000}
+        defaultValue="30"
+        required
+      />
+      <Field
+        label="Valid for days"
+        name="days"
+        type="number"
+        min={1}
+        max={90}
+        defaultValue="7"
+        required
+      />
+      <TenantField by="prefix" none="None" />
+    </FormDialog>
+  )
+  return (
+    <Card
+      title="Team links"
+      note="People create their own accounts with them."
+      tools={<FormButton form={form}>New team link</FormButton>}
+    >
+      <PagedTable
+        call="team-links"
+        label="team links"
+        columns={['Created by', 'Used', 'Expires', '#']}
+        rows={links =>
+          links.map(({ id, createdBy, used, limit, expiresAtMs }) => [
+            createdBy,
+            `${used} of ${limit}`,
+            moment(expiresAtMs),
+            <ActionButton key="revoke" action={{ do: 'revoke-link', id }}>
+              Revoke
+            </ActionButton>
+          ])
+        }
+      />
+    </Card>
+  )
+}
+
+export function GroupList() {
+  return (
+    <Card title="Groups" note="Open a group to change its owner or to archive it.">
+      <PagedTable
+        call="groups"
+        label="groups"
+        columns={['Group', 'Owner', 'State', '#Members']}
+        rows={groups =>
+          byName(groups).map(({ name, title, owner, state, isDefault, memberCount }) => [
+            <Link key="name" kind="group" name={name} title={title} />,
+            owner.uid && <PersonLink key="owner" {...owner} />,
+            <span key="state">
+              <State state={state} /> {isDefault && <Badge tone="gold">default</Badge>}
+            </span>,
+            number(memberCount)
+          ])
+        }
+      />
+    </Card>
+  )
+}

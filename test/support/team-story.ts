@@ -1,0 +1,166 @@
+import type { Browser } from 'playwright-core'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import { type Person, visit } from './page-person.ts'
+import { startTeamCluster, teamPassword } from './team.ts'
+import { type TestCluster, threeNodes } from './test-cluster.ts'
+
+/** A team from the link of its first administrator on. Nothing else uses a shell or the API. */
+class TeamStory {
+  readonly problems: string[] = []
+  browser!: Browser
+  test!: TestCluster
+  url = ''
+  ann!: Person
+  /** Bob, Cid, Dora, Eve and Mei. */
+  people: Person[] = []
+  /** The tab of Ann with the console. */
+  admin!: Person
+
+  open(link: string): Promise<Person> {
+    return visit(this.browser, link, this.problems, { permissions: ['notifications'] })
+  }
+
+  async choosePassword(person: Person): Promise<Person> {
+    await submit(person, 'Save and sign in', {
+      'New password': teamPassword,
+      'Repeat the password': teamPassword
+    })
+    await person.page.locator('.messenger').waitFor()
+    return person
+  }
+}
+
+export async function submit(
+  person: Person,
+  button: string,
+  fields: Record<string, string>
+): Promise<void> {
+  for (const [label, text] of Object.entries(fields))
+    await person.page.getByLabel(label, { exact: true }).fill(text)
+  await person.choose(button)
+}
+
+export const shownValue = ({ page }: Person, label: string) =>
+  page.getByLabel(label, { exact: true }).inputValue()
+export const follow = ({ page }: Person, name: string) =>
+  page.getByRole('link', { name, exact: true }).click()
+export const shows = ({ page }: Person, text: string | RegExp) =>
+  page.getByText(text).first().waitFor()
+
+/** With RINGSET_PICTURES: saves both widths and themes, and checks the accessibility. */
+export async function inspect(person: Person, name: string): Promise<void> {
+  if (!process.env.RINGSET_PICTURES) return
+  for (const width of [390, 1280]) {
+    await person.page.setViewportSize({ width, height: 800 })
+    await person.picture(`team-${name}`)
+  }
+  expect.soft(await person.violations(), name).toEqual([])
+}
+
+/** Declares the tests of the story. Each needs the ones before it. */
+export function teamStory(launch: () => Promise<Browser>): TeamStory {
+  const story = new TeamStory()
+  beforeAll(async () => {
+    story.browser = await launch()
+    Object.assign(
+      story,
+      await startTeamCluster(threeNodes, { outbound: { allowedNetworks: ['127.0.0.1'] } })
+    )
+  })
+  afterAll(() => Promise.all([story.browser?.close(), story.test?.close()]))
+  const step = (name: string, run: (story: TeamStory) => Promise<void>) =>
+    it(name, { timeout: 180_000 }, async () => {
+      await run(story)
+      expect(story.problems).toEqual([])
+    })
+  step('the first administrator sets up a default group', setUp)
+  step('five people join by personal links and a team link', invite)
+  step('they find an open group', findGroup)
+  step('one is deactivated, and his group passes on', deactivate)
+  return story
+}
+
+async function setUp(story: TeamStory): Promise<void> {
+  const { code } = await story.test.cluster.control.api.inviteAccount({
+    uid: 'ann',
+    name: 'Ann Lee',
+    role: 'administrator'
+  })
+  const ann = await story.choosePassword(await story.open(`${story.url}/#invitation=${code}`))
+  await shows(ann, 'Do you want to be notified')
+  await inspect(ann, 'first-screen')
+  await ann.choose('No, thanks')
+  await createGroup(ann, 'general', 'closed')
+  await ann.page.reload()
+  await ann.field.waitFor()
+  const admin = await story.open(`${story.url}/console/#groups`)
+  await admin.page.locator('[name=user]').fill('ann')
+  await submit(admin, 'Sign in', { Password: teamPassword })
+  await follow(admin, 'general')
+  await admin.choose('Add new users', 'Confirm')
+  await shows(admin, 'Stop adding new users')
+  expect(await ann.page.getByText('Do you want to be notified').count()).toBe(0)
+  Object.assign(story, { ann, admin })
+}
+
+async function createGroup(person: Person, name: string, joining: string): Promise<void> {
+  await person.page.locator('.finder button').click()
+  await person.choose('New group')
+  await person.page.getByLabel('Who may join').selectOption(joining)
+  await person.dialog.getByLabel('Name', { exact: true }).fill(name)
+  await person.dialog.locator('[type=submit]').click()
+  await person.page.getByRole('main', { name }).waitFor()
+}
+
+async function invite(story: TeamStory): Promise<void> {
+  const { ann, admin, people } = story
+  const field = 'E-mail addresses or user names'
+  await ann.choose('Invite people')
+  await submit(ann, 'Invite', {
+    [field]: 'Bob Berg <bob@example.com>, cid@example.com\nDora Dahl <dora>; ann'
+  })
+  await shows(ann, 'This user name is taken.')
+  await submit(ann, 'Create a team link', { 'Number of people': '1' })
+  const teamLink = await shownValue(ann, 'Team link')
+  const links = await Promise.all(
+    ['bob@example.com', 'cid@example.com', 'dora'].map(user => shownValue(ann, user))
+  )
+  await inspect(ann, 'invite')
+  await ann.choose('Close')
+  await follow(admin, 'People')
+  await admin.choose('Invite people')
+  await submit(admin, 'Invite', { [field]: 'Eve Ek <eve@example.com>' })
+  links.push(await shownValue(admin, 'eve@example.com'))
+  await admin.choose('Close')
+  for (const link of links) people.push(await story.choosePassword(await story.open(link)))
+  const mei = await story.open(teamLink)
+  await mei.page.getByLabel('Full name').fill('陈美玲')
+  await mei.page.getByLabel('User name').fill('mei')
+  await inspect(mei, 'join')
+  people.push(await story.choosePassword(mei))
+  for (const person of people) await person.listed(/general/).waitFor()
+}
+
+async function findGroup({ people: [bob, ...others] }: TeamStory): Promise<void> {
+  await createGroup(bob!, 'Design', 'open')
+  for (const person of others) {
+    await person.choose('Browse groups')
+    await person.page.getByLabel('Search the open groups').fill('des')
+    if (person === others[0]) await inspect(person, 'groups')
+    await person.choose('Join Design')
+    await person.field.waitFor()
+  }
+  await bob!.write('Which colour?')
+}
+
+async function deactivate({ admin, people: [bob, cid] }: TeamStory): Promise<void> {
+  await admin.choose('Deactivate Bob Berg', 'Confirm')
+  await shows(admin, 'cid@example.com now owns Design')
+  await shows(bob!, 'deactivated or banned')
+  await shows(admin, /^Reactivate$/)
+  await inspect(admin, 'people')
+  await cid!.page.reload()
+  await cid!.message('Which colour?').waitFor()
+  await cid!.sees('(deactivated)')
+  await inspect(cid!, 'label')
+}
