@@ -521,6 +521,18 @@ const arbiterScript: readonly ArbiterCommand[] = [
   { type: 'level', level: 3 },
   { type: 'replaced', knownEpoch: 7 },
   { type: 'takeOver' },
+  {
+    type: 'addKey',
+    key: {
+      name: 'k',
+      hash: 'ab'.repeat(32),
+      scopes: [],
+      tenant: '',
+      createdAtMs: 1,
+      expiresAtMs: 0,
+      callsPerSecond: 0
+    }
+  },
   { type: 'keyScopes', hash: 'ab'.repeat(32), scopes: ['tokens'] }
 ]
 

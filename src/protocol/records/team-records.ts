@@ -10,7 +10,7 @@ const teamLink = z.looseObject({
   limit: z.number(),
   used: z.number(),
   createdBy: z.string(),
-  /** The link ends with the ban of this user, or with this API key. */
+  /** The link works only while this user or this API key could create it. */
   creatorUid: z.string().optional(),
   keyHash: z.string().optional(),
   isOfNarrowKey: z.boolean().optional()

@@ -65,9 +65,17 @@ export class TeamLinks {
     const isRevoked =
       (link.keyHash !== undefined &&
         !apiKeys.some(key => key.hash === link.keyHash && key.scopes.includes('accounts:write'))) ||
-      (link.creatorUid !== undefined && (await isBanned(this.#ports, link.creatorUid)))
+      (link.creatorUid !== undefined && !(await this.#isAdministrator(link.creatorUid)))
     if (isRevoked) throw new RingsetError('INVITATION_INVALID')
     return { id, link }
+  }
+
+  async #isAdministrator(uid: string): Promise<boolean> {
+    const { accounts, config } = this.#ports
+    const hasRole =
+      config.entry.administrators.includes(uid) ||
+      (await accounts.get(uid))?.role === 'administrator'
+    return hasRole && !(await isBanned(this.#ports, uid))
   }
 
   /** The uid that a user name would get. Throws BAD_UID. */
@@ -111,19 +119,23 @@ export class TeamLinks {
 
 /** A uid without an account may still have a role, a ban, or conversations, as a bot does. */
 export async function isTaken(ports: TeamPorts, uid: string): Promise<boolean> {
-  const { accounts, config, directory, request } = ports
+  const { accounts, config, directory } = ports
   const { administrators, viewers } = config.entry
   if ([...administrators, ...viewers].includes(uid) || uid.startsWith(probePrefix)) return true
-  const hasConversation = async (groups: boolean) =>
-    (await request(uid, 'USER_DATA', { uid, groups, skip: 0, limit: 1 })).conversations.length > 0
   const traces = await Promise.all([
     accounts.get(uid),
     directory.fullProfile(uid),
     isBanned(ports, uid),
-    hasConversation(true),
-    hasConversation(false)
+    hasConversations(ports, uid)
   ])
   return traces.some(Boolean)
+}
+
+export async function hasConversations({ request }: TeamPorts, uid: string): Promise<boolean> {
+  const reads = [true, false].map(groups =>
+    request(uid, 'USER_DATA', { uid, groups, skip: 0, limit: 1 })
+  )
+  return (await Promise.all(reads)).some(({ conversations }) => conversations.length > 0)
 }
 
 const taken = () => new RingsetError('ACCOUNT_EXISTS', 'this user name is taken')

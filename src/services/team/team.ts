@@ -10,7 +10,7 @@ import type { Caller } from '../entry/service/callers.ts'
 import type { EntryService, ServiceContext } from '../entry/service/service.ts'
 import { Deactivations } from './deactivations.ts'
 import { backfillGroups, findOpenGroups } from './open-groups.ts'
-import { isTaken, TeamLinks } from './team-links.ts'
+import { hasConversations, isTaken, TeamLinks } from './team-links.ts'
 import type { TeamPorts } from './team-ports.ts'
 
 interface TeamOptions extends TeamPorts {
@@ -141,7 +141,9 @@ function addInvitations({ routes }: ServiceContext, options: TeamOptions): void 
         throw new RingsetError('FORBIDDEN', 'the name belongs to a tenant')
       const api = await apiOf(options, caller)
       const isRenewal = (await options.accounts.get(uid)) !== undefined
-      if (!isRenewal && (await isTaken(options, uid))) throw new RingsetError('ACCOUNT_EXISTS')
+      // The holder of the link could read these conversations.
+      if (await (isRenewal ? hasConversations : isTaken)(options, uid))
+        throw new RingsetError('ACCOUNT_EXISTS')
       return await api.inviteAccount({ uid, name, email: mailAddressOf(config, user) })
     }
   )

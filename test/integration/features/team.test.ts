@@ -26,6 +26,8 @@ const codeOf = (work: Promise<unknown>) =>
 const membersOf = async (group: string) =>
   (await api.listGroupMembers({ group })).members.map(({ uid }) => uid)
 
+const eventually = <T>(read: () => Promise<T>) => expect.poll(read, { timeout: 20_000 })
+
 async function signIn(code: string): Promise<string> {
   const { renewal } = await call('invitation/accept', { code, password })
   return (await call('token', { renewal })).token
@@ -34,8 +36,7 @@ async function signIn(code: string): Promise<string> {
 beforeAll(async () => {
   ;({ test, url } = await startTeamCluster(smallNodes, {
     cluster: { name: 'team', slotCount: 64, tenants: [{ id: 'acme', prefix: 'acme-', slots: 4 }] },
-    directory: { defaultGroups: ['all', 'acme-all', 'missing'] },
-    outbound: { allowedNetworks: ['127.0.0.1'] }
+    directory: { defaultGroups: ['all', 'acme-all', 'missing'] }
   }))
   api = test.cluster.control.api
   cli = new CommandLine(test.directory, test.directory)
@@ -56,11 +57,15 @@ describe('joining', () => {
     const client = test.client('root')
     await client.connect()
     await client.group('closed').create({ members: [uid] })
+    await eventually(async () => (await api.listConversations({ uid })).conversations).toHaveLength(
+      1
+    )
+    expect((await call('admin/invite', { user: uid }, root)).code).toBe('ACCOUNT_EXISTS')
     const profile = async () => (await api.getProfiles({ uids: [uid] })).profiles[0]!
     expect(await profile()).toMatchObject({ handle: 'mei', state: 'invited' })
     await signIn(code)
-    await expect.poll(() => membersOf('all')).toContain(uid)
-    await expect.poll(async () => (await profile()).state).toBeUndefined()
+    await eventually(() => membersOf('all')).toContain(uid)
+    await eventually(async () => (await profile()).state).toBeUndefined()
     expect(await membersOf('acme-all')).toEqual(['root'])
     expect(await cli.json('group', 'find', 'CAFE', '--as', uid)).toMatchObject([
       { name: 'all', isMember: true }
@@ -73,9 +78,9 @@ describe('joining', () => {
     await api.inviteAccount({ uid: 'viewer', role: 'viewer' })
     await api.updateProfile({ uid: 'bot' })
     await api.addGroupMembers({ group: 'closed', uids: ['member'] })
-    await expect
-      .poll(async () => (await api.listConversations({ uid: 'member' })).conversations)
-      .toHaveLength(1)
+    await eventually(
+      async () => (await api.listConversations({ uid: 'member' })).conversations
+    ).toHaveLength(1)
     const { code } = await api.createTeamLink({ limit: 1 })
     for (const user of ['Root', 'viewer', 'listed', 'bot', 'member']) {
       expect((await call('admin/invite', { user }, root)).code, user).toBe('ACCOUNT_EXISTS')
@@ -111,9 +116,9 @@ describe('joining', () => {
     const { links } = await cli.json('user', 'team-links', '--revoke', other.id)
     expect(links).toContainEqual(expect.objectContaining({ id, used: 3 }))
     for (const { code } of [other, brief]) {
-      await expect
-        .poll(() => call('team-link', { code }), { timeout: 10_000 })
-        .toMatchObject({ code: 'INVITATION_INVALID' })
+      await eventually(() => call('team-link', { code })).toMatchObject({
+        code: 'INVITATION_INVALID'
+      })
     }
   })
 })

@@ -123,7 +123,10 @@ export function PeopleList() {
         columns={['Person', 'State', 'Role', '#']}
         rows={people =>
           byName(people).map(person => [
-            <PersonLink key="name" {...person} state={undefined} />,
+            <div key="name">
+              <PersonLink {...person} state={undefined} />
+              {hasAccounts() && person.uid !== person.handle && <p class="note">{person.uid}</p>}
+            </div>,
             <State key="state" state={person.state} />,
             <RoleChoice key={person.uid} {...person} />,
             <div key="tools" class="tools">
