@@ -68,6 +68,7 @@ const layers = {
     'services/directory'
   ],
   'services/archive': ['base', 'protocol/table', 'protocol', 'config', 'roles/router'],
+  'services/personal': ['base', 'protocol', 'net', 'config', 'services/entry'],
   'services/push': ['base', 'protocol', 'net', 'config', 'services/records', 'services/entry'],
   'services/events': [
     'roles/router',
@@ -131,6 +132,7 @@ const layers = {
     'services/directory',
     'services/bots',
     'services/hooks',
+    'services/personal',
     'services/push',
     'services/mqtt',
     'services/relay',
@@ -289,8 +291,10 @@ const homes = {
   'any-ascii': ['services/directory'],
   uqr: ['web/chat'],
   'openid-client': ['services/accounts'],
+  htmlparser2: ['services/personal'],
   'web-push': ['services/push'],
   zod: [
+    'services/personal',
     'services/team',
     'services/bots',
     'operations/deploy',

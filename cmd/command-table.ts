@@ -213,6 +213,11 @@ export const commandTable: readonly CommandEntry[] = [
     load: async () => (await import('./commands/users/message.ts')).configureMessage
   },
   {
+    name: 'thread',
+    summary: 'list, read or follow threads',
+    load: async () => (await import('./commands/users/thread.ts')).configureThread
+  },
+  {
     name: 'conversation',
     summary: 'list, mute, archive or clear the conversations of a user',
     load: async () => (await import('./commands/users/conversation.ts')).configureConversation

@@ -40,6 +40,7 @@ export const commandNames = [
   'search',
   'chat',
   'message',
+  'thread',
   'conversation',
   'group',
   'room',

@@ -43,6 +43,8 @@ export function messageJson(message: Message) {
     ...(editedAtMs !== undefined && { editedAt: new Date(editedAtMs).toISOString() }),
     ...(message.isNotice && { notice: true }),
     ...(message.recalled && { recalled: true }),
+    thread: message.thread?.root,
+    replies: message.replies?.count,
     ...(message.pinned && { pinned: true }),
     ...(reactions.length > 0 && { reactions })
   }
@@ -93,6 +95,8 @@ export function messageLine(message: Message): string {
   const notes = [
     editedAtMs && 'edited',
     pinned && 'pinned',
+    message.thread && `in thread #${message.thread.root}`,
+    message.replies && `replies: ${message.replies.count}`,
     ...reactions.map(({ emoji, count }) => `${emoji} ${count}`)
   ].filter(Boolean)
   const status = notes.length === 0 ? '' : paint(clean(` (${notes.join(', ')})`), 'dim')

@@ -15,7 +15,9 @@ export interface HttpRequest {
   readonly timeoutMs: number
   /** A longer answer fails. Answers are not decompressed. `ignored`: the body is empty. */
   readonly answerBytes: number | 'ignored'
-  /** How many redirects of a GET are followed, without `headers`. Default: none. */
+  /** A longer answer is cut after about `answerBytes` instead. */
+  readonly truncates?: boolean
+  /** How many redirects of a GET are followed, with no header but `user-agent`. Default: none. */
   readonly redirects?: number
   readonly signal?: AbortSignal
 }
@@ -74,7 +76,12 @@ export class HttpClient {
     const { location } = answer.headers
     const isRedirect = location !== undefined && redirectStatuses.includes(answer.status)
     if (!isRedirect || redirects === 0 || method !== 'GET') return answer
-    const next = { ...request, headers: {}, redirects: redirects - 1 }
+    const agent = request.headers?.['user-agent']
+    const next = {
+      ...request,
+      headers: agent ? { 'user-agent': agent } : {},
+      redirects: redirects - 1
+    }
     return await this.#follow(new URL(location, url), next)
   }
 
@@ -105,8 +112,10 @@ export class HttpClient {
     let bytes = 0
     for await (const chunk of response as AsyncIterable<Buffer>) {
       bytes += chunk.length
-      if (bytes > answerBytes) throw new Error(`the answer has more than ${answerBytes} bytes`)
       chunks.push(chunk)
+      if (bytes <= answerBytes) continue
+      if (request.truncates) break
+      throw new Error(`the answer has more than ${answerBytes} bytes`)
     }
     return { ...head, body: Buffer.concat(chunks) }
   }

@@ -1,8 +1,9 @@
 import type { Command } from 'commander'
-import type { BasicClient } from '../../../src/sdk/client/api.ts'
+import type { BasicClient, Message } from '../../../src/sdk/client/api.ts'
+import { Personal } from '../../../src/sdk/client/conversations/personal.ts'
 import { withCluster, withExample } from '../../options.ts'
 import { messageJson, messageLine } from '../../output/message-text.ts'
-import { note, print, printJson } from '../../output/terminal.ts'
+import { clean, note, print, printJson } from '../../output/terminal.ts'
 import { configureDownload } from './files.ts'
 import {
   bodyOf,
@@ -12,7 +13,8 @@ import {
   sessionOf,
   withClient,
   withContent,
-  withConversation
+  withConversation,
+  withUser
 } from './user-options.ts'
 
 type Options = ConversationOptions & ContentOptions
@@ -23,7 +25,9 @@ const actions = [
   { verb: 'react', operand: 'emoji', example: ' 👍', about: 'add a reaction' },
   { verb: 'unreact', operand: 'emoji', example: ' 👍', about: 'remove an own reaction' },
   { verb: 'pin', about: 'pin a message for all members' },
-  { verb: 'unpin', about: 'unpin a message' }
+  { verb: 'unpin', about: 'unpin a message' },
+  { verb: 'save', about: 'add a message to the saved ones of the user' },
+  { verb: 'unsave', about: 'remove it from them' }
 ] as const
 
 export function configureMessage(command: Command): void {
@@ -39,7 +43,9 @@ export function configureMessage(command: Command): void {
     sub.action(async (msgid: number) => {
       const options = sub.opts<Options>()
       const session = sessionOf(options)
-      await withClient(options, client => amend(client, verb, msgid, sub.args[1]!, options))
+      await withClient(options, client => amend(client, verb, msgid, sub.args[1]!, options), {
+        usesEntry: verb.endsWith('save')
+      })
       if (options.json) printJson({ session, msgid, action: verb })
       else print(`done: ${verb} #${msgid} in ${session}`)
     })
@@ -50,10 +56,48 @@ export function configureMessage(command: Command): void {
   pins.action(async (options: Options) => {
     const session = sessionOf(options)
     const messages = await withClient(options, client => client.pinned(session))
-    if (options.json) printJson(messages.map(messageJson))
-    else if (messages.length === 0) note('no message is pinned')
-    else print(messages.map(messageLine).join('\n'))
+    printMessages(messages, options, 'no message is pinned')
   })
+  for (const [name, read, about] of [
+    ['saved', readSaved, 'print the saved messages of a user'],
+    ['mentions', readMentions, 'print the recent mentions of a user']
+  ] as const) {
+    const sub = withUser(command.command(name).description(about))
+    withCluster(sub, `ringset message ${name} --as ann`).action(async (options: Options) => {
+      printMessages(
+        await withClient(options, read, { usesEntry: name === 'saved' }),
+        options,
+        'no messages'
+      )
+    })
+  }
+}
+
+function printMessages(messages: readonly Message[], options: Options, ifEmpty: string): void {
+  if (options.json) printJson(messages.map(messageJson))
+  else if (messages.length === 0) note(ifEmpty)
+  else print(messages.map(messageLine).join('\n'))
+}
+
+async function readSaved(client: BasicClient): Promise<Message[]> {
+  const messages: Message[] = []
+  for (const { session, msgid } of await new Personal(client).saved()) {
+    const page = await client.history(session, { from: msgid, limit: 1 }).catch(() => undefined)
+    if (page?.messages[0]?.msgid === msgid) messages.push(page.messages[0])
+    else note(`#${msgid} in ${clean(session)} is not available`)
+  }
+  return messages
+}
+
+async function readMentions(client: BasicClient): Promise<Message[]> {
+  const messages: Message[] = []
+  let after = 0
+  do {
+    const page = await client.mentions(after)
+    messages.push(...page.messages)
+    after = page.next
+  } while (after > 0)
+  return messages
 }
 
 function amend(
@@ -65,6 +109,8 @@ function amend(
 ): Promise<void> {
   const session = sessionOf(options)
   if (verb === 'edit') return client.edit(session, msgid, bodyOf(operand, options))
+  if (verb === 'save' || verb === 'unsave')
+    return new Personal(client).save({ session, msgid }, verb === 'save')
   if (verb === 'react' || verb === 'unreact') return client[verb](session, msgid, operand)
   return client[verb](session, msgid)
 }

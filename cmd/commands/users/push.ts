@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
+import { Personal } from '../../../src/sdk/client/conversations/personal.ts'
 import { Push } from '../../../src/sdk/client/push/push.ts'
 import type { PushDevice } from '../../../src/sdk/client/push/push-api.ts'
 import { withEntry } from '../../im-session.ts'
@@ -14,6 +15,10 @@ export function configurePush(command: Command): void {
     )
   ofUser('list', 'list the devices of a user that get push notifications').action(list)
   ofUser('test', 'send a test notification to these devices').action(test)
+  ofUser('quiet', 'show or set the hours without notifications')
+    .argument('[hours]', 'such as 22:00-07:00, or off')
+    .option('--time-zone <name>', 'such as Europe/Berlin (default: that of this machine)')
+    .action(quiet)
   const remove = command.command('remove').description('end the subscription of a device')
   remove.argument('<uid>', 'the user').argument('<device>', 'as `list` shows it')
   withCluster(remove, 'ringset push remove ann phone').action(
@@ -54,4 +59,22 @@ async function test(uid: string, options: ClusterOptions): Promise<void> {
   if (results.some(({ result }) => result === 'failed')) {
     throw new RingsetError('HTTP_FAILED', 'a push service has not accepted the notification')
   }
+}
+
+async function quiet(
+  uid: string,
+  given: string | undefined,
+  options: ClusterOptions & { readonly timeZone?: string }
+): Promise<void> {
+  const [, from, to] = /^(\d\d:\d\d)-(\d\d:\d\d)$/.exec(given ?? '') ?? []
+  if (given !== undefined && given !== 'off' && !from)
+    throw new RingsetError('USAGE', 'give hours such as 22:00-07:00, or off')
+  const { timeZone = new Intl.DateTimeFormat().resolvedOptions().timeZone } = options
+  const hours = await withEntry(uid, options, async client => {
+    const personal = new Personal(client)
+    if (given) await personal.setQuietHours(from && to ? { from, to, timeZone } : undefined)
+    return await personal.quietHours()
+  })
+  if (options.json) printJson({ hours })
+  else print(hours ? `${hours.from}-${hours.to} ${hours.timeZone}` : 'off')
 }

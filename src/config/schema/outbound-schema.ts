@@ -26,6 +26,21 @@ export const outbound = z.strictObject({
   })
 })
 
+export const linkPreviews = z.strictObject({
+  enabled: settable(
+    yesOrNo(true, {
+      about:
+        'Whether entry points fetch [previews of links](../use/messages.md#link-previews) for senders.',
+      tradeOff: 'The linked site learns the address of the node, and when the link was written.'
+    })
+  ),
+  allowedNetworks: listOf(networkText, 64, {
+    about:
+      'An IP address or network whose pages get previews although it is not public, also without TLS. `outbound.allowedNetworks` does not apply to previews.',
+    tradeOff: 'Each user can request every page there, and read its title and description.'
+  })
+})
+
 /** The SMTP server for invitations and reset links. */
 export const mail = z.strictObject({
   url: line(1_000, {

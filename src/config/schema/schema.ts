@@ -8,7 +8,7 @@ import { events } from './events-schema.ts'
 import { settable } from './fields.ts'
 import { files } from './files-schema.ts'
 import { hook } from './hook-schema.ts'
-import { mail, outbound, sms } from './outbound-schema.ts'
+import { linkPreviews, mail, outbound, sms } from './outbound-schema.ts'
 import { push } from './push-schema.ts'
 import { retention } from './retention-schema.ts'
 import { cluster, node, set, tls } from './topology-schema.ts'
@@ -42,6 +42,7 @@ export const configSchema = z.strictObject({
   events: events.prefault({}),
   push: push.prefault({}),
   outbound: outbound.prefault({}),
+  linkPreviews: linkPreviews.prefault({}),
   files: files.prefault({}),
   mail: mail.prefault({}),
   sms: sms.prefault({}),

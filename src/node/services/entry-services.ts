@@ -9,6 +9,8 @@ import type { ExamineField } from '../../services/entry/service/examine-field.ts
 import type { EntryService } from '../../services/entry/service/service.ts'
 import { fileService } from '../../services/files/file-routes.ts'
 import { SessionStore } from '../../services/mqtt/stored-session.ts'
+import { LinkPreviews } from '../../services/personal/link-previews.ts'
+import { personalService } from '../../services/personal/personal.ts'
 import { indexBackfill } from '../../services/records/index-backfill.ts'
 import { defaultGroups } from '../../services/team/default-groups.ts'
 import { teamService } from '../../services/team/team.ts'
@@ -52,6 +54,7 @@ export function entryServices(
       api: async operator => (await administration.dispatcher()).callsOf(operator)
     })
   )
+  services.push(personalService(new LinkPreviews(config), clock.wallMs))
   services.push(fileService(openFiles(parts, routes), examine))
   services.push(botService(botPorts(parts, routes, directory), moderation))
   services.push(pushService(parts, routes, uid => directory.displayName(uid)))

@@ -6,6 +6,7 @@ import { directoryRecords } from './directory-records.ts'
 import { fileRecords } from './file-records.ts'
 import { indexRecords } from './index-records.ts'
 import { operatorRecords } from './operator-records.ts'
+import { personalRecords } from './personal-records.ts'
 import { teamRecords } from './team-records.ts'
 
 /** All collections of records. Access and the export of a user follow from this list. */
@@ -16,6 +17,7 @@ export const collections = [
   botRecords,
   fileRecords,
   pushRecords,
+  personalRecords,
   mqttRecords,
   indexRecords,
   operatorRecords

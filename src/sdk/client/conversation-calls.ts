@@ -2,6 +2,7 @@ import { RingsetError } from '../../base/errors.ts'
 import * as rules from '../../protocol/arguments.ts'
 import type { Body } from '../../protocol/content/content-types.ts'
 import type { ConversationPatch } from '../../protocol/packets/conversation-layouts.ts'
+import { isContent } from '../../protocol/packets/message-header.ts'
 import { p2pSession } from '../../protocol/session.ts'
 import type { Call } from './calls.ts'
 import { callOptions, requireUid, sessionOf } from './client-arguments.ts'
@@ -50,9 +51,37 @@ export abstract class ConversationClient implements ConversationCalls {
   }
 
   thread(to: ConversationId, root: number): LiveConversation {
-    return this.parts.live.get(
-      sessionOf(this.uid, to, 'thread.to'),
-      rules.integer(1)(root, 'thread.root')
+    return this.parts.live.get(this.#threadAt(to, root).session, root)
+  }
+
+  async threadHistory(
+    to: ConversationId,
+    root: number,
+    after = 0,
+    options: CallOptions = {}
+  ): Promise<Message[]> {
+    const msgid = rules.integer(0)(after, 'thread.after') + 1
+    const { page } = await this.parts.call(
+      'THREAD',
+      { ...this.#threadAt(to, root), msgid, backward: false, limit: 200 },
+      options
+    )
+    return page.messages
+      .filter(isContent)
+      .map(message => new ReceivedMessage(page.session, message))
+  }
+
+  async markThreadRead(
+    to: ConversationId,
+    root: number,
+    msgid: number,
+    options: CallOptions = {}
+  ): Promise<void> {
+    const readTo = rules.integer(0)(msgid, 'thread.msgid')
+    await this.parts.call(
+      'THREAD_MARK',
+      { ...this.#threadAt(to, root), readTo, version: 0 },
+      options
     )
   }
 
@@ -66,7 +95,7 @@ export abstract class ConversationClient implements ConversationCalls {
     following = true,
     options: CallOptions = {}
   ): Promise<void> {
-    const request = { uid: this.uid, session: this.thread(to, root).session, root, readTo: 0 }
+    const request = { ...this.#threadAt(to, root), readTo: 0 }
     const { version } = await this.parts.call('THREAD_MARK', { ...request, version: 0 }, options)
     const state = await this.parts.call('THREAD_MARK', { ...request, version, following }, options)
     if (state.version === version) throw new RingsetError('MESSAGE_NOT_FOUND')
@@ -210,6 +239,14 @@ export abstract class ConversationClient implements ConversationCalls {
       change => this.parts.call('RETENTION', { uid: this.uid, session, ...change }, options),
       policy
     )
+  }
+
+  #threadAt(to: ConversationId, root: number) {
+    return {
+      uid: this.uid,
+      session: sessionOf(this.uid, to, 'thread.to'),
+      root: rules.integer(1)(root, 'thread.root')
+    }
   }
 
   #sessionWith(uid: string, name: string): string {

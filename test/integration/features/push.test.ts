@@ -73,6 +73,32 @@ it('notifies offline devices by Web Push and by an event', async () => {
   ])
 })
 
+it('the command line sets quiet hours, and reads a thread that has notified', async () => {
+  const [ann, bob] = [test.client('ann'), test.client('bob', { entry })]
+  await Promise.all([ann.connect(), bob.connect()])
+  await bob.group('team').create({ members: ['ann'] })
+  const { msgid } = await bob.send({ group: 'team' }, 'root')
+  await ann.thread({ group: 'team' }, msgid).send('reply')
+  await eventually('the notification', 10_000, () =>
+    endpoint.payloadsOf('laptop').some(({ thread }) => thread === msgid)
+  )
+  const shown = await ringset(
+    'thread',
+    'show',
+    `${msgid}`,
+    '--as',
+    'bob',
+    '--group',
+    'team',
+    '--mark-read'
+  )
+  expect(shown).toMatchObject([{ replies: 1 }, { body: 'reply', thread: msgid }])
+  expect(await bob.threads()).toMatchObject([{ unread: 0 }])
+  expect(
+    await ringset('push', 'quiet', 'bob', '22:00-07:00', '--time-zone', 'europe/berlin')
+  ).toEqual({ hours: { from: '22:00', to: '07:00', timeZone: 'Europe/Berlin' } })
+})
+
 async function ringset(...words: string[]) {
   const call = ['dist/bin/ringset.js', ...words, '--json', '--data', directory]
   return JSON.parse((await promisify(execFile)(process.execPath, call)).stdout)

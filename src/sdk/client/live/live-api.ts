@@ -233,6 +233,28 @@ export interface ConversationCalls {
    */
   thread(to: ConversationId, root: number): LiveConversation
 
+  /**
+   * Up to 200 messages of a thread after a msgid, by default from its root on. None at the end.
+   * @throws NOT_MEMBER, ARCHIVE_UNAVAILABLE
+   */
+  threadHistory(
+    to: ConversationId,
+    root: number,
+    after?: number,
+    options?: CallOptions
+  ): Promise<Message[]>
+
+  /**
+   * The user has read the replies up to this one, on all devices.
+   * @throws NOT_MEMBER
+   */
+  markThreadRead(
+    to: ConversationId,
+    root: number,
+    msgid: number,
+    options?: CallOptions
+  ): Promise<void>
+
   /** The threads that the user follows: those with unread replies first, then the newest. */
   threads(options?: CallOptions): Promise<readonly FollowedThread[]>
 

@@ -280,13 +280,7 @@ class Live implements LiveConversation {
       this.opened?.timeline.entries.findLast(one => one.message.msgid <= msgid)?.message.msgid ?? 0
     if (readTo <= this.#markedTo) return
     this.#markedTo = readTo
-    void this.#marking.run(async () => {
-      await this.#env.call(
-        'THREAD_MARK',
-        { uid: this.#env.uid(), session, root, readTo, version: 0 },
-        {}
-      )
-    })
+    void this.#marking.run(() => this.#env.client.markThreadRead(session, root, readTo))
   }
 
   setTyping(isTyping: boolean): void {

@@ -5,7 +5,7 @@ import type { Chat } from '../model/chat.ts'
 import { placeOfSession } from '../model/destination.ts'
 import { nameOf } from '../model/people/names.ts'
 import { isAttentive } from '../view/page-state.ts'
-import { closeNotifications, showNews } from './shown-notifications.ts'
+import { closeNotifications, type NotificationTarget, showNews } from './shown-notifications.ts'
 import { pageUrl, type UserStore } from './user-store.ts'
 
 export interface NotificationSettings {
@@ -67,6 +67,7 @@ export class Notifications {
       client.on('expiry', ({ session, first }) => close(session, msgid => msgid < first)),
       effect(() => {
         void conversations.unread.value
+        void chat.threads.value
         if (conversations.loaded.value) this.#closeRead().catch(() => {})
       }),
       client.on('state', () => this.#renewIfDue())
@@ -134,14 +135,18 @@ export class Notifications {
     return 'pending'
   }
 
-  async #notify({ session, msgid, from, atMs, content }: Message): Promise<void> {
+  async #notify(message: Message): Promise<void> {
+    const { session, msgid, from, atMs, content } = message
+    const thread = message.thread?.broadcast ? undefined : message.thread?.root
     if (isAttentive.peek() || Notification.permission !== 'granted') return
+    if (await (await import('./alerts.ts')).isQuietNow(this.#chat)) return
     const { uid, conversations, people } = this.#chat
     const { showsText } = await this.readSettings()
     // A notification cannot change when the name arrives.
     if (from !== '') await people.load(from)
     const listed = conversations.of(session)
-    if (this.#isStopped || !this.isOn.peek() || msgid <= (listed?.readTo ?? 0)) return
+    if (this.#isStopped || !this.isOn.peek() || this.#isRead({ uid, session, msgid, thread }))
+      return
     const place = placeOfSession(uid, session)
     await showNews(this.#registration, {
       type: 'message',
@@ -149,19 +154,24 @@ export class Notifications {
       session,
       msgid,
       atMs,
+      thread,
       sender: from && nameOf(from),
       group: place.kind === 'group' ? listed?.group?.title || place.name : undefined,
       unread: (listed?.settings.muted ? listed.unreadMentions : listed?.unread) ?? 1,
-      isMention: content.mentions?.includes(uid) ?? false,
+      isMention: message.mentionsAll || !!content.mentions?.includes(uid),
       content: showsText ? content : undefined
     })
   }
 
   #closeRead(): Promise<void> {
-    const { uid, conversations } = this.#chat
-    return closeNotifications(
-      this.#registration,
-      shown => shown.uid === uid && shown.msgid <= (conversations.of(shown.session)?.readTo ?? -1)
-    )
+    return closeNotifications(this.#registration, shown => this.#isRead(shown))
+  }
+
+  #isRead({ uid, session, msgid, thread }: NotificationTarget): boolean {
+    const { threads, conversations } = this.#chat
+    const progress = thread
+      ? threads.peek().find(one => one.session === session && one.root === thread)
+      : conversations.of(session)
+    return uid === this.#chat.uid && msgid <= (progress?.readTo ?? -1)
   }
 }

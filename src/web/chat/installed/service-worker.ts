@@ -59,6 +59,7 @@ async function showPush(payload: PushPayload): Promise<void> {
     atMs,
     unread,
     content: message.content,
+    thread: message.thread,
     sender: message.fromName ?? message.from ?? '',
     group: place?.kind === 'group' ? (message.title ?? place.name) : undefined,
     isMention: message.mentioned === true
@@ -69,15 +70,15 @@ async function showPush(payload: PushPayload): Promise<void> {
 }
 
 /** Uses a tab of the user, or else opens one. */
-async function openTarget({ uid, session }: NotificationTarget): Promise<void> {
+async function openTarget({ uid, session, thread }: NotificationTarget): Promise<void> {
   const tabs = await self.clients.matchAll({ type: 'window', includeUncontrolled: true })
   const found = await Promise.any(tabs.map(tab => askTab(tab, uid))).catch(() => undefined)
   if (found) {
-    found.port.postMessage(session)
+    found.port.postMessage(thread ? `${session}/${thread}` : session)
     await found.tab.focus()
     return
   }
-  const path = session === '' ? '' : pathOf(placeOfSession(uid, session))
+  const path = session === '' ? '' : pathOf({ ...placeOfSession(uid, session), thread })
   await self.clients.openWindow(`${pageUrl}?${userParameter}=${encodeURIComponent(uid)}#/${path}`)
 }
 

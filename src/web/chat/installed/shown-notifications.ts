@@ -9,6 +9,8 @@ export interface NotificationTarget {
   /** Empty in a test. */
   readonly session: string
   readonly msgid: number
+  /** The root, if only its thread shows the message. */
+  readonly thread?: number | undefined
 }
 
 export interface News extends NotificationTarget {
@@ -41,7 +43,7 @@ export async function showNews(registration: ServiceWorkerRegistration, news: Ne
     silent: !isNew,
     icon: `${pageUrl}icon-192.png`,
     badge: `${pageUrl}icon-badge.png`,
-    data: { uid, session, msgid } satisfies NotificationTarget
+    data: { uid, session, msgid, thread: news.thread } satisfies NotificationTarget
   }
   const title = unread > 1 ? `${name || 'ringset'} (${unread})` : name || 'ringset'
   await registration.showNotification(title, options)

@@ -243,7 +243,11 @@ export const chinese: Texts = {
     sendAgain: '重新发送'
   },
 
+  ownLists: { threads: '话题', mentions: '提及', saved: '收藏' },
   messageMenu: {
+    replyInThread: '在话题中回复',
+    save: '收藏',
+    copyLink: '复制链接',
     react: '表情回应',
     reactWith: emoji => `用 ${emoji} 回应`,
     moreReactions: '更多表情',

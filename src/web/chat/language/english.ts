@@ -263,7 +263,11 @@ export const english = {
     sendAgain: 'Send again'
   },
 
+  ownLists: { threads: 'Threads', mentions: 'Mentions', saved: 'Saved' },
   messageMenu: {
+    replyInThread: 'Reply in thread',
+    save: 'Save for later',
+    copyLink: 'Copy link',
     react: 'React',
     reactWith: (emoji: string) => `React with ${emoji}`,
     moreReactions: 'More reactions',

@@ -1,5 +1,5 @@
 import { batch, computed, effect, type ReadonlySignal, signal, untracked } from '@preact/signals'
-import type { BasicClient, Message } from 'ringset/client'
+import type { BasicClient, FollowedThread, Message } from 'ringset/client'
 import { Connection } from './connection.ts'
 import { Contacts } from './contacts.ts'
 import { ConversationList } from './conversation-list.ts'
@@ -28,6 +28,15 @@ export class Chat {
   readonly contacts: Contacts
   readonly people: People
   readonly notices = new Notices()
+  readonly threads = signal<readonly FollowedThread[]>([])
+  /** Of a muted group, only the mentions. */
+  readonly unreadReplies = computed(() =>
+    this.threads.value.reduce(
+      (sum, one) =>
+        sum + (this.conversations.of(one.session)?.settings.muted ? one.mentions : one.unread),
+      0
+    )
+  )
   readonly rooms = signal<readonly OpenRoom[]>([])
   readonly open = signal<OpenConversation | OpenRoom | undefined>(undefined)
   /** The newest message of another user, for screen readers. */
@@ -59,6 +68,9 @@ export class Chat {
     })
     client.on('message', message => {
       if (this.#isWanted(message)) this.incoming.value = message
+    })
+    client.on('threads', threads => {
+      this.threads.value = threads
     })
     client.on('reset', () => this.#reload())
     this.#effects = [
@@ -97,7 +109,9 @@ export class Chat {
   /** Opens nothing if the place has an invalid name. */
   openPlace(place: Destination | undefined): void {
     const session = place && sessionOf(this.uid, place)
-    if (session === (this.#place && sessionOf(this.uid, this.#place))) return
+    const before = this.#place
+    if (session === (before && sessionOf(this.uid, before)) && place?.thread === before?.thread)
+      return
     this.#place = place
     this.#closeConversation()
     this.notices.dismiss()
@@ -105,11 +119,17 @@ export class Chat {
       this.open.value = undefined
       return
     }
-    const draft = new Draft(this.drafts, session)
+    const { thread } = place
+    const draft = new Draft(this.drafts, thread ? `${session}/${thread}` : session)
     this.open.value =
       place.kind === 'room'
         ? this.#enterRoom(place.name, draft)
-        : new OpenConversation(this.client.conversation({ session }), place, draft, this)
+        : new OpenConversation(
+            thread ? this.client.thread(session, thread) : this.client.conversation({ session }),
+            place,
+            draft,
+            this
+          )
   }
 
   /** Opens a conversation at a message. */
@@ -137,9 +157,15 @@ export class Chat {
   }
 
   /** True if the page draws the user's attention to a new message. */
-  #isWanted({ from, session, content }: Message): boolean {
+  #isWanted({ from, session, content, thread, mentionsAll }: Message): boolean {
+    const isFollowed = this.threads.value.some(
+      one => one.session === session && one.root === thread?.root
+    )
     if (from === this.uid || this.contacts.blocked.value.has(from)) return false
-    return !this.conversations.of(session)?.settings.muted || !!content.mentions?.includes(this.uid)
+    if (mentionsAll || content.mentions?.includes(this.uid)) return true
+    return (
+      !this.conversations.of(session)?.settings.muted && (isFollowed || thread?.broadcast !== false)
+    )
   }
 
   /** The cluster was restored or replaced, and may lack messages that the page shows. */

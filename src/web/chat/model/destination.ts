@@ -1,3 +1,4 @@
+import type { MessageItem } from 'ringset/client'
 import { type Conversation, groupSession, p2pSession } from 'ringset/client'
 import { nameOf } from './people/names.ts'
 
@@ -7,21 +8,48 @@ export interface Destination {
   readonly name: string
   /** The code with which the user joins a group. */
   readonly invitation?: string | undefined
+  /** The root of a thread of the group. */
+  readonly thread?: number | undefined
+  /** The msgid to show. */
+  readonly message?: number | undefined
+  /** In a link to a conversation of two: the member who is not `name`. */
+  readonly with?: string | undefined
 }
 
-/** `ann`, `group/NAME`, `group/NAME/CODE` or `room/NAME` */
-export function pathOf({ kind, name, invitation }: Destination): string {
+/** `ann`, `group/NAME`, `group/NAME/CODE` or `room/NAME`. The other fields form a query. */
+export function pathOf({
+  kind,
+  name,
+  invitation,
+  thread,
+  message,
+  with: other
+}: Destination): string {
   const parts = kind === 'user' ? [name] : [kind, name, ...(invitation ? [invitation] : [])]
-  return parts.map(encodeURIComponent).join('/')
+  const given = Object.entries({ thread, message, with: other }).filter(([, value]) => value)
+  const query = `${new URLSearchParams(given as string[][])}`
+  return parts.map(encodeURIComponent).join('/') + (query && `?${query}`)
 }
 
-/** @param path from the address, which may contain anything */
-export function parsePath(path: string): Destination | undefined {
+/** @param address the part after `#/`, which may contain anything */
+export function parsePath(address: string): Destination | undefined {
+  const [path = '', search] = address.split('?')
+  const query = new URLSearchParams(search)
+  const [thread, message] = ['thread', 'message'].map(
+    name => Number(query.get(name)?.match(/^\d{1,15}$/)) || undefined
+  )
   try {
     const [first, name, invitation] = path.split('/').map(decodeURIComponent)
-    if (name && first === 'group') return { kind: first, name, invitation }
+    if (name && first === 'group') return { kind: first, name, invitation, thread, message }
     if (name && first === 'room') return { kind: first, name }
-    return path ? { kind: 'user', name: decodeURIComponent(path) } : undefined
+    return path
+      ? {
+          kind: 'user',
+          name: decodeURIComponent(path),
+          message,
+          with: query.get('with') ?? undefined
+        }
+      : undefined
   } catch {
     return undefined
   }
@@ -45,10 +73,19 @@ export function titleOf({ group, peer }: Conversation): string {
   return group ? group.title || group.name : nameOf(peer)
 }
 
-/** @param session of a conversation of the user `uid` */
+/** @param session of a conversation of the user `uid`. `/ROOT` may follow that of a group. */
 export function placeOfSession(uid: string, session: string): Destination {
   // An id escapes `%` and `/` as an address does.
   const [type, first, second] = session.split('/').map(decodeURIComponent)
-  if (type === 'group') return { kind: type, name: first! }
+  if (type === 'group') return { kind: type, name: first!, thread: Number(second) || undefined }
   return { kind: 'user', name: first === uid ? second! : first! }
+}
+
+/** A reply is shown in its thread. */
+export function placeOfMessage(
+  uid: string,
+  session: string,
+  { msgid, thread }: Pick<MessageItem, 'msgid' | 'thread'>
+): Destination {
+  return { ...placeOfSession(uid, session), thread: thread?.root, message: msgid }
 }

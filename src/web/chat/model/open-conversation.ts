@@ -2,6 +2,7 @@ import { computed, effect, type Signal, signal, untracked } from '@preact/signal
 import type {
   CallOptions,
   ConversationSnapshot,
+  LinkPreview,
   LiveConversation,
   MessageItem
 } from 'ringset/client'
@@ -38,6 +39,10 @@ export class OpenConversation {
   readonly peer: string | undefined
   readonly snapshot: Signal<ConversationSnapshot>
   readonly subject = signal<Subject | undefined>(undefined)
+  /** Whether the main timeline also shows the next reply in a thread. */
+  readonly broadcast = signal(false)
+  /** Of a link in the draft. */
+  readonly preview = signal<LinkPreview | undefined>(undefined)
   /** The message to which the view scrolls next. */
   readonly target = signal<number | undefined>(undefined)
   readonly title = computed(
@@ -119,6 +124,12 @@ export class OpenConversation {
     return group.mutedUntilMs <= Date.now() && (group.posting === 'members' || this.isAdmin.value)
   }
 
+  /** Whether `@all` in the next message mentions all members. */
+  get mayAlert(): boolean {
+    const isAllowed = this.isAdmin.value || this.snapshot.value.group?.alerting === 'members'
+    return isAllowed && (!this.live.root || this.broadcast.value)
+  }
+
   /** Sends an edit, a reaction or a pin. Like a message, it outlasts an interruption. */
   amend(send: (options: CallOptions) => Promise<void>): Promise<void> {
     if (this.#connection.status.peek().state !== 'connected') {
@@ -155,12 +166,26 @@ export class OpenConversation {
       if (!(await this.#notices.attempt(() => this.amend(edit)))) this.subject.value ??= subject
       return
     }
-    const replyTo = subject?.item.msgid
+    const { session, root: thread } = this.live
+    const broadcast = this.broadcast.peek() || undefined
+    const mentionsAll = (this.mayAlert && mentionsIn(text, ['all']).length > 0) || undefined
+    const parts = {
+      mentions,
+      replyTo: subject?.item.msgid,
+      thread,
+      broadcast,
+      mentionsAll,
+      preview: this.preview.peek()
+    }
     await this.#notices.attempt(() => {
-      const { session } = this.live
-      if (this.hasFiles) this.#uploads.send(session, { text, mentions, replyTo })
+      if (this.hasFiles) this.#uploads.send(session, { text, ...parts })
       // The item of the message shows a later failure.
-      else this.live.send(mentions || replyTo ? { text, mentions, replyTo } : text).catch(() => {})
+      else
+        this.live
+          .send(Object.values(parts).some(Boolean) ? { text, ...parts } : text)
+          .catch(() => {})
+      this.broadcast.value = false
+      this.preview.value = undefined
       this.#draft.text = ''
       this.subject.value = undefined
     })
@@ -248,7 +273,7 @@ export class OpenConversation {
   #unknownMentions(text: string): string[] {
     if (!this.live.group || !text.includes('@')) return []
     const hasAll = this.live.snapshot.members?.every(({ uid }) => people.value?.known(uid))
-    return hasAll ? [] : unknownMentions(text, [...this.#mentionable().keys()])
+    return hasAll ? [] : unknownMentions(text, ['all', ...this.#mentionable().keys()])
   }
 
   async #lookUp(handles: readonly string[]): Promise<void> {

@@ -23,6 +23,7 @@ import { Sidebar } from './sidebar/sidebar.tsx'
 import { SignIn } from './sign-in/sign-in.tsx'
 import { SignOutQuestion } from './sign-out-question.tsx'
 
+const ThreadView = lazy(async () => (await import('./personal/thread.tsx')).ThreadView)
 const RoomView = lazy(async () => (await import('./conversation/room.tsx')).RoomView)
 
 export function App({ account }: { readonly account: Account }) {
@@ -59,31 +60,57 @@ function Messenger({ account, chat }: MessengerProps) {
     if (placeInAddress.value !== undefined) claimAddress(chat.uid)
     const place = placeInAddress.value
     untracked(() => {
-      chat.openPlace(place)
+      if (place?.message) followMessageLink(chat, place)
+      else chat.openPlace(place)
       if (place?.invitation) void followInvitation(chat, place)
     })
   })
   useSignalEffect(() => {
-    const unread = chat.conversations.unread.value
+    const unread = chat.conversations.unread.value + chat.unreadReplies.value
     const more = chat.conversations.isComplete.value ? '' : '+'
     document.title = unread > 0 ? `(${unread}${more}) ringset` : 'ringset'
     return () => {
       document.title = 'ringset'
     }
   })
+  useLayoutEffect(
+    () =>
+      account.storesNothing
+        ? undefined
+        : chat.client.on('notify', async message =>
+            (await import('../installed/alerts.ts')).sound(chat, message)
+          ),
+    [chat]
+  )
   useShortcuts({ account, chat })
   const open = chat.open.value
+  const View = open?.kind === 'conversation' && open.live.root ? ThreadView : Conversation
   return (
     <div class={open ? 'messenger open' : 'messenger'}>
       <Banner account={account} chat={chat} />
       <Sidebar account={account} chat={chat} />
-      {open?.kind === 'conversation' && <Conversation key={open} chat={chat} open={open} />}
+      {open?.kind === 'conversation' && <View key={open} chat={chat} open={open} />}
       {open?.kind === 'room' && <RoomView key={open} chat={chat} open={open} />}
       {!open && <NothingOpen />}
       <Overlays notices={chat.notices} />
       <Announcer chat={chat} />
     </div>
   )
+}
+
+/** Removes the message from the address, so that the same link works again. */
+function followMessageLink(
+  chat: Chat,
+  { message, with: other = chat.uid, ...place }: Destination
+): void {
+  const isReversed = place.kind === 'user' && place.name === chat.uid
+  if (!isReversed && other !== chat.uid) {
+    chat.notices.inform(t.message.originalMissing)
+    return
+  }
+  const own = isReversed ? { ...place, name: other } : place
+  chat.showMessage(own, message!)
+  replaceAddress(own)
 }
 
 /** Removes the code from the address after the join, so that a reload does not join again. */

@@ -22,7 +22,7 @@ import {
   threadsOf,
   userOf
 } from '../conversations/user-views.ts'
-import { subscriptionsOf } from './subscribers.ts'
+import { isInQuietHours, subscriptionsOf } from './subscribers.ts'
 
 /** The search for a message to show ends after this many. */
 export const examinedMessagesMax = 64
@@ -106,6 +106,7 @@ export class NotificationView {
     const { machine, rows, env } = this.#parts
     const { session, settings, unread, mentions = 0 } = this.#state
     const isWithdrawn = this.isWithdrawn(msgid)
+    if (!isWithdrawn && isInQuietHours(this.#parts, this.#uid)) return undefined
     const stored = isWithdrawn ? undefined : this.#wanted(msgid)
     const thread = stored && this.#threadOf(stored)
     const isMention = stored !== undefined && (thread?.mentions() ?? this.#mentions).includes(msgid)

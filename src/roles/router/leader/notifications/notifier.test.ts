@@ -7,7 +7,9 @@ import { type MessageHeader, plainHeader } from '../../../../protocol/packets/me
 import { answer } from '../../../../protocol/packets/packet.ts'
 import { recordKey } from '../../../../protocol/packets/record-kinds.ts'
 import type { Notification } from '../../../../protocol/push/notification-kinds.ts'
+import type { QuietHours } from '../../../../protocol/push/quiet-hours.ts'
 import { pushRecords, type Subscription } from '../../../../protocol/records/device-records.ts'
+import { personalRecords } from '../../../../protocol/records/personal-records.ts'
 import { groupSession, p2pSession } from '../../../../protocol/session.ts'
 
 const delayMs = 200
@@ -35,7 +37,7 @@ class PushWorld extends UserWorld {
     this.options = notifications
   }
 
-  subscribe(uid: string, fields: Partial<Subscription> = {}): void {
+  subscribe(uid: string, fields: Partial<Subscription> = {}, hours?: QuietHours): void {
     const [signInId, expiresAtMs] = [1, 2 ** 47]
     const subscription = {
       deviceId,
@@ -54,7 +56,8 @@ class PushWorld extends UserWorld {
     const { list, device } = pushRecords
     const changes = [
       change(list.name, '', [subscription.deviceId]),
-      change(device.name, subscription.deviceId, subscription)
+      change(device.name, subscription.deviceId, subscription),
+      ...(hours ? [change(personalRecords.quietHours.name, '', hours)] : [])
     ]
     const write = { owner: uid, id: ++this.#writes, changes }
     this.ask(this.leaderOf(uid), 'RECORDS_WRITE', write, this.routedBy(uid), 'control/n1')
@@ -309,6 +312,16 @@ describe('a group', () => {
     world.change(bob, team, { muted: true })
     post(ann, { mentionsAll: true })
     expect(world.notifications()).toMatchObject([{ isMention: true }])
+  })
+
+  it('shows nothing in the quiet hours of the user', () => {
+    const { world, ann, bob } = group(1)
+    const counts = [['06:00', '18:00'] as const, ['18:00', '06:00'] as const].map(([from, to]) => {
+      world.subscribe(bob, {}, { from, to, timeZone: 'UTC' })
+      world.mention(ann, 'a', [bob])
+      return world.texts().length
+    })
+    expect(counts).toEqual([1, 0])
   })
 
   it('costs one examination for each subscriber and round, whatever the number of messages', () => {

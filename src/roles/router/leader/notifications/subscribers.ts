@@ -1,5 +1,7 @@
+import { isQuiet } from '../../../../protocol/push/quiet-hours.ts'
 import { type Declaration, decodeValue, keyIn } from '../../../../protocol/records/declaration.ts'
 import { pushRecords, type Subscription } from '../../../../protocol/records/device-records.ts'
+import { personalRecords } from '../../../../protocol/records/personal-records.ts'
 import type { UserRef } from '../../state/conversations/user-settings.ts'
 import type { GroupRef } from '../../state/groups/groups.ts'
 import type { NotificationOptions, RouterParts } from '../admission.ts'
@@ -26,6 +28,11 @@ export function subscriptionsOf(parts: RouterParts, user: UserRef): Subscription
     .flatMap(id => readRecord(parts, user, pushRecords.device, id) ?? [])
     .filter(({ expiresAtMs }) => expiresAtMs > env.wallMs())
     .filter(({ signInId }) => !machine.access.isRevoked(rows, slot, uid, signInId))
+}
+
+export function isInQuietHours(parts: RouterParts, uid: string): boolean {
+  const hours = readRecord(parts, userOf(parts, uid), personalRecords.quietHours)
+  return hours !== undefined && isQuiet(hours, parts.env.wallMs())
 }
 
 function readRecord<T>(

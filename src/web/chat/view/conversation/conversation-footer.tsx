@@ -17,6 +17,10 @@ import { blockItem } from './conversation-menu.tsx'
 import { type Obstacle, ObstacleNote } from './obstacle-note.tsx'
 
 const UploadList = lazy(async () => (await import('../files/upload-list.tsx')).UploadList)
+const DraftNotes = lazy(
+  async () => (await import('../personal/draft-notes.tsx')).DraftNotes,
+  () => null
+)
 const Recorder = lazy(async () => (await import('../files/recorder.tsx')).Recorder)
 const OutsiderNote = lazy(async () => (await import('./outsider-note.tsx')).OutsiderNote)
 /** A page that was loaded by plain HTTP gets no microphone. */
@@ -125,6 +129,9 @@ function Writing({ chat, open }: FooterProps) {
         </p>
       )}
       <Subject chat={chat} open={open} />
+      {subject?.action !== 'edit' && (live.root || /@all|https?:|www\./i.test(draft.text)) && (
+        <DraftNotes chat={chat} open={open} />
+      )}
       {hasUploads && <UploadList uploads={uploads} open={open} />}
     </Composer>
   )

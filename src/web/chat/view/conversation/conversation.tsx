@@ -46,7 +46,7 @@ export function Conversation({ chat, open }: ConversationProps) {
   )
 }
 
-function Timer({ open }: Pick<ConversationProps, 'open'>) {
+export function Timer({ open }: Pick<ConversationProps, 'open'>) {
   const { timer } = open.snapshot.value
   const limits = timer ? limitTexts(timer) : []
   if (limits.length === 0) return null
@@ -109,11 +109,13 @@ interface HeaderProps {
   readonly title: ComponentChildren
   readonly status: string
   readonly isTyping?: boolean
+  /** Replaces the button that returns to the list. */
+  readonly back?: ComponentChildren
   /** Buttons. */
   readonly children: ComponentChildren
 }
 
-export function Header({ avatar, title, status, isTyping, children }: HeaderProps) {
+export function Header({ avatar, title, status, isTyping, back, children }: HeaderProps) {
   const heading = useRef<HTMLHeadingElement>(null)
   useLayoutEffect(() => {
     // The composer takes the focus where this does not open a keyboard on the screen.
@@ -121,7 +123,9 @@ export function Header({ avatar, title, status, isTyping, children }: HeaderProp
   }, [])
   return (
     <header>
-      <IconButton icon={BackIcon} label={t.list.title} class="back" onClick={returnToList} />
+      {back ?? (
+        <IconButton icon={BackIcon} label={t.list.title} class="back" onClick={returnToList} />
+      )}
       {avatar}
       <div class="heading">
         <h1 dir="auto" ref={heading} tabIndex={-1}>

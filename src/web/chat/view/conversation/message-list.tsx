@@ -45,7 +45,9 @@ export function MessageList({ chat, open }: PartProps) {
         scroller={scroller}
         onScroll={onScroll}
       >
-        {(isRefused || (loaded && !hasOlder)) && <Start chat={chat} open={open} />}
+        {(isRefused || (loaded && !hasOlder && !open.live.root)) && (
+          <Start chat={chat} open={open} />
+        )}
         {!isRefused && (!loaded || (hasOlder && error)) && <Loading chat={chat} open={open} />}
         <Rows chat={chat} open={open} rows={rows} />
         {hasNewer && <Loading chat={chat} open={open} />}

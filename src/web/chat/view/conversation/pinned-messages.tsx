@@ -6,6 +6,7 @@ import type { OpenConversation } from '../../model/open-conversation.ts'
 import { labelOf } from '../../model/people/names.ts'
 import { IconButton } from '../icon-button.tsx'
 import { CloseIcon, PinIcon } from '../icons.tsx'
+import { showItem } from '../message/message-menu.tsx'
 import { previewOf } from '../message/message-text.tsx'
 import { Dialog, showOverlay, useOverlay } from '../overlays/overlay.tsx'
 import './pinned-messages.css'
@@ -28,7 +29,11 @@ export function PinnedMessages(props: PinnedProps) {
   if (!newest) return null
   return (
     <section class="pinned" aria-label={t.conversation.pinned}>
-      <button type="button" class="pinned-text" onClick={() => props.open.scrollTo(newest.msgid!)}>
+      <button
+        type="button"
+        class="pinned-text"
+        onClick={() => showItem(props.chat, props.open, newest)}
+      >
         <PinIcon />
         <span dir="auto">{previewOf(newest)}</span>
       </button>
@@ -46,18 +51,18 @@ export function PinnedMessages(props: PinnedProps) {
 }
 
 function PinnedDialog(props: PinnedProps) {
-  const { open } = props
+  const { chat, open } = props
   const { notices, close } = useOverlay()
-  const show = (msgid: number): void => {
+  const show = (item: MessageItem): void => {
     close()
-    void open.scrollTo(msgid)
+    showItem(chat, open, item)
   }
   return (
     <Dialog title={t.conversation.pinned}>
       <ul class="pinned-list">
         {pinnedOf(props).map(item => (
           <li key={item.key}>
-            <button type="button" class="replied" onClick={() => show(item.msgid!)}>
+            <button type="button" class="replied" onClick={() => show(item)}>
               <b dir="auto">{item.isNotice ? t.common.notice : labelOf(item.from)}</b>
               <span dir="auto">{previewOf(item)}</span>
             </button>

@@ -1,6 +1,7 @@
 import type { MessageItem } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
+import { placeOfMessage } from '../../model/destination.ts'
 import type { OpenConversation } from '../../model/open-conversation.ts'
 import { labelOf, nameOf } from '../../model/people/names.ts'
 import { copyText } from '../clipboard.ts'
@@ -8,7 +9,7 @@ import * as icons from '../icons.tsx'
 import { lazyDialog } from '../lazy.tsx'
 import { type MenuEntries, showMenu } from '../overlays/menu.tsx'
 import { confirmAction, showOverlay } from '../overlays/overlay.tsx'
-import { goTo } from '../page-state.ts'
+import { goTo, linkTo } from '../page-state.ts'
 import { placeholderOf, previewOf } from './message-text.tsx'
 
 const quickReactions = ['👍', '❤️', '😂', '🎉', '🙏']
@@ -29,7 +30,9 @@ export function showMessageMenu(
   const { from, own, text, msgid } = item
   const hasText = placeholderOf(item) === undefined && text !== ''
   const entries: MenuEntries = [
-    ...(open && msgid !== undefined && !item.recalled ? changesOf(chat, open, item, msgid) : []),
+    ...(open && msgid !== undefined && !item.recalled
+      ? [...changesOf(chat, open, item, msgid), ...referencesTo(chat, open, item)]
+      : []),
     hasText && {
       label: t.messageMenu.copy,
       icon: icons.CopyIcon,
@@ -44,6 +47,37 @@ export function showMessageMenu(
     open && removalOf(chat, open, item)
   ]
   if (entries.some(Boolean)) showMenu(event, `${nameOf(from)}: ${previewOf(item)}`, entries)
+}
+
+/** Scrolls to a message, or opens the thread or the main timeline that has it. */
+export function showItem(chat: Chat, open: OpenConversation, item: MessageItem): void {
+  const { root, session } = open.live
+  if (item.thread?.root === root || item.msgid === root) void open.scrollTo(item.msgid!)
+  else goTo(placeOfMessage(chat.uid, session, item))
+}
+
+export function openThread({ live }: OpenConversation, { thread, msgid }: MessageItem): void {
+  goTo({ kind: 'group', name: live.group!.name, thread: thread?.root ?? msgid })
+}
+
+function referencesTo(
+  chat: Chat,
+  { live: { session }, peer }: OpenConversation,
+  item: MessageItem
+) {
+  const place = { ...placeOfMessage(chat.uid, session, item), with: peer && chat.uid }
+  return [
+    {
+      label: t.messageMenu.save,
+      icon: icons.ArchiveIcon,
+      run: async () => (await import('../personal/lists.tsx')).save(chat, session, item.msgid!)
+    },
+    {
+      label: t.messageMenu.copyLink,
+      icon: icons.AttachIcon,
+      run: () => copyText(chat.notices, linkTo(place))
+    }
+  ]
 }
 
 export function toggleReaction(open: OpenConversation, item: MessageItem, emoji: string) {
@@ -90,6 +124,13 @@ function changesOf(chat: Chat, open: OpenConversation, item: MessageItem, msgid:
         open.subject.value = { action: 'reply', item }
       }
     },
+    open.mayWrite &&
+      !!live.group &&
+      !live.root && {
+        label: t.messageMenu.replyInThread,
+        icon: icons.MessageIcon,
+        run: () => openThread(open, item)
+      },
     open.mayWrite &&
       isChangeable(chat, item) &&
       !placeholderOf(item) && {

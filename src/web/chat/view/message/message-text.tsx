@@ -41,6 +41,7 @@ export function previewOf(message: Shown): string {
 interface MessageTextProps {
   readonly text: string
   readonly mentions: readonly string[] | undefined
+  readonly mentionsAll?: boolean
   /** The user of the page. */
   readonly uid: string
   /** A long text is not folded. */
@@ -48,17 +49,18 @@ interface MessageTextProps {
 }
 
 /** Preact creates elements and text nodes, so HTML in the text has no effect. */
-export function MessageText({ text, mentions = [], uid, isWhole }: MessageTextProps) {
+export function MessageText({ text, mentions = [], mentionsAll, uid, isWhole }: MessageTextProps) {
   if (isOnlyEmoji(text)) return <span class="large-emoji">{text}</span>
   loadNames(mentions)
   const users = { own: uid, byName: mentionNames(mentions) }
+  if (mentionsAll) users.byName.set('all', '')
   const nodesOf = (text: string) =>
     parseMarkdown(text, [...users.byName.keys()]).map(one => blockNode(one, users))
   if (isWhole || !isLong(text)) return nodesOf(text)
   return <LongText folded={nodesOf(foldedText(text))}>{nodesOf(text)}</LongText>
 }
 
-/** The uids of the user of the page, and of the mentioned users. */
+/** The uids of the user of the page, and of the mentioned users. That of `@all` is empty. */
 interface Users {
   readonly own: string
   readonly byName: ReadonlyMap<string, string>
@@ -88,8 +90,8 @@ function spanNodes(spans: readonly Span[], users: Users): ComponentChildren {
     if (span.kind === 'mention') {
       const uid = users.byName.get(span.name)!
       return (
-        <bdi class={uid === users.own ? 'mention me' : 'mention'} title={handleOf(uid)}>
-          @{nameOf(uid)}
+        <bdi class={!uid || uid === users.own ? 'mention me' : 'mention'} title={handleOf(uid)}>
+          @{nameOf(uid) || span.name}
         </bdi>
       )
     }

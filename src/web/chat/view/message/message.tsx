@@ -11,10 +11,18 @@ import { Avatar, Name } from '../avatar.tsx'
 import { Attachments, Thumbnail } from '../files/attachments.tsx'
 import { timeText } from '../format.ts'
 import { ForwardIcon, MoreIcon, PinIcon } from '../icons.tsx'
+import { lazy } from '../lazy.tsx'
 import { hasKeyboard } from '../page-state.ts'
-import { showMessageMenu, toggleReaction } from './message-menu.tsx'
+import { showItem, showMessageMenu, toggleReaction } from './message-menu.tsx'
 import { MessageText, placeholderOf, previewOf } from './message-text.tsx'
 import { StateMark } from './state-mark.tsx'
+
+const parts = () => import('../personal/message-parts.tsx')
+const ThreadLine = lazy(async () => (await parts()).ThreadLine)
+const PreviewCard = lazy(
+  async () => (await parts()).PreviewCard,
+  () => null
+)
 
 interface MessageProps {
   readonly row: MessageRow
@@ -92,6 +100,9 @@ function Item({ row, chat, open, isNewestOwn, isNewest }: MessageProps) {
       {open && !placeholder && item.reactions.length > 0 && (
         <Reactions chat={chat} open={open} item={item} />
       )}
+      {open && !open.live.root && !!(item.thread || item.replies?.count) && (
+        <ThreadLine chat={chat} open={open} item={item} />
+      )}
       {open && state === 'failed' ? (
         <Failure open={open} item={item} />
       ) : (
@@ -135,11 +146,19 @@ function Body({ chat, open, item }: Omit<PartProps, 'open'> & Pick<MessageProps,
           <span>{t.message.forwardedFrom(labelOf(forwarded.from))}</span>
         </p>
       )}
-      {open && replyTo !== undefined && <Replied chat={chat} open={open} item={item} />}
+      {open && replyTo !== undefined && replyTo !== open.live.root && (
+        <Replied chat={chat} open={open} item={item} />
+      )}
       {open && !!files?.length && (
         <Attachments chat={chat} session={open.live.session} files={files} />
       )}
-      <MessageText text={item.text} mentions={mentions} uid={chat.uid} />
+      <MessageText
+        text={item.text}
+        mentions={mentions}
+        mentionsAll={item.mentionsAll}
+        uid={chat.uid}
+      />
+      {item.content.preview && <PreviewCard {...item.content} />}
       {item.content.customType === 'ringset.interrupted' && (
         <em class="placeholder">{t.message.interrupted}</em>
       )}
@@ -153,7 +172,7 @@ function Replied({ chat, open, item: { replied } }: PartProps) {
   }
   const picture = replied.content.files?.find(({ thumbnail }) => thumbnail)
   return (
-    <button type="button" class="replied" onClick={() => open.scrollTo(replied.msgid!)}>
+    <button type="button" class="replied" onClick={() => showItem(chat, open, replied)}>
       <span class="for-screen-readers">{t.message.inReplyTo} </span>
       <b dir="auto">
         {replied.own ? t.common.you : replied.isNotice ? t.common.notice : labelOf(replied.from)}

@@ -2,7 +2,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { Message, SearchRange } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
-import { placeOfSession, titleOf } from '../../model/destination.ts'
+import { placeOfMessage, placeOfSession, titleOf } from '../../model/destination.ts'
 import { sizeText } from '../../model/files/size-text.ts'
 import { excerptOf, MessageSearch } from '../../model/message-search.ts'
 import { labelOf, nameOf } from '../../model/people/names.ts'
@@ -83,15 +83,14 @@ export function SearchDialog({ chat, words, range = {} }: SearchProps) {
 
 function Result({ chat, words, message }: SearchProps & { readonly message: Message }) {
   const { close } = useOverlay()
-  const { session, from, text, atMs, msgid } = message
+  const { session, from, text, atMs } = message
   const place = placeOfSession(chat.uid, session)
   const listed = chat.conversations.of(session)
   const marked = (all: string) =>
     excerptOf(all, words).map((part, i) => (i % 2 ? <mark key={i}>{part}</mark> : part))
   const show = (): void => {
     close()
-    chat.showMessage(place, msgid)
-    goTo(place)
+    goTo(placeOfMessage(chat.uid, session, message))
   }
   return (
     <li>

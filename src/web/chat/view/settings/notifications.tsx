@@ -6,10 +6,20 @@ import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { PageError } from '../../model/explanation.ts'
 import { SwitchField } from '../overlays/fields.tsx'
+import { AlertSettings } from '../personal/alert-settings.tsx'
 import type { SectionProps } from './section-props.ts'
 
+export function Notifications(props: SectionProps) {
+  return (
+    <div class="fields">
+      <BrowserNotifications {...props} />
+      <AlertSettings chat={props.chat} />
+    </div>
+  )
+}
+
 /** These settings belong to one user in one browser. */
-export function Notifications({ chat }: SectionProps) {
+function BrowserNotifications({ chat }: SectionProps) {
   const ofUser = notifications.value
   useEffect(() => void ofUser?.readSettings().catch(() => {}), [ofUser])
   const texts = t.notifications

@@ -35,6 +35,7 @@ const NewGroupDialog = lazyDialog(
 const OpenPlaceDialog = lazyDialog(
   async () => (await import('../group/group-forms.tsx')).OpenPlaceDialog
 )
+const ListDialog = lazyDialog(async () => (await import('../personal/lists.tsx')).ListDialog)
 const PeopleDialog = lazyDialog(
   async () => (await import('../overlays/people-dialog.tsx')).PeopleDialog
 )
@@ -74,6 +75,7 @@ export function Sidebar({ account, chat }: SidebarProps) {
         />
       </header>
       <FinderField chat={chat} />
+      <OwnLists chat={chat} />
       <Conversations chat={chat} />
       <FirstSteps chat={chat} />
       <footer>
@@ -87,6 +89,25 @@ export function Sidebar({ account, chat }: SidebarProps) {
         </button>
       </footer>
     </aside>
+  )
+}
+
+function OwnLists({ chat }: { readonly chat: Chat }) {
+  const unread = chat.unreadReplies.value
+  return (
+    <p class="own-lists">
+      {(['threads', 'mentions', 'saved'] as const).map(kind => (
+        <button
+          type="button"
+          key={kind}
+          class="folder"
+          onClick={() => showOverlay(<ListDialog chat={chat} kind={kind} />)}
+        >
+          {t.ownLists[kind]}{' '}
+          {kind === 'threads' && unread > 0 && <span class="badge">{unread}</span>}
+        </button>
+      ))}
+    </p>
   )
 }
 

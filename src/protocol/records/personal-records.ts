@@ -1,0 +1,37 @@
+import { z } from 'zod'
+import { collection, exporters } from './declaration.ts'
+
+const timeOfDay = z.string().regex(/^([01]\d|2[0-3]):[0-5]\d$/)
+export const quietHours = z.object({ from: timeOfDay, to: timeOfDay, timeZone: z.string().max(64) })
+export const savedMessage = z.object({
+  session: z.string().max(400),
+  msgid: z.int().min(1),
+  savedAtMs: z.number()
+})
+
+/** What users keep for themselves. */
+export const personalRecords = {
+  /** By session and msgid. It has no content, so recalls and permissions need no second step. */
+  saved: collection({
+    name: 'saved-message',
+    schema: savedMessage,
+    access: { read: exporters },
+    erasure: 'owner',
+    export: {
+      field: 'savedMessages',
+      json: (records, { timeOf }) =>
+        records.map(({ value: { savedAtMs, ...place } }) => ({
+          ...place,
+          savedAt: timeOf(savedAtMs)
+        }))
+    }
+  }),
+  /** One record. Leaders read it before a push notification. */
+  quietHours: collection({
+    name: 'quiet-hours',
+    schema: quietHours,
+    access: { read: exporters },
+    erasure: 'owner',
+    export: { field: 'quietHours', json: records => records[0]?.value ?? null }
+  })
+}

@@ -1,0 +1,54 @@
+import type { LinkPreview } from '../../../protocol/content/content-types.ts'
+import type { QuietHours } from '../../../protocol/push/quiet-hours.ts'
+import type { BasicClient } from '../api.ts'
+import type { CallOptions } from '../message-api.ts'
+
+/** Names a saved message. `history` returns its content, if the user may still read it. */
+export interface SavedMessage {
+  readonly session: string
+  readonly msgid: number
+  readonly savedAtMs: number
+}
+
+/**
+ * Saved messages, quiet hours and link previews. The client needs an entry point. Calls reject as
+ * `client.request` does.
+ */
+export class Personal {
+  readonly #client: Pick<BasicClient, 'request'>
+
+  constructor(client: Pick<BasicClient, 'request'>) {
+    this.#client = client
+  }
+
+  /** The last one saved first. */
+  saved(options?: CallOptions): Promise<SavedMessage[]> {
+    return this.#client.request('GET', 'saved', options)
+  }
+
+  /** Saves a message, or removes it from the list. Rejects with BAD_REQUEST above 500. */
+  async save(
+    { session, msgid }: Omit<SavedMessage, 'savedAtMs'>,
+    isSaved = true,
+    options?: CallOptions
+  ): Promise<void> {
+    await this.#client.request('POST', 'saved', { ...options, body: { session, msgid, isSaved } })
+  }
+
+  /** The cluster sends no push notifications in them. For the event `notify`, use `isQuiet`. */
+  async quietHours(options?: CallOptions): Promise<QuietHours | undefined> {
+    return (await this.#client.request<{ hours?: QuietHours }>('GET', 'quiet-hours', options)).hours
+  }
+
+  /** @param hours undefined removes them. */
+  async setQuietHours(hours: QuietHours | undefined, options?: CallOptions): Promise<void> {
+    await this.#client.request('PUT', 'quiet-hours', { ...options, body: { hours } })
+  }
+
+  /** For `Content.preview`. Undefined if the page has none, or the cluster does not fetch it. */
+  async previewLink(url: string, options?: CallOptions): Promise<LinkPreview | undefined> {
+    const request = { ...options, body: { url } }
+    return (await this.#client.request<{ preview?: LinkPreview }>('POST', 'link-preview', request))
+      .preview
+  }
+}

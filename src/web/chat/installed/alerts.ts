@@ -1,0 +1,63 @@
+import type { Message, QuietHours } from 'ringset/client'
+import { isQuiet, Personal } from 'ringset/client'
+import { localValues } from '../model/browser-storage.ts'
+import type { Chat } from '../model/chat.ts'
+import { isAttentive } from '../view/page-state.ts'
+
+/** This key of `localValues` turns the sound off. */
+export const silentKey = 'ringset silent'
+/** Another device may change the quiet hours. */
+const keptMs = 60_000
+const pauseMs = 2_000
+
+const known = new WeakMap<Chat, { hours: Promise<QuietHours | undefined>; atMs: number }>()
+let audio: AudioContext | undefined
+let playedAtMs = 0
+
+export function forgetQuietHours(chat: Chat): void {
+  known.delete(chat)
+}
+
+/** After a failure, the previous hours apply. */
+export async function isQuietNow(chat: Chat): Promise<boolean> {
+  const before = known.get(chat)
+  if (!before || Date.now() - before.atMs > keptMs) {
+    const hours = new Personal(chat.client)
+      .quietHours({ timeoutMs: 2_000 })
+      .catch(() => before?.hours)
+    known.set(chat, { hours, atMs: Date.now() })
+  }
+  const hours = await known.get(chat)!.hours
+  return hours !== undefined && isQuiet(hours, Date.now())
+}
+
+/** Plays the tone for an unread message, unless the user looks at its place. */
+export async function sound(chat: Chat, { session, msgid, thread }: Message): Promise<void> {
+  if (localValues.get(silentKey) || (await isQuietNow(chat))) return
+  const open = chat.open.peek()
+  const listed = chat.conversations.of(session)
+  const root = thread?.broadcast ? undefined : thread?.root
+  const isOpen =
+    open?.kind === 'conversation' && open.live.session === session && open.live.root === root
+  const isRead = (isOpen && isAttentive.peek()) || (!root && msgid <= (listed?.readTo ?? 0))
+  if (isRead || listed?.isRequest || Date.now() - playedAtMs < pauseMs) return
+  playedAtMs = Date.now()
+  playTone()
+}
+
+export function playTone(): void {
+  // Browsers would hold the tone back until the first click.
+  if (navigator.userActivation?.hasBeenActive === false) return
+  audio ??= new AudioContext()
+  void audio.resume()
+  const { currentTime, destination } = audio
+  const tone = new OscillatorNode(audio, { frequency: 660 })
+  const volume = new GainNode(audio)
+  tone.frequency.setValueAtTime(880, currentTime + 0.09)
+  volume.gain
+    .setValueAtTime(0.15, currentTime)
+    .exponentialRampToValueAtTime(0.001, currentTime + 0.4)
+  tone.connect(volume).connect(destination)
+  tone.start()
+  tone.stop(currentTime + 0.4)
+}

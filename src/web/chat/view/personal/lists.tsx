@@ -1,0 +1,164 @@
+import { useEffect, useState } from 'preact/hooks'
+import type { FollowedThread } from 'ringset/client'
+import { Personal } from 'ringset/client'
+import { t } from '../../language/language.ts'
+import { personalTexts } from '../../language/personal-texts.ts'
+import type { Chat } from '../../model/chat.ts'
+import { placeOfSession, titleOf } from '../../model/destination.ts'
+import { explanation } from '../../model/explanation.ts'
+import { labelOf } from '../../model/people/names.ts'
+import { agoText } from '../format.ts'
+import { IconButton } from '../icon-button.tsx'
+import { CloseIcon } from '../icons.tsx'
+import { previewOf } from '../message/message-text.tsx'
+import { Dialog, useOverlay } from '../overlays/overlay.tsx'
+import { goTo } from '../page-state.ts'
+import './personal.css'
+import type { Message } from 'ringset/client'
+
+const pageRows = 20
+
+interface ListProps {
+  readonly chat: Chat
+  readonly kind: 'threads' | 'mentions' | 'saved'
+}
+
+interface Listed {
+  readonly session: string
+  readonly msgid: number
+  /** Otherwise the row reads it. */
+  readonly message?: Message
+  readonly followed?: FollowedThread
+}
+
+export async function save(chat: Chat, session: string, msgid: number): Promise<void> {
+  await new Personal(chat.client).save({ session, msgid })
+  chat.notices.inform(personalTexts().saved)
+}
+
+/** At least `count` rows, if there are that many. */
+async function readRows(
+  { chat: { client }, kind }: ListProps,
+  count: number
+): Promise<readonly Listed[]> {
+  if (kind === 'saved') return await new Personal(client).saved()
+  if (kind === 'threads') {
+    return (await client.threads()).map(followed => ({
+      session: followed.session,
+      msgid: followed.root,
+      followed
+    }))
+  }
+  const rows: Listed[] = []
+  let after = 0
+  do {
+    const { messages, next } = await client.mentions(after)
+    rows.push(
+      ...messages.map(message => ({ session: message.session, msgid: message.msgid, message }))
+    )
+    after = next
+  } while (after > 0 && rows.length < count)
+  return rows
+}
+
+/** The last result stays while the next one is read. */
+function useRead<T>(read: () => Promise<T>, inputs: readonly unknown[]) {
+  const [result, setResult] = useState<{ value?: T; failure?: string }>()
+  useEffect(() => {
+    let isCurrent = true
+    void read()
+      .then(
+        value => ({ value }),
+        error => ({ failure: explanation(error) })
+      )
+      .then(next => isCurrent && setResult(next))
+    return () => {
+      isCurrent = false
+    }
+  }, inputs)
+  return result
+}
+
+/** The user's threads, mentions or saved messages. */
+export function ListDialog({ chat, kind }: ListProps) {
+  const texts = personalTexts()
+  const [count, setCount] = useState(pageRows)
+  const [removed, setRemoved] = useState<Listed>()
+  const result = useRead(
+    () => readRows({ chat, kind }, count + 1),
+    [count, removed, chat.threads.value]
+  )
+  const rows = result?.value ?? []
+  const remove = async (row: Listed): Promise<void> => {
+    if (await chat.notices.attempt(() => new Personal(chat.client).save(row, false)))
+      setRemoved(row)
+  }
+  return (
+    <Dialog title={t.ownLists[kind]}>
+      <p class="hint" role="status">
+        {result ? (result.failure ?? (rows.length === 0 && texts.empty[kind])) : t.common.loading}
+      </p>
+      <ul class="own-list">
+        {rows.slice(0, count).map(row => (
+          <li key={`${row.msgid} ${row.session}`}>
+            <ListedMessage chat={chat} row={row} />
+            {kind === 'saved' && (
+              <IconButton icon={CloseIcon} label={texts.unsave} onClick={() => remove(row)} />
+            )}
+          </li>
+        ))}
+      </ul>
+      {rows.length > count && (
+        <button type="button" class="text-button" onClick={() => setCount(count + pageRows)}>
+          {texts.more}
+        </button>
+      )}
+    </Dialog>
+  )
+}
+
+function ListedMessage({ chat, row }: { readonly chat: Chat; readonly row: Listed }) {
+  const { session, msgid, followed } = row
+  const { close } = useOverlay()
+  const texts = personalTexts()
+  const read = async () =>
+    row.message ??
+    (await chat.client.history(session, { from: msgid, limit: 1 })).messages.find(
+      one => one.msgid === msgid
+    )
+  const result = useRead(read, [followed?.latest])
+  const message = result?.value
+  const place = placeOfSession(chat.uid, session)
+  const listed = chat.conversations.of(session)
+  const atMs = followed?.atMs || message?.atMs
+  const show = (): void => {
+    close()
+    goTo(
+      followed
+        ? { ...place, thread: msgid }
+        : { ...place, thread: message?.thread?.root, message: msgid }
+    )
+  }
+  const textOf = (shown: Message): string =>
+    chat.contacts.blocked.value.has(shown.from)
+      ? t.message.fromBlocked
+      : `${shown.from ? labelOf(shown.from) : t.common.notice}: ${previewOf(shown)}`
+  return (
+    <button type="button" class="listed-message" onClick={show}>
+      <b dir="auto">
+        {place.kind === 'user' ? labelOf(place.name) : listed ? titleOf(listed) : place.name}
+      </b>
+      <small>{atMs && agoText(atMs, Date.now())}</small>
+      <span class="listed-text" dir="auto">
+        {message ? textOf(message) : result ? (result.failure ?? texts.unavailable) : '…'}
+      </span>
+      <small>{message?.replies && texts.replies(message.replies.count)}</small>
+      {!!followed?.unread && (
+        <span class="badge">
+          {followed.mentions > 0 && '@ '}
+          {texts.unread(followed.unread)}
+        </span>
+      )}
+    </button>
+  )
+}

@@ -1,0 +1,65 @@
+import type { Content, MessageItem } from 'ringset/client'
+import { personalTexts } from '../../language/personal-texts.ts'
+import type { Chat } from '../../model/chat.ts'
+import { labelOf } from '../../model/people/names.ts'
+import { addressAt } from '../../text/links.ts'
+import { parseMarkdown, type Span } from '../../text/markdown.ts'
+import { Avatar } from '../avatar.tsx'
+import { openThread } from '../message/message-menu.tsx'
+import './personal.css'
+import type { OpenConversation } from '../../model/open-conversation.ts'
+
+interface ThreadLineProps {
+  readonly chat: Chat
+  readonly open: OpenConversation
+  readonly item: MessageItem
+}
+
+/** Opens the thread of a root, or of a reply that the main timeline shows too. */
+export function ThreadLine({ chat, open, item }: ThreadLineProps) {
+  const texts = personalTexts()
+  const { replies, msgid } = item
+  const { unread = 0 } =
+    chat.threads.value.find(one => one.session === open.live.session && one.root === msgid) ?? {}
+  const uids = replies?.uids.filter(uid => uid && !chat.contacts.blocked.value.has(uid)) ?? []
+  return (
+    <button
+      type="button"
+      class="thread-line"
+      title={uids.map(labelOf).join(', ')}
+      onClick={() => openThread(open, item)}
+    >
+      {uids.map(uid => (
+        <Avatar key={uid} name={uid} />
+      ))}
+      {replies ? texts.replies(replies.count) : texts.viewThread}{' '}
+      {unread > 0 && <span class="badge">{texts.unread(unread)}</span>}
+    </button>
+  )
+}
+
+/** The sender states the preview, so it names its host and must belong to a link of the text. */
+export function PreviewCard({ text, preview }: Content) {
+  const href = linksIn(text).find(link => link === addressAt(preview!.url, 0)?.href)
+  if (href === undefined) return null
+  return (
+    <a class="link-preview" href={href} target="_blank" rel="noopener noreferrer">
+      <small dir="ltr">{new URL(href).host}</small>
+      <b dir="auto">{preview!.title.slice(0, 200)}</b>
+      <span dir="auto">{preview!.description.slice(0, 400)}</span>
+    </a>
+  )
+}
+
+/** The addresses of the links of a text. Code has none. */
+export function linksIn(text: string): string[] {
+  const ofSpan = (span: Span): string[] => {
+    if (typeof span === 'string') return []
+    if (span.kind === 'link') return [span.href]
+    return 'spans' in span ? span.spans.flatMap(ofSpan) : []
+  }
+  return parseMarkdown(text).flatMap(block => {
+    if (block.kind === 'code') return []
+    return (block.kind === 'list' ? block.items.flat() : block.spans).flatMap(ofSpan)
+  })
+}

@@ -1,0 +1,146 @@
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import type { Browser } from 'playwright-core'
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
+import type { BasicClient } from '../../src/sdk/client/api.ts'
+import { launchBrowser, openSettings } from '../support/browser.ts'
+import { type Person, visit } from '../support/page-person.ts'
+import { TestCluster } from '../support/test-cluster.ts'
+
+let cluster: TestCluster
+let browser: Browser
+let ann: Person
+/** Has a phone. */
+let bob: Person
+/** Another device of Ann. */
+let laptop: BasicClient
+let fetches = 0
+const site = createServer((_, response) => {
+  fetches++
+  response.setHeader('content-type', 'text/html')
+  response.end(
+    '<title>Lake trails</title><meta name="description" content="Five walks for a weekend">'
+  )
+})
+const problems: string[] = []
+const poll = <T>(read: () => T) => expect.poll(read, { timeout: 20_000 })
+const pictures = (name: string) => Promise.all([ann.picture(name), bob.picture(name)])
+const copied = ({ page }: Person) => page.evaluate<string>('navigator.clipboard.readText()')
+
+beforeAll(async () => {
+  await once(site.listen(0, '127.0.0.1'), 'listening')
+  browser = await launchBrowser()
+  cluster = await TestCluster.startSmall({ linkPreviews: { allowedNetworks: ['127.0.0.1'] } })
+  const { url } = (await cluster.status()).entries[0]!
+  ann = await visit(browser, 'about:blank', problems, { timezoneId: 'UTC' })
+  await ann.page.clock.install()
+  await ann.page.goto(url)
+  bob = await visit(browser, url, problems, { isPhone: true })
+  await Promise.all([ann.signIn('ann'), bob.signIn('bob')])
+  laptop = cluster.client('ann')
+  await laptop.connect()
+  await laptop.group('lake').create({ members: ['bob'] })
+  await Promise.all([ann.go('group/lake'), bob.go('group/lake')])
+})
+afterAll(async () => {
+  site.close()
+  await browser?.close()
+  await cluster?.close()
+})
+afterEach(() => expect(problems.splice(0)).toEqual([]))
+
+it('replies stay in their thread, and are unread on all devices until one reads them', async () => {
+  let unread: number[] = []
+  laptop.on('threads', all => {
+    unread = all.map(thread => thread.unread)
+  })
+  await ann.page.evaluate('window.tones = 0; OscillatorNode.prototype.stop = () => tones++; 0')
+  await ann.write('Where shall we go?')
+  await bob.message('Where shall').locator('.bubble').click()
+  await bob.choose('Reply in thread')
+  await bob.sees('Also send to the group')
+  await bob.write('To the north shore')
+  await bob.write('Or the island, @ann?')
+  await ann.sees('2 new')
+  await poll(() => unread).toEqual([2])
+  await poll(() => ann.page.evaluate('tones')).toBeGreaterThan(0)
+  expect(await ann.page.locator('.message').count()).toBe(1)
+  await pictures('replies')
+  await ann.choose('Threads 2')
+  await ann.dialog.getByText('2 replies').waitFor()
+  await ann.picture('threads')
+  await ann.dialog.getByText('Where shall').click()
+  await ann.sees('north shore')
+  await poll(() => unread).toEqual([0])
+  await ann.page.getByLabel('Also send to the group').check()
+  await ann.write('The island, @all')
+  await bob.page.locator('.mention.me', { hasText: '@all' }).waitFor()
+  expect(await ann.violations()).toEqual([])
+  await ann.choose('Unfollow')
+  await poll(() => unread).toEqual([])
+  await bob.choose('Back to lake')
+  await bob.sees('3 replies')
+  await bob.field.fill('@all')
+  await bob.sees('only admins may use it')
+  await pictures('broadcast')
+})
+
+it('a mention, a saved message and a link lead to their message', async () => {
+  await ann.act('north shore', 'Save for later')
+  await ann.page.getByText('Message saved').waitFor()
+  await ann.act('north shore', 'Copy link')
+  await bob.page.goto(await copied(ann))
+  await bob.message('north shore').locator(':focus').waitFor()
+  for (const [list, text] of [
+    ['Mentions', 'Or the island'],
+    ['Saved', 'north shore']
+  ] as const) {
+    await ann.go('')
+    await ann.choose(list)
+    await ann.dialog.getByText(text).click()
+    await ann.message(text).locator(':focus').waitFor()
+  }
+  await ann.choose('Saved', 'Remove from saved messages')
+  await ann.dialog.getByText('Save a message from').waitFor()
+  await ann.choose('Close')
+})
+
+it('only the cluster fetches a preview, and both members can use a link to their conversation', async () => {
+  await ann.go('bob')
+  await ann.field.fill(`Look: http://127.0.0.1:${(site.address() as AddressInfo).port}/trails`)
+  await ann.sees('Lake trails')
+  await ann.choose('Send')
+  await ann.message('Look').hover()
+  await ann.message('Look').locator('.message-actions').click()
+  await ann.choose('Copy link')
+  await bob.page.goto(await copied(ann))
+  await bob.sees('Five walks')
+  expect(fetches).toBe(1)
+  await pictures('preview')
+})
+
+it('quiet hours are stored for the user', async () => {
+  await openSettings(ann.page, 'Notifications')
+  await ann.page.getByRole('switch', { name: 'Quiet hours' }).click()
+  await ann.page.getByLabel('Until').fill('08:30')
+  const stored = ann.page.waitForResponse('**/quiet-hours')
+  await ann.choose('Save')
+  expect(await (await stored).json()).toEqual({
+    hours: { from: '22:00', to: '08:30', timeZone: 'UTC' }
+  })
+  await ann.picture('quiet-hours')
+  await ann.choose('Close')
+})
+
+it('an error names its cause, and "Today" ends at midnight', async () => {
+  await ann.page.route('**/v1/saved', route => route.fulfill({ status: 502, body: 'Bad Gateway' }))
+  await ann.choose('Saved')
+  await ann.dialog.getByText(/502/).waitFor()
+  await ann.choose('Close')
+  await ann.page.clock.setSystemTime(
+    (await laptop.history({ to: 'bob' })).messages[0]!.atMs + 86_400_000
+  )
+  await ann.page.clock.fastForward(10_000)
+  await ann.sees('Yesterday')
+})
