@@ -90,6 +90,7 @@ it('a mention, a saved message and a link lead to their message', async () => {
   await ann.act('north shore', 'Save for later')
   await ann.page.getByText('Message saved').waitFor()
   await ann.act('north shore', 'Copy link')
+  await bob.page.goto('about:blank')
   await bob.page.goto(await copied(ann))
   await bob.message('north shore').locator(':focus').waitFor()
   for (const [list, text] of [

@@ -562,6 +562,7 @@ export class MessengerClient extends ConversationClient implements api.BasicClie
       this.#conversations.connected()
       this.#presence.connected()
       this.parts.live.connected()
+      this.#sources.threads.update()
     }
     if (state === 'kicked' || state === 'failed' || state === 'closed') {
       this.#closeError ??= error ?? new RingsetError('CANCELLED')

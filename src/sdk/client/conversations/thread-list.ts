@@ -20,18 +20,21 @@ export class ThreadList {
   readonly #outdated = new Set([''])
   readonly #versions = new Map<string, number>()
   #threads: readonly FollowedThread[] = []
+  /** Messages since the running request. They may concern threads that only its answer has. */
+  #arrivals: [string, Message][] | undefined
   #undecided: { reply: ReceivedMessage; notify: () => void }[] = []
 
   constructor(call: Call, uid: () => string, events: Emitter<ClientEvents>) {
     this.#call = call
     this.#uid = uid
     this.#events = events
+    events.on('reset', () => this.refresh())
   }
 
   /** @param session by default all. */
   refresh(session = ''): void {
     this.#outdated.add(session)
-    this.#update()
+    this.update()
   }
 
   /** The cluster's state of a session. Clearing a conversation also clears its threads. */
@@ -42,7 +45,9 @@ export class ThreadList {
     this.refresh(session)
   }
 
-  received(session: string, { header }: Message): void {
+  received(session: string, message: Message): void {
+    const { header } = message
+    this.#arrivals?.push([session, message])
     // Events of the group, expiries and disappearances have a kind and no target.
     const concernsAll = header?.kind && !header.target
     const isAffected = (one: FollowedThread) =>
@@ -53,29 +58,35 @@ export class ThreadList {
   /** The notice that the user follows a thread may arrive after its first reply. */
   notifyIfUnread(reply: ReceivedMessage, notify: () => void): void {
     this.#undecided = [...this.#undecided, { reply, notify }].slice(-undecidedMax)
-    this.#update()
+    this.update()
   }
 
   end(): void {
     this.#ended.abort()
   }
 
-  #update(): void {
+  /** Reads the outdated sessions. */
+  update(): void {
     if (!this.#events.hasListener('threads') && this.#undecided.length === 0) return
     void this.#read.run(async () => {
       for (const session of this.#outdated) {
         this.#outdated.delete(session)
-        const { threads } = await this.#call('THREADS', { uid: this.#uid(), session }, {}).catch(
-          error => {
+        const arrivals: [string, Message][] = []
+        this.#arrivals = arrivals
+        const { threads } = await this.#call('THREADS', { uid: this.#uid(), session }, {})
+          .catch(error => {
             this.#outdated.add(session)
             throw error
-          }
-        )
+          })
+          .finally(() => {
+            this.#arrivals = undefined
+          })
         this.#threads = [
           ...threads,
           ...this.#threads.filter(one => session && one.session !== session)
         ]
         this.#events.emit('threads', this.#threads)
+        for (const arrival of arrivals) this.received(...arrival)
       }
       this.#undecided = this.#undecided.filter(({ reply, notify }) => {
         const thread = this.#threads.find(

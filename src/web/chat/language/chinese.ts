@@ -301,25 +301,6 @@ export const chinese: Texts = {
     noMicrophone: '没有麦克风，或浏览器不允许使用麦克风。'
   },
 
-  emoji: {
-    title: '表情',
-    find: '搜索表情',
-    none: '没有找到表情。',
-    tone: '肤色',
-    groups: {
-      frequent: '常用',
-      smileys: '笑脸',
-      people: '人物',
-      nature: '动物与自然',
-      food: '食物与饮料',
-      travel: '旅行与地点',
-      activities: '活动',
-      objects: '物品',
-      symbols: '符号',
-      flags: '旗帜'
-    }
-  },
-
   search: {
     title: '搜索消息',
     label: '要搜索的词',
@@ -523,34 +504,10 @@ export const chinese: Texts = {
     sections: '分类'
   },
 
-  appearance: {
-    title: '外观',
-    theme: '主题',
-    themes: { system: '跟随系统', light: '浅色', dark: '深色' },
-    language: '语言',
-    browserLanguage: '跟随浏览器'
-  },
+  appearance: { title: '外观' },
 
   notifications: {
     title: '通知',
-    enable: '开启通知',
-    showsText: '显示消息内容',
-    off: '此设备可以显示新消息，页面关闭后也可以。',
-    push: {
-      pending: '此页面打开时，会显示新消息。',
-      subscribed: '此设备会显示新消息，页面关闭后也会显示。',
-      taken: '仅在页面打开时通知：页面关闭后，此浏览器接收另一位用户的通知。',
-      disabled: '仅在页面打开时通知：服务器未开启推送。',
-      unsupported: '仅在页面打开时通知：此浏览器不支持推送。',
-      failed: '仅在页面打开时通知：推送设置失败。'
-    },
-    takeOver: '改为通知我',
-    sendTest: '发送测试通知',
-    testSent: '测试通知已发送。',
-    testFailed: '服务器无法连接此浏览器的推送服务。',
-    denied: '本页面的通知已被屏蔽。请在浏览器设置中允许通知。',
-    needsHttps: '通知需要以 https 开头的地址。',
-    unavailable: '此浏览器不显示本页面的通知。在 iPhone 或 iPad 上，请先将页面添加到主屏幕。',
     message: '新消息',
     mention: '有人提到了你。',
     withdrawn: '一条消息已被移除。',
@@ -558,32 +515,9 @@ export const chinese: Texts = {
     inGroup: (name, group) => `${name}（${group}）`
   },
 
-  privacy: {
-    title: '隐私',
-    visible: '显示我的在线状态',
-    firstMessage: '陌生人的消息',
-    firstMessageChoices: { allow: '直接开始会话', request: '作为消息请求' },
-    groupAdds: '谁可以将我加入群组',
-    groupAddsChoices: { everyone: '任何人', contacts: '我联系过的人', none: '都不可以' },
-    blocked: '已屏蔽',
-    noneBlocked: '你没有屏蔽任何人。',
-    unblock: name => `取消屏蔽 ${name}`
-  },
+  privacy: { title: '隐私' },
 
-  shortcuts: {
-    title: '快捷键',
-    actions: {
-      find: '切换会话',
-      neighbour: '上一个或下一个会话',
-      unread: '上一个或下一个未读会话',
-      search: '搜索消息',
-      edit: '编辑你的上一条消息',
-      newLine: '换行',
-      cancel: '取消回复或编辑',
-      settings: '设置',
-      list: '显示此列表'
-    }
-  },
+  shortcuts: { title: '快捷键' },
 
   otherError: text => `操作失败：${text}`,
 

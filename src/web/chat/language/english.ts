@@ -321,25 +321,6 @@ export const english = {
     noMicrophone: 'There is no microphone, or the browser does not allow its use.'
   },
 
-  emoji: {
-    title: 'Emoji',
-    find: 'Find an emoji',
-    none: 'No emoji found.',
-    tone: 'Skin tone',
-    groups: {
-      frequent: 'Frequent',
-      smileys: 'Smileys',
-      people: 'People',
-      nature: 'Animals and nature',
-      food: 'Food and drink',
-      travel: 'Travel and places',
-      activities: 'Activities',
-      objects: 'Objects',
-      symbols: 'Symbols',
-      flags: 'Flags'
-    }
-  },
-
   search: {
     title: 'Search messages',
     label: 'Words to find',
@@ -550,35 +531,10 @@ export const english = {
     sections: 'Sections'
   },
 
-  appearance: {
-    title: 'Appearance',
-    theme: 'Theme',
-    themes: { system: 'As the system', light: 'Light', dark: 'Dark' },
-    language: 'Language',
-    browserLanguage: 'As the browser'
-  },
+  appearance: { title: 'Appearance' },
 
   notifications: {
     title: 'Notifications',
-    enable: 'Show notifications',
-    showsText: 'Show the text of messages',
-    off: 'This device can show new messages, also while the page is closed.',
-    push: {
-      pending: 'New messages are shown while this page is open.',
-      subscribed: 'New messages are shown on this device, also while the page is closed.',
-      taken: 'Only while this page is open: another user of this browser gets them otherwise.',
-      disabled: 'Only while this page is open: the server sends no push notifications.',
-      unsupported: 'Only while this page is open: this browser has no push notifications.',
-      failed: 'Only while this page is open: push notifications could not be set up.'
-    },
-    takeOver: 'Notify me instead',
-    sendTest: 'Send a test',
-    testSent: 'The test is sent.',
-    testFailed: 'The server could not reach the push service of this browser.',
-    denied: 'Notifications of this page are blocked. Allow them in the settings of the browser.',
-    needsHttps: 'Notifications need an address that begins with https.',
-    unavailable:
-      'This browser shows no notifications of this page. On an iPhone or iPad, add the page to the Home Screen first.',
     message: 'New message',
     mention: 'You were mentioned.',
     withdrawn: 'A message was removed.',
@@ -586,32 +542,9 @@ export const english = {
     inGroup: (name: string, group: string) => `${name} in ${group}`
   },
 
-  privacy: {
-    title: 'Privacy',
-    visible: 'Show when I am online',
-    firstMessage: 'A first message',
-    firstMessageChoices: { allow: 'Starts a conversation', request: 'Is a request' },
-    groupAdds: 'Who may add me to groups',
-    groupAddsChoices: { everyone: 'Anyone', contacts: 'People I wrote to', none: 'No one' },
-    blocked: 'Blocked',
-    noneBlocked: 'You have blocked no one.',
-    unblock: (name: string) => `Unblock ${name}`
-  },
+  privacy: { title: 'Privacy' },
 
-  shortcuts: {
-    title: 'Shortcuts',
-    actions: {
-      find: 'Switch to a conversation',
-      neighbour: 'Previous or next conversation',
-      unread: 'Previous or next unread one',
-      search: 'Search messages',
-      edit: 'Edit your last message',
-      newLine: 'New line',
-      cancel: 'Cancel a reply or an edit',
-      settings: 'Settings',
-      list: 'This list'
-    }
-  },
+  shortcuts: { title: 'Shortcuts' },
 
   /** @param text of the error, in English */
   otherError: (text: string) => text,

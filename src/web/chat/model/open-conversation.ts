@@ -67,6 +67,8 @@ export class OpenConversation {
   #stored: Stored | undefined
   /** The last text whose mentions were looked up, also without success. */
   #lookedUp = ''
+  /** The message to show once the first range is read. */
+  #linked: number | undefined
   #isLookingUp = false
   /** The newest msgid that this page has marked as read. */
   #seenTo = 0
@@ -203,6 +205,9 @@ export class OpenConversation {
   }
 
   async scrollTo(msgid: number): Promise<void> {
+    // A link opens the page before it is connected.
+    this.#linked = this.live.snapshot.loaded ? undefined : msgid
+    if (this.#linked) return
     await this.live.loadAround(msgid)
     this.snapshot.value = this.live.snapshot
     this.target.value = msgid
@@ -262,6 +267,7 @@ export class OpenConversation {
     }
     if (snapshot.loaded) this.#stored = undefined
     this.snapshot.value = this.#stored ? withStored(snapshot, this.#stored) : snapshot
+    if (this.#linked) void this.scrollTo(this.#linked)
   }
 
   /** Without the list of the members, any known user may be one. */

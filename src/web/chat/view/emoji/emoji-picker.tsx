@@ -1,5 +1,6 @@
 import { useSignal } from '@preact/signals'
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks'
+import { dialogTexts } from '../../language/dialog-texts.ts'
 import { language, t } from '../../language/language.ts'
 import type { DraftStore } from '../../model/draft.ts'
 import { Dialog, useOverlay } from '../overlays/overlay.tsx'
@@ -90,8 +91,8 @@ export function EmojiPicker({ store, onPick }: PickerProps) {
       <div class="emoji-search">
         <input
           ref={field}
-          aria-label={t.emoji.find}
-          placeholder={t.emoji.find}
+          aria-label={dialogTexts().emoji.find}
+          placeholder={dialogTexts().emoji.find}
           autocomplete="off"
           autocapitalize="none"
           value={typed.value}
@@ -107,7 +108,7 @@ export function EmojiPicker({ store, onPick }: PickerProps) {
         <Grid key={group.value + typed.value} choices={shown} textOf={withTone} onPick={pick} />
       ) : (
         <p class="hint" role="status">
-          {all ? t.emoji.none : hasFailed ? t.common.notLoaded : t.common.loading}
+          {all ? dialogTexts().emoji.none : hasFailed ? t.common.notLoaded : t.common.loading}
           {hasFailed && (
             <button type="button" class="text-button" onClick={load}>
               {t.common.tryAgain}
@@ -148,8 +149,8 @@ function useEmoji() {
 function Tones({ tone, onChange }: { readonly tone: number; onChange(tone: number): void }) {
   return (
     <select
-      aria-label={t.emoji.tone}
-      title={t.emoji.tone}
+      aria-label={dialogTexts().emoji.tone}
+      title={dialogTexts().emoji.tone}
       value={tone}
       onChange={event => onChange(event.currentTarget.selectedIndex)}
     >
@@ -169,8 +170,8 @@ function Groups(props: { readonly shown: Group | undefined; onChoose(group: Grou
         <button
           type="button"
           key={group}
-          title={t.emoji.groups[group]}
-          aria-label={t.emoji.groups[group]}
+          title={dialogTexts().emoji.groups[group]}
+          aria-label={dialogTexts().emoji.groups[group]}
           aria-pressed={group === props.shown}
           onClick={() => props.onChoose(group)}
         >
@@ -197,7 +198,12 @@ function Grid({ choices, textOf, onPick }: GridProps) {
   }
   return (
     // biome-ignore lint/a11y/useSemanticElements: a fieldset has a border and a legend.
-    <div class="emoji-grid" role="group" aria-label={t.emoji.title} onKeyDown={onKeyDown}>
+    <div
+      class="emoji-grid"
+      role="group"
+      aria-label={dialogTexts().emoji.title}
+      onKeyDown={onKeyDown}
+    >
       {choices.map((choice, index) => (
         <button
           type="button"

@@ -145,6 +145,7 @@ function changesOf(chat: Chat, open: OpenConversation, item: MessageItem, msgid:
       run: () => open.amend(options => live[item.pinned ? 'unpin' : 'pin'](msgid, options))
     },
     item.own &&
+      item.thread?.broadcast !== false &&
       group !== undefined &&
       group.memberCount <= readByMembers && {
         label: t.messageMenu.readBy,

@@ -1,4 +1,5 @@
 import { signal } from '@preact/signals'
+import { dialogTexts } from '../../language/dialog-texts.ts'
 import { isLanguage, type Language, languages, loadLanguage, t } from '../../language/language.ts'
 import { localValues, preferenceKeys } from '../../model/browser-storage.ts'
 import { PageError } from '../../model/explanation.ts'
@@ -37,16 +38,16 @@ export function Appearance({ account, chat }: SectionProps) {
   return (
     <div class="fields">
       <ChoiceField
-        label={t.appearance.theme}
+        label={dialogTexts().appearance.theme}
         name="theme"
-        choices={t.appearance.themes}
+        choices={dialogTexts().appearance.themes}
         value={dataset.theme === 'light' || dataset.theme === 'dark' ? dataset.theme : 'system'}
         onChange={setTheme}
       />
       <ChoiceField
-        label={t.appearance.language}
+        label={dialogTexts().appearance.language}
         name="language"
-        choices={{ browser: t.appearance.browserLanguage, ...languageNames }}
+        choices={{ browser: dialogTexts().appearance.browserLanguage, ...languageNames }}
         value={chosenLanguage.value}
         onChange={language => chat.notices.attempt(() => setLanguage(language))}
       />

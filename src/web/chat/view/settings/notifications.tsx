@@ -2,6 +2,7 @@ import { useEffect } from 'preact/hooks'
 import { Push } from 'ringset/client'
 import { notifications } from '../../installed/installed-app.ts'
 import type { NotificationSettings } from '../../installed/notifications.ts'
+import { dialogTexts } from '../../language/dialog-texts.ts'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { PageError } from '../../model/explanation.ts'
@@ -22,7 +23,7 @@ export function Notifications(props: SectionProps) {
 function BrowserNotifications({ chat }: SectionProps) {
   const ofUser = notifications.value
   useEffect(() => void ofUser?.readSettings().catch(() => {}), [ofUser])
-  const texts = t.notifications
+  const texts = dialogTexts().notifications
   if (!ofUser) return <p class="late">{isSecureContext ? texts.unavailable : texts.needsHttps}</p>
   if (ofUser.permission.value === 'denied') return <p>{texts.denied}</p>
   const change = (settings: Partial<NotificationSettings>) =>
@@ -65,5 +66,5 @@ function BrowserNotifications({ chat }: SectionProps) {
 
 async function sendTest({ client }: Chat): Promise<void> {
   const own = (await new Push(client).test()).find(({ deviceId }) => deviceId === client.deviceId)
-  if (own?.result !== 'sent') throw new PageError(t.notifications.testFailed)
+  if (own?.result !== 'sent') throw new PageError(dialogTexts().notifications.testFailed)
 }

@@ -1,6 +1,7 @@
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import type { Patch, Privacy } from 'ringset/client'
+import { dialogTexts } from '../../language/dialog-texts.ts'
 import { t } from '../../language/language.ts'
 import { labelOf } from '../../model/people/names.ts'
 import { Person } from '../avatar.tsx'
@@ -29,7 +30,7 @@ export function PrivacySettings({ chat }: SectionProps) {
     <>
       {visible !== undefined && (
         <SwitchField
-          label={t.privacy.visible}
+          label={dialogTexts().privacy.visible}
           isOn={visible}
           onChange={() => contacts.toggleVisible()}
         />
@@ -37,31 +38,31 @@ export function PrivacySettings({ chat }: SectionProps) {
       {privacy.value && (
         <div class="fields">
           <ChoiceField
-            label={t.privacy.firstMessage}
+            label={dialogTexts().privacy.firstMessage}
             name="firstMessage"
-            choices={t.privacy.firstMessageChoices}
+            choices={dialogTexts().privacy.firstMessageChoices}
             value={privacy.value.firstMessage}
             onChange={firstMessage => update({ firstMessage })}
           />
           <ChoiceField
-            label={t.privacy.groupAdds}
+            label={dialogTexts().privacy.groupAdds}
             name="groupAdds"
-            choices={t.privacy.groupAddsChoices}
+            choices={dialogTexts().privacy.groupAddsChoices}
             value={privacy.value.groupAdds}
             onChange={groupAdds => update({ groupAdds })}
           />
         </div>
       )}
       <section>
-        <h3>{t.privacy.blocked}</h3>
-        {blocked.length === 0 && <p class="hint">{t.privacy.noneBlocked}</p>}
+        <h3>{dialogTexts().privacy.blocked}</h3>
+        {blocked.length === 0 && <p class="hint">{dialogTexts().privacy.noneBlocked}</p>}
         <ul>
           {blocked.map(uid => (
             <Person key={uid} name={uid}>
               <button
                 type="button"
                 class="secondary"
-                aria-label={t.privacy.unblock(labelOf(uid))}
+                aria-label={dialogTexts().privacy.unblock(labelOf(uid))}
                 onClick={() => notices.attempt(() => contacts.setBlocked(uid, false))}
               >
                 {t.conversationMenu.unblock}

@@ -1,11 +1,14 @@
-import { t } from '../../language/language.ts'
+import { dialogTexts } from '../../language/dialog-texts.ts'
 import './shortcut-list.css'
 
 const isApple = /Mac|iPhone|iPad/.test(navigator.userAgent)
 const control = isApple ? '⌘' : 'Ctrl'
 const alt = isApple ? '⌥' : 'Alt'
 
-const keys: Record<keyof typeof t.shortcuts.actions, readonly string[]> = {
+const keys: Record<
+  keyof ReturnType<typeof dialogTexts>['shortcuts']['actions'],
+  readonly string[]
+> = {
   find: [control, 'K'],
   neighbour: [alt, '↑ ↓'],
   unread: [alt, 'Shift', '↑ ↓'],
@@ -20,7 +23,7 @@ const keys: Record<keyof typeof t.shortcuts.actions, readonly string[]> = {
 export function ShortcutList() {
   return (
     <dl class="shortcuts">
-      {Object.entries(t.shortcuts.actions).map(([action, text]) => (
+      {Object.entries(dialogTexts().shortcuts.actions).map(([action, text]) => (
         <div key={action}>
           <dt>{text}</dt>
           <dd>

@@ -1,2 +1,0 @@
-/** Replaces the packets of exporters in bundles for browsers: see `browser` in package.json. */
-export const eventKinds = {}

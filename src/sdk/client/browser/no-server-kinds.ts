@@ -1,0 +1,4 @@
+/** Replaces the packets between servers in bundles for browsers: see `browser` in package.json. */
+export const eventKinds = {}
+export const notificationKinds = {}
+export const recordKinds = {}

@@ -1,0 +1,145 @@
+import { language } from './language.ts'
+
+const english = {
+  emoji: {
+    title: 'Emoji',
+    find: 'Find an emoji',
+    none: 'No emoji found.',
+    tone: 'Skin tone',
+    groups: {
+      frequent: 'Frequent',
+      smileys: 'Smileys',
+      people: 'People',
+      nature: 'Animals and nature',
+      food: 'Food and drink',
+      travel: 'Travel and places',
+      activities: 'Activities',
+      objects: 'Objects',
+      symbols: 'Symbols',
+      flags: 'Flags'
+    }
+  },
+  appearance: {
+    theme: 'Theme',
+    themes: { system: 'As the system', light: 'Light', dark: 'Dark' },
+    language: 'Language',
+    browserLanguage: 'As the browser'
+  },
+  privacy: {
+    visible: 'Show when I am online',
+    firstMessage: 'A first message',
+    firstMessageChoices: { allow: 'Starts a conversation', request: 'Is a request' },
+    groupAdds: 'Who may add me to groups',
+    groupAddsChoices: { everyone: 'Anyone', contacts: 'People I wrote to', none: 'No one' },
+    blocked: 'Blocked',
+    noneBlocked: 'You have blocked no one.',
+    unblock: (name: string) => `Unblock ${name}`
+  },
+  shortcuts: {
+    actions: {
+      find: 'Switch to a conversation',
+      neighbour: 'Previous or next conversation',
+      unread: 'Previous or next unread one',
+      search: 'Search messages',
+      edit: 'Edit your last message',
+      newLine: 'New line',
+      cancel: 'Cancel a reply or an edit',
+      settings: 'Settings',
+      list: 'This list'
+    }
+  },
+  notifications: {
+    enable: 'Show notifications',
+    showsText: 'Show the text of messages',
+    off: 'This device can show new messages, also while the page is closed.',
+    push: {
+      pending: 'New messages are shown while this page is open.',
+      subscribed: 'New messages are shown on this device, also while the page is closed.',
+      taken: 'Only while this page is open: another user of this browser gets them otherwise.',
+      disabled: 'Only while this page is open: the server sends no push notifications.',
+      unsupported: 'Only while this page is open: this browser has no push notifications.',
+      failed: 'Only while this page is open: push notifications could not be set up.'
+    },
+    takeOver: 'Notify me instead',
+    sendTest: 'Send a test',
+    testSent: 'The test is sent.',
+    testFailed: 'The server could not reach the push service of this browser.',
+    denied: 'Notifications of this page are blocked. Allow them in the settings of the browser.',
+    needsHttps: 'Notifications need an address that begins with https.',
+    unavailable:
+      'This browser shows no notifications of this page. On an iPhone or iPad, add the page to the Home Screen first.'
+  }
+}
+
+const chinese: typeof english = {
+  emoji: {
+    title: '表情',
+    find: '搜索表情',
+    none: '没有找到表情。',
+    tone: '肤色',
+    groups: {
+      frequent: '常用',
+      smileys: '笑脸',
+      people: '人物',
+      nature: '动物与自然',
+      food: '食物与饮料',
+      travel: '旅行与地点',
+      activities: '活动',
+      objects: '物品',
+      symbols: '符号',
+      flags: '旗帜'
+    }
+  },
+  appearance: {
+    theme: '主题',
+    themes: { system: '跟随系统', light: '浅色', dark: '深色' },
+    language: '语言',
+    browserLanguage: '跟随浏览器'
+  },
+  privacy: {
+    visible: '显示我的在线状态',
+    firstMessage: '陌生人的消息',
+    firstMessageChoices: { allow: '直接开始会话', request: '作为消息请求' },
+    groupAdds: '谁可以将我加入群组',
+    groupAddsChoices: { everyone: '任何人', contacts: '我联系过的人', none: '都不可以' },
+    blocked: '已屏蔽',
+    noneBlocked: '你没有屏蔽任何人。',
+    unblock: name => `取消屏蔽 ${name}`
+  },
+  shortcuts: {
+    actions: {
+      find: '切换会话',
+      neighbour: '上一个或下一个会话',
+      unread: '上一个或下一个未读会话',
+      search: '搜索消息',
+      edit: '编辑你的上一条消息',
+      newLine: '换行',
+      cancel: '取消回复或编辑',
+      settings: '设置',
+      list: '显示此列表'
+    }
+  },
+  notifications: {
+    enable: '开启通知',
+    showsText: '显示消息内容',
+    off: '此设备可以显示新消息，页面关闭后也可以。',
+    push: {
+      pending: '此页面打开时，会显示新消息。',
+      subscribed: '此设备会显示新消息，页面关闭后也会显示。',
+      taken: '仅在页面打开时通知：页面关闭后，此浏览器接收另一位用户的通知。',
+      disabled: '仅在页面打开时通知：服务器未开启推送。',
+      unsupported: '仅在页面打开时通知：此浏览器不支持推送。',
+      failed: '仅在页面打开时通知：推送设置失败。'
+    },
+    takeOver: '改为通知我',
+    sendTest: '发送测试通知',
+    testSent: '测试通知已发送。',
+    testFailed: '服务器无法连接此浏览器的推送服务。',
+    denied: '本页面的通知已被屏蔽。请在浏览器设置中允许通知。',
+    needsHttps: '通知需要以 https 开头的地址。',
+    unavailable: '此浏览器不显示本页面的通知。在 iPhone 或 iPad 上，请先将页面添加到主屏幕。'
+  }
+}
+
+/** The texts of the settings and of the emoji picker. They load with these dialogs. */
+export const dialogTexts = () => ({ en: english, zh: chinese })[language.value]
