@@ -185,7 +185,7 @@ export const commandTable: readonly CommandEntry[] = [
     heading: 'Messages',
     name: 'send',
     summary: 'send one message',
-    load: async () => (await import('./commands/users/send.ts')).configureSend
+    load: async () => (await import('./commands/messages/send.ts')).configureSend
   },
   {
     name: 'listen',
@@ -195,7 +195,7 @@ export const commandTable: readonly CommandEntry[] = [
   {
     name: 'history',
     summary: 'print the messages of a conversation',
-    load: async () => (await import('./commands/users/history.ts')).configureHistory
+    load: async () => (await import('./commands/messages/history.ts')).configureHistory
   },
   {
     name: 'search',
@@ -210,12 +210,12 @@ export const commandTable: readonly CommandEntry[] = [
   {
     name: 'message',
     summary: 'edit, recall, pin or react to a message',
-    load: async () => (await import('./commands/users/message.ts')).configureMessage
+    load: async () => (await import('./commands/messages/message.ts')).configureMessage
   },
   {
     name: 'thread',
     summary: 'list, read or follow threads',
-    load: async () => (await import('./commands/users/thread.ts')).configureThread
+    load: async () => (await import('./commands/messages/thread.ts')).configureThread
   },
   {
     name: 'conversation',

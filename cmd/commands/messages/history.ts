@@ -14,7 +14,7 @@ import {
   sessionOf,
   withClient,
   withConversation
-} from './user-options.ts'
+} from '../users/user-options.ts'
 
 interface HistoryOptions extends ConversationOptions {
   readonly from?: number

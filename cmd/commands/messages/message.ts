@@ -4,7 +4,7 @@ import { Personal } from '../../../src/sdk/client/conversations/personal.ts'
 import { withCluster, withExample } from '../../options.ts'
 import { messageJson, messageLine } from '../../output/message-text.ts'
 import { clean, note, print, printJson } from '../../output/terminal.ts'
-import { configureDownload } from './files.ts'
+import { configureDownload } from '../users/files.ts'
 import {
   bodyOf,
   type ContentOptions,
@@ -15,7 +15,7 @@ import {
   withContent,
   withConversation,
   withUser
-} from './user-options.ts'
+} from '../users/user-options.ts'
 
 type Options = ConversationOptions & ContentOptions
 

@@ -5,7 +5,7 @@ import type { Message } from '../../../src/sdk/client/api.ts'
 import { withCluster, withExample } from '../../options.ts'
 import { messageJson, messageLine } from '../../output/message-text.ts'
 import { clean, note, print, printJson, tableLines } from '../../output/terminal.ts'
-import { msgidArgument, type UserOptions, withClient, withUser } from './user-options.ts'
+import { msgidArgument, type UserOptions, withClient, withUser } from '../users/user-options.ts'
 
 interface ThreadOptions extends UserOptions {
   readonly group: string

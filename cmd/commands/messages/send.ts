@@ -4,7 +4,7 @@ import type { Attachment, BasicClient } from '../../../src/sdk/client/api.ts'
 import { Personal } from '../../../src/sdk/client/conversations/personal.ts'
 import { withCluster } from '../../options.ts'
 import { clean, durationText, note, print, printJson } from '../../output/terminal.ts'
-import { checkPaths, withUploads } from './files.ts'
+import { checkPaths, withUploads } from '../users/files.ts'
 import {
   bodyOf,
   type ContentOptions,
@@ -14,7 +14,7 @@ import {
   withClient,
   withContent,
   withConversation
-} from './user-options.ts'
+} from '../users/user-options.ts'
 
 type SendOptions = ConversationOptions &
   ContentOptions & {
