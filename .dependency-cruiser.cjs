@@ -65,6 +65,7 @@ const layers = {
     'services/accounts',
     'services/audit',
     'services/bots',
+    'services/import',
     'services/directory'
   ],
   'services/archive': ['base', 'protocol/table', 'protocol', 'config', 'roles/router'],
@@ -81,6 +82,16 @@ const layers = {
     'services/push'
   ],
   'services/slack': [],
+  'services/import': [
+    'base',
+    'protocol',
+    'net',
+    'services/records',
+    'services/accounts',
+    'services/directory',
+    'services/team'
+  ],
+  'operations/import': ['base', 'protocol', 'net', 'services/slack'],
   'services/bots': [
     'base',
     'protocol/table',
@@ -239,6 +250,7 @@ const layers = {
     'verify/check'
   ],
   'verify/bench': [
+    'operations/import',
     'base',
     'protocol',
     'sdk/client',
@@ -287,6 +299,8 @@ const homes = {
   'mqtt-packet': ['services/mqtt'],
   '@simplewebauthn/server': ['services/accounts'],
   '@zxcvbn-ts/language-common': ['services/accounts'],
+  yauzl: ['operations/import'],
+  yazl: ['verify/bench'],
   otpauth: ['services/accounts'],
   'any-ascii': ['services/directory'],
   uqr: ['web/chat'],

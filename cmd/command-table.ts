@@ -249,6 +249,11 @@ export const commandTable: readonly CommandEntry[] = [
     load: async () => (await import('./commands/integrations/webhook.ts')).configureWebhook
   },
   {
+    name: 'import',
+    summary: 'import people and history from Slack',
+    load: async () => (await import('./commands/integrations/import.ts')).configureImport
+  },
+  {
     name: 'events',
     summary: 'print the journal of events, or manage its sinks',
     load: async () => (await import('./commands/cluster/events.ts')).configureEvents

@@ -47,6 +47,7 @@ export const commandNames = [
   'key',
   'bot',
   'webhook',
+  'import',
   'events',
   'bench',
   'sim',

@@ -454,6 +454,25 @@ routerScript.push(
     readTo: 0,
     version: 0,
     following: true
+  }),
+  step('appendImported', {
+    ...forum,
+    localMembers: 0,
+    targetSets: [],
+    latest: 3,
+    id: 77,
+    changes: [],
+    messages: [
+      {
+        msgid: 4,
+        from: 'bob',
+        deviceId: '',
+        clientMsgId: 0,
+        type: 0,
+        atMs: 1_000,
+        body: Buffer.from('old')
+      }
+    ]
   })
 )
 

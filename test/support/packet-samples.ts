@@ -408,6 +408,8 @@ export const packetSamples: { readonly [K in KindName]: PayloadOf<K> } = {
   },
   ERASE: { uid, session, from: 1, inArchive: false },
   ERASE_OK: { next: 257, latest: 303 },
+  IMPORT: { session, latest: 4, messages: [], id: 9, changes: [] },
+  IMPORT_OK: { isApplied: true, latest: 6, refused: [{ msgid: 6, code: 'TOO_MANY_PINS' }] },
   USER_ROOMS: { uid, slot: 7, after: '', erases: false },
   USER_ROOMS_OK: { messages: [{ room, message: roomMessages[0]! }], next: room },
   RECORDS_READ: { owner: uid, key: 'u/device/', after: 'u/device/a', limit: 20 },

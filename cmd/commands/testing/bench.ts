@@ -11,6 +11,7 @@ import { benchEvents } from '../../../src/verify/bench/events-bench.ts'
 import { benchGroups } from '../../../src/verify/bench/fan-out/groups-bench.ts'
 import { benchRooms } from '../../../src/verify/bench/fan-out/rooms-bench.ts'
 import { benchIdle } from '../../../src/verify/bench/idle-bench.ts'
+import { benchImport } from '../../../src/verify/bench/import-bench.ts'
 import {
   benchMessages,
   benchPopulation,
@@ -133,6 +134,7 @@ function configureFanOut(command: Command): void {
   withExample(groups, 'ringset bench groups', 'ringset bench groups --members 5000 --rates 100')
   configureRetention(addSuite(command, 'retention', benchRetention))
   configureConversations(addSuite(command, 'conversations', benchConversations))
+  configureImport(addSuite(command, 'import', benchImport))
   configureSearch(addSuite(command, 'search', benchSearch))
   const rooms = addSuite(command, 'rooms', benchRooms)
     .description('Measures deliveries in a large room, and conversations of two at the same time.')
@@ -186,6 +188,14 @@ function configureRelay(command: Command): void {
     .option('--delay <ms>', 'round-trip time between client and gateway', time, 150)
     .option('--near <ms>', 'the part of it between client and relay', time, 10)
   withExample(command, 'ringset bench relay', 'ringset bench relay --delay 300 --near 40')
+}
+
+function configureImport(command: Command): void {
+  command
+    .description('Generates an export of Slack, and measures its import.')
+    .addOption(layoutOption('single'))
+    .option('--messages <count>', 'number of messages', wholeNumber(10, 1e7), 1_000_000)
+  withExample(command, 'ringset bench import --messages 30000')
 }
 
 function configureSearch(command: Command): void {

@@ -150,6 +150,7 @@ export const eventTypes = [
   'message.unpinned',
   'message.withheld',
   'message.expired',
+  'message.imported',
   'reaction.added',
   'reaction.removed',
   'group.changed',

@@ -78,6 +78,8 @@ export interface MessageHeader {
   readonly mentionsAll?: boolean | undefined
   /** Set by routers from level 3 on: copies add the message to the lists of mentions. */
   readonly indexed?: boolean | undefined
+  /** When an import has stored the message, whose `atMs` is the original time. From level 3 on. */
+  readonly importedAtMs?: number | undefined
   /** The encoded fields of a newer release. They are kept when the message is encoded again. */
   readonly unknownFields?: Buffer
 }
@@ -96,7 +98,8 @@ const rareFields = {
   thread: optional(threadLink),
   replies: optional(replySummary),
   mentionsAll: bool(),
-  indexed: bool()
+  indexed: bool(),
+  importedAtMs: optional(uint())
 }
 const rareNames = Object.keys(rareFields) as (keyof typeof rareFields)[]
 

@@ -12,7 +12,7 @@ import {
   type ValueOf
 } from '../../base/fields.ts'
 import { request } from './kind.ts'
-import { hardLimits } from './layouts.ts'
+import { hardLimits, message, session } from './layouts.ts'
 
 /** Limits of records: see docs/reference/limits.md. */
 export const recordLimits = {
@@ -91,6 +91,14 @@ export const recordWrite = {
   changes: list(change, recordLimits.changes)
 }
 
+export const importedBatch = {
+  session,
+  latest: uint(),
+  messages: list(message, hardLimits.listItems),
+  id: recordWrite.id,
+  changes: recordWrite.changes
+}
+
 const records = list(stored, recordLimits.page)
 const fromServices = { clients: true, gateways: false, users: false, waits: true } as const
 
@@ -150,5 +158,21 @@ export const recordKinds = {
     struct({ after: text(hardLimits.rowKeyBytes) }),
     struct({ records, next: text(hardLimits.rowKeyBytes) }),
     { ...fromServices, clients: false }
+  ),
+  /**
+   * Stores messages with their own times, and writes records of the session's routing key, in one
+   * step (ADR 200). Nothing happens unless the messages follow `latest` and the records have their
+   * versions. `refused`: stored as a placeholder, or for a reply, outside its thread.
+   */
+  ...request(
+    'IMPORT',
+    198,
+    struct(importedBatch),
+    struct({
+      isApplied: bool(),
+      latest: uint(),
+      refused: list(struct({ msgid: uint(), code: text(64) }), hardLimits.listItems)
+    }),
+    { clients: false, gateways: false, users: false, waits: true }
   )
 } as const

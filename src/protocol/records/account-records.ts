@@ -132,6 +132,13 @@ export const accountRecords = {
     erasure: 'service',
     export: 'derived'
   }),
+  /** The key is a hash of the e-mail address that the identity provider has verified. */
+  address: collection({
+    name: 'local-address',
+    schema: z.literal(0),
+    erasure: 'owner',
+    export: 'operational'
+  }),
   /** By the id of their factor. */
   passkey: collection({ name: 'passkey', schema: passkey, erasure: 'owner', export: 'secret' }),
   /** Exists while the password is being changed. */

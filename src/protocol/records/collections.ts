@@ -4,6 +4,7 @@ import { type Declaration, encodeValue, recordFields } from './declaration.ts'
 import { mqttRecords, pushRecords } from './device-records.ts'
 import { directoryRecords } from './directory-records.ts'
 import { fileRecords } from './file-records.ts'
+import { importRecords } from './import-records.ts'
 import { indexRecords } from './index-records.ts'
 import { operatorRecords } from './operator-records.ts'
 import { personalRecords } from './personal-records.ts'
@@ -15,6 +16,7 @@ export const collections = [
   accountRecords,
   teamRecords,
   botRecords,
+  importRecords,
   fileRecords,
   pushRecords,
   personalRecords,

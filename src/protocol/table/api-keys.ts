@@ -28,6 +28,7 @@ export const apiScopes = {
   'accounts:read': 'list accounts',
   'accounts:write': 'invite and reset accounts, and so act as users without a role',
   'accounts:roles': 'give roles, and so control the cluster; not part of `all`',
+  import: 'import people, groups and messages of any sender and time',
   bots: 'create, change and delete bots, and so act as any bot',
   'sms:send': 'send text messages to phones, which cost money; not part of `all`',
   'groups:read': 'see groups and their members',

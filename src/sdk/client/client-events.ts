@@ -102,7 +102,7 @@ export function dispatch(sources: EventSources, session: string, message: Messag
       events.emit('expiry', { session, first: expiry.first })
     return
   }
-  if (!events.hasListener('notify') || !sources.notifies()) return
+  if (!events.hasListener('notify') || message.header?.importedAtMs || !sources.notifies()) return
   const received = new ReceivedMessage(session, message)
   if (received.from === sources.uid() || received.type === 'break' || received.recalled) return
   const notify = (): void =>

@@ -57,6 +57,8 @@ export interface Message {
    * cannot forge, edit or recall one.
    */
   readonly isNotice: boolean
+  /** Set for the history of another system. A program should not answer such a message. */
+  readonly importedAtMs?: number | undefined
   /** Time at which the home set of the session accepted the message; ms since 1970. */
   readonly atMs: number
   /**

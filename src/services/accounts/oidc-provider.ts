@@ -28,6 +28,8 @@ export const consoleState = 'console.'
 
 /** What the provider has confirmed. */
 export interface ProviderUser extends VerifiedUser {
+  /** The e-mail address, if the provider has verified it. */
+  readonly address?: string | undefined
   readonly role: UserRole
   readonly provider: { readonly issuer: string; readonly subject: string }
   readonly refreshToken?: string | undefined
@@ -275,7 +277,8 @@ export function providerUser(settings: Settings, claims: Claims): ProviderUser {
     uid: uidOf(settings, provider.issuer, provider.subject),
     claims: userClaims({ ...claims, preferred_username: userName }),
     role,
-    provider
+    provider,
+    address: valuesOf(claims, 'email')[0]
   }
 }
 

@@ -7,6 +7,7 @@ import type { Accounts } from './accounts.ts'
 import { begunSignIn } from './built-in.ts'
 import { callbackPath, consoleState, OidcProvider } from './oidc-provider.ts'
 import { OidcSessions } from './oidc-sessions.ts'
+import { noteAddress } from './verified-addresses.ts'
 
 export interface OidcOptions {
   readonly settings: ClusterConfig['entry']
@@ -90,6 +91,7 @@ export function addOidcRoutes(
       const signIn = await sessions.signIn(user, request)
       const name = claims?.name ?? claims?.userName ?? ''
       await accounts.note(uid, { name, role, provider: user.provider })
+      await noteAddress(context.records, uid, user.address)
       return { uid, renewal: devices.renewalOf(signIn) }
     }
   )

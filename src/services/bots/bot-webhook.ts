@@ -180,7 +180,8 @@ export class BotWebhook {
     let msgid = Math.max(stored, page.first - 1)
     try {
       for (const message of page.messages) {
-        const isWanted = message.from !== uid && message.atMs > startMs
+        const isWanted =
+          message.from !== uid && message.atMs > startMs && !message.header?.importedAtMs
         const event = isWanted && eventFor(session, message, commands)
         if (event) await this.#post(event)
         msgid = message.msgid

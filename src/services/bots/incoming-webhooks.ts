@@ -7,6 +7,7 @@ import { botSuffix, groupSession, isUid } from '../../protocol/session.ts'
 import { checkedName } from '../directory/names.ts'
 import type { ExamineField } from '../entry/service/examine-field.ts'
 import type { Collection } from '../records/collection.ts'
+import { cutToBytes } from '../slack/slack-text.ts'
 import { isBanned, requireSets } from '../team/team-ports.ts'
 import type { BotPorts } from './bots.ts'
 import { checkAsUser, checkQuotas, roleIn } from './user-rights.ts'
@@ -128,7 +129,7 @@ export class IncomingWebhooks {
       )
     }
     const session = groupSession(group)
-    const text = shortened(await render(), config.limits.bodyBytes)
+    const text = cutToBytes(await render(), config.limits.bodyBytes)
     await checkQuotas(this.#ports, uid, session)
     const body = (await this.#moderation?.examineMessage(uid, session, text)) ?? text
     await backend.append({ uid, session, body })
@@ -146,16 +147,4 @@ export class IncomingWebhooks {
     if (role === 'member')
       throw new RingsetError('FORBIDDEN', 'only an admin of the group manages its webhooks')
   }
-}
-
-/** The beginning of a long alert is more useful than none. */
-function shortened(text: string, limitBytes: number): string {
-  const bytes = Buffer.from(text)
-  if (bytes.length <= limitBytes) return bytes.toString()
-  const mark = ' […]'
-  return (
-    new TextDecoder().decode(bytes.subarray(0, limitBytes - Buffer.byteLength(mark)), {
-      stream: true
-    }) + mark
-  )
 }

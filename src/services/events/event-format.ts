@@ -108,7 +108,15 @@ export function messageEvent(
   message: Message
 ): Pick<PublicEvent, 'type' | 'data'> | undefined {
   const [type, fields] = describe(message) ?? []
-  return type && { type, data: { ...conversationOf(session), msgid: message.msgid, ...fields } }
+  if (type === undefined) return undefined
+  const data = { ...conversationOf(session), msgid: message.msgid, ...fields }
+  // A receiver that notifies users of new messages must not take these for news.
+  if (!message.header?.importedAtMs || type === 'group.changed' || type === 'message.expired')
+    return { type, data }
+  return {
+    type: 'message.imported',
+    data: { ...data, originalType: type, originalTime: new Date(message.atMs).toISOString() }
+  }
 }
 
 /** Undefined if the device has changed to Web Push since. */

@@ -129,6 +129,8 @@ class Converter {
         return lines(this.#all([one.text, ...asList(one.fields), one.accessory], depth))
       case 'header':
         return styled(this.#plain(one.text), '**')
+      case 'table':
+        return lines(asList(one.rows).map(row => this.#all(row, depth).join(' | ')))
       case 'divider':
         return '———'
       case 'context':
@@ -166,6 +168,7 @@ class Converter {
       case 'mrkdwn':
         return this.mrkdwn(one.text)
       case 'plain_text':
+      case 'raw_text':
       case 'markdown':
         return this.#plain(one.text)
       case 'image':
@@ -236,4 +239,16 @@ class Converter {
     if (target[0] === '!') return id.includes('^') && label ? label : `@${id}`
     return link(target, label)
   }
+}
+
+/** Cuts a text between characters, and marks the cut. */
+export function cutToBytes(text: string, limitBytes: number): string {
+  const bytes = Buffer.from(text)
+  if (bytes.length <= limitBytes) return bytes.toString()
+  const mark = ' […]'
+  return (
+    new TextDecoder().decode(bytes.subarray(0, limitBytes - Buffer.byteLength(mark)), {
+      stream: true
+    }) + mark
+  )
 }

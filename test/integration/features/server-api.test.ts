@@ -370,7 +370,7 @@ const nameFields = ['uid', 'uids', 'from', 'to', 'owner', 'members', 'group', 'r
 const restrictions = /^(Remove|Mute|Unmute)GroupMembers|^DeclineGroupRequests/
 
 /** Other tests cover these. */
-const withoutNames = /TeamLink|^(GetKey|SetAccountRole|List(Users|Groups|Accounts|Bots))$/
+const withoutNames = /TeamLink|^Import|^(GetKey|SetAccountRole|List(Users|Groups|Accounts|Bots))$/
 
 /** A request within the tenant, except for the field `foreign`. */
 function requestOf({ fields }: DescMessage, foreign?: string): object {
@@ -399,6 +399,21 @@ describe('a key', () => {
     }
     const open = ServerApi.methods.filter(method => !allScopes.includes(getOption(method, scope)))
     expect(open.map(({ name }) => name)).toEqual(['GetKey'])
+  })
+
+  it('with a tenant imports only into that tenant', async () => {
+    const origin = { source: 'irc', prefix: 'acme-' }
+    const own = { ...origin, id: 'c', name: 'irc', members: ['acme-a'] }
+    const { session } = await call('import-conversation', own, tenant)
+    const messages = [{ position: 1, atMs: 1, from: 'other' }]
+    for (const [method, request] of [
+      ['import-users', { source: 'irc', users: [{ id: 'a' }] }],
+      ['import-users', { ...origin, users: [{ id: 'a', uid: 'other' }] }],
+      ['import-conversation', { ...own, members: ['other'] }],
+      ['import-messages', { ...origin, id: 'c', session: 'group/team' }],
+      ['import-messages', { ...origin, id: 'c', session, messages }]
+    ] as const)
+      expect(await codeOf(method, request, tenant)).toBe('OUTSIDE_TENANT')
   })
 
   it('with a tenant is refused for a foreign name in any field of any method', async () => {

@@ -48,6 +48,23 @@ export const apiErrors = {
     'The streamed message has ended.',
     'Begin a stream with another id. Send an empty piece to keep an idle stream open.'
   ),
+  USER_ERASED: refusal(
+    831,
+    'The sender was erased.',
+    'An import does not restore the messages of an erased user.'
+  ),
+  EXPORT_INVALID: refusal(
+    832,
+    'The file is not a usable export.',
+    'Download the export again, and pass the ZIP file unchanged.'
+  ),
+  IMPORT_STOPPED: entry(
+    833,
+    'unknown',
+    false,
+    'The import has stopped before its end.',
+    'Remove the cause and repeat the command, which continues where it has stopped.'
+  ),
   API_KEY_EXISTS: refusal(
     463,
     'Another API key has this name.',

@@ -6,6 +6,7 @@ import { channelCommands } from './commands/channel-commands.ts'
 import type { Command, Handler } from './commands/command.ts'
 import { cursorCommands } from './commands/cursor-commands.ts'
 import { groupCommands } from './commands/group-commands.ts'
+import { importCommands } from './commands/import-commands.ts'
 import { retentionCommands } from './commands/retention-commands.ts'
 import { settingsCommands } from './commands/settings-commands.ts'
 import { slotCommands } from './commands/slot-commands.ts'
@@ -26,6 +27,7 @@ export const commands = {
   ...channelCommands,
   ...cursorCommands,
   ...groupCommands,
+  ...importCommands,
   ...userCommands,
   ...settingsCommands,
   ...retentionCommands,

@@ -41,6 +41,7 @@ export class ReceivedMessage extends DecodedBody implements Delivery {
   readonly atMs: number
   readonly attempt: number
   readonly isNotice: boolean
+  readonly importedAtMs: number | undefined
   readonly thread: Delivery['thread']
   readonly mentionsAll: boolean
   readonly replies: Delivery['replies']
@@ -55,6 +56,7 @@ export class ReceivedMessage extends DecodedBody implements Delivery {
     this.clientMsgId = message.clientMsgId
     this.atMs = message.atMs
     this.attempt = attempt
+    this.importedAtMs = message.header?.importedAtMs
     this.isNotice = message.header?.notice === true
     this.thread = message.header?.thread
     this.mentionsAll = message.header?.mentionsAll === true

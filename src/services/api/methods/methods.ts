@@ -2,6 +2,7 @@ import type { Methods } from '../method.ts'
 import { accountMethods } from './account-methods.ts'
 import { botMethods } from './bot-methods.ts'
 import { groupMethods } from './group-methods.ts'
+import { importMethods } from './import-methods.ts'
 import { messageMethods } from './message-methods.ts'
 import { profileMethods } from './profile-methods.ts'
 import { roomMethods } from './room-methods.ts'
@@ -13,6 +14,7 @@ export const methods: Methods = {
   ...accountMethods,
   ...messageMethods,
   ...botMethods,
+  ...importMethods,
   ...groupMethods,
   ...smsMethods,
   ...profileMethods,

@@ -32,10 +32,16 @@ export function rowsOf(
   )
   const continues = (a?: ConversationItem, b?: ConversationItem): b is MessageItem =>
     b !== firstUnread && a?.kind === 'message' && b?.kind === 'message' && isSameSeries(a, b)
+  // Imported messages are older than the creation of their group, which then gets no date.
+  const firstMs = items.find(item => item.kind === 'message')?.atMs ?? Number.POSITIVE_INFINITY
   for (const [index, item] of items.entries()) {
     const before = items[index - 1]
     const after = items[index + 1]
-    if (!before || !isSameDay(before.atMs, item.atMs)) {
+    if (
+      before
+        ? !isSameDay(before.atMs, item.atMs)
+        : item.atMs <= firstMs || isSameDay(item.atMs, firstMs)
+    ) {
       rows.push({ kind: 'day', key: `day ${item.key}`, atMs: item.atMs })
     }
     if (item === firstUnread) rows.push({ kind: 'unread', key: 'unread' })

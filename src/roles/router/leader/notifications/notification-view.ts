@@ -148,7 +148,7 @@ export class NotificationView {
     if (message === undefined || !isContent(message) || isRecalled(message)) return undefined
     if (!this.#isUnread(message)) return undefined
     const { from, header } = message
-    const isUnwanted = from === '' || from === this.#uid || header?.withheld === true
+    const isUnwanted = from === '' || from === this.#uid || header?.withheld || header?.importedAtMs
     return isUnwanted || blocks(this.#parts, this.#uid, from) ? undefined : message
   }
 }

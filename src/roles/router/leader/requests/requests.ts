@@ -159,6 +159,9 @@ export class Requests {
         if (received.payload.policy === undefined) return false
         this.#onRetention(from, received, received.payload.policy)
         break
+      case 'IMPORT':
+        this.#onImport(from, received)
+        break
       case 'QUOTA':
         this.#onQuota(from, received)
         break
@@ -320,6 +323,26 @@ export class Requests {
     if (machine.sessions.get(rows, route.slot, session).latest > 0) return undefined
     const isHere = machine.ownership.state(rows, this.#slotOf(uid)) === 'owned'
     return isHere && !limits.refusesUnknownUsers ? quotas.take(uid, [session]) : 'QUOTA_NEEDED'
+  }
+
+  /** Only nodes send it, and the server API has checked its messages. */
+  #onImport(from: EndpointId, request: Packet<'IMPORT'>): void {
+    const { admission, groups, parts, proposer, routes } = this.#with
+    const { slot, slotEpoch, payload } = request
+    const { session } = payload
+    const route = routes.route(session)
+    if (!this.#admitted(from, request, route.slot)) return
+    const refusal = blocksAtHome(parts, route, { session, uid: '' }).includes(true)
+      ? 'USER_BLOCKED'
+      : admission.room()
+    if (refusal !== undefined) throw new RingsetError(refusal)
+    const command = {
+      slot,
+      slotEpoch,
+      ...groups.routing(routes, { slot, slotEpoch, session }),
+      ...payload
+    }
+    proposer.propose(from, request, writer => writeCommand(writer, 'appendImported', command))
   }
 
   #onQuota(from: EndpointId, request: Packet<'QUOTA'>): void {

@@ -1,4 +1,4 @@
-import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
+import { decodeMessage, storedAtMs } from '../../../../protocol/content/stored-message.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import type { Expiry } from '../../../../protocol/packets/retention-kinds.ts'
@@ -39,7 +39,8 @@ function missesArchive(
 function exportedBeforeMs({ machine: { journal }, rows }: RouterParts, row: SessionRow): number {
   const refusedAtMs = journal.setAside(rows, row.slot).flatMap(({ item: { fact } }) => {
     if (fact.type !== 'message' || fact.session !== row.session) return []
-    return readMessage(rows, row, fact.msgid)?.atMs ?? []
+    const message = readMessage(rows, row, fact.msgid)
+    return message ? storedAtMs(message) : []
   })
   return Math.min(journal.exportedBeforeMs(rows, row.slot), ...refusedAtMs)
 }
@@ -60,7 +61,7 @@ export function planExpiry(parts: RouterParts, row: SessionRow, wallMs: number):
   const beforeMs = disappears ? archivedMs : Math.min(archivedMs, exportedMs)
   const { expired, sizeBytes } = findExpired(parts, row, wallMs, beforeMs)
   const spent = expired.length === 0 ? spentMessages(machine, rows, row) : []
-  if (spent.length > 0 && spent.every(({ atMs }) => atMs < exportedMs)) {
+  if (spent.length > 0 && spent.every(one => storedAtMs(one) < exportedMs)) {
     const work = { messages: spent.length, sizeBytes: 0 }
     return { first: spent.at(-1)!.msgid + 1, outcome: 'disappeared', pauseMs: retryMs, ...work }
   }
@@ -78,9 +79,9 @@ export function planExpiry(parts: RouterParts, row: SessionRow, wallMs: number):
 /** The archive shows a message with its amendments, which may be much newer. */
 function changedAtMs({ machine, rows }: RouterParts, row: SessionRow, message: Message): number {
   const { amendments } = machine
-  if (amendments.ofSession(rows, row).oldestTarget === 0) return message.atMs
+  if (amendments.ofSession(rows, row).oldestTarget === 0) return storedAtMs(message)
   const { asOf } = amendments.ofMessage(rows, row, message.msgid)
-  return Math.max(message.atMs, (asOf && readMessage(rows, row, asOf)?.atMs) || 0)
+  return Math.max(storedAtMs(message), (asOf && readMessage(rows, row, asOf)?.atMs) || 0)
 }
 
 /** The msgids of the oldest messages, while they have expired and are older than `beforeMs`. */

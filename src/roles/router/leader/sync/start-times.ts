@@ -1,4 +1,4 @@
-import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
+import { decodeMessage, storedAtMs } from '../../../../protocol/content/stored-message.ts'
 import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import type { Participant } from '../../state/participants/participant.ts'
 import type { RowReader } from '../../state/rows/row-table.ts'
@@ -74,7 +74,9 @@ export function skipBeforeStart(
   startMs: number
 ): number {
   // Past its start a device skips nothing, even if a clock is set back.
-  if (cursor >= latest || (readMessage(rows, row, cursor)?.atMs ?? 0) > startMs) return cursor
+  if (cursor >= latest) return cursor
+  const last = readMessage(rows, row, cursor)
+  if (last && storedAtMs(last) > startMs) return cursor
   let skipped = cursor
   let low = Math.max(cursor + 1, row.first)
   let high = latest
@@ -82,7 +84,7 @@ export function skipBeforeStart(
   for (let step = 0; low <= high; step++) {
     const msgid = [low, high][step] ?? low + Math.floor((high - low) / 2)
     const found = firstMessage(rows, row.slot, row.session, msgid, high)
-    if (found === undefined || decodeMessage(found.row).atMs > startMs) high = msgid - 1
+    if (found === undefined || storedAtMs(decodeMessage(found.row)) > startMs) high = msgid - 1
     else {
       skipped = found.msgid
       low = skipped + 1

@@ -272,7 +272,7 @@ function attachment(
 }
 
 /** The home passes the newest message of a session to the outboxes, the journal and the files. */
-function announce(
+export function announce(
   state: RouterState,
   entry: AppliedEntry,
   row: SessionRow,

@@ -1,4 +1,5 @@
 import { bool, struct, uint } from '../../../../base/fields.ts'
+import { storedAtMs } from '../../../../protocol/content/stored-message.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { hasDisappeared } from '../../../../protocol/packets/retention-kinds.ts'
 import { type SlotSpace, slotOfKey } from '../../../../protocol/table/slot-of.ts'
@@ -68,7 +69,7 @@ export class StoredBytes {
     const row = this.#rowOf(at, message)
     if (row === undefined) return
     row.usedBytes += message.body.length + storedOverheadBytes
-    row.sinceMs = Math.min(row.sinceMs || message.atMs, message.atMs)
+    row.sinceMs = Math.min(row.sinceMs || storedAtMs(message), storedAtMs(message))
     this.#usage.touch(row)
   }
 
@@ -79,7 +80,7 @@ export class StoredBytes {
     sizeBytes = message.body.length + storedOverheadBytes
   ): void {
     const row = this.#rowOf(at, message)
-    if (row === undefined || row.sinceMs === 0 || message.atMs < row.sinceMs) return
+    if (row === undefined || row.sinceMs === 0 || storedAtMs(message) < row.sinceMs) return
     row.usedBytes = Math.max(row.usedBytes - sizeBytes, 0)
     this.#usage.touch(row)
   }

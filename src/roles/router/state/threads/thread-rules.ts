@@ -69,6 +69,7 @@ export function applyToThreads(at: GroupRows, message: Message): readonly string
   }
   if (header.thread === undefined) return []
   threads.add(rows, group, message)
+  if (header.importedAtMs) return []
   const { root } = header.thread
   const author = header.thread.author || (readMessage(rows, group, root)?.from ?? '')
   return [...new Set([author, from, ...mentioned])].filter(

@@ -51,7 +51,7 @@ export function MessageList({ chat, open }: PartProps) {
         {!isRefused && (!loaded || (hasOlder && error)) && <Loading chat={chat} open={open} />}
         <Rows chat={chat} open={open} rows={rows} />
         {hasNewer && <Loading chat={chat} open={open} />}
-        {loaded && !hasNewer && !open.live.root && <OpenStreams chat={chat} open={open} />}
+        {loaded && !hasNewer && <OpenStreams chat={chat} open={open} />}
         {!hasNewer && typing.length > 0 && (
           <li class="typing" aria-hidden="true">
             <span />

@@ -1,0 +1,256 @@
+import type { ApiRequest, ApiResponse } from '../../net/rpc/api-calls.ts'
+import type { Attachment } from '../../protocol/content/content-types.ts'
+import { fileLimits } from '../../protocol/files.ts'
+import { headerLimits } from '../../protocol/packets/message-header.ts'
+import type { EmojiOf } from '../../services/slack/emoji.ts'
+import {
+  asFields,
+  asList,
+  asText,
+  cutToBytes,
+  type JsonFields,
+  slackMessageText
+} from '../../services/slack/slack-text.ts'
+import {
+  type OnLoss,
+  positionOfTs,
+  reactorsOf,
+  type SlackConversation,
+  type SlackExport,
+  type SlackMessage,
+  slackFilesOf
+} from './slack-export.ts'
+import type { SlackFiles } from './slack-files.ts'
+
+type SourceMessage = ApiRequest<'importMessages'>['messages'][number]
+
+export interface ImportCounts {
+  messages: number
+  replies: number
+  reactions: number
+  pins: number
+  files: number
+  /** Not newer than the last message of an earlier run. */
+  skipped: number
+}
+
+/** What the conversations of one run share. */
+export interface ImportRun {
+  readonly source: SlackExport
+  readonly users: ReadonlyMap<string, ApiResponse<'importUsers'>['users'][number]>
+  readonly files: SlackFiles
+  readonly emoji: EmojiOf
+  readonly counts: ImportCounts
+  readonly onLoss: OnLoss
+  onDone(messages: number): void
+  send(
+    request: Omit<ApiRequest<'importMessages'>, 'source' | 'prefix'>
+  ): Promise<ApiResponse<'importMessages'>>
+}
+
+/** A call ends at one of these. Uploads expire, and are repeated after a crash. */
+const batchLimits = { messages: 1_000, sizeBytes: 512 * 1024, files: 20 }
+/** The parts of a body other than its text: the rest, each mention, and each file. */
+const reservedBytes = { rest: 100, mention: 70, file: 550 }
+const reactorsMax = 1_000
+const countOfPart: Readonly<Record<string, keyof ImportCounts>> = {
+  thread: 'replies',
+  reaction: 'reactions',
+  pin: 'pins'
+}
+
+/** Converts and sends the messages of one conversation. */
+export class ConversationImport {
+  readonly #run: ImportRun
+  readonly #conversation: SlackConversation
+  readonly #target: ApiResponse<'importConversation'>
+  /** By position: former members leave after their last message or reaction. */
+  readonly #leaving = new Map<number, string[]>()
+  #batch = { messages: [] as SourceMessage[], sizeBytes: 0, files: 0 }
+
+  constructor(
+    run: ImportRun,
+    conversation: SlackConversation,
+    target: ApiResponse<'importConversation'>
+  ) {
+    this.#run = run
+    this.#conversation = conversation
+    this.#target = target
+    // No one can join an archived group, and Slack lists no members for it.
+    if (conversation.kind === 'channel' && conversation.isArchived) return
+    // Two accounts of Slack can be one user.
+    const staying = new Set([...conversation.members].map(id => run.users.get(id)!.uid))
+    for (const [id, position] of [...conversation.lastActivity].sort((a, b) => b[1] - a[1])) {
+      const { uid } = run.users.get(id)!
+      if (!staying.has(uid))
+        this.#leaving.set(position, [...(this.#leaving.get(position) ?? []), uid])
+      staying.add(uid)
+    }
+  }
+
+  async run(): Promise<void> {
+    const { source, counts, onDone } = this.#run
+    let previous = 0
+    for await (const messages of source.messages(this.#conversation)) {
+      for (const message of messages) {
+        const { position } = message
+        if (position <= this.#target.position) counts.skipped++
+        else if (position === previous)
+          this.#lose('messages with the time of the previous one', position)
+        else await this.#add(await this.#convert(message))
+        previous = position
+      }
+      onDone(messages.length)
+    }
+    await this.#flush()
+    // Alone, because the answer to a repetition would lack the losses.
+    await this.#run.send({
+      id: this.#conversation.id,
+      session: this.#target.session,
+      messages: [],
+      last: true
+    })
+  }
+
+  #lose(what: string, position: number, detail = ''): void {
+    this.#run.onLoss(
+      what,
+      `${this.#conversation.name} ${new Date(position / 1_000).toISOString()} ${detail}`.trim()
+    )
+  }
+
+  async #add(message: SourceMessage): Promise<void> {
+    const batch = this.#batch
+    batch.messages.push(message)
+    batch.sizeBytes += Buffer.byteLength(JSON.stringify(message))
+    batch.files += message.files.length
+    if (
+      batch.messages.length >= batchLimits.messages ||
+      batch.sizeBytes >= batchLimits.sizeBytes ||
+      batch.files >= batchLimits.files
+    )
+      await this.#flush()
+  }
+
+  async #flush(): Promise<void> {
+    const { messages } = this.#batch
+    const { counts, send } = this.#run
+    if (messages.length === 0) return
+    this.#batch = { messages: [], sizeBytes: 0, files: 0 }
+    const { losses } = await send({
+      id: this.#conversation.id,
+      session: this.#target.session,
+      messages,
+      last: false
+    })
+    const lost = new Set(losses.filter(({ part }) => part === 'message').map(one => one.position))
+    for (const { position, part, code } of losses) {
+      const what =
+        part === 'thread' ? 'replies outside their thread' : `${part}s that the cluster has refused`
+      this.#lose(`${what} (${code})`, position)
+      const name = countOfPart[part]
+      if (name && !lost.has(position)) counts[name]--
+    }
+    for (const { thread, reactions, pinned, files } of messages.filter(
+      one => !lost.has(one.position)
+    )) {
+      counts.messages++
+      counts.replies += Number(thread !== undefined)
+      counts.pins += Number(pinned)
+      counts.files += files.length
+      for (const { uids } of reactions) counts.reactions += uids.length
+    }
+  }
+
+  async #convert({ position, sender, fields }: SlackMessage): Promise<SourceMessage> {
+    const { source, users, emoji } = this.#run
+    const { uid: from, state } = users.get(sender)!
+    const mentions = new Set<string>()
+    const converted = slackMessageText(fields, {
+      emoji,
+      user: id => {
+        const { uid, handle } = users.get(id) ?? {}
+        if (handle && mentions.size < headerLimits.mentions) mentions.add(uid!)
+        return handle || undefined
+      },
+      channel: id => {
+        const other = source.conversations.get(id)
+        return other?.kind === 'channel' ? other.name : undefined
+      },
+      onUnknown: type => this.#lose('interactive or unknown blocks', position, type)
+    })
+    const { files, links } = await this.#copyFiles(
+      state === 'erased' ? [] : slackFilesOf(fields),
+      from,
+      position
+    )
+    let whole = [converted, ...links].filter(Boolean).join('\n')
+    if (whole === '' && files.length === 0) {
+      this.#lose(
+        'messages without a text, shown as […]',
+        position,
+        asText(fields.subtype).slice(0, 40)
+      )
+      whole = '[…]'
+    }
+    const { rest, mention, file } = reservedBytes
+    const text = cutToBytes(
+      whole,
+      Math.max(this.#target.bodyBytes - rest - mention * mentions.size - file * files.length, rest)
+    )
+    if (text !== whole) this.#lose('ends of texts above limits.bodyBytes', position)
+    const root = positionOfTs(fields.thread_ts)
+    return {
+      position,
+      from,
+      text,
+      files,
+      atMs: Math.floor(position / 1_000),
+      mentions: [...mentions],
+      hasReplies: root === position,
+      thread: root > 0 && root < position ? root : undefined,
+      broadcast: fields.subtype === 'thread_broadcast',
+      pinned:
+        this.#conversation.pins.has(position) ||
+        asList(fields.pinned_to).includes(this.#conversation.id),
+      reactions: this.#reactions(fields, position),
+      leaving: this.#leaving.get(position) ?? []
+    }
+  }
+
+  async #copyFiles(given: readonly JsonFields[], from: string, position: number) {
+    const files: Attachment[] = []
+    const links: string[] = []
+    for (const file of given) {
+      const copy =
+        files.length < fileLimits.filesPerMessage
+          ? await this.#run.files.copy(file, from, this.#target)
+          : 'too many in one message'
+      if (typeof copy !== 'string') files.push(copy)
+      else {
+        const name = asText(file.name).slice(0, 200).toWellFormed() || 'file'
+        this.#lose(`files that have become links (${copy})`, position, name)
+        // The address for downloads contains a token for all files of the export.
+        links.push(`📎 ${name} ${asText(file.external_url ?? file.permalink)}`.trim())
+      }
+    }
+    return { files, links }
+  }
+
+  #reactions(fields: JsonFields, position: number): SourceMessage['reactions'] {
+    let room = reactorsMax
+    return asList(fields.reactions).flatMap(reaction => {
+      const name = asText(asFields(reaction).name).slice(0, 100).toWellFormed()
+      const emoji = this.#run.emoji(name)
+      const uids = reactorsOf(reaction)
+        .slice(0, room)
+        .map(id => this.#run.users.get(id)!.uid)
+      room -= uids.length
+      if (emoji === undefined)
+        this.#lose('reactions with a custom emoji, shown by its name', position, name)
+      if (Number(asText(asFields(reaction).count)) > uids.length)
+        this.#lose('reactions of which some users are missing', position, name)
+      return uids.length > 0 ? { emoji: emoji ?? `:${name}:`, uids } : []
+    })
+  }
+}

@@ -1,0 +1,74 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, it, onTestFinished } from 'vitest'
+import { writeZip } from '../../verify/bench/import-bench.ts'
+import { SlackExport } from './slack-export.ts'
+import { ZipArchive } from './zip-archive.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'ringset-export-'))
+afterAll(() => rmSync(folder, { recursive: true }))
+
+const valid = {
+  'users.json': [{ id: 'U1', name: 'ann' }],
+  'channels.json': [{ id: 'C1', name: '设计' }]
+}
+const message = (ts: string) => ({ ts, user: 'U1', text: ts })
+
+async function scanned(files: object, damage = (bytes: Buffer) => bytes) {
+  const path = join(folder, 'export.zip')
+  await writeZip(
+    path,
+    Object.entries(files).map(([name, content]) => [name, () => content])
+  )
+  writeFileSync(path, damage(readFileSync(path)))
+  const source = new SlackExport(await ZipArchive.open(path))
+  onTestFinished(() => source.zip.close())
+  const losses: string[] = []
+  await source.scan(
+    what => losses.push(what),
+    () => {}
+  )
+  return { source, losses }
+}
+
+/** Changes a field of the first entry of the central directory. */
+const withField = (offset: number, value: number) => (bytes: Buffer) => {
+  bytes.writeUInt32LE(value, bytes.indexOf('PK\x01\x02') + offset)
+  return bytes
+}
+
+it.for<[string, object, ((bytes: Buffer) => Buffer)?]>([
+  ['central directory', valid, bytes => bytes.subarray(0, 100)],
+  ['checksum is wrong', valid, withField(16, 1)],
+  ['too many bytes', valid, withField(24, 3)],
+  ['expands to more than', valid, withField(24, 2 ** 31)],
+  [
+    'is unsafe',
+    { 'xx/a': '' },
+    bytes => Buffer.from(bytes.toString('latin1').replaceAll('xx/a', '../a'), 'latin1')
+  ],
+  ['has no users.json', { 'notes.txt': '' }],
+  ['is not a JSON array', { ...valid, '设计/2020-01-01.json': '[{' }],
+  ['without a valid id', { 'users.json': [null] }],
+  ['a name of its own', { ...valid, 'groups.json': [{ id: 'G1', name: '设计' }] }]
+])('refuses an archive with: %s', async ([text, files, damage]) => {
+  await expect(scanned(files, damage)).rejects.toMatchObject({
+    code: 'EXPORT_INVALID',
+    message: expect.stringContaining(text)
+  })
+})
+
+it('orders messages across files, and reports those that it leaves out', async () => {
+  const { source, losses } = await scanned({
+    ...valid,
+    '设计/2020-01-01.json': [message('4.1'), message('1.0'), null, message('9999999999.0')],
+    '设计/2020-01-02.json': [message('2.0'), message('4.02')],
+    'unlisted/2020-01-01.json': []
+  })
+  const positions: number[] = []
+  for await (const day of source.messages(source.conversations.get('C1')!))
+    positions.push(...day.map(one => one.position / 1e6))
+  expect(positions).toEqual([1, 2, 4.02, 4.1])
+  expect(losses).toHaveLength(3)
+})

@@ -1,0 +1,118 @@
+import { once } from 'node:events'
+import { stat } from 'node:fs/promises'
+import type { Readable } from 'node:stream'
+import { promisify } from 'node:util'
+import { crc32 } from 'node:zlib'
+import { type Entry, open, type ZipFile } from 'yauzl'
+import { RingsetError, reasonOf } from '../../base/errors.ts'
+
+/** See docs/reference/limits.md. */
+export const zipLimits = {
+  entries: 500_000,
+  nameBytes: 1_024,
+  jsonBytes: 64 * 1024 * 1024,
+  /** Real exports expand to about 20 times their size. */
+  expansion: 200
+} as const
+
+export const invalidExport = (text: string): RingsetError =>
+  new RingsetError('EXPORT_INVALID', text)
+
+/** Reads files of a ZIP archive. It writes nothing, so a name is never used as a path. */
+export class ZipArchive {
+  readonly #zip: ZipFile
+  readonly #entries = new Map<string, Entry>()
+
+  private constructor(zip: ZipFile) {
+    this.#zip = zip
+  }
+
+  /** Like `read`, it rejects with EXPORT_INVALID. */
+  static async open(path: string): Promise<ZipArchive> {
+    let archive: ZipArchive | undefined
+    try {
+      const { size } = await stat(path)
+      // Slack writes names in UTF-8 without the flag for that.
+      const options = { lazyEntries: true, autoClose: false, decodeStrings: false }
+      archive = new ZipArchive(await promisify<string, object, ZipFile>(open)(path, options))
+      await archive.#list(zipLimits.expansion * size + zipLimits.jsonBytes)
+      return archive
+    } catch (error) {
+      archive?.close()
+      throw invalidExport(`cannot read ${path}: ${reasonOf(error)}`)
+    }
+  }
+
+  names(): string[] {
+    return [...this.#entries.keys()]
+  }
+
+  /** Undefined if there is no such file. */
+  sizeBytes(name: string): number | undefined {
+    return this.#entries.get(name)?.uncompressedSize
+  }
+
+  /** The library stops at the declared size. */
+  async read(name: string): Promise<Buffer> {
+    const entry = this.#entries.get(name)!
+    try {
+      const stream = await promisify<Entry, Readable>(this.#zip.openReadStream.bind(this.#zip))(
+        entry
+      )
+      const chunks: Buffer[] = []
+      await once(
+        stream.on('data', chunk => chunks.push(chunk)),
+        'end'
+      )
+      const bytes = Buffer.concat(chunks)
+      if (crc32(bytes) !== entry.crc32) throw new Error('its checksum is wrong')
+      return bytes
+    } catch (error) {
+      throw invalidExport(`${JSON.stringify(name)} is damaged: ${reasonOf(error)}`)
+    }
+  }
+
+  /** The items of a file with a JSON array; none if the file is missing. */
+  async readList(name: string): Promise<readonly unknown[]> {
+    const sizeBytes = this.sizeBytes(name)
+    if (sizeBytes === undefined) return []
+    if (sizeBytes > zipLimits.jsonBytes)
+      throw invalidExport(`${JSON.stringify(name)} has more than 64 MiB`)
+    const text = (await this.read(name)).toString()
+    try {
+      const items: unknown = JSON.parse(text)
+      if (Array.isArray(items)) return items
+    } catch {
+      // The text of this error would quote a message.
+    }
+    throw invalidExport(`${JSON.stringify(name)} is not a JSON array`)
+  }
+
+  close(): void {
+    this.#zip.close()
+  }
+
+  async #list(limitBytes: number): Promise<void> {
+    const zip = this.#zip
+    if (zip.entryCount > zipLimits.entries)
+      throw new Error('it has too many files; export shorter periods')
+    let totalBytes = 0
+    for (let i = 0; i < zip.entryCount; i++) {
+      const next = once(zip, 'entry')
+      zip.readEntry()
+      const [entry] = (await next) as [Entry]
+      const name = `${entry.fileName}`.normalize()
+      totalBytes += entry.uncompressedSize
+      if (totalBytes > limitBytes)
+        throw new Error(`it expands to more than ${zipLimits.expansion} times its size`)
+      if (
+        entry.fileNameLength + entry.extraFieldLength + entry.fileCommentLength >
+        zipLimits.nameBytes
+      )
+        throw new Error('the name of a file is too long')
+      if (/^\/|(^|\/)\.\.\//.test(name) || this.#entries.has(name))
+        throw new Error(`the name ${JSON.stringify(name)} is unsafe, or is used twice`)
+      if (!name.endsWith('/') && !name.startsWith('__MACOSX/')) this.#entries.set(name, entry)
+    }
+  }
+}

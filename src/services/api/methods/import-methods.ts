@@ -1,0 +1,47 @@
+import { groupLimits } from '../../../protocol/packets/group-layouts.ts'
+import { namesOfSession } from '../../../protocol/session.ts'
+import { importConversation } from '../../import/import-conversation.ts'
+import { importLimits, importMessages, uidsOf } from '../../import/import-messages.ts'
+import { importUser } from '../../import/import-user.ts'
+import { inRange, type Methods } from '../method.ts'
+
+export const importMethods = {
+  importUsers: {
+    audit: {
+      of: 'all',
+      title: ({ dryRun, users, source }) =>
+        dryRun ? undefined : `Import ${users.length} users from ${source.slice(0, 16)}`
+    },
+    names: ({ prefix, users }) => [prefix, ...users.flatMap(({ uid }) => uid ?? [])],
+    cost: ({ users }) => 10 * inRange('the number of users', users.length, 1, importLimits.users),
+    async run({ prefix, source, dryRun, users: people }, call) {
+      const users = []
+      // One after the other, because two people may want the same name.
+      for (const person of people)
+        users.push(await importUser(call, { ...person, prefix, source }, dryRun))
+      return { users, signIn: call.config.entry.signIn }
+    }
+  },
+  importConversation: {
+    audit: {
+      of: 'all',
+      title: ({ dryRun, id, source }) =>
+        dryRun ? undefined : `Import conversation ${id.slice(0, 40)} from ${source.slice(0, 16)}`
+    },
+    names: ({ prefix, members }) => [prefix, ...members],
+    cost: ({ members }) => inRange('the number of members', members.length, 1, groupLimits.members),
+    run: (request, call) => importConversation(call, request)
+  },
+  importMessages: {
+    // It continues `ImportConversation`.
+    audit: { of: 'all', title: () => undefined },
+    names: ({ prefix, session, messages }) => [
+      prefix,
+      ...namesOfSession(session),
+      ...messages.flatMap(uidsOf)
+    ],
+    cost: ({ messages }) =>
+      1 + inRange('the number of messages', messages.length, 0, importLimits.messages),
+    run: (request, call) => importMessages(call, request)
+  }
+} satisfies Partial<Methods>

@@ -1,0 +1,233 @@
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import type { ApiCalls } from '../../../src/net/rpc/api-calls.ts'
+import {
+  importSlack,
+  type SlackImportOptions
+} from '../../../src/operations/import/slack-import.ts'
+import { p2pSession } from '../../../src/protocol/session.ts'
+import { writeZip } from '../../../src/verify/bench/import-bench.ts'
+import { WebhookReceiver, withoutRepeats } from '../../support/receivers.ts'
+import { TestCluster } from '../../support/test-cluster.ts'
+
+let cluster: TestCluster
+let api: ApiCalls
+let receiver: WebhookReceiver
+let fileOrigin: string
+const slack = createServer(({ url, headers }, response) => {
+  response
+    .writeHead(headers.authorization !== 'Bearer token' ? 302 : url === '/plan' ? 200 : 404)
+    .end('from Slack')
+})
+const patient = { timeout: 30_000 }
+const [ann, bob, cy, eve] = ['ann@a.test', 'bob@a.test', 'cy@a.test', 'eve@a.test'] as const
+const ts = (second: number): string => `${1_500_000_000 + second}.000100`
+const say = (second: number, user: string, text: string, more = {}) => ({
+  ts: ts(second),
+  user,
+  text,
+  ...more
+})
+
+beforeAll(async () => {
+  receiver = await new WebhookReceiver().start()
+  await once(slack.listen(0, '127.0.0.1'), 'listening')
+  fileOrigin = `http://127.0.0.1:${(slack.address() as AddressInfo).port}`
+  cluster = await TestCluster.startSmall({
+    entry: { signIn: 'accounts' },
+    retention: { maxCount: 500, graceMs: 0 },
+    events: {
+      sinks: [{ id: 'hook', type: 'webhook', url: receiver.url, secretFile: receiver.secretFile }]
+    }
+  })
+  api = cluster.cluster.control.api
+})
+afterAll(async () => {
+  slack.close().closeAllConnections()
+  await Promise.all([cluster?.close(), receiver?.close()])
+})
+
+async function run(files: object, options: Partial<SlackImportOptions> = {}) {
+  const path = join(cluster.directory, 'export.zip')
+  const users = ['ann', 'bob', 'cy', 'eve'].map(name => ({
+    id: `U${name}`,
+    name: `${name}.s`,
+    deleted: name === 'eve',
+    profile: { email: `${name}@A.test` }
+  }))
+  const impostor = { id: 'Ux', name: 'x', is_email_confirmed: false, profile: { email: ann } }
+  await writeZip(
+    path,
+    Object.entries({ 'users.json': [...users, impostor], ...files }).map(([name, content]) => [
+      name,
+      () => content
+    ])
+  )
+  const losses: string[] = []
+  const result = await importSlack({
+    api,
+    path,
+    fileOrigin,
+    prefix: '',
+    files: true,
+    token: 'token',
+    uids: new Map(),
+    confirm: async () => true,
+    onLoss: what => losses.push(what),
+    onProgress: () => {},
+    ...options
+  })
+  return { ...result, losses: losses.sort() }
+}
+
+const team = () => ({
+  'channels.json': [
+    {
+      id: 'C1',
+      name: 'dev',
+      members: ['Uann', 'Ubob', 'Ueve'],
+      creator: 'Ueve',
+      pins: [{ id: ts(1) }]
+    }
+  ],
+  'groups.json': [{ id: 'G1', name: 'board', members: ['Uann'], is_archived: true }],
+  'mpims.json': [{ id: 'G2', name: 'mpdm-1', members: ['Uann', 'Ubob', 'Ucy'] }],
+  'dms.json': [{ id: 'D1', members: ['Uann', 'Ueve'] }],
+  'dev/2017-07-14.json': [
+    say(1, 'Uann', '*root*', {
+      thread_ts: ts(1),
+      reactions: [{ name: '+1', users: ['Ubob', 'Ucy'] }]
+    }),
+    say(2, 'Ubob', 'reply', { thread_ts: ts(1) }),
+    say(3, 'Ueve', 'for <@Ubob>', {
+      files: [
+        { id: 'F1', name: 'a.txt' },
+        { id: 'F2', name: 'plan.txt', url_private: `${fileOrigin}/plan` },
+        { id: 'F3', name: 'keys', url_private: `${receiver.url}?t=secret` }
+      ]
+    }),
+    { ts: ts(4), bot_id: 'B1', username: 'CI', attachments: [{ text: 'passed' }] }
+  ],
+  '__uploads/F1/a.txt': 'included',
+  'board/2017-07-14.json': [say(1, 'Ucy', 'goodbye'), say(2, 'Uann', 'after cy')],
+  'mpdm-1/2017-07-14.json': [say(1, 'Ubob', 'lunch?')],
+  'D1/2017-07-14.json': [say(1, 'Ueve', 'hi')]
+})
+
+const messagesOf = async (uid: string, group: string) =>
+  (await api.listMessages({ uid, group })).messages
+const lists = () =>
+  Promise.all(
+    [ann, bob, cy, eve].map(async uid => (await api.listConversations({ uid })).conversations)
+  )
+
+it('imports a team with its original times, and leaves nothing unread', async () => {
+  await api.inviteAccount({ uid: ann, name: 'Ann Lee' })
+  await api.createGroup({ group: 'board', owner: 'spy' })
+  const client = cluster.client(ann)
+  const notified: string[] = []
+  client.on('notify', ({ text }) => void notified.push(text))
+  await client.connect()
+
+  const { plan } = await run(team(), { confirm: async () => false })
+  expect(plan).toMatchObject({
+    people: { matched: 1, new: 5 },
+    messages: 8,
+    warnings: [expect.stringContaining('board-slack')]
+  })
+  expect((await api.listAccounts({})).accounts).toHaveLength(1)
+  await expect(run(team(), { token: undefined })).rejects.toThrow('SLACK_TOKEN')
+  const { counts, losses } = await run(team())
+  expect(counts).toEqual({ messages: 4, skipped: 4, replies: 1, reactions: 2, pins: 1, files: 2 })
+  expect(losses).toEqual(['files that have become links (not stored at Slack)'])
+
+  expect((await api.getProfiles({ uids: [ann, bob, eve, 'x@slack'] })).profiles).toMatchObject([
+    { name: 'Ann Lee' },
+    { handle: 'bob.s', state: 'invited' },
+    { state: 'deactivated' },
+    { handle: 'x' }
+  ])
+  const dev = await messagesOf(bob, 'dev')
+  expect(dev).toMatchObject([
+    {
+      text: '**root**',
+      from: ann,
+      atMs: 1_500_000_001_000,
+      pinned: true,
+      replies: { count: 1 },
+      reactions: [{ emoji: '👍', count: 2 }]
+    },
+    { thread: dev[0]!.msgid },
+    { text: 'for @bob.s\n📎 keys' },
+    { text: 'passed' }
+  ])
+  const download = async ({ id }: { id: string }) =>
+    (await fetch((await api.getFileAddress({ session: 'group/dev', id })).url)).text()
+  expect(await Promise.all(dev[2]!.content!.files.map(download))).toEqual([
+    'included',
+    'from Slack'
+  ])
+  expect(await api.getGroup({ group: 'dev' })).toMatchObject({
+    owner: ann,
+    memberCount: 3,
+    settings: { joining: 'open' }
+  })
+  expect((await api.getGroup({ group: 'board-slack' })).settings).toMatchObject({
+    joining: 'closed',
+    status: 'archived'
+  })
+  expect(await messagesOf('spy', 'board')).toEqual([])
+  expect(await messagesOf(cy, 'board-slack')).toMatchObject([{ text: 'goodbye' }])
+  expect((await lists()).flat().filter(({ unread }) => unread > 0)).toEqual([])
+  expect((await api.listThreads({ uid: ann })).threads).toEqual([])
+  await api.sendMessage({ from: bob, group: 'dev', text: 'news' })
+  await expect.poll(() => notified, patient).toEqual(['news'])
+})
+
+it('a repetition undoes nothing, and a later export adds only its new messages', async () => {
+  await api.leaveGroup({ uid: bob, group: 'dev' })
+  await api.eraseUser({ uid: cy })
+  await expect.poll(() => api.getErasure({ uid: cy }), patient).toMatchObject({ state: 'finished' })
+  expect((await messagesOf(ann, 'board-slack'))[0]!.recalled).toBe(true)
+  const logic = cluster.logicClient()
+  const heads = () =>
+    logic.latest(['group/dev', 'group/board-slack', 'group/slack-g2', p2pSession(ann, eve)])
+  const before = await heads()
+  expect((await run(team())).counts).toMatchObject({ messages: 0, skipped: 8 })
+  expect(await heads()).toEqual(before)
+  expect((await lists())[0]!.find(({ group }) => group === 'dev')!.unread).toBe(1)
+
+  const later = await run({
+    ...team(),
+    'dev/2017-07-15.json': [say(8, 'Ucy', 'erased'), say(9, 'Uann', 'late', { thread_ts: ts(1) })]
+  })
+  expect(later.counts).toMatchObject({ messages: 1, replies: 1 })
+  expect(later.losses).toEqual([expect.stringContaining('USER_ERASED')])
+})
+
+it('continues after a crash, warns of retention, and deletes nothing that a sink lacks', async () => {
+  const texts = Array.from({ length: 1_200 }, (_, i) => `${i}`)
+  const files = {
+    'dms.json': [{ id: 'D2', members: ['Uann', 'Ubob'] }],
+    'D2/2017-07-14.json': texts.map((text, i) => say(i, 'Ubob', text))
+  }
+  receiver.status = 503
+  const importMessages: ApiCalls['importMessages'] = request =>
+    api.importMessages(request).then(() => Promise.reject(new Error('crash')))
+  await expect(run(files, { api: { ...api, importMessages } })).rejects.toThrow('crash')
+  const { plan, counts } = await run(files)
+  expect(counts).toMatchObject({ skipped: 1_000, messages: 200 })
+  expect(plan.warnings.join()).toContain('retention will DELETE')
+  receiver.status = 204
+  const received = () =>
+    withoutRepeats(receiver.events).filter(
+      ({ type, data }) => type.startsWith('message.') && data.conversation === p2pSession(ann, bob)
+    )
+  await expect.poll(() => received().length, patient).toBe(texts.length)
+  expect(received().map(({ type, data }) => `${type} ${data.text}`)).toEqual(
+    texts.map(text => `message.imported ${text}`)
+  )
+})
