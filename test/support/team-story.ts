@@ -17,7 +17,9 @@ class TeamStory {
   admin!: Person
 
   open(link: string): Promise<Person> {
-    return visit(this.browser, link, this.problems, { permissions: ['notifications'] })
+    // Firefox cannot emulate these.
+    const media = { colorScheme: null, reducedMotion: null, forcedColors: null, contrast: null }
+    return visit(this.browser, link, this.problems, { permissions: ['notifications'], ...media })
   }
 
   async choosePassword(person: Person): Promise<Person> {
@@ -57,6 +59,24 @@ export async function inspect(person: Person, name: string): Promise<void> {
   expect.soft(await person.violations(), name).toEqual([])
 }
 
+/** The entry point has a node of its own, so that any leader can be killed. */
+const layout: typeof threeNodes = config => {
+  const nodes = threeNodes(config)
+  const spare = config.nodes.find(one => nodes.every(({ peerPort }) => peerPort !== one.peerPort))!
+  const { roles } = nodes[0]!
+  return [
+    ...nodes,
+    {
+      ...spare,
+      id: 'web',
+      roles: roles.splice(
+        roles.findIndex(({ role }) => role === 'entry'),
+        1
+      )
+    }
+  ]
+}
+
 /** Declares the tests of the story. Each needs the ones before it. */
 export function teamStory(launch: () => Promise<Browser>): TeamStory {
   const story = new TeamStory()
@@ -64,7 +84,7 @@ export function teamStory(launch: () => Promise<Browser>): TeamStory {
     story.browser = await launch()
     Object.assign(
       story,
-      await startTeamCluster(threeNodes, { outbound: { allowedNetworks: ['127.0.0.1'] } })
+      await startTeamCluster(layout, { outbound: { allowedNetworks: ['127.0.0.1'] } })
     )
   })
   afterAll(() => Promise.all([story.browser?.close(), story.test?.close()]))
@@ -76,6 +96,8 @@ export function teamStory(launch: () => Promise<Browser>): TeamStory {
   step('the first administrator sets up a default group', setUp)
   step('five people join by personal links and a team link', invite)
   step('they find an open group', findGroup)
+  step('they discuss in a thread while its leader is killed', discuss)
+  step('a file is found by its name', findFile)
   step('one is deactivated, and his group passes on', deactivate)
   return story
 }
@@ -151,6 +173,41 @@ async function findGroup({ people: [bob, ...others] }: TeamStory): Promise<void>
     await person.field.waitFor()
   }
   await bob!.write('Which colour?')
+}
+
+async function discuss({ test, people }: TeamStory): Promise<void> {
+  const writers = people.slice(0, 3)
+  for (const person of writers) {
+    await person.act('Which colour?', 'Reply in thread')
+    await person.sees('Also send to the group')
+  }
+  const [bob, cid, dora, eve] = people
+  await cid!.write('Green')
+  await bob!.message('Green').waitFor()
+  await Promise.all([test.killLeader(await test.setOf('Design')), dora!.write('Blue')])
+  await bob!.write('Both')
+  for (const person of writers) {
+    for (const text of ['Green', 'Blue', 'Both']) await person.message(text).waitFor()
+  }
+  await inspect(cid!, 'thread')
+  await eve!.sees('3 replies')
+  expect(await eve!.message('Green').count()).toBe(0)
+}
+
+async function findFile({ people }: TeamStory): Promise<void> {
+  const [eve, mei] = people.slice(3)
+  const file = {
+    name: 'Homepage-mockups.txt',
+    mimeType: 'text/plain',
+    buffer: Buffer.from('a draft')
+  }
+  await eve!.page.locator('[type=file]').setInputFiles(file)
+  await eve!.write('As promised')
+  await mei!.message('As promised').waitFor()
+  await mei!.choose('Search messages')
+  await mei!.dialog.getByRole('searchbox').fill('mockup')
+  await mei!.page.keyboard.press('Enter')
+  await mei!.dialog.getByText('1 message').waitFor()
 }
 
 async function deactivate({ admin, people: [bob, cid] }: TeamStory): Promise<void> {
