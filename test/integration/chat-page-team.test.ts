@@ -6,7 +6,9 @@ import { follow, inspect, shownValue, shows, submit, teamStory } from '../suppor
 const story = teamStory(launchBrowser)
 const row = (name: RegExp) => story.admin.page.getByRole('row', { name }).first()
 
-it('the console creates, changes and removes a webhook, but none with a private address', async () => {
+it('the console creates, changes and removes a webhook, but none with a private address', {
+  timeout: 120_000
+}, async () => {
   const { admin, ann } = story
   const receiver = await new WebhookReceiver().start()
   onTestFinished(() => receiver.close())

@@ -17,9 +17,7 @@ class TeamStory {
   admin!: Person
 
   open(link: string): Promise<Person> {
-    // Firefox cannot emulate these.
-    const media = { colorScheme: null, reducedMotion: null, forcedColors: null, contrast: null }
-    return visit(this.browser, link, this.problems, { permissions: ['notifications'], ...media })
+    return visit(this.browser, link, this.problems, { permissions: ['notifications'] })
   }
 
   async choosePassword(person: Person): Promise<Person> {
