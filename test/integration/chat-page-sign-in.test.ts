@@ -206,7 +206,10 @@ it('built-in accounts: invitation, devices, new password, reset, second factors'
 
 it('OpenID Connect: admission, the address is kept, and a sign-out ends the sign-in', async () => {
   const oidc = { name: 'Acme', admission: { values: ['staff'] }, roles: { administrator: ['it'] } }
-  const users = { ann: { name: 'Ann Lee', groups: ['staff', 'it'] }, eve: { groups: ['guests'] } }
+  const users = {
+    ann: { name: 'Ann Lee', groups: ['staff', 'it'], email: 'Ann@a.test', email_verified: true },
+    eve: { groups: ['guests'] }
+  }
   const { test, url, close } = await startProviderCluster(await oneNode({ oidc }), users)
   onTestFinished(close)
 
@@ -224,6 +227,17 @@ it('OpenID Connect: admission, the address is kept, and a sign-out ends the sign
   expect(await new CommandLine(test.directory, test.directory).json('user', 'list')).toMatchObject({
     accounts: [{ name: 'Ann Lee', role: 'administrator', state: 'provider' }]
   })
+  const person = {
+    id: 'U1',
+    email: 'ann@a.test',
+    name: '',
+    handle: '',
+    bot: false,
+    deactivated: false
+  }
+  expect(
+    (await test.cluster.control.api.importUsers({ source: 'slack', users: [person] })).users
+  ).toMatchObject([{ state: 'matched' }])
 
   await openSettings(page, 'Sign out')
   await expect

@@ -70,6 +70,8 @@ class SlackImport {
   /** The largest first. */
   readonly #conversations: SlackConversation[]
   readonly #total: number
+  /** By conversation: how far earlier runs have come. */
+  readonly #positions = new Map<string, number>()
 
   constructor(source: SlackExport, options: SlackImportOptions) {
     this.#source = source
@@ -99,21 +101,26 @@ class SlackImport {
         warn('your sign-in method must use these uids; --users chooses others', uid)
     }
     let done = 0
-    await this.#eachConversation(true, warn, async ({ name, kind, count, days, last }, target) => {
-      const { session, position, inUse, maxAgeMs = Infinity, maxCount = Infinity } = target
-      this.#options.onProgress('planning', ++done, this.#conversations.length)
-      if (last <= position) return
-      const group = parseSession(session).routingKey
-      if (kind.endsWith('channel') && group !== this.#options.prefix + name)
-        warn('channels get another name, because theirs is not available', group)
-      if (position > 0) warn('only messages after those of an earlier run are added', session)
-      if (inUse) warn('the history follows newer messages, which are marked as read', session)
-      if (days[0]!.first / 1_000 < Date.now() - maxAgeMs || count > maxCount)
-        warn(
-          'retention will DELETE imported messages; raise its limits or add an archive first',
-          session
-        )
-    })
+    await this.#eachConversation(
+      true,
+      warn,
+      async ({ id, name, kind, count, days, last }, target) => {
+        const { session, position, inUse, maxAgeMs = Infinity, maxCount = Infinity } = target
+        this.#options.onProgress('planning', ++done, this.#conversations.length)
+        this.#positions.set(id, position)
+        if (last <= position) return
+        const group = parseSession(session).routingKey
+        if (kind.endsWith('channel') && group !== this.#options.prefix + name)
+          warn('channels get another name, because theirs is not available', group)
+        if (position > 0) warn('only messages after those of an earlier run are added', session)
+        if (inUse) warn('the history follows newer messages, which are marked as read', session)
+        if (days[0]!.first / 1_000 < Date.now() - maxAgeMs || count > maxCount)
+          warn(
+            'retention will DELETE imported messages; raise its limits or add an archive first',
+            session
+          )
+      }
+    )
     return {
       people: tally([...this.#users.values()].map(({ state }) => state)),
       conversations: tally(this.#conversations.map(({ kind }) => kind)),
@@ -212,15 +219,21 @@ class SlackImport {
     if (failures.length > 0) throw failures[0]
   }
 
-  async #prepare(one: SlackConversation, dryRun: boolean) {
+  async #prepare(one: SlackConversation, isPlan: boolean) {
     const { api, prefix, signal } = this.#options
     const { id, kind, name } = one
+    // An older export must not add people who have left since.
+    const position = this.#positions.get(id) ?? 0
+    const dryRun = isPlan || (position > 0 && one.last <= position)
     // Without members, the owner is the last writer, who was able to read all messages.
     const ownerRank = (id: string): number => {
       const { bot, deactivated } = this.#source.users.get(id)!
       return bot ? 3 : one.members.has(id) ? Number(deactivated) : 2
     }
-    const writers = [...one.lastActivity].sort((a, b) => b[1] - a[1]).map(([id]) => id)
+    const writers = [...one.lastActivity]
+      .filter(([, last]) => dryRun || last > position)
+      .sort((a, b) => b[1] - a[1])
+      .map(([id]) => id)
     const ids = [...new Set([...one.members, ...writers])].sort(
       (a, b) => ownerRank(a) - ownerRank(b)
     )

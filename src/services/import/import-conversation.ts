@@ -53,16 +53,24 @@ export async function importConversation(
       .map(one => one[name])
       .filter(Boolean)
       .sort((a, b) => a - b)[0]
-  const latest = (await backend.latest([session]))[0]!.msgid
   return {
     session,
     position: progress?.position ?? 0,
-    inUse: progress ? latest > progress.msgid : latest > 0 && !isGroup(session),
+    inUse: !isMissing && (await isInUse(ports, session)),
     maxAgeMs: lowest('maxAgeMs'),
     maxCount: lowest('maxCount'),
     bodyBytes: config.limits.bodyBytes,
     fileBytes: config.files.maxBytes
   }
+}
+
+/** Whether the newest message is not from an import. */
+async function isInUse({ backend }: TeamPorts, session: string): Promise<boolean> {
+  const { routingKey } = parseSession(session)
+  const reader = isGroup(session) ? (await backend.group(routingKey).info()).owner : routingKey
+  if (!reader) throw new RingsetError('GROUP_DISSOLVED')
+  const { messages } = await backend.historyBefore(reader, session, Number.MAX_SAFE_INTEGER, 1)
+  return messages.some(({ importedAtMs, type }) => importedAtMs === undefined && type !== 'break')
 }
 
 function pairOf(members: readonly string[]): string {

@@ -88,6 +88,7 @@ export async function benchImport(options: ImportBenchOptions): Promise<BenchRep
     const path = join(own.directory, 'export.zip')
     await writeZip(path, exportOf(messages))
     const startMs = performance.now()
+    let preparedMs = 0
     const { counts } = await importSlack({
       api: own.cluster.control.api,
       path,
@@ -96,8 +97,11 @@ export async function benchImport(options: ImportBenchOptions): Promise<BenchRep
       uids: new Map(),
       confirm: async () => true,
       onLoss: (what, where) => onProgress(`${what}: ${where}`),
-      onProgress: (step, done) =>
-        step === 'messages' && done % 100_000 === 0 && onProgress(`${done} messages`)
+      onProgress: (step, done) => {
+        if (step !== 'messages') return
+        preparedMs ||= performance.now()
+        if (done % 100_000 === 0) onProgress(`${done} messages`)
+      }
     })
     const seconds = (performance.now() - startMs) / 1_000
     const heads = await client.latest(
@@ -110,6 +114,7 @@ export async function benchImport(options: ImportBenchOptions): Promise<BenchRep
     const facts = {
       ...counts,
       seconds: seconds.toFixed(1),
+      secondsForPlanAndPeople: ((preparedMs - startMs) / 1_000).toFixed(1),
       messagesPerSecond: Math.round(messages / seconds),
       importerPeakMiB: Math.round(process.resourceUsage().maxRSS / 1_024),
       largestNodePeakMiB: Math.max(...own.cluster.processes().map(({ pid }) => peakMiB(pid)))

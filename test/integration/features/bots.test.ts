@@ -208,6 +208,9 @@ it('an incoming webhook needs its secret, and ends with the rights of its creato
   expect([await post(own.url), await post(other.url)]).toEqual([403, 403])
   expect(await ann.webhooks(group)).toMatchObject([{ name: 'Spam', isActive: false }])
   expect(await textsIn(group)).toEqual(['a', '**b**'])
+  await api.addGroupMembers({ group, uids: ['heir'] })
+  await api.leaveGroup({ group, uid: 'ann' })
+  expect((await api.getGroup({ group })).owner).toBe('heir')
 })
 
 async function fireAlert(webhookUrl: string): Promise<void> {

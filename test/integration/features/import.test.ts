@@ -197,6 +197,10 @@ it('a repetition undoes nothing, and a later export adds only its new messages',
     logic.latest(['group/dev', 'group/board-slack', 'group/slack-g2', p2pSession(ann, eve)])
   const before = await heads()
   expect((await run(team())).counts).toMatchObject({ messages: 0, skipped: 8 })
+  await run({
+    'channels.json': [{ id: 'C1', name: 'dev', members: ['Ux'] }],
+    'dev/2017-07-13.json': [say(0, 'Ux', 'older export')]
+  })
   expect(await heads()).toEqual(before)
   expect((await lists())[0]!.find(({ group }) => group === 'dev')!.unread).toBe(1)
 
@@ -204,6 +208,7 @@ it('a repetition undoes nothing, and a later export adds only its new messages',
     ...team(),
     'dev/2017-07-15.json': [say(8, 'Ucy', 'erased'), say(9, 'Uann', 'late', { thread_ts: ts(1) })]
   })
+  expect(later.plan.warnings.join()).toContain('follows newer messages')
   expect(later.counts).toMatchObject({ messages: 1, replies: 1 })
   expect(later.losses).toEqual([expect.stringContaining('USER_ERASED')])
 })

@@ -83,7 +83,17 @@ function judged(
     : positionOf(row.session, from) >= 0
   if (!isKnown) return [voided({ ...message, from: '' }), 'NOT_MEMBER']
   if (isContent(message)) {
-    const code = header!.thread && contentRefusal(at, message, true)
+    if (header!.thread === undefined) return [message]
+    // The import has stored the root itself, so the archive need not be asked for it.
+    const { root: msgid } = header!.thread
+    const archived = state.retention.archivedRange(rows, row)
+    const isArchived = archived !== undefined && msgid >= archived.from && msgid <= archived.to
+    const code = contentRefusal(
+      at,
+      message,
+      true,
+      isArchived ? { ...message, msgid, header: plainHeader } : undefined
+    )
     return code ? [{ ...message, header: { ...header!, thread: undefined } }, code] : [message]
   }
   if (header!.kind === messageKinds.membership) {
