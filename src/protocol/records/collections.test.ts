@@ -12,6 +12,7 @@ it('the stored keys of the collections do not change', () => {
     s/person/
     u/account/
     s/account-list/
+    u/local-address/
     u/passkey/
     u/password-change/
     u/factor-proof/
@@ -29,6 +30,19 @@ it('the stored keys of the collections do not change', () => {
     s/deactivation-change/
     s/deactivation-notice/
     s/informed-set/
+    u/local-bot/
+    u/bot-commands/
+    u/bot-delivery/
+    u/bot-cursor/
+    s/incoming-webhook/
+    s/stream/
+    s/stream-chunk/
+    s/stream-end/
+    s/import-user/
+    s/import-conversation/
+    s/import-progress/
+    s/import-member/
+    s/import-root/
     s/file/
     s/file-message/
     s/file-session/
@@ -42,6 +56,8 @@ it('the stored keys of the collections do not change', () => {
     u/push-claim/
     s/push-keys/
     s/local-push-keys/
+    u/saved-message/
+    u/quiet-hours/
     u/mqtt-session/
     u/mqtt-cursors/
     u/local-entry/
@@ -51,7 +67,9 @@ it('the stored keys of the collections do not change', () => {
     s/audit-api/
     s/local-audit/
     s/audit-head/
+    s/sink-webhook/
     s/open-alert/
+    s/sms-budget/
     s/past-alert/
     s/stopped-task/"
   `)

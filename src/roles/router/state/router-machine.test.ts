@@ -395,6 +395,6 @@ it('an entry of an unknown version or with an unknown command breaks an invarian
   const newer = entryOf(ownAll)
   newer[0] = 3
   expect(() => bench.machine.apply(9, newer, bench.rows)).toThrow('known version')
-  const strange = entryOf(w => w.u8(200))
+  const strange = entryOf(w => w.u8(255))
   expect(() => bench.machine.apply(9, strange, bench.rows)).toThrow('unknown command')
 })
