@@ -46,7 +46,8 @@ export function sentence(text: string): string {
 export function withoutCommands(text: string, keepsFirst = true): string {
   const clauses = text.split(/(?<=[.;]) |(?<=:) (?=(?:\w+ )?`ringset )/)
   const kept = clauses.filter(
-    (one, i) => (keepsFirst && i === 0) || !/`(ringset|npm|npx) |(^|[ `])--[a-z]/.test(one)
+    (one, i) =>
+      (keepsFirst && i === 0) || !/(^|`|: |run )(ringset|npm|npx) |(^|[ `])--[a-z]/i.test(one)
   )
   return kept.length === clauses.length ? text : kept.join(' ').replace(/[;:](?=$| [A-Z])/g, '.')
 }
