@@ -47,7 +47,8 @@ export function withoutCommands(text: string, keepsFirst = true): string {
   const clauses = text.split(/(?<=[.;]) |(?<=:) (?=(?:\w+ )?`ringset )/)
   const kept = clauses.filter(
     (one, i) =>
-      (keepsFirst && i === 0) || !/(^|`|: |run )(ringset|npm|npx) |(^|[ `])--[a-z]/i.test(one)
+      (keepsFirst && i === 0) ||
+      !/(^|`|: |run |use |with )(ringset|npm|npx) |(^|[ `])--[a-z]/i.test(one)
   )
   return kept.length === clauses.length ? text : kept.join(' ').replace(/[;:](?=$| [A-Z])/g, '.')
 }
