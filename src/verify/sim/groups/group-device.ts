@@ -310,7 +310,7 @@ export class GroupDevice implements ClientEnd {
       `text ${this.#plan.nextId()}`,
       msgid => {
         this.#own = { session, msgid }
-      if (thread && this.#random.below(2) === 0) this.#amend(session)
+        if (thread && this.#random.below(2) === 0) this.#amend(session)
       }
     )
   }
