@@ -171,7 +171,7 @@ export const recordKinds = {
     struct({
       isApplied: bool(),
       latest: uint(),
-      refused: list(struct({ msgid: uint(), code: text(64) }), hardLimits.listItems)
+      refused: list(record({ msgid: uint(), code: text(64) }), hardLimits.listItems)
     }),
     { clients: false, gateways: false, users: false, waits: true }
   )

@@ -370,7 +370,8 @@ const nameFields = ['uid', 'uids', 'from', 'to', 'owner', 'members', 'group', 'r
 const restrictions = /^(Remove|Mute|Unmute)GroupMembers|^DeclineGroupRequests/
 
 /** Other tests cover these. */
-const withoutNames = /TeamLink|^Import|^(GetKey|SetAccountRole|List(Users|Groups|Accounts|Bots))$/
+const withoutNames =
+  /TeamLink|^Import|^(GetKey|SendSms|SetAccountRole|List(Users|Groups|Accounts|Bots))$/
 
 /** A request within the tenant, except for the field `foreign`. */
 function requestOf({ fields }: DescMessage, foreign?: string): object {

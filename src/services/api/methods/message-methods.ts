@@ -262,7 +262,10 @@ export const messageMethods = {
     }
   },
   searchMessages: {
-    names: request => (hasPlace(request) ? namesAt(request.uid, request) : [request.uid]),
+    names: request =>
+      (hasPlace(request) ? namesAt(request.uid, request) : [request.uid]).concat(
+        request.from || []
+      ),
     async run(request, call) {
       const { uid, words = '', limit = 20, pageToken, from, hasFiles, sinceMs, beforeMs } = request
       const range = {
