@@ -50,8 +50,20 @@ const layers = {
     'services/entry',
     'services/records'
   ],
+  'services/calls': [
+    'base',
+    'protocol/table',
+    'protocol',
+    'net',
+    'config',
+    'services/records',
+    'services/entry',
+    'services/team',
+    'services/bots'
+  ],
   'services/sms': ['base', 'protocol', 'net', 'config', 'services/records'],
   'services/api': [
+    'services/calls',
     'services/sms',
     'services/team',
     'services/records',
@@ -136,6 +148,7 @@ const layers = {
     'services/pki',
     'services/accounts',
     'services/team',
+    'services/calls',
     'services/sms',
     'services/api',
     'services/audit',
@@ -236,7 +249,8 @@ const layers = {
   ],
   'sdk/client': ['base', 'protocol', 'roles/route', 'net'],
   'sdk/backend': ['base', 'protocol/table', 'protocol', 'roles/route', 'net', 'sdk/client'],
-  'web/chat': ['sdk/client'],
+  'sdk/calls': ['protocol', 'sdk/client'],
+  'web/chat': ['sdk/client', 'sdk/calls'],
   'web/console': ['console/api', 'web/chat'],
   'verify/check': ['base'],
   'verify/traffic': [
@@ -308,6 +322,7 @@ const homes = {
   htmlparser2: ['services/personal'],
   'web-push': ['services/push'],
   zod: [
+    'services/calls',
     'services/personal',
     'services/team',
     'services/bots',

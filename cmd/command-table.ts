@@ -228,6 +228,11 @@ export const commandTable: readonly CommandEntry[] = [
     load: async () => (await import('./commands/users/group.ts')).configureGroup
   },
   {
+    name: 'call',
+    summary: 'list or end calls, or publish a live stream',
+    load: async () => (await import('./commands/calls/call.ts')).configureCall
+  },
+  {
     name: 'room',
     summary: 'listen or send to a room, show it or change its settings',
     load: async () => (await import('./commands/users/room.ts')).configureRoom

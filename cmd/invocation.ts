@@ -43,6 +43,7 @@ export const commandNames = [
   'thread',
   'conversation',
   'group',
+  'call',
   'room',
   'key',
   'bot',

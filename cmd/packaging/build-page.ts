@@ -82,7 +82,7 @@ export function viteOptions(source: string, alias: Record<string, string>): Inli
     configFile: false,
     root: source,
     logLevel: 'warn',
-    resolve: { alias },
+    resolve: { alias: { ...alias, 'ringset/calls': join(root, 'src/sdk/calls/calls.ts') } },
     oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } }
   }
 }

@@ -15,6 +15,7 @@ const entries = {
   backend: 'src/sdk/backend/backend',
   client: 'src/sdk/client/node/node',
   browser: 'src/sdk/client/browser/browser',
+  calls: 'src/sdk/calls/calls',
   native: 'src/sdk/client/react-native/react-native'
 }
 
@@ -38,14 +39,14 @@ function declarations(path: string, found = new Set<string>()): Set<string> {
 
 async function bundle(folder: string): Promise<void> {
   const common = { absWorkingDir: dist, bundle: true, format: 'esm', outdir: folder } as const
-  const [backend, client, browser] = Object.values(entries).map(path => `./${path}.js`)
+  const [backend, client, browser, calls] = Object.values(entries).map(path => `./${path}.js`)
   // Both parts share the class of their errors.
   const node = { backend: backend!, client: client! }
   // The library for WebSocket loads the modules of Node with `require`.
   const js =
     "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);"
   await build({ ...common, entryPoints: node, platform: 'node', splitting: true, banner: { js } })
-  await build({ ...common, entryPoints: { browser: browser! }, platform: 'browser' })
+  await build({ ...common, entryPoints: { browser: browser!, calls: calls! }, platform: 'browser' })
 }
 
 /** The documentation of the SDK, without links to pages that the package does not contain. */
@@ -74,6 +75,7 @@ function write(folder: string): void {
         browser: './browser.js',
         default: './client.js'
       },
+      './calls': { types: `./types/${entries.calls}.d.ts`, default: './calls.js' },
       './react-native': { types: `./types/${entries.native}.d.ts`, default: './react-native.cjs' }
     }
   }
@@ -88,7 +90,7 @@ function write(folder: string): void {
     cpSync(join(root, 'node_modules', name, 'LICENSE'), join(folder, `LICENSE-${basename(name)}`))
   }
   writeFileSync(join(folder, 'README.md'), readme())
-  const needed = [entries.backend, entries.client, entries.native].flatMap(entry => [
+  const needed = [entries.backend, entries.client, entries.calls, entries.native].flatMap(entry => [
     ...declarations(join(dist, `${entry}.d.ts`))
   ])
   for (const path of needed) {

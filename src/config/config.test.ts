@@ -316,6 +316,7 @@ describe('each cross-field rule', () => {
     'mail-complete': c => Object.assign(c, { mail: { url: 'smtp://localhost' } }),
     'apns-complete': c => Object.assign(c, { push: { apns: { keyId: 'K' } } }),
     'sms-complete': c => Object.assign(c, { sms: { url: 'http://localhost' } }),
+    'calls-complete': c => Object.assign(c, { calls: { turn: { urls: ['turn:localhost'] } } }),
     'demo-without-proxy': c =>
       Object.assign(c.entry!, { signIn: 'demo', trustedProxies: ['10.0.0.0/8'] }),
     'jwt-has-one-key': c => Object.assign(c.entry!, { signIn: 'jwt' }),

@@ -21,9 +21,17 @@ const disabledFeatures = [
 ]
 
 /** Only for `test/integration/`: `npm test` must not need a browser. */
-export async function launchBrowser(...args: string[]): Promise<Browser> {
+export function launchBrowser(...args: string[]): Promise<Browser> {
+  return launchProgram(programPath('Chromium'), args)
+}
+
+/** @param executablePath Chromium, or a script that starts it. */
+export async function launchProgram(
+  executablePath: string,
+  args: readonly string[]
+): Promise<Browser> {
   return await chromium.launch({
-    executablePath: programPath('Chromium'),
+    executablePath,
     args: [
       '--disable-quic',
       '--disable-background-networking',

@@ -48,6 +48,10 @@ const programs = {
     variable: 'RINGSET_SMSBOX',
     aptPackage: 'kannel'
   },
+  Janus: { executables: ['janus'], variable: 'RINGSET_JANUS', aptPackage: 'janus' },
+  coturn: { executables: ['turnserver'], variable: 'RINGSET_COTURN', aptPackage: 'coturn' },
+  sipp: { executables: ['sipp'], variable: 'RINGSET_SIPP', aptPackage: 'sip-tester' },
+  ffmpeg: { executables: ['ffmpeg'], variable: 'RINGSET_FFMPEG', aptPackage: 'ffmpeg' },
   zsh: {
     executables: ['zsh'],
     variable: 'RINGSET_ZSH',

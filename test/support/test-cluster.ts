@@ -112,8 +112,11 @@ export class TestCluster {
   }
 
   /** Like `start`, with `threeNodes`. */
-  static async startOnThree(): Promise<TestCluster> {
-    return await TestCluster.start({ nodes: threeNodes(await withEntryPoint(['s1', 's2'])) })
+  static async startOnThree(settings: Partial<ClusterConfigInput> = {}): Promise<TestCluster> {
+    return await TestCluster.start({
+      ...settings,
+      nodes: threeNodes(await withEntryPoint(['s1', 's2']))
+    })
   }
 
   /** Starts a cluster from a folder that has data. `close` removes the folder. */

@@ -1,4 +1,5 @@
 import { accountErrors } from './account-errors.ts'
+import { callErrors } from './call-errors.ts'
 import { conversationErrors } from './conversation-errors.ts'
 import { directoryErrors } from './directory-errors.ts'
 import { fileErrors } from './file-errors.ts'
@@ -18,6 +19,7 @@ export const errorCodes = {
   ...fileErrors,
   ...directoryErrors,
   ...pushErrors,
+  ...callErrors,
   ...serverErrors
 } as const
 

@@ -31,6 +31,20 @@ export const entryRules: Readonly<Record<string, Rule>> = {
     if ((url && urlFile) || allowedPrefixes.length === 0)
       report(['sms'], 'must have allowedPrefixes, and either url or urlFile')
   },
+  'calls-complete': ({ calls: { turn, mediaServers, phone } }, report) => {
+    if (turn.urls.length > 0 && !turn.secretFile) report(['calls', 'turn'], 'must have secretFile')
+    for (const [i, { id, url, secretFile }] of mediaServers.entries()) {
+      const isFirst = mediaServers.findIndex(other => other.id === id) === i
+      if (!url || !secretFile || !isFirst)
+        report(['calls', 'mediaServers', i], 'must have url, secretFile and an id of its own')
+    }
+    if (
+      phone.trunk &&
+      !(phone.user && phone.allowedPrefixes.length > 0 && mediaServers.length > 0)
+    ) {
+      report(['calls', 'phone'], 'needs user, allowedPrefixes and `calls.mediaServers`')
+    }
+  },
   'demo-without-proxy': ({ entry }, report) => {
     if (entry.signIn !== 'demo' || entry.trustedProxies.length === 0) return
     const text = 'let others reach the entry points, where anyone could sign in as any user'

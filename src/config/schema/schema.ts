@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { api } from './api-schema.ts'
 import { backup } from './backup-schema.ts'
+import { calls } from './calls-schema.ts'
 import { webConsole } from './console-schema.ts'
 import { directory } from './directory-schema.ts'
 import { entry } from './entry-schema.ts'
@@ -41,6 +42,7 @@ export const configSchema = z.strictObject({
   hook: hook.prefault({}),
   events: events.prefault({}),
   push: push.prefault({}),
+  calls: calls.prefault({}),
   outbound: outbound.prefault({}),
   linkPreviews: linkPreviews.prefault({}),
   files: files.prefault({}),

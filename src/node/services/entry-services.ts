@@ -3,6 +3,7 @@ import { hasLevel } from '../../protocol/table/feature-level.ts'
 import { accountService } from '../../services/accounts/account-service.ts'
 import { botService } from '../../services/bots/bot-service.ts'
 import type { Moderation } from '../../services/bots/incoming-webhooks.ts'
+import { callService } from '../../services/calls/call-service.ts'
 import type { Directory } from '../../services/directory/directory.ts'
 import { directoryService } from '../../services/directory/directory-service.ts'
 import type { ExamineField } from '../../services/entry/service/examine-field.ts'
@@ -57,6 +58,9 @@ export function entryServices(
   services.push(personalService(new LinkPreviews(config), clock.wallMs))
   services.push(fileService(openFiles(parts, routes), examine))
   services.push(botService(botPorts(parts, routes, directory), moderation))
+  services.push(
+    callService({ ...botPorts(parts, routes, directory), log, metrics: parts.metrics }, moderation)
+  )
   services.push(pushService(parts, routes, uid => directory.displayName(uid)))
   services.push(({ records }) => records.onLayout(indexBackfill(records, directory.reindex)))
   return services

@@ -1,6 +1,7 @@
 import { Dispatcher } from '../../services/api/dispatcher.ts'
 import type { ApiFiles, ApiPorts } from '../../services/api/method.ts'
 import type { AuditLog } from '../../services/audit/audit-log.ts'
+import { CallStore } from '../../services/calls/call-store.ts'
 import type { Directory } from '../../services/directory/directory.ts'
 import { SmsGateway } from '../../services/sms/sms-gateway.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
@@ -17,6 +18,7 @@ export function openDispatcher(
   let files: Promise<ApiFiles> | undefined
   const ports: ApiPorts = {
     ...botPorts(parts, routes, directory),
+    calls: new CallStore({ ...botPorts(parts, routes, directory), log, metrics }),
     sms: new SmsGateway(parts.config, routes.records, parts.clock.wallMs),
     tokenKeys: secrets.tokenKeys,
     files: () => {

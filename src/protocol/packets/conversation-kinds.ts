@@ -161,11 +161,12 @@ export const conversationKinds = {
    * Checks whether `by` may add `uids`, which belong to one set, to a group. The response lists the
    * users whose settings forbid it (`refused`), who have no conversation with `by` (`newPeers`),
    * and who have no profile (`unknown`). The last two are empty if their checks are disabled.
+   * With `isCall`, from level 3 on, it checks instead whether `by` may ring them.
    */
   ...request(
     'MAY_ADD',
     172,
-    struct({ by: uid, uids: users }),
+    struct({ by: uid, uids: users, isCall: added(optional(bool()), undefined) }),
     struct({ refused: users, newPeers: addedUsers, unknown: addedUsers }),
     fromLogics
   ),

@@ -3,6 +3,7 @@ import {
   blob,
   bool,
   list,
+  oneOf,
   optional,
   record,
   struct,
@@ -47,7 +48,9 @@ export const notification = record(
     isWithdrawn: bool(),
     content: optional(record({ type: u8(), body: blob(notificationLimits.payloadBytes) })),
     /** The root, if only its thread shows the message. */
-    thread: added(optional(uint()), undefined)
+    thread: added(optional(uint()), undefined),
+    /** Of an invitation to a call. */
+    call: added(optional(oneOf(['ringing', 'over'] as const, 'over')), undefined)
   },
   'notification'
 )

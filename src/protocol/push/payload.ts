@@ -17,6 +17,8 @@ export interface PushPayload {
   readonly fromName?: string | undefined
   /** The root, if only its thread shows the message. `unread` then includes that thread. */
   readonly thread?: number | undefined
+  /** Of an invitation to a call. `over` comes with `withdrawn`: it was answered or declined. */
+  readonly call?: 'ringing' | 'over' | undefined
   readonly mentioned?: boolean | undefined
   /** Of a text or a URL. It ends with … if it was cut. */
   readonly text?: string | undefined

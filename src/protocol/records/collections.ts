@@ -1,5 +1,6 @@
 import { accountRecords } from './account-records.ts'
 import { botRecords } from './bot-records.ts'
+import { callRecords } from './call-records.ts'
 import { type Declaration, encodeValue, recordFields } from './declaration.ts'
 import { mqttRecords, pushRecords } from './device-records.ts'
 import { directoryRecords } from './directory-records.ts'
@@ -18,6 +19,7 @@ export const collections = [
   botRecords,
   importRecords,
   fileRecords,
+  callRecords,
   pushRecords,
   personalRecords,
   mqttRecords,

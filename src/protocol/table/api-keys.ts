@@ -30,6 +30,8 @@ export const apiScopes = {
   'accounts:roles': 'give roles, and so control the cluster; not part of `all`',
   import: 'import people, groups and messages of any sender and time',
   bots: 'create, change and delete bots, and so act as any bot',
+  'calls:read': 'list running calls and their members',
+  'calls:write': 'end calls',
   'sms:send': 'send text messages to phones, which cost money; not part of `all`',
   'groups:read': 'see groups and their members',
   'groups:write': 'create, change and dissolve groups',

@@ -1,6 +1,7 @@
 /** The part of `ringset/client` that is the same in Node and browsers. */
 export { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.ts'
 export { RingsetError } from '../../base/errors.ts'
+export { streamAnnouncement } from '../../protocol/calls/call-types.ts'
 export type { PushPayload } from '../../protocol/push/payload.ts'
 export * from '../../protocol/push/quiet-hours.ts'
 export type * from '../../protocol/records/profile.ts'

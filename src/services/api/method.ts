@@ -6,6 +6,7 @@ import { groupSession, namesOfSession, p2pSession } from '../../protocol/session
 import { BackendCalls } from '../../sdk/backend/logic-client.ts'
 import type { BackendLink } from '../../sdk/backend/node-links.ts'
 import type { BotPorts } from '../bots/bots.ts'
+import type { CallStore } from '../calls/call-store.ts'
 import type { SmsGateway } from '../sms/sms-gateway.ts'
 import type { Caller } from './callers.ts'
 
@@ -28,6 +29,7 @@ export interface ApiPorts extends BotPorts {
   /** The accepted cluster secrets. The first one signs. */
   readonly tokenKeys: Current<readonly Buffer[]>
   files(): Promise<ApiFiles>
+  readonly calls: CallStore
   readonly sms: SmsGateway
 }
 

@@ -4,6 +4,7 @@ import {
   matchesType,
   type SinkConfig
 } from '../../config/schema/events-schema.ts'
+import { callStepOf } from '../../protocol/calls/call-messages.ts'
 import { decodeBody, readableText } from '../../protocol/content/content.ts'
 import { withBase64 } from '../../protocol/content/content-json.ts'
 import { messageTypes } from '../../protocol/content/message-check.ts'
@@ -155,6 +156,12 @@ function describe(message: Message): readonly [EventType, object] | undefined {
   if (kind === messageKinds.recall) return ['message.recalled', { ...sender, target }]
   // A receiver may notify the other member, who has blocked the sender.
   if (withheld) return ['message.withheld', sender]
+  const step = callStepOf(message)
+  if (step)
+    return [
+      `call.${step === 'missed' ? 'ended' : step}`,
+      { from, call: decodeBody(message).content.fields }
+    ]
   switch (kind) {
     case messageKinds.content:
       if (isRecalled(message)) return ['message.created', { ...sender, recalled: true }]
@@ -243,7 +250,7 @@ export function encodeEvent(event: PublicEvent, limitBytes: number): string {
 
 /** The types that `message.expired` may stand for. */
 const typesOfMessages = eventTypes.filter(type =>
-  /^(message|reaction|group|conversation)\.(?!read$)/.test(type)
+  /^(message|call|reaction|group|conversation)\.(?!read$)/.test(type)
 )
 
 /**

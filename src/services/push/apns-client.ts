@@ -11,7 +11,7 @@ import type { HttpAnswer } from '../../net/http-client.ts'
 import { proxyFor, TunnelAgent } from '../../net/http-proxy.ts'
 import type { PushPayload } from '../../protocol/push/payload.ts'
 import type { Subscription } from '../../protocol/records/device-records.ts'
-import { collapseKeyOf, fittedAlert } from './payload.ts'
+import { collapseKeyOf, fittedAlert, lifetimeMsOf } from './payload.ts'
 import {
   BearerToken,
   type Delivery,
@@ -36,7 +36,8 @@ export class ApnsClient implements PushClient {
   }
 
   async send({ address }: Subscription, payload: PushPayload): Promise<Delivery> {
-    const { apns, ttlMs } = this.#config
+    const { apns } = this.#config
+    const ttlMs = lifetimeMsOf(payload, this.#config.ttlMs, this.#clock.wallMs())
     const wallMs = this.#clock.wallMs()
     const key = collapseKeyOf(payload)
     const manner =

@@ -7,7 +7,7 @@ import { readKeyFile } from '../../config/secrets.ts'
 import { type HttpAnswer, HttpClient } from '../../net/http-client.ts'
 import type { PushPayload } from '../../protocol/push/payload.ts'
 import type { Subscription } from '../../protocol/records/device-records.ts'
-import { collapseKeyOf, fittedAlert } from './payload.ts'
+import { collapseKeyOf, fittedAlert, lifetimeMsOf } from './payload.ts'
 import {
   BearerToken,
   type Delivery,
@@ -41,13 +41,14 @@ export class FcmClient implements PushClient {
   }
 
   async send({ address }: Subscription, payload: PushPayload): Promise<Delivery> {
-    const { fcm, ttlMs } = this.#config
+    const { fcm } = this.#config
+    const ttlMs = lifetimeMsOf(payload, this.#config.ttlMs, this.#clock.wallMs())
     const tag = collapseKeyOf(payload)
     const message = fittedAlert(payload, (notification, facts) => ({
       notification,
       data: { ringset: JSON.stringify(facts) },
       android: {
-        priority: payload.type === 'withdrawn' ? 'normal' : 'high',
+        priority: payload.type === 'withdrawn' && !payload.call ? 'normal' : 'high',
         ttl: `${Math.floor(ttlMs / 1_000)}s`,
         notification: { tag }
       },

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { callLimits } from '../../protocol/calls/call-types.ts'
 import { decodeBody } from '../../protocol/content/content.ts'
 import { messageTypes } from '../../protocol/content/message-check.ts'
 import { type Notification, notificationLimits } from '../../protocol/push/notification-kinds.ts'
@@ -20,7 +21,15 @@ export function payloadOf(
   fromName?: string
 ): PushPayload {
   const { uid, session, msgid, atMs, from, title, unread, isMention, content } = notification
-  const place = { uid, session, msgid, atMs, unread, title: title || undefined }
+  const place = {
+    uid,
+    session,
+    msgid,
+    atMs,
+    unread,
+    call: notification.call,
+    title: title || undefined
+  }
   if (notification.isWithdrawn) return { type: 'withdrawn', ...place }
   const sender = { from, fromName: fromName === from ? undefined : fromName }
   const bare = {
@@ -44,7 +53,16 @@ export function collapseKeyOf({ uid, session }: PushPayload): string {
   return createHash('sha256').update(`${uid} ${session}`).digest('base64url').slice(0, 22)
 }
 
+/** How long a push service may keep a notification. A call must not ring after its time. */
+export function lifetimeMsOf({ call, atMs }: PushPayload, ttlMs: number, wallMs: number): number {
+  return call === 'ringing'
+    ? Math.max(Math.min(ttlMs, atMs + callLimits.ringMs - wallMs), 0)
+    : ttlMs
+}
+
 const defaultTexts = {
+  ringing: 'Incoming call',
+  over: 'Call handled on another device',
   message: 'New message',
   withdrawn: 'Message deleted',
   test: 'Test notification'
@@ -62,7 +80,12 @@ export function fittedAlert<T>(
     bodyType === messageTypes.structured
       ? decodeBody({ type: bodyType, body: Buffer.from(body!, 'base64') }).content
       : undefined
-  const shown = text || content?.text || content?.files?.[0]?.name || defaultTexts[facts.type]
+  const shown =
+    (facts.call && defaultTexts[facts.call]) ||
+    text ||
+    content?.text ||
+    content?.files?.[0]?.name ||
+    defaultTexts[facts.type]
   const group = title ?? (isGroup(facts.session) ? parseSession(facts.session).routingKey : '')
   const heading = cutText([fromName ?? facts.from, group].filter(Boolean).join(' · '), headingBytes)
   const roomBytes =

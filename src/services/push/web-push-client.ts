@@ -7,6 +7,7 @@ import type { PushPayload } from '../../protocol/push/payload.ts'
 import type { KeyPair, Subscription } from '../../protocol/records/device-records.ts'
 import { RecentAnswers } from '../entry/service/recent-answers.ts'
 import type { Records } from '../records/records.ts'
+import { lifetimeMsOf } from './payload.ts'
 import { type Delivery, deliveryOf, type PushClient, requestLimits } from './push-client.ts'
 import { VapidKeys } from './vapid-keys.ts'
 
@@ -57,8 +58,10 @@ export class WebPushClient implements PushClient {
     const headers = {
       authorization,
       topic,
-      ttl: Math.floor(config.push.ttlMs / 1_000),
-      urgency: payload.type === 'withdrawn' ? 'normal' : 'high',
+      ttl: Math.floor(
+        lifetimeMsOf(payload, config.push.ttlMs, this.#options.clock.wallMs()) / 1_000
+      ),
+      urgency: payload.type === 'withdrawn' && !payload.call ? 'normal' : 'high',
       'content-type': 'application/octet-stream',
       'content-encoding': 'aes128gcm'
     }

@@ -1,6 +1,7 @@
 import type { Methods } from '../method.ts'
 import { accountMethods } from './account-methods.ts'
 import { botMethods } from './bot-methods.ts'
+import { callMethods } from './call-methods.ts'
 import { groupMethods } from './group-methods.ts'
 import { importMethods } from './import-methods.ts'
 import { messageMethods } from './message-methods.ts'
@@ -16,6 +17,7 @@ export const methods: Methods = {
   ...botMethods,
   ...importMethods,
   ...groupMethods,
+  ...callMethods,
   ...smsMethods,
   ...profileMethods,
   ...roomMethods

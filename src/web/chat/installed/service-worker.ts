@@ -60,6 +60,7 @@ async function showPush(payload: PushPayload): Promise<void> {
     unread,
     content: message.content,
     thread: message.thread,
+    call: message.call,
     sender: message.fromName ?? message.from ?? '',
     group: place?.kind === 'group' ? (message.title ?? place.name) : undefined,
     isMention: message.mentioned === true

@@ -21,6 +21,7 @@ export interface News extends NotificationTarget {
   readonly group: string | undefined
   readonly unread: number
   readonly isMention: boolean
+  readonly call?: 'ringing' | 'over' | undefined
   /** Undefined if it must not be shown. */
   readonly content: Content | undefined
 }
@@ -41,6 +42,7 @@ export async function showNews(registration: ServiceWorkerRegistration, news: Ne
     timestamp: news.atMs,
     renotify: isNew,
     silent: !isNew,
+    requireInteraction: news.call === 'ringing',
     icon: `${pageUrl}icon-192.png`,
     badge: `${pageUrl}icon-badge.png`,
     data: { uid, session, msgid, thread: news.thread } satisfies NotificationTarget
@@ -49,7 +51,8 @@ export async function showNews(registration: ServiceWorkerRegistration, news: Ne
   await registration.showNotification(title, options)
 }
 
-function bodyOf({ type, content, isMention }: News): string {
+function bodyOf({ type, content, isMention, call }: News): string {
+  if (call) return t.calls[call]
   if (type !== 'message') return t.notifications[type]
   const text = plainText(content?.text ?? '') || content?.files?.map(({ name }) => name).join(', ')
   return text || (isMention ? t.notifications.mention : t.notifications.message)

@@ -5,6 +5,21 @@ const list = new Intl.ListFormat('zh-Hans', { style: 'narrow' })
 const number = new Intl.NumberFormat('zh-Hans').format
 
 export const chinese: Texts = {
+  calls: {
+    voice: '语音通话',
+    video: '视频通话',
+    join: '加入',
+    watch: '观看',
+    goLive: '开始直播',
+    ringing: '来电',
+    over: '来电已在其他设备上处理',
+    answered: '已接听',
+    ended: '通话已结束',
+    missed: '未接来电',
+    declined: '已拒绝通话',
+    busy: '占线',
+    failed: '通话无法接通'
+  },
   common: {
     bot: '机器人',
     cancel: '取消',

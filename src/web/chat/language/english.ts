@@ -15,6 +15,21 @@ function count(value: number, noun: string, plural = `${noun}s`): string {
 export type Texts = typeof english
 
 export const english = {
+  calls: {
+    voice: 'Voice call',
+    video: 'Video call',
+    join: 'Join',
+    watch: 'Watch',
+    goLive: 'Go live',
+    ringing: 'Incoming call',
+    over: 'Call handled on another device',
+    answered: 'Call answered',
+    ended: 'Call ended',
+    missed: 'Missed call',
+    declined: 'Call declined',
+    busy: 'Busy',
+    failed: 'The call could not connect'
+  },
   common: {
     bot: 'Bot',
     cancel: 'Cancel',

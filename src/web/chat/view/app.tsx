@@ -6,6 +6,7 @@ import type { Chat } from '../model/chat.ts'
 import type { Destination } from '../model/destination.ts'
 import { Announcer } from './announcer.tsx'
 import { Banner } from './banner.tsx'
+import { CallLayer } from './calls/call-buttons.tsx'
 import { Conversation } from './conversation/conversation.tsx'
 import { Ended } from './ended.tsx'
 import { Rings } from './icons.tsx'
@@ -92,6 +93,7 @@ function Messenger({ account, chat }: MessengerProps) {
       {open?.kind === 'conversation' && <View key={open} chat={chat} open={open} />}
       {open?.kind === 'room' && <RoomView key={open} chat={chat} open={open} />}
       {!open && <NothingOpen />}
+      <CallLayer chat={chat} />
       <Overlays notices={chat.notices} />
       <Announcer chat={chat} />
     </div>

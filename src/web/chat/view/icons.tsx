@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 
-function Icon({ children }: { readonly children: ComponentChildren }) {
+export function Icon({ children }: { readonly children: ComponentChildren }) {
   return (
     <svg class="icon" viewBox="0 0 20 20" aria-hidden="true">
       {children}
@@ -11,6 +11,19 @@ function Icon({ children }: { readonly children: ComponentChildren }) {
 export const BackIcon = () => (
   <Icon>
     <path d="M12 4.5 6.5 10l5.5 5.5" />
+  </Icon>
+)
+
+export const PhoneIcon = () => (
+  <Icon>
+    <path d="M4 3.5h3L8.5 7 7 9q1.5 2.5 4 4l2-1.5 3.5 1.5v3Q15 17 13 16.5 5 15 3.5 7 3 5 4 3.5" />
+  </Icon>
+)
+
+export const CameraIcon = () => (
+  <Icon>
+    <rect x="2.5" y="5" width="10.5" height="10" rx="2" />
+    <path d="m13 9 4.5-2.5v7L13 11" />
   </Icon>
 )
 

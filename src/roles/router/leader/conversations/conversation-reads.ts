@@ -63,14 +63,14 @@ function viewOfMember(parts: RouterParts, uid: string, session: string): Message
 export function findAddRefusals(
   parts: RouterParts,
   limits: RouterLimits,
-  { by, uids }: PayloadOf<'MAY_ADD'>
+  { by, uids, isCall = false }: PayloadOf<'MAY_ADD'>
 ): PayloadOf<'MAY_ADD_OK'> {
   const users = [...new Set(uids)]
   const isNewPeer = (uid: string): boolean => sessionRowOf(parts, p2pSession(by, uid)).latest === 0
   // Profiles exist from level 2 on.
   const needsProfiles = limits.refusesUnknownUsers && hasLevel(parts.env.table().table, 2)
   return {
-    refused: users.filter(uid => !mayAdd(parts, by, uid)),
+    refused: users.filter(uid => !mayAdd(parts, by, uid, isCall)),
     newPeers: limits.newConversationsPerHour > 0 ? users.filter(isNewPeer) : [],
     unknown: needsProfiles ? users.filter(uid => !isKnown(parts, uid)) : []
   }
@@ -82,12 +82,12 @@ function isKnown({ env, machine, rows }: RouterParts, uid: string): boolean {
   return machine.records.get(rows, owner, profileKey) !== undefined
 }
 
-function mayAdd(parts: RouterParts, by: string, uid: string): boolean {
+function mayAdd(parts: RouterParts, by: string, uid: string, isCall: boolean): boolean {
   const { machine, rows } = parts
   const user = userOf(parts, uid)
-  const { groupAdds, blocked } = machine.settings.privacy(rows, user)
-  if (groupAdds === 'none' || blocked.includes(by)) return false
-  if (groupAdds === 'everyone') return true
+  const { groupAdds, firstMessage, blocked } = machine.settings.privacy(rows, user)
+  if ((!isCall && groupAdds === 'none') || blocked.includes(by)) return false
+  if (isCall ? firstMessage === 'allow' : groupAdds === 'everyone') return true
   const session = p2pSession(by, uid)
   const { sent } = sessionRowOf(parts, session).state.members[positionOf(session, uid)]!
   return sent > 0 || machine.settings.of(rows, user, session)?.accepted === true

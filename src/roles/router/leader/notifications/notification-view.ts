@@ -1,3 +1,5 @@
+import { callStepOf } from '../../../../protocol/calls/call-messages.ts'
+import { callLimits } from '../../../../protocol/calls/call-types.ts'
 import { messageTypes } from '../../../../protocol/content/message-check.ts'
 import { isRecalled } from '../../../../protocol/content/stored-message.ts'
 import type { Message, ReadState } from '../../../../protocol/packets/layouts.ts'
@@ -8,6 +10,7 @@ import {
   notificationLimits
 } from '../../../../protocol/push/notification-kinds.ts'
 import type { Subscription } from '../../../../protocol/records/device-records.ts'
+import { isGroup } from '../../../../protocol/session.ts'
 import type { Participant } from '../../state/participants/participant.ts'
 import { rulesOf } from '../../state/participants/session-rules.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
@@ -88,12 +91,13 @@ export class NotificationView {
     return reply
   }
 
-  /** Whether an unread message was recalled, or has disappeared. */
+  /** Whether an unread message was recalled or has disappeared, or a call rings no more. */
   isWithdrawn(msgid: number): boolean {
     const { machine, rows } = this.#parts
     // Messages that have expired count as read.
     if (msgid < this.#row.first) return msgid < machine.retention.base(rows, this.#row).readableFrom
     const message = readMessage(rows, this.#row, msgid)
+    if (this.#ringingOf(message) === 'over') return true
     return message !== undefined && isRecalled(message) && this.#isUnread(message)
   }
 
@@ -127,8 +131,22 @@ export class NotificationView {
         ? mentions + (thread?.mentions().length ?? 0)
         : unread + (thread?.unread() ?? 0),
       thread: thread?.root,
+      call: this.#ringingOf(readMessage(rows, this.#row, msgid)),
       content: shown && mayShowText && subscription.showsText ? contentOf(shown) : undefined
     }
+  }
+
+  /** Undefined unless the message is an invitation to a call of two. */
+  #ringingOf(message: Message | undefined): Notification['call'] {
+    if (!message || callStepOf(message) !== 'started' || isGroup(this.#row.session))
+      return undefined
+    if (this.#parts.env.wallMs() - message.atMs > callLimits.ringMs) return 'over'
+    const last = Math.min(this.latest, message.msgid + examinedMessagesMax)
+    for (let msgid = message.msgid + 1; msgid <= last; msgid++) {
+      const later = readMessage(this.#parts.rows, this.#row, msgid)
+      if (later && callStepOf(later)) return 'over'
+    }
+    return 'ringing'
   }
 
   #threadOf(message: Message): ThreadProgress | undefined {
@@ -147,6 +165,9 @@ export class NotificationView {
     const message = readMessage(this.#parts.rows, this.#row, msgid)
     if (message === undefined || !isContent(message) || isRecalled(message)) return undefined
     if (!this.#isUnread(message)) return undefined
+    const step = callStepOf(message)
+    if (step === 'answered' || step === 'ended' || this.#ringingOf(message) === 'over')
+      return undefined
     const { from, header } = message
     const isUnwanted = from === '' || from === this.#uid || header?.withheld || header?.importedAtMs
     return isUnwanted || blocks(this.#parts, this.#uid, from) ? undefined : message

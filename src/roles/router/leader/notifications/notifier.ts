@@ -1,5 +1,6 @@
 import { RingsetError } from '../../../../base/errors.ts'
 import { TimerWheel, type WheelEntry } from '../../../../base/timer-wheel.ts'
+import { callStepOf } from '../../../../protocol/calls/call-messages.ts'
 import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
@@ -119,7 +120,16 @@ export class Notifier {
       kind === messageKinds.disappearance
     if (kind !== messageKinds.content && !withdraws) return
     const from = withdraws ? noMessage : msgid
-    const { from: sender, header } = decodeMessage(message)
+    const decoded = decodeMessage(message)
+    const { from: sender, header } = decoded
+    if (!isOfGroup && callStepOf(decoded) !== undefined) {
+      // A call begins and stops to ring without the delay and the pause.
+      for (const uid of uids) {
+        const watch = this.#watch(uid, session, uid === sender ? noMessage : msgid, 0)
+        if (watch !== undefined) this.#schedule(watch, this.#ports.parts.env.nowMs())
+      }
+      return
+    }
     if (isOfGroup) {
       this.groups.add(row, from, options)
       // A mention does not wait for the next round of a large group.

@@ -5,8 +5,10 @@ import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import type { OpenConversation } from '../../model/open-conversation.ts'
 import { nameOf, profileOf } from '../../model/people/names.ts'
+import { callStepOf } from '../../text/call-text.ts'
 import { limitTexts, namesText } from '../../text/event-text.ts'
 import { Avatar, Name } from '../avatar.tsx'
+import { CallButtons } from '../calls/call-buttons.tsx'
 import { IconButton } from '../icon-button.tsx'
 import { BackIcon, ClockIcon, MoreIcon, PeopleIcon } from '../icons.tsx'
 import { lazy, lazyDialog } from '../lazy.tsx'
@@ -69,6 +71,9 @@ function ConversationHeader({ chat, open }: ConversationProps) {
   const typingText = peer ? t.conversation.typing : `${typists}…`
   const facts = peer ? [online && t.conversation.online, profileOf(peer)?.status] : [members]
   const status = isTyping ? typingText : facts.filter(Boolean).join(' · ')
+  const lastCall = open.snapshot.value.items.findLast(
+    item => item.kind === 'message' && callStepOf(item)
+  )
   const isListed = chat.conversations.of(session) !== undefined
   return (
     <Header
@@ -82,6 +87,7 @@ function ConversationHeader({ chat, open }: ConversationProps) {
       <p class="for-screen-readers" aria-live="polite">
         {isTyping && chat.contacts.announcedTyping.has(session) && typists}
       </p>
+      {open.isActive.value && <CallButtons chat={chat} place={session} news={lastCall?.key} />}
       {group && open.isActive.value && (
         <IconButton
           icon={PeopleIcon}

@@ -6,6 +6,7 @@ import type { Chat } from '../../model/chat.ts'
 import type { OpenConversation } from '../../model/open-conversation.ts'
 import { labelOf } from '../../model/people/names.ts'
 import { type MessageRow, type Row, rowsOf } from '../../model/rows.ts'
+import { callText } from '../../text/call-text.ts'
 import { eventText, retentionText } from '../../text/event-text.ts'
 import { Avatar } from '../avatar.tsx'
 import { OpenStreams } from '../bots/open-streams.tsx'
@@ -117,7 +118,7 @@ function Separator({ row, uid }: { readonly row: Exclude<Row, MessageRow>; reado
       <li class="separator system" data-msgid={msgid} title={timeText(atMs)}>
         <span class="for-screen-readers">{t.common.notice}: </span>
         <p class="system-text" dir="auto">
-          {recalled ? t.message.noticeRecalled : text}
+          {recalled ? t.message.noticeRecalled : (callText(row.item) ?? text)}
         </p>
       </li>
     )

@@ -1,9 +1,11 @@
+import { streamAnnouncement } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { explanation } from '../../model/explanation.ts'
 import type { OpenRoom } from '../../model/open-room.ts'
 import { rowsOf } from '../../model/rows.ts'
 import { Avatar } from '../avatar.tsx'
+import { CallButtons } from '../calls/call-buttons.tsx'
 import { copyText } from '../clipboard.ts'
 import { IconButton } from '../icon-button.tsx'
 import { CopyIcon, SignOutIcon } from '../icons.tsx'
@@ -20,6 +22,11 @@ const limitBytes = 4_096
 export function RoomView({ chat, open }: { readonly chat: Chat; readonly open: OpenRoom }) {
   const { name } = open.room
   const { state, error, readOnly } = open.snapshot.value
+  const announcement = open.items.value.findLast(
+    item => item.kind === 'message' && item.text === streamAnnouncement
+  )
+  // Any user can write that text, so it causes at most one request in five seconds.
+  const news = announcement && Math.floor(announcement.atMs / 5_000)
   const leave = (): void => {
     chat.leaveRoom(open)
     returnToList()
@@ -27,6 +34,7 @@ export function RoomView({ chat, open }: { readonly chat: Chat; readonly open: O
   return (
     <main class="conversation" aria-label={t.room.label(name)}>
       <Header avatar={<Avatar name={name} kind="room" />} title={name} status={roomStatus(open)}>
+        <CallButtons chat={chat} place={`room/${name}`} news={news} />
         <IconButton
           icon={CopyIcon}
           label={t.room.copyLink}

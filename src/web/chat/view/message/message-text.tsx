@@ -3,6 +3,7 @@ import type { MessageItem } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import { filesText } from '../../model/files/file-kind.ts'
 import { handleOf, labelOf, loadNames, mentionNames, nameOf } from '../../model/people/names.ts'
+import { callText } from '../../text/call-text.ts'
 import {
   type Block,
   foldedText,
@@ -35,7 +36,7 @@ export function placeholderOf(message: Shown): string | undefined {
 export function previewOf(message: Shown): string {
   const { files = [] } = message.content
   const parts = [files.length > 0 && filesText(files), plainText(message.text)]
-  return placeholderOf(message) ?? parts.filter(Boolean).join(' · ')
+  return placeholderOf(message) ?? callText(message) ?? parts.filter(Boolean).join(' · ')
 }
 
 interface MessageTextProps {

@@ -1,0 +1,66 @@
+import { z } from 'zod'
+import { callKinds, endReasons } from '../calls/call-types.ts'
+import { collection } from './declaration.ts'
+
+export const mediaState = z.object({
+  isMuted: z.boolean(),
+  video: z.enum(['off', 'camera', 'screen']),
+  feed: z.int().min(0).max(9_999)
+})
+
+const member = mediaState.extend({ uid: z.string(), leg: z.string(), seenAtMs: z.number() })
+export type StoredMember = z.output<typeof member>
+
+const call = z.object({
+  id: z.string(),
+  place: z.string(),
+  kind: z.enum(callKinds),
+  from: z.string(),
+  hasVideo: z.boolean(),
+  startedAtMs: z.number(),
+  answeredAtMs: z.number().optional(),
+  end: z.object({ reason: z.enum(endReasons), atMs: z.number() }).optional(),
+  members: z.array(member),
+  /** The newest legs that have left this place. A late request cannot bring them back. */
+  formerLegs: z.array(z.string()),
+  /** Legs that have left, and may still have connections to the media server. */
+  unrevoked: z.array(z.string()),
+  /** The number of its notices that the conversation has. */
+  announced: z.number(),
+  /** The last run of its task, and the end of the last outage of the cluster. */
+  checkedAtMs: z.number(),
+  resumedAtMs: z.number(),
+  /** The callee has blocked the caller, or accepts no calls from strangers. */
+  isSilent: z.boolean().optional(),
+  /** The id of the media server. */
+  server: z.string().optional(),
+  generation: z.number(),
+  /** The version of the group for which all members were checked. */
+  groupVersion: z.number().optional(),
+  /** The stream comes from an encoder, by SRTP. */
+  hasEncoder: z.boolean().optional(),
+  number: z.string().optional(),
+  isDialed: z.boolean().optional()
+})
+export type StoredCall = z.output<typeof call>
+
+const passing = { erasure: 'kept', export: 'operational' } as const
+
+/** The collections of calls. The first two expire within minutes after their call. */
+export const callRecords = {
+  /** By place, at the home of the place: its newest call. */
+  call: collection({ name: 'local-call', schema: call, hasTasks: true, ...passing }),
+  /** At the same owner, until the receiver acknowledges it. */
+  piece: collection({
+    name: 'call-piece',
+    schema: z.object({ leg: z.string(), number: z.number(), text: z.string() }),
+    ...passing
+  }),
+  /** The places in which a user has joined last. The user is busy only if their calls confirm it. */
+  line: collection({
+    name: 'call-line',
+    schema: z.array(z.string()),
+    erasure: 'owner',
+    export: 'operational'
+  })
+}

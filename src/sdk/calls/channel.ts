@@ -1,0 +1,61 @@
+import { callLimits, type Piece } from '../../protocol/calls/call-types.ts'
+
+/** Of a value that is not complete yet. */
+const bufferedMax = 256 * 1024
+
+/**
+ * An ordered stream of JSON values to one other device, and from it. Each value is percent-encoded,
+ * and followed by a space.
+ */
+export class Channel<T> {
+  /** The last piece that has arrived without a gap. */
+  received = 0
+  readonly #leg: string
+  readonly #onValue: (value: T) => void
+  #unstored: Piece[] = []
+  #sent = 0
+  #outgoing = ''
+  #incoming = ''
+
+  /** @param onValue gets what the other device has sent, without a check. */
+  constructor(leg: string, onValue: (value: T) => void) {
+    this.#leg = leg
+    this.#onValue = onValue
+  }
+
+  send(value: T): void {
+    this.#outgoing += `${encodeURI(JSON.stringify(value))} `
+  }
+
+  /** The pieces for the next request. They stay within the ring of the oldest one. */
+  pending(): readonly Piece[] {
+    const first = this.#unstored[0]?.number ?? this.#sent + 1
+    while (this.#outgoing !== '' && this.#sent + 1 < first + callLimits.waitingPieces) {
+      const text = this.#outgoing.slice(0, callLimits.pieceLength)
+      this.#outgoing = this.#outgoing.slice(text.length)
+      this.#unstored.push({ leg: this.#leg, number: ++this.#sent, text })
+    }
+    return this.#unstored
+  }
+
+  onStored(pieces: readonly Piece[]): void {
+    this.#unstored = this.#unstored.filter(piece => !pieces.includes(piece))
+  }
+
+  /** @param pieces ascending. Those of other senders are ignored. */
+  onPieces(pieces: readonly Piece[]): void {
+    for (const { leg, number, text } of pieces) {
+      if (leg !== this.#leg || number !== this.received + 1) continue
+      this.received++
+      const values = (this.#incoming + text).split(' ')
+      this.#incoming = values.pop()!.slice(0, bufferedMax)
+      for (const value of values) {
+        try {
+          this.#onValue(JSON.parse(decodeURI(value)))
+        } catch {
+          // A device that sends nonsense harms only its own connection.
+        }
+      }
+    }
+  }
+}

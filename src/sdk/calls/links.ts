@@ -1,0 +1,96 @@
+import type { CallInfo, CallMember } from '../../protocol/calls/call-types.ts'
+import type { Link, LinkHost } from './link.ts'
+import { PeerLink } from './peer-link.ts'
+import { PhoneLink, ServerLink } from './server-links.ts'
+
+interface Slot {
+  readonly link: Link
+  /** A link with another version is replaced. */
+  readonly version: string
+  readonly createdAtMs: number
+  /** When this link or an earlier one was last connected, or when the first one was needed. */
+  upAtMs: number
+}
+
+/** The minimum lifetime of a link that has failed. */
+const retryMs = 2_000
+
+/** Keeps the connections that the members of a call need. The own leg names the sending one. */
+export class Links {
+  readonly #host: LinkHost
+  readonly #leg: string
+  readonly #slots = new Map<string, Slot>()
+  #feed = 0
+
+  constructor(host: LinkHost, leg: string) {
+    this.#host = host
+    this.#leg = leg
+  }
+
+  get all(): Link[] {
+    return [...this.#slots.values()].map(({ link }) => link)
+  }
+
+  get channels() {
+    return [...this.#slots].flatMap(([leg, { link }]) =>
+      link instanceof PeerLink ? { leg, channel: link.channel } : []
+    )
+  }
+
+  /** See `MediaState`. */
+  get feed(): number {
+    return this.of(this.#leg)?.isConnected ? this.#feed : 0
+  }
+
+  /** For how long no link has worked, although one is needed. */
+  get downMs(): number {
+    if (this.#slots.size === 0) return 0
+    return performance.now() - Math.max(...[...this.#slots.values()].map(({ upAtMs }) => upAtMs))
+  }
+
+  of(leg: string): Link | undefined {
+    return this.#slots.get(leg)?.link
+  }
+
+  follow(call: CallInfo): void {
+    const nowMs = performance.now()
+    const { generation } = call
+    const wanted = call.members.filter(({ leg, feed }) =>
+      leg === this.#leg ? generation > 0 : generation === 0 || feed > 0
+    )
+    for (const [leg, { link }] of this.#slots) {
+      if (wanted.some(member => member.leg === leg)) continue
+      link.close()
+      this.#slots.delete(leg)
+    }
+    for (const member of wanted) {
+      const version = `${generation} ${generation > 0 && member.leg !== this.#leg && member.feed}`
+      let slot = this.#slots.get(member.leg)
+      if (slot?.version !== version || (slot.link.isBroken && nowMs - slot.createdAtMs > retryMs)) {
+        slot?.link.close()
+        slot = {
+          link: this.#create(call, member),
+          version,
+          createdAtMs: nowMs,
+          upAtMs: slot?.upAtMs ?? nowMs
+        }
+        this.#slots.set(member.leg, slot)
+      }
+      if (slot.link.isConnected || call.state === 'ringing') slot.upAtMs = nowMs
+      slot.link.tick()
+    }
+  }
+
+  /** Nothing could be repaired while the cluster did not answer. */
+  restartTimeouts(): void {
+    for (const slot of this.#slots.values()) slot.upAtMs = performance.now()
+  }
+
+  #create({ kind, generation }: CallInfo, { leg }: CallMember): Link {
+    if (generation === 0) return new PeerLink(this.#host, this.#leg, leg)
+    if (kind === 'phone') return new PhoneLink(this.#host)
+    if (leg !== this.#leg) return new ServerLink(this.#host, { source: leg })
+    this.#feed = (this.#feed % 9_999) + 1
+    return new ServerLink(this.#host, { feed: this.#feed })
+  }
+}

@@ -1,0 +1,75 @@
+import type { MediaState } from '../../protocol/calls/call-types.ts'
+
+type Kind = 'audio' | 'video'
+
+/** The microphone, and the camera or the screen. Methods reject with the errors of the browser. */
+export class LocalMedia {
+  /** For a preview. */
+  readonly stream = new MediaStream()
+  video: MediaState['video'] = 'off'
+  isMuted = false
+  readonly #onChange: () => void
+  /** The number of the newest request for each kind. */
+  readonly #requests = { audio: 0, video: 0 }
+  #cameraId: string | undefined
+  #isStopped = false
+
+  constructor(onChange: () => void) {
+    this.#onChange = onChange
+  }
+
+  track(kind: string): MediaStreamTrack | null {
+    return this.stream.getTracks().find(track => track.kind === kind) ?? null
+  }
+
+  setMuted(isMuted: boolean): void {
+    this.isMuted = isMuted
+    for (const track of this.stream.getAudioTracks()) track.enabled = !isMuted
+    this.#onChange()
+  }
+
+  /** @param deviceId from `enumerateDevices`; by default that of the system. */
+  async setMicrophone(deviceId?: string): Promise<void> {
+    const audio = deviceId ? { deviceId: { exact: deviceId } } : true
+    const track = await this.#replace('audio', navigator.mediaDevices.getUserMedia({ audio }))
+    // The device was unplugged.
+    track?.addEventListener('ended', () => this.setMicrophone().catch(() => this.setMuted(true)))
+    this.setMuted(this.isMuted)
+  }
+
+  /** The screen replaces the camera. @param deviceId by default the camera that was used last. */
+  async setVideo(source: MediaState['video'], deviceId?: string): Promise<void> {
+    const { mediaDevices } = navigator
+    const choice = deviceId ? { exact: deviceId } : this.#cameraId
+    const video = { width: 640, ...(choice && { deviceId: choice }) }
+    const request =
+      source === 'off'
+        ? undefined
+        : source === 'screen'
+          ? mediaDevices.getDisplayMedia()
+          : mediaDevices.getUserMedia({ video })
+    const track = await this.#replace('video', request)
+    if (track === undefined) return
+    track?.addEventListener('ended', () => this.setVideo('off'))
+    this.#cameraId = deviceId ?? this.#cameraId
+    this.video = source
+    this.#onChange()
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    for (const track of this.stream.getTracks()) track.stop()
+  }
+
+  /** Undefined if the request is outdated: the user may answer a prompt after the call has ended. */
+  async #replace(kind: Kind, request: Promise<MediaStream> | undefined) {
+    const number = ++this.#requests[kind]
+    const [track = null] = (await request)?.getTracks() ?? []
+    if (this.#isStopped || number !== this.#requests[kind]) return void track?.stop()
+    const before = this.track(kind)
+    before?.stop()
+    if (before) this.stream.removeTrack(before)
+    if (track) this.stream.addTrack(track)
+    return track
+  }
+}

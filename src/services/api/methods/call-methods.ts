@@ -1,0 +1,43 @@
+import { placeOf } from '../../calls/call-access.ts'
+import { type Methods, pageCost } from '../method.ts'
+import { pageTokenOf, positionOf } from '../page-token.ts'
+
+export const callMethods = {
+  listCalls: {
+    names: () => [],
+    cost: pageCost,
+    async run({ pageToken }, call) {
+      const after = positionOf(call, pageToken, 'calls') || undefined
+      const { calls, next, isPartial } = await call.calls.list(after, call.caller.tenant?.prefix)
+      return {
+        calls: calls
+          .filter(({ place }) => placeOf(place).names.every(name => call.caller.owns(name)))
+          .map(({ id, place, kind, from, state, startedAtMs, members, server }) => {
+            return {
+              id,
+              place,
+              kind,
+              from,
+              state,
+              startedAtMs,
+              server,
+              uids: members.map(({ uid }) => uid)
+            }
+          }),
+        nextPageToken: next && pageTokenOf(call, next, 'calls'),
+        isPartial
+      }
+    }
+  },
+  endCall: {
+    audit: { of: 'all', title: ({ place }) => `End the call in ${place}` },
+    names: ({ place }) => placeOf(place).names,
+    async run(request, { calls }) {
+      const place = placeOf(request.place)
+      const found = await calls.get(place)
+      if (!found || found.end || (request.id ?? found.id) !== found.id) return { changed: false }
+      await calls.apply(place, { type: 'end', id: found.id, reason: 'stopped' })
+      return { changed: true }
+    }
+  }
+} satisfies Partial<Methods>

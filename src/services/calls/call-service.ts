@@ -1,0 +1,74 @@
+import type { z } from 'zod'
+import type { Moderation } from '../bots/incoming-webhooks.ts'
+import type { Caller } from '../entry/service/callers.ts'
+import type { EntryService } from '../entry/service/service.ts'
+import { callRequests } from './call-requests.ts'
+import { type CallPorts, CallStore } from './call-store.ts'
+import { MediaRequests } from './media-requests.ts'
+import { Signalling } from './signalling.ts'
+
+const options = { bodyLimit: 32 * 1024 }
+
+/** The routes and tasks of calls: see docs/internals/calls.md. */
+export function callService(ports: CallPorts, moderation: Moderation | undefined): EntryService {
+  return ({ routes }) => {
+    const store = new CallStore(ports)
+    const signalling = new Signalling(ports, store, moderation)
+    const media = new MediaRequests(ports, store)
+    const access = 'user'
+    const post = <Body>(
+      name: string,
+      summary: string,
+      body: z.ZodType<Body>,
+      handle: (caller: Caller, body: Body) => Promise<unknown>
+    ): void =>
+      routes.add(
+        { method: 'POST', path: `/calls/${name}`, access, summary, body, options },
+        async call => (await handle(call.caller, call.body)) ?? {}
+      )
+    store.runTasks()
+    for (const name of ['started', 'ended', 'failed', 'moved'])
+      ports.metrics.count(`calls_${name}_total`, 0)
+    routes.app.addHook('onClose', async () => store.servers.close())
+    routes.add(
+      {
+        method: 'GET',
+        path: '/calls',
+        access,
+        summary: 'The running call of a place',
+        query: callRequests.status
+      },
+      ({ caller, query }) => signalling.status(caller.uid, query)
+    )
+    post(
+      'start',
+      'Starts a call, or joins that of the place',
+      callRequests.start,
+      ({ uid }, body) => signalling.start(uid, body)
+    )
+    post(
+      'answer',
+      'Answers a call, unless another device has',
+      callRequests.answer,
+      ({ uid }, body) => signalling.answer(uid, body)
+    )
+    post('decline', 'Declines a call on all devices', callRequests.leave, ({ uid }, body) =>
+      signalling.leave(uid, body, 'decline')
+    )
+    post('leave', 'Leaves a call', callRequests.leave, ({ uid }, body) =>
+      signalling.leave(uid, body, 'leave')
+    )
+    post(
+      'sync',
+      'Keeps a device in a call, and carries its signalling',
+      callRequests.sync,
+      ({ uid }, body) => signalling.sync(uid, body)
+    )
+    post(
+      'media',
+      'Opens or keeps a connection to the media server',
+      callRequests.media,
+      (caller, body) => media.handle(caller, body)
+    )
+  }
+}

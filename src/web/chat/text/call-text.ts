@@ -1,0 +1,28 @@
+import type { Message } from 'ringset/client'
+import { t } from '../language/language.ts'
+
+type Shown = Pick<Message, 'content'> & { readonly isNotice?: boolean }
+
+/** Of a notice about a call: `started`, `answered`, `ended` or `missed`. */
+export function callStepOf({ isNotice, content }: Shown): string | undefined {
+  return isNotice ? /^ringset\.call\.(.+)/.exec(content.customType ?? '')?.[1] : undefined
+}
+
+export function clockText(durationMs: number): string {
+  const seconds = Math.round(durationMs / 1_000)
+  return `${Math.floor(seconds / 60)}:${`${seconds % 60}`.padStart(2, '0')}`
+}
+
+export function endText(reason: unknown, durationMs: number): string {
+  const known = (['missed', 'declined', 'busy', 'failed'] as const).find(one => one === reason)
+  return known ? t.calls[known] : `${t.calls.ended} · ${clockText(durationMs)}`
+}
+
+/** A notice about a call in the user's language. Undefined for other messages. */
+export function callText(message: Shown): string | undefined {
+  const step = callStepOf(message)
+  const { hasVideo, number, reason, durationMs } = message.content.fields ?? {}
+  if (step === 'started')
+    return t.calls[hasVideo ? 'video' : 'voice'] + (number ? ` · ${number}` : '')
+  return step === 'answered' ? t.calls.answered : step && endText(reason, Number(durationMs))
+}

@@ -1,0 +1,104 @@
+import { signal } from '@preact/signals'
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
+import type { CallStatus } from 'ringset/calls'
+import { p2pSession } from 'ringset/client'
+import { t } from '../../language/language.ts'
+import type { Chat } from '../../model/chat.ts'
+import { callStepOf } from '../../text/call-text.ts'
+import { IconButton } from '../icon-button.tsx'
+import { CameraIcon, PhoneIcon } from '../icons.tsx'
+import { lazy } from '../lazy.tsx'
+import type { CallWish } from './call-model.ts'
+
+/* The part of calls that is in the first load. */
+
+/** For the code that loads on demand. Undefined until it is needed. */
+const wishes = signal<readonly CallWish[] | undefined>(undefined)
+/** The place of the call of this tab. */
+const joinedPlace = signal('')
+const CallScreens = lazy(async () => (await import('./call-screens.tsx')).CallScreens)
+
+function wish(one: CallWish): void {
+  wishes.value = [...(wishes.peek() ?? []), one]
+}
+
+export function CallLayer({ chat }: { readonly chat: Chat }) {
+  useLayoutEffect(() => {
+    const stop = chat.client.on('message', message => {
+      if (callStepOf(message) === 'started') wish({ action: 'check', place: message.session })
+    })
+    return () => {
+      stop()
+      wishes.value = undefined
+    }
+  }, [chat])
+  // After a reload, the invitation is not delivered again.
+  const isLoaded = chat.conversations.loaded.value
+  useEffect(() => {
+    for (const { session, latest } of chat.conversations.items.peek()) {
+      if (latest && callStepOf(latest) === 'started') wish({ action: 'check', place: session })
+    }
+  }, [isLoaded])
+  return wishes.value ? (
+    <CallScreens key={chat} chat={chat} wishes={wishes} joinedPlace={joinedPlace} />
+  ) : null
+}
+
+interface ButtonProps {
+  readonly chat: Chat
+  readonly place: string
+  /** Changes when a call may have begun or ended there. */
+  readonly news: unknown
+}
+
+/** Starts a call in a place, or shows that one is running. */
+export function CallButtons({ chat, place, news }: ButtonProps) {
+  const [{ call, isOffered }, setStatus] = useState<CallStatus>({ isOffered: false })
+  const isJoined = joinedPlace.value === place
+  const isConnected = chat.connection.status.value.state === 'connected'
+  useEffect(() => {
+    let isCurrent = true
+    const ask = async (): Promise<void> => {
+      if (!isCurrent || !isConnected) return
+      const status = await chat.client
+        .request<CallStatus>('GET', 'calls', { query: { place } })
+        .catch(() => {})
+      if (status && isCurrent) setStatus(status)
+      if (status?.call?.state === 'ringing') wish({ action: 'check', place })
+      if (!status || status.call) setTimeout(ask, 10_000)
+    }
+    void ask()
+    return () => {
+      isCurrent = false
+    }
+  }, [news, isJoined, isConnected])
+  if (isJoined) return null
+  const isRoom = place.startsWith('room/')
+  if (call?.state === 'active' && call.kind !== 'phone') {
+    return (
+      <button type="button" class="secondary" onClick={() => wish({ action: 'join', place, call })}>
+        <CameraIcon />
+        {isRoom ? t.calls.watch : `${t.calls.join} (${call.members.length})`}
+      </button>
+    )
+  }
+  if (!isOffered) return null
+  return (
+    <>
+      {place.startsWith('p2p/') && (
+        <IconButton
+          icon={PhoneIcon}
+          label={t.calls.voice}
+          onClick={() => wish({ action: 'voice', place })}
+        />
+      )}
+      {place !== p2pSession(chat.uid, chat.uid) && (
+        <IconButton
+          icon={CameraIcon}
+          label={isRoom ? t.calls.goLive : t.calls.video}
+          onClick={() => wish({ action: 'video', place })}
+        />
+      )}
+    </>
+  )
+}

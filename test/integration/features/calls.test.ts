@@ -1,0 +1,152 @@
+import { randomBytes } from 'node:crypto'
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import {
+  type CallStatus,
+  type CallUpdate,
+  callLimits
+} from '../../../src/protocol/calls/call-types.ts'
+import { p2pSession } from '../../../src/protocol/session.ts'
+import { Push } from '../../../src/sdk/client/push/push.ts'
+import { CommandLine } from '../../support/command-line.ts'
+import { allowLoopback, PushEndpoint } from '../../support/push-endpoint.ts'
+import { TestCluster } from '../../support/test-cluster.ts'
+
+const media = { isMuted: false, video: 'off', feed: 0 }
+let test: TestCluster
+let endpoint: PushEndpoint
+let entry: string
+
+beforeAll(async () => {
+  endpoint = await PushEndpoint.start()
+  const cluster = {
+    slotCount: 64,
+    tenants: [{ id: 'acme', prefix: 'acme-', slots: 1 }],
+    isolateTenants: true
+  }
+  // An ordinary message would not be pushed during the test.
+  const push = { delayMs: 20_000, pauseMs: 300_000 }
+  test = await TestCluster.startSmall({
+    ...allowLoopback,
+    cluster,
+    push,
+    events: { keepMs: 600_000 }
+  })
+  entry = (await test.status()).entries[0]!.url
+})
+afterAll(async () => {
+  endpoint?.close()
+  await test?.close()
+})
+
+/** A device that makes the requests of `ringset/calls`, without media. */
+function device(uid: string, peer: string, place = p2pSession(uid, peer)) {
+  const client = test.client(uid, { entry })
+  const leg = randomBytes(6).toString('hex')
+  const post = (name: string, fields = {}) =>
+    client.request<CallUpdate>('POST', `calls/${name}`, {
+      body: { place, leg, media, hasVideo: false, ...fields }
+    })
+  const status = () => client.request<CallStatus>('GET', 'calls', { query: { place } })
+  const texts = async () =>
+    (await test.logicClient().history(uid, { session: place }, 1, 99)).messages.map(one => one.text)
+  return { client, leg, post, status, texts }
+}
+
+const codeOf = (call: Promise<unknown>) =>
+  call.then(
+    () => 'OK',
+    error => error.code
+  )
+
+it('all devices ring, one wins, and only its pieces pass, in a bounded ring', async () => {
+  const ann = device('ann', 'bob')
+  const bobs = [1, 2, 3].map(() => device('bob', 'ann'))
+  const { client } = bobs[0]!
+  await new Push({ deviceId: 'phone', request: client.request.bind(client) }).subscribe(
+    endpoint.subscription('phone')
+  )
+  const pushed = () => endpoint.payloadsOf('phone').map(({ type, call }) => `${type} ${call}`)
+  const { id } = (await ann.post('start')).call
+  await expect.poll(pushed).toEqual(['message ringing'])
+  const piece = (number: number) => ({ leg: ann.leg, number, text: 'candidate' })
+  expect((await bobs[0]!.post('sync', { id, pieces: [piece(1)] })).stored).toEqual([])
+  const codes = await Promise.all(bobs.map(one => codeOf(one.post('answer', { id }))))
+  expect(codes.toSorted()).toEqual(['CALL_OVER', 'CALL_OVER', 'OK'])
+  await expect.poll(pushed).toEqual(['message ringing', 'withdrawn over'])
+
+  const bob = bobs[codes.indexOf('OK')]!
+  const store = async (number: number) =>
+    (await bob.post('sync', { id, pieces: [piece(number)] })).stored[0]
+  const later = 1 + callLimits.waitingPieces
+  expect([await store(1), await store(1), await store(later)]).toEqual([true, true, false])
+  expect((await bob.post('sync', { id, leg: ann.leg })).pieces).toEqual([])
+  expect(await codeOf(device('eve', '', 'p2p/ann/bob').post('sync', { id, leg: ann.leg }))).toBe(
+    'FORBIDDEN'
+  )
+  expect((await ann.post('sync', { id })).pieces).toEqual([{ ...piece(1), leg: bob.leg }])
+  expect((await ann.post('sync', { id, received: { [bob.leg]: 1 } })).pieces).toEqual([])
+  expect(await store(later)).toBe(true)
+
+  const cy = device('cy', 'bob')
+  expect((await cy.post('start')).call.reason).toBe('busy')
+  expect(await cy.texts()).toEqual(['Missed call (busy)'])
+  await expect.poll(pushed).toHaveLength(3)
+  await bob.post('leave', { id })
+  expect((await ann.post('start')).call.state).toBe('ended')
+  for (const action of ['decline', 'leave']) {
+    const again = device('ann', 'bob')
+    await (action === 'leave' ? again : bob).post(action, {
+      id: (await again.post('start')).call.id
+    })
+  }
+  expect((await bob.texts()).join()).toMatch(
+    /^Voice call,Call answered,Call ended after .*,Voice call,Call declined,Voice call,Missed call$/
+  )
+  const { stdout } = await new CommandLine(test.directory, test.directory).run(
+    'events',
+    'list',
+    '--from',
+    'oldest',
+    '--json'
+  )
+  expect(new Set(stdout.match(/call\.\w+|candidate/g))).toEqual(
+    new Set(['call.started', 'call.answered', 'call.ended'])
+  )
+})
+
+it('blocks, privacy settings and tenants apply, and the caller does not learn of a block', async () => {
+  const [dan, fay] = [device('dan', 'eve'), device('fay', 'eve')]
+  await Promise.all([dan, fay].map(({ client }) => client.connect()))
+  await dan.client.block('eve')
+  await fay.client.updatePrivacy({ firstMessage: 'request' })
+  await device('dan', 'gus').post('start')
+  for (const callee of [dan, fay]) {
+    expect((await device('eve', callee.client.uid).post('start')).call.state).toBe('ringing')
+    expect((await callee.status()).call).toBeUndefined()
+  }
+  expect(await dan.texts()).toEqual([])
+  const refused = [
+    dan.post('start'),
+    device('eve', 'acme-1').post('start'),
+    device('eve', 'eve').post('start', { number: '+4930123456' })
+  ]
+  expect(await Promise.all(refused.map(codeOf))).toEqual([
+    'USER_BLOCKED',
+    'FORBIDDEN',
+    'CALL_NOT_ALLOWED'
+  ])
+})
+
+it('a conference without a server has four places, and a banned member loses one', async () => {
+  const uids = ['m1', 'm2', 'm3', 'm4', 'm5']
+  const backend = test.logicClient()
+  await backend.group('team', { as: 'm1' }).create({ members: uids.slice(1) })
+  const devices = [...uids, 'eve'].map(uid => device(uid, '', 'group/team'))
+  const codes: string[] = []
+  for (const one of devices) codes.push(await codeOf(one.post('start')))
+  expect(codes.slice(3)).toEqual(['OK', 'CALL_FULL', 'NOT_MEMBER'])
+  await backend.ban('m2')
+  await expect
+    .poll(async () => (await devices[4]!.status()).call!.members.map(one => one.uid))
+    .toEqual(['m1', 'm3', 'm4'])
+})

@@ -1,0 +1,19 @@
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
+import { expect, it } from 'vitest'
+
+const timeout = 600_000
+
+// Needs Linux, and root or `sudo` without a password.
+it('the tests with sound and video pass in a network of their own', { timeout }, async () => {
+  const passed = Object.entries(process.env).filter(([name]) =>
+    /^(PATH|RINGSET_(?!TEST_).*)$/.test(name)
+  )
+  const [command, ...words] = [
+    ...(process.getuid?.() === 0 ? [] : ['sudo', '--non-interactive']),
+    ...['env', '-i', 'NO_COLOR=1', ...passed.map(pair => pair.join('='))],
+    ...['sh', 'test/support/calls/in-namespace.sh']
+  ]
+  const { stdout } = await promisify(execFile)(command!, words, { timeout, killSignal: 'SIGKILL' })
+  expect(stdout).toMatch(/^[1-9]\d* passed, 0 failed$/m)
+})

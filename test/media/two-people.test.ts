@@ -1,0 +1,118 @@
+import { type ChildProcess, spawn } from 'node:child_process'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
+import { caller, expectMedia, patience, received } from '../support/calls/callers.ts'
+import { browserAtHome } from '../support/calls/home-network.ts'
+import type { Person } from '../support/page-person.ts'
+import { programPath } from '../support/programs.ts'
+import { TestCluster } from '../support/test-cluster.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'ringset-turn-'))
+const problems: string[] = []
+let homes: Awaited<ReturnType<typeof browserAtHome>>[]
+let coturn: ChildProcess
+let test: TestCluster
+let ann: Person
+let bob: Person
+/** Another device of Bob, in the network of Ann. */
+let laptop: Person
+
+beforeAll(async () => {
+  const secret = 'a secret of the TURN server'
+  const secretFile = join(folder, 'secret')
+  writeFileSync(secretFile, secret, { mode: 0o600 })
+  const words = `-n -L 203.0.113.1 -r test --use-auth-secret --no-cli --no-tls --no-dtls -l stdout
+    --denied-peer-ip 10.0.0.0-10.255.255.255 --pidfile pid --db users`.split(/\s+/)
+  coturn = spawn(programPath('coturn'), [...words, '--static-auth-secret', secret], {
+    stdio: 'ignore',
+    cwd: folder
+  })
+  test = await TestCluster.startOnThree({
+    calls: { turn: { urls: ['turn:203.0.113.1:3478'], secretFile } }
+  })
+  homes = await Promise.all([1, 2].map(number => browserAtHome(folder, number)))
+  const entry = (await test.status()).entries[0]!.url
+  ann = await caller(homes[0]!.browser, entry, 'ann', problems)
+  bob = await caller(homes[1]!.browser, entry, 'bob', problems, true)
+  laptop = await caller(homes[0]!.browser, entry, 'bob', problems)
+  await ann.go('bob')
+})
+afterEach(() => expect(problems).toEqual([]))
+afterAll(async () => {
+  for (const { browser } of homes) await browser.close()
+  await test?.close()
+  rmSync(folder, { recursive: true })
+})
+
+const ringing = ({ page }: Person) => page.getByRole('region', { name: /^Incoming call/ })
+const expectBoth = (other: Person, hasVideo = true) =>
+  Promise.all([ann, other].map(one => expectMedia(one, 1, hasVideo)))
+
+/** Its node also has gateways, and may have the only entry point. */
+async function crashLeader(): Promise<void> {
+  const home = await test.homeOf('ann', 'bob')
+  await test.leader(home, await test.killLeader(home))
+  await test.startAll()
+}
+
+it('they talk through TURN while leaders are killed and a network changes', async () => {
+  await ann.choose('Video call')
+  for (const device of [bob, laptop]) await ringing(device).waitFor()
+  await bob.picture('ringing')
+  expect(await laptop.violations()).toEqual([])
+  await crashLeader()
+  expect([await received(ann), await received(bob)]).toEqual([[], []])
+  await bob.choose('Answer with video')
+  await ringing(laptop).waitFor({ state: 'detached' })
+  await expectBoth(bob)
+  expect(await received(ann)).toMatchObject([{ isRelayed: true }])
+  await Promise.all([crashLeader(), expectBoth(bob)])
+  await bob.choose('Mute microphone')
+  await ann.page.getByText('· muted').waitFor()
+  await ann.choose('Devices')
+  await ann.page.getByRole('combobox', { name: 'Camera' }).selectOption({ index: 1 })
+  await ann.page.getByRole('combobox', { name: 'Microphone' }).selectOption({ index: 1 })
+  for (const person of [ann, bob]) await person.picture('call')
+  await bob.choose('Mute microphone')
+
+  const session = () =>
+    ann.page.evaluate('/ice-ufrag:.*/.exec(connections[0].remoteDescription.sdp)[0]')
+  const before = await session()
+  homes[1]!.takeAddress(3)
+  await expect.poll(session, patience).not.toBe(before)
+  await expectBoth(bob)
+  await bob.choose('Hang up')
+  await ann.sees(/Call ended · \d:\d\d/)
+  await ann.page.locator('.call').waitFor({ state: 'detached' })
+})
+
+it('in one network they need no server, crossing calls become one, and a screen is shared', async () => {
+  coturn.kill('SIGKILL')
+  await laptop.go('ann')
+  await Promise.all(
+    [ann, laptop].map(one =>
+      one.page.getByRole('button', { name: 'Voice call' }).dispatchEvent('click')
+    )
+  )
+  await expectBoth(laptop, false)
+  await ann.choose('Share screen')
+  await laptop.page.locator('[data-video=screen]').waitFor()
+  await expectMedia(laptop, 1)
+  await ann.choose('Hang up')
+  await laptop.page.locator('.call').waitFor({ state: 'detached' })
+})
+
+it('a call that cannot connect says why', async () => {
+  await ann.choose('Voice call')
+  await bob.choose('Answer')
+  await ann.page.locator('.call[data-state=connecting]').waitFor()
+  await ann.page.evaluate(
+    '{ const now = performance.now.bind(performance); performance.now = () => now() + 30_000 }; 0'
+  )
+  for (const { page } of [ann, bob])
+    await page.getByText('The TURN server cannot be reached').waitFor()
+  await ann.sees('The call could not connect')
+  await bob.picture('failed')
+})
