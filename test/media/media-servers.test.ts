@@ -53,7 +53,7 @@ afterAll(async () => {
 async function confer(group: string): Promise<void> {
   await test
     .logicClient()
-    .group(group, { as: 'ann' })
+    .group(group, { uid: 'ann' })
     .create({ members: ['bob', 'cy'] })
   for (const person of [ann, bob, cy]) await person.go(`group/${group}`)
   await ann.choose('Video call')
@@ -103,7 +103,7 @@ it('an allowed user calls an allowed telephone, and hears its echo', async () =>
   const words = '-sn uas -rtp_echo -i 127.0.0.1 -mi 127.0.0.1 -p 5070 -m 1 -nostdin'.split(' ')
   const trunk = once(spawn(programPath('sipp'), words, { stdio: 'ignore', cwd: folder }), 'exit')
   const dial = async (number: string) => {
-    await ann.choose('Voice call')
+    await ann.choose('Call a telephone')
     await ann.page.getByLabel(/^Phone number/).fill(number)
     await ann.choose('Call')
   }

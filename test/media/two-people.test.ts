@@ -72,7 +72,8 @@ it('they talk through TURN while leaders are killed and a network changes', asyn
   await bob.choose('Mute microphone')
   await ann.page.getByText('· muted').waitFor()
   await ann.choose('Devices')
-  await ann.page.getByRole('combobox', { name: 'Camera' }).selectOption({ index: 1 })
+  // The second fake camera measures depth.
+  await ann.page.getByRole('combobox', { name: 'Camera' }).selectOption({ index: 2 })
   await ann.page.getByRole('combobox', { name: 'Microphone' }).selectOption({ index: 1 })
   for (const person of [ann, bob]) await person.picture('call')
   await bob.choose('Mute microphone')

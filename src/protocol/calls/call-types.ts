@@ -8,7 +8,10 @@ export const callLimits = {
   /** Members of a conference without a media server, and with one. */
   directMembers: 4,
   members: 16,
-  /** Characters of one piece of signalling, and the pieces that may wait for one device from another. */
+  /**
+   * Characters of one piece of signalling, and the pieces that may wait for one device from
+   * another.
+   */
   pieceLength: 3_000,
   waitingPieces: 16
 } as const
@@ -17,7 +20,10 @@ export const callLimits = {
 export const callKinds = ['pair', 'conference', 'stream', 'phone'] as const
 export type CallKind = (typeof callKinds)[number]
 
-/** `lost`: a device has stopped responding. `failed`: no media connection. `stopped`: by the cluster. */
+/**
+ * `lost`: a device has stopped responding. `failed`: no media connection. `stopped`: by the
+ * cluster.
+ */
 export const endReasons = [
   'completed',
   'missed',
@@ -45,7 +51,9 @@ export interface CallMember extends MediaState {
 
 export interface CallInfo {
   readonly id: string
-  /** A session, or `room/NAME`. A call to a telephone has the session of its user with that user. */
+  /**
+   * A session, or `room/NAME`. A call to a telephone has the session of its user with that user.
+   */
   readonly place: string
   readonly kind: CallKind
   /** The user who has started it. */
@@ -57,7 +65,9 @@ export interface CallInfo {
   /** Since the answer. */
   readonly durationMs: number
   readonly members: readonly CallMember[]
-  /** 0 if devices connect directly. Otherwise it rises when the call moves to another media server. */
+  /**
+   * 0 if devices connect directly. Otherwise it rises when the call moves to another media server.
+   */
   readonly generation: number
 }
 

@@ -56,7 +56,9 @@ export const callRecords = {
     schema: z.object({ leg: z.string(), number: z.number(), text: z.string() }),
     ...passing
   }),
-  /** The places in which a user has joined last. The user is busy only if their calls confirm it. */
+  /**
+   * The places in which a user has joined last. The user is busy only if their calls confirm it.
+   */
   line: collection({
     name: 'call-line',
     schema: z.array(z.string()),

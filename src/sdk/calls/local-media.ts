@@ -61,7 +61,9 @@ export class LocalMedia {
     for (const track of this.stream.getTracks()) track.stop()
   }
 
-  /** Undefined if the request is outdated: the user may answer a prompt after the call has ended. */
+  /**
+   * Undefined if the request is outdated: the user may answer a prompt after the call has ended.
+   */
   async #replace(kind: Kind, request: Promise<MediaStream> | undefined) {
     const number = ++this.#requests[kind]
     const [track = null] = (await request)?.getTracks() ?? []

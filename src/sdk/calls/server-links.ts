@@ -3,7 +3,9 @@ import { Link, type LinkHost } from './link.ts'
 /** The media server ends a link after a minute without a request. */
 const keepMs = 15_000
 
-/** Sends to the media server, or receives one member from it. A new link replaces one that fails. */
+/**
+ * Sends to the media server, or receives one member from it. A new link replaces one that fails.
+ */
 export class ServerLink extends Link {
   readonly #source: string | undefined
   #keepAtMs = performance.now() + keepMs

@@ -14,7 +14,9 @@ import type { StoredCall, StoredMember } from '../../protocol/records/call-recor
 
 /** The interval of the task of a call, and of the stored heartbeats of a device. */
 export const checkMs = 5_000
-/** A longer time without the task is an outage of the cluster, in which devices could not report. */
+/**
+ * A longer time without the task is an outage of the cluster, in which devices could not report.
+ */
 const outageMs = 20_000
 /** After this silence, a user is not busy, and a new call replaces that of the device. */
 const doubtMs = 15_000

@@ -106,7 +106,9 @@ export class CallStore {
     return uids.length === 0 ? call : await this.apply(place, { type: 'remove', id: call.id, uids })
   }
 
-  /** The link on which a device sends, or receives another leg. A restored cluster has other names. */
+  /**
+   * The link on which a device sends, or receives another leg. A restored cluster has other names.
+   */
   linkOf({ id, generation }: StoredCall, leg: string, source = leg): MediaLink {
     const room = `${this.#ports.table().table!.clusterId}/${id}/${generation}`
     return { room, name: `${room}/${source}/${leg}` }

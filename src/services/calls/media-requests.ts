@@ -41,7 +41,8 @@ export class MediaRequests {
         ? this.#phone(call, link, request)
         : this.#send(call, link, request))
     if (action === 'publish' || action === 'dial') {
-      // A removal in the meantime has not found this link. A subscriber is checked again by `accept`.
+      // A removal in the meantime has not found this link. A subscriber is checked again by
+      // `accept`.
       await this.#authorize(uid, request).catch(async error => {
         await store.servers.get(call.server).close(link)
         throw error

@@ -19,6 +19,7 @@ let entry: string
 beforeAll(async () => {
   endpoint = await PushEndpoint.start()
   const cluster = {
+    name: 'calls',
     slotCount: 64,
     tenants: [{ id: 'acme', prefix: 'acme-', slots: 1 }],
     isolateTenants: true
@@ -140,7 +141,7 @@ it('blocks, privacy settings and tenants apply, and the caller does not learn of
 it('a conference without a server has four places, and a banned member loses one', async () => {
   const uids = ['m1', 'm2', 'm3', 'm4', 'm5']
   const backend = test.logicClient()
-  await backend.group('team', { as: 'm1' }).create({ members: uids.slice(1) })
+  await backend.group('team', { uid: 'm1' }).create({ members: uids.slice(1) })
   const devices = [...uids, 'eve'].map(uid => device(uid, '', 'group/team'))
   const codes: string[] = []
   for (const one of devices) codes.push(await codeOf(one.post('start')))

@@ -4,7 +4,7 @@ import { type Person, visit } from '../page-person.ts'
 
 /** A camera with few frames, and a microphone that beeps. */
 export const fakeDevices = [
-  '--use-fake-device-for-media-stream=fps=4,device-count=2',
+  '--use-fake-device-for-media-stream=fps=4,device-count=3',
   '--use-fake-ui-for-media-stream'
 ]
 export const patience = { timeout: 60_000, interval: 250 }
@@ -55,7 +55,9 @@ export function received({ page }: Person): Promise<Received[]> {
   }))`)
 }
 
-/** Waits until the page has decoded further frames and played further sound from `count` sources. */
+/**
+ * Waits until the page has decoded further frames and played further sound from `count` sources.
+ */
 export async function expectMedia(person: Person, count: number, hasVideo = true): Promise<void> {
   const before = await received(person)
   const isNew = ({ frames, energy }: Received, i: number) =>

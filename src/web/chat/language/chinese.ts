@@ -6,6 +6,7 @@ const number = new Intl.NumberFormat('zh-Hans').format
 
 export const chinese: Texts = {
   calls: {
+    phone: '拨打电话',
     voice: '语音通话',
     video: '视频通话',
     join: '加入',

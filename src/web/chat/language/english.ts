@@ -16,6 +16,7 @@ export type Texts = typeof english
 
 export const english = {
   calls: {
+    phone: 'Call a telephone',
     voice: 'Voice call',
     video: 'Video call',
     join: 'Join',

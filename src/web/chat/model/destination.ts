@@ -58,7 +58,7 @@ export function parsePath(address: string): Destination | undefined {
 /** Undefined for an invalid name and the user's own one. A room gets a key of the same form. */
 export function sessionOf(uid: string, { kind, name }: Destination): string | undefined {
   try {
-    if (kind === 'user') return name === uid ? undefined : p2pSession(uid, name)
+    if (kind === 'user') return p2pSession(uid, name)
     return groupSession(name).replace('group', kind)
   } catch {
     return undefined

@@ -135,7 +135,8 @@ export function findConversations(
   const matching = bestMatches(listed, namesOf, name)
   const others = listed.filter(one => inDirectory.includes(one.peer) && !matching.includes(one))
   const conversations = [...matching, ...others]
-  const mayBeUid = !people.own.value?.refusesUnknownUsers && sessionOf(uid, { kind: 'user', name })
+  const mayBeUid =
+    name !== uid && !people.own.value?.refusesUnknownUsers && sessionOf(uid, { kind: 'user', name })
   const newPeers = [...new Set([...inDirectory, ...(mayBeUid ? [name] : [])])].filter(
     peer => !peers.has(peer)
   )

@@ -48,7 +48,7 @@ interface ButtonProps {
   readonly chat: Chat
   readonly place: string
   /** Changes when a call may have begun or ended there. */
-  readonly news: unknown
+  readonly news?: unknown
 }
 
 /** Starts a call in a place, or shows that one is running. */
@@ -83,16 +83,17 @@ export function CallButtons({ chat, place, news }: ButtonProps) {
     )
   }
   if (!isOffered) return null
+  const isOwn = place === p2pSession(chat.uid, chat.uid)
   return (
     <>
       {place.startsWith('p2p/') && (
         <IconButton
           icon={PhoneIcon}
-          label={t.calls.voice}
+          label={isOwn ? t.calls.phone : t.calls.voice}
           onClick={() => wish({ action: 'voice', place })}
         />
       )}
-      {place !== p2pSession(chat.uid, chat.uid) && (
+      {!isOwn && (
         <IconButton
           icon={CameraIcon}
           label={isRoom ? t.calls.goLive : t.calls.video}

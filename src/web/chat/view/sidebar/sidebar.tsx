@@ -1,4 +1,5 @@
 import { useLayoutEffect, useRef } from 'preact/hooks'
+import { p2pSession } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Account } from '../../model/account.ts'
 import type { Chat } from '../../model/chat.ts'
@@ -8,6 +9,7 @@ import type { Folder } from '../../model/finder.ts'
 import { labelOf, nameOf, searchedNames } from '../../model/people/names.ts'
 import { isolated } from '../../text/event-text.ts'
 import { Avatar, Name } from '../avatar.tsx'
+import { CallButtons } from '../calls/call-buttons.tsx'
 import { IconButton } from '../icon-button.tsx'
 import {
   ArchiveIcon,
@@ -83,6 +85,7 @@ export function Sidebar({ account, chat }: SidebarProps) {
         <span class="own-name" dir="auto">
           {nameOf(uid)}
         </span>
+        <CallButtons chat={chat} place={p2pSession(uid, uid)} />
         <button type="button" class="secondary" onClick={() => showSettings({ account, chat })}>
           <SettingsIcon />
           {t.settings.title}
