@@ -112,4 +112,4 @@ export interface Ingest {
 
 export const roomPlacePrefix = 'room/'
 /** A room gets this message when a stream begins. */
-export const streamAnnouncement = '🔴 Live'
+export const streamAnnouncement = '● Live'

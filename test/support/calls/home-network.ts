@@ -23,6 +23,8 @@ export async function browserAtHome(folder: string, number: number) {
     ip address add ${subnet}.1/24 dev home${number}
     ${routesLoopback}
     ${inside} ${routesLoopback}
+    ${inside} ip link set lo up
+    ${inside} ip address flush dev lo
     ${inside} ip link set eth0 up`)
   const takeAddress = (host: number): void =>
     void execSync(`${inside} sh -ec 'ip address flush dev eth0

@@ -6,7 +6,7 @@ import type { Chat } from '../../model/chat.ts'
 import type { OpenConversation } from '../../model/open-conversation.ts'
 import { labelOf } from '../../model/people/names.ts'
 import { type MessageRow, type Row, rowsOf } from '../../model/rows.ts'
-import { callText } from '../../text/call-text.ts'
+import { callStepOf, callText } from '../../text/call-text.ts'
 import { eventText, retentionText } from '../../text/event-text.ts'
 import { Avatar } from '../avatar.tsx'
 import { OpenStreams } from '../bots/open-streams.tsx'
@@ -113,12 +113,22 @@ function Separator({ row, uid }: { readonly row: Exclude<Row, MessageRow>; reado
   if (row.kind === 'day') return <li class="separator">{dayText(row.atMs, Date.now())}</li>
   if (row.kind === 'unread') return <li class="separator unread">{t.conversation.newMessages}</li>
   if (row.kind === 'notice') {
-    const { msgid, atMs, recalled, text } = row.item
+    const { msgid, atMs, recalled, text, from } = row.item
+    const call = callText(row.item)
+    if (call) {
+      const caller =
+        callStepOf(row.item) === 'started' && (from === uid ? t.common.you : labelOf(from))
+      return (
+        <li class="separator event" data-msgid={msgid}>
+          {[timeText(atMs), caller, call].filter(Boolean).join(' · ')}
+        </li>
+      )
+    }
     return (
       <li class="separator system" data-msgid={msgid} title={timeText(atMs)}>
         <span class="for-screen-readers">{t.common.notice}: </span>
         <p class="system-text" dir="auto">
-          {recalled ? t.message.noticeRecalled : (callText(row.item) ?? text)}
+          {recalled ? t.message.noticeRecalled : text}
         </p>
       </li>
     )
