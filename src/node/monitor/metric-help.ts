@@ -63,6 +63,10 @@ export const metricHelp: Readonly<Record<string, string>> = {
   router_expired_messages_total: 'Messages that retention has deleted in their home set.',
   room_listeners: 'Connections that listen to a room.',
 
+  calls_started_total: 'Calls, conferences and live streams that have begun.',
+  calls_ended_total: 'Calls that have ended, for any reason.',
+  calls_failed_total: 'Calls that have ended because their media could not connect.',
+  calls_moved_total: 'Calls that have moved to another media server.',
   push_notifications_total: 'On a leader: push notifications that it has made.',
   push_sent_total: 'Notifications that a push service has accepted.',
   push_failed_total: 'Requests that a push service has refused, or has not answered.',

@@ -32,7 +32,7 @@ export const apiScopes = {
   bots: 'create, change and delete bots, and so act as any bot',
   'calls:read': 'list running calls and their members',
   'calls:write': 'end calls',
-  'sms:send': 'send text messages to phones, which cost money; not part of `all`',
+  'sms:send': 'send text messages to phones; not part of `all`',
   'groups:read': 'see groups and their members',
   'groups:write': 'create, change and dissolve groups',
   'rooms:read': 'see rooms and their kept messages',

@@ -7,6 +7,7 @@ import { type CallPorts, CallStore } from './call-store.ts'
 import { MediaRequests } from './media-requests.ts'
 import { Signalling } from './signalling.ts'
 
+const statuses = { 200: 'JSON, as docs/internals/calls.md describes it.' }
 const options = { bodyLimit: 32 * 1024 }
 
 /** The routes and tasks of calls: see docs/internals/calls.md. */
@@ -23,7 +24,7 @@ export function callService(ports: CallPorts, moderation: Moderation | undefined
       handle: (caller: Caller, body: Body) => Promise<unknown>
     ): void =>
       routes.add(
-        { method: 'POST', path: `/calls/${name}`, access, summary, body, options },
+        { method: 'POST', path: `/calls/${name}`, access, summary, body, options, statuses },
         async call => (await handle(call.caller, call.body)) ?? {}
       )
     store.runTasks()
@@ -36,6 +37,7 @@ export function callService(ports: CallPorts, moderation: Moderation | undefined
         path: '/calls',
         access,
         summary: 'The running call of a place',
+        statuses,
         query: callRequests.status
       },
       ({ caller, query }) => signalling.status(caller.uid, query)
