@@ -58,7 +58,7 @@ export default defineConfig({
         maxWorkers: isLongRun ? 1 : 2,
         sequence: { groupOrder: 1 }
       }),
-      // test/integration/media.test.ts runs it in a network namespace.
+      // test/long/media.test.ts runs it in a network namespace.
       ...(process.env.RINGSET_MEDIA ? [project('media', ofProcesses)] : []),
       ...(isLongRun ? [project('long', ofProcesses)] : [])
     ]

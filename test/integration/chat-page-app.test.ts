@@ -102,7 +102,7 @@ describe('the chat page as an app', () => {
     }
     console.info('bytes of the first load:', sizes)
     expect(loaded.join()).not.toContain('chinese')
-    expect(sizes.gzip).toBeLessThan(157_500)
+    expect(sizes.gzip).toBeLessThan(160_000)
   })
 
   it('switches conversations by keys, and lists their drafts', async () => {

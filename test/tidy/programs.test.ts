@@ -12,7 +12,7 @@ describe('programs other than Node', () => {
 
   it('are not needed by `npm test`', () => {
     const others = writtenFiles().filter(path =>
-      /^(?!test.(integration|long|tidy)).*\.test\.ts$/.test(path)
+      /^(?!test.(integration|long|media|tidy)).*\.test\.ts$/.test(path)
     )
     const launchers = /support\/(browser|client-page|programs)\.ts/
     expect(others.filter(path => launchers.test(readText(path)))).toEqual([])

@@ -50,6 +50,9 @@ it('the stored keys of the collections do not change', () => {
     u/own-file/
     u/file-usage/
     s/file-store/
+    s/local-call/
+    s/call-piece/
+    u/call-line/
     u/push-devices/
     u/push-subscription/
     s/push-address/

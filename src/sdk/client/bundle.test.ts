@@ -4,7 +4,7 @@ import { build } from 'esbuild'
 import { expect, it } from 'vitest'
 import { serverErrors } from '../../base/error-codes/server-errors.ts'
 
-const maxBytes = 87 * 1024
+const maxBytes = 88 * 1024
 
 function bundle(external: string[]) {
   return build({

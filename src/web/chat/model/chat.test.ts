@@ -26,9 +26,9 @@ function chatOfAnn(place: Destination = { kind: 'user', name: 'bob' }) {
 }
 
 describe('the chat of a user', () => {
-  it('opens no conversation for a name that no other user can have', () => {
+  it('opens no conversation for a name that no user can have', () => {
     const { chat } = chatOfAnn()
-    for (const name of ['ann', 'x'.repeat(65), 'a\nb']) {
+    for (const name of ['x'.repeat(65), 'a\nb']) {
       chat.openPlace({ kind: 'user', name: 'bob' })
       expect(chat.open.value).toMatchObject({ peer: 'bob' })
       chat.openPlace({ kind: 'user', name })
