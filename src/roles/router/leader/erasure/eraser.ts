@@ -176,8 +176,10 @@ export class Eraser {
       hasLevel(env.table().table, 3) &&
       erasures.postponedIn(rows, user.slot).length < erasuresPerSlot
     const slots: number[] = []
+    const silentSets = new Set<string>()
+    const setOf = (slot: number): string => env.table().owner(slot)!.setId
     for (const slot of all) {
-      if (mayPostpone && this.#isDown(slot)) {
+      if (silentSets.has(setOf(slot))) {
         slots.push(slot)
         continue
       }
@@ -189,12 +191,14 @@ export class Eraser {
           after,
           erases: true
         })
-        // The set may fail between two attempts.
-        const answer = yield done => {
-          if (!mayPostpone || !this.#isDown(slot)) return request(done)
-          slots.push(slot)
-          done({ next: '' })
-        }
+        const answer = yield done =>
+          request(result => {
+            // The table alone may be outdated.
+            if (result || !mayPostpone || !this.#isDown(slot)) return done(result)
+            silentSets.add(setOf(slot))
+            slots.push(slot)
+            done({ next: '' })
+          })
         after = (answer as { next: string }).next
       } while (after !== '')
     }
