@@ -14,6 +14,12 @@ need ringset
 need /usr/sbin/nginx nginx
 need ss iproute2
 [ ! -d store ] || need weed SeaweedFS
+if [ -d turn ]; then
+  need turnserver coturn
+  # Both would share the port, and that one may relay for anyone.
+  ! systemctl is-active --quiet coturn.service ||
+    fail 'the service of the package coturn is running: run `systemctl disable --now coturn` first'
+fi
 if grep -q '^stream' proxy/nginx.conf; then
   { /usr/sbin/nginx -V; ls /etc/nginx/modules-enabled /usr/share/nginx/modules; } 2>&1 |
     grep -Eq -e '--with-stream( |$)|-stream\.conf$' ||
@@ -46,6 +52,11 @@ copy_folder ringset secrets
 copy ringset cluster.yaml
 copy_folder ringset-proxy proxy
 copy_certificate ringset-proxy proxy
+if [ -d turn ]; then
+  [ ! -d $target/turn ] || diff -r turn $target/turn >/dev/null || outdated="$outdated ringset-turn"
+  add_user ringset-turn
+  copy_folder ringset-turn turn
+fi
 if [ -d store ]; then
   add_user ringset-store
   copy_folder ringset-store store

@@ -14,7 +14,7 @@ import {
   userFacts,
   withNames
 } from './lookups.ts'
-import { choices, listGroups, listPeople, listTeamLinks } from './manage/lists.ts'
+import { choices, listCalls, listGroups, listPeople, listTeamLinks } from './manage/lists.ts'
 import { Observer } from './observer.ts'
 import { clusterFacts, historyColumns, withoutSecrets } from './overview.ts'
 import { Reports } from './reports.ts'
@@ -86,6 +86,7 @@ class ConsoleService {
         'all-people': ({ name }) => listPeople(place, name),
         groups: ({ name }) => listGroups(place, name),
         'team-links': ({ name }) => listTeamLinks(place, name),
+        calls: ({ name }) => listCalls(place, name),
         choices: () => choices(place),
         user: ({ name }) => userFacts(place, name),
         group: ({ name }) => groupFacts(place, name),

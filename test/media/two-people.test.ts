@@ -3,6 +3,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
+import { createTurnSecret, turnFields, turnFiles } from '../../src/operations/deploy/coturn.ts'
+import { callChecks } from '../../src/operations/doctor/call-checks.ts'
 import { caller, expectMedia, patience, received } from '../support/calls/callers.ts'
 import { browserAtHome } from '../support/calls/home-network.ts'
 import type { Person } from '../support/page-person.ts'
@@ -20,17 +22,13 @@ let bob: Person
 let laptop: Person
 
 beforeAll(async () => {
-  const secret = 'a secret of the TURN server'
-  const secretFile = join(folder, 'secret')
-  writeFileSync(secretFile, secret, { mode: 0o600 })
-  const words = `-n -L 203.0.113.1 -r test --use-auth-secret --no-cli --no-tls --no-dtls -l stdout
-    --denied-peer-ip 10.0.0.0-10.255.255.255 --pidfile pid --db users`.split(/\s+/)
-  coturn = spawn(programPath('coturn'), [...words, '--static-auth-secret', secret], {
-    stdio: 'ignore',
-    cwd: folder
-  })
+  const url = 'https://203.0.113.1'
+  const file = join(folder, 'turnserver.conf')
+  createTurnSecret(folder)
+  writeFileSync(file, turnFiles(folder, url, 'a')['turn/turnserver.conf'].replace('/tmp', folder))
+  coturn = spawn(programPath('coturn'), ['-c', file], { stdio: 'ignore' })
   test = await TestCluster.startOnThree({
-    calls: { turn: { urls: ['turn:203.0.113.1:3478'], secretFile } }
+    calls: { turn: { ...turnFields(url), secretFile: join(folder, 'secrets/turn') } }
   })
   homes = await Promise.all([1, 2].map(number => browserAtHome(folder, number)))
   const entry = (await test.status()).entries[0]!.url
@@ -58,6 +56,7 @@ async function crashLeader(): Promise<void> {
 }
 
 it('they talk through TURN while leaders are killed and a network changes', async () => {
+  expect(await callChecks(test.cluster.control)).toMatchObject([{ level: 'ok' }, { level: 'ok' }])
   await ann.choose('Video call')
   for (const device of [bob, laptop]) await ringing(device).waitFor()
   await bob.picture('ringing')
@@ -84,6 +83,10 @@ it('they talk through TURN while leaders are killed and a network changes', asyn
   homes[1]!.takeAddress(3)
   await expect.poll(session, patience).not.toBe(before)
   await expectBoth(bob)
+  const operator = await homes[0]!.browser.newPage()
+  await operator.goto(new URL('/console/#calls', laptop.page.url()).href)
+  await operator.getByRole('row', { name: /Call of two.*ann.*bob/ }).waitFor()
+  await operator.close()
   await bob.choose('Hang up')
   await ann.sees(/Call ended · \d:\d\d/)
   await ann.page.locator('.call').waitFor({ state: 'detached' })
@@ -116,4 +119,8 @@ it('a call that cannot connect says why', async () => {
     await page.getByText('The TURN server cannot be reached').waitFor()
   await ann.sees('The call could not connect')
   await bob.picture('failed')
+  expect(await callChecks(test.cluster.control)).toMatchObject([
+    { level: 'fail' },
+    { level: 'fail' }
+  ])
 })

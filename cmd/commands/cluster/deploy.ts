@@ -26,6 +26,7 @@ import {
 interface InitCommandOptions extends JsonOptions, ProcessOptions, StoreOptions {
   readonly hosts: string[]
   readonly publicUrl?: string
+  readonly calls?: boolean
   readonly acme?: string
   readonly acmeServer?: string
   readonly name: string
@@ -56,6 +57,7 @@ export function configureDeploy(command: Command): void {
         .env('RINGSET_ACME_SERVER')
         .argParser(acmeServer)
     )
+    .option('--calls', 'run coturn on each machine, for calls between networks')
     .option('--certificate <file>', 'for the public address (default: one for a trial)')
     .option('--key <file>', 'private key of that certificate')
     .option('--name <name>', 'name of the cluster', 'production')

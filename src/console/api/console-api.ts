@@ -474,6 +474,16 @@ export interface DrillReport {
   readonly path: string
 }
 
+export interface ListedCall {
+  readonly kind: string
+  /** The group or the room; empty for other calls. */
+  readonly name: string
+  readonly state: string
+  readonly startedAtMs: number
+  readonly server: string
+  readonly members: readonly Person[]
+}
+
 /** Name of a call with GET → its answer. */
 export interface Reads {
   readonly hello: Greeting
@@ -485,6 +495,7 @@ export interface Reads {
   readonly 'all-people': ListPage<ListedPerson>
   readonly groups: ListPage<ListedGroup>
   readonly 'team-links': ListPage<ListedLink>
+  readonly calls: ListPage<ListedCall>
   readonly choices: Choices
   readonly user: UserFacts
   readonly group: GroupFacts

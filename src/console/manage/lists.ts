@@ -2,6 +2,7 @@ import { operatorRecords, webhookOwner } from '../../protocol/records/operator-r
 import { apiScopes } from '../../protocol/table/api-keys.ts'
 import type {
   Choices,
+  ListedCall,
   ListedGroup,
   ListedLink,
   ListedPerson,
@@ -87,6 +88,19 @@ export async function listGroups(
           ? 'archived'
           : `${settings?.joining}`,
       isDefault: place.parts.config.directory.defaultGroups.includes(name)
+    }))
+  )
+}
+
+export async function listCalls(host: ConsoleHost, after: string): Promise<ListPage<ListedCall>> {
+  return await joined((await host.api('')).listCalls, after, ({ calls }) =>
+    calls.map(async ({ place, kind, state, startedAtMs, server = '', uids }) => ({
+      kind,
+      state,
+      startedAtMs,
+      server,
+      name: /^(?:group|room)\/(.+)/.exec(place)?.[1] ?? '',
+      members: await Promise.all(uids.map(uid => personOf(host.directory, uid)))
     }))
   )
 }

@@ -42,6 +42,8 @@ const setupSchema = z.strictObject({
   acme: z.strictObject({ email: z.string().min(3), server: z.url() }).optional(),
   /** The machines with SeaweedFS. The newest one is last. */
   seaweedfs: z.array(z.string().refine(isHost)).length(3).optional(),
+  /** Each machine runs coturn. */
+  coturn: z.boolean().optional(),
   /** The highest number that a machine or a replica has had. */
   lastNumber: z.int().min(0).optional()
 })

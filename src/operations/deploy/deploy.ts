@@ -13,6 +13,7 @@ import { readCredential } from '../../config/secrets.ts'
 import { Certificate, type CertificateFiles } from '../../net/certificate.ts'
 import { Pki } from '../../services/pki/pki.ts'
 import { acmeAccount } from './acme.ts'
+import { createTurnSecret, turnFields, turnFiles } from './coturn.ts'
 import {
   changeSetup,
   hostOfUrl,
@@ -43,6 +44,8 @@ export interface InitOptions extends Omit<Layout, 'proxies'> {
   /** For the public address. Default: a certificate for a trial, which browsers do not trust. */
   readonly certificate?: CertificateFiles | undefined
   readonly acme?: Setup['acme']
+  /** Adds coturn. */
+  readonly calls?: boolean | undefined
   /** Default: the data folder, which only a single machine can use. */
   readonly store?: StoreChoice | undefined
 }
@@ -71,11 +74,13 @@ export async function initDeployment(options: InitOptions): Promise<Deployment> 
   const resolved = options.proxies ? [] : await Promise.all(hosts.map(addressesOf))
   const proxies = [...new Set(['127.0.0.1', ...(options.proxies ?? resolved.flat())])]
   const files = store && storeFields(store, publicUrl, hosts)
-  const text = edited(clusterFile({ ...options, hosts, publicHost, proxies }), { files })
+  const turn = options.calls ? turnFields(publicUrl) : undefined
+  const text = edited(clusterFile({ ...options, hosts, publicHost, proxies }), { files, turn })
   if (certificate !== undefined) new Certificate(certificate, silentLog).close()
 
   write(paths.config, text)
-  changeSetup(directory, { acme, lastNumber: hosts.length })
+  changeSetup(directory, { acme, coturn: options.calls, lastNumber: hosts.length })
+  if (turn) createTurnSecret(directory)
   if (store) addStore(directory, store, hosts)
   if (certificate === undefined) await writeTrialCertificate(directory, options.publicUrl)
   else {
@@ -117,8 +122,9 @@ export async function updateDeployment(directory: string): Promise<Deployment> {
       ...serviceFiles(config, setup, host, proxy['proxy/nginx.conf']),
       ...(await nodeCredentials(pki, nodes)),
       ...(setup.seaweedfs && (await storeFiles(directory, setup.seaweedfs, host))),
-      // Both need systemd.
-      ...(acme || setup.seaweedfs ? {} : containerFiles(config, nodes))
+      ...(setup.coturn && turnFiles(directory, publicUrl, host)),
+      // These need systemd.
+      ...(acme || setup.seaweedfs || setup.coturn ? {} : containerFiles(config, nodes))
     })
     machines.push({ host, nodes: nodes.map(({ id }) => id), folder })
   }

@@ -8,6 +8,8 @@ import { publicAddresses } from './templates.ts'
 export interface ConfigEdit {
   /** Replaces the store. */
   readonly files?: Pick<NonNullable<ClusterConfigInput['files']>, 'folder' | 's3'> | undefined
+  /** Replaces `calls.turn`. */
+  readonly turn?: object | undefined
   /** A YAML list. */
   readonly addNodes?: string
   readonly removeHosts?: readonly string[]
@@ -22,6 +24,7 @@ export function edited(text: string, edit: ConfigEdit): string {
   const { files, addNodes, removeHosts = [], addProxies = [], removeProxies = [] } = edit
   const document: Document = parseDocument(text)
   const nodes = document.get('nodes') as YAMLSeq<YAMLMap>
+  if (edit.turn) document.setIn(['calls', 'turn'], document.createNode(edit.turn))
   if (files !== undefined) {
     if (document.has('files')) document.deleteIn(['files', 'folder'])
     for (const [key, value] of Object.entries(files))

@@ -1,5 +1,6 @@
 import { version } from '../../base/version.ts'
 import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
+import { turnPort } from './coturn.ts'
 import { installed, type Setup } from './deploy-folder.ts'
 import { foreignFiles, writtenFolders } from './named-files.ts'
 import { storeParts, storePorts } from './seaweedfs.ts'
@@ -32,6 +33,7 @@ export function serviceFiles(
   }
   add({ units: nodes.map(unitOf).join(' ') }, 'ringset.target')
   add({ hardening }, 'ringset-proxy.service')
+  if (setup.coturn) add({ hardening }, 'ringset-turn.service')
   if (setup.acme) add({ hardening }, 'ringset-certificate.timer', 'ringset-certificate.service')
   for (const part of setup.seaweedfs?.includes(host) ? storeParts : []) {
     units[`ringset-store-${part}.service`] = render('ringset-store.service', { part, hardening })
@@ -45,6 +47,7 @@ export function serviceFiles(
   ]
   const awaits = [
     `await ringset-proxy.service ${nginx.match(/(?<=^ +listen (127\.0\.0\.1:)?)\d+(?=[ ;])/gm)!.join(' ')}`,
+    ...(setup.coturn ? [`await ringset-turn.service ${turnPort}`] : []),
     // A node opens its control port last.
     ...nodes.map((node, i) => `await ${unitOf(node, i)} ${node.controlPort}`)
   ]

@@ -10,6 +10,7 @@ import { issuedTable } from '../../services/control/issued-tables.ts'
 import { readRecord } from '../launch/cluster-record.ts'
 import { isRunning } from '../launch/node-process.ts'
 import { secretsFolder, supervisedNodes } from '../launch/supervised.ts'
+import { callChecks } from './call-checks.ts'
 import {
   certificates,
   clientFiles,
@@ -203,7 +204,10 @@ async function clusterFindings(
   }
   // An upload to a cluster that fails would only wait for its timeout.
   if (findings.some(({ check, level }) => level === 'fail' && check !== 'archive')) return findings
-  return [...findings, ...(await fileChecks(control, first))]
+  return [
+    ...findings,
+    ...(await Promise.all([fileChecks(control, first), callChecks(control)])).flat()
+  ]
 }
 
 /** One node at a time, so that a response does not wait for another one. */

@@ -31,7 +31,7 @@ export const apiScopes = {
   import: 'import people, groups and messages of any sender and time',
   bots: 'create, change and delete bots, and so act as any bot',
   'calls:read': 'list running calls and their members',
-  'calls:write': 'end calls',
+  'calls:write': 'end calls, and test their servers',
   'sms:send': 'send text messages to phones; not part of `all`',
   'groups:read': 'see groups and their members',
   'groups:write': 'create, change and dissolve groups',

@@ -1,4 +1,6 @@
+import { RingsetError } from '../../../base/errors.ts'
 import { placeOf } from '../../calls/call-access.ts'
+import { turnCredentials } from '../../calls/turn-credentials.ts'
 import { type Methods, pageCost } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
 
@@ -27,6 +29,18 @@ export const callMethods = {
         nextPageToken: next && pageTokenOf(call, next, 'calls'),
         isPartial
       }
+    }
+  },
+  getCallServers: {
+    names: () => [],
+    async run(_, { caller, calls, config }) {
+      if (caller.tenant) throw new RingsetError('SCOPE_MISSING', 'it needs a key without a tenant')
+      const [{ urls: turnUrls = [], username = '', credential = '' } = {}] = turnCredentials(
+        config.calls.turn
+      )('', calls.nowMs())
+      const mediaServers = config.calls.mediaServers.map(({ id }) => id)
+      const problems = await Promise.all(mediaServers.map(id => calls.servers.problemOf(id)))
+      return { turnUrls, username, credential, mediaServers, problems }
     }
   },
   endCall: {

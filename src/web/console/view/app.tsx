@@ -5,6 +5,7 @@ import { localValues, preferenceKeys } from '../../chat/model/browser-storage.ts
 import { failure, greeting, needsSignIn, overview, signOut } from '../model/cluster.ts'
 import { Confirmation, Progress } from './actions.tsx'
 import { AlertsPage } from './alerts.tsx'
+import { CallsPage } from './calls.tsx'
 import { openForm } from './forms.tsx'
 import { AuditPage, DrillsPage } from './history-pages.tsx'
 import { IntegrationsPage } from './integrations.tsx'
@@ -21,6 +22,7 @@ const pages = [
   { id: 'alerts', title: 'Alerts', Page: AlertsPage },
   { id: 'users', title: 'People', Page: UsersPage },
   { id: 'groups', title: 'Groups', Page: GroupsPage },
+  { id: 'calls', title: 'Calls', Page: CallsPage },
   { id: 'integrations', title: 'Integrations', Page: IntegrationsPage },
   { id: 'settings', title: 'Settings', Page: SettingsPage },
   { id: 'audit', title: 'Audit log', Page: AuditPage },

@@ -59,7 +59,7 @@ export function State({ state }: { readonly state: string }) {
   return <Badge tone={tones[state] ?? 'quiet'}>{state}</Badge>
 }
 
-function PagedTable<Name extends 'all-people' | 'groups' | 'team-links'>(props: {
+export function PagedTable<Name extends 'calls' | 'all-people' | 'groups' | 'team-links'>(props: {
   readonly call: Name
   readonly label: string
   readonly columns: readonly string[]
@@ -68,7 +68,7 @@ function PagedTable<Name extends 'all-people' | 'groups' | 'team-links'>(props: 
   const { call, label, columns, rows } = props
   const [positions, setPositions] = useState<string[]>([])
   return (
-    <Loaded answer={useRead(call, 60_000, positions.at(-1))}>
+    <Loaded answer={useRead(call, call === 'calls' ? 5_000 : 60_000, positions.at(-1))}>
       {({ items, next, isPartial }) => (
         <>
           {isPartial && <p class="failure">A set is down, and its {label} are missing.</p>}

@@ -1,0 +1,31 @@
+import { moment } from '../model/format.ts'
+import { Card } from './parts.tsx'
+import { PagedTable, PersonLink, State } from './team.tsx'
+
+const kinds: Record<string, string> = {
+  pair: 'Call of two',
+  conference: 'Conference in',
+  stream: 'Live stream in',
+  phone: 'Call to a telephone'
+}
+
+export function CallsPage() {
+  return (
+    <Card title="Running calls" note="The viewers of live streams are not listed.">
+      <PagedTable
+        call="calls"
+        label="calls"
+        columns={['Call', 'State', 'Since', 'Members', 'Media server']}
+        rows={calls =>
+          calls.map(({ kind, name, state, startedAtMs, members, server }) => [
+            `${kinds[kind]} ${name}`,
+            <State key="state" state={state} />,
+            moment(startedAtMs),
+            members.map(one => <PersonLink key={one.uid} {...one} />),
+            server
+          ])
+        }
+      />
+    </Card>
+  )
+}
