@@ -130,6 +130,8 @@ export class IncomingWebhooks {
     }
     const session = groupSession(group)
     const text = cutToBytes(await render(), config.limits.bodyBytes)
+    // The address must not outlast its creator's right to write.
+    await checkAsUser(this.#ports, webhook.createdBy, session)
     await checkQuotas(this.#ports, uid, session)
     const body = (await this.#moderation?.examineMessage(uid, session, text)) ?? text
     await backend.append({ uid, session, body })

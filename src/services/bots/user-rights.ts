@@ -35,8 +35,12 @@ export async function checkQuotas(ports: BotPorts, uid: string, session: string)
   if (quotaBytes > 0 && usedBytes >= quotaBytes) throw new RingsetError('STORAGE_QUOTA_EXCEEDED')
   if (isGroup(session)) return
   if (!namesOfSession(session).includes(uid)) throw new RingsetError('FORBIDDEN')
-  if ((await backend.latest([session]))[0]!.msgid === 0)
-    await request(uid, 'QUOTA', { uid, session })
+  if ((await backend.latest([session]))[0]!.msgid > 0) return
+  // A conversation with an unknown uid would keep that name from being invited.
+  const peer = namesOfSession(session).find(name => name !== uid) ?? uid
+  const { unknown } = await request(peer, 'MAY_ADD', { by: uid, uids: [peer] })
+  if (unknown?.length) throw new RingsetError('USER_UNKNOWN')
+  await request(uid, 'QUOTA', { uid, session })
 }
 
 /** The role of a present member. Undefined for others, and for a group that does not exist. */

@@ -97,6 +97,7 @@ export class TeamLinks {
     const { id, link } = await this.open(code)
     const uid = this.#uidFor(link, userName)
     await check(uid)
+    if (reservedNames.includes(uid.slice(this.#ports.directory.prefixOf(uid).length))) throw taken()
     if (await isTaken(this.#ports, uid)) throw taken()
     await this.#links.update(ownerOf(id), id, now => ({
       ...usable(now, code),
@@ -137,6 +138,9 @@ export async function hasConversations({ request }: TeamPorts, uid: string): Pro
   )
   return (await Promise.all(reads)).some(({ conversations }) => conversations.length > 0)
 }
+
+/** A stranger must not appear as the service, or as the mention of all members. */
+const reservedNames = ['ringset', 'all']
 
 const taken = () => new RingsetError('ACCOUNT_EXISTS', 'this user name is taken')
 

@@ -203,6 +203,11 @@ it('an incoming webhook needs its secret, and ends with the rights of its creato
   expect([await post(`${own.url}x`), await post(own.url, '{'), await post(own.url, '{}')]).toEqual([
     403, 400, 400
   ])
+  await api.updateGroup({ group, settings: { posting: 'admins' } })
+  await api.setGroupRole({ group, uids: [`hook:${other.id}:bot`], role: 'admin' })
+  await api.setGroupRole({ group, uids: ['eve'], role: 'member' })
+  expect(await post(other.url)).toBe(403)
+  await api.updateGroup({ group, settings: { posting: 'members' } })
   await api.banUser({ uid: 'eve' })
   await ann.removeWebhook(group, own.id)
   expect([await post(own.url), await post(other.url)]).toEqual([403, 403])

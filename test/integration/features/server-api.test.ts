@@ -371,7 +371,7 @@ const restrictions = /^(Remove|Mute|Unmute)GroupMembers|^DeclineGroupRequests/
 
 /** Other tests cover these. */
 const withoutNames =
-  /TeamLink|^Import|^(GetKey|SendSms|SetAccountRole|List(Users|Groups|Accounts|Bots))$/
+  /TeamLink|Call|^Import|^(GetKey|SendSms|SetAccountRole|List(Users|Groups|Accounts|Bots))$/
 
 /** A request within the tenant, except for the field `foreign`. */
 function requestOf({ fields }: DescMessage, foreign?: string): object {
@@ -430,6 +430,12 @@ describe('a key', () => {
         expect(code, `${method.name}.${name}`).toBe('OUTSIDE_TENANT')
       }
     }
+  })
+
+  it('with a tenant ends no call of others, and sees no servers', async () => {
+    for (const place of ['p2p/acme-a/b', 'group/b', 'room/b'])
+      expect(await codeOf('end-call', { place }, tenant)).toBe('OUTSIDE_TENANT')
+    expect(await codeOf('get-call-servers', {}, tenant)).toBe('SCOPE_MISSING')
   })
 
   it('with a tenant creates no team link for other users', async () => {

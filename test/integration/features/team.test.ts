@@ -82,6 +82,8 @@ describe('joining', () => {
       async () => (await api.listConversations({ uid: 'member' })).conversations
     ).toHaveLength(1)
     const { code } = await api.createTeamLink({ limit: 1 })
+    for (const user of ['ringset', 'All'])
+      expect((await joinAs(code, user)).code).toBe('ACCOUNT_EXISTS')
     for (const user of ['Root', 'viewer', 'listed', 'bot', 'member']) {
       expect((await call('admin/invite', { user }, root)).code, user).toBe('ACCOUNT_EXISTS')
       expect((await joinAs(code, user)).code, user).toBe('ACCOUNT_EXISTS')

@@ -259,6 +259,7 @@ export const chinese: Texts = {
     sendAgain: '重新发送'
   },
 
+  notNotified: names => `未通知：${names}`,
   ownLists: { threads: '话题', mentions: '提及', saved: '收藏' },
   messageMenu: {
     replyInThread: '在话题中回复',

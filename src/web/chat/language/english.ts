@@ -279,6 +279,7 @@ export const english = {
     sendAgain: 'Send again'
   },
 
+  notNotified: (names: string) => `Not notified: ${names}`,
   ownLists: { threads: 'Threads', mentions: 'Mentions', saved: 'Saved' },
   messageMenu: {
     replyInThread: 'Reply in thread',

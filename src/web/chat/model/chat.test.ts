@@ -84,6 +84,28 @@ describe('the chat of a user', () => {
     expect(live.messages.map(({ text }) => text)).toEqual(['    if (a)\n\tb', 'half \ufffd'])
   })
 
+  it('says that a mention of all has notified no one', async () => {
+    const { chat, open, write } = chatOfAnn({ kind: 'group', name: 'lake' })
+    vi.spyOn(open, 'mayAlert', 'get').mockReturnValue(false)
+    vi.spyOn(chat.people, 'find').mockResolvedValue()
+    await write('@all urgent')
+    expect(chat.notices.current.value?.text).toBe('Not notified: @all')
+  })
+
+  it('does not label a person who has written as invited', () => {
+    const { people } = chatOfAnn({ kind: 'group', name: 'lake' }).chat
+    people.noteWriter('u7')
+    people.learn({
+      uid: 'u7',
+      name: 'Mei',
+      handle: 'mei',
+      status: '',
+      pictureId: '',
+      state: 'invited'
+    })
+    expect(people.known('u7')).toMatchObject({ state: undefined })
+  })
+
   it('looks up the handle of a mention, and says so if it cannot', async () => {
     const { chat, live, open, write } = chatOfAnn({ kind: 'group', name: 'lake' })
     const resolve = vi.spyOn(chat.people.directory, 'resolve')

@@ -68,6 +68,8 @@ export class Chat {
     })
     client.on('message', message => {
       if (this.#isWanted(message)) this.incoming.value = message
+      // Imported messages are older.
+      if (Date.now() - message.atMs < 60_000) this.people.noteWriter(message.from)
     })
     client.on('threads', threads => {
       this.threads.value = threads

@@ -1,6 +1,7 @@
 import { computed, effect, type Signal, signal, untracked } from '@preact/signals'
 import type {
   CallOptions,
+  Content,
   ConversationSnapshot,
   LinkPreview,
   LiveConversation,
@@ -166,6 +167,7 @@ export class OpenConversation {
       const edit = (options: CallOptions) =>
         this.live.edit(msgid!, { ...content, text, mentions }, options)
       if (!(await this.#notices.attempt(() => this.amend(edit)))) this.subject.value ??= subject
+      else this.#noteUnreached(text, content)
       return
     }
     const { session, root: thread } = this.live
@@ -190,7 +192,19 @@ export class OpenConversation {
       this.preview.value = undefined
       this.#draft.text = ''
       this.subject.value = undefined
+      this.#noteUnreached(text, parts)
     })
+  }
+
+  /** Names those whom a text mentions without an effect. An edit notifies no one. */
+  #noteUnreached(text: string, reached: Pick<Content, 'mentions' | 'mentionsAll'>): void {
+    if (!this.live.group) return
+    const others = people
+      .value!.knownUids()
+      .filter(uid => uid !== people.value!.own.peek()?.uid && !reached.mentions?.includes(uid))
+    const handles = others.map(uid => people.value!.known(uid)!.handle)
+    const names = mentionsIn(text, reached.mentionsAll ? handles : [...handles, 'all'])
+    if (names.length > 0) this.#notices.inform(t.notNotified(`@${names.join(', @')}`))
   }
 
   /** Moves the text and the files of a failed message back into the composer. */

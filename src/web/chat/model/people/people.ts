@@ -24,6 +24,7 @@ interface Person {
   readonly profile: Signal<Profile | null | undefined>
   readonly pictureUrl: Signal<string | undefined>
   checkedAtMs: number
+  hasWritten?: boolean
   /** The `pictureId` that was requested last. */
   pictureId: string
 }
@@ -112,9 +113,16 @@ export class People {
     }
   }
 
+  /** A user who writes has joined, also if a cached profile says otherwise. */
+  noteWriter(uid: string): void {
+    const profile = Object.assign(this.#personOf(uid), { hasWritten: true }).profile.peek()
+    if (profile) this.learn(profile)
+  }
+
   learn(profile: Profile): void {
-    const { uid, name, handle, status, pictureId, isBot, state } = profile
-    const known = this.#personOf(uid).profile
+    const { uid, name, handle, status, pictureId, isBot } = profile
+    const { profile: known, hasWritten } = this.#personOf(uid)
+    const state = hasWritten && profile.state === 'invited' ? undefined : profile.state
     const learned = { uid, name, handle, status, pictureId, isBot, state }
     if (JSON.stringify(known.peek()) === JSON.stringify(learned)) return
     known.value = learned

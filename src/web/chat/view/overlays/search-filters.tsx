@@ -28,7 +28,11 @@ export function SearchFilters({ chat, filters, onChange }: FilterProps) {
   const [typed, setTyped] = useState('')
   const conversations = Object.values(chat.finder.folders.value).flat()
   const wanted = filters.from ? '' : typed.trim()
-  const known = [chat.uid, ...conversations.flatMap(({ peer }) => peer || [])]
+  const known = [
+    chat.uid,
+    ...chat.people.knownUids(),
+    ...conversations.flatMap(({ peer }) => peer || [])
+  ]
   const found = usePeopleSearch(chat, wanted)
   const suggested = wanted
     ? [...new Set([...bestMatches(known, searchedNames, wanted), ...found])]
