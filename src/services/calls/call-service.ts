@@ -1,4 +1,4 @@
-import type { z } from 'zod'
+import { z } from 'zod'
 import type { Moderation } from '../bots/incoming-webhooks.ts'
 import type { Caller } from '../entry/service/callers.ts'
 import type { EntryService } from '../entry/service/service.ts'
@@ -7,7 +7,7 @@ import { type CallPorts, CallStore } from './call-store.ts'
 import { MediaRequests } from './media-requests.ts'
 import { Signalling } from './signalling.ts'
 
-const statuses = { 200: 'JSON, as docs/internals/calls.md describes it.' }
+const answer = z.looseObject({}).describe('See docs/internals/calls.md.')
 const options = { bodyLimit: 32 * 1024 }
 
 /** The routes and tasks of calls: see docs/internals/calls.md. */
@@ -24,8 +24,8 @@ export function callService(ports: CallPorts, moderation: Moderation | undefined
       handle: (caller: Caller, body: Body) => Promise<unknown>
     ): void =>
       routes.add(
-        { method: 'POST', path: `/calls/${name}`, access, summary, body, options, statuses },
-        async call => (await handle(call.caller, call.body)) ?? {}
+        { method: 'POST', path: `/calls/${name}`, access, summary, body, options, answer },
+        async call => Object(await handle(call.caller, call.body))
       )
     store.runTasks()
     for (const name of ['started', 'ended', 'failed', 'moved'])
@@ -37,10 +37,10 @@ export function callService(ports: CallPorts, moderation: Moderation | undefined
         path: '/calls',
         access,
         summary: 'The running call of a place',
-        statuses,
+        answer,
         query: callRequests.status
       },
-      ({ caller, query }) => signalling.status(caller.uid, query)
+      ({ caller, query }) => signalling.status(caller.uid, query).then(status => ({ ...status }))
     )
     post(
       'start',
