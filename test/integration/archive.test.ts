@@ -168,6 +168,7 @@ it('the timeline that a takeover abandons returns only if its cluster takes the 
   await ann.group('team').create({ members: ['bob'] })
   const { msgid } = await ann.send(team, 'shared')
   await archiveAll(team)
+  expect((await site.cli.run('group', 'list')).stdout).toContain('team')
   const backup = join(folder, 'before-removal')
   await site.cli.json('backup', 'create', backup)
   await ann.group('team').remove(['bob'])

@@ -2,7 +2,7 @@ import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { parseRecordKey } from '../../../../protocol/packets/record-kinds.ts'
 import { namesPage } from '../../../../protocol/packets/user-data-kinds.ts'
 import { directoryRecords, probePrefix } from '../../../../protocol/records/directory-records.ts'
-import { isUid, parseSession } from '../../../../protocol/session.ts'
+import { isUid, readSession } from '../../../../protocol/session.ts'
 import type { RowPage } from '../../../../raft/replica/store.ts'
 import { groupInfoRows } from '../../state/groups/groups.ts'
 import { recordRows, recordSeparator } from '../../state/records/records.ts'
@@ -35,7 +35,8 @@ export function* slotNames(
       })
     for (const [key] of page.rows) {
       const row = slotRowName(key)
-      const name = groups ? parseSession(row.id).routingKey : listedUser(parts, row)
+      // The base of a group with expired messages has such a row too, and is no session.
+      const name = groups ? readSession(row.id)?.routingKey : listedUser(parts, row)
       if (name !== undefined && names.push(name) === namesPage) return { names, next: key }
     }
     if (page.more) return { names, next: page.rows.at(-1)![0] }
