@@ -7,6 +7,7 @@ import { createTurnSecret, turnFields, turnFiles } from '../../src/operations/de
 import { callChecks } from '../../src/operations/doctor/call-checks.ts'
 import { caller, expectMedia, patience, received } from '../support/calls/callers.ts'
 import { browserAtHome } from '../support/calls/home-network.ts'
+import { CommandLine } from '../support/command-line.ts'
 import type { Person } from '../support/page-person.ts'
 import { programPath } from '../support/programs.ts'
 import { TestCluster } from '../support/test-cluster.ts'
@@ -84,7 +85,11 @@ it('they talk through TURN while leaders are killed and a network changes', asyn
   await expect.poll(session, patience).not.toBe(before)
   await expectBoth(bob)
   const operator = await homes[0]!.browser.newPage()
-  await operator.goto(new URL('/console/#calls', laptop.page.url()).href)
+  const { links } = await new CommandLine(test.directory, test.directory).json<{ links: string[] }>(
+    'console'
+  )
+  await operator.goto(links[0]!)
+  await operator.getByRole('link', { name: 'Calls' }).click()
   await operator.getByRole('row', { name: /Call of two.*ann.*bob/ }).waitFor()
   await operator.close()
   await bob.choose('Hang up')
