@@ -27,6 +27,9 @@ const ofProcesses = {
   env: { COLUMNS: '1000' }
 }
 
+/** They have time limits and nodes of a low priority, so no other test runs beside them. */
+const timedDrills = ['test/integration/cluster/chaos.test.ts']
+
 function project(name: string, options: Options): TestProjectInlineConfiguration {
   return { test: { name, include: [`test/${name}/**/*.test.ts`], testTimeout, expect, ...options } }
 }
@@ -56,7 +59,13 @@ export default defineConfig({
       project('integration', {
         ...ofProcesses,
         maxWorkers: isLongRun ? 1 : 2,
+        exclude: timedDrills,
         sequence: { groupOrder: 1 }
+      }),
+      project('integration-alone', {
+        ...ofProcesses,
+        include: timedDrills,
+        sequence: { groupOrder: 2 }
       }),
       // test/long/media.test.ts runs it in a network namespace.
       ...(process.env.RINGSET_MEDIA ? [project('media', ofProcesses)] : []),
