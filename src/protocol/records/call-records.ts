@@ -30,7 +30,7 @@ const call = z.object({
   /** The last run of its task, and the end of the last outage of the cluster. */
   checkedAtMs: z.number(),
   resumedAtMs: z.number(),
-  /** The callee has blocked the caller, or accepts no calls from strangers. */
+  /** The callee's devices do not ring, because of a block or a privacy setting. */
   isSilent: z.boolean().optional(),
   /** The id of the media server. */
   server: z.string().optional(),

@@ -53,7 +53,7 @@ export class Channel<T> {
         try {
           this.#onValue(JSON.parse(decodeURI(value)))
         } catch {
-          // A device that sends nonsense harms only its own connection.
+          // A malformed value is ignored. It affects only the connection to its sender.
         }
       }
     }

@@ -35,7 +35,7 @@ export function placeOf(id: string): Place {
   return { id, kind: names[0] === names[1] ? 'phone' : 'pair', owner, names }
 }
 
-/** Who may see, start and stay in a call. A user may call where that user may write. */
+/** Checks the permissions for calls. Taking part requires permission to send messages. */
 export class CallAccess {
   readonly #ports: BotPorts
 

@@ -139,7 +139,7 @@ export async function hasConversations({ request }: TeamPorts, uid: string): Pro
   return (await Promise.all(reads)).some(({ conversations }) => conversations.length > 0)
 }
 
-/** A stranger must not appear as the service, or as the mention of all members. */
+/** Reserved to prevent impersonation of the service and conflicts with the `@all` mention. */
 const reservedNames = ['ringset', 'all']
 
 const taken = () => new RingsetError('ACCOUNT_EXISTS', 'this user name is taken')
