@@ -30,6 +30,21 @@ describe('the listeners of a room', () => {
     expect(verdict.marks['listener told that it left a room']).toBeUndefined()
   })
 
+  it('may miss the message of the final check if the leader changes', () => {
+    const verdict = play({ seed: 1, seconds: 2, world: { ...world, sets: 1 } }, world => {
+      const { rooms } = world.devices.find(({ rooms }) => rooms.room === 'lobby')!
+      const send = rooms.send.bind(rooms)
+      rooms.send = onAccepted => {
+        if (onAccepted === undefined) return send()
+        world.kernel.schedule(30, () => send(onAccepted))
+        rooms.send = send
+        const { api, replicaId } = world.leadersOf('s1')[0]!
+        leaderOf(world, 's1').enqueue(() => api.transferLeadership((replicaId % 3) + 1))
+      }
+    })
+    expect(verdict.text).toBeUndefined()
+  })
+
   it('are told when its set is down, and join again', () => {
     const verdict = play({ seed: 4, seconds: 11, world }, world => {
       world.kernel.schedule(3_000, () => {

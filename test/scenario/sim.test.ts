@@ -2,7 +2,9 @@ import { describe, expect, it } from 'vitest'
 import { Marks } from '../../src/verify/sim/marks.ts'
 import { mutantNamed, mutants } from '../../src/verify/sim/mutants/registry.ts'
 import { simulate } from '../../src/verify/sim/simulate.ts'
+import type { World } from '../../src/verify/sim/world.ts'
 import { isLongRun, sample } from '../support/sample.ts'
+import { calm } from '../support/scripted-world.ts'
 
 const faultMs = 4_000
 
@@ -62,4 +64,16 @@ describe('the simulation', () => {
     expect(names.size).toBe(mutants.length)
     expect(names.size).toBeGreaterThan(20)
   })
+})
+
+it('the final checks have their own time if the recovery has used all of its time', () => {
+  const script = (world: World): void => {
+    // Without these packets, the sender gets a receipt from another set only when it is stored.
+    const send = world.network.send.bind(world.network)
+    world.network.send = (from, to, source, target, sent) =>
+      (sent.kind === 'RECEIPTS' && !!source?.startsWith('router/')) ||
+      send(from, to, source, target, sent)
+  }
+  const verdict = simulate({ seed: 1, faultMs: 2_000, calmMs: 35_000, swarm: calm, script })
+  expect(verdict.text).toBeUndefined()
 })

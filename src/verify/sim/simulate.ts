@@ -3,6 +3,7 @@ import { RingsetError } from '../../base/errors.ts'
 import { Prng } from '../../base/prng.ts'
 import { decodeMessage } from '../../protocol/content/stored-message.ts'
 import { parseSession } from '../../protocol/session.ts'
+import { storeAfterMs } from '../../roles/router/leader/delivery/receipts.ts'
 import { RowCatalog } from '../../roles/router/state/rows/row-kind.ts'
 import { Sessions } from '../../roles/router/state/sessions/sessions.ts'
 import { getMessage } from '../../roles/router/state/sessions/timelines.ts'
@@ -73,6 +74,8 @@ export interface SimVerdict {
 }
 
 const defaultCalmMs = 120_000
+/** A lost receipt arrives when it is stored, and a new leader begins that delay again. */
+const settleMs = 2 * storeAfterMs
 const pollMs = 100
 /** For this long no banned user may be served. */
 const servedMs = 1_000
@@ -144,12 +147,14 @@ class Run {
     if (world.accessWatch.restricted.length > 0) this.#endBans(world)
     const byMs = world.kernel.nowMs() + calmMs
     this.#untilCalm(world, byMs)
+    // The recovery may have used all of its time, and the next steps cause new traffic.
+    const settledByMs = (): number => Math.max(byMs, world.kernel.nowMs() + settleMs)
     if (world.groups !== undefined) {
       world.groups.touch()
-      this.#untilCalm(world, byMs)
+      this.#untilCalm(world, settledByMs())
     }
     checkService(world)
-    this.#untilWritten(world, byMs + writtenMs)
+    this.#untilWritten(world, settledByMs() + writtenMs)
     this.#compareReplicas(world)
     this.#compareCopies(world)
     this.#checkErasure(world)

@@ -13,6 +13,9 @@ const withDeadMs = 20_000
 const perDeadMs = 10_000
 /** A client pauses up to 12 s between two joins, and a dead gateway counts until its lease ends. */
 const rejoinMs = 30_000
+/** Gateways subscribe to the rooms of a new leader within this time. */
+const resubscribeMs = 1_000
+const roomAttempts = 5
 const pollMs = 50
 const messagesEach = 2
 
@@ -56,8 +59,21 @@ function checkRooms(world: World, promptMs: number): void {
     )
   }
   within(world, 'rooms', miscounted, rejoinMs)
-  for (const room of simRooms) {
-    const audience = audienceOf(room)
+  for (const room of simRooms) checkBroadcast(world, room, audienceOf(room), promptMs)
+}
+
+/**
+ * Listeners may miss a message while the leader changes, which a stalled disk causes also after the
+ * faults. Only then is another message sent.
+ */
+function checkBroadcast(world: World, room: string, audience: SimDevice[], promptMs: number): void {
+  const { kernel, nodes } = world
+  const view = nodes.find(({ retired }) => !retired)!.keeper.view()
+  const { setId } = view.owner(view.slotOf(room))!
+  const termOfHome = () => world.leadersOf(setId)[0]?.api.status().term
+  for (let attempt = 1; ; attempt++) {
+    const term = termOfHome()
+    kernel.runUntil(kernel.nowMs() + resubscribeMs)
     let number = -1
     audience[0]?.rooms.send(accepted => {
       number = accepted
@@ -66,7 +82,12 @@ function checkRooms(world: World, promptMs: number): void {
       const device = audience.find(({ rooms }) => !rooms.received.has(number))
       return device && `${device.name} has not received message ${number} of ${room}`
     }
-    within(world, 'rooms', unreached, promptMs)
+    const byMs = kernel.nowMs() + promptMs
+    while (unreached() && kernel.nowMs() < byMs) kernel.runUntil(kernel.nowMs() + pollMs)
+    if (unreached() === undefined) return
+    if (termOfHome() === term || attempt === roomAttempts) {
+      throw new SimFailure('rooms', `after ${promptMs} ms ${unreached()}`)
+    }
   }
 }
 
