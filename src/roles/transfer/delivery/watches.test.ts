@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest'
 import { page, TransferBench } from '../../../../test/support/transfer-bench.ts'
 import { packet } from '../../../protocol/packets/packet.ts'
+import { p2pSession } from '../../../protocol/session.ts'
 
 describe('a connection that watches contacts', () => {
   let bench: TransferBench
@@ -78,6 +79,27 @@ describe('a connection that watches contacts', () => {
     bench.reply(request!, 'CONTACTS_OK', { contacts: [], visible: true, changes: 0 })
     answer()
     expect(lists()).toEqual([['eve']])
+  })
+
+  it('asks the set about a user whose messages may have expired before their push', () => {
+    online = ['bob', 'eve']
+    watch(online, [])
+    const expired = (uid: string) => ({
+      session: p2pSession(bench.uid, uid),
+      first: 3,
+      latest: 2,
+      messages: []
+    })
+    bench.deliver([connId], ['bob', 'eve', 'unwatched'].map(expired))
+    pass(500)
+    expect(bench.take('CONTACTS')[0]?.packet.payload.uids).toEqual(online)
+    // That request is not answered.
+    pass(2_500)
+    const answered = { contacts: ['eve'], visible: true, changes: 0 }
+    bench.reply(bench.take('CONTACTS').at(-1)!, 'CONTACTS_OK', answered)
+    pass(10_000)
+    expect(lists()).toEqual([[], ['eve']])
+    expect(bench.take('CONTACTS')).toEqual([])
   })
 
   it('loses a contact who has blocked the user, and does not regain it by a message', () => {

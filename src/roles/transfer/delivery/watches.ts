@@ -2,10 +2,10 @@ import { RingsetError } from '../../../base/errors.ts'
 import type { ClientLinks } from '../../../protocol/client-links.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import { hardLimits, type Page } from '../../../protocol/packets/layouts.ts'
-import { isContent } from '../../../protocol/packets/message-header.ts'
+import { isContent, messageKinds } from '../../../protocol/packets/message-header.ts'
 import { packet } from '../../../protocol/packets/packet.ts'
 import type { RoleEnv } from '../../../protocol/role.ts'
-import { isGroup } from '../../../protocol/session.ts'
+import { isGroup, namesOfSession } from '../../../protocol/session.ts'
 import type { Connection, Watch, Watched } from '../connections/connection.ts'
 import type { ConnectionTable } from '../connections/connection-table.ts'
 import type { LogicCaller } from '../requests/logic-caller.ts'
@@ -14,6 +14,7 @@ import type { LogicCaller } from '../requests/logic-caller.ts'
 const intervalMs = 2_500
 const turnMs = 250
 const askedPerTurn = 2_000
+const rechecksPerTurn = 50
 /** Shorter than the interval, so that no older answer replaces a newer one. */
 const deadlineMs = 2_000
 /** A user counts as offline when the user's set has not answered for this time. */
@@ -43,6 +44,8 @@ export class Watches {
   /** They do not have the current list. */
   readonly #outdated = new Set<Watch>()
   readonly #subscribing = new Map<Connection, Set<Subscribing>>()
+  /** Users who may have become contacts by a message that expired before it was pushed. */
+  readonly #rechecks = new Map<Connection, Set<string>>()
   #nextMs = 0
 
   constructor(env: RoleEnv, links: ClientLinks, caller: LogicCaller) {
@@ -97,8 +100,12 @@ export class Watches {
   }
 
   /** A content message shows that its sender has written to the user. */
-  received(connection: Connection, { session, messages }: Page): void {
+  received(connection: Connection, { session, first, messages }: Page): void {
     if (isGroup(session)) return
+    if (first > 1 || messages.some(({ header }) => header?.kind === messageKinds.hidden)) {
+      const peers = namesOfSession(session).filter(uid => uid !== connection.uid)
+      this.#queueRecheck(connection, peers)
+    }
     this.#subscribing.get(connection)?.forEach(({ others }) => {
       for (const message of messages) if (isContent(message)) others.delete(message.from)
     })
@@ -119,7 +126,39 @@ export class Watches {
       due.push(user)
     }
     if (due.length > 0) this.#ask(due)
+    let left = Math.min(this.#rechecks.size, rechecksPerTurn)
+    for (const [connection, uids] of this.#rechecks) {
+      if (left-- === 0) break
+      this.#rechecks.delete(connection)
+      if (this.#subscribing.has(connection)) this.#queueRecheck(connection, [...uids])
+      else this.#recheck(connection, this.#unconfirmed(connection, [...uids]))
+    }
     this.#sendLists()
+  }
+
+  /** Those of the users that the connection subscribes to, and that are not known as contacts. */
+  #unconfirmed(connection: Connection, uids: readonly string[]): string[] {
+    if (connection.phase !== 'open') return []
+    const lists = [connection.watch, ...(this.#subscribing.get(connection) ?? [])]
+    return uids.filter(uid => lists.some(list => list?.others.has(uid)))
+  }
+
+  #queueRecheck(connection: Connection, uids: readonly string[]): void {
+    for (const uid of this.#unconfirmed(connection, uids)) {
+      this.#rechecks.set(connection, (this.#rechecks.get(connection) ?? new Set<string>()).add(uid))
+    }
+  }
+
+  #recheck(connection: Connection, uids: string[]): void {
+    if (uids.length === 0) return
+    const { uid, watch } = connection
+    this.#caller.request('CONTACTS', { uid, uids }, deadlineMs, result => {
+      // A later subscription has a newer answer.
+      if (connection.phase !== 'open' || !watch || connection.watch !== watch) return
+      if (result instanceof RingsetError) return this.#queueRecheck(connection, uids)
+      const added = result.payload.contacts.filter(one => watch.others.has(one))
+      if (added.length > 0) this.#add(watch, added)
+    })
   }
 
   #add(watch: Watch, contacts: readonly string[]): void {
