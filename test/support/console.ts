@@ -9,7 +9,7 @@ import { TestCluster } from './test-cluster.ts'
 /** As cluster-configs/local.yaml, on free ports. `urls`: of the consoles of a1 and a2. */
 export async function startConsoleCluster(
   slotCount: number,
-  entry: ClusterConfigInput['entry'] = { signIn: 'demo' }
+  timing: Pick<ClusterConfigInput, 'raft' | 'presence'> = {}
 ): Promise<{ test: TestCluster; urls: string[] }> {
   const [{ nodes }, ports] = await Promise.all([wholeClusterConfig(['s1', 's2']), freePorts(2)])
   for (const [i, httpPort] of ports.entries()) {
@@ -18,7 +18,7 @@ export async function startConsoleCluster(
       .roles.push({ role: 'entry', id: `e${i + 1}`, httpPort })
   }
   const cluster = { name: 'local', faultControl: true, slotCount }
-  const test = await TestCluster.start({ cluster, entry, nodes })
+  const test = await TestCluster.start({ cluster, entry: { signIn: 'demo' }, ...timing, nodes })
   return {
     test,
     urls: ports.map(

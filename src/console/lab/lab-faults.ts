@@ -18,12 +18,13 @@ export interface Injected {
   readonly node: string
   startMs: number
   error: string
-  readonly elections: Election[]
+  elections: Election[]
 }
 
 /** The resolution of the time of an election. */
 const watchEveryMs = 10
-const watchMs = 10_000
+/** Replicas on a starved machine lengthen their election timeouts. */
+const watchMs = 60_000
 /** A fault does not wait longer for the nodes that report its effect. */
 const watchersReadyMs = 500
 
@@ -105,38 +106,48 @@ export class LabFaults {
     else await this.#cluster.startNode(node)
   }
 
-  /** Resolves when the other replicas of the groups that the node leads report their state. */
+  /** Resolves when the other replicas of the node's groups report their state. */
   async #watchElections(injected: Injected, { arbiter, sets }: ClusterStatus): Promise<void> {
-    const groups = [
-      { set: '', ...arbiter },
-      ...sets.map(({ id, router }) => ({ set: id, ...router }))
+    const firstSights = [
+      ...this.#watchGroup(injected, '', arbiter),
+      ...sets.flatMap(({ id, router }) => this.#watchGroup(injected, id, router))
     ]
-    const firstSights: Promise<void>[] = []
-    for (const { set, term, replicas } of groups.filter(({ leader }) => leader === injected.node)) {
-      const election: Election = { set, leader: null, afterMs: null }
-      injected.elections.push(election)
-      const ended = new AbortController()
-      setTimeout(() => ended.abort(), watchMs).unref()
-      const onSight = (node: string, sight: NodeSight): void => {
-        const own = sight.replicas.find(one => one.set === set)
-        if (own === undefined || own.term <= term || own.leader !== own.replica) return
-        if (ended.signal.aborted || injected.startMs === 0) return
+    await Promise.race([Promise.all(firstSights), sleep(watchersReadyMs)])
+  }
+
+  /**
+   * The status of a slow node is old or missing, so the reports of the replicas decide whether the
+   * node leads. Returns a promise for the first report of each.
+   */
+  #watchGroup(injected: Injected, set: string, group: ClusterStatus['arbiter']): Promise<void>[] {
+    const target = group.replicas.find(({ node }) => node === injected.node)
+    if (target === undefined) return []
+    const election: Election = { set, leader: null, afterMs: null }
+    if (group.leader === target.node) injected.elections.push(election)
+    let term = group.leader === null ? 0 : group.term
+    const ended = new AbortController()
+    setTimeout(() => ended.abort(), watchMs).unref()
+    const onSight = (node: string, sight: NodeSight): void => {
+      const own = sight.replicas.find(one => one.set === set)
+      if (injected.error !== '') ended.abort()
+      if (ended.signal.aborted || !own?.leader || own.term < term) return
+      if (own.leader === target.id || injected.startMs === 0) {
+        term = own.term
+        injected.elections = injected.elections.filter(one => one !== election)
+        if (own.leader === target.id) injected.elections.push(election)
+      } else if (own.leader === own.replica) {
         election.leader = node
         election.afterMs = Math.round(performance.now() - injected.startMs)
         ended.abort()
       }
-      for (const { node, role } of replicas) {
-        if (node === injected.node || role === 'unreachable') continue
-        const firstSight = new Promise<void>(resolve => {
-          const watching = this.#cluster.node(node).watch(watchEveryMs, ended.signal, sight => {
-            resolve()
-            onSight(node, sight)
-          })
-          watching.catch(() => resolve())
-        })
-        firstSights.push(firstSight)
-      }
     }
-    await Promise.race([Promise.all(firstSights), sleep(watchersReadyMs)])
+    const watch = async (node: string, onFirst: () => void): Promise<void> =>
+      this.#cluster.node(node).watch(watchEveryMs, ended.signal, sight => {
+        onFirst()
+        onSight(node, sight)
+      })
+    return group.replicas
+      .filter(replica => replica !== target)
+      .map(({ node }) => new Promise(resolve => void watch(node, resolve).catch(() => resolve())))
   }
 }
