@@ -168,7 +168,7 @@ export interface Group {
   ): Promise<GroupResult>
   /**
    * Makes a member the owner. The former owner becomes an admin.
-   * @throws NOT_OWNER, TARGET_NOT_MEMBER
+   * @throws NOT_OWNER, TARGET_NOT_MEMBER, FORBIDDEN for a bot
    */
   transfer(uid: string, options?: CallOptions): Promise<GroupResult>
   /**

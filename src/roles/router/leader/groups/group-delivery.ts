@@ -229,12 +229,12 @@ interface PageView {
 }
 
 /** Sorts members by what they may see of a page. Most of them see all of it. */
-class PageViews {
+export class PageViews {
   readonly #page: Page
   readonly #whole: PageView
   readonly #others = new Map<string, PageView>()
   readonly #first: number
-  /** A member who may read from this message on needs no placeholder; 0: all members need one. */
+  /** A member who may read from this message on gets the page as it is; 0: no member does. */
   readonly #oldest: number
 
   constructor(page: Page) {
@@ -242,7 +242,7 @@ class PageViews {
     this.#whole = { pages: [page], gateways: [] }
     this.#first = page.messages[0]!.msgid
     this.#oldest = page.messages.reduce((oldest, { header }) => {
-      if (header?.kind === messageKinds.roster) return 0
+      if (header?.kind === messageKinds.roster || header?.thread?.author) return 0
       return Math.min(oldest, header?.target || oldest)
     }, this.#first)
   }

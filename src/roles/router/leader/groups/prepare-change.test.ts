@@ -26,6 +26,15 @@ describe('an owner who leaves', () => {
   })
 })
 
+it('a bot can become an admin, but not the owner', () => {
+  const made = new GroupWorld()
+  const uids = ['deploy:bot']
+  made.change(owner, 'create', { uids })
+  expect(made.change(owner, 'role', { uids, role: 'owner' })).toBe('FORBIDDEN')
+  expect(made.change(owner, 'role', { uids, role: 'admin' })).toBe('changed')
+  expect(made.info('')).toMatchObject({ owner })
+})
+
 describe('the name of a new group', () => {
   it('must differ from the others in more than case', () => {
     const made = new GroupWorld()

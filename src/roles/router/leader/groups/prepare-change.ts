@@ -32,6 +32,9 @@ export function* prepareChange(
   if (change.action === 'create' && version === 0) {
     return (yield* nameRefusal(parts, parseSession(session).routingKey)) ?? change
   }
+  // A bot cannot manage a group, and cannot transfer it back.
+  const isTransfer = change.action === 'role' && change.role === 'owner'
+  if (isTransfer && change.uids.some(isBotUid)) return 'FORBIDDEN'
   if (change.action !== 'leave') return change
   const plain = { ...change, uids: [], untilMs: 0 }
   return uid === owner ? yield* withSuccessor(parts, at, plain) : plain

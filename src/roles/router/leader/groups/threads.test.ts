@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { far, GroupWorld, near } from '../../../../../test/support/group-world.ts'
+import { route } from '../../../../../test/support/router-entries.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import {
   isContent,
@@ -7,6 +8,8 @@ import {
   plainHeader
 } from '../../../../protocol/packets/message-header.ts'
 import { p2pSession } from '../../../../protocol/session.ts'
+import { endless, type Member, placeholderFor, shownTo } from '../../state/groups/member.ts'
+import { PageViews } from './group-delivery.ts'
 
 const [ann, local] = near
 const [bob, cid, eve] = far
@@ -157,4 +160,17 @@ it('a mention of all needs a permission, and mentions stay listed after they wer
   ])
   world.recall(bob, third)
   expect(world.mentioned(cid)).toEqual([second, first])
+})
+
+it('a reply does not name the author of an archived root, in reads and in pushes', () => {
+  const reply = (author: string) => ({
+    ...placeholderFor({ msgid: 9, atMs: 1 }),
+    header: { ...plainHeader, thread: { root, broadcast: false, author } }
+  })
+  const newcomer = { historyTo: 0, intervals: [{ from: 5, to: endless }] } as Member
+  expect.soft(shownTo(newcomer, reply(ann))).toEqual(reply(''))
+  const views = new PageViews({ session: 'group/a', first: 5, latest: 9, messages: [reply(ann)] })
+  views.add(newcomer, [route({ connId: 1 })])
+  const pushed = views.all().find(({ gateways }) => gateways.length > 0)!
+  expect(pushed.pages[0]!.messages).toEqual([reply('')])
 })

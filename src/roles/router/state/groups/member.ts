@@ -84,7 +84,10 @@ export function shownTo(member: Member, message: Message): Message {
     header.kind === messageKinds.roster ||
     hasDisappeared(message) ||
     (header.kind !== messageKinds.content && header.target !== 0 && !mayRead(member, header.target))
-  return isHidden ? placeholderFor(message) : message
+  if (isHidden) return placeholderFor(message)
+  if (!header.thread?.author) return message
+  // Only routers need the author of the root, and the member may have joined after the root.
+  return { ...message, header: { ...header, thread: { ...header.thread, author: '' } } }
 }
 
 /** Stands for a message that a reader must not see, so that the msgids have no gap. */

@@ -5,7 +5,13 @@ import { botTexts } from '../../language/bot-texts.ts'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import type { OpenConversation } from '../../model/open-conversation.ts'
-import { labelOf, loadedMax, loadNames, searchedNames } from '../../model/people/names.ts'
+import {
+  labelOf,
+  loadedMax,
+  loadNames,
+  profileOf,
+  searchedNames
+} from '../../model/people/names.ts'
 import { bestMatches } from '../../text/completion.ts'
 import { Person } from '../avatar.tsx'
 import { WebhooksDialog } from '../bots/webhooks.tsx'
@@ -209,11 +215,12 @@ function actionsFor(member: GroupMember, { chat, group, info }: PartProps): Menu
       icon: icons.ShieldIcon,
       run: () => group.setRole([uid], role === 'admin' ? 'member' : 'admin')
     },
-    isOwner && {
-      label: t.group.makeOwner,
-      icon: icons.ForwardIcon,
-      run: () => confirmAction(t.group.transferQuestion(labelOf(uid)), () => group.transfer(uid))
-    },
+    isOwner &&
+      !profileOf(uid)?.isBot && {
+        label: t.group.makeOwner,
+        icon: icons.ForwardIcon,
+        run: () => confirmAction(t.group.transferQuestion(labelOf(uid)), () => group.transfer(uid))
+      },
     ...(outranks ? mutes : []),
     blockItem(chat, uid),
     outranks && {
