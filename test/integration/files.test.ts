@@ -140,6 +140,8 @@ it('two people sign in, find each other, exchange files while a gateway dies, an
   await bob.choose('Conversation menu', 'Files')
   await bob.dialog.getByText('2 messages').waitFor()
   await bob.dialog.getByLabel('From').fill('ann')
+  await bob.dialog.getByText('Choose a suggested sender').waitFor()
+  expect(await bob.dialog.locator('.search-results li').count()).toBe(0)
   await bob.dialog.locator('.chip', { hasText: 'Ann Lee' }).click()
   await bob.dialog.getByText('1 message').waitFor()
   await bob.dialog.getByRole('searchbox').fill('zip')

@@ -324,6 +324,7 @@ export const chinese: Texts = {
     placeholder: '关键词或文件名',
     sender: '发送者',
     anyone: '任何人',
+    chooseSender: '请从建议中选择发送者，或清空姓名。',
     conversation: '会话',
     everywhere: '所有会话',
     since: '开始日期',

@@ -344,6 +344,7 @@ export const english = {
     placeholder: 'Words or file names',
     sender: 'From',
     anyone: 'Anyone',
+    chooseSender: 'Choose a suggested sender, or clear the name.',
     conversation: 'In',
     everywhere: 'All conversations',
     since: 'First day',

@@ -23,10 +23,14 @@ export interface SearchProps {
 export function SearchDialog({ chat, words, range = {} }: SearchProps) {
   const [search] = useState(() => new MessageSearch(chat.client))
   const [filters, setFilters] = useState(range)
+  const [typed, setTyped] = useState('')
+  const lacksSender = !filters.from && typed.trim() !== ''
   const field = useRef<HTMLInputElement>(null)
-  const find = () => void search.find(field.current?.value ?? words, filters)
+  // Results from all senders would contradict the field.
+  const find = () =>
+    void (lacksSender ? search.find('') : search.find(field.current?.value ?? words, filters))
   // Before the first paint, so that it cannot replace a search of the user.
-  useLayoutEffect(find, [filters])
+  useLayoutEffect(find, [filters, lacksSender])
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault()
     find()
@@ -56,9 +60,12 @@ export function SearchDialog({ chat, words, range = {} }: SearchProps) {
       <SearchFilters
         chat={chat}
         filters={filters}
+        typed={typed}
+        onType={setTyped}
         onChange={change => setFilters({ ...filters, ...change })}
       />
       <p class="hint" role="status">
+        {lacksSender && t.search.chooseSender}
         {state.isLoading ? t.common.searching : (state.failure ?? (!state.isEmpty && summary))}
         {state.isPartial && ` ${t.search.partial}`}
       </p>

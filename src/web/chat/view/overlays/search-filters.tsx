@@ -1,4 +1,3 @@
-import { useState } from 'preact/hooks'
 import type { SearchRange } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
@@ -11,6 +10,9 @@ import './fields.css'
 interface FilterProps {
   readonly chat: Chat
   readonly filters: SearchRange
+  /** The text in the field of the sender. */
+  readonly typed: string
+  onType(text: string): void
   onChange(change: SearchRange): void
 }
 
@@ -24,8 +26,7 @@ function dayStartMs({ currentTarget }: { currentTarget: HTMLInputElement }, late
 }
 
 /** Limits a search to a sender, a conversation, some days, and files. */
-export function SearchFilters({ chat, filters, onChange }: FilterProps) {
-  const [typed, setTyped] = useState('')
+export function SearchFilters({ chat, filters, typed, onType, onChange }: FilterProps) {
   const conversations = Object.values(chat.finder.folders.value).flat()
   const wanted = filters.from ? '' : typed.trim()
   const known = [
@@ -46,7 +47,7 @@ export function SearchFilters({ chat, filters, onChange }: FilterProps) {
           placeholder={t.search.anyone}
           autocomplete="off"
           onInput={event => {
-            setTyped(event.currentTarget.value)
+            onType(event.currentTarget.value)
             if (filters.from) onChange({ from: undefined })
           }}
           onKeyDown={({ key }) =>
