@@ -2,6 +2,7 @@ import { PublicHttpClient } from '../../net/http-client.ts'
 import { hasLevel } from '../../protocol/table/feature-level.ts'
 import { accountService } from '../../services/accounts/account-service.ts'
 import { botService } from '../../services/bots/bot-service.ts'
+import { Bots } from '../../services/bots/bots.ts'
 import type { Moderation } from '../../services/bots/incoming-webhooks.ts'
 import { callService } from '../../services/calls/call-service.ts'
 import type { Directory } from '../../services/directory/directory.ts'
@@ -56,7 +57,9 @@ export function entryServices(
     })
   )
   services.push(personalService(new LinkPreviews(config), clock.wallMs))
-  services.push(fileService(openFiles(parts, routes), examine))
+  services.push(
+    fileService(openFiles(parts, routes), examine, new Bots(botPorts(parts, routes, directory)))
+  )
   services.push(botService(botPorts(parts, routes, directory), moderation))
   services.push(
     callService({ ...botPorts(parts, routes, directory), log, metrics: parts.metrics }, moderation)

@@ -36,12 +36,13 @@ export function apiFiles(parts: NodeParts, routes: RouteHandler): ApiFiles {
       const { url, expiresInMs } = await files.address(reader, { session, id }, false)
       return { url: absolute(url), expiresInMs }
     },
-    async beginUpload(uid, file) {
+    async beginUpload(uid, file, botKeyHash) {
       const id = await files.reserveForAnyone(uid, file)
       const query = new URLSearchParams({
         session: file.session,
         uid,
-        signature: files.uploadSignatures(id)[0]!
+        ...(botKeyHash && { key: botKeyHash }),
+        signature: files.uploadSignatures(id, botKeyHash)[0]!
       })
       return { id, url: absolute(`/v1/files/${id}/content?${query}`) }
     }

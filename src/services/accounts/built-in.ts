@@ -113,7 +113,7 @@ async function replacePassword(
 }
 
 function addInvitationRoutes(parts: Parts): void {
-  const { routes, devices, verifier, accounts, factors, clock, log } = parts
+  const { routes, callers, devices, verifier, accounts, factors, clock, log } = parts
   routes.add(
     {
       // Proxies log the URL of a GET request.
@@ -127,6 +127,7 @@ function addInvitationRoutes(parts: Parts): void {
     },
     async ({ body }) => {
       const { uid, account } = await accounts.open(body.code)
+      await callers.requireUnbanned(uid)
       return { uid, name: account.name, isReset: account.link!.isReset }
     }
   )
@@ -142,6 +143,7 @@ function addInvitationRoutes(parts: Parts): void {
     async ({ body, request }) => {
       const issuedAtMs = clock.wallMs()
       const { uid } = await accounts.open(body.code)
+      await callers.requireUnbanned(uid)
       const account = await accounts.accept(
         uid,
         body.code,

@@ -20,7 +20,8 @@ export interface ApiFiles {
   /** Reserves a file, and returns the signed URL for its content. */
   beginUpload(
     uid: string,
-    file: Pick<FileRecord, 'session' | 'name' | 'type' | 'sizeBytes'>
+    file: Pick<FileRecord, 'session' | 'name' | 'type' | 'sizeBytes'>,
+    botKeyHash: string | undefined
   ): Promise<{ id: string; url: string }>
 }
 

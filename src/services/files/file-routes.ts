@@ -61,16 +61,21 @@ const address = z.object({
   expiresInMs: z.int()
 })
 
+interface BotKeys {
+  /** Undefined for a bot that is deleted or banned. */
+  active(uid: string): Promise<{ readonly keyHash: string } | undefined>
+}
+
 /** A cluster without uploads and deletions notices a takeover of its store within this time. */
 const ownerPollMs = 10_000
 
 /** The routes of docs/use/files.md. The entry point also deletes the files whose time has come. */
-export function fileService(files: Files, examine?: ExamineField): EntryService {
+export function fileService(files: Files, examine?: ExamineField, bots?: BotKeys): EntryService {
   return context => {
     files.catalog.handleTasks()
     if (files.store?.isShared) watchOwner(context, files.store)
     addUploads(context, files, examine)
-    addContents(context, files)
+    addContents(context, files, bots)
     addDownloads(context, files)
   }
 }
@@ -132,7 +137,11 @@ function addUploads({ routes }: ServiceContext, files: Files, examine?: ExamineF
   )
 }
 
-function addContents({ routes, callers, extendDeadline }: ServiceContext, files: Files): void {
+function addContents(
+  { routes, callers, extendDeadline }: ServiceContext,
+  files: Files,
+  bots?: BotKeys
+): void {
   // The handler reads the stream itself.
   routes.app.addContentTypeParser('application/octet-stream', (_, __, done) => done(null))
   const receive = async (
@@ -167,15 +176,18 @@ function addContents({ routes, callers, extendDeadline }: ServiceContext, files:
       query: z.object({
         session,
         uid: z.string().max(64),
+        key: z.string().max(64).optional().describe('For a bot: the hash of its key.'),
         signature: z.string().regex(/^[0-9a-f]{64}$/)
       })
     },
-    async ({ params: { id }, query: { session, uid, signature }, request, reply }) => {
+    async ({ params: { id }, query, request, reply }) => {
+      const { session, uid, key, signature } = query
       const isSigned = files
-        .uploadSignatures(id)
+        .uploadSignatures(id, key)
         .some(one => timingSafeEqual(Buffer.from(one), Buffer.from(signature)))
       try {
-        if (!isSigned) throw new RingsetError('FILE_NOT_FOUND')
+        const isValid = isSigned && (!key || (await bots?.active(uid))?.keyHash === key)
+        if (!isValid) throw new RingsetError('FILE_NOT_FOUND')
         return await receive(uid, { session, id }, request, reply)
       } catch (error) {
         callers.limitAddress(request)

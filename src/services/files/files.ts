@@ -104,10 +104,13 @@ export class Files {
     return await this.reserveForAnyone(uid, file, examine)
   }
 
-  /** With one of these, `receive` needs no token. Each file is received only once. */
-  uploadSignatures(id: string): string[] {
+  /**
+   * With one of these, `receive` needs no token. Each file is received only once.
+   * @param botKeyHash of the bot that has begun the upload. The address ends with that key.
+   */
+  uploadSignatures(id: string, botKeyHash = ''): string[] {
     return this.#options.tokenKeys.value.map(key =>
-      createHmac('sha256', key).update(`ringset upload ${id}`).digest('hex')
+      createHmac('sha256', key).update(`ringset upload ${id}${botKeyHash}`).digest('hex')
     )
   }
 

@@ -131,11 +131,16 @@ it('the key of a bot acts only as that bot, with the rights of a user', async ()
   await expect(api.createBot({ uid: 'human' })).rejects.toMatchObject({ code: 'ACCOUNT_EXISTS' })
 
   const others = [await botIn('banned'), await botIn('deleted')]
+  const addressOf = async (bot: { call: typeof call }) =>
+    `${(await bot.call('create-upload', { to: 'ann', ...file })).url}`
+  expect(await put(await addressOf({ call }))).toBe(204)
+  const addresses = await Promise.all([{ call }, ...others].map(addressOf))
   await Promise.all([
     api.updateBot({ uid, newKey: true }),
     api.banUser({ uid: 'banned:bot' }),
     api.deleteBot({ uid: 'deleted' })
   ])
+  expect(await Promise.all(addresses.map(put))).toEqual([404, 404, 404])
   for (const one of [{ call }, ...others]) {
     await expect
       .poll(() => one.call('get-key', {}), patient)

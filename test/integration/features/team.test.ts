@@ -177,6 +177,15 @@ describe('a deactivation', () => {
     expect((await api.findProfiles({ text: uid })).profiles).toHaveLength(1)
   })
 
+  it('suspends an invitation without using it up', async () => {
+    const { uid, code } = await api.inviteAccount({ uid: 'invitee' })
+    await api.deactivateUser({ uid })
+    expect.soft((await call('invitation', { code })).code).toBe('BANNED')
+    expect((await call('invitation/accept', { code, password })).code).toBe('BANNED')
+    await api.reactivateUser({ uid })
+    expect(await call('invitation/accept', { code, password })).toMatchObject({ uid })
+  })
+
   it('does not end an earlier or a later ban when it is undone', async () => {
     for (const uid of ['bot', 'new']) await api.deactivateUser({ uid })
     await api.banUser({ uid: 'new' })

@@ -248,17 +248,13 @@ export const messageMethods = {
     // The message that gets the file has an entry.
     audit: { of: 'people', title: () => undefined },
     names,
-    async run(request, { files }) {
+    async run(request, { files, caller }) {
       const { from, name, type, sizeBytes } = request
       checkUid(from)
       inRange('the size of name', Buffer.byteLength(name), 1, fileLimits.nameBytes)
       inRange('the size of type', Buffer.byteLength(type), 1, fileLimits.typeBytes)
-      return await (await files()).beginUpload(from, {
-        session: sessionAt(from, request),
-        name,
-        type,
-        sizeBytes
-      })
+      const file = { session: sessionAt(from, request), name, type, sizeBytes }
+      return await (await files()).beginUpload(from, file, caller.bot && caller.key?.hash)
     }
   },
   searchMessages: {

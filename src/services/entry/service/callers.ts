@@ -120,6 +120,11 @@ export class Callers {
     if (code !== undefined) throw new RingsetError(code)
   }
 
+  /** For a user without a token. Rejects with BANNED, and with the error of the user's set. */
+  async requireUnbanned(uid: string): Promise<void> {
+    if ((await this.#options.accessOf(uid)).bannedSinceMs > 0) throw new RingsetError('BANNED')
+  }
+
   /** Whether the sign-in was signed out or its user is banned. Otherwise like `check`. */
   async hasEnded({ uid, signInId }: Caller): Promise<boolean> {
     return refusalOf(await this.#accessOf(uid), signInId) !== undefined
