@@ -8,6 +8,8 @@ export const callLimits = {
   /** Members of a conference without a media server, and with one. */
   directMembers: 4,
   members: 16,
+  /** Calls in which one user takes part at once. Encoders of `calls.streamers` do not count. */
+  perUser: 4,
   /**
    * Characters of one piece of signalling, and the pieces that may wait for one device from
    * another.

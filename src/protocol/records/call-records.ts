@@ -8,7 +8,13 @@ export const mediaState = z.object({
   feed: z.int().min(0).max(9_999)
 })
 
-const member = mediaState.extend({ uid: z.string(), leg: z.string(), seenAtMs: z.number() })
+const member = mediaState.extend({
+  uid: z.string(),
+  leg: z.string(),
+  seenAtMs: z.number(),
+  /** Of its last request. The device is removed when this sign-in ends. */
+  signInId: z.number()
+})
 export type StoredMember = z.output<typeof member>
 
 const call = z.object({
@@ -56,12 +62,10 @@ export const callRecords = {
     schema: z.object({ leg: z.string(), number: z.number(), text: z.string() }),
     ...passing
   }),
-  /**
-   * The places in which a user has joined last. The user is busy only if their calls confirm it.
-   */
+  /** One record: the calls that a user has joined. Each counts only while the call confirms it. */
   line: collection({
     name: 'call-line',
-    schema: z.array(z.string()),
+    schema: z.array(z.object({ place: z.string(), leg: z.string(), atMs: z.number() })),
     erasure: 'owner',
     export: 'operational'
   })

@@ -1,4 +1,3 @@
-import { randomInt } from 'node:crypto'
 import { errorCodes } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
 import { type CallKind, roomPlacePrefix } from '../../protocol/calls/call-types.ts'
@@ -7,9 +6,7 @@ import { isBotUid, parseSession } from '../../protocol/session.ts'
 import { isProduction } from '../../protocol/table/lineage.ts'
 import { sameTenant } from '../../protocol/table/tenants.ts'
 import type { BotPorts } from '../bots/bots.ts'
-import { checkQuotas } from '../bots/user-rights.ts'
-import { ignoreUnavailable } from '../records/sets.ts'
-import { isBanned } from '../team/team-ports.ts'
+import { checkAsUser, checkQuotas } from '../bots/user-rights.ts'
 
 /** Where a call can be. */
 export interface Place {
@@ -79,17 +76,10 @@ export class CallAccess {
 
   /** Rejects with the refusal that a message would get. */
   async checkMember(uid: string, place: Place): Promise<void> {
-    const { config, request, backend } = this.#ports
+    const { config, backend } = this.#ports
     await this.checkReader(uid, place)
     if (place.kind !== 'stream') {
-      const message = {
-        deviceId: `call ${randomInt(2 ** 32)}`,
-        clientMsgId: 1,
-        type: 0,
-        header: undefined,
-        body: Buffer.alloc(0)
-      }
-      await request(place.owner, 'APPEND_CHECK', { ...message, uid, session: place.id })
+      await checkAsUser(this.#ports, uid, place.id)
     } else if (
       !config.calls.streamers.includes(uid) &&
       (await backend.roomInfo(place.owner)).readOnly
@@ -100,7 +90,7 @@ export class CallAccess {
 
   /** Also applies the quotas of the user. Resolves with false if the callee must not be rung. */
   async checkStart(uid: string, place: Place, number: string | undefined): Promise<boolean> {
-    const { config, request } = this.#ports
+    const { config } = this.#ports
     if (!this.isOffered(uid, place)) throw new RingsetError('CALL_NOT_ALLOWED')
     if (
       place.kind === 'phone' &&
@@ -110,14 +100,20 @@ export class CallAccess {
     }
     await this.checkMember(uid, place)
     if (place.kind !== 'pair') return true
-    const callee = place.names.find(one => one !== uid)!
-    const { refused, unknown } = await request(callee, 'MAY_ADD', {
+    const mayRing = await this.mayRing(uid, place)
+    await checkQuotas(this.#ports, uid, place.id)
+    return mayRing
+  }
+
+  /** Applies the blocks and privacy settings of the callee. Rejects with USER_UNKNOWN. */
+  async mayRing(uid: string, { names }: Place): Promise<boolean> {
+    const callee = names.find(one => one !== uid)!
+    const { refused, unknown } = await this.#ports.request(callee, 'MAY_ADD', {
       by: uid,
       uids: [callee],
       isCall: true
     })
     if (unknown?.length) throw new RingsetError('USER_UNKNOWN')
-    await checkQuotas(this.#ports, uid, place.id)
     return refused.length === 0
   }
 
@@ -128,14 +124,6 @@ export class CallAccess {
       throw error
     }
     const found = await Promise.all(uids.map(uid => this.checkMember(uid, place).catch(isRefused)))
-    return uids.filter((_, i) => found[i])
-  }
-
-  /** A user whose set is down counts as not banned. */
-  async findBanned(uids: readonly string[]): Promise<string[]> {
-    const found = await Promise.all(
-      uids.map(uid => isBanned(this.#ports, uid).catch(ignoreUnavailable))
-    )
     return uids.filter((_, i) => found[i])
   }
 }

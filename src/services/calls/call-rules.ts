@@ -20,12 +20,16 @@ export const checkMs = 5_000
 const outageMs = 20_000
 /** After this silence, a user is not busy, and a new call replaces that of the device. */
 const doubtMs = 15_000
+/** After this time, a device can no longer declare that the call has never connected. */
+const connectingMs = 75_000
 const formerLegsMax = 16
 
 export interface Device {
   readonly uid: string
   readonly leg: string
 }
+
+type SignedInDevice = Device & Pick<StoredMember, 'signInId'>
 
 export type NewCall = Pick<
   StoredCall,
@@ -34,10 +38,15 @@ export type NewCall = Pick<
 
 export type CallEvent =
   /** Begins `call`, or else joins the one that the place has. */
-  | ({ readonly type: 'start'; readonly call: NewCall; readonly isPeerBusy: boolean } & Device)
-  | ({ readonly type: 'answer' | 'decline'; readonly id: string } & Device)
+  | ({
+      readonly type: 'start'
+      readonly call: NewCall
+      readonly isPeerBusy: boolean
+    } & SignedInDevice)
+  | ({ readonly type: 'answer'; readonly id: string } & SignedInDevice)
+  | ({ readonly type: 'decline'; readonly id: string } & Device)
   | ({ readonly type: 'leave'; readonly id: string; readonly hasFailed: boolean } & Device)
-  | ({ readonly type: 'report'; readonly id: string; readonly media: MediaState } & Device)
+  | ({ readonly type: 'report'; readonly id: string; readonly media: MediaState } & SignedInDevice)
   | { readonly type: 'remove'; readonly id: string; readonly uids: readonly string[] }
   | { readonly type: 'end'; readonly id: string; readonly reason: EndReason }
   /** `picked-up`: by a telephone. `check`: the task runs. */
@@ -68,7 +77,8 @@ export function applyEvent(
     case 'decline':
       return isRinging && event.uid !== call.from ? ended(call, 'declined', nowMs) : call
     case 'leave': {
-      const reason = event.hasFailed ? 'failed' : 'completed'
+      const isConnecting = nowMs - (call.answeredAtMs ?? nowMs) < connectingMs
+      const reason = event.hasFailed ? (isConnecting ? 'failed' : 'lost') : 'completed'
       return without(call, one => one === memberOf(call, event), reason, nowMs)
     }
     case 'report':
@@ -143,7 +153,7 @@ function created(
   return event.isPeerBusy ? ended(call, 'busy', nowMs) : call
 }
 
-function answer(call: StoredCall, device: Device, nowMs: number): StoredCall {
+function answer(call: StoredCall, device: SignedInDevice, nowMs: number): StoredCall {
   if (memberOf(call, device)) return call
   if (call.end || call.answeredAtMs !== undefined || device.uid === call.from)
     throw new RingsetError('CALL_OVER')
@@ -151,7 +161,7 @@ function answer(call: StoredCall, device: Device, nowMs: number): StoredCall {
 }
 
 /** The device replaces another one of its user. */
-function joined(call: StoredCall, device: Device, nowMs: number): StoredCall {
+function joined(call: StoredCall, device: SignedInDevice, nowMs: number): StoredCall {
   const legs = [...call.members.map(({ leg }) => leg), ...call.formerLegs, ...call.unrevoked]
   if (legs.includes(device.leg)) throw new RingsetError('CALL_OVER')
   const rest = dropped(call, ({ uid }) => uid === device.uid)
@@ -163,8 +173,8 @@ function joined(call: StoredCall, device: Device, nowMs: number): StoredCall {
   return { ...rest, members, answeredAtMs: call.answeredAtMs ?? nowMs, isSilent: undefined }
 }
 
-function newMember({ uid, leg }: Device, seenAtMs: number): StoredMember {
-  return { uid, leg, seenAtMs, isMuted: false, video: 'off', feed: 0 }
+function newMember({ uid, leg, signInId }: SignedInDevice, seenAtMs: number): StoredMember {
+  return { uid, leg, signInId, seenAtMs, isMuted: false, video: 'off', feed: 0 }
 }
 
 function report(
@@ -177,7 +187,9 @@ function report(
   const seenAtMs = nowMs - own.seenAtMs < checkMs ? own.seenAtMs : nowMs
   return {
     ...call,
-    members: call.members.map(one => (one === own ? { ...own, ...event.media, seenAtMs } : one))
+    members: call.members.map(one =>
+      one === own ? { ...own, ...event.media, signInId: event.signInId, seenAtMs } : one
+    )
   }
 }
 
@@ -220,6 +232,6 @@ export function infoOf(call: StoredCall, nowMs: number): CallInfo {
     state: end ? 'ended' : answeredAtMs === undefined ? 'ringing' : 'active',
     reason: end?.reason,
     durationMs: answeredAtMs === undefined ? 0 : Math.max((end?.atMs ?? nowMs) - answeredAtMs, 0),
-    members: call.members.map(({ seenAtMs: _, ...member }) => member)
+    members: call.members.map(({ seenAtMs: _, signInId: __, ...member }) => member)
   }
 }

@@ -12,7 +12,7 @@ const options = { bodyLimit: 32 * 1024 }
 
 /** The routes and tasks of calls: see docs/internals/calls.md. */
 export function callService(ports: CallPorts, moderation: Moderation | undefined): EntryService {
-  return ({ routes }) => {
+  return ({ routes, callers }) => {
     const store = new CallStore(ports)
     const signalling = new Signalling(ports, store, moderation)
     const media = new MediaRequests(ports, store)
@@ -27,7 +27,7 @@ export function callService(ports: CallPorts, moderation: Moderation | undefined
         { method: 'POST', path: `/calls/${name}`, access, summary, body, options, answer },
         async call => Object(await handle(call.caller, call.body))
       )
-    store.runTasks()
+    store.runTasks(caller => callers.hasEnded(caller))
     for (const name of ['started', 'ended', 'failed', 'moved'])
       ports.metrics.count(`calls_${name}_total`, 0)
     routes.app.addHook('onClose', async () => store.servers.close())
@@ -42,17 +42,14 @@ export function callService(ports: CallPorts, moderation: Moderation | undefined
       },
       ({ caller, query }) => signalling.status(caller.uid, query).then(status => ({ ...status }))
     )
-    post(
-      'start',
-      'Starts a call, or joins that of the place',
-      callRequests.start,
-      ({ uid }, body) => signalling.start(uid, body)
+    post('start', 'Starts a call, or joins that of the place', callRequests.start, (caller, body) =>
+      signalling.start(caller, body)
     )
     post(
       'answer',
       'Answers a call, unless another device has',
       callRequests.answer,
-      ({ uid }, body) => signalling.answer(uid, body)
+      (caller, body) => signalling.answer(caller, body)
     )
     post('decline', 'Declines a call on all devices', callRequests.leave, ({ uid }, body) =>
       signalling.leave(uid, body, 'decline')
@@ -64,7 +61,7 @@ export function callService(ports: CallPorts, moderation: Moderation | undefined
       'sync',
       'Keeps a device in a call, and carries its signalling',
       callRequests.sync,
-      ({ uid }, body) => signalling.sync(uid, body)
+      (caller, body) => signalling.sync(caller, body)
     )
     post(
       'media',

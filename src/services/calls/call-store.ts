@@ -2,8 +2,13 @@ import { errorCodes } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
 import type { Log, Metrics } from '../../base/ports.ts'
 import { streamAnnouncement } from '../../protocol/calls/call-types.ts'
-import { callRecords, type StoredCall } from '../../protocol/records/call-records.ts'
+import {
+  callRecords,
+  type StoredCall,
+  type StoredMember
+} from '../../protocol/records/call-records.ts'
 import type { BotPorts } from '../bots/bots.ts'
+import type { Caller } from '../entry/service/callers.ts'
 import type { Collection } from '../records/collection.ts'
 import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import { ignoreUnavailable } from '../records/sets.ts'
@@ -18,6 +23,9 @@ export interface CallPorts extends BotPorts {
   readonly log: Log
   readonly metrics: Metrics
 }
+
+/** Whether a sign-in has ended, or its user is banned. */
+type HasEnded = (caller: Caller) => Promise<boolean>
 
 /** A call that has ended is kept for devices that ask late. */
 const keptMs = 120_000
@@ -47,9 +55,9 @@ export class CallStore {
   }
 
   /** For entry points. */
-  runTasks(): void {
+  runTasks(hasEnded: HasEnded): void {
     this.#ports.records.onDue(this.#calls, ({ value }) =>
-      this.#check(value).catch(ignoring('CALL_OVER'))
+      this.#check(value, hasEnded).catch(ignoring('CALL_OVER'))
     )
   }
 
@@ -177,7 +185,7 @@ export class CallStore {
   }
 
   /** The record is deleted afterwards, unless this writes it. */
-  async #check(due: StoredCall): Promise<void> {
+  async #check(due: StoredCall, hasEnded: HasEnded): Promise<void> {
     const { id } = due
     const place = placeOf(due.place)
     if (due.end) return await this.#settle(place, due)
@@ -187,12 +195,31 @@ export class CallStore {
       this.nowMs() - call.startedAtMs > this.#ports.config.calls.phone.maxDurationMs
     if (isTooLong) await this.apply(place, { type: 'end', id, reason: 'stopped' })
     // These may wait for a server that is down. The next run repeats them.
-    void Promise.allSettled([this.#removeBanned(place, call), this.#replaceServer(place, call)])
+    void Promise.allSettled([
+      this.#removeSignedOut(place, call, hasEnded),
+      this.#silenceIfRefused(place, call),
+      this.#replaceServer(place, call)
+    ])
   }
 
-  async #removeBanned(place: Place, { id, members }: StoredCall): Promise<void> {
-    const uids = await this.access.findBanned(members.map(({ uid }) => uid))
-    if (uids.length > 0) await this.apply(place, { type: 'remove', id, uids })
+  async #removeSignedOut(
+    place: Place,
+    { id, members }: StoredCall,
+    hasEnded: HasEnded
+  ): Promise<void> {
+    const remove = async (member: StoredMember): Promise<void> => {
+      if (await hasEnded(member))
+        await this.apply(place, { type: 'remove', id, uids: [member.uid] })
+    }
+    await Promise.allSettled(members.map(remove))
+  }
+
+  /** The callee may block the caller while it rings. */
+  async #silenceIfRefused(place: Place, call: StoredCall): Promise<void> {
+    const rings = (one: StoredCall) => !one.end && !one.isSilent && one.answeredAtMs === undefined
+    if (call.kind !== 'pair' || !rings(call) || (await this.access.mayRing(call.from, place)))
+      return
+    await this.patch(call, now => (rings(now) ? { isSilent: true } : {}))
   }
 
   async #replaceServer(place: Place, call: StoredCall): Promise<void> {

@@ -268,5 +268,8 @@ export class Janus implements MediaServer {
  */
 function jsep(type: 'offer' | 'answer', sdp: string): object {
   const lines = sdp.split(/[\r\n]+/).filter(line => line !== '' && !/candidate/i.test(line))
+  // Each subscriber would have to decode all of them.
+  if (lines.filter(line => /^\s*m=/.test(line)).length > 2)
+    throw new RingsetError('BAD_REQUEST', 'a description has at most two tracks')
   return { type, sdp: `${lines.join('\r\n')}\r\n` }
 }

@@ -35,20 +35,26 @@ export class MediaRequests {
     // Viewers are not stored. Each sign-in has one link, whatever leg it names.
     const isViewer = call.kind === 'stream' && source !== undefined
     const link = store.linkOf(call, isViewer ? `${signInId} ${uid}` : leg, source)
-    const result = await (source
-      ? this.#receive(call, link, request)
-      : call.kind === 'phone'
-        ? this.#phone(call, link, request)
-        : this.#send(call, link, request))
-    if (action === 'publish' || action === 'dial') {
-      // A removal in the meantime has not found this link. A subscriber is checked again by
-      // `accept`.
-      await this.#authorize(uid, request).catch(async error => {
-        await store.servers.get(call.server).close(link)
-        throw error
-      })
+    if (source) return (await this.#receive(call, link, request)) ?? {}
+    try {
+      const result =
+        call.kind === 'phone' ? this.#phone(call, link, request) : this.#send(call, link, request)
+      return (await result) ?? {}
+    } finally {
+      // A subscriber is checked again by `accept`.
+      if (action === 'publish' || action === 'ingest' || action === 'dial')
+        await this.#authorize(uid, request).catch(error => this.#undo(call, link, error))
     }
-    return result ?? {}
+  }
+
+  /** A removal or the end of the call could not close what was still being opened. */
+  async #undo(call: StoredCall, link: MediaLink, error: unknown): Promise<never> {
+    const server = this.#store.servers.get(call.server)
+    await server.close(link)
+    const now = await this.#store.get(placeOf(call.place))
+    const isOver = now?.id !== call.id || now.end || now.generation !== call.generation
+    if (isOver && call.kind !== 'phone') await server.closeRoom(link.room)
+    throw error
   }
 
   async #authorize(

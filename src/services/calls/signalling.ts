@@ -2,28 +2,26 @@ import { randomBytes } from 'node:crypto'
 import { RingsetError } from '../../base/errors.ts'
 import { RateLimit } from '../../base/rate-limit.ts'
 import type { CallStatus, CallUpdate, Piece } from '../../protocol/calls/call-types.ts'
-import { callRecords, type StoredCall } from '../../protocol/records/call-records.ts'
+import type { StoredCall } from '../../protocol/records/call-records.ts'
 import type { Moderation } from '../bots/incoming-webhooks.ts'
-import type { Collection } from '../records/collection.ts'
-import { readAvailable } from '../records/sets.ts'
-import { type Place, placeOf } from './call-access.ts'
+import type { Caller } from '../entry/service/callers.ts'
+import { placeOf } from './call-access.ts'
 import type { CallRequest } from './call-requests.ts'
-import { type Device, infoOf, isBusyIn, memberOf } from './call-rules.ts'
+import { type Device, infoOf, memberOf } from './call-rules.ts'
 import type { CallPorts, CallStore } from './call-store.ts'
+import { Lines } from './lines.ts'
 import { Mailboxes } from './mailboxes.ts'
 import { turnCredentials } from './turn-credentials.ts'
 
 /** For each user, at each entry point. */
 export const signallingLimits = { startsPerMinute: 12, piecesPerMinute: 600 } as const
-/** The newest places of a user that are examined for `busy`. */
-const linesMax = 3
-const lineMs = 86_400_000
 
 /** The requests of devices about calls. All can be repeated. */
 export class Signalling {
   readonly #store: CallStore
   readonly #moderation: Moderation | undefined
-  readonly #lines: Collection<string[]>
+  readonly #lines: Lines
+  readonly #config: CallPorts['config']
   readonly #mailboxes: Mailboxes
   readonly #starts: RateLimit
   readonly #pieces: RateLimit
@@ -32,7 +30,8 @@ export class Signalling {
   constructor({ records, clock, config }: CallPorts, store: CallStore, moderation?: Moderation) {
     this.#store = store
     this.#moderation = moderation
-    this.#lines = records.collection(callRecords.line)
+    this.#lines = new Lines(records, store)
+    this.#config = config
     this.#mailboxes = new Mailboxes(records)
     this.#starts = new RateLimit(signallingLimits.startsPerMinute, clock.nowMs)
     this.#pieces = new RateLimit(signallingLimits.piecesPerMinute, clock.nowMs)
@@ -51,7 +50,7 @@ export class Signalling {
     }
   }
 
-  async start(uid: string, request: CallRequest<'start'>): Promise<CallUpdate> {
+  async start({ uid, signInId }: Caller, request: CallRequest<'start'>): Promise<CallUpdate> {
     const store = this.#store
     const place = placeOf(request.place)
     const { kind } = place
@@ -80,14 +79,16 @@ export class Signalling {
     const isPeerBusy =
       kind === 'pair' &&
       mayRing &&
-      (await this.#isBusy(place.names.find(one => one !== uid)!, place))
-    if (!wanted.hasEncoder) await this.#noteLine(uid, place)
+      (await this.#lines.isBusy(place.names.find(one => one !== uid)!, place))
+    const isUnlimited = wanted.hasEncoder && this.#config.calls.streamers.includes(uid)
+    if (!isUnlimited) await this.#lines.take({ uid, leg }, place)
     // The first attempts may only end the previous call, and announce that.
     for (let attempt = 0; attempt < 3; attempt++) {
       const call = await store.apply(place, {
         type: 'start',
         uid,
         leg,
+        signInId,
         call: { ...wanted, server },
         isPeerBusy
       })
@@ -96,11 +97,11 @@ export class Signalling {
     throw new RingsetError('OVERLOADED', 'the previous call is still ending')
   }
 
-  async answer(uid: string, request: CallRequest<'answer'>): Promise<CallUpdate> {
+  async answer({ uid, signInId }: Caller, request: CallRequest<'answer'>): Promise<CallUpdate> {
     const place = placeOf(request.place)
     await this.#store.access.checkMember(uid, place)
-    await this.#noteLine(uid, place)
-    const event = { ...request, type: 'answer', uid } as const
+    await this.#lines.take({ uid, leg: request.leg }, place)
+    const event = { ...request, type: 'answer', uid, signInId } as const
     return this.#updateOf(await this.#store.apply(place, event), event)
   }
 
@@ -115,12 +116,12 @@ export class Signalling {
   }
 
   /** The heartbeat of a device. It also sends, receives and acknowledges pieces. */
-  async sync(uid: string, request: CallRequest<'sync'>): Promise<CallUpdate> {
+  async sync({ uid, signInId }: Caller, request: CallRequest<'sync'>): Promise<CallUpdate> {
     const store = this.#store
     const place = placeOf(request.place)
     const { leg, received } = request
     const groupVersion = await store.access.checkReader(uid, place)
-    let call = await store.apply(place, { ...request, type: 'report', uid })
+    let call = await store.apply(place, { ...request, type: 'report', uid, signInId })
     if (groupVersion !== undefined && groupVersion > (call.groupVersion ?? 0) && !call.end) {
       call = await store.patch(await store.removeExcluded(call), () => ({ groupVersion }))
     }
@@ -147,16 +148,5 @@ export class Signalling {
     const takesPart = memberOf(call, device) || (call.kind === 'stream' && !call.end)
     const iceServers = takesPart ? this.#credentials(device.uid, nowMs) : []
     return { call: infoOf(call, nowMs), iceServers, pieces: [], stored: [] }
-  }
-
-  async #noteLine(uid: string, { id }: Place): Promise<void> {
-    const add = (places: string[] = []) => [...new Set([id, ...places])].slice(0, linesMax)
-    await this.#lines.update(uid, '', add, this.#store.nowMs() + lineMs)
-  }
-
-  async #isBusy(uid: string, except: Place): Promise<boolean> {
-    const places = ((await this.#lines.get(uid))?.value ?? []).filter(id => id !== except.id)
-    const { found } = await readAvailable(places, id => this.#store.get(placeOf(id)))
-    return found.some(call => !call.hasEncoder && isBusyIn(call, uid, this.#store.nowMs()))
   }
 }

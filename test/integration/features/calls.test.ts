@@ -151,3 +151,29 @@ it('a conference without a server has four places, and a banned member loses one
     .poll(async () => (await devices[4]!.status()).call!.members.map(one => one.uid))
     .toEqual(['m1', 'm3', 'm4'])
 })
+
+it('a block stops the ringing, and a sign-out removes the device', async () => {
+  const [hal, ida, jon, kim] = [
+    device('hal', 'ida'),
+    device('ida', 'hal'),
+    device('jon', 'kim'),
+    device('kim', 'jon')
+  ]
+  await Promise.all([hal.post('start'), ida.client.connect()])
+  await kim.post('answer', { id: (await jon.post('start')).call.id })
+  const states = () =>
+    Promise.all([hal, ida, jon].map(async one => (await one.status()).call?.state))
+  expect(await states()).toEqual(['ringing', 'ringing', 'active'])
+  await ida.client.block('hal')
+  await test.cluster.control.api.signOutUser({ uid: 'kim', exact: true })
+  await expect.poll(states, { interval: 500 }).toEqual(['ringing', undefined, undefined])
+})
+
+it('a user is in at most four calls, also if they start at once', async () => {
+  const devices = [1, 2, 3, 4, 5, 6].map(i => device('lee', `callee${i}`))
+  const codes = await Promise.all(devices.map(one => codeOf(one.post('start'))))
+  expect(codes.filter(code => code !== 'OK')).toEqual(['CALL_NOT_ALLOWED', 'CALL_NOT_ALLOWED'])
+  const first = devices[codes.indexOf('OK')]!
+  await first.post('leave', { id: (await first.status()).call!.id })
+  expect(await codeOf(device('lee', 'another').post('start'))).toBe('OK')
+})
