@@ -1,9 +1,11 @@
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { entryPointsOf } from '../../cmd/im-session.ts'
+import { rolledCluster } from '../../src/operations/roll/roll.ts'
 import { decodeMessage, encodeMessage } from '../../src/protocol/content/stored-message.ts'
 import { parseSession } from '../../src/protocol/session.ts'
 import type { BasicClient } from '../../src/sdk/client/api.ts'
 import { Files } from '../../src/sdk/client/files/files.ts'
+import { Probe } from '../../src/verify/traffic/probe.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { filesIn } from '../support/file-cluster.ts'
 import { Postgres } from '../support/receivers.ts'
@@ -245,4 +247,13 @@ it('amendments of archived messages count at once, also while the archive does n
   await eve.send(session, 'last')
   await archived(msgid)
   await expectAmended()
+})
+
+it('the test users of `roll` and the console do not take an expiry for a fault', async () => {
+  await cli.json('config', 'set', 'retention.maxCount', '8', '--yes')
+  const { control } = cluster.cluster
+  const probe = await Probe.start(rolledCluster(control, await control.sample(), undefined))
+  onTestFinished(() => probe.close())
+  await poll(() => probe.acked).toBeGreaterThan(300)
+  expect(await probe.end()).toMatchObject({ ok: true, findings: [] })
 })

@@ -415,6 +415,7 @@ class ChaosRun {
     )
     return {
       rate: workload.rate,
+      hasReachedRetention: workload.hasReachedRetention,
       samples: workload.samples().filter(({ dueMs }) => dueMs >= startMs),
       reads: workload.reads.filter(({ atMs }) => atMs >= startMs),
       errors: new Map(workload.errors),

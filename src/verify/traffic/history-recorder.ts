@@ -14,6 +14,9 @@ export const onlyMessages: readonly JudgeName[] = [
   'leaders'
 ]
 
+/** Checks that need every msgid. An expiry takes one, which the SDK does not show. */
+export const needsEveryMsgid: readonly JudgeName[] = ['contiguity', 'session-log', 'reads']
+
 /**
  * Records a history in the format of `ringset check`. All lines except the newest are stored as
  * compressed text. With millions of objects, garbage collections would stop this process for

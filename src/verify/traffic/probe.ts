@@ -5,7 +5,12 @@ import { probePrefix } from '../../protocol/records/directory-records.ts'
 import { compileTable } from '../../protocol/table/compile-table.ts'
 import { violationsOf } from '../check/check.ts'
 import { calibrate } from './calibration.ts'
-import { HistoryRecorder, judgementText, onlyMessages } from './history-recorder.ts'
+import {
+  HistoryRecorder,
+  judgementText,
+  needsEveryMsgid,
+  onlyMessages
+} from './history-recorder.ts'
 import type { MessageSample } from './message-sample.ts'
 import { usersOfEachSet } from './user-names.ts'
 import { Workload } from './workload.ts'
@@ -142,8 +147,11 @@ export class Probe {
   }
 
   #proof(missing: readonly string[]): Proof {
-    const { acked, errors: codes } = this.#workload
-    const judgement = this.#history.judge(onlyMessages)
+    const { acked, errors: codes, hasReachedRetention } = this.#workload
+    const judgement = this.#history.judge([
+      ...onlyMessages,
+      ...(hasReachedRetention ? needsEveryMsgid : [])
+    ])
     const took = this.#workload
       .samples()
       .flatMap(({ dueMs, ackedMs, deliveredMs }) =>

@@ -2,6 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { Prng } from '../../base/prng.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
 import { createToken } from '../../sdk/backend/create-token.ts'
+import type { RetentionPolicy } from '../../sdk/client/message-api.ts'
 import { gatewayAddresses, routerAddresses } from './addresses.ts'
 import { contentOf } from './api-values.ts'
 import { Backends } from './backends.ts'
@@ -57,6 +58,8 @@ export class Workload {
   #table: TableView
   #count = 0
   #lateUsers = 0
+  readonly #createdAtMs = performance.now()
+  #policies: RetentionPolicy[] = []
   #closed = false
 
   constructor(options: WorkloadOptions) {
@@ -127,10 +130,20 @@ export class Workload {
     }
     // Without any connection there is nothing to test. This rejects with the reason.
     if (this.lateLogins.length === devices.length) await devices[0]!.client.connect()
+    this.#policies = (await Promise.all(this.#groups.map(([uid]) => this.#policyOf(uid!)))).flat()
     await this.#groupTraffic.create(plan.groups ?? 0, this.#groups[0]!)
     if (this.#backends === undefined) return
     for (let i = 0; i < plan.backends; i++) this.#backends.add(this.#uids[i % this.#uids.length]!)
     await this.#backends.ready()
+  }
+
+  /** That of the cluster, or of the user's tenant. If it cannot be read, all checks apply. */
+  async #policyOf(uid: string): Promise<RetentionPolicy[]> {
+    const { client } = this.#devices.of(uid)[0]!
+    return await client.retention({ to: uid }, { timeoutMs: promptLoginMs }).then(
+      ({ inherited }) => [inherited],
+      () => []
+    )
   }
 
   /** There is no fault yet, so a connection that takes long is a fault of the cluster. */
@@ -171,6 +184,17 @@ export class Workload {
 
   set rate(perSecond: number) {
     this.#pumps.factor = perSecond / this.#options.plan.messagesPerSecond
+  }
+
+  /** Whether a conversation is so long or so old that its first messages may have expired. */
+  get hasReachedRetention(): boolean {
+    const ageMs = performance.now() - this.#createdAtMs
+    const hasMore = (count: number): boolean =>
+      this.#devices.all.some(({ held }) => [...held.values()].some(msgid => msgid > count))
+    return this.#policies.some(
+      ({ maxAgeMs, maxCount }) =>
+        (maxAgeMs > 0 && ageMs > maxAgeMs) || (maxCount > 0 && hasMore(maxCount))
+    )
   }
 
   get groupMessages(): readonly OperationSample[] {

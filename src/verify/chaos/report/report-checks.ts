@@ -24,6 +24,8 @@ export interface RunFacts {
   readonly seed: number
   /** The drill was stopped before its end. */
   readonly interrupted?: boolean
+  /** Messages of the drill may have expired by the policy of the cluster. */
+  readonly hasReachedRetention?: boolean
   readonly startMs: number
   readonly endMs: number
   /** When all faults were repaired. The load continued for a while. */

@@ -343,3 +343,16 @@ describe('a report', () => {
     expect(wrong.verdict).toBe('fail')
   })
 })
+
+it('a drill whose messages may have expired neither passes nor reports a loss', () => {
+  const history = oneAcknowledged()
+  history.add('members', 'ok', 'member', null, {
+    session: 'p2p/a/b',
+    uid: 'b',
+    device: 'd',
+    from: 1
+  })
+  const judgement = history.judge()
+  expect(buildReport(facts({ judgement })).verdict).toBe('fail')
+  expect(buildReport(facts({ judgement, hasReachedRetention: true })).verdict).toBe('inconclusive')
+})

@@ -1,5 +1,6 @@
 import { version } from '../../../base/version.ts'
 import { violationsOf } from '../../check/check.ts'
+import { needsEveryMsgid } from '../../traffic/history-recorder.ts'
 import type { OperationOutcome } from '../faults/fault-schedule.ts'
 import type { WrongOnline } from '../observe/presence-log.ts'
 import { isSaturated, machineText, type ProcessorUse } from '../observe/processor-use.ts'
@@ -176,7 +177,8 @@ export function buildReport(facts: RunFacts): ChaosReport {
     ...timeLimits(facts, found)
   ]
   const all = [...judgeChecks(judgement), ...own]
-  const checks = facts.interrupted ? untilInterrupted(all) : all
+  const decided = facts.hasReachedRetention ? all.map(afterExpiry) : all
+  const checks = facts.interrupted ? untilInterrupted(decided) : decided
   const acked = samples.filter(({ ackedMs }) => ackedMs > 0)
   const delivered = samples.filter(({ deliveredMs }) => deliveredMs > 0)
   const ack = percentiles(acked.map(({ dueMs, ackedMs }) => ackedMs - dueMs))
@@ -197,8 +199,8 @@ export function buildReport(facts: RunFacts): ChaosReport {
       sent: samples.length,
       acked: acked.length,
       delivered: delivered.length,
-      // Messages in transit when the drill was interrupted are not lost.
-      lost: facts.interrupted ? 0 : violationsOf(judgement, 'loss'),
+      // Messages in transit when the drill was interrupted are not lost, nor are expired ones.
+      lost: facts.interrupted || facts.hasReachedRetention ? 0 : violationsOf(judgement, 'loss'),
       duplicated: violationsOf(judgement, 'duplicates'),
       misdirected: violationsOf(judgement, 'recipients'),
       reversed: sending.reversed,
@@ -255,7 +257,6 @@ function verdictOf(
   const failed = checks.filter(({ ok }) => ok === false)
   const saturated = isSaturated(processors)
   if (failed.some(({ timeLimit }) => !saturated || !timeLimit)) return 'fail'
-  if (judgement.verdict === 'fail') return 'fail'
   const open = checks.some(({ ok }) => ok !== true) || judgement.verdict === 'unknown'
   return open ? 'inconclusive' : 'pass'
 }
@@ -270,4 +271,13 @@ function recoveryTable(
     table[action] = recoveryTimes(own)
   }
   return table
+}
+
+/** New devices do not get expired messages, so these checks cannot tell an expiry from a loss. */
+function afterExpiry(check: ReportCheck): ReportCheck {
+  if (check.ok !== false || !['loss', 'groups', ...needsEveryMsgid].includes(check.name))
+    return check
+  const detail =
+    'test messages have expired: use a lower --rate, a shorter drill, or a longer `retention`'
+  return { name: check.name, ok: 'unknown', detail, examples: [] }
 }
