@@ -1,10 +1,12 @@
-import { spawn } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import type { Browser } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest'
+import type { CallUpdate } from '../../src/protocol/calls/call-types.ts'
 import { launchBrowser } from '../support/browser.ts'
 import { caller, expectMedia, fakeDevices, patience, received } from '../support/calls/callers.ts'
 import { startJanus } from '../support/calls/janus.ts'
@@ -29,9 +31,11 @@ beforeAll(async () => {
   const phone = {
     trunk: '127.0.0.1:5070',
     user: 'office',
+    passwordFile: join(folder, 'sip'),
     allowedPrefixes: ['+49'],
     users: ['ann']
   }
+  writeFileSync(phone.passwordFile, 'the password of the trunk')
   test = await TestCluster.startSmall({
     calls: { mediaServers: servers.map(one => one.config), phone }
   })
@@ -79,7 +83,7 @@ async function removeCy(group: string): Promise<void> {
 
 it('a room has a stream from a page, and one from ffmpeg', async () => {
   for (const person of [ann, bob, cy]) await person.go('room/stage')
-  await ann.choose('Go live')
+  await ann.choose('Go live', 'Start')
   for (const person of [bob, cy]) await person.choose('Watch')
   await Promise.all([bob, cy].map(person => expectMedia(person, 1)))
   await cy.write('Hello from the audience')
@@ -99,8 +103,33 @@ it('a room has a stream from a page, and one from ffmpeg', async () => {
   await cy.choose('Close')
 })
 
+it('a hostile publisher can neither leak ports nor send many tracks', async () => {
+  const client = test.client('eve', { entry: (await test.status()).entries[0]!.url })
+  const begin = async (room: string, hasEncoder: boolean) => {
+    const device = { place: `room/${room}`, leg: 'e'.repeat(12), generation: 1 }
+    const post = (name: string, fields: object) =>
+      client.request<CallUpdate>('POST', `calls/${name}`, { body: { ...device, ...fields } })
+    const { id } = (await post('start', { hasVideo: true, hasEncoder })).call
+    return (name: string, fields = {}) =>
+      post(name, { id, ...fields }).catch(error => error.message)
+  }
+  for (let i = 0; i < 10; i++) {
+    const post = await begin(`leak${i}`, true)
+    await Promise.all([...[1, 2, 3].map(() => post('media', { action: 'ingest' })), post('leave')])
+  }
+  await expect
+    .poll(() => `${execFileSync('ss', ['--udp', '--all', '--processes'])}`)
+    .not.toContain('janus')
+  const post = await begin('tracks', false)
+  expect(await post('media', { action: 'publish', sdp: 'm=audio\n'.repeat(3) })).toMatch(
+    /at most two/
+  )
+  await post('leave')
+})
+
 it('an allowed user calls an allowed telephone, and hears its echo', async () => {
-  const words = '-sn uas -rtp_echo -i 127.0.0.1 -mi 127.0.0.1 -p 5070 -m 1 -nostdin'.split(' ')
+  const words = '-rtp_echo -i 127.0.0.1 -mi 127.0.0.1 -p 5070 -m 1 -nostdin'.split(' ')
+  words.push('-sf', fileURLToPath(new URL('../support/calls/trunk.xml', import.meta.url)))
   const trunk = once(spawn(programPath('sipp'), words, { stdio: 'ignore', cwd: folder }), 'exit')
   const dial = async (number: string) => {
     await ann.choose('Call a telephone')
@@ -113,6 +142,11 @@ it('an allowed user calls an allowed telephone, and hears its echo', async () =>
   await dial('+49 30 123456')
   await expectMedia(ann, 1, false)
   await ann.picture('phone')
+  await ann.page.evaluate(
+    'connections.at(-1).getSenders()[0].dtmf.ontonechange = ({ tone }) => { globalThis.tone ||= tone }; 0'
+  )
+  await ann.choose('5')
+  await expect.poll(() => ann.page.evaluate('globalThis.tone')).toBe('5')
   await ann.choose('Hang up')
   // It has seen one whole call, with its BYE.
   expect(await trunk).toEqual([0, null])
@@ -131,17 +165,11 @@ it('three people confer, continue on another server, and a removed one gets no m
   await removeCy('team')
 })
 
-it('without a media server, they connect directly', async () => {
-  for (const server of servers) server.kill()
-  // The entry point remembers for a moment that a server works.
-  const client = test.client('dan', { entry: (await test.status()).entries[0]!.url })
-  const body = { place: 'room/probe', leg: 'a'.repeat(12), hasVideo: true }
-  await expect
-    .poll(() => client.request('POST', 'calls/start', { body }).catch(error => error.code), {
-      ...patience,
-      interval: 1_000
-    })
-    .toBe('MEDIA_FAILED')
+it('without a media server, a running conference and a new one connect directly', async () => {
   await confer('club')
+  for (const server of servers) server.kill()
+  await expect.poll(async () => (await running())[0]!.server, patience).toBeUndefined()
+  await Promise.all([ann, bob, cy].map(person => expectMedia(person, 2)))
   await removeCy('club')
+  await confer('choir')
 })

@@ -113,6 +113,49 @@ it('in one network they need no server, crossing calls become one, and a screen 
   await laptop.page.locator('.call').waitFor({ state: 'detached' })
 })
 
+it('a call rings after a reload and above a dialog, and ends with its page', async () => {
+  const entry = (await test.status()).entries[0]!.url
+  const cy = await caller(homes[0]!.browser, entry, 'cy', problems, true)
+  await ann.go('cy')
+  await ann.choose('Voice call')
+  await ann.page.locator('.call[data-state=ringing]').waitFor()
+  await ann.write('Please answer')
+  await cy.page.getByText('Please answer').first().waitFor()
+  await cy.page.reload()
+  await cy.choose('Decline')
+  await ann.choose('Close')
+  const reader = test.client('cy')
+  await reader.connect()
+  const listed = async () => (await reader.conversations()).items.find(one => one.peer === 'ann')!
+  reader.markRead({ to: 'ann' }, (await listed()).latest!.msgid)
+  await reader.flushReads()
+
+  await cy.choose('Settings')
+  await ann.choose('Voice call')
+  await ringing(cy).waitFor()
+  await cy.picture('ringing-above-dialog')
+  await cy.choose('Answer', 'Close')
+  await cy.page.locator('.call[data-state=connected]').waitFor()
+  await cy.picture('voice-call')
+  await cy.choose('Devices')
+  await cy.page.getByRole('combobox', { name: 'Camera' }).selectOption({ index: 2 })
+  await cy.go('room/lobby')
+  await cy.choose('Mute microphone')
+  await ann.page.getByText('· muted').waitFor()
+  expect(await cy.page.locator('[data-video=camera]').count()).toBe(0)
+  await ann.choose('Hang up')
+  await expect.poll(async () => (await listed()).latest!.text).toMatch(/^Call ended/)
+  await expect.poll(async () => (await listed()).unread).toBe(0)
+
+  await ann.choose('Voice call')
+  await cy.choose('Answer')
+  await cy.page.locator('.call[data-state=connected]').waitFor()
+  await cy.page.close()
+  // After a timeout, the panel would stay and name the problem.
+  await ann.page.locator('.call').waitFor({ state: 'detached' })
+  await ann.go('bob')
+})
+
 it('a call that cannot connect says why', async () => {
   await ann.choose('Voice call')
   await bob.choose('Answer')

@@ -83,6 +83,9 @@ export class Call extends EventTarget {
   readonly #links: Links
   readonly #over = new AbortController()
   #iceServers: RTCIceServer[] = []
+  /** Links are replaced, so they cannot tell. */
+  #hasConnected = false
+  #leaving: Promise<void> | undefined
   #wake = (): void => {}
 
   constructor(client: CallClient, target: CallTarget, options: StartOptions) {
@@ -105,6 +108,7 @@ export class Call extends EventTarget {
       this.#leg
     )
     this.#watchNetwork()
+    addEventListener('pagehide', () => void this.hangUp(), { signal: this.#over.signal })
     this.ended = this.#run(target, options)
       .catch(error => this.#onRefusal(error))
       .then(() => this.#leave())
@@ -144,6 +148,8 @@ export class Call extends EventTarget {
   /** Microphone and camera stop at once. */
   hangUp(): Promise<void> {
     this.#end()
+    // At once, because a page that is closed runs no timers.
+    void this.#leave()
     return this.ended
   }
 
@@ -223,7 +229,7 @@ export class Call extends EventTarget {
 
   #diagnosis(): CallProblem {
     if (this.info!.generation > 0) return 'server-unreachable'
-    if (this.#links.all.some(link => link.hasConnected || link.hasRelay)) return 'peer-unreachable'
+    if (this.#hasConnected || this.#links.all.some(link => link.hasRelay)) return 'peer-unreachable'
     return this.#iceServers.length === 0 ? 'no-turn' : 'turn-unreachable'
   }
 
@@ -240,10 +246,14 @@ export class Call extends EventTarget {
     this.#changed()
   }
 
-  /** If all attempts fail, the cluster notices the silence. */
   async #leave(): Promise<void> {
-    if (!this.info?.members.some(({ leg }) => leg === this.#leg)) return
-    const hasFailed = this.problem !== undefined && !this.#links.all.some(link => link.hasConnected)
+    if (this.info?.members.some(({ leg }) => leg === this.#leg)) this.#leaving ??= this.#sendLeave()
+    await this.#leaving
+  }
+
+  /** If all attempts fail, the cluster notices the silence. */
+  async #sendLeave(): Promise<void> {
+    const hasFailed = this.problem !== undefined && !this.#hasConnected
     for (let attempt = 0; attempt < 5; attempt++) {
       const code = await this.#request('leave', { hasFailed }).then(
         () => '',
@@ -276,12 +286,18 @@ export class Call extends EventTarget {
   }
 
   #changed(): void {
+    this.#hasConnected ||= this.#links.all.some(link => link.isConnected)
     this.#wake()
     this.dispatchEvent(new Event('change'))
   }
 
   #request<T>(name: string, fields: object, timeoutMs = requestTimeoutMs): Promise<T> {
     const body = { place: this.place, leg: this.#leg, id: this.info?.id, ...fields }
-    return this.#client.request('POST', `calls/${name}`, { body, idempotent: true, timeoutMs })
+    return this.#client.request('POST', `calls/${name}`, {
+      body,
+      idempotent: true,
+      timeoutMs,
+      keepalive: name === 'leave'
+    })
   }
 }

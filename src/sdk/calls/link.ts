@@ -23,7 +23,6 @@ export abstract class Link {
   readonly stream = new MediaStream()
   /** Whether a TURN server has given it an address. */
   hasRelay = false
-  hasConnected = false
   /** It must be replaced. */
   isBroken = false
   protected readonly host: LinkHost
@@ -37,10 +36,7 @@ export abstract class Link {
       bundlePolicy: 'max-bundle'
     })
     this.connection.addEventListener('track', ({ track }) => this.stream.addTrack(track))
-    this.connection.addEventListener('connectionstatechange', () => {
-      this.hasConnected ||= this.isConnected
-      host.changed()
-    })
+    this.connection.addEventListener('connectionstatechange', () => host.changed())
     this.connection.addEventListener('icecandidate', ({ candidate }) => {
       this.hasRelay ||= / typ relay/.test(candidate?.candidate ?? '')
     })

@@ -8,10 +8,11 @@ export class LocalMedia {
   readonly stream = new MediaStream()
   video: MediaState['video'] = 'off'
   isMuted = false
+  /** The chosen camera. Undefined for that of the system. */
+  cameraId: string | undefined
   readonly #onChange: () => void
   /** The number of the newest request for each kind. */
   readonly #requests = { audio: 0, video: 0 }
-  #cameraId: string | undefined
   #isStopped = false
 
   constructor(onChange: () => void) {
@@ -37,10 +38,16 @@ export class LocalMedia {
     this.setMuted(this.isMuted)
   }
 
+  /** Chooses a camera. One that is off stays off. */
+  async setCamera(deviceId: string): Promise<void> {
+    if (this.video === 'camera') await this.setVideo('camera', deviceId)
+    this.cameraId = deviceId
+  }
+
   /** The screen replaces the camera. @param deviceId by default the camera that was used last. */
   async setVideo(source: MediaState['video'], deviceId?: string): Promise<void> {
     const { mediaDevices } = navigator
-    const choice = deviceId ? { exact: deviceId } : this.#cameraId
+    const choice = deviceId ? { exact: deviceId } : this.cameraId
     const video = { width: 640, ...(choice && { deviceId: choice }) }
     const request =
       source === 'off'
@@ -51,7 +58,7 @@ export class LocalMedia {
     const track = await this.#replace('video', request)
     if (track === undefined) return
     track?.addEventListener('ended', () => this.setVideo('off'))
-    this.#cameraId = deviceId ?? this.#cameraId
+    this.cameraId = deviceId ?? this.cameraId
     this.video = source
     this.#onChange()
   }

@@ -291,6 +291,8 @@ export interface RequestOptions extends CallOptions {
   readonly body?: unknown
   /** Whether it may be repeated after a lost answer. Default: except for POST and PATCH. */
   readonly idempotent?: boolean | undefined
+  /** In a browser, the request continues after its page is closed. Default: false. */
+  readonly keepalive?: boolean | undefined
   /** Makes the request instead of `fetch`, for example to report progress. It has no timeout. */
   readonly send?: HttpSender | undefined
 }

@@ -1,7 +1,7 @@
 import { errorCodes } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
 import type { Log, Metrics } from '../../base/ports.ts'
-import { streamAnnouncement } from '../../protocol/calls/call-types.ts'
+import { callLimits, streamAnnouncement } from '../../protocol/calls/call-types.ts'
 import {
   callRecords,
   type StoredCall,
@@ -136,7 +136,7 @@ export class CallStore {
       if (!(await this.#calls.put(owner, id, call, { version, dueAtMs }))) return conflict
       const earlier = before?.id === call.id ? before : undefined
       if (!earlier) metrics.count('calls_started_total')
-      if (earlier && earlier.generation < call.generation) metrics.count('calls_moved_total')
+      if (earlier && earlier.generation !== call.generation) metrics.count('calls_moved_total')
       if (call.end && !earlier?.end) {
         metrics.count('calls_ended_total')
         metrics.count('calls_failed_total', Number(call.end.reason === 'failed'))
@@ -228,10 +228,11 @@ export class CallStore {
     if (call.kind === 'phone')
       return void (await this.apply(place, { type: 'end', id: call.id, reason: 'lost' }))
     const server = await this.servers.choose(call)
-    await this.patch(call, ({ generation, end }) =>
-      server && !end && generation === call.generation
-        ? { server, generation: generation + 1, unrevoked: [] }
-        : {}
-    )
+    await this.patch(call, ({ generation, end, kind, members }) => {
+      if (end || generation !== call.generation) return {}
+      if (server) return { server, generation: generation + 1, unrevoked: [] }
+      const canBeDirect = kind === 'conference' && members.length <= callLimits.directMembers
+      return canBeDirect ? { server: undefined, generation: 0, unrevoked: [] } : {}
+    })
   }
 }

@@ -140,13 +140,14 @@ async function send(
 async function fetchText(
   method: HttpMethod,
   url: string,
-  { body, signal, timeoutMs = 10_000 }: RequestOptions,
+  { body, signal, timeoutMs = 10_000, keepalive = false }: RequestOptions,
   authorization: string
 ): ReturnType<HttpSender> {
   const isJson = body !== undefined && !(body instanceof Blob)
   const timeout = AbortSignal.timeout(timeoutMs)
   const response = await fetch(url, {
     method,
+    keepalive,
     headers: {
       ...(authorization !== '' && { authorization }),
       ...(isJson && { 'content-type': 'application/json' })

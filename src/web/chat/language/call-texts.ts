@@ -20,10 +20,16 @@ const english = {
   keypad: 'Keypad',
   alone: 'No one else is here yet.',
   live: 'Live',
+  goLive: 'Everyone in this room will be able to see and hear you.',
+  start: 'Start',
   noAnswer: 'No answer',
   noDevice: 'The browser has not allowed this device, or another program uses it.',
   states: { starting: 'Starting…', ringing: 'Ringing…', connecting: 'Connecting…' },
-  reasons: { lost: 'The other side no longer responds.', stopped: 'The call was stopped.' },
+  reasons: {
+    busy: 'The line is busy.',
+    lost: 'The other side no longer responds.',
+    stopped: 'The call was stopped.'
+  },
   problems: {
     microphone: 'A call needs a microphone. Allow it in the browser. The page must use HTTPS.',
     elsewhere: 'This device is no longer in the call.',
@@ -62,10 +68,12 @@ const chinese: typeof english = {
   keypad: '拨号键盘',
   alone: '还没有其他人加入。',
   live: '直播中',
+  goLive: '此房间中的所有人都将能看到你并听到你的声音。',
+  start: '开始',
   noAnswer: '无人接听',
   noDevice: '浏览器未允许使用此设备，或设备正被其他程序占用。',
   states: { starting: '正在发起…', ringing: '正在呼叫…', connecting: '正在连接…' },
-  reasons: { lost: '对方已无响应。', stopped: '通话已被终止。' },
+  reasons: { busy: '对方正在通话中。', lost: '对方已无响应。', stopped: '通话已被终止。' },
   problems: {
     microphone: '通话需要麦克风。请在浏览器中允许使用，且页面必须使用 HTTPS。',
     elsewhere: '此设备已不在通话中。',

@@ -18,7 +18,7 @@ export const chinese: Texts = {
     ended: '通话已结束',
     missed: '未接来电',
     declined: '已拒绝通话',
-    busy: '占线',
+    busy: '未接来电（占线）',
     failed: '通话无法接通'
   },
   common: {

@@ -28,7 +28,7 @@ export const english = {
     ended: 'Call ended',
     missed: 'Missed call',
     declined: 'Call declined',
-    busy: 'Busy',
+    busy: 'Missed call (busy)',
     failed: 'The call could not connect'
   },
   common: {

@@ -14,12 +14,22 @@ import type { CallWish } from './call-model.ts'
 
 /** For the code that loads on demand. Undefined until it is needed. */
 const wishes = signal<readonly CallWish[] | undefined>(undefined)
-/** The place of the call of this tab. */
-const joinedPlace = signal('')
+const isInCall = signal(false)
+/** Much longer than a call rings, because the clock of the device may be wrong. */
+const recentMs = 300_000
 const CallScreens = lazy(async () => (await import('./call-screens.tsx')).CallScreens)
 
 function wish(one: CallWish): void {
   wishes.value = [...(wishes.peek() ?? []), one]
+}
+
+/** Also lets the call ring. Undefined if the request fails. */
+async function statusOf({ client }: Chat, place: string): Promise<CallStatus | undefined> {
+  const status = await client
+    .request<CallStatus>('GET', 'calls', { query: { place } })
+    .catch(() => undefined)
+  if (status?.call?.state === 'ringing') wish({ action: 'check', place })
+  return status
 }
 
 export function CallLayer({ chat }: { readonly chat: Chat }) {
@@ -35,12 +45,14 @@ export function CallLayer({ chat }: { readonly chat: Chat }) {
   // After a reload, the invitation is not delivered again.
   const isLoaded = chat.conversations.loaded.value
   useEffect(() => {
-    for (const { session, latest } of chat.conversations.items.peek()) {
-      if (latest && callStepOf(latest) === 'started') wish({ action: 'check', place: session })
+    for (const { session, latest, group } of chat.conversations.items.peek()) {
+      if (group || !latest) continue
+      if (callStepOf(latest) === 'started' || Date.now() - latest.atMs < recentMs)
+        void statusOf(chat, session)
     }
   }, [isLoaded])
   return wishes.value ? (
-    <CallScreens key={chat} chat={chat} wishes={wishes} joinedPlace={joinedPlace} />
+    <CallScreens key={chat} chat={chat} wishes={wishes} isInCall={isInCall} />
   ) : null
 }
 
@@ -54,17 +66,14 @@ interface ButtonProps {
 /** Starts a call in a place, or shows that one is running. */
 export function CallButtons({ chat, place, news }: ButtonProps) {
   const [{ call, isOffered }, setStatus] = useState<CallStatus>({ isOffered: false })
-  const isJoined = joinedPlace.value === place
+  const isJoined = isInCall.value
   const isConnected = chat.connection.status.value.state === 'connected'
   useEffect(() => {
     let isCurrent = true
     const ask = async (): Promise<void> => {
       if (!isCurrent || !isConnected) return
-      const status = await chat.client
-        .request<CallStatus>('GET', 'calls', { query: { place } })
-        .catch(() => {})
+      const status = await statusOf(chat, place)
       if (status && isCurrent) setStatus(status)
-      if (status?.call?.state === 'ringing') wish({ action: 'check', place })
       if (!status || status.call) setTimeout(ask, 10_000)
     }
     void ask()
@@ -72,6 +81,7 @@ export function CallButtons({ chat, place, news }: ButtonProps) {
       isCurrent = false
     }
   }, [news, isJoined, isConnected])
+  // Each of the buttons would end the running call.
   if (isJoined) return null
   const isRoom = place.startsWith('room/')
   if (call?.state === 'active' && call.kind !== 'phone') {
@@ -86,7 +96,7 @@ export function CallButtons({ chat, place, news }: ButtonProps) {
   const isOwn = place === p2pSession(chat.uid, chat.uid)
   return (
     <>
-      {place.startsWith('p2p/') && (
+      {!isRoom && (
         <IconButton
           icon={PhoneIcon}
           label={isOwn ? t.calls.phone : t.calls.voice}

@@ -24,8 +24,15 @@ export function CallControls(props: ControlProps) {
   const texts = callTexts()
   const { media, info } = props.call
   const [showsDevices, setShowsDevices] = useState(false)
-  const toggle = (source: 'camera' | 'screen') => () =>
-    report(props.chat, media.setVideo(media.video === source ? 'off' : source))
+  const toggle = (source: 'camera' | 'screen') => () => {
+    const change = media.setVideo(media.video === source ? 'off' : source).catch(error => {
+      // Chromium reports a refusal by the operating system under the same name.
+      const isCancelled =
+        source === 'screen' && error.name === 'NotAllowedError' && !/system/.test(error.message)
+      if (!isCancelled) throw error
+    })
+    report(props.chat, change)
+  }
   const hasVideo = info?.kind !== 'phone'
   return (
     <>
@@ -98,7 +105,11 @@ function Devices({ chat, call: { media }, speaker, onSpeaker }: ControlProps) {
   const idOf = (kind: string) => media.track(kind)?.getSettings().deviceId
   const fields = [
     ['audioinput', idOf('audio'), (id: string) => report(chat, media.setMicrophone(id))],
-    ['videoinput', idOf('video'), (id: string) => report(chat, media.setVideo('camera', id))],
+    [
+      'videoinput',
+      media.cameraId ?? idOf('video'),
+      (id: string) => report(chat, media.setCamera(id))
+    ],
     ['audiooutput', speaker || 'default', onSpeaker]
   ] as const
   return (

@@ -1,7 +1,11 @@
 import { signal } from '@preact/signals'
 import { type Call, type CallInfo, Calls } from 'ringset/calls'
-import { p2pSession } from 'ringset/client'
+import { type Message, p2pSession } from 'ringset/client'
+import { callTexts } from '../../language/call-texts.ts'
+import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
+import { callStepOf } from '../../text/call-text.ts'
+import { confirmAction } from '../overlays/overlay.tsx'
 
 /** What the first load asks for. `check`: a call may be ringing. */
 export interface CallWish {
@@ -17,9 +21,19 @@ export class CallModel {
   /** It remains after an end that needs an explanation. */
   readonly current = signal<Call | undefined>(undefined)
   readonly asksForNumber = signal(false)
+  readonly #chat: Chat
   readonly #ownSession: string
+  /** The ids of the calls in which this tab has taken part. */
+  readonly #joined = new Set<unknown>()
+  readonly #stopListening: () => void
 
-  constructor({ client, uid }: Chat) {
+  constructor(chat: Chat) {
+    const { client, uid } = chat
+    this.#chat = chat
+    this.#stopListening = client.on(
+      'message',
+      message => void this.#markRead(message).catch(() => {})
+    )
     this.#ownSession = p2pSession(uid, uid)
     this.calls = new Calls(client)
     this.calls.addEventListener('change', () => {
@@ -31,7 +45,14 @@ export class CallModel {
     if (action === 'check') this.calls.check(place)
     else if (place === this.#ownSession) this.asksForNumber.value = true
     else if (call?.kind === 'stream') this.show(this.calls.watch(call))
-    else this.show(this.calls.start(place, { video: action === 'video' }))
+    else if (place.startsWith('room/')) {
+      const question = {
+        title: t.calls.goLive,
+        text: callTexts().goLive,
+        action: callTexts().start
+      }
+      confirmAction(question, () => this.show(this.calls.start(place, { video: true })))
+    } else this.show(this.calls.start(place, { video: action === 'video' }))
   }
 
   dial(number: string): void {
@@ -43,6 +64,7 @@ export class CallModel {
   show(call: Call | undefined): void {
     void this.current.peek()?.hangUp()
     this.current.value = call
+    call?.addEventListener('change', () => call.info && this.#joined.add(call.info.id))
     void call?.ended.then(() => {
       if (this.current.peek() === call && call.info?.reason === 'completed') this.show(undefined)
     })
@@ -51,5 +73,23 @@ export class CallModel {
   stop(): void {
     this.show(undefined)
     this.calls.close()
+    this.#stopListening()
+  }
+
+  /** Marks the notices of a call that the user has handled, unless other messages are unread. */
+  async #markRead(notice: Message): Promise<void> {
+    const { client, conversations, uid } = this.#chat
+    const { session, msgid, content } = notice
+    const step = callStepOf(notice)
+    const { id, kind } = content.fields ?? {}
+    const isHandled =
+      kind === 'pair' ? step === 'answered' || step === 'ended' : this.#joined.has(id)
+    if (!step || !isHandled) return
+    const readTo = conversations.of(session)?.readTo ?? 0
+    const { messages } = await client.history(session, { from: readTo + 1, limit: 50 })
+    const isKnown = (one: Message) =>
+      one.from === uid || one.msgid > msgid || (callStepOf(one) && one.content.fields?.id === id)
+    if (messages.some(one => one.msgid === msgid) && messages.every(isKnown))
+      client.markRead(session, msgid)
   }
 }

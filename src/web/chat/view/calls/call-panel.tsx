@@ -40,6 +40,9 @@ export function CallPanel({ chat, call, onClose }: PanelProps) {
   }, [isOver])
   const waits = state === 'ringing' && !participants.some(one => one.isConnected)
   useEffect(() => (waits ? repeatTones([425], 1) : undefined), [waits])
+  // The button that has started the call is gone.
+  const panel = useRef<HTMLElement>(null)
+  useEffect(() => panel.current!.focus(), [])
   const isPhone = info?.kind === 'phone'
   const title = isPhone ? t.calls.voice : titleIn(chat, call.place)
   const own = {
@@ -52,7 +55,14 @@ export function CallPanel({ chat, call, onClose }: PanelProps) {
   }
   const columns = Math.ceil(Math.sqrt(participants.length))
   return (
-    <section class="call" aria-label={texts.title} data-state={state}>
+    <section
+      class="call"
+      aria-label={texts.title}
+      data-state={state}
+      data-compact={!isPhone && [own, ...participants].every(one => one.video === 'off')}
+      tabIndex={-1}
+      ref={panel}
+    >
       <header>
         <h2 dir="auto">{title}</h2>
         <p role="status">{statusOf(call)}</p>
@@ -99,7 +109,7 @@ function statusOf({ state, problem, error, info, participants }: Call): string {
   if (problem === 'refused') return Object(texts.errors)[Object(error).code] ?? explanation(error)
   if (problem) return texts.problems[problem]
   const { reason, durationMs = 0 } = info ?? {}
-  if (reason === 'lost' || reason === 'stopped') return texts.reasons[reason]
+  if (reason === 'busy' || reason === 'lost' || reason === 'stopped') return texts.reasons[reason]
   return reason === 'missed' ? texts.noAnswer : endText(reason, durationMs)
 }
 

@@ -1,5 +1,6 @@
 import { type Signal, untracked, useSignalEffect } from '@preact/signals'
-import { useEffect, useState } from 'preact/hooks'
+import type { ComponentChildren } from 'preact'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { CallInfo } from 'ringset/calls'
 import { isQuietNow } from '../../installed/alerts.ts'
 import { callTexts } from '../../language/call-texts.ts'
@@ -15,11 +16,11 @@ import './calls.css'
 interface ScreenProps {
   readonly chat: Chat
   readonly wishes: Signal<readonly CallWish[] | undefined>
-  readonly joinedPlace: Signal<string>
+  readonly isInCall: Signal<boolean>
 }
 
 /** The call of this tab, and the incoming ones. */
-export function CallScreens({ chat, wishes, joinedPlace }: ScreenProps) {
+export function CallScreens({ chat, wishes, isInCall }: ScreenProps) {
   const [model] = useState(() => new CallModel(chat))
   useEffect(() => () => model.stop(), [])
   useSignalEffect(() => {
@@ -30,9 +31,9 @@ export function CallScreens({ chat, wishes, joinedPlace }: ScreenProps) {
   const call = model.current.value
   useEffect(() => {
     if (call === undefined) return
-    joinedPlace.value = call.place
+    isInCall.value = true
     void call.ended.then(() => {
-      if ((model.current.peek() ?? call) === call) joinedPlace.value = ''
+      if ((model.current.peek() ?? call) === call) isInCall.value = false
     })
   }, [call])
   return (
@@ -40,13 +41,41 @@ export function CallScreens({ chat, wishes, joinedPlace }: ScreenProps) {
       {call && (
         <CallPanel key={call} chat={chat} call={call} onClose={() => model.show(undefined)} />
       )}
-      <div class="call-cards">
-        {model.ringing.value.map(info => (
-          <Incoming key={info.id} chat={chat} model={model} info={info} />
-        ))}
-        {model.asksForNumber.value && <NumberForm model={model} />}
-      </div>
+      {(model.ringing.value.length > 0 || model.asksForNumber.value) && (
+        <Cards>
+          {model.ringing.value.map(info => (
+            <Incoming key={info.id} chat={chat} model={model} info={info} />
+          ))}
+          {model.asksForNumber.value && <NumberForm model={model} />}
+        </Cards>
+      )}
     </>
+  )
+}
+
+/** They leave the focus where it is, unless a modal dialog would make them unreachable. */
+function Cards({ children }: { readonly children: ComponentChildren }) {
+  const ref = useRef<HTMLDialogElement>(null)
+  useLayoutEffect(() => {
+    if (!document.querySelector(':modal')) return
+    const dialog = ref.current!
+    dialog.open = false
+    dialog.showModal()
+    // Otherwise the next typed space would press a button.
+    dialog.focus()
+    return () => dialog.close()
+  }, [])
+  return (
+    <dialog
+      open
+      class="call-cards"
+      aria-label={callTexts().title}
+      tabIndex={-1}
+      ref={ref}
+      onClose={() => ref.current?.setAttribute('open', '')}
+    >
+      {children}
+    </dialog>
   )
 }
 
