@@ -94,6 +94,7 @@ export function CallButtons({ chat, place, news }: ButtonProps) {
   }
   if (!isOffered) return null
   const isOwn = place === p2pSession(chat.uid, chat.uid)
+  const isCrowded = place.startsWith('group/') && matchMedia('(max-width: 30rem)').matches
   return (
     <>
       {!isRoom && (
@@ -103,7 +104,7 @@ export function CallButtons({ chat, place, news }: ButtonProps) {
           onClick={() => wish({ action: 'voice', place })}
         />
       )}
-      {!isOwn && (
+      {!isOwn && !isCrowded && (
         <IconButton
           icon={CameraIcon}
           label={isRoom ? t.calls.goLive : t.calls.video}
