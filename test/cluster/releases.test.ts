@@ -1,13 +1,18 @@
-import { readdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { decodeFrame } from '../../src/protocol/packets/frame.ts'
 import { highestLevel } from '../../src/protocol/table/feature-level.ts'
 import { decodeTable } from '../../src/protocol/table/table-codec.ts'
-import { observe, startReleaseCluster, users } from '../releases/release-cluster.ts'
+import {
+  fileOf,
+  observe,
+  releaseConfig,
+  releaseFolder,
+  releases,
+  users
+} from '../releases/release-cluster.ts'
 import { eventually } from '../support/eventually.ts'
-
-const root = new URL('../releases/', import.meta.url)
-const releases = readdirSync(root).filter(name => /^\d/.test(name))
+import { TestCluster } from '../support/test-cluster.ts'
 
 /** Bytes become hexadecimal text, as in the vectors. */
 function plain(value: unknown): unknown {
@@ -17,7 +22,7 @@ function plain(value: unknown): unknown {
 }
 
 describe.each(releases)('version %s', version => {
-  const read = (name: string): Buffer => readFileSync(new URL(`${version}/${name}`, root))
+  const read = (name: string): Buffer => readFileSync(fileOf(version, name))
 
   it('has sent frames and tables that this build reads in the same way', () => {
     const { frames, table } = JSON.parse(read('protocol-vectors.json').toString())
@@ -30,7 +35,8 @@ describe.each(releases)('version %s', version => {
   })
 
   it('has written a data folder with which this build continues', async () => {
-    const cluster = await startReleaseCluster(read('data.json.gz'))
+    const { config } = await releaseConfig()
+    const cluster = await TestCluster.startIn(await releaseFolder(config, version), config)
     onTestFinished(() => cluster.close())
     const clients = users.map(uid => cluster.client(uid))
     await Promise.all(clients.map(client => client.connect()))

@@ -1,5 +1,6 @@
 /**
- * Makes the picture of the README from a real cluster, with a desktop and a phone:
+ * Makes the picture of the README from a real cluster, with a desktop and a phone. It needs a
+ * font with emoji.
  * `npm run build && node --import tsx test/page/readme-picture.ts`
  */
 import { writeFileSync } from 'node:fs'
@@ -78,7 +79,9 @@ async function converse(cluster: TestCluster, entry: string, photo: Buffer): Pro
   const files = [await new Files(as('mei')).upload(release, notes)]
   const { msgid: draft } = await as('mei').send(release, { text: 'The notes are ready', files })
   await as('bob').react(release, draft, '🙏')
-  await as('carla').send(release, 'Tell me when, and I will write to our customers')
+  for (const uid of ['bob', 'carla'] as const)
+    await as(uid).send(release, { text: 'Approved', thread: draft })
+  await as('carla').send(release, 'When can I tell our customers?')
   await as('noah').send(release, 'I start at **14:00** 🚀\n`deploy --canary`')
 
   const trip = await createGroup('carla', 'trip', 'Team trip')

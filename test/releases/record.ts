@@ -1,65 +1,227 @@
-// Records the built program as a release: a data folder, what its users can read, and its frames.
-import { copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+// Records the built program as a release: a data folder with its archive, what its users can read,
+// and its frames. Needs PostgreSQL.
+
+import { deepStrictEqual } from 'node:assert'
+import { once } from 'node:events'
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  writeFileSync
+} from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { join, relative } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { version } from '../../src/base/version.ts'
-import type { BasicClient } from '../../src/sdk/client/api.ts'
+import { storedFilePath } from '../../src/config/data-folder.ts'
+import type { ClusterConfigInput } from '../../src/config/schema/schema.ts'
+import { Account, Files, Onboarding } from '../../src/sdk/client/sdk.ts'
+import { CommandLine } from '../support/command-line.ts'
+import { get, post } from '../support/entry-harness.ts'
 import { eventually } from '../support/eventually.ts'
-import { observe, startReleaseCluster, users } from './release-cluster.ts'
+import { TestProvider } from '../support/oidc-provider.ts'
+import { allowLoopback, PushEndpoint } from '../support/push-endpoint.ts'
+import { Postgres, WebhookReceiver } from '../support/receivers.ts'
+import { teamPassword } from '../support/team.ts'
+import { TestCluster } from '../support/test-cluster.ts'
+import {
+  fileOf,
+  keptMessages,
+  library,
+  observe,
+  observeServices,
+  type ReleaseSite,
+  releaseConfig,
+  releaseFolder,
+  releases,
+  users
+} from './release-cluster.ts'
+import { replayLogs } from './stored-kinds.ts'
+import {
+  addBots,
+  type Clients,
+  call,
+  chat,
+  fillLibrary,
+  importWorkspace,
+  useBackEnds
+} from './write-messages.ts'
+import { addAccounts, addFactors, personalize, removeUsers } from './write-people.ts'
 
-type Clients = [BasicClient, BasicClient, BasicClient, BasicClient]
+/**
+ * The kinds of rows and the collections that one process cannot write: they need a failed set, or a
+ * second entry point. The recording fails if it lacks any other.
+ */
+const unrecorded = [
+  'era',
+  'postponed-erasures',
+  'record local-audit',
+  'record stopped-task',
+  'record wanted-handle'
+]
 
-async function chat([ann, bob, cid, dan]: Clients): Promise<void> {
-  await ann.send({ to: 'bob' }, 'hello', { key: 'greeting' })
-  const answer = await bob.send({ to: 'ann' }, 'hallo')
-  await bob.edit({ to: 'ann' }, answer.msgid, 'hello, ann')
-  await cid.send({ to: 'ann' }, new Uint8Array([1, 2, 3]))
-  await ann.block('dan')
-  await dan.send({ to: 'ann' }, 'unwanted')
-  await ann.updateSettings({ to: 'cid' }, { muted: true })
+if (releases.includes(version)) throw new Error(`version ${version} is recorded already`)
+const [postgres, webhook, endpoint] = await Promise.all([
+  new Postgres().start(),
+  new WebhookReceiver().start(),
+  PushEndpoint.start()
+])
+/** Accepts each sign-in, SMS and webhook. */
+const service = createServer((_, response) => response.end('{"uid":"sam"}')).listen(0, '127.0.0.1')
+await once(service, 'listening')
+const serviceUrl = `http://127.0.0.1:${(service.address() as AddressInfo).port}/`
+const layout = await releaseConfig(postgres.url)
+const { config, entry } = layout
+const { url, secretFile } = webhook
+config.events!.sinks!.push({ id: 'hook', type: 'webhook', url, secretFile })
+Object.assign(config, allowLoopback, {
+  sms: { url: serviceUrl, from: 'Chat', allowedPrefixes: ['+1'] }
+})
+const directory = await releaseFolder(config)
+const cli = new CommandLine(directory, directory, 120_000)
+const provider = await TestProvider.start(entry, {
+  ola: { name: 'Ola', email: 'ola@example.com', email_verified: true }
+})
+let running: TestCluster | undefined
 
-  const team = { group: 'team' }
-  await ann.group('team').create({ title: 'Team', members: ['bob', 'cid'] })
-  const first = await ann.send(team, { text: 'welcome', mentions: ['bob'] })
-  await cid.react(team, first.msgid, '👍')
-  await ann.pin(team, first.msgid)
-  const mistake = await cid.send(team, 'a mistake')
-  await cid.recall(team, mistake.msgid)
-  await ann.group('team').remove(['cid'])
-  const { code } = await ann.group('team').invite()
-  await dan.group('team').join({ invitation: code })
-  await dan.send(team, 'thanks')
-  await eventually('bob has the last message', 5_000, async () => {
-    const { items } = await bob.conversations()
-    return items[0]?.latest?.text === 'thanks'
-  })
+async function restart(changes: Partial<ClusterConfigInput> = {}): Promise<ReleaseSite> {
+  await running?.stop()
+  running = await TestCluster.startIn(directory, { ...config, ...changes })
+  return { ...layout, test: running }
 }
 
-const folder = new URL(`${version}/`, import.meta.url)
-// Fails for a release that is recorded already.
-mkdirSync(folder)
-const cluster = await startReleaseCluster()
+/** Signs an administrator in, and returns the headers of requests to the console. */
+async function consoleHeaders(user: string): Promise<Record<string, string>> {
+  const { token } = (await post(`${entry}/v1/login`, { user, password: teamPassword })).body
+  return { authorization: `Bearer ${token}`, 'x-ringset-console': '1' }
+}
+
+/** Without an archive, retention deletes files, and its change raises an alert. */
+async function useOtherSettings(): Promise<void> {
+  const folder = join(directory, 'shared-files')
+  mkdirSync(folder)
+  const { test } = await restart({
+    entry: {
+      signIn: 'webhook',
+      webhook: { url: serviceUrl, secretFile: join(directory, 'secret') },
+      administrators: ['sam']
+    },
+    events: {},
+    files: { folder }
+  })
+  const sam = test.client('sam', { entry })
+  await sam.connect()
+  const to = { to: 'tom' }
+  const file = await new Files(sam).upload(to, new Blob(['expired']))
+  await sam.send(to, { text: '', files: [file] })
+  for (let i = 0; i < 2 * keptMessages; i++) await sam.send(to, 'later')
+  await eventually(
+    'the file is deleted',
+    60_000,
+    () => !existsSync(storedFilePath(folder, file.id))
+  )
+  const headers = await consoleHeaders('sam')
+  const alerts = async () => (await get(`${entry}/console/api/overview`, headers)).body.alerts
+  await cli.json('config', 'set', 'retention.graceMs', '1h')
+  await cli.json('config', 'set', 'retention.maxCount', '1', '--yes')
+  const isPending = async () => JSON.stringify(await alerts()).includes('DeletionPending')
+  await eventually('the alert fires', 30_000, isPending)
+  for (const name of ['maxCount', 'graceMs'])
+    await cli.json('config', 'unset', `retention.${name}`, '--yes')
+  await eventually('the alert has ended', 30_000, async () => !(await isPending()))
+}
+
+async function useProvider(): Promise<void> {
+  await restart({ entry: { signIn: 'oidc', publicUrl: entry, oidc: provider.settings(directory) } })
+  const onboarding = new Onboarding(entry)
+  const { url, secret } = await onboarding.startOidc()
+  await onboarding.finishOidc(secret, (await provider.signIn(url, 'ola')).search)
+}
+
+/** Returns a key for the server API. */
+async function operate({ test, apiUrl }: ReleaseSite): Promise<string> {
+  const { api } = test.cluster.control
+  await cli.json('config', 'set', 'limits.storedBytesPerUser', '64MiB')
+  const key = (await cli.run('key', 'create', 'shop', '--scope', 'all')).stdout.trim()
+  await post(`${apiUrl}/v1/kick-user`, { uid: 'sam' }, { authorization: `Bearer ${key}` })
+  await api.sendSms({ to: '+12025550100', text: 'hello' })
+  const sink = { do: 'sink', name: 'crm', isNew: true, url: serviceUrl, types: [], prefixes: [] }
+  await post(`${entry}/console/api/issue`, sink, await consoleHeaders('mei'))
+  // The webhook refuses it, so its event is set aside.
+  webhook.limitBytes = 20_000
+  await api.sendMessage({ from: 'sam', to: 'uma', text: 'long '.repeat(6_000) })
+  return key
+}
+
+async function writeServices(site: ReleaseSite) {
+  const [mei, raj] = await addAccounts(site)
+  try {
+    const apiKey = await operate(site)
+    await fillLibrary(mei, raj, msgid =>
+      webhook.events.some(({ data }) => data.conversation === library && Number(data.first) > msgid)
+    )
+    const bots = await addBots(site, mei, serviceUrl)
+    await call(mei, raj)
+    await useBackEnds(site)
+    await importWorkspace(site)
+    await personalize(mei, endpoint)
+    await removeUsers(site)
+    await cli.json(
+      'pin',
+      'add',
+      'mei',
+      '--set',
+      (await site.test.setOf('mei')) === 's1' ? 's2' : 's1'
+    )
+    await new Account(raj).changePassword(teamPassword, `${teamPassword} again`)
+    return { apiKey, ...bots, ...(await addFactors(site, mei)) }
+  } finally {
+    await Promise.all([mei.close(), raj.close()])
+  }
+}
+
+function packFolder(): Buffer {
+  const files = ['nodes', 'files']
+    .flatMap(name => readdirSync(join(directory, name), { recursive: true, withFileTypes: true }))
+    .filter(file => file.isFile() && !/^(LOG|LOCK)|^(node|placement)\./.test(file.name))
+    .map(({ parentPath, name }) => join(parentPath, name))
+    .map(path => [relative(directory, path), readFileSync(path, 'base64')])
+  return gzipSync(JSON.stringify(Object.fromEntries(files)))
+}
+
+const json = (value: unknown): string => `${JSON.stringify(value, undefined, 1)}\n`
+
 try {
-  const clients = users.map(uid => cluster.client(uid, { deviceId: 'first' })) as Clients
+  await useOtherSettings()
+  await useProvider()
+  const secrets = await writeServices(await restart())
+  // The stop writes all rows.
+  const site = await restart()
+  const clients = users.map(uid => site.test.client(uid, { deviceId: 'first' })) as Clients
   await Promise.all(clients.map(client => client.connect()))
   await chat(clients)
-  const seen = await Promise.all(clients.map(observe))
-  writeFileSync(new URL('users.json', folder), `${JSON.stringify(seen, undefined, 1)}\n`)
+  const seen = {
+    'users.json': json(await Promise.all(clients.map(observe))),
+    'services.json': json({ secrets, seen: await observeServices(site) })
+  }
   // After a crash some entries are only in the log, so the next start applies them.
-  await cluster.killAll()
-  const files = readdirSync(join(cluster.directory, 'nodes'), {
-    recursive: true,
-    withFileTypes: true
-  })
-    .filter(file => file.isFile() && !/^(LOG|LOCK)|^node\./.test(file.name))
-    .map(({ parentPath, name }) => join(parentPath, name))
-    .map(path => [relative(cluster.directory, path), readFileSync(path, 'base64')])
-  writeFileSync(
-    new URL('data.json.gz', folder),
-    gzipSync(JSON.stringify(Object.fromEntries(files)))
-  )
+  await site.test.killAll()
+  const files = {
+    ...seen,
+    'data.json.gz': packFolder(),
+    // Older versions of psql do not know these commands.
+    'archive.sql.gz': gzipSync(`${postgres.dumpArchive()}`.replace(/^\\(un)?restrict .*/gm, ''))
+  }
+  deepStrictEqual(await replayLogs(directory), unrecorded.toSorted())
+  mkdirSync(fileOf(version, ''))
+  for (const [name, content] of Object.entries(files)) writeFileSync(fileOf(version, name), content)
   const vectors = 'protocol-vectors.json'
-  copyFileSync(new URL(`../../docs/${vectors}`, import.meta.url), new URL(vectors, folder))
+  copyFileSync(new URL(`../../docs/${vectors}`, import.meta.url), fileOf(version, vectors))
 } finally {
-  await cluster.close()
+  await running?.close()
+  service.close().closeAllConnections()
+  await Promise.all([postgres, webhook, endpoint, provider].map(one => one.close()))
 }

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
@@ -6,37 +6,84 @@ import { parseConfig } from '../../src/config/config.ts'
 import type { ClusterConfigInput } from '../../src/config/schema/schema.ts'
 import { freePorts } from '../../src/operations/launch/free-ports.ts'
 import type { BasicClient } from '../../src/sdk/client/api.ts'
+import { Account, Bots, Directory, Files, Personal, Push } from '../../src/sdk/client/sdk.ts'
 import { prepareSecrets } from '../../src/services/pki/prepare-secrets.ts'
-import { TestCluster } from '../support/test-cluster.ts'
+import { CommandLine } from '../support/command-line.ts'
+import type { TestCluster } from '../support/test-cluster.ts'
 
+/** Their data can be read without an archive or an entry point. */
 export const users = ['ann', 'bob', 'cid', 'dan']
+/** In each conversation. Older ones move to the archive. */
+export const keptMessages = 30
+export const library = 'group/library'
+
+const root = new URL('.', import.meta.url)
+/** The recorded versions, oldest first. */
+export const releases = readdirSync(root)
+  .filter(name => /^\d/.test(name))
+  .sort(new Intl.Collator('en', { numeric: true }).compare)
+export const fileOf = (version: string, name: string): URL => new URL(`${version}/${name}`, root)
 
 /**
- * Starts one process with two sets.
- * @param archive the files of its node, as compressed JSON: path → content in base64. It has no
- * secrets, because certificates expire.
+ * One process with two sets.
+ * @param archiveUrl adds the archive, accounts, the server API and MQTT.
  */
-export async function startReleaseCluster(archive?: Buffer): Promise<TestCluster> {
-  const [peerPort, controlPort, ...tcpPorts] = await freePorts(4)
+export async function releaseConfig(archiveUrl?: string) {
+  const [peerPort, controlPort, entryPort, apiPort, ...ports] = await freePorts(8)
   const sets = ['s1', 's2']
-  const roles = sets.flatMap((set, i) => [
+  const roles: object[] = sets.flatMap((set, i) => [
     { role: 'router', set, replica: 1 },
-    { role: 'transfer', id: `${set}-t1`, set, tcpPort: tcpPorts[i] },
+    {
+      role: 'transfer',
+      id: `${set}-t1`,
+      set,
+      tcpPort: ports[i],
+      ...(archiveUrl && { mqttPort: ports[2 + i] })
+    },
     { role: 'logic', id: `${set}-l1`, set }
   ])
+  if (archiveUrl) {
+    roles.push(
+      { role: 'entry', id: 'e1', httpPort: entryPort },
+      { role: 'api', id: 'api1', httpPort: apiPort }
+    )
+  }
   const config = {
     cluster: { name: 'release' },
     sets: sets.map(id => ({ id })),
-    nodes: [{ id: 'n1', peerPort, controlPort, roles: [{ role: 'arbiter', replica: 1 }, ...roles] }]
+    nodes: [
+      { id: 'n1', peerPort, controlPort, roles: [{ role: 'arbiter', replica: 1 }, ...roles] }
+    ],
+    ...(archiveUrl && {
+      entry: { signIn: 'accounts', requestsPerMinutePerAddress: 10_000 },
+      directory: { unknownUsers: 'allow', defaultGroups: ['library'] },
+      retention: { maxCount: keptMessages, graceMs: 0 },
+      events: { sinks: [{ id: 'archive', type: 'postgres', url: archiveUrl }] }
+    })
   } as ClusterConfigInput
+  return {
+    config,
+    entry: `http://127.0.0.1:${entryPort}`,
+    apiUrl: `http://127.0.0.1:${apiPort}`,
+    mqttPorts: ports.slice(2)
+  }
+}
+
+export type ReleaseSite = Awaited<ReturnType<typeof releaseConfig>> & { readonly test: TestCluster }
+
+/**
+ * Creates a data folder, with the files of `data.json.gz` of a version: path → content in base64.
+ * Its secrets are new, because certificates expire.
+ */
+export async function releaseFolder(config: ClusterConfigInput, version?: string): Promise<string> {
   const directory = mkdtempSync(join(tmpdir(), 'ringset-release-'))
   await prepareSecrets(directory, parseConfig(config))
-  const files: Record<string, string> = archive ? JSON.parse(gunzipSync(archive).toString()) : {}
-  for (const [path, content] of Object.entries(files)) {
+  const json = version ? gunzipSync(readFileSync(fileOf(version, 'data.json.gz'))).toString() : '{}'
+  for (const [path, content] of Object.entries<string>(JSON.parse(json))) {
     mkdirSync(dirname(join(directory, path)), { recursive: true })
     writeFileSync(join(directory, path), Buffer.from(content, 'base64'))
   }
-  return TestCluster.startIn(directory, config)
+  return directory
 }
 
 /** Everything that a user can read, as JSON values. */
@@ -60,4 +107,45 @@ export async function observe(client: BasicClient): Promise<unknown> {
   })
   const all = { conversations: await Promise.all(conversations), privacy: await client.privacy() }
   return JSON.parse(JSON.stringify(all))
+}
+
+/** The data of the services, as JSON values. It omits what expires, such as sign-ins. */
+export async function observeServices({ test, entry }: ReleaseSite): Promise<unknown> {
+  const { api } = test.cluster.control
+  const cli = new CommandLine(test.directory, test.directory)
+  const mei = test.client('mei', { entry })
+  await mei.connect()
+  const { messages } = await mei.history(library, { from: 1, limit: 200 })
+  const files = messages.flatMap(({ content }) => content.files ?? [])
+  const pending = {
+    mei: observe(mei),
+    messages: messages.map(({ msgid, content }) => ({ msgid, content })),
+    files: Promise.all(
+      files.map(async one => (await new Files(mei).download(library, one)).text())
+    ),
+    found: mei.search('archived').then(page => page.messages.map(one => one.msgid)),
+    threads: mei
+      .threads()
+      .then(all => all.map(({ session, root, unread }) => ({ session, root, unread }))),
+    mentions: mei.mentions().then(page => page.messages.map(one => one.msgid)),
+    saved: new Personal(mei).saved(),
+    quietHours: new Personal(mei).quietHours(),
+    factors: new Account(mei).factors(),
+    people: new Directory(mei).list(),
+    pictureBytes: new Directory(mei).picture('mei').then(picture => picture?.size),
+    pushKey: new Push(mei).key(),
+    webhooks: new Bots(mei).webhooks('library'),
+    openGroups: cli.json('group', 'find', 'lib', '--as', 'mei'),
+    accounts: api
+      .listAccounts({})
+      .then(page => page.accounts.map(({ uid, role }) => ({ uid, role }))),
+    bots: api.listBots({}).then(page => page.bots.map(({ uid }) => uid)),
+    room: api.getRoom({ room: 'lobby' }),
+    imported: api.listMessages({ uid: 'old@example.com', group: 'imported' }),
+    manyConversations: api
+      .listConversations({ uid: 'desk', limit: 3 })
+      .then(page => page.conversations)
+  }
+  const entries = Object.entries(pending).map(async ([name, value]) => [name, await value])
+  return JSON.parse(JSON.stringify(Object.fromEntries(await Promise.all(entries))))
 }

@@ -83,22 +83,21 @@ export class Postgres extends ServerProcess {
     }
   }
 
+  /** The archive as SQL. */
+  dumpArchive(): Buffer {
+    return execFileSync(`${this.#programs}/pg_dump`, ['--schema=ringset', this.url])
+  }
+
+  /** Runs a script in one transaction. */
+  load(input: string): void {
+    const options = ['--quiet', '--set=ON_ERROR_STOP=1', '--single-transaction', '--file=-']
+    execFileSync(`${this.#programs}/psql`, [...options, this.url], { input, stdio: 'pipe' })
+  }
+
   /** Copies the archive, and returns a function that puts the copy back. */
   copyArchive(): () => void {
-    const dump = execFileSync(`${this.#programs}/pg_dump`, ['--schema=ringset', this.url])
-    const input = `DROP SCHEMA ringset CASCADE; ${dump}`
-    const options = [
-      '--quiet',
-      '--set=ON_ERROR_STOP=1',
-      '--single-transaction',
-      '--file=-',
-      this.url
-    ]
-    return () =>
-      void execFileSync(`${this.#programs}/psql`, options, {
-        input: exclusively + input,
-        stdio: 'pipe'
-      })
+    const dump = this.dumpArchive()
+    return () => this.load(`${exclusively} DROP SCHEMA ringset CASCADE; ${dump}`)
   }
 
   async emptyArchive(): Promise<void> {

@@ -255,14 +255,19 @@ export class TestCluster {
     return nodeIds.map(id => `${id}:\n  ${logTail(id, folder, maxBytes).join('\n  ')}`).join('\n')
   }
 
-  async close(): Promise<void> {
+  /** Ends the clients and the processes, and keeps the folder. */
+  async stop(options?: { timeoutMs: number }): Promise<void> {
     const closing = this.#closers.splice(0).map(close => close().catch(() => {}))
     await Promise.all(closing)
     for (const { id } of this.cluster.config.nodes) {
       if (this.cluster.isRunning(id)) this.cluster.resumeNode(id)
     }
-    await this.cluster.stopAll({ timeoutMs: 0 })
+    await this.cluster.stopAll(options)
     this.cluster.close()
+  }
+
+  async close(): Promise<void> {
+    await this.stop({ timeoutMs: 0 })
     rmSync(this.directory, { recursive: true, force: true })
   }
 }

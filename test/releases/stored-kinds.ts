@@ -1,0 +1,75 @@
+import { join } from 'node:path'
+import { assert } from '../../src/base/errors.ts'
+import { noMetrics, silentLog } from '../../src/base/ports.ts'
+import { routerGroup } from '../../src/node/sole-groups.ts'
+import { collections } from '../../src/protocol/records/collections.ts'
+import { decodeRow } from '../../src/raft/replica/row-format.ts'
+import type { LiveRow } from '../../src/raft/replica/state-machine.ts'
+import { entryKinds } from '../../src/raft/types.ts'
+import { recordRows, recordSeparator } from '../../src/roles/router/state/records/records.ts'
+import { RouterMachine } from '../../src/roles/router/state/router-machine.ts'
+import { openDatabase } from '../../src/storage/database.ts'
+import { MapRows } from '../support/map-rows.ts'
+
+const ignore = () => {}
+const newMachine = () =>
+  new RouterMachine({
+    appended: ignore,
+    changed: ignore,
+    queued: ignore,
+    registered: ignore,
+    ended: ignore,
+    unregistered: ignore
+  })
+
+/**
+ * Applies the routers' logs of a stopped cluster of `releaseConfig` from their beginning, so that
+ * finished tasks and expired records count too. Rejects if a record does not match its schema.
+ * @returns the kinds of rows, and the collections, of which the logs have written nothing.
+ */
+export async function replayLogs(directory: string): Promise<string[]> {
+  const missing = new Set([
+    ...newMachine().catalog.names(),
+    ...collections.map(({ name }) => `record ${name}`)
+  ])
+  class CheckedRows extends MapRows {
+    override add = this.put
+
+    override put(key: string, value: Buffer | LiveRow): void {
+      super.put(key, value)
+      const [row, kind] = [this.get(key), key.split('/')[1]!]
+      if (row === undefined) return
+      missing.delete(kind)
+      if (kind !== recordRows.name) return
+      const name = key.split(recordSeparator)[1]!.split('/')[1]
+      missing.delete(`record ${name}`)
+      // The tasks of the routers have no collection.
+      collections
+        .find(one => one.name === name)
+        ?.schema.parse(JSON.parse(decodeRow(recordRows, row).content.value.toString()))
+    }
+  }
+  const database = await openDatabase({
+    directory: join(directory, 'nodes/n1/db'),
+    clusterNodeIdentity: 'release/n1',
+    log: silentLog,
+    metrics: noMetrics,
+    onFatal: error => {
+      throw error
+    }
+  })
+  try {
+    for (const set of ['s1', 's2']) {
+      const store = await database.group(routerGroup(set))
+      assert(store.firstIndex() === 1, 'the log is complete', { set })
+      const [machine, rows] = [newMachine(), new CheckedRows()]
+      for (let index = 1; index <= store.lastIndex(); index++) {
+        const { kind, data } = store.entries(index, index + 1, Number.POSITIVE_INFINITY)[0]!
+        if (kind === entryKinds.normal) machine.apply(index, data, rows)
+      }
+    }
+  } finally {
+    await database.close()
+  }
+  return [...missing].sort()
+}

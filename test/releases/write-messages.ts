@@ -1,0 +1,166 @@
+import { join } from 'node:path'
+import { importSlack } from '../../src/operations/import/slack-import.ts'
+import type { CallUpdate } from '../../src/protocol/calls/call-types.ts'
+import { type BasicClient, Bots, Files, Personal } from '../../src/sdk/client/sdk.ts'
+import { writeZip } from '../../src/verify/bench/import-bench.ts'
+import { eventually } from '../support/eventually.ts'
+import { RawMqtt } from '../support/mqtt.ts'
+import { keptMessages, library, type ReleaseSite } from './release-cluster.ts'
+
+export type Clients = [BasicClient, BasicClient, BasicClient, BasicClient]
+
+/** The conversations of `users`. */
+export async function chat([ann, bob, cid, dan]: Clients): Promise<void> {
+  await ann.send({ to: 'bob' }, 'hello', { key: 'greeting' })
+  const answer = await bob.send({ to: 'ann' }, 'hallo')
+  await bob.edit({ to: 'ann' }, answer.msgid, 'hello, ann')
+  await cid.send({ to: 'ann' }, new Uint8Array([1, 2, 3]))
+  await ann.block('dan')
+  await dan.send({ to: 'ann' }, 'unwanted')
+  await ann.updateSettings({ to: 'cid' }, { muted: true })
+
+  const team = { group: 'team' }
+  await ann.group('team').create({ title: 'Team', members: ['bob', 'cid'] })
+  const first = await ann.send(team, { text: 'welcome', mentions: ['bob'] })
+  await cid.react(team, first.msgid, '👍')
+  await ann.pin(team, first.msgid)
+  const mistake = await cid.send(team, 'a mistake')
+  await cid.recall(team, mistake.msgid)
+  await ann.group('team').remove(['cid'])
+  const { code } = await ann.group('team').invite()
+  await dan.group('team').join({ invitation: code })
+  await dan.send(team, 'thanks')
+  await eventually('bob has the last message', 5_000, async () => {
+    const { items } = await bob.conversations()
+    return items[0]?.latest?.text === 'thanks'
+  })
+}
+
+/** Archived messages with files and later amendments, threads, mentions and a timer. */
+export async function fillLibrary(
+  mei: BasicClient,
+  raj: BasicClient,
+  isArchived: (msgid: number) => boolean
+): Promise<void> {
+  const sendFile = async (session: string, text: string) => {
+    const file = await new Files(mei).upload(session, new Blob([text]))
+    return (await mei.send(session, { text, files: [file] })).msgid
+  }
+  const kept = await sendFile(library, 'an archived file')
+  const recalled = await sendFile(library, 'a recalled file')
+  const edited = (await raj.send(library, 'an archived draft')).msgid
+  await raj.send(library, { text: 'an archived reply', thread: kept })
+  await raj.react(library, kept, '📚')
+  const mistake = (await raj.send(library, 'a mistake')).msgid
+  await raj.recall(library, mistake)
+  for (let i = 0; i < 3 * keptMessages; i++)
+    await raj.send(library, { text: 'a page', thread: kept }, { key: `page ${i}` })
+  const last = await raj.send(library, 'the last page')
+  // Otherwise the unread count would change when further replies move to the archive.
+  await eventually('the thread is read', 30_000, async () => {
+    await mei.markThreadRead(library, kept, last.msgid - 1)
+    return (await mei.threads()).some(one => one.readTo >= last.msgid - 1)
+  })
+  await eventually('messages have left the routers', 30_000, () => isArchived(mistake + 1))
+  await mei.recall(library, recalled)
+  await raj.edit(library, edited, 'an archived text')
+  const root = await sendFile(library, 'a recent file')
+  const reply = await raj.send(library, { text: 'read', thread: root })
+  await mei.markThreadRead(library, root, reply.msgid)
+  await raj.send(library, { text: 'unread', thread: root, mentions: ['mei'] })
+  await new Personal(mei).save({ session: library, msgid: kept })
+
+  const brief = 'group/brief'
+  await raj.group('brief').create({ members: ['mei'] })
+  await raj.setRetention(brief, { maxCount: 1 })
+  await sendFile(brief, 'a file that disappears')
+  for (let i = 0; i < 3; i++) await raj.send(brief, `note ${i}`)
+}
+
+/** Returns the key of a bot, and the path of an incoming webhook. */
+export async function addBots({ test }: ReleaseSite, mei: BasicClient, webhookUrl: string) {
+  const { api } = test.cluster.control
+  const { uid, key } = await api.createBot({ uid: 'helper', webhookUrl })
+  await api.setBotCommands({ uid, commands: [{ name: 'ask', description: 'Ask a question' }] })
+  await mei.group('library').add([uid])
+  await mei.send(library, '/ask why')
+  for (const index of [0, 1, 2, 3]) {
+    await api.streamMessage({
+      from: uid,
+      to: 'raj',
+      id: 'answer',
+      index,
+      text: 'because '.repeat(300),
+      last: index === 3
+    })
+  }
+  const { url } = await new Bots(mei).createWebhook('library', 'CI')
+  return { botKey: key, webhookPath: new URL(url).pathname }
+}
+
+export async function call(caller: BasicClient, callee: BasicClient): Promise<void> {
+  const place = `p2p/${caller.uid}/${callee.uid}`
+  const legOf = (client: BasicClient) => (client === caller ? 'a' : 'b').repeat(12)
+  const post = (client: BasicClient, name: string, fields: object) =>
+    client.request<CallUpdate>('POST', `calls/${name}`, {
+      body: { place, leg: legOf(client), ...fields }
+    })
+  const { id } = (await post(caller, 'start', { hasVideo: true })).call
+  await post(callee, 'answer', { id })
+  const media = { isMuted: true, video: 'camera', feed: 0 }
+  await post(caller, 'sync', {
+    id,
+    media,
+    pieces: [{ leg: legOf(callee), number: 1, text: 'offer' }]
+  })
+  await post(callee, 'leave', { id })
+}
+
+/** A room, a sequence, an MQTT session, and a user with many conversations. */
+export async function useBackEnds({ test, mqttPorts }: ReleaseSite): Promise<void> {
+  const { api } = test.cluster.control
+  await api.updateRoom({ room: 'lobby', keep: 5, ban: ['dan'], exact: true })
+  await api.sendRoomMessage({ room: 'lobby', from: 'mei', text: 'welcome' })
+  const backend = test.logicClient()
+  await backend.sequence('orders', 100)
+  await backend.append({ uid: 'desk', to: 'sensor', body: 'report' })
+  const sensor = new RawMqtt(mqttPorts[test.setIds.indexOf(await test.setOf('sensor'))]!, {
+    username: 'sensor',
+    password: Buffer.from(test.token('sensor')),
+    clientId: 'device',
+    clean: false,
+    properties: { sessionExpiryInterval: 86_400 }
+  })
+  await sensor.subscribe('inbox/#')
+  sensor.send({ cmd: 'disconnect' })
+  await sensor.closed
+  await api.createGroup({ group: 'former', owner: 'raj', members: ['desk'] })
+  await backend.group('former').mute(['desk'])
+  await api.leaveGroup({ group: 'former', uid: 'desk' })
+  await Promise.all(
+    Array.from({ length: 520 }, (_, i) => backend.append({ uid: 'desk', to: `u${i}`, body: 'hi' }))
+  )
+}
+
+export async function importWorkspace({ test }: ReleaseSite): Promise<void> {
+  const path = join(test.directory, 'export.zip')
+  const message = { user: 'U1', thread_ts: '1500000001.000100' }
+  await writeZip(path, [
+    ['users.json', () => [{ id: 'U1', name: 'old', profile: { email: 'old@example.com' } }]],
+    ['channels.json', () => [{ id: 'C1', name: 'imported', members: ['U1'], creator: 'U1' }]],
+    [
+      'imported/2017-07-14.json',
+      () => [1, 2].map(i => ({ ...message, ts: `150000000${i}.000100`, text: `old ${i}` }))
+    ]
+  ])
+  await importSlack({
+    api: test.cluster.control.api,
+    path,
+    prefix: '',
+    files: false,
+    uids: new Map(),
+    confirm: async () => true,
+    onLoss: () => {},
+    onProgress: () => {}
+  })
+}
