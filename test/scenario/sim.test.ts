@@ -77,3 +77,17 @@ it('the final checks have their own time if the recovery has used all of its tim
   const verdict = simulate({ seed: 1, faultMs: 2_000, calmMs: 35_000, swarm: calm, script })
   expect(verdict.text).toBeUndefined()
 })
+
+it('no disk begins to stall while the service is timed', () => {
+  const swarm = { ...calm, sets: 1, users: 2, diskSpikeMs: 5_000 }
+  const script = (world: World): void => {
+    // From the end of the recovery on, each write would stall.
+    const device = world.devices[0]!
+    const sendSome = device.sendSome.bind(device)
+    device.sendSome = count => {
+      Object.assign(world.swarm, { diskSpikes: 1 })
+      sendSome(count)
+    }
+  }
+  expect(simulate({ seed: 1, faultMs: 1_000, swarm, script }).text).toBeUndefined()
+})

@@ -21,6 +21,8 @@ export class SimDrive {
   disk = new MemoryDisk()
   /** Factor by which writes take longer than usual. */
   factor = 1
+  /** False ends the random stalls of the world. */
+  mayStall = true
   /** It has an earlier copy that was not repaired yet, as far as is known. */
   old = false
   /** If set, called instead of completing a batch. The process dies. */
@@ -43,7 +45,7 @@ export class SimDrive {
     const process = this.#process
     const { world } = process
     const { diskMinMs, diskMeanMs, diskSpikes, diskSpikeMs } = world.swarm
-    const spike = this.#random.float() < diskSpikes ? diskSpikeMs : 0
+    const spike = this.#random.float() < diskSpikes && this.mayStall ? diskSpikeMs : 0
     const meanMs = diskMinMs - diskMeanMs * Math.log(1 - this.#random.float())
     process.after((meanMs + spike) * this.factor, () => {
       this.#busy = false

@@ -25,7 +25,8 @@ const messagesEach = 2
  */
 export function checkService(world: World): void {
   const { devices, gates, nodes, swarm } = world
-  // The disks of some worlds stall at random, also after the faults.
+  // Successive stalls of disks would exceed any limit. One of them may still be in progress.
+  for (const { drive } of nodes) drive.mayStall = false
   const promptMs = usualMs + (swarm.diskSpikes > 0 ? swarm.diskSpikeMs : 0)
   const dead = nodes.filter(({ powered }) => !powered).length
   const connectMs = dead > 0 ? withDeadMs + dead * perDeadMs : promptMs
