@@ -16,6 +16,7 @@ import { Pumps } from './pumps.ts'
 import { ReadBack } from './read-back.ts'
 import { RecordedOperations } from './recorded-operations.ts'
 import { RecordedReads } from './recorded-reads.ts'
+import { longConversationMessages } from './service-trial/returning-user.ts'
 import { ServiceTrial } from './service-trial/service-trial.ts'
 import { lateUser, userGroups } from './user-names.ts'
 import { UserPairs } from './user-pairs.ts'
@@ -60,6 +61,7 @@ export class Workload {
   #lateUsers = 0
   readonly #createdAtMs = performance.now()
   #policies: RetentionPolicy[] = []
+  #hasTrial = false
   #closed = false
 
   constructor(options: WorkloadOptions) {
@@ -190,6 +192,7 @@ export class Workload {
   get hasReachedRetention(): boolean {
     const ageMs = performance.now() - this.#createdAtMs
     const hasMore = (count: number): boolean =>
+      (this.#hasTrial && longConversationMessages > count) ||
       this.#devices.all.some(({ held }) => [...held.values()].some(msgid => msgid > count))
     return this.#policies.some(
       ({ maxAgeMs, maxCount }) =>
@@ -259,6 +262,7 @@ export class Workload {
     const connected = (): Map<string, number> => this.#devices.connected()
     const setOf = (uid: string): string => this.setOf(uid)
     const earlier = this.lateLogins
+    this.#hasTrial = true
     return new ServiceTrial({
       config,
       connected,

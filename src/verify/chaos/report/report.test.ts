@@ -354,5 +354,9 @@ it('a drill whose messages may have expired neither passes nor reports a loss', 
   })
   const judgement = history.judge()
   expect(buildReport(facts({ judgement })).verdict).toBe('fail')
-  expect(buildReport(facts({ judgement, hasReachedRetention: true })).verdict).toBe('inconclusive')
+  expect(
+    buildReport(
+      facts({ judgement, missing: ['b/d has 0 of 1 messages'], hasReachedRetention: true })
+    ).verdict
+  ).toBe('inconclusive')
 })

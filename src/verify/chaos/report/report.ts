@@ -273,11 +273,12 @@ function recoveryTable(
   return table
 }
 
-/** New devices do not get expired messages, so these checks cannot tell an expiry from a loss. */
+/** These checks read earlier messages, and cannot tell an expiry from a loss. */
+const needsOldMessages = ['loss', 'groups', 'settled', 'service', 'features', ...needsEveryMsgid]
+
 function afterExpiry(check: ReportCheck): ReportCheck {
-  if (check.ok !== false || !['loss', 'groups', ...needsEveryMsgid].includes(check.name))
-    return check
+  if (check.ok !== false || !needsOldMessages.includes(check.name)) return check
   const detail =
-    'test messages have expired: use a lower --rate, a shorter drill, or a longer `retention`'
-  return { name: check.name, ok: 'unknown', detail, examples: [] }
+    'test messages may have expired: repeat the drill with a higher limit in `retention`'
+  return { ...check, ok: 'unknown', detail }
 }

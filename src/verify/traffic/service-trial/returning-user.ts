@@ -7,7 +7,7 @@ import type { TrialUsers } from './trial-users.ts'
 /** More than a page of the list, and than a page of the index of a user. */
 const otherCount = 70
 /** From one friend. More than a page of history. */
-const messageCount = 300
+export const longConversationMessages = 300
 const pageMessages = 100
 /** Together more than a page, in the long conversation and in the list. */
 const largeCount = 8
@@ -47,7 +47,8 @@ export class ReturningUser {
     // A refused message must not delay later ones.
     await backend.append({ ...order, body: 'another order' }).catch(() => {})
     const others = this.#others.map((other, i) => write(other, uid, this.#text(i)))
-    for (let i = 1; i < messageCount; i++) others.push(write(friend, uid, this.#text(i)))
+    for (let i = 1; i < longConversationMessages; i++)
+      others.push(write(friend, uid, this.#text(i)))
     await Promise.all(others)
   }
 
@@ -62,7 +63,7 @@ export class ReturningUser {
     const friend = users.lasting(this.#friend)
     const store = new MemoryStore()
     const client = users.lasting(this.#uid, { store })
-    const last = 1 + messageCount
+    const last = 1 + longConversationMessages
     let deliveredTo = 0
     let received = 0
     friend.on('delivered', ({ msgid }) => {
@@ -147,8 +148,8 @@ export class ReturningUser {
       wrong.push(`the list of a user with ${1 + otherCount} conversations has ${text}`)
     }
     const unread = listed.find(({ peer }) => peer === this.#friend)?.unread ?? 0
-    if (unread !== messageCount + 1) {
-      wrong.push(`${unread} messages are unread instead of ${messageCount + 1}`)
+    if (unread !== longConversationMessages + 1) {
+      wrong.push(`${unread} messages are unread instead of ${longConversationMessages + 1}`)
     }
   }
 }
