@@ -21,7 +21,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 22, 24]
+        node: [20, 22, 24, 26]
     # The integration tests use Debian's packages, and create network namespaces.
     container:
       image: node:${{ matrix.node }}-bookworm

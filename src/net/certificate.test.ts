@@ -84,7 +84,8 @@ it('is checked by clients in Node, who may name further authorities', async () =
   const options = { onPacket: () => {}, onClose: () => {} }
   await expect(ClientConnection.connect(gatewaySockets(), address, options)).rejects.toMatchObject({
     code: 'UNREACHABLE',
-    message: expect.stringContaining('self-signed certificate (for a private authority')
+    // Newer versions of Node add their own advice.
+    message: expect.stringMatching(/self-signed certificate.* \(for a private authority/)
   })
   await under.listener.stop()
 })

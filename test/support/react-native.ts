@@ -89,7 +89,13 @@ class NativeRequest {
 /** Standard features of V8 that some versions of Hermes lack. */
 const absent = `WebAssembly SharedArrayBuffer Atomics FinalizationRegistry Iterator Intl.Segmenter
   String.prototype.isWellFormed String.prototype.toWellFormed Array.prototype.toSorted Array.fromAsync
-  Object.groupBy Map.groupBy Promise.withResolvers Set.prototype.union`.split(/\s+/)
+  Object.groupBy Set.prototype.union`.split(/\s+/)
+
+/** For a class that the context shares with this process, whose `fetch` needs all its members. */
+const without = (shared: object, hidden: string): object =>
+  new Proxy(shared, {
+    get: (target, name) => (name === hidden ? undefined : Reflect.get(target, name))
+  })
 
 let loaded: Promise<{ sdk: Sdk; AbortController: typeof AbortController }> | undefined
 
@@ -108,7 +114,16 @@ export function loadReactNative() {
       Blob
     }
     // The values of the test must be instances of the classes of the context.
-    const values = { Map, Promise, Error, ArrayBuffer, Uint8Array, TextEncoder, atob, btoa }
+    const values = {
+      Map: without(Map, 'groupBy'),
+      Promise: without(Promise, 'withResolvers'),
+      Error,
+      ArrayBuffer,
+      Uint8Array,
+      TextEncoder,
+      atob,
+      btoa
+    }
     const others = {
       console,
       performance: { now: () => performance.now() },
