@@ -32,6 +32,14 @@ it('requests on a connection that was reset are not logged as failures', async (
   expect(test.logged.filter(({ event }) => event === 'entry_failed')).toEqual([])
 })
 
+it('a connection without a request is closed without an answer', async () => {
+  const hasty = new EntryHarness()
+  onTestFinished(() => hasty.close())
+  hasty.limits = { ...hasty.limits, requestMs: 50 }
+  const { port } = new URL(await hasty.start({ signIn: 'demo' }))
+  expect(await text(connect(Number(port), '127.0.0.1'))).toBe('')
+})
+
 describe('a sign-in', () => {
   it('returns a token, gateways of the wanted scheme, and a way to get the next token', async () => {
     const method = await get(`${base}/v1/sign-in`)

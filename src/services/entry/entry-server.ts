@@ -72,7 +72,8 @@ export async function startEntryServer(options: EntryServerOptions): Promise<Ent
     },
     clientErrorHandler: (error, socket) => {
       if (http.ignores(error, socket)) return
-      if (socket.writable) socket.write(malformedAnswer)
+      // Browsers connect in advance, and would take this for the answer to their first request.
+      if (socket.writable && socket.bytesRead > 0) socket.write(malformedAnswer)
       // `end` would keep the descriptor until the client closes its side.
       socket.destroy()
     }
