@@ -91,11 +91,10 @@ const absent = `WebAssembly SharedArrayBuffer Atomics FinalizationRegistry Itera
   String.prototype.isWellFormed String.prototype.toWellFormed Array.prototype.toSorted Array.fromAsync
   Object.groupBy Set.prototype.union`.split(/\s+/)
 
-/** For a class that the context shares with this process, whose `fetch` needs all its members. */
-const without = (shared: object, hidden: string): object =>
-  new Proxy(shared, {
-    get: (target, name) => (name === hidden ? undefined : Reflect.get(target, name))
-  })
+/** The method cannot be deleted: the class is that of this process, whose `fetch` needs it. */
+const OlderPromise = new Proxy(Promise, {
+  get: (target, name) => (name === 'withResolvers' ? undefined : Reflect.get(target, name))
+})
 
 let loaded: Promise<{ sdk: Sdk; AbortController: typeof AbortController }> | undefined
 
@@ -115,8 +114,8 @@ export function loadReactNative() {
     }
     // The values of the test must be instances of the classes of the context.
     const values = {
-      Map: without(Map, 'groupBy'),
-      Promise: without(Promise, 'withResolvers'),
+      Map,
+      Promise: OlderPromise,
       Error,
       ArrayBuffer,
       Uint8Array,

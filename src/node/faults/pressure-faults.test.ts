@@ -7,10 +7,14 @@ import { PressureFaults } from './pressure-faults.ts'
 setFlagsFromString('--expose-gc')
 const collectGarbage = runInNewContext('gc') as () => void
 
-/** The heap without garbage. */
+/** The heap without garbage. That of earlier test files can need several collections. */
 function heapBytes(): number {
-  collectGarbage()
-  return process.memoryUsage().heapUsed
+  for (let before = Number.POSITIVE_INFINITY; ; ) {
+    collectGarbage()
+    const { heapUsed } = process.memoryUsage()
+    if (before - heapUsed < 65_536) return heapUsed
+    before = heapUsed
+  }
 }
 
 function setUp() {

@@ -32,11 +32,13 @@ it('a cold copy at other addresses never contacts or disturbs the original', asy
   const original = await TestCluster.start({ ...(await onNewPorts()), entry: {} })
   onTestFinished(() => original.close())
   await say(original)
+  // The ports of a stopped cluster could be chosen again.
+  const elsewhere = await onNewPorts()
   await original.killAll()
   const [early, late] = [copyOf(original), copyOf(original)]
 
   // Without the original, a copy is a cluster whose addresses have all changed.
-  const moved = await TestCluster.startIn(early, await onNewPorts())
+  const moved = await TestCluster.startIn(early, elsewhere)
   onTestFinished(() => moved.close())
   expect(await copyFindings(early)).toContainEqual(expect.stringMatching(/^ok node m1 has moved/))
   await original.startAll()
