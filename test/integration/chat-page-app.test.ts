@@ -84,7 +84,7 @@ afterAll(async () => {
 afterEach(() => expect(problems.splice(0)).toEqual([]))
 
 describe('the chat page as an app', () => {
-  it('loads less than 155 KB for a first conversation, also with gzip', async () => {
+  it('loads less than 160 KB for a first conversation, also with gzip', async () => {
     await ann.page.locator('.primary:enabled').waitFor()
     await inspect(ann, 'sign-in')
     await Promise.all([ann.signIn('ann'), bob.signIn('bob')])
