@@ -138,11 +138,16 @@ it('a call rings after a reload and above a dialog, and ends with its page', asy
   await cy.page.locator('.call[data-state=connected]').waitFor()
   await cy.picture('voice-call')
   await cy.choose('Devices')
-  await cy.page.getByRole('combobox', { name: 'Camera' }).selectOption({ index: 2 })
+  const [chosen] = await cy.page
+    .getByRole('combobox', { name: 'Camera' })
+    .selectOption({ index: 2 })
   await cy.go('room/lobby')
   await cy.choose('Mute microphone')
   await ann.page.getByText('· muted').waitFor()
   expect(await cy.page.locator('[data-video=camera]').count()).toBe(0)
+  await cy.choose('Camera')
+  const shown = `document.querySelector('[data-own=true] video').srcObject.getVideoTracks()[0]`
+  await expect.poll(() => cy.page.evaluate(`${shown}?.getSettings().deviceId`)).toBe(chosen)
   await ann.choose('Hang up')
   await expect.poll(async () => (await listed()).latest!.text).toMatch(/^Call ended/)
   await expect.poll(async () => (await listed()).unread).toBe(0)

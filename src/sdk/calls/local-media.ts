@@ -44,21 +44,25 @@ export class LocalMedia {
     this.cameraId = deviceId
   }
 
-  /** The screen replaces the camera. @param deviceId by default the camera that was used last. */
-  async setVideo(source: MediaState['video'], deviceId?: string): Promise<void> {
+  /** The screen replaces the camera. @param deviceId by default the chosen camera. */
+  async setVideo(source: MediaState['video'], deviceId = this.cameraId): Promise<void> {
     const { mediaDevices } = navigator
-    const choice = deviceId ? { exact: deviceId } : this.cameraId
-    const video = { width: 640, ...(choice && { deviceId: choice }) }
+    // Chromium ignores an id that is not exact.
+    const video = { width: 640, ...(deviceId && { deviceId: { exact: deviceId } }) }
     const request =
       source === 'off'
         ? undefined
         : source === 'screen'
           ? mediaDevices.getDisplayMedia()
           : mediaDevices.getUserMedia({ video })
-    const track = await this.#replace('video', request)
+    const track = await this.#replace('video', request).catch(error => {
+      // The camera was unplugged. The next attempt uses that of the system.
+      if (error.name === 'OverconstrainedError') this.cameraId = undefined
+      throw error
+    })
     if (track === undefined) return
     track?.addEventListener('ended', () => this.setVideo('off'))
-    this.cameraId = deviceId ?? this.cameraId
+    this.cameraId = deviceId
     this.video = source
     this.#onChange()
   }
