@@ -82,7 +82,12 @@ const composer = () => page.getByRole('textbox', { name: /^Message to/ })
 const bubble = (text: string) => page.locator('.message').getByText(text)
 const cacheNames = () => page.evaluate<string[]>('caches.keys()')
 
-/** The text of all values that the page keeps for its users. */
+const hasStore = async () => (await cacheNames()).some(name => name.startsWith('ringset user'))
+
+/**
+ * The text of all values that the page keeps for its users. Do not call it during a sign-out:
+ * `caches.open` would create the deleted store again.
+ */
 function stored(): Promise<string> {
   return page.evaluate(`(async () => {
     const names = (await caches.keys()).filter(name => name.startsWith('ringset user'))
@@ -117,6 +122,20 @@ function clickNotification(): Promise<void> {
   })`)
 }
 
+/** Setting the badge is the last step of a push. */
+const recordBadge = () =>
+  push.inWorker('void (navigator.setAppBadge = async count => { self.badge = count })')
+
+/** The next call of this method in the worker returns only after `OBJECT.resume()`. */
+function holdResult(object: string, method: string): Promise<void> {
+  return push.inWorker(`void (${object}.${method} = async argument => {
+    delete ${object}.${method}
+    const result = await ${object}.${method}(argument)
+    await new Promise(resolve => { ${object}.resume = resolve })
+    return result
+  })`)
+}
+
 async function picture(name: string): Promise<void> {
   if (pictures) await page.screenshot({ path: join(pictures, `${name}.png`) })
 }
@@ -147,7 +166,7 @@ describe('the installed chat page', () => {
     await ann.send({ to: 'bob' }, 'Are you **there**?')
     expect(await push.notification('Are you there?')).toMatchObject({ title: 'Ann Lee' })
 
-    await push.inWorker('void (navigator.setAppBadge = async count => { self.badge = count })')
+    await recordBadge()
     const file = await new Files(ann).upload({ to: 'bob' }, new Blob(['a']), { name: 'plan.txt' })
     const { msgid } = await ann.send({ to: 'bob' }, { text: '', files: [file] })
     await push.notification('plan.txt')
@@ -224,16 +243,30 @@ describe('the installed chat page', () => {
     const devices = () => new Push(cluster.client('bob', { entry })).devices()
     await expect.poll(devices).toMatchObject([{ showsText: false }])
     await close()
+    await recordBadge()
     await ann.send({ to: 'bob' }, 'private')
     await push.notification('New message')
+    await expect.poll(() => push.inWorker('self.badge')).toBe(1)
     expect(JSON.stringify(endpoint.payloadsOf('browser'))).not.toContain('private')
   })
 
   it('keeps and shows nothing after a sign-out without a network', async () => {
     await setOffline(true)
     await open()
+    // The sign-out begins after a push has found the store, and ends before the push is shown.
+    await holdResult('caches', 'has')
+    await holdResult('registration', 'getNotifications')
+    await ann.send({ to: 'bob' }, 'just too late')
+    await expect.poll(() => push.inWorker('"resume" in caches')).toBe(true)
     await openSettings(page, 'Sign out')
-    await expect.poll(stored).toBe('')
+    const waitsForLock = () => page.evaluate('navigator.locks.query().then(all => all.pending[0])')
+    await expect.poll(async () => !(await hasStore()) || (await waitsForLock())).toBeTruthy()
+    await push.inWorker('caches.resume()')
+    await expect.poll(() => push.inWorker('"resume" in registration')).toBe(true)
+    await expect.poll(hasStore).toBe(false)
+    await expect.poll(() => push.notifications()).toEqual([])
+    await push.inWorker('registration.resume()')
+    await push.notification('New message')
     await expect.poll(() => push.notifications()).toEqual([])
     await page.close()
     await setOffline(false)

@@ -4,7 +4,12 @@ import { type PushPayload, readPush } from 'ringset/client'
 import { loadLanguage } from '../language/language.ts'
 import { pathOf, placeOfSession } from '../model/destination.ts'
 import { PageCache, type Release } from './page-cache.ts'
-import { type NotificationTarget, showNews, userParameter } from './shown-notifications.ts'
+import {
+  closeNotifications,
+  type NotificationTarget,
+  showNews,
+  userParameter
+} from './shown-notifications.ts'
 import { pageUrl, type UnreadCounts, UserStore, updateBadge } from './user-store.ts'
 
 declare const self: ServiceWorkerGlobalScope
@@ -65,6 +70,9 @@ async function showPush(payload: PushPayload): Promise<void> {
     group: place?.kind === 'group' ? (message.title ?? place.name) : undefined,
     isMention: message.mentioned === true
   })
+  // A sign-out in the meantime could not close this notification.
+  if (!(await UserStore.uids()).includes(uid))
+    return await closeNotifications(self.registration, shown => shown.uid === uid)
   if (type === 'test') return
   await store.set('unread', { ...(await store.get<UnreadCounts>('unread')), [session]: unread })
   await updateBadge()

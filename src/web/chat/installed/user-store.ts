@@ -27,7 +27,10 @@ export class UserStore {
 
   /** Undefined if the user is not signed in. */
   static async find(uid: string): Promise<UserStore | undefined> {
-    return (await caches.has(prefix + uid)) ? await UserStore.create(uid) : undefined
+    // Opening a cache creates it, so no deletion may come between the two steps.
+    return await navigator.locks.request(prefix + uid, async () =>
+      (await caches.has(prefix + uid)) ? await UserStore.create(uid) : undefined
+    )
   }
 
   static async uids(): Promise<string[]> {
@@ -36,7 +39,7 @@ export class UserStore {
   }
 
   static async destroy(uid: string): Promise<void> {
-    await caches.delete(prefix + uid)
+    await navigator.locks.request(prefix + uid, () => caches.delete(prefix + uid))
   }
 
   async get<T>(key: string): Promise<T | undefined> {
