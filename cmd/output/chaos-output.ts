@@ -140,8 +140,9 @@ export function printReport(report: ChaosReport, isVerbose: boolean): void {
   for (const { action, text } of operations) print(clean(`${action}: ${text}`))
   if (processors !== null) print(`processors: ${useText(processors)}`)
   const { sent, acked, delivered, lost, duplicated, ack, delivery } = messages
+  const isLossKnown = report.checks.some(({ name, ok }) => name === 'loss' && ok !== 'unknown')
   print(
-    `${grouped(acked)} of ${grouped(sent)} messages acknowledged after ${halfAndMost(ack)}, ${grouped(delivered)} delivered after ${halfAndMost(delivery)} (p50 / p99), ${lost} lost, ${duplicated} duplicated`
+    `${grouped(acked)} of ${grouped(sent)} messages acknowledged after ${halfAndMost(ack)}, ${grouped(delivered)} delivered after ${halfAndMost(delivery)} (p50 / p99), ${isLossKnown ? `${lost} lost` : 'loss not checked'}, ${duplicated} duplicated`
   )
   const wait = longestWaitText(report)
   if (wait !== undefined) print(clean(wait))
