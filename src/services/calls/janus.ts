@@ -136,7 +136,9 @@ export class Janus implements MediaServer {
     await this.#message(link, handle, {
       request: 'register',
       type: 'guest',
-      username: `sip:${user}@${host}`
+      username: `sip:${user}@${host}`,
+      // A redirect would otherwise reach any host, which could ask for a digest of the password.
+      outbound_proxy: `sip:${host}`
     })
     const body = {
       request: 'call',

@@ -1,5 +1,20 @@
 <?xml version="1.0"?>
-<scenario name="A trunk that checks the password and accepts one call">
+<scenario name="A trunk that redirects one call, checks the password and accepts">
+  <recv request="INVITE"/>
+  <!-- The next request must still arrive here. -->
+  <send>
+    <![CDATA[
+      SIP/2.0 302 Moved Temporarily
+      [last_Via:]
+      [last_From:]
+      [last_To:];tag=redirect
+      [last_Call-ID:]
+      [last_CSeq:]
+      Contact: <sip:+4930123456@127.0.0.1:5071>
+      Content-Length: 0
+    ]]>
+  </send>
+  <recv request="ACK"/>
   <recv request="INVITE"/>
   <send>
     <![CDATA[
