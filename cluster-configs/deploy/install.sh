@@ -16,6 +16,7 @@ need ss iproute2
 [ ! -d store ] || need weed SeaweedFS
 if [ -d turn ]; then
   need turnserver coturn
+  need /usr/sbin/nft nftables
   # Both would share the port, and that one may relay for anyone.
   ! systemctl is-active --quiet coturn.service ||
     fail 'the service of the package coturn is running: run `systemctl disable --now coturn` first'

@@ -48,10 +48,37 @@ const programs = {
     variable: 'RINGSET_SMSBOX',
     aptPackage: 'kannel'
   },
-  Janus: { executables: ['janus'], variable: 'RINGSET_JANUS', aptPackage: 'janus' },
-  coturn: { executables: ['turnserver'], variable: 'RINGSET_COTURN', aptPackage: 'coturn' },
-  sipp: { executables: ['sipp'], variable: 'RINGSET_SIPP', aptPackage: 'sip-tester' },
-  ffmpeg: { executables: ['ffmpeg'], variable: 'RINGSET_FFMPEG', aptPackage: 'ffmpeg' },
+  Janus: {
+    executables: ['janus'],
+    variable: 'RINGSET_JANUS',
+    aptPackage: 'janus',
+    isForLongTests: true
+  },
+  coturn: {
+    executables: ['turnserver'],
+    variable: 'RINGSET_COTURN',
+    aptPackage: 'coturn',
+    isForLongTests: true
+  },
+  nft: {
+    executables: ['nft'],
+    folders: ['/usr/sbin'],
+    variable: 'RINGSET_NFT',
+    aptPackage: 'nftables',
+    isForLongTests: true
+  },
+  sipp: {
+    executables: ['sipp'],
+    variable: 'RINGSET_SIPP',
+    aptPackage: 'sip-tester',
+    isForLongTests: true
+  },
+  ffmpeg: {
+    executables: ['ffmpeg'],
+    variable: 'RINGSET_FFMPEG',
+    aptPackage: 'ffmpeg',
+    isForLongTests: true
+  },
   zsh: {
     executables: ['zsh'],
     variable: 'RINGSET_ZSH',

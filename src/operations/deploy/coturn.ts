@@ -28,5 +28,8 @@ export function turnFiles(directory: string, publicUrl: string, host: string) {
     secret: readKeyFile(secretPath(directory))
   }
   const own = textOf(join(directory, 'turn', `${host}.conf`)) ?? ''
-  return { 'turn/turnserver.conf': render('turnserver.conf', values) + own }
+  return {
+    'turn/turnserver.conf': render('turnserver.conf', values) + own,
+    'turn/turn.nft': render('turn.nft', values)
+  }
 }

@@ -33,7 +33,7 @@ export function serviceFiles(
   }
   add({ units: nodes.map(unitOf).join(' ') }, 'ringset.target')
   add({ hardening }, 'ringset-proxy.service')
-  if (setup.coturn) add({ hardening }, 'ringset-turn.service')
+  if (setup.coturn) add({ hardening }, 'ringset-turn.service', 'ringset-turn-filter.service')
   if (setup.acme) add({ hardening }, 'ringset-certificate.timer', 'ringset-certificate.service')
   for (const part of setup.seaweedfs?.includes(host) ? storeParts : []) {
     units[`ringset-store-${part}.service`] = render('ringset-store.service', { part, hardening })
