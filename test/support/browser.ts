@@ -1,4 +1,5 @@
 import { type Browser, chromium, type Page } from 'playwright-core'
+import { actionDelayMs, addDelays } from './browser-delays.ts'
 import { programPath } from './programs.ts'
 
 const disabledFeatures = [
@@ -30,8 +31,9 @@ export async function launchProgram(
   executablePath: string,
   args: readonly string[]
 ): Promise<Browser> {
-  return await chromium.launch({
+  const browser = await chromium.launch({
     executablePath,
+    slowMo: actionDelayMs,
     args: [
       '--disable-quic',
       '--disable-background-networking',
@@ -41,6 +43,8 @@ export async function launchProgram(
       ...args
     ]
   })
+  addDelays(browser)
+  return browser
 }
 
 /** Opens the settings of the chat page, and clicks a section or *Sign out*. */

@@ -1,0 +1,48 @@
+import type { Browser, BrowserContext, Page } from 'playwright-core'
+
+/**
+ * RINGSET_DELAY makes one part of the browser slow. A race that a busy machine loses now and then
+ * is then lost in each run. See docs/internals/testing.md.
+ */
+const delayed = process.env.RINGSET_DELAY
+const delayMs = 150
+
+/** The pause after each action of a test. */
+export const actionDelayMs = delayed === 'actions' ? delayMs : 0
+
+/** Preact runs effects after the next frame, or after a timeout of 35 ms. */
+const lateFrames = `{
+  const { setTimeout: later } = window
+  window.requestAnimationFrame = run => later(() => run(performance.now()), ${delayMs})
+  window.cancelAnimationFrame = id => clearTimeout(id)
+  window.setTimeout = (run, ms, ...rest) => later(run, ms === 35 ? ${delayMs} : ms, ...rest)
+}`
+
+/** Applies RINGSET_DELAY to the pages that the browser opens from now on. */
+export function addDelays(browser: Browser): void {
+  if (!delayed || delayed === 'actions') return
+  if (delayed !== 'frames' && delayed !== 'network')
+    throw new Error(`RINGSET_DELAY must be actions, frames or network, not ${delayed}`)
+  const newContext = browser.newContext.bind(browser)
+  browser.newContext = async options => {
+    const context = await newContext(options)
+    if (delayed === 'frames') await context.addInitScript(lateFrames)
+    else {
+      const newPage = context.newPage.bind(context)
+      context.newPage = async () => withLatency(context, await newPage())
+    }
+    return context
+  }
+}
+
+async function withLatency(context: BrowserContext, page: Page): Promise<Page> {
+  const session = await context.newCDPSession(page)
+  await session.send('Network.enable')
+  await session.send('Network.emulateNetworkConditions', {
+    offline: false,
+    latency: delayMs,
+    downloadThroughput: -1,
+    uploadThroughput: -1
+  })
+  return page
+}
