@@ -152,6 +152,22 @@ describe('four people on the chat page', () => {
     for (const one of [ann, dan]) await one.picture('group')
   })
 
+  it('write to the new conversation with the first key after a change', async () => {
+    // A busy browser handles keys before other tasks and frames, but after microtasks.
+    const focusedAfter = (action: string) =>
+      bob.page.evaluate(`(async () => {
+        ${action}
+        for (let i = 0; i < 20; i++) await undefined
+        return document.activeElement.ariaLabel
+      })()`)
+    const click = `document.querySelector('nav a[href$="general"]').click()`
+    expect(await focusedAfter(click)).toBe('Message to general')
+    await bob.choose('Groups and rooms', 'Find a group')
+    await bob.dialog.getByLabel('Name').fill('lake')
+    const submit = `document.querySelector('dialog form').requestSubmit()`
+    expect(await focusedAfter(submit)).toMatch(/^Message to .*lake$/)
+  })
+
   it('jump to a pinned message far before the loaded ones', async () => {
     const logic = cluster.logicClient()
     const append = (body: string) => logic.append({ uid: 'bob', to: 'ann', body })

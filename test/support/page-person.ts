@@ -34,14 +34,8 @@ export class Person {
     }
   }
 
-  /** Resolves when the page has followed the address. Until then, it has the previous composer. */
   async go(path: string): Promise<void> {
-    await this.page.evaluate(`new Promise(done => {
-      addEventListener('hashchange', () => done(), { once: true })
-      const before = location.hash
-      location.hash = '#/${path}'
-      if (location.hash === before) done()
-    })`)
+    await this.page.evaluate(`location.hash = '#/${path}'`)
   }
 
   async write(text: string): Promise<void> {

@@ -1,4 +1,4 @@
-import { untracked, useSignalEffect } from '@preact/signals'
+import { useSignalEffect } from '@preact/signals'
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks'
 import { t } from '../language/language.ts'
 import type { Account } from '../model/account.ts'
@@ -57,15 +57,8 @@ interface MessengerProps {
 function Messenger({ account, chat }: MessengerProps) {
   // Before the list creates its links.
   useMemo(() => beginAddresses(account.storesNothing), [chat])
-  useSignalEffect(() => {
-    if (placeInAddress.value !== undefined) claimAddress(chat.uid)
-    const place = placeInAddress.value
-    untracked(() => {
-      if (place?.message) followMessageLink(chat, place)
-      else chat.openPlace(place)
-      if (place?.invitation) void followInvitation(chat, place)
-    })
-  })
+  // `useSignalEffect` would leave the previous composer in place until the next frame.
+  useLayoutEffect(() => placeInAddress.subscribe(() => followAddress(chat)), [chat])
   useSignalEffect(() => {
     const unread = chat.conversations.unread.value + chat.unreadReplies.value
     const more = chat.conversations.isComplete.value ? '' : '+'
@@ -98,6 +91,14 @@ function Messenger({ account, chat }: MessengerProps) {
       <Announcer chat={chat} />
     </div>
   )
+}
+
+function followAddress(chat: Chat): void {
+  if (placeInAddress.peek() !== undefined) claimAddress(chat.uid)
+  const place = placeInAddress.peek()
+  if (place?.message) followMessageLink(chat, place)
+  else chat.openPlace(place)
+  if (place?.invitation) void followInvitation(chat, place)
 }
 
 /** Removes the message from the address, so that the same link works again. */

@@ -28,7 +28,12 @@ export const placeInAddress = signal(readPlace())
 /** True if the previous entry of the browser's history is the list of conversations. */
 let followsList = false
 
-window.addEventListener('hashchange', () => {
+/** The number of navigations within the page. `replaceAddress` is not one. */
+export const navigations = signal(0)
+
+// `hashchange` comes in a later task. Keys before it would go to the previous conversation.
+window.addEventListener('popstate', () => {
+  navigations.value++
   // Only a new entry has no state; see `claimAddress`.
   followsList = placeInAddress.peek() === undefined && history.state === null
   placeInAddress.value = readPlace()

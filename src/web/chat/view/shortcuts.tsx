@@ -51,7 +51,7 @@ function focusFinder(): void {
     return
   }
   // A narrow window shows either the list or the conversation.
-  addEventListener('hashchange', () => requestAnimationFrame(focus), { once: true })
+  addEventListener('hashchange', focus, { once: true })
   returnToList()
 }
 
@@ -65,8 +65,5 @@ function openNeighbour({ chat }: SectionProps, step: number, onlyUnread: boolean
   )
   const others = [...listed.slice(at + 1), ...listed.slice(0, Math.max(at, 0))]
   const next = others.find(one => !onlyUnread || unreadOf([one]) > 0)
-  if (!next) return
-  // At once, because the next key may come before the browser reports the new address.
-  chat.openPlace(placeOf(next))
-  goTo(placeOf(next))
+  if (next) goTo(placeOf(next))
 }

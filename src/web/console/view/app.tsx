@@ -30,7 +30,8 @@ const pages = [
 ]
 
 const hash = signal(location.hash)
-addEventListener('hashchange', () => {
+// Unlike `hashchange`, this event comes before the next key or click.
+addEventListener('popstate', () => {
   hash.value = location.hash
 })
 

@@ -1,6 +1,6 @@
 import { computed, signal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
-import { useEffect, useId, useRef, useState } from 'preact/hooks'
+import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { Reads } from '../../../console/api/console-api.ts'
 import { overview } from '../model/cluster.ts'
 import { sentence, withoutCommands } from '../model/format.ts'
@@ -129,7 +129,7 @@ const lastChange = computed(() => {
  */
 export function useRead<Name extends keyof Reads>(call: Name, everyMs: number, name = '') {
   const [answer, setAnswer] = useState<Answer<Reads[Name]>>({})
-  useEffect(() => setAnswer({}), [call, name])
+  useLayoutEffect(() => setAnswer({}), [call, name])
   useEffect(() => {
     let isMounted = true
     let timer: number | undefined
@@ -173,7 +173,7 @@ export function Dialog(props: {
 }) {
   const dialog = useRef<HTMLDialogElement>(null)
   const id = useId()
-  useEffect(() => {
+  useLayoutEffect(() => {
     const opener = document.activeElement as HTMLElement | null
     dialog.current!.showModal()
     return () => opener?.focus()

@@ -5,12 +5,11 @@ import { t } from '../../language/language.ts'
 import type { Notices } from '../../model/notices.ts'
 import { IconButton } from '../icon-button.tsx'
 import { CloseIcon } from '../icons.tsx'
+import { navigations } from '../page-state.ts'
 
 interface OpenOverlay {
   readonly key: number
   readonly node: VNode
-  /** The address at which it was opened. */
-  readonly hash: string
 }
 
 /** The open dialogs and menus, the front one last. */
@@ -21,7 +20,7 @@ const Overlay = createContext<{ notices: Notices; close(): void } | undefined>(u
 
 /** @param node renders a `Dialog` or a `Menu` */
 export function showOverlay(node: VNode): void {
-  overlays.value = [...overlays.peek(), { key: ++lastKey, node, hash: location.hash }]
+  overlays.value = [...overlays.peek(), { key: ++lastKey, node }]
 }
 
 export function useOverlay() {
@@ -31,14 +30,13 @@ export function useOverlay() {
 /** Overlays end when the address changes, and with the user's session. */
 export function Overlays({ notices }: { readonly notices: Notices }) {
   useLayoutEffect(() => {
-    // The event can come after a key or click that has opened an overlay at the new address.
-    const closeOthers = (): void => {
-      overlays.value = overlays.peek().filter(({ hash }) => hash === location.hash)
-    }
-    addEventListener('hashchange', closeOthers)
-    return () => {
-      removeEventListener('hashchange', closeOthers)
+    const closeAll = (): void => {
       overlays.value = []
+    }
+    const stop = navigations.subscribe(closeAll)
+    return () => {
+      stop()
+      closeAll()
     }
   }, [])
   const close = (key: number): void => {

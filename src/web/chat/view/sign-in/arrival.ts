@@ -16,7 +16,7 @@ addEventListener('hashchange', () => readArrival() && location.reload())
 export function endArrival(address = location.pathname): void {
   history.replaceState(null, '', address)
   arrival.value = undefined
-  dispatchEvent(new Event('hashchange'))
+  dispatchEvent(new Event('popstate'))
 }
 
 /** With `?next=PATH`, another page of this site has sent the visitor here to sign in. */
