@@ -1,4 +1,4 @@
-import type { Browser, BrowserContext, Page } from 'playwright-core'
+import type { Browser, BrowserContext, CDPSession, Page } from 'playwright-core'
 
 /**
  * RINGSET_DELAY makes one part of the browser slow. A race that a busy machine loses now and then
@@ -27,22 +27,35 @@ export function addDelays(browser: Browser): void {
   browser.newContext = async options => {
     const context = await newContext(options)
     if (delayed === 'frames') await context.addInitScript(lateFrames)
-    else {
-      const newPage = context.newPage.bind(context)
-      context.newPage = async () => withLatency(context, await newPage())
-    }
+    else addLatency(context)
     return context
   }
 }
 
-async function withLatency(context: BrowserContext, page: Page): Promise<Page> {
-  const session = await context.newCDPSession(page)
-  await session.send('Network.enable')
-  await session.send('Network.emulateNetworkConditions', {
-    offline: false,
-    latency: delayMs,
-    downloadThroughput: -1,
-    uploadThroughput: -1
-  })
-  return page
+function addLatency(context: BrowserContext): void {
+  const sessions = new Map<Page, CDPSession>()
+  let offline = false
+  const apply = (session: CDPSession) =>
+    session.send('Network.emulateNetworkConditions', {
+      offline,
+      latency: delayMs,
+      downloadThroughput: -1,
+      uploadThroughput: -1
+    })
+  const newPage = context.newPage.bind(context)
+  context.newPage = async () => {
+    const page = await newPage()
+    const session = await context.newCDPSession(page)
+    sessions.set(page, session)
+    page.on('close', () => sessions.delete(page))
+    await session.send('Network.enable')
+    await apply(session)
+    return page
+  }
+  // The conditions of these sessions override those of Playwright.
+  const setOffline = context.setOffline.bind(context)
+  context.setOffline = async isOffline => {
+    offline = isOffline
+    await Promise.all([setOffline(isOffline), ...[...sessions.values()].map(apply)])
+  }
 }
