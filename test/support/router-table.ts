@@ -18,7 +18,7 @@ export function routerTable(
     moves: [],
     grey: [],
     tenants: [],
-    level: 3,
+    level: 4,
     pins: [],
     sets: setIds.map(id => ({
       id,

@@ -8,8 +8,9 @@ import type { RoutingTable } from './table.ts'
  * - 1: version 0.2.0, the first that can be upgraded.
  * - 2: version 1.0.0.
  * - 3: version 1.1.0.
+ * - 4: version 1.2.0.
  */
-export const highestLevel = 3
+export const highestLevel = 4
 
 /** Whether all nodes can process what `level` has introduced. */
 export function hasLevel(table: Pick<RoutingTable, 'level'> | undefined, level: number): boolean {
