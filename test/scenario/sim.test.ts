@@ -91,3 +91,15 @@ it('no disk begins to stall while the service is timed', () => {
   }
   expect(simulate({ seed: 1, faultMs: 1_000, swarm, script }).text).toBeUndefined()
 })
+
+it('compares the rows of every replica, and names a row that differs', () => {
+  const script = (world: World): void => {
+    const follower = world.nodes.findLast(({ replicas }) => replicas[0]?.group === 's1')!
+    const rows = new Map([['0000/unknown/row', Buffer.from('x')]])
+    world.kernel.runUntil(500)
+    follower.disk.group('s1').write({ added: rows, sync: true }, () => {})
+  }
+  const verdict = simulate({ seed: 1, faultMs: 1_000, swarm: calm, script })
+  expect(verdict.check).toBe('rows')
+  expect(verdict.text).toMatch(/in 1 rows: only s1-\w has "0000\/unknown\/row"/)
+})

@@ -1,4 +1,3 @@
-import { crc32, crc32OfString } from '../../base/crc32.ts'
 import { RingsetError } from '../../base/errors.ts'
 import { Prng } from '../../base/prng.ts'
 import { decodeMessage } from '../../protocol/content/stored-message.ts'
@@ -7,7 +6,6 @@ import { storeAfterMs } from '../../roles/router/leader/delivery/receipts.ts'
 import { RowCatalog } from '../../roles/router/state/rows/row-kind.ts'
 import { Sessions } from '../../roles/router/state/sessions/sessions.ts'
 import { getMessage } from '../../roles/router/state/sessions/timelines.ts'
-import { readChunk } from '../../storage/rows/snapshot-chunk.ts'
 import { type JudgeName, judge } from '../check/check.ts'
 import type { HistoryLine } from '../check/history.ts'
 import { type DueFault, Nemesis } from './faults/nemesis.ts'
@@ -18,6 +16,7 @@ import { SimFailure } from './invariants/invariants.ts'
 import { isMember } from './invariants/member-watch.ts'
 import { checkOrdinal } from './invariants/ordinals.ts'
 import { presenceProblem } from './invariants/presence-check.ts'
+import { compareRows } from './invariants/row-comparison.ts'
 import { checkService, unserved } from './invariants/service-check.ts'
 import type { Mark } from './marks.ts'
 import { bodyOf } from './message-body.ts'
@@ -87,9 +86,9 @@ const unbannedMs = 60_000
 const pageMs = 5_000
 /** Upper limit, even with progress. */
 const patienceMs = 600_000
-/** Rows wait half a second and a tick before they are written; clocks may be slow. */
-const heldRowsMs = 700
-/** Timeout for a slow disk to write them. */
+/** Late events, such as a leader that finds itself alone, occur within this time. */
+const lateEventMs = 700
+/** Timeout for a slow disk to write all rows. */
 const writtenMs = 20_000
 /** Presence is not recorded, and ownership does not change. */
 const notRecorded: readonly JudgeName[] = ['presence', 'ownership', 'epochs', 'terms', 'leaders']
@@ -154,8 +153,7 @@ class Run {
       this.#untilCalm(world, settledByMs())
     }
     checkService(world)
-    this.#untilWritten(world, settledByMs() + writtenMs)
-    this.#compareReplicas(world)
+    this.#compareReplicas(world, settledByMs() + writtenMs)
     this.#compareCopies(world)
     this.#checkErasure(world)
     this.#readLists(world)
@@ -262,55 +260,16 @@ class Run {
     return undefined
   }
 
-  /**
-   * Waits until delayed rows are written. Late events, such as a leader that finds itself alone,
-   * must settle again.
-   */
-  #untilWritten(world: World, byMs: number): void {
+  #compareReplicas(world: World, byMs: number): void {
     const { kernel } = world
-    const isWriting = () => world.nodes.some(({ alive, disk }) => alive && disk.pending > 0)
-    let before: string
-    do {
-      before = this.#written(world)
-      kernel.runUntil(kernel.nowMs() + heldRowsMs)
-      this.#untilCalm(world, byMs)
-    } while ((before !== this.#written(world) || isWriting()) && kernel.nowMs() < byMs)
-  }
-
-  /** Compares all rows, as a snapshot would contain them. */
-  #compareReplicas(world: World): void {
-    const sums = new Map<string, { sum: number; nodeId: string; index: number }>()
-    const groups = groupsOf(world)
-    for (const { nodeId, replicas, disk } of world.nodes) {
-      for (const { group, replicaId } of replicas) {
-        if (!groups.includes(group)) continue
-        if (!isMember(world.leadersOf(group)[0]!.api.status().membership, replicaId)) continue
-        let sum = 0
-        // A snapshot needs all rows of the last write.
-        disk.completeAll()
-        const source = disk.group(group).openSnapshot()
-        source.next(Number.MAX_SAFE_INTEGER, ({ data }) => {
-          sum = sumOfRows(data)
-        })
-        disk.completeAll()
-        const known = sums.get(group)
-        const { index } = source.meta
-        if (known === undefined || known.index !== index) sums.set(group, { sum, nodeId, index })
-        else if (known.sum !== sum) {
-          throw new SimFailure('rows', `${nodeId} and ${known.nodeId} differ at ${group} ${index}`)
-        }
+    for (let left = groupsOf(world); left.length > 0; ) {
+      if (kernel.nowMs() >= byMs) {
+        throw new SimFailure('liveness', `a replica of ${left[0]} does not write its rows`)
       }
+      kernel.runUntil(kernel.nowMs() + lateEventMs)
+      this.#untilCalm(world, byMs)
+      left = left.filter(group => !compareRows(world, group))
     }
-  }
-
-  /**
-   * The state of each disk. Messages are written before the index of their entry, so rows are
-   * compared only when nothing more is written.
-   */
-  #written({ nodes, topology }: World): string {
-    return nodes
-      .flatMap(({ disk }) => topology.groups.map(group => disk.durable(group)?.applied ?? 0))
-      .join(' ')
   }
 
   /** Every acknowledged message must be in the set of every member. */
@@ -420,11 +379,4 @@ function textOf(error: unknown): string {
   const facts = error instanceof RingsetError ? ` ${JSON.stringify(error.facts)}` : ''
   const at = (error.stack ?? '').split('\n').slice(1, 5).join('\n')
   return `${error.message}${facts}\n${at}`
-}
-
-/** A checksum of a snapshot's rows that does not depend on their order. */
-function sumOfRows(data: Buffer): number {
-  let sum = 0
-  for (const [key, value] of readChunk(data)) sum = (sum + crc32(value, crc32OfString(key))) | 0
-  return sum
 }

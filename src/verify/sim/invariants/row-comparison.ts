@@ -1,0 +1,68 @@
+import type { ReplicaApi } from '../../../raft/replica/replica-api.ts'
+import { readChunk } from '../../../storage/rows/snapshot-chunk.ts'
+import type { World } from '../world.ts'
+import { SimFailure } from './invariants.ts'
+import { isMember } from './member-watch.ts'
+
+type Node = World['nodes'][number]
+
+/** The rows of one replica, as its snapshot contains them. */
+interface StoredRows {
+  readonly nodeId: string
+  readonly index: number
+  readonly rows: ReadonlyMap<string, Buffer>
+}
+
+const namedRows = 3
+
+/**
+ * Compares all rows of all members of a group, as of the last entry that its leader has applied.
+ * An earlier index is not comparable: each replica writes the messages of later entries at its own
+ * time (ADR 8).
+ * @returns false if a member has not stored that entry yet.
+ * @throws SimFailure that names the first rows that differ.
+ */
+export function compareRows(world: World, group: string): boolean {
+  const { membership, applied } = world.leadersOf(group)[0]!.api.status()
+  const members = world.nodes.flatMap(node =>
+    node.replicas
+      .filter(replica => replica.group === group && isMember(membership, replica.replicaId))
+      .map(({ api }) => storedRows(node, group, api))
+  )
+  if (members.some(({ index }) => index !== applied)) return false
+  const [first, ...others] = members
+  for (const other of others) {
+    const differences = differencesOf(first!, other)
+    if (differences.length === 0) continue
+    const place = `${first!.nodeId} and ${other.nodeId} differ at ${group} ${applied}`
+    const named = differences.slice(0, namedRows).join(', ')
+    throw new SimFailure('rows', `${place} in ${differences.length} rows: ${named}`)
+  }
+  return true
+}
+
+function storedRows({ nodeId, disk }: Node, group: string, api: ReplicaApi): StoredRows {
+  disk.completeAll()
+  // A read of a range makes the replica write the rows that it holds in memory.
+  api.readRows({ after: '', before: '', maxBytes: 1 }, () => {})
+  disk.completeAll()
+  let rows = new Map<string, Buffer>()
+  const source = disk.group(group).openSnapshot()
+  source.next(Number.MAX_SAFE_INTEGER, ({ data }) => {
+    rows = new Map(readChunk(data))
+  })
+  disk.completeAll()
+  source.close()
+  return { nodeId, index: source.meta.index, rows }
+}
+
+function differencesOf(a: StoredRows, b: StoredRows): string[] {
+  const keys = [...new Set([...a.rows.keys(), ...b.rows.keys()])].sort()
+  return keys.flatMap(key => {
+    const inA = a.rows.get(key)
+    const inB = b.rows.get(key)
+    if (inA === undefined) return `only ${b.nodeId} has ${JSON.stringify(key)}`
+    if (inB === undefined) return `only ${a.nodeId} has ${JSON.stringify(key)}`
+    return inA.equals(inB) ? [] : `${JSON.stringify(key)} has two values`
+  })
+}
