@@ -9,6 +9,7 @@ import type { EntryService, ServiceContext } from '../entry/service/service.ts'
 import { ServiceRoutes } from '../entry/service/service-routes.ts'
 import { readAvailable } from '../records/sets.ts'
 import { slackEmoji } from '../slack/emoji.ts'
+import { parseSlackJson } from '../slack/slack-json.ts'
 import { slackMessageText } from '../slack/slack-text.ts'
 import { BotWebhook } from './bot-webhook.ts'
 import { type BotPorts, Bots } from './bots.ts'
@@ -180,7 +181,7 @@ function addPosts(routes: ServiceRoutes, webhooks: IncomingWebhooks): void {
 async function textOfPost(body: string): Promise<string> {
   let payload: unknown
   try {
-    payload = JSON.parse(
+    payload = parseSlackJson(
       /^\s*\{/.test(body) ? body : (new URLSearchParams(body).get('payload') ?? '')
     )
   } catch {

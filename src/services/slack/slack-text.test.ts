@@ -1,6 +1,7 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { slackEmoji } from './emoji.ts'
+import { parseSlackJson } from './slack-json.ts'
 import { slackMessageText } from './slack-text.ts'
 
 const names = { emoji: await slackEmoji(), user: (id: string) => (id === 'U1' ? 'ann' : undefined) }
@@ -45,6 +46,38 @@ it('prefers blocks to their fallback, and adds attachments', () => {
   ]
   expect(textOf({ text: 'fallback', blocks, attachments })).toBe(
     '**Down**\n**Host**\ndb1\n[Open](https://a.test)\n1. **one** @ann\n\n🔴 **Disk**\n**Free**: 0\n\nold'
+  )
+})
+
+it.for([
+  ['danger', '🔴 '],
+  ['warning', '🟡 '],
+  ['Good', '🟢 '],
+  ['#D63232', '🔴 '],
+  ['#e01e5a', '🔴 '],
+  ['#ff8000', '🟠 '],
+  ['#daa038', '🟡 '],
+  ['36a64f', '🟢 '],
+  ['#00f', '🔵 '],
+  ['#800080', '🟣 '],
+  ['#dddddd', ''],
+  ['constructor', '']
+])('shows the colour %s, also without a title', ([color, mark]) => {
+  expect(textOf({ attachments: [{ color, text: 'Disk' }] })).toBe(`${mark}Disk`)
+  expect(textOf({ attachments: [{ color, fallback: 'Disk' }] })).toBe(`${mark}Disk`)
+})
+
+it('puts the colour above code, and adds none to an empty attachment', () => {
+  const attachments = [{ color: 'good', text: '```ok```' }, { color: 'danger' }]
+  expect(textOf({ attachments })).toBe('🟢\n```\nok\n```')
+})
+
+it('accepts raw control characters in the strings of JSON', () => {
+  const json = '\ufeff{\n\t"text": "a\r\nb\t\\"\u001b\\\\",\n"next": "\n"\n}'
+  expect(parseSlackJson(json)).toEqual({ text: 'a\r\nb\t"\u001b\\', next: '\n' })
+  expect(() => parseSlackJson('{"text": "a\n')).toThrow()
+  fc.assert(
+    fc.property(fc.json(), json => void expect(parseSlackJson(json)).toEqual(JSON.parse(json)))
   )
 })
 

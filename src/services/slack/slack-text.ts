@@ -1,4 +1,5 @@
 import type { EmojiOf } from './emoji.ts'
+import { colorMark } from './slack-color.ts'
 
 // Converts messages of Slack to the Markdown of the chat page. Any JSON value is a valid input, and
 // the time is linear in its size. https://docs.slack.dev/messaging/formatting-message-text
@@ -39,6 +40,12 @@ function styled(text: string, mark: string): string {
       line.trim() === '' ? line : line.replace(line.trim(), core => mark + core + mark)
     )
     .join('\n')
+}
+
+/** Code, quotations and lists must begin their line. */
+function marked(text: string, mark: string | undefined): string {
+  if (text === '' || mark === undefined) return text
+  return mark + (/^\s*(?:```|>|[-*] |\d+\. )/.test(text) ? '\n' : ' ') + text
 }
 
 function link(url: string, label = ''): string {
@@ -98,15 +105,9 @@ class Converter {
       asText(one.image_url),
       this.#all(one.actions, 1).filter(Boolean).join(' · ')
     ])
-    const color = new Map([
-      ['danger', '🔴 '],
-      ['warning', '🟡 '],
-      ['good', '🟢 ']
-    ]).get(asText(one.color))
-    const marked = title && color ? color + body : body
     return lines([
       this.mrkdwn(one.pretext),
-      marked || this.mrkdwn(one.fallback),
+      marked(body || this.mrkdwn(one.fallback), colorMark(asText(one.color))),
       this.mrkdwn(one.footer)
     ])
   }
