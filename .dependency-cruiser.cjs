@@ -81,7 +81,8 @@ const layers = {
     'services/directory'
   ],
   'services/archive': ['base', 'protocol/table', 'protocol', 'config', 'roles/router'],
-  'services/personal': ['base', 'protocol', 'net', 'config', 'services/entry'],
+  'services/parsing': ['base', 'services/slack'],
+  'services/personal': ['base', 'protocol', 'net', 'config', 'services/entry', 'services/parsing'],
   'services/push': ['base', 'protocol', 'net', 'config', 'services/records', 'services/entry'],
   'services/events': [
     'roles/router',
@@ -116,7 +117,7 @@ const layers = {
     'services/directory',
     'services/events',
     'services/team',
-    'services/slack'
+    'services/parsing'
   ],
   'services/hooks': ['base', 'protocol', 'net', 'config'],
   'services/mqtt': [
@@ -156,6 +157,7 @@ const layers = {
     'services/directory',
     'services/bots',
     'services/hooks',
+    'services/parsing',
     'services/personal',
     'services/push',
     'services/mqtt',
@@ -319,7 +321,8 @@ const homes = {
   'any-ascii': ['services/directory'],
   uqr: ['web/chat'],
   'openid-client': ['services/accounts'],
-  htmlparser2: ['services/personal'],
+  htmlparser2: ['services/parsing'],
+  '@exodus/bytes': ['services/parsing'],
   'web-push': ['services/push'],
   zod: [
     'services/calls',

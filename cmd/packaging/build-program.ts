@@ -45,27 +45,32 @@ export async function buildProgram(dir: string): Promise<void> {
   } as const
   const target = 'node20.19'
   const fileNames = '[name]-[hash].cjs'
-  const { output } = await build({
-    ...shared,
-    input: { main: 'cmd/ringset.ts' },
-    external,
-    plugins: [plainExports],
-    transform: { target },
-    output: {
-      dir,
-      format: 'cjs',
-      strict: true,
-      comments: { legal: true, annotation: false, jsdoc: false },
-      dynamicImportInCjs: false,
-      entryFileNames: fileNames,
-      chunkFileNames: fileNames
-    }
-  })
+  const bundle = async (input: Record<string, string>, define = {}): Promise<string> => {
+    const { output } = await build({
+      ...shared,
+      input,
+      external,
+      plugins: [plainExports],
+      transform: { target, define },
+      output: {
+        dir,
+        format: 'cjs',
+        strict: true,
+        comments: { legal: true, annotation: false, jsdoc: false },
+        dynamicImportInCjs: false,
+        entryFileNames: fileNames,
+        chunkFileNames: fileNames
+      }
+    })
+    return JSON.stringify(output[0].fileName)
+  }
+  const PARSER_WORKER_FILE = await bundle({ parsers: 'src/services/parsing/parsers.ts' })
+  const MAIN_FILE = await bundle({ main: 'cmd/ringset.ts' }, { PARSER_WORKER_FILE })
   const file = join(dir, 'ringset.js')
   await build({
     ...shared,
     input: 'cmd/packaging/start-program.ts',
-    transform: { target, define: { MAIN_FILE: JSON.stringify(output[0].fileName) } },
+    transform: { target, define: { MAIN_FILE } },
     output: { file }
   })
   await chmod(file, 0o755)

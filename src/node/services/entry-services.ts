@@ -11,6 +11,7 @@ import type { ExamineField } from '../../services/entry/service/examine-field.ts
 import type { EntryService } from '../../services/entry/service/service.ts'
 import { fileService } from '../../services/files/file-routes.ts'
 import { SessionStore } from '../../services/mqtt/stored-session.ts'
+import { ParserThread } from '../../services/parsing/parser-thread.ts'
 import { LinkPreviews } from '../../services/personal/link-previews.ts'
 import { personalService } from '../../services/personal/personal.ts'
 import { indexBackfill } from '../../services/records/index-backfill.ts'
@@ -56,11 +57,13 @@ export function entryServices(
       api: async operator => (await administration.dispatcher()).callsOf(operator)
     })
   )
-  services.push(personalService(new LinkPreviews(config), clock.wallMs))
+  const parser = new ParserThread()
+  services.push(({ routes }) => void routes.app.addHook('onClose', () => parser.close()))
+  services.push(personalService(new LinkPreviews(config, parser), clock.wallMs))
   services.push(
     fileService(openFiles(parts, routes), examine, new Bots(botPorts(parts, routes, directory)))
   )
-  services.push(botService(botPorts(parts, routes, directory), moderation))
+  services.push(botService(botPorts(parts, routes, directory), parser, moderation))
   services.push(
     callService({ ...botPorts(parts, routes, directory), log, metrics: parts.metrics }, moderation)
   )

@@ -7,10 +7,8 @@ import { isBotUid, isUid, parseSession, readSession } from '../../protocol/sessi
 import { httpCodes } from '../entry/http-errors.ts'
 import type { EntryService, ServiceContext } from '../entry/service/service.ts'
 import { ServiceRoutes } from '../entry/service/service-routes.ts'
+import type { ParserThread } from '../parsing/parser-thread.ts'
 import { readAvailable } from '../records/sets.ts'
-import { slackEmoji } from '../slack/emoji.ts'
-import { parseSlackJson } from '../slack/slack-json.ts'
-import { slackMessageText } from '../slack/slack-text.ts'
 import { BotWebhook } from './bot-webhook.ts'
 import { type BotPorts, Bots } from './bots.ts'
 import { IncomingWebhooks, type Moderation, webhookLimits } from './incoming-webhooks.ts'
@@ -37,7 +35,11 @@ const webhook = z.object({
 const botsMax = 50
 
 /** The routes of docs/build/bots.md. The entry point also calls the webhooks of bots. */
-export function botService(ports: BotPorts, moderation: Moderation | undefined): EntryService {
+export function botService(
+  ports: BotPorts,
+  parser: ParserThread,
+  moderation: Moderation | undefined
+): EntryService {
   return context => {
     const { records, routes, signIns } = context
     const closing = new AbortController()
@@ -49,7 +51,7 @@ export function botService(ports: BotPorts, moderation: Moderation | undefined):
       if (isBotUid(uid) && (await ports.directory.fullProfile(uid))?.isBot)
         throw new RingsetError('SIGN_IN_REFUSED')
     })
-    const webhooks = new IncomingWebhooks(ports, moderation)
+    const webhooks = new IncomingWebhooks(ports, parser, moderation)
     addReads(context, ports)
     addManagement(context, webhooks, ports)
     routes.app.register(async scope =>
@@ -158,7 +160,7 @@ function addManagement(
 function addPosts(routes: ServiceRoutes, webhooks: IncomingWebhooks): void {
   // Like Slack, it ignores the content type: `curl -d` sends JSON as a form.
   routes.app.removeAllContentTypeParsers()
-  routes.app.addContentTypeParser('*', { parseAs: 'string' }, (_, body, done) => done(null, body))
+  routes.app.addContentTypeParser('*', { parseAs: 'buffer' }, (_, body, done) => done(null, body))
   routes.add(
     {
       method: 'POST',
@@ -170,30 +172,11 @@ function addPosts(routes: ServiceRoutes, webhooks: IncomingWebhooks): void {
       options: { bodyLimit: webhookLimits.requestBytes }
     },
     async ({ params, request, reply }) => {
-      await webhooks
-        .post(params.group, params.secret, () => textOfPost(`${request.body}`))
-        .catch(refuse)
+      const body = (request.body as Buffer | undefined) ?? Buffer.alloc(0)
+      await webhooks.post(params.group, params.secret, body).catch(refuse)
       return reply.type('text/plain').send('ok')
     }
   )
-}
-
-async function textOfPost(body: string): Promise<string> {
-  let payload: unknown
-  try {
-    payload = parseSlackJson(
-      /^\s*\{/.test(body) ? body : (new URLSearchParams(body).get('payload') ?? '')
-    )
-  } catch {
-    throw new RingsetError('BAD_REQUEST', 'the body or the form field `payload` must be JSON')
-  }
-  const text = slackMessageText(payload, { emoji: await slackEmoji() })
-  if (text === '')
-    throw new RingsetError(
-      'BAD_REQUEST',
-      'the message has no `text`, `attachments` or `blocks` with a text'
-    )
-  return text
 }
 
 /** The refusals of routers, such as MEMBER_MUTED, have no HTTP status of their own. */

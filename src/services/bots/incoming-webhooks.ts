@@ -6,8 +6,8 @@ import { botRecords, type StoredWebhook } from '../../protocol/records/bot-recor
 import { botSuffix, groupSession, isUid } from '../../protocol/session.ts'
 import { checkedName } from '../directory/names.ts'
 import type { ExamineField } from '../entry/service/examine-field.ts'
+import type { ParserThread } from '../parsing/parser-thread.ts'
 import type { Collection } from '../records/collection.ts'
-import { cutToBytes } from '../slack/slack-text.ts'
 import { isBanned, requireSets } from '../team/team-ports.ts'
 import type { BotPorts } from './bots.ts'
 import { checkAsUser, checkQuotas, roleIn } from './user-rights.ts'
@@ -35,15 +35,17 @@ const idOf = (secretHash: string): string => secretHash.slice(0, 12)
  */
 export class IncomingWebhooks {
   readonly #ports: BotPorts
+  readonly #parser: ParserThread
   readonly #moderation: Moderation | undefined
   readonly #webhooks: Collection<StoredWebhook>
   readonly #creations: RateLimit
   readonly #posts: RateLimit
   readonly #postsOfUser: RateLimit
 
-  constructor(ports: BotPorts, moderation: Moderation | undefined) {
+  constructor(ports: BotPorts, parser: ParserThread, moderation: Moderation | undefined) {
     const { nowMs } = ports.clock
     this.#ports = ports
+    this.#parser = parser
     this.#moderation = moderation
     this.#webhooks = ports.records.collection(botRecords.incoming)
     this.#creations = new RateLimit(webhookLimits.creationsPerMinute, nowMs)
@@ -109,8 +111,8 @@ export class IncomingWebhooks {
     await this.#webhooks.delete(group, id)
   }
 
-  /** @param render converts the request. It is called only for a valid address. */
-  async post(encodedGroup: string, secret: string, render: () => Promise<string>): Promise<void> {
+  /** @param request is parsed only for a valid address. */
+  async post(encodedGroup: string, secret: string, request: Buffer): Promise<void> {
     const { backend, config } = this.#ports
     const group = Buffer.from(encodedGroup, 'base64url').toString()
     const secretHash = hashOfApiKey(secret)
@@ -129,7 +131,12 @@ export class IncomingWebhooks {
       )
     }
     const session = groupSession(group)
-    const text = cutToBytes(await render(), config.limits.bodyBytes)
+    const text = await this.#parser.parse(
+      createdBy,
+      'slackPostText',
+      request,
+      config.limits.bodyBytes
+    )
     // The address must not outlast its creator's right to write.
     await checkAsUser(this.#ports, webhook.createdBy, session)
     await checkQuotas(this.#ports, uid, session)

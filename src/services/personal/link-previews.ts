@@ -1,14 +1,13 @@
-import { Parser } from 'htmlparser2'
 import { LRUCache } from 'lru-cache'
 import { RingsetError } from '../../base/errors.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { PublicHttpClient } from '../../net/http-client.ts'
 import type { LinkPreview } from '../../protocol/content/content-types.ts'
+import type { ParserThread } from '../parsing/parser-thread.ts'
 
 export const previewLimits = {
   pageBytes: 512 * 1024,
   timeoutMs: 5_000,
-  depth: 16,
   fetches: 32,
   fetchesOfUser: 2
 } as const
@@ -19,6 +18,7 @@ type PreviewConfig = Pick<ClusterConfig, 'linkPreviews' | 'outbound'>
 /** Fetches previews for senders, who add them to their messages (ADR 194). */
 export class LinkPreviews {
   readonly #config: PreviewConfig
+  readonly #parser: ParserThread
   readonly #http: PublicHttpClient
   /** By user and address. A fast answer must not reveal that another user has written a link. */
   readonly #recent = new LRUCache<string, Promise<LinkPreview | undefined>>({
@@ -28,7 +28,8 @@ export class LinkPreviews {
   /** The user of each running fetch. */
   readonly #running: string[] = []
 
-  constructor(config: PreviewConfig) {
+  constructor(config: PreviewConfig, parser: ParserThread) {
+    this.#parser = parser
     this.#config = config
     this.#http = new PublicHttpClient({
       ...config.outbound,
@@ -50,7 +51,7 @@ export class LinkPreviews {
       throw new RingsetError('RATE_LIMITED')
     }
     this.#running.push(uid)
-    const fetched = this.#fetch(url)
+    const fetched = this.#fetch(uid, url)
       .catch(() => undefined)
       .finally(() => this.#running.splice(this.#running.indexOf(uid), 1))
     this.#recent.set(key, fetched)
@@ -61,7 +62,7 @@ export class LinkPreviews {
     this.#http.close()
   }
 
-  async #fetch(url: string): Promise<LinkPreview | undefined> {
+  async #fetch(uid: string, url: string): Promise<LinkPreview | undefined> {
     const { status, headers, body } = await this.#http.request(url, {
       headers: { accept: 'text/html', 'user-agent': 'ringset link preview' },
       timeoutMs: previewLimits.timeoutMs,
@@ -71,40 +72,7 @@ export class LinkPreviews {
     })
     const type = headers['content-type'] ?? ''
     if (status !== 200 || !/html/i.test(type)) return undefined
-    const charset = /charset=["']?([\w-]+)/i.exec(
-      `${type} ${body.toString('latin1', 0, 1_024)}`
-    )?.[1]
-    const facts = factsOf(new TextDecoder(charset).decode(body))
-    const title = oneLine(facts.get('og:title') || facts.get('title'), 150)
-    const description = oneLine(facts.get('og:description') || facts.get('description'), 300)
-    return title === '' ? undefined : { url, title, description }
+    const summary = await this.#parser.parse(uid, 'pageSummary', body, type)
+    return summary && { url, ...summary }
   }
-}
-
-/** The title and the `meta` elements of a page, by name. */
-function factsOf(html: string): Map<string, string> {
-  const facts = new Map<string, string>()
-  let [depth, text] = [0, '']
-  const parser = new Parser({
-    onopentag(tag, { name = '', property = name, content = '' }) {
-      text = ''
-      if (tag === 'meta') facts.set(property.toLowerCase(), content)
-      // The time for a closing tag grows with the number of open ones.
-      if (tag === 'body' || ++depth > previewLimits.depth) parser.pause()
-    },
-    ontext(part) {
-      text += part
-    },
-    onclosetag(tag) {
-      depth--
-      if (tag === 'title' && !facts.has(tag)) facts.set(tag, text)
-    }
-  })
-  parser.write(html)
-  return facts
-}
-
-function oneLine(text: string | undefined, length: number): string {
-  const line = (text ?? '').replaceAll(/[\s\p{Cc}\p{Bidi_Control}]+/gu, ' ').trim()
-  return line.length > length ? `${line.slice(0, length).replace(/\p{Cs}$/u, '')}…` : line
 }

@@ -4,6 +4,7 @@ import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { EntryHarness, get, post } from '../../../test/support/entry-harness.ts'
 import { isQuiet } from '../../protocol/push/quiet-hours.ts'
+import { ParserThread } from '../parsing/parser-thread.ts'
 import { LinkPreviews } from './link-previews.ts'
 import { personalService } from './personal.ts'
 
@@ -19,11 +20,15 @@ const site = createServer(({ url }, response) => {
     .writeHead(pages[url!] ? 200 : 302, { 'content-type': 'text/html', location })
     .end(pages[url!])
 })
+const parser = new ParserThread()
 const previewsWith = (allowedNetworks: string[], enabled = true) =>
-  new LinkPreviews({
-    linkPreviews: { enabled, allowedNetworks },
-    outbound: { allowedNetworks: ['127.0.0.0/8'], proxyResolves: false }
-  })
+  new LinkPreviews(
+    {
+      linkPreviews: { enabled, allowedNetworks },
+      outbound: { allowedNetworks: ['127.0.0.0/8'], proxyResolves: false }
+    },
+    parser
+  )
 const entry = new EntryHarness()
 let [origin, base] = ['', '']
 
@@ -36,6 +41,7 @@ beforeAll(async () => {
 })
 afterAll(async () => {
   await entry.close()
+  await parser.close()
   site.close()
 })
 

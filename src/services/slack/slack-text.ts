@@ -142,7 +142,10 @@ class Converter {
       case 'rich_text_section':
         return children().join('')
       case 'rich_text_quote':
-        return children().join('').replace(/^/gm, '> ')
+        // The chat page has one level of quotes.
+        return children()
+          .join('')
+          .replace(/^(?:> )?/gm, '> ')
       case 'rich_text_preformatted':
         return fenced(
           asList(one.elements)

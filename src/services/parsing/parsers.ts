@@ -1,0 +1,8 @@
+import { pageSummary } from './page-summary.ts'
+import { serveParsers } from './serve-parsers.ts'
+import { slackPostText } from './slack-post.ts'
+
+/** The program of `ParserThread`. Add each parser of foreign content here. Import only its type. */
+export const parsers = { pageSummary, slackPostText }
+
+serveParsers(parsers)
