@@ -5,26 +5,30 @@ interface Token {
   readonly length: number
 }
 
+const fixed = (kind: Token['kind'], length: number): Token => ({ kind, headBytes: 1, length })
+
+function sized(bytes: Uint8Array, at: number, kind: Token['kind'], sizeBytes: number): Token {
+  const end = Math.min(at + 1 + sizeBytes, bytes.length)
+  let length = 0
+  for (let i = at + 1; i < end; i++) length = length * 256 + bytes[i]!
+  return { kind, headBytes: 1 + sizeBytes, length }
+}
+
 /** The formats of the MessagePack specification; undefined for extensions and at the end. */
 export function tokenAt(bytes: Uint8Array, at: number): Token | undefined {
   const first = bytes[at]
   if (first === undefined || first === 0xc1) return undefined
-  const fixed = (kind: Token['kind'], length: number): Token => ({ kind, headBytes: 1, length })
-  const sized = (kind: Token['kind'], sizeBytes: number): Token => {
-    const size = bytes.subarray(at + 1, at + 1 + sizeBytes)
-    return { kind, headBytes: 1 + sizeBytes, length: size.reduce((sum, b) => sum * 256 + b, 0) }
-  }
   if (first < 0x80 || first >= 0xe0) return fixed('scalar', 0)
   if (first < 0xa0) return fixed(first < 0x90 ? 'map' : 'array', first & 0x0f)
   if (first < 0xc0) return fixed('string', first & 0x1f)
   if (first < 0xc4) return fixed('scalar', 0)
-  if (first < 0xc7) return sized('scalar', 1 << (first - 0xc4))
+  if (first < 0xc7) return sized(bytes, at, 'scalar', 1 << (first - 0xc4))
   if (first < 0xca) return undefined
   // Floats, then unsigned and signed integers.
   if (first < 0xd4) return fixed('scalar', 1 << (first & 3))
   if (first < 0xd9) return undefined
-  if (first < 0xdc) return sized('string', 1 << (first - 0xd9))
-  return sized(first < 0xde ? 'array' : 'map', 2 << (first & 1))
+  if (first < 0xdc) return sized(bytes, at, 'string', 1 << (first - 0xd9))
+  return sized(bytes, at, first < 0xde ? 'array' : 'map', 2 << (first & 1))
 }
 
 /** The bytes of the string that a MessagePack map has for a key of ASCII. Decodes nothing else. */

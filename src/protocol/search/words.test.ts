@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { encodeBody } from '../content/content.ts'
+import { messageTypes } from '../content/message-check.ts'
 import { indexKeys, messageKeys, SearchQuery, searchedText } from './words.ts'
 
 test.each([
@@ -48,8 +49,21 @@ test.each(['\u0f73', '\u0f73\uff9e'])('only the beginning of a run of marks coun
 
 test('a text that expands costs the work for its expansion', () => {
   const query = new SearchQuery('lunch')
+  query.matches('\u00e9'.repeat(100))
+  const plainWork = query.takeWork()
   query.matches('\ufdfa'.repeat(100))
-  expect([query.takeWork(), query.takeWork()]).toEqual([1_800, 0])
+  expect(query.takeWork()).toBeGreaterThan(15 * plainWork)
+  expect(query.takeWork()).toBe(0)
+})
+
+test('a structured body costs work also if it has no text and no files', () => {
+  const query = new SearchQuery('', { hasFiles: true })
+  const body = Buffer.concat([
+    Buffer.from([0x81, 0xa1, 0x78, 0xdc, 0xea, 0x60]),
+    Buffer.alloc(60_000)
+  ])
+  expect(query.finds({ from: 'ann', type: messageTypes.structured, body })).toBe(false)
+  expect(query.takeWork()).toBeGreaterThan(body.length)
 })
 
 test('the keys include those that archives of 1.0.0 have', () => {

@@ -133,13 +133,19 @@ interface Filters {
   readonly hasFiles?: boolean | undefined
 }
 
+/**
+ * The work for one character or byte in each step of a comparison. A unit takes at most about 5 ns,
+ * also for the slowest texts.
+ */
+const workOf = { scan: 1, unpack: 8, foldUnicode: 16, splitAscii: 8, splitUnicode: 40 } as const
+
 /** A search. A text matches if each word begins one of its words, and it has each run anywhere. */
 export class SearchQuery {
   readonly #terms: readonly string[]
   readonly #words: readonly string[]
   readonly #from: string
   readonly #hasFiles: boolean
-  #comparedLength = 0
+  #work = 0
 
   /** Throws BAD_SEARCH. */
   constructor(words: string, { from = '', hasFiles = false }: Filters = {}) {
@@ -172,24 +178,37 @@ export class SearchQuery {
   /** Whether a message passes the filters, and `matches`. */
   finds(message: Searched): boolean {
     if (this.#from !== '' && message.from !== this.#from) return false
+    if (message.type === messageTypes.structured) this.#work += message.body.length * workOf.unpack
+    if (this.#hasFiles && fileNames(message).length === 0) return false
     const text = searchedText(message)
-    return text !== '' && this.matches(text) && (!this.#hasFiles || fileNames(message).length > 0)
+    return text !== '' && this.matches(text)
   }
 
-  /** The characters that `matches` has processed since the last call. */
+  /** The work of the comparisons since the last call: see `workOf`. */
   takeWork(): number {
-    const length = this.#comparedLength
-    this.#comparedLength = 0
-    return length
+    const work = this.#work
+    this.#work = 0
+    return work
   }
 
   matches(text: string): boolean {
+    this.#work += text.length * workOf.scan
+    if (this.#terms.length === 0) return true
+    const isAscii = !nonAscii.test(text)
     const plain = folded(text)
-    this.#comparedLength += Math.max(text.length, plain.length)
-    if (!this.#terms.every(term => plain.includes(term))) return false
+    const length = Math.max(text.length, plain.length)
+    if (!isAscii) this.#work += length * workOf.foldUnicode
+    if (!this.#terms.every(term => this.#includes(plain, term))) return false
+    if (this.#words.length === 0) return true
+    this.#work += length * (isAscii ? workOf.splitAscii : workOf.splitUnicode)
     const spaced = ` ${termsOf(plain).join(' ')} `
     return this.#words.every(word =>
-      spaced.includes(word.length < prefixLengths[0]! ? ` ${word} ` : ` ${word}`)
+      this.#includes(spaced, word.length < prefixLengths[0]! ? ` ${word} ` : ` ${word}`)
     )
+  }
+
+  #includes(text: string, part: string): boolean {
+    this.#work += text.length * workOf.scan
+    return text.includes(part)
   }
 }

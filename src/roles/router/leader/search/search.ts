@@ -13,7 +13,14 @@ import type { RouterParts } from '../admission.ts'
 import { userOf } from '../conversations/user-views.ts'
 import type { Archive, Candidates, SearchPosition } from '../retention/archive.ts'
 import { lacksErasure } from '../retention/archived-messages.ts'
-import { compare, parsePlace, placeText, SearchedSession, type Wait } from './searched-session.ts'
+import {
+  compare,
+  costOfRead,
+  parsePlace,
+  placeText,
+  SearchedSession,
+  type Wait
+} from './searched-session.ts'
 
 type Request = PayloadOf<'SEARCH'>
 type Answer = PayloadOf<'SEARCH_OK'>
@@ -26,9 +33,7 @@ const queriesMax = 20
 const spareCandidates = 5
 /** The work of a query, in bytes of the user's budget. */
 const queryCostBytes = 64 * 1024
-/** The work to read one session or message, in bytes of the user's budget. */
-const readCostBytes = 32
-/** Texts are not sent, so their bytes cost less than those of a page. */
+/** Bytes of the user's budget for a unit of `SearchQuery.takeWork`. */
 const textCostShare = 1 / 8
 /** A page ends after this much work: about 5,000 short messages. */
 const pageWorkBytes = 192 * 1024
@@ -77,7 +82,7 @@ class Results {
   examine({ row, view }: SearchedSession, message: Message): void {
     const matches = isContent(message) && this.query.finds(message)
     this.#workBytes +=
-      readCostBytes + (this.query.takeWork() + view.takeWorkBytes()) * textCostShare
+      costOfRead(message) + (this.query.takeWork() + view.takeWorkBytes()) * textCostShare
     if (!matches) return
     this.#results.push({ session: row.session, message })
     this.#sizeBytes += messageBytes(message)
@@ -88,9 +93,9 @@ class Results {
     next: SearchPosition | undefined,
     isPartial: boolean
   ): Answer {
-    const reads = sessions.reduce((sum, { reads }) => sum + 1 + reads, 0)
+    const readBytes = sessions.reduce((sum, { costBytes }) => sum + costBytes, 0)
     const costBytes =
-      Math.ceil(Math.max(this.#workBytes, reads * readCostBytes)) + this.queries * queryCostBytes
+      Math.ceil(Math.max(this.#workBytes, readBytes)) + this.queries * queryCostBytes
     const results = this.#results
     return { results, next: next ? placeText(next) : '', isPartial, costBytes }
   }

@@ -17,6 +17,14 @@ import {
 /** A step of a long read may wait for an event. It calls `resume` once, in a later turn. */
 export type Wait = (resume: () => void) => void
 
+/** The work to read one session or a short message, in bytes of the user's budget. */
+const readCostBytes = 32
+/** Bodies that are read and not sent cost less than those of a page. */
+const bodyCostShare = 1 / 32
+
+export const costOfRead = (message: Message | undefined): number =>
+  readCostBytes + (message?.body.length ?? 0) * bodyCostShare
+
 export function compare(a: SearchPosition, b: SearchPosition): number {
   if (a.atMs !== b.atMs) return b.atMs - a.atMs
   return a.session === b.session ? b.msgid - a.msgid : a.session < b.session ? -1 : 1
@@ -39,8 +47,8 @@ export class SearchedSession {
   readonly view: MessageView
   /** What the user may read, ascending. It may include messages that are only in the archive. */
   readonly ranges: readonly MsgidRange[]
-  /** The number of messages that were read. */
-  reads = 0
+  /** The work of all reads so far, in bytes of the user's budget. */
+  costBytes = readCostBytes
   readonly #parts: RouterParts
   /** Of the session when the search began. */
   readonly #first: number
@@ -79,8 +87,9 @@ export class SearchedSession {
   }
 
   read(msgid: number): Message | undefined {
-    this.reads++
-    return readMessage(this.#parts.rows, this.row, msgid)
+    const message = readMessage(this.#parts.rows, this.row, msgid)
+    this.costBytes += costOfRead(message)
+    return message
   }
 
   /** A candidate as the user sees it. Undefined if it must be fetched again. */
@@ -120,9 +129,9 @@ export class SearchedSession {
     const { slot, session } = this.row
     let last: Message | undefined
     for (let low = from, high = to, at = to; low <= high; at = low + Math.floor((high - low) / 2)) {
-      this.reads++
       const stored = firstMessage(this.#parts.rows, slot, session, at, high)
       const message = stored && decodeMessage(stored.row)
+      this.costBytes += costOfRead(message)
       if (message !== undefined && test(message)) [last, low] = [message, message.msgid + 1]
       else high = at - 1
     }
