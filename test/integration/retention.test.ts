@@ -148,12 +148,19 @@ it('a thread continues across the archive, and can begin at an archived root', a
   await ann.group('forum').create({ members: [bob.uid] })
   const [root, lonely] = [(await ann.send(to, 'root')).msgid, (await ann.send(to, 'lonely')).msgid]
   const thread = bob.thread(to, root)
+  const newcomer = await connected('s2', 'tess')
+  await ann.group('forum').add([newcomer.uid])
   const [kept, recalled] = [await thread.send('olld'), await thread.send('wrong')]
   await ann.send(to, 'newest')
   await cli.json('config', 'set', 'retention.maxAgeMs', '1000', '--yes')
   await poll(() => ann.unpin(to, recalled.msgid).catch(error => error.code)).toBe(
     'MESSAGE_NOT_FOUND'
   )
+  const late = await newcomer.thread(to, root).send('of a newcomer')
+  await newcomer.recall(to, late.msgid)
+  await expect(newcomer.thread(to, lonely).send('unreadable')).rejects.toMatchObject({
+    code: 'MESSAGE_NOT_FOUND'
+  })
   await thread.edit(kept.msgid, 'old')
   await thread.recall(recalled.msgid)
   await thread.send('new')

@@ -69,7 +69,7 @@ export class ArchivedMessages {
   }
 
   viewOf(reader: Reader): MessageView {
-    const repliesTo = this.#replies && ((root: number) => this.#repliesTo(root))
+    const repliesTo = this.#replies && ((root: number) => this.repliesTo(root))
     return new MessageView(this.amendments, this.rows, this.row, reader, repliesTo)
   }
 
@@ -108,10 +108,11 @@ export class ArchivedMessages {
     return header?.kind === messageKinds.edit && this.#hasLateRecall(header.target)
   }
 
-  #repliesTo(root: number): Reply[] {
+  /** Those in the archive and those on the routers, ascending. */
+  repliesTo(root: number): Reply[] {
     const { machine, rows } = this.#parts
     return [
-      ...this.#replies!.filter(
+      ...(this.#replies ?? []).filter(
         one => one.root === root && one.msgid < this.row.first && !this.#hasLateRecall(one.msgid)
       ),
       ...machine.groups.threads.replies.peek(rows, this.row, root)

@@ -1,11 +1,13 @@
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import { conversationLimits } from '../../../../protocol/packets/conversation-layouts.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
+import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { headerLimits, messageKinds } from '../../../../protocol/packets/message-header.ts'
 import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import { type ArchivedTarget, effectOf } from '../../state/conversations/amendment-rules.ts'
 import { noBody } from '../../state/conversations/amendments.ts'
 import { lateLevel } from '../../state/conversations/late-amendments.ts'
+import { mayRead } from '../../state/groups/member.ts'
 import type { RouterParts } from '../admission.ts'
 import { sessionRowOf } from '../conversations/user-views.ts'
 import { type ArchivedMessages, isInArchive, readOneArchived } from './archived-messages.ts'
@@ -67,10 +69,23 @@ export class ArchivedTargets {
     const edits = amendments.ofMessage(rows, row, target.msgid).edits.map(({ msgid }) => msgid)
     return {
       asOf: row.latest,
-      target: { ...target, body: noBody },
+      target: { ...(this.#readableReply(found, sent, target) ?? target), body: noBody },
       edits: edits.filter(msgid => msgid >= row.first).slice(-headerLimits.edits),
       effect: this.#effectOf(found, sent)
     }
+  }
+
+  /**
+   * A thread continues without its root. If the sender of a reply can read an earlier reply, that
+   * stands for the root, with the root's author.
+   */
+  #readableReply(found: ArchivedMessages, sent: Amendment, root: Message): Message | undefined {
+    if (sent.header?.thread === undefined) return undefined
+    const member = this.#parts.machine.groups.member(this.#parts.rows, found.row, sent.uid)
+    const reply = found
+      .repliesTo(root.msgid)
+      .find(({ msgid }) => member === undefined || mayRead(member, msgid))
+    return reply && { ...root, msgid: reply.msgid, header: undefined }
   }
 
   #effectOf(

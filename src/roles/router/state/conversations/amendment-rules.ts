@@ -48,7 +48,7 @@ export interface Verdict {
 /**
  * What the leader has found out about an amendment of an archived message.
  * - `asOf`: the newest message of the session at that time.
- * - `target`: without its body.
+ * - `target`: without its body. For a reply it is the root, or an earlier reply in its place.
  * - `edits`: those of the target that the routers store.
  */
 export const archivedTarget = struct({
