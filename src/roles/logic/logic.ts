@@ -11,7 +11,7 @@ import { parseSession, type SessionParts } from '../../protocol/session.ts'
 import { hasLevel } from '../../protocol/table/feature-level.ts'
 import { findReaders } from '../route/group-readers.ts'
 import { HistoryReads } from '../route/history-reads.ts'
-import { refusal } from '../route/message-refusal.ts'
+import { forwardedRefusal } from '../route/message-refusal.ts'
 import { postSignal } from '../route/post-once.ts'
 import { RouteClient } from '../route/route-client.ts'
 import type { RequestOptions } from '../route/route-types.ts'
@@ -192,7 +192,8 @@ export class Logic implements Role {
         const maybeDone = result.outcome === 'unknown'
         const rest = this.#compound<'APPEND'>({
           deadlineMs: deadlineAtMs - this.#env.nowMs(),
-          onDone: last => onDone(last instanceof RingsetError ? refusal(last, maybeDone) : last)
+          onDone: last =>
+            onDone(last instanceof RingsetError ? forwardedRefusal(last, maybeDone) : last)
         })
         beginConversation(rest, payload, this.#options.refusesUnknownUsers)
       }

@@ -25,6 +25,13 @@ export function refusal(error: RingsetError, maybeDone: boolean): RingsetError {
   return new RingsetError('CANCELLED', text, { reason: error.code }, error)
 }
 
+/** Like `refusal`, in the answer to a sender. After a temporary error it repeats the message. */
+export function forwardedRefusal(error: RingsetError, maybeDone: boolean): RingsetError {
+  const isTemporary = maybeDone && error.outcome === 'not-done' && errorCodes[error.code].retry
+  if (!isTemporary) return refusal(error, maybeDone)
+  return new RingsetError('TIMEOUT', error.message, error.facts, error)
+}
+
 /** Whether an error says that a set is known to be down. Only then it has a delay (ADR 175). */
 export function isOutage(code: ErrorCode, retryAfterMs: number): boolean {
   return code === 'SET_UNAVAILABLE' && retryAfterMs > 0

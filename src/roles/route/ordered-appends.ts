@@ -1,7 +1,7 @@
 import { RingsetError } from '../../base/errors.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
 import { parseSession } from '../../protocol/session.ts'
-import { refusal } from './message-refusal.ts'
+import { forwardedRefusal } from './message-refusal.ts'
 import type { RouteClient } from './route-client.ts'
 import type { RequestOptions, RouteEnv, RouteResult } from './route-types.ts'
 import { OrderedMessage, SendWindow } from './send-window.ts'
@@ -121,7 +121,7 @@ export class OrderedAppends {
       onDone: result => {
         if (!(result instanceof RingsetError)) this.#finish(queue, append, result)
         else if (result.code === 'OUT_OF_ORDER') queue.window.failed(append, 'due')
-        else this.#finish(queue, append, refusal(result, isRetry))
+        else this.#finish(queue, append, forwardedRefusal(result, isRetry))
         this.#pump(queue)
       }
     })

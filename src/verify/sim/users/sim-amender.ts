@@ -153,7 +153,7 @@ export class SimAmender implements Role {
       const code: ErrorCode = errorCodeOf(payload.code)
       // A logic reports a refusal as CANCELLED if one of its own attempts had no answer.
       const isRepeated = errorCodes[code].retry || (this.#expires && code === 'CANCELLED')
-      if (!isRepeated) fail(`${from} refuses ${running.request.kind} with ${code}`)
+      if (!isRepeated) fail(`${from} refuses ${running.request.kind}: ${code} ${payload.text}`)
       running.dueAtMs = this.#env.nowMs() + pauseMs
     } else {
       this.#running.delete(sequence)
