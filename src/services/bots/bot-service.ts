@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { RingsetError } from '../../base/errors.ts'
+import { isFinalRefusal, RingsetError } from '../../base/errors.ts'
 import { RateLimit } from '../../base/rate-limit.ts'
 import { hardLimits } from '../../protocol/packets/layouts.ts'
 import { botCommand, botRecords } from '../../protocol/records/bot-records.ts'
@@ -13,7 +13,6 @@ import { BotWebhook } from './bot-webhook.ts'
 import { type BotPorts, Bots } from './bots.ts'
 import { IncomingWebhooks, type Moderation, webhookLimits } from './incoming-webhooks.ts'
 import { Streams } from './streams.ts'
-import { isFinalRefusal } from './user-rights.ts'
 
 const ofSession = z.object({
   session: z

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { RingsetError } from '../../base/errors.ts'
+import { isFinalRefusal, RingsetError } from '../../base/errors.ts'
 import { contentHeader, encodeBody } from '../../protocol/content/content.ts'
 import { signalPieceBytes } from '../../protocol/packets/layouts.ts'
 import { type RecordChange, recordLimits } from '../../protocol/packets/record-kinds.ts'
@@ -13,7 +13,7 @@ import type { Collection, Item } from '../records/collection.ts'
 import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import { isBanned, requireSets } from '../team/team-ports.ts'
 import type { BotPorts } from './bots.ts'
-import { checkAsUser, checkQuotas, isFinalRefusal, roleIn } from './user-rights.ts'
+import { checkAsUser, checkQuotas, roleIn } from './user-rights.ts'
 
 /** See docs/reference/limits.md. */
 export const streamLimits = {

@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { errorCodes } from '../../base/error-codes/error-codes.ts'
-import { RingsetError } from '../../base/errors.ts'
+import { isFinalRefusal, RingsetError } from '../../base/errors.ts'
 import { messageTypes } from '../../protocol/content/message-check.ts'
 import type { GroupRole } from '../../protocol/packets/group-layouts.ts'
 import type { MessageHeader } from '../../protocol/packets/message-header.ts'
@@ -60,13 +59,4 @@ export async function roleIn(
     if (isFinalRefusal(error)) return undefined
     throw error
   }
-}
-
-/** Whether a request had no effect, and a repetition would be refused too. */
-export function isFinalRefusal(error: unknown): error is RingsetError {
-  if (!(error instanceof RingsetError) || error.outcome !== 'not-done') return false
-  return (
-    !errorCodes[error.code].retry &&
-    !['SET_UNAVAILABLE', 'CANCELLED', 'DISK_NEARLY_FULL'].includes(error.code)
-  )
 }

@@ -1,5 +1,4 @@
-import { errorCodes } from '../../base/error-codes/error-codes.ts'
-import { RingsetError } from '../../base/errors.ts'
+import { isFinalRefusal, RingsetError } from '../../base/errors.ts'
 import { type CallKind, roomPlacePrefix } from '../../protocol/calls/call-types.ts'
 import { checkRoom } from '../../protocol/room.ts'
 import { isBotUid, parseSession } from '../../protocol/session.ts'
@@ -120,7 +119,7 @@ export class CallAccess {
   /** Those of these members who have lost their right. Rejects if the home does not answer. */
   async findExcluded(uids: readonly string[], place: Place): Promise<string[]> {
     const isRefused = (error: unknown): true => {
-      if (error instanceof RingsetError && !errorCodes[error.code].retry) return true
+      if (isFinalRefusal(error)) return true
       throw error
     }
     const found = await Promise.all(uids.map(uid => this.checkMember(uid, place).catch(isRefused)))

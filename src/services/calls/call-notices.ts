@@ -48,8 +48,9 @@ export function noticesOf(call: StoredCall): Notice[] {
   const seconds = Math.round(durationMs / 1_000)
   const text =
     unanswered[reason] ?? `Call ended after ${Math.floor(seconds / 60)} min ${seconds % 60} s`
-  // The user who has started a conference may have left its group.
-  const sender = callee === undefined ? '' : reason === 'declined' ? callee : from
+  // The user who has started a conference may have left its group. A message of the callee would
+  // make the caller a contact, so the caller also reports that the call was declined.
+  const sender = callee === undefined ? '' : from
   const step = reason === 'missed' || reason === 'busy' ? 'missed' : 'ended'
   return [...notices, notice(step, sender, text, { reason, durationMs })]
 }

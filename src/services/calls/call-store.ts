@@ -1,5 +1,4 @@
-import { errorCodes } from '../../base/error-codes/error-codes.ts'
-import { RingsetError } from '../../base/errors.ts'
+import { isFinalRefusal, RingsetError } from '../../base/errors.ts'
 import type { Log, Metrics } from '../../base/ports.ts'
 import { callLimits, streamAnnouncement } from '../../protocol/calls/call-types.ts'
 import {
@@ -168,7 +167,7 @@ export class CallStore {
       else await backend.append({ ...notice, session: id, notice: true })
     } catch (error) {
       // The conversation may accept no more messages, for example after a block.
-      if (!(error instanceof RingsetError) || errorCodes[error.code].retry) throw error
+      if (!isFinalRefusal(error)) throw error
     }
   }
 

@@ -56,7 +56,7 @@ export class FileCatalog {
       const session = key.slice(0, key.lastIndexOf('/'))
       for (const id of value.ids) await this.delete({ session, id })
     })
-    records.onDue(this.#sweeps, ({ key, value }) => this.#sweep(key, value.before))
+    records.onDue(this.#sweeps, ({ key, value }, signal) => this.#sweep(key, value.before, signal))
     // The recalls of an erasure reach neither the archive nor the uploads without a message.
     records.onErase(async uid => {
       for await (const { key: id, value } of this.quota.ownFiles.all(uid)) {
@@ -162,13 +162,14 @@ export class FileCatalog {
   }
 
   /** Makes a task of each message with files before this msgid. */
-  async #sweep(session: string, before: number): Promise<void> {
+  async #sweep(session: string, before: number, signal: AbortSignal): Promise<void> {
     const { records, clock } = this.#options
     const owner = ownerOf(session)
     const end = messageFilesKey(session, before)
     const range = { prefix: `${session}/`, limit: recordLimits.changes }
     let after: string | undefined
     do {
+      signal.throwIfAborted()
       const { items, next } = await this.#messages.list(owner, { ...range, after })
       const changes = items
         .filter(({ key, dueAtMs }) => key < end && dueAtMs === 0)

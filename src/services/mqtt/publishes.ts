@@ -1,6 +1,5 @@
 import type { IPublishPacket } from 'mqtt-packet'
-import { errorCodes } from '../../base/error-codes/error-codes.ts'
-import { RingsetError } from '../../base/errors.ts'
+import { isFinalRefusal, RingsetError } from '../../base/errors.ts'
 import type { Clock } from '../../base/ports.ts'
 import { contentHeader, type Encoded } from '../../protocol/content/content.ts'
 import type { MessageHeader } from '../../protocol/packets/message-header.ts'
@@ -132,7 +131,8 @@ export class Publishes {
       const { packetId, sizeBytes, result } = this.#open.shift()!
       this.#openBytes -= sizeBytes
       const error = result instanceof RingsetError ? result : undefined
-      if (error !== undefined && !(wire.hasReasons && packetId !== undefined && isFinal(error))) {
+      const canRefuse = wire.hasReasons && packetId !== undefined && isFinalRefusal(result)
+      if (error !== undefined && !canRefuse) {
         wire.fail(error)
       } else if (packetId !== undefined) {
         const reasonCode = reasons[error === undefined ? 'success' : reasonOf(error, 'puback')]
@@ -140,10 +140,6 @@ export class Publishes {
       }
     }
   }
-}
-
-function isFinal({ code, outcome }: RingsetError): boolean {
-  return outcome === 'not-done' && !errorCodes[code].retry
 }
 
 /** CONNACK has told a client of MQTT 5 that these features are missing. */

@@ -6,7 +6,7 @@ import { UserWorld } from '../../../test/support/user-world.ts'
 import { silentLog } from '../../base/ports.ts'
 import { erasureTask } from '../../protocol/packets/record-kinds.ts'
 import type { RecordPort } from './collection.ts'
-import { duePollMs, Records, taskRetryMs } from './records.ts'
+import { duePollMs, Records, taskRetryMs, taskTimeoutMs } from './records.ts'
 import { SharedIndex } from './shared-index.ts'
 
 const schema = { parse: Number }
@@ -136,15 +136,16 @@ it('an erasure runs its handlers, and then deletes the records of the user', asy
   expect(await shared.get('ann')).toBeDefined()
 })
 
-it('tasks that hang do not delay those of another collection', async () => {
+it('tasks that hang do not delay those of another collection, and are aborted', async () => {
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
   const { records, stored } = new MemoryRecords()
   const runs: string[] = []
   const tasksOf = (name: string, end: Promise<void>) => {
     const tasks = records.collection({ name, scope: 'shared', schema, hasTasks: true })
-    records.onDue(tasks, async () => {
+    records.onDue(tasks, async (_, signal) => {
       runs.push(name)
+      signal.addEventListener('abort', () => runs.push(`${name} aborted`))
       await end
     })
     return tasks
@@ -160,7 +161,9 @@ it('tasks that hang do not delay those of another collection', async () => {
   await vi.advanceTimersByTimeAsync(duePollMs)
   await quick.put('ann', '', 0, { dueAtMs: 1 })
   await vi.advanceTimersByTimeAsync(duePollMs)
-  expect(runs).toEqual([...Array(8).fill('slow'), 'quick'])
+  expect(runs.splice(0)).toEqual([...Array(8).fill('slow'), 'quick'])
+  await vi.advanceTimersByTimeAsync(taskTimeoutMs)
+  expect(runs.toSorted()).toEqual([...Array(8).fill('slow'), ...Array(8).fill('slow aborted')])
 })
 
 it('a clock that jumps ahead makes no task due, but an erasure continues', async () => {

@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto'
-import { reasonOf } from '../../base/errors.ts'
+import { RingsetError, reasonOf } from '../../base/errors.ts'
 import type { Log } from '../../base/ports.ts'
 import { FailureLog } from '../../net/failure-log.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
@@ -25,24 +25,28 @@ export interface DueSource {
 
 /** A task that has not succeeded runs again after this time. */
 export const taskRetryMs = 30_000
+/** A run is aborted after this time, so that it has ended before the next one begins. */
+export const taskTimeoutMs = 25_000
 /** An entry point asks each set for due records at this interval. */
 export const duePollMs = 2_000
 /** On average a poll reads at most this many records: a larger backlog is read less often. */
 const duePerPoll = 10_000
 
+/** `signal` aborts after `taskTimeoutMs`. A handler with many steps checks it between them. */
+type Handler<Task> = (task: Task, signal: AbortSignal) => Promise<void>
 type FindDue = (after: string) => Promise<PayloadOf<'RECORDS_DUE_OK'>>
 
 /** The durable store of the services: see docs/internals/records.md. */
 export class Records {
   readonly #port: RecordPort
-  readonly #handlers = new Map<string, (task: StoredRecord) => Promise<void>>()
+  readonly #handlers = new Map<string, Handler<StoredRecord>>()
   readonly #erasers: ((uid: string) => Promise<void>)[] = []
   /** With the layout for which each one has run, or is running. */
   readonly #layoutHandlers = new Map<(sets: Sets) => Promise<unknown>, number | undefined>()
 
   constructor(port: RecordPort) {
     this.#port = port
-    this.#handlers.set(erasureTask, ({ owner }) => this.#erase(owner))
+    this.#handlers.set(erasureTask, ({ owner }, signal) => this.#erase(owner, signal))
   }
 
   /** Undefined before feature level 3. */
@@ -72,10 +76,10 @@ export class Records {
   /**
    * Sets the handler of a collection with tasks. It runs at least once for each due record, on any
    * entry point. If it resolves, the record is deleted, unless it was written in the meantime. If
-   * it rejects or takes longer than `taskRetryMs`, it runs again.
+   * it rejects or takes longer than `taskTimeoutMs`, it runs again.
    */
-  onDue<T>(collection: Collection<T>, handler: (task: Item<T>) => Promise<void>): void {
-    this.#handlers.set(collection.name, task => handler(collection.decode(task)))
+  onDue<T>(collection: Collection<T>, handler: Handler<Item<T>>): void {
+    this.#handlers.set(collection.name, (task, signal) => handler(collection.decode(task), signal))
   }
 
   /**
@@ -171,7 +175,21 @@ export class Records {
     return found
   }
 
-  async #handle(collection: string, record: StoredRecord): Promise<void> {
+  /** Rejects with TIMEOUT, also if the handler ignores its signal: its lane must continue. */
+  #handle(collection: string, record: StoredRecord): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const deadline = new AbortController()
+      const timer = setTimeout(() => {
+        deadline.abort(new RingsetError('TIMEOUT', `the task took more than ${taskTimeoutMs} ms`))
+        reject(deadline.signal.reason)
+      }, taskTimeoutMs).unref()
+      void this.#run(collection, record, deadline.signal)
+        .then(resolve, reject)
+        .finally(() => clearTimeout(timer))
+    })
+  }
+
+  async #run(collection: string, record: StoredRecord, signal: AbortSignal): Promise<void> {
     const { owner, key, value, isTask } = record
     let { version } = record
     if (isTask) {
@@ -182,15 +200,16 @@ export class Records {
       version = claim.id
       const handler = this.#handlers.get(collection)
       if (handler === undefined) throw new Error('this entry point has no handler for the task')
-      await handler({ ...record, ...content, version })
+      await handler({ ...record, ...content, version }, signal)
     }
     await this.write(owner, [{ key, version, content: undefined }])
   }
 
-  async #erase(uid: string): Promise<void> {
+  async #erase(uid: string, signal: AbortSignal): Promise<void> {
     for (const erase of this.#erasers) await erase(uid)
     const request = { owner: uid, key: scopePrefix('user'), after: '', limit: recordLimits.changes }
     for (;;) {
+      signal.throwIfAborted()
       const { records } = await this.#port.call(uid, 'RECORDS_READ', request)
       if (records.length === 0) return
       const changes = records.map(({ key }) => ({ key, version: undefined, content: undefined }))

@@ -115,6 +115,16 @@ it('all devices ring, one wins, and only its pieces pass, in a bounded ring', as
   )
 })
 
+it('declining a call writes no message of the callee, which would make the caller a contact', async () => {
+  const caller = device('hal', 'ida')
+  const callee = device('ida', 'hal')
+  await callee.client.connect()
+  await callee.post('decline', { id: (await caller.post('start')).call.id })
+  expect(await callee.texts()).toEqual(['Voice call', 'Call declined'])
+  const { messages } = await test.logicClient().history('ida', { to: 'hal' }, 1, 99)
+  expect(messages.map(({ from }) => from)).toEqual(['hal', 'hal'])
+})
+
 it('blocks, privacy settings and tenants apply, and the caller does not learn of a block', async () => {
   const [dan, fay] = [device('dan', 'eve'), device('fay', 'eve')]
   await Promise.all([dan, fay].map(({ client }) => client.connect()))
