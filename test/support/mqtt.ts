@@ -23,12 +23,16 @@ const welcome = {
 const pong = { serverTimeMs: 0, more: false, heads: [], reads: [], position, compare: false }
 
 /** MQTT ports of a gateway that accepts every user, and answers only CONNECT and PING. */
-export function startMqttListener(options: ListenerTestOptions = {}, charges: number[] = []) {
+export function startMqttListener(
+  options: ListenerTestOptions = {},
+  charges: number[] = [],
+  log = silentLog
+) {
   const { translate } = createMqttService({
     nodeId: 'n1',
     bootId: 1,
     clock: realClock,
-    log: silentLog,
+    log,
     metrics: noMetrics,
     credential: undefined as never,
     table: undefined as never,

@@ -332,6 +332,13 @@ export const requestErrors = {
     'An HTTP request is malformed or too large, or its path does not exist.',
     'Compare it with `GET /v1/openapi.json` of the entry point.'
   ),
+  REQUEST_TOO_LARGE: entry(
+    460,
+    'not-done',
+    false,
+    'The HTTP request is larger than the server API (1 MiB) or a proxy accepts.',
+    'Send smaller batches, or raise the limit of the proxy, such as `client_max_body_size` of nginx.'
+  ),
   NO_ENTRY_POINT: entry(
     97,
     'not-done',

@@ -8,6 +8,7 @@ import { refusesUnknownUsers } from '../../config/schema/directory-schema.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { FailureLog } from '../../net/failure-log.ts'
 import type { HttpClient } from '../../net/http-client.ts'
+import { recordLimits } from '../../protocol/packets/record-kinds.ts'
 import type { OwnProfile, ProfileChange } from '../../protocol/records/profile.ts'
 import { p2pSession } from '../../protocol/session.ts'
 import type { Caller } from '../entry/service/callers.ts'
@@ -207,7 +208,7 @@ function addReads(
       path: '/list-people',
       summary: 'Up to 50 people of the own tenant, by name',
       body: z.strictObject({
-        after: text('`next` of the previous page.').max(256).optional()
+        after: text('`next` of the previous page.').max(recordLimits.keyBytes).optional()
       }),
       answer: z.object({
         profiles: z.array(profile),

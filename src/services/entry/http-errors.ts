@@ -79,6 +79,10 @@ export function codedError(thrown: unknown): { error: RingsetError; status: numb
   if (thrown instanceof RingsetError && thrown.code in statuses) {
     return { error: thrown, status: statuses[thrown.code as HttpCode] }
   }
+  // The store refuses a value of the request that the schema has allowed, such as a long key.
+  if (thrown instanceof RingsetError && thrown.code === 'INVALID_ARGUMENT') {
+    return { error: new RingsetError('BAD_REQUEST', thrown.message), status: 400 }
+  }
   // Errors between the servers, such as NO_LEADER, which clients need not tell apart.
   if (thrown instanceof RingsetError && errorCodes[thrown.code].retry) {
     const code = thrown.outcome === 'unknown' ? 'TIMEOUT' : 'UNREACHABLE'

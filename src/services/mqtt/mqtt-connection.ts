@@ -2,6 +2,7 @@ import type { IConnectPacket, IDisconnectPacket, Packet as MqttPacket } from 'mq
 import { errorCodeOf } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
 import type { Log } from '../../base/ports.ts'
+import type { FailureLog } from '../../net/failure-log.ts'
 import type { Packet } from '../../protocol/packets/packet.ts'
 import type { ClientWire } from './client-wire.ts'
 import {
@@ -29,6 +30,7 @@ const keepAliveFactor = 1.5
 
 export interface MqttEnv extends SessionEnv {
   readonly log: Log
+  readonly refusals: FailureLog
 }
 
 /** The socket of a client and the link to its gateway. */
@@ -200,7 +202,7 @@ export class MqttConnection implements ClientWire {
 
   fail(error: RingsetError): void {
     if (this.#phase === 'closed') return
-    if (this.#phase !== 'forwarded') this.#env.metrics.count('mqtt_disconnects_total')
+    if (this.#phase !== 'forwarded') this.#report(error)
     if (this.#isAccepted && this.hasReasons) {
       this.answer({ cmd: 'disconnect', reasonCode: reasons[reasonOf(error, 'disconnect')] }, error)
     } else if (this.#phase === 'starting' || error.facts.mqttReason === 'unsupportedVersion') {
@@ -209,6 +211,14 @@ export class MqttConnection implements ClientWire {
       this.answer({ cmd: 'connack', sessionPresent: false, ...codes }, error)
     }
     this.#close()
+  }
+
+  /** MQTT 3.1.1 cannot tell a client why it is refused or disconnected. The log has the reason. */
+  #report({ code, message }: RingsetError): void {
+    this.#env.metrics.count('mqtt_disconnects_total')
+    if (code === 'MOVED') return
+    const stage = this.#isAccepted ? 'connected' : 'connecting'
+    this.#env.refusals.warn(code, { code, reason: message, stage, uid: this.#request?.uid })
   }
 
   #connect(packet: IConnectPacket): void {

@@ -1,11 +1,12 @@
 import fc from 'fast-check'
 import { generate, type IConnectPacket } from 'mqtt-packet'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { ListenerTestOptions } from '../../../test/support/client-listener-harness.ts'
 import { MemoryRecords } from '../../../test/support/memory-records.ts'
 import { RawMqtt, startMqttListener } from '../../../test/support/mqtt.ts'
 import { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
+import { silentLog } from '../../base/ports.ts'
 import { createToken } from '../../net/clients/token.ts'
 import { answer, type Packet } from '../../protocol/packets/packet.ts'
 import { isUid, p2pSession } from '../../protocol/session.ts'
@@ -86,7 +87,8 @@ describe('a connection', () => {
 
   async function open(request: Partial<IConnectPacket> = {}, options: ListenerTestOptions = {}) {
     const charges: number[] = []
-    const { listener, ports, received } = await startMqttListener(options, charges)
+    const log = { ...silentLog, warn: vi.fn() }
+    const { listener, ports, received } = await startMqttListener(options, charges, log)
     const client = new RawMqtt(ports.mqtt, { ...credentials, ...request })
     onTestFinished(() => listener.stop())
     const connack = await client.next('connack')
@@ -104,7 +106,7 @@ describe('a connection', () => {
       }
       listener.send(1, answer(send, 'ERROR', error))
     }
-    return { client, connack, sends, ack, refuse, charges }
+    return { client, connack, sends, ack, refuse, charges, log }
   }
 
   it('acknowledges publishes after their commit, in order, and a repeated one once', async () => {
@@ -160,8 +162,11 @@ describe('a connection', () => {
     [{ username: 'bob' }, { reasonCode: 0x86 }],
     [{ username: 'bob', protocolVersion: 4 }, { returnCode: 4 }],
     [{ protocolId: 'MQIsdp', protocolVersion: 3, clientId: 'a' }, { returnCode: 1 }]
-  ] as const)('refuses %o', async (request, expected) => {
-    expect((await open(request)).connack).toMatchObject(expected)
+  ] as const)('refuses %o, and logs the reason', async (request, expected) => {
+    const { connack, log } = await open(request)
+    expect(connack).toMatchObject(expected)
+    const facts = { stage: 'connecting', reason: expect.stringMatching(/\w+ \w+/) }
+    expect(log.warn.mock.calls).toMatchObject([['mqtt_refused', facts]])
   })
 
   it('stops reading at its Receive Maximum, and sends the rest after the client left', async () => {

@@ -2,6 +2,7 @@ import type { Duplex } from 'node:stream'
 import type { Clock, Log, Metrics } from '../../base/ports.ts'
 import { Prng } from '../../base/prng.ts'
 import type { Translate } from '../../net/clients/client-listener.ts'
+import { FailureLog } from '../../net/failure-log.ts'
 import type { Records } from '../records/records.ts'
 import { Forwarder, type ForwarderOptions } from './forwarder.ts'
 import { MqttTransport } from './mqtt-transport.ts'
@@ -28,7 +29,8 @@ export interface MqttService {
 export function createMqttService(options: MqttOptions): MqttService {
   const { bootId, records, clock, log, metrics } = options
   const store = new SessionStore(records, clock.wallMs)
-  const env = { clock, log, metrics, store, random: new Prng(bootId, 'mqtt') }
+  const refusals = new FailureLog(log, 'mqtt_refused')
+  const env = { clock, log, refusals, metrics, store, random: new Prng(bootId, 'mqtt') }
   const translator = (forwarder: Forwarder | undefined): Translate => {
     const shared = { ...env, forwarder }
     return (stream, charge) => new MqttTransport(stream, charge, shared)

@@ -9,6 +9,7 @@ export const requestLimits = { timeoutMs: 10_000, answerBytes: 16 * 1024 } as co
 export interface Delivery extends Outcome {
   readonly result: 'sent' | 'ended' | 'failed'
   readonly detail: string
+  readonly isTooLarge?: boolean
 }
 
 /** The protocol of one kind of push service. */
@@ -34,7 +35,7 @@ export function deliveryOf(
   if (hasEnded) return { ...answered, result: 'ended' }
   const isTemporary = status === 408 || status === 429 || status >= 500
   const retryAfterMs = isTemporary ? retryAfterMsOf(headers['retry-after']) : undefined
-  return { ...answered, result: 'failed', retryAfterMs }
+  return { ...answered, result: 'failed', retryAfterMs, isTooLarge: status === 413 }
 }
 
 /** The first value of a field of a JSON answer, at any depth, if it is a word. Otherwise empty. */

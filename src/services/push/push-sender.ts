@@ -13,6 +13,8 @@ import type { Subscriptions } from './subscriptions.ts'
 const freshMs = 1_000
 /** After this many failed requests in a row, `doctor` warns. */
 const failuresToWarn = 3
+/** Some services accept less than the standard requires. This size is tried after status 413. */
+const shortPayloadBytes = 1_536
 
 export interface SenderOptions {
   readonly clients: PushClients
@@ -66,11 +68,19 @@ export class PushSender {
     for (const client of Object.values(this.#options.clients)) client?.close?.()
   }
 
-  /** One request, without the queue. Rejects only with the errors of the routers. */
-  async deliver(subscription: Subscription, payload: PushPayload): Promise<Delivery> {
+  /**
+   * Sends without the queue. Rejects only with the errors of the routers.
+   * @param shortened is sent if the service refuses `payload` as too large.
+   */
+  async deliver(
+    subscription: Subscription,
+    payload: PushPayload,
+    shortened?: () => PushPayload
+  ): Promise<Delivery> {
     const { subscriptions, metrics } = this.#options
     const { address } = subscription
-    const delivery = await this.#request(subscription, payload)
+    let delivery = await this.#request(subscription, payload)
+    if (delivery.isTooLarge && shortened) delivery = await this.#request(subscription, shortened())
     const { result, detail } = delivery
     metrics.count(`push_${result}_total`)
     this.#failuresInARow = result === 'failed' ? this.#failuresInARow + 1 : 0
@@ -92,7 +102,9 @@ export class PushSender {
     const client = this.#options.clients[subscription.service]
     if (client === undefined) return { isHostFault: false }
     const fromName = notification.isWithdrawn ? undefined : await nameOf(notification.from)
-    return await this.deliver(subscription, payloadOf(notification, client.payloadBytes, fromName))
+    const payload = payloadOf(notification, client.payloadBytes, fromName)
+    const shortened = () => payloadOf(notification, shortPayloadBytes, fromName)
+    return await this.deliver(subscription, payload, shortened)
   }
 
   async #request(subscription: Subscription, payload: PushPayload): Promise<Delivery> {

@@ -126,6 +126,16 @@ describe('the push service', () => {
     expect(headers).toMatchObject({ ttl: '86400', topic: expect.stringMatching(/^[\w-]{32}$/) })
   })
 
+  it('shortens a text for a service that accepts less', async () => {
+    await pushOf('bob').subscribe(endpoint.subscription('phone'))
+    endpoint.answer = ({ sizeBytes }) => (sizeBytes > 3_070 ? 413 : 201)
+    notify('字'.repeat(1_000))
+    await until('the second request', () => endpoint.received.length === 2)
+    const { sizeBytes, payload } = endpoint.received[1]!
+    expect(sizeBytes).toBeLessThan(2_048)
+    expect(payload).toMatchObject({ text: expect.stringMatching(/^字{300,}…$/) })
+  })
+
   it('sends nothing while the cluster is not in production', async () => {
     const push = pushOf('bob')
     await push.subscribe(endpoint.subscription('phone'))

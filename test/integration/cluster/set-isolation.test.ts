@@ -254,6 +254,9 @@ describe.each([sets, sets.toReversed()])('while %s is down, users of %s', (down,
     expect(await atEntry('list-people', {}, token)).toMatchObject(whole('profiles'))
     expect(await api('list-accounts', {}, tenant)).toMatchObject(whole('accounts'))
     expect(await api('list-users', {}, tenant)).toMatchObject(whole('users'))
+    for (const after of ['a'.repeat(1_024), '字'.repeat(1_024)]) {
+      expect(await codeOf(atEntry('list-people', { after }, token))).toBe('BAD_REQUEST')
+    }
     let pageToken: string | undefined
     do pageToken = (await api('export-user', { uid, pageToken }, tenant)).nextPageToken
     while (pageToken)

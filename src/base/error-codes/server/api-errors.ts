@@ -30,7 +30,6 @@ export const apiErrors = {
     'The server API has no such method.',
     '`/openapi.json` describes all methods.'
   ),
-  REQUEST_TOO_LARGE: refusal(460, 'The request has more than 1 MiB.', 'Send smaller batches.'),
   IDEMPOTENCY_KEY_REUSED: refusal(
     461,
     'The Idempotency-Key was used for a request with other content.',

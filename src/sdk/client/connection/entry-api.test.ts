@@ -16,3 +16,14 @@ it.each([
   const error = await new EntryApi('http://entry', ['ws']).renew('secret').catch(connectTimeout)
   expect(error).toMatchObject({ code, message: expect.stringContaining(text) })
 })
+
+it.each([
+  [413, 'REQUEST_TOO_LARGE'],
+  [429, 'RATE_LIMITED'],
+  [403, 'NO_ENTRY_POINT'],
+  [504, 'TIMEOUT']
+])('status %i of a proxy ends a request that is not idempotent with %s', async (status, code) => {
+  vi.stubGlobal('fetch', async () => new Response('<h1>nginx</h1>', { status }))
+  const call = new EntryApi('http://entry', ['ws']).call('POST', 'files', {})
+  await expect(call).rejects.toMatchObject({ code, facts: { status } })
+})

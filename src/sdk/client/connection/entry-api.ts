@@ -32,6 +32,13 @@ const signInTimeoutMs = 5_000
 export const passwordTimeoutMs = 20_000
 const logoutTimeoutMs = 2_000
 const pingTimeoutMs = 2_000
+/** The refusals of a proxy that concern the request. Its other answers mean NO_ENTRY_POINT. */
+const proxyCodes: Partial<Record<number, ErrorCode>> = {
+  413: 'REQUEST_TOO_LARGE',
+  414: 'REQUEST_TOO_LARGE',
+  429: 'RATE_LIMITED',
+  431: 'REQUEST_TOO_LARGE'
+}
 
 /** The HTTP calls of an entry point. `GET /v1/openapi.json` describes them. */
 export class EntryApi {
@@ -173,7 +180,9 @@ function queryOf({ query = {} }: RequestOptions): string {
 /** Browsers do not tell why a request has failed. */
 function mayHaveArrived(error: RingsetError): boolean {
   if (error.code !== 'NO_ENTRY_POINT') return error.outcome === 'unknown'
-  return error.facts.status !== 404 && !error.message.includes('ECONNREFUSED')
+  const status = Number(error.facts.status ?? 0)
+  const isRefused = status >= 400 && status < 500
+  return !isRefused && !error.message.includes('ECONNREFUSED')
 }
 
 /** Undefined for other text, such as the error page of a proxy. */
@@ -205,5 +214,6 @@ function refusal(url: string, status: number, answer: unknown): RingsetError {
   if (typeof code === 'string' && Object.hasOwn(errorCodes, code)) {
     return new RingsetError(code as ErrorCode, String(message ?? ''), facts)
   }
-  return new RingsetError('NO_ENTRY_POINT', `${url} answered with status ${status}`, facts)
+  const proxyCode = proxyCodes[status] ?? 'NO_ENTRY_POINT'
+  return new RingsetError(proxyCode, `a proxy at ${url} answered with status ${status}`, facts)
 }

@@ -249,8 +249,7 @@ export class Files {
 function retryDelayOf({ code, facts }: RingsetError, attempt: number): number | undefined {
   const delayMs = retryDelaysMs[attempt]
   const askedMs = Number(facts?.retryAfterMs ?? 0)
-  // A proxy refuses a large request without a code.
-  const isTemporary = askedMs > 0 || (temporary.includes(code) && facts?.status !== 413)
+  const isTemporary = askedMs > 0 || temporary.includes(code)
   return isTemporary && delayMs !== undefined ? Math.max(delayMs, askedMs) : undefined
 }
 

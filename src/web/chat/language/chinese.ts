@@ -556,6 +556,7 @@ export const chinese: Texts = {
     BAD_UID: '名称为空、太长、已被保留，或含有不允许的字符。',
     BANNED: '此账号已被管理员停用或封禁。',
     BODY_TOO_LARGE: '消息太长。',
+    REQUEST_TOO_LARGE: '内容太大，服务器的代理不接受。请告知管理员。',
     DEVICE_REPLACED: '你已在另一台设备上登录。',
     EDIT_WINDOW_OVER: '已超过可修改此消息的时间。',
     FILE_NOT_ATTACHABLE: '上传已过期，请重新添加文件。',

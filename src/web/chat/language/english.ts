@@ -586,6 +586,7 @@ export const english = {
     BAD_UID: 'This name is empty, too long, reserved, or has characters that are not allowed.',
     BANNED: 'An administrator has deactivated or banned this account.',
     BODY_TOO_LARGE: 'The message is too long.',
+    REQUEST_TOO_LARGE: 'This is too large for the proxy of the server. Tell an administrator.',
     DEVICE_REPLACED: 'You are now connected on another device.',
     EDIT_WINDOW_OVER: 'It is too late to change this message.',
     FILE_NOT_ATTACHABLE: 'The upload has expired. Attach the file again.',

@@ -24,12 +24,13 @@ export function isOutage(error: unknown): boolean {
   return unanswered.test(code) || code === 'SET_UNAVAILABLE' || code === 'OVERLOADED'
 }
 
-function causeOf({ code, facts, message }: RingsetError): string | undefined {
+function causeOf({ code, facts, message, cause }: RingsetError): string | undefined {
   const texts: Partial<Record<ErrorCode, string>> = t.errors
   if (!unanswered.test(code)) return texts[code]
   if (globalThis.navigator?.onLine === false) return t.causes.offline
   // With a status, something has responded.
   if (!facts.status) return texts[code] ?? texts.UNREACHABLE
-  if (code === 'NO_ENTRY_POINT') return t.causes.proxy(`${facts.status}`)
+  const source = cause instanceof RingsetError ? cause.code : code
+  if (source === 'NO_ENTRY_POINT') return t.causes.proxy(`${facts.status}`)
   return /provider|verifies/.test(message) ? t.causes.provider : texts.SET_UNAVAILABLE
 }
