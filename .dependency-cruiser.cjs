@@ -82,7 +82,16 @@ const layers = {
   ],
   'services/archive': ['base', 'protocol/table', 'protocol', 'config', 'roles/router'],
   'services/parsing': ['base', 'services/slack'],
-  'services/personal': ['base', 'protocol', 'net', 'config', 'services/entry', 'services/parsing'],
+  'services/personal': [
+    'base',
+    'protocol/table',
+    'protocol',
+    'net',
+    'config',
+    'services/bots',
+    'services/entry',
+    'services/parsing'
+  ],
   'services/push': ['base', 'protocol', 'net', 'config', 'services/records', 'services/entry'],
   'services/events': [
     'roles/router',

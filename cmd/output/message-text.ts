@@ -112,6 +112,7 @@ export function changeLine(change: Change): string {
 
 function updateText(update: MessageUpdate): string {
   const target = `#${update.target}`
+  if (update.kind === 'edit' && update.addsPreview) return `added a preview to ${target}`
   if (update.kind === 'edit') return `edited ${target}: ${bodyText(update)}`
   if (update.kind === 'react') return `reacted to ${target} with ${update.emoji}`
   if (update.kind === 'unreact') return `removed ${update.emoji} from ${target}`

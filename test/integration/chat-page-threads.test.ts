@@ -109,9 +109,11 @@ it('a mention, a saved message and a link lead to their message', async () => {
 
 it('only the cluster fetches a preview, and both members can use a link to their conversation', async () => {
   await ann.go('bob')
-  await ann.field.fill(`Look: http://127.0.0.1:${(site.address() as AddressInfo).port}/trails`)
-  await ann.sees('Lake trails')
+  const origin = `http://127.0.0.1:${(site.address() as AddressInfo).port}`
+  await ann.field.fill(`Look: <${origin}/once> ${origin}/trails`)
   await ann.choose('Send')
+  await ann.sees('Lake trails')
+  expect(await ann.message('Look').textContent()).not.toContain('edited')
   await ann.message('Look').hover()
   await ann.message('Look').locator('.message-actions').click()
   await ann.choose('Copy link')

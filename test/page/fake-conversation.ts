@@ -131,7 +131,7 @@ export class FakeConversation {
     const error = refuse ? new RingsetError('BANNED') : undefined
     if (!error && status.state === 'connected') this.add(uid, body, { state: 'sent' })
     else this.add(uid, body, { state: error ? 'failed' : 'waiting', error, msgid: undefined })
-    this.#host.emit('outgoing', undefined as never)
+    this.#host.emit('outgoing', {} as never)
   }
 
   async edit(): Promise<void> {

@@ -35,7 +35,7 @@ export function configureSend(command: Command): void {
     .option('--thread <msgid>', 'reply in the thread of this message', msgidArgument)
     .option('--broadcast', 'show the reply in the main timeline too')
     .option('--mention-all', 'mention all members of the group')
-    .option('--preview <url>', 'add the preview of this link of the text')
+    .option('--preview <url>', 'after sending, add the preview of this link of the text')
   withCluster(
     command,
     'ringset send --as ann --to bob "hello"',
@@ -54,18 +54,20 @@ async function send(text: string | undefined, options: SendOptions): Promise<voi
     throw new RingsetError('USAGE', 'give a text or --file <path>')
   checkPaths(paths)
   const sendWith = async (client: BasicClient, files: readonly Attachment[]): Promise<void> => {
-    const preview = options.preview
-      ? await new Personal(client).previewLink(options.preview)
-      : undefined
-    if (options.preview && !preview) note('the link has no preview')
     const startMs = performance.now()
     const sent = await client.send(
       session,
-      { ...bodyOf(text ?? '', options), files, thread, broadcast, mentionsAll, preview },
+      { ...bodyOf(text ?? '', options), files, thread, broadcast, mentionsAll },
       { timeoutMs }
     )
     const { msgid, duplicate, rewritten } = sent
     const ms = Number((performance.now() - startMs).toFixed(2))
+    if (options.preview) {
+      // The message is stored, so the command must not fail.
+      const added = await new Personal(client).addPreview(sent, options.preview).catch(String)
+      if (typeof added !== 'object')
+        note(`the link has no preview${added ? `: ${clean(added)}` : ''}`)
+    }
     if (options.json)
       return printJson({
         session,

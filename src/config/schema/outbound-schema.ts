@@ -31,7 +31,7 @@ export const linkPreviews = z.strictObject({
     yesOrNo(true, {
       about:
         'Whether entry points fetch [previews of links](../use/messages.md#link-previews) for senders.',
-      tradeOff: 'The linked site learns the address of the node, and when the link was written.'
+      tradeOff: 'The linked site learns the address of the node, and when the link was sent.'
     })
   ),
   allowedNetworks: listOf(networkText, 64, {

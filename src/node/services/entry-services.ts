@@ -59,7 +59,8 @@ export function entryServices(
   )
   const parser = new ParserThread()
   services.push(({ routes }) => void routes.app.addHook('onClose', () => parser.close()))
-  services.push(personalService(new LinkPreviews(config, parser), clock.wallMs))
+  const previews = new LinkPreviews(botPorts(parts, routes, directory), parser, moderation)
+  services.push(personalService(previews, clock.wallMs))
   services.push(
     fileService(openFiles(parts, routes), examine, new Bots(botPorts(parts, routes, directory)))
   )

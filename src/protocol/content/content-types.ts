@@ -56,7 +56,7 @@ export interface Content {
   readonly broadcast?: boolean | undefined
   /** Mentions all members, if the group allows it to the sender. Only in the main timeline. */
   readonly mentionsAll?: boolean | undefined
-  /** A result of `Personal.previewLink`, as the sender states it. */
+  /** `Personal.addPreview` adds it to a sent message. A sender can also state any other. */
   readonly preview?: LinkPreview | undefined
   /** The original message, as the sender of the copy states it. The cluster does not check it. */
   readonly forwarded?: { readonly from: string; readonly atMs: number } | undefined

@@ -20,7 +20,8 @@ function valuesOf<T>(layout: Codec<T>): T[] {
     string: () => `text ${number()}`,
     bytes: () => Buffer.alloc(number(), 7),
     // A valid message header of any length.
-    raw: length => Buffer.alloc(length, Buffer.from([1, 2, 3, 0, 1, 0, 1, 1, 0, 0, 0, 0, 1, 1, 0])),
+    raw: length =>
+      Buffer.alloc(length, Buffer.from([1, 2, 3, 0, 1, 0, 1, 1, 0, 0, 0, 0, 1, 1, 0, 0])),
     beginSized: () => 0,
     endSized() {}
   }

@@ -39,6 +39,9 @@ export const messageKinds = {
 /** Limits of the format: the bytes of a header, and the lengths of its lists. */
 export const headerLimits = { headerBytes: 16_384, mentions: 100, edits: 255 } as const
 
+/** The feature level from which the preview of a link can follow its message. */
+export const previewsLevel = 4
+
 /** The part of a message that servers read. The body stays opaque. */
 export interface MessageHeader {
   /**
@@ -80,6 +83,12 @@ export interface MessageHeader {
   readonly indexed?: boolean | undefined
   /** When an import has stored the message, whose `atMs` is the original time. From level 3 on. */
   readonly importedAtMs?: number | undefined
+  /**
+   * Of an edit that only adds the preview of a link: the version of the target that it extends. It
+   * has no effect if an edit follows the msgid `asOf`. The target keeps this `editedAtMs`. Users
+   * cannot send it. From level 4 on.
+   */
+  readonly previewOf?: Pick<MessageStatus, 'asOf' | 'editedAtMs'> | undefined
   /** The encoded fields of a newer release. They are kept when the message is encoded again. */
   readonly unknownFields?: Buffer
 }
@@ -99,7 +108,8 @@ const rareFields = {
   replies: optional(replySummary),
   mentionsAll: bool(),
   indexed: bool(),
-  importedAtMs: optional(uint())
+  importedAtMs: optional(uint()),
+  previewOf: optional(struct({ asOf: uint(), editedAtMs: uint() }))
 }
 const rareNames = Object.keys(rareFields) as (keyof typeof rareFields)[]
 
@@ -195,6 +205,14 @@ const amendmentKinds: ReadonlySet<number> = new Set([
 /** Whether messages of this kind change the content message `target`: see docs/use/messages.md. */
 export function isAmendment(kind: number): boolean {
   return amendmentKinds.has(kind)
+}
+
+/** The `editedAtMs` of a message after this edit. */
+export function editTimeOf(edit: {
+  readonly header?: MessageHeader | undefined
+  readonly atMs: number
+}): number {
+  return edit.header?.previewOf?.editedAtMs ?? edit.atMs
 }
 
 /** Whether a message is a recall by the erasure of its sender. No device has sent it. */

@@ -292,7 +292,7 @@ function messageJson(uid: string, session: string, message: Message): SessionJso
     )
     return { kind: 'membership', ...common, action, uids, settings }
   }
-  if (header?.kind === messageKinds.edit && from === uid) {
+  if (header?.kind === messageKinds.edit && from === uid && !header.previewOf) {
     return { kind: 'edit', ...common, target: header.target, ...bodyJson(message) }
   }
   if (isBreak(message)) return { kind: 'break', ...common, after: lastBefore(message) }

@@ -218,7 +218,11 @@ export type MessageUpdate = {
   readonly from: string
   readonly atMs: number
 } & (
-  | ({ readonly kind: 'edit' } & Pick<Message, 'type' | 'body' | 'text' | 'content'>)
+  | ({
+      readonly kind: 'edit'
+      /** Only `content.preview` has changed. The message does not count as edited. */
+      readonly addsPreview?: true
+    } & Pick<Message, 'type' | 'body' | 'text' | 'content'>)
   | { readonly kind: 'recall' | 'pin' | 'unpin' }
   | { readonly kind: 'react' | 'unreact'; readonly emoji: string }
 )

@@ -167,7 +167,15 @@ function describe(message: Message): readonly [EventType, object] | undefined {
       if (isRecalled(message)) return ['message.created', { ...sender, recalled: true }]
       return ['message.created', { ...sender, ...contentOf(message) }]
     case messageKinds.edit:
-      return ['message.edited', { ...sender, target, ...contentOf(message) }]
+      return [
+        'message.edited',
+        {
+          ...sender,
+          target,
+          ...contentOf(message),
+          ...(header!.previewOf && { addsPreview: true })
+        }
+      ]
     case messageKinds.reaction:
       return ['reaction.added', { ...sender, target, emoji: body.toString() }]
     case messageKinds.unreaction:

@@ -1,78 +1,92 @@
-import { LRUCache } from 'lru-cache'
-import { RingsetError } from '../../base/errors.ts'
-import type { ClusterConfig } from '../../config/schema/schema.ts'
-import { PublicHttpClient } from '../../net/http-client.ts'
+import { randomUUID } from 'node:crypto'
+import { RateLimit } from '../../base/rate-limit.ts'
+import { decodeBody, encodeBody } from '../../protocol/content/content.ts'
 import type { LinkPreview } from '../../protocol/content/content-types.ts'
+import type { Message } from '../../protocol/packets/layouts.ts'
+import { messageKinds, plainHeader, previewsLevel } from '../../protocol/packets/message-header.ts'
+import { parseSession } from '../../protocol/session.ts'
+import { hasLevel } from '../../protocol/table/feature-level.ts'
+import type { BotPorts } from '../bots/bots.ts'
+import type { Moderation } from '../bots/incoming-webhooks.ts'
+import { checkAsUser, checkQuotas, isFinalRefusal } from '../bots/user-rights.ts'
 import type { ParserThread } from '../parsing/parser-thread.ts'
+import { PageFetcher, previewLimits } from './page-fetcher.ts'
 
-export const previewLimits = {
-  pageBytes: 512 * 1024,
-  timeoutMs: 5_000,
-  fetches: 32,
-  fetchesOfUser: 2
-} as const
-const keptMs = 600_000
-
-type PreviewConfig = Pick<ClusterConfig, 'linkPreviews' | 'outbound'>
-
-/** Fetches previews for senders, who add them to their messages (ADR 194). */
+/** Adds the preview of a link to a message that is stored, as an edit of its sender (ADR 204). */
 export class LinkPreviews {
-  readonly #config: PreviewConfig
-  readonly #parser: ParserThread
-  readonly #http: PublicHttpClient
-  /** By user and address. A fast answer must not reveal that another user has written a link. */
-  readonly #recent = new LRUCache<string, Promise<LinkPreview | undefined>>({
-    max: 1_000,
-    ttl: keptMs
-  })
-  /** The user of each running fetch. */
-  readonly #running: string[] = []
+  readonly #ports: BotPorts
+  readonly #moderation: Moderation | undefined
+  readonly #pages: PageFetcher
+  readonly #requests: RateLimit
+  readonly #deviceId = randomUUID()
+  #lastId = 0
 
-  constructor(config: PreviewConfig, parser: ParserThread) {
-    this.#parser = parser
-    this.#config = config
-    this.#http = new PublicHttpClient({
-      ...config.outbound,
-      allowedNetworks: config.linkPreviews.allowedNetworks
-    })
+  constructor(ports: BotPorts, parser: ParserThread, moderation: Moderation | undefined) {
+    this.#ports = ports
+    this.#moderation = moderation
+    this.#pages = new PageFetcher(ports.config, parser)
+    this.#requests = new RateLimit(previewLimits.requestsPerMinute, ports.clock.nowMs)
   }
 
-  /** All failures have the result undefined: their causes would reveal private names. */
-  async of(uid: string, url: string): Promise<LinkPreview | undefined> {
-    if (!this.#config.linkPreviews.enabled) return undefined
-    const key = JSON.stringify([uid, url])
-    const known = this.#recent.get(key)
-    if (known !== undefined) return await known
-    const own = this.#running.filter(one => one === uid)
-    if (
-      this.#running.length >= previewLimits.fetches ||
-      own.length >= previewLimits.fetchesOfUser
-    ) {
-      throw new RingsetError('RATE_LIMITED')
+  /** Undefined if there is no preview, or the user may not add it. */
+  async add(
+    uid: string,
+    session: string,
+    msgid: number,
+    link: string
+  ): Promise<LinkPreview | undefined> {
+    const { config, table } = this.#ports
+    if (!config.linkPreviews.enabled || !hasLevel(table().table, previewsLevel)) return undefined
+    this.#requests.take(uid)
+    try {
+      return await this.#add(uid, session, msgid, link)
+    } catch (error) {
+      if (isFinalRefusal(error)) return undefined
+      throw error
     }
-    this.#running.push(uid)
-    const fetched = this.#fetch(uid, url)
-      .catch(() => undefined)
-      .finally(() => this.#running.splice(this.#running.indexOf(uid), 1))
-    this.#recent.set(key, fetched)
-    return await fetched
   }
 
   close(): void {
-    this.#http.close()
+    this.#pages.close()
   }
 
-  async #fetch(uid: string, url: string): Promise<LinkPreview | undefined> {
-    const { status, headers, body } = await this.#http.request(url, {
-      headers: { accept: 'text/html', 'user-agent': 'ringset link preview' },
-      timeoutMs: previewLimits.timeoutMs,
-      answerBytes: previewLimits.pageBytes,
-      truncates: true,
-      redirects: 3
+  async #add(uid: string, session: string, target: number, link: string) {
+    const edit = { ...plainHeader, kind: messageKinds.edit, target }
+    await checkAsUser(this.#ports, uid, session, edit)
+    const message = await this.#read(uid, session, target)
+    if (message === undefined) return undefined
+    const { mentions, status } = message.header ?? plainHeader
+    const previewOf = { asOf: status?.asOf ?? target, editedAtMs: status?.editedAtMs ?? 0 }
+    const ageMs = this.#ports.clock.wallMs() - (previewOf.editedAtMs || message.atMs)
+    const { type, content } = decodeBody(message)
+    const hasLink = content.text.includes(link) && !content.text.includes(`<${link}`)
+    if (!hasLink || ageMs > previewLimits.messageAgeMs || !['text', 'structured'].includes(type))
+      return undefined
+    const url = /^www\./i.test(link) ? `https://${link}` : link
+    if (content.preview?.url === url) return content.preview
+    await checkQuotas(this.#ports, uid, session)
+
+    const preview = await this.#pages.previewOf(uid, url)
+    if (preview === undefined) return undefined
+    const shown = `${preview.title}\n${preview.description}`
+    // A rewritten text cannot be divided into its parts again.
+    const allowed = (await this.#moderation?.examineMessage(uid, session, shown)) ?? shown
+    if (allowed !== shown) return undefined
+    await this.#ports.request(parseSession(session).routingKey, 'APPEND', {
+      session,
+      uid,
+      deviceId: this.#deviceId,
+      clientMsgId: ++this.#lastId,
+      header: { ...edit, mentions, previewOf },
+      ...encodeBody({ ...content, preview }, 'preview')
     })
-    const type = headers['content-type'] ?? ''
-    if (status !== 200 || !/html/i.test(type)) return undefined
-    const summary = await this.#parser.parse(uid, 'pageSummary', body, type)
-    return summary && { url, ...summary }
+    return preview
+  }
+
+  /** From the home of the session: a copy may not have the message yet. */
+  async #read(uid: string, session: string, msgid: number): Promise<Message | undefined> {
+    const read = { uid, session, from: msgid, limit: 1, copy: false }
+    const page = await this.#ports.request(parseSession(session).routingKey, 'HISTORY_READ', read)
+    return page.messages.find(message => message.msgid === msgid && message.from === uid)
   }
 }

@@ -5,7 +5,8 @@ import { afterAll, beforeAll, expect, it } from 'vitest'
 import { EntryHarness, get, post } from '../../../test/support/entry-harness.ts'
 import { isQuiet } from '../../protocol/push/quiet-hours.ts'
 import { ParserThread } from '../parsing/parser-thread.ts'
-import { LinkPreviews } from './link-previews.ts'
+import type { LinkPreviews } from './link-previews.ts'
+import { PageFetcher } from './page-fetcher.ts'
 import { personalService } from './personal.ts'
 
 const requests: string[] = []
@@ -21,10 +22,10 @@ const site = createServer(({ url }, response) => {
     .end(pages[url!])
 })
 const parser = new ParserThread()
-const previewsWith = (allowedNetworks: string[], enabled = true) =>
-  new LinkPreviews(
+const fetcherWith = (allowedNetworks: string[]) =>
+  new PageFetcher(
     {
-      linkPreviews: { enabled, allowedNetworks },
+      linkPreviews: { enabled: true, allowedNetworks },
       outbound: { allowedNetworks: ['127.0.0.0/8'], proxyResolves: false }
     },
     parser
@@ -36,7 +37,8 @@ beforeAll(async () => {
   await once(site.listen(0, '127.0.0.1'), 'listening')
   origin = `http://127.0.0.1:${(site.address() as AddressInfo).port}`
   let nowMs = 0
-  entry.services = [personalService(previewsWith(['127.0.0.1']), () => ++nowMs)]
+  const unused = { close() {} } as LinkPreviews
+  entry.services = [personalService(unused, () => ++nowMs)]
   base = `${await entry.start({})}/v1`
 })
 afterAll(async () => {
@@ -45,16 +47,17 @@ afterAll(async () => {
   site.close()
 })
 
-it('fetches a preview once, and none from a private address or while it is off', async () => {
-  expect(await previewsWith([]).of('ann', origin)).toBeUndefined()
-  expect(await previewsWith(['127.0.0.1'], false).of('ann', origin)).toBeUndefined()
-  const previewOf = async (url: string) =>
-    (await post(`${base}/link-preview`, { url }, entry.bearer('ann'))).body
-  const found = { preview: { url: origin, title: 'Tom & Jerry', description: 'Cats' } }
-  expect(await Promise.all([origin, origin].map(previewOf))).toEqual([found, found])
-  expect(await previewOf(`${origin}/gbk`)).toMatchObject({ preview: { title: '你好' } })
+it('fetches no page from a private address, and none for a draft of an old client', async () => {
+  expect(await fetcherWith([]).previewOf('ann', origin)).toBeUndefined()
+  expect((await post(`${base}/link-preview`, { url: origin }, entry.bearer('ann'))).body).toEqual(
+    {}
+  )
+  const fetcher = fetcherWith(['127.0.0.1'])
+  const found = { url: origin, title: 'Tom & Jerry', description: 'Cats' }
+  expect(await fetcher.previewOf('ann', origin)).toEqual(found)
+  expect(await fetcher.previewOf('ann', `${origin}/gbk`)).toMatchObject({ title: '你好' })
   for (const url of [`${origin}/moved`, 'file:///etc/passwd', '?'])
-    expect(await previewOf(url)).toEqual({})
+    expect(await fetcher.previewOf('ann', url)).toBeUndefined()
   expect(requests).toEqual(['/', '/gbk', '/moved'])
 })
 

@@ -16,23 +16,42 @@ export function personalService(previews: LinkPreviews, wallMs: () => number): E
   return context => {
     addSavedRoutes(context, wallMs)
     addQuietRoutes(context)
-    context.routes.app.addHook('onClose', async () => previews.close())
-    context.routes.add(
-      {
-        method: 'POST',
-        path: '/link-preview',
-        access: 'user',
-        summary: 'The title and the description of a public web page, if it has a preview',
-        body: z.object({ url: z.string().max(2_000) }),
-        answer: z.object({
-          preview: z
-            .object({ url: z.string(), title: z.string(), description: z.string() })
-            .optional()
-        })
-      },
-      async ({ caller, body }) => ({ preview: await previews.of(caller.uid, body.url) })
-    )
+    addPreviewRoutes(context, previews)
   }
+}
+
+function addPreviewRoutes({ routes }: ServiceContext, previews: LinkPreviews): void {
+  routes.app.addHook('onClose', async () => previews.close())
+  routes.add(
+    {
+      method: 'POST',
+      path: '/add-preview',
+      access: 'user',
+      summary: 'Add the preview of a link to an own message that was sent',
+      body: savedMessage.omit({ savedAtMs: true }).extend({ link: z.string().min(1).max(2_000) }),
+      answer: z.object({
+        preview: z
+          .object({ url: z.string(), title: z.string(), description: z.string() })
+          .optional()
+      })
+    },
+    async ({ caller, body: { session, msgid, link } }) => {
+      if (readSession(session) === undefined)
+        throw new RingsetError('BAD_REQUEST', 'session is invalid')
+      return { preview: await previews.add(caller.uid, session, msgid, link) }
+    }
+  )
+  routes.add(
+    {
+      method: 'POST',
+      path: '/link-preview',
+      access: 'user',
+      summary: 'For clients of 1.1.0, which ask before they send. It fetches nothing',
+      body: z.object({ url: z.string().max(2_000) }),
+      answer: z.object({})
+    },
+    async () => ({})
+  )
 }
 
 function addSavedRoutes({ routes, records }: ServiceContext, wallMs: () => number): void {

@@ -13,6 +13,7 @@ import { freePorts } from '../../../src/operations/launch/free-ports.ts'
 import { groupSession } from '../../../src/protocol/session.ts'
 import type { BasicClient } from '../../../src/sdk/client/api.ts'
 import { Bots, type StreamedMessage } from '../../../src/sdk/client/bots/bots.ts'
+import { Personal } from '../../../src/sdk/client/conversations/personal.ts'
 import { createClient } from '../../../src/sdk/client/node/node.ts'
 import type { PublicEvent } from '../../../src/services/events/event-format.ts'
 import { startWithFront } from '../../support/bot-cluster.ts'
@@ -31,7 +32,10 @@ const clients: BasicClient[] = []
 const patient = { timeout: 30_000 }
 
 beforeAll(async () => {
-  ;[site, browser] = await Promise.all([startWithFront(), launchBrowser()])
+  ;[site, browser] = await Promise.all([
+    startWithFront({ linkPreviews: { allowedNetworks: ['127.0.0.1'] } }),
+    launchBrowser()
+  ])
   api = site.test.cluster.control.api
 })
 afterAll(async () => {
@@ -247,6 +251,36 @@ async function fireAlert(webhookUrl: string): Promise<void> {
     .poll(async () => (await fetch(`http://${address}/api/v2/alerts`, init)).status, patient)
     .toBe(200)
 }
+
+it('a link is fetched only for the sender of a stored message that has it', async () => {
+  const [pia, quin] = await Promise.all([connected('pia'), connected('quin')])
+  const fetched: string[] = []
+  let beforeAnswer = async (): Promise<void> => {}
+  const origin = await serve(async ({ url }, response) => {
+    fetched.push(url!)
+    await beforeAnswer()
+    response.writeHead(200, { 'content-type': 'text/html' }).end('<title>Trails</title>')
+  })
+  const add = (client: BasicClient, sent: { session: string; msgid: number }, path: string) =>
+    new Personal(client).addPreview(sent, origin + path)
+  const shown = async ({ msgid }: { msgid: number }) =>
+    (await pia.history({ to: 'quin' })).messages.find(message => message.msgid === msgid)!
+  const sent = await pia.send({ to: 'quin' }, `<${origin}/once> ${origin}/a`)
+  for (const path of ['/once', '/draft']) expect(await add(pia, sent, path)).toBeUndefined()
+  expect(await add(pia, { ...sent, msgid: 99 }, '/a')).toBeUndefined()
+  expect(await add(quin, sent, '/a')).toBeUndefined()
+  expect(fetched).toEqual([])
+
+  const preview = { url: `${origin}/a`, title: 'Trails', description: '' }
+  for (let i = 0; i < 2; i++) expect(await add(pia, sent, '/a')).toEqual(preview)
+  expect(await shown(sent)).toMatchObject({ content: { preview }, editedAtMs: undefined })
+  expect(fetched).toEqual(['/a'])
+
+  const edited = await pia.send({ to: 'quin' }, `${origin}/b`)
+  beforeAnswer = () => pia.edit({ to: 'quin' }, edited.msgid, 'no link')
+  await add(pia, edited, '/b')
+  expect((await shown(edited)).content).toEqual({ text: 'no link' })
+})
 
 it('the page creates a webhook for Alertmanager, and shows the stream of the example bot', async () => {
   let model: ServerResponse | undefined

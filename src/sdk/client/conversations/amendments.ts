@@ -14,6 +14,7 @@ import {
 } from '../../../protocol/packets/conversation-layouts.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
 import {
+  editTimeOf,
   isContent,
   type MessageHeader,
   messageKinds,
@@ -81,7 +82,8 @@ export function updateOf(session: string, message: Message): MessageUpdate | und
   if (kind === 'react' || kind === 'unreact') return { ...common, kind, emoji: textOf(body) }
   if (kind !== 'edit') return { ...common, kind }
   const { type, content } = decodeBody(message)
-  return { ...common, kind, type, body, content, text: content.text }
+  const preview = message.header!.previewOf && { addsPreview: true as const }
+  return { ...common, kind, type, body, content, text: content.text, ...preview }
 }
 
 export function statusOf({ header }: Pick<Message, 'header'>): MessageStatus {
@@ -107,7 +109,7 @@ export function amended(message: Message, amendment: Message, uid: string): Mess
     return { ...recalled, type: messageTypes.text, body: platformBytes.allocate(0) }
   }
   if (asOf <= status.asOf) return message
-  if (kind === 'edit') return { ...withStatus({ editedAtMs: atMs }), type, body }
+  if (kind === 'edit') return { ...withStatus({ editedAtMs: editTimeOf(amendment) }), type, body }
   if (kind === 'pin' || kind === 'unpin') return withStatus({ pinned: kind === 'pin' })
   const change = { emoji: textOf(body), from, isOwn: from === uid, adds: kind === 'react' }
   return withStatus({ reactions: reactionsAfter(status.reactions, change) })

@@ -45,7 +45,23 @@ export class Personal {
     await this.#client.request('PUT', 'quiet-hours', { ...options, body: { hours } })
   }
 
-  /** For `Content.preview`. Undefined if the page has none, or the cluster does not fetch it. */
+  /**
+   * Adds the preview of a link to an own message that was sent or edited in the last 10 minutes.
+   * Members get it as an update. Resolves with undefined if the page has none, the cluster does not
+   * fetch it, or the text lacks the link or has it in `<…>`.
+   * @param link as it is written in the text.
+   */
+  async addPreview(
+    { session, msgid }: Omit<SavedMessage, 'savedAtMs'>,
+    link: string,
+    options?: CallOptions
+  ): Promise<LinkPreview | undefined> {
+    const request = { ...options, body: { session, msgid, link } }
+    return (await this.#client.request<{ preview?: LinkPreview }>('POST', 'add-preview', request))
+      .preview
+  }
+
+  /** @deprecated Use `addPreview`. A cluster of 1.2.0 or later always answers undefined. */
   async previewLink(url: string, options?: CallOptions): Promise<LinkPreview | undefined> {
     const request = { ...options, body: { url } }
     return (await this.#client.request<{ preview?: LinkPreview }>('POST', 'link-preview', request))

@@ -15,7 +15,6 @@ const english = {
     forbidden: '@all notifies no one: only admins may use it here.',
     inThread: '@all notifies no one, unless you also send this to the group.'
   },
-  removePreview: 'Remove the preview',
   empty: {
     threads: 'Threads that you write in or follow appear here.',
     mentions: 'Messages that mention you appear here.',
@@ -49,7 +48,6 @@ const chinese: typeof english = {
     forbidden: '@all 不会通知任何人：此群组仅管理员可以使用。',
     inThread: '只有同时发送到群组，@all 才会通知成员。'
   },
-  removePreview: '移除预览',
   empty: {
     threads: '你参与或关注的话题会显示在这里。',
     mentions: '提及你的消息会显示在这里。',
@@ -67,5 +65,5 @@ const chinese: typeof english = {
   quietHint: zone => `此时段内，你的所有设备都不会发出提示音或通知。时区：${zone}。`
 }
 
-/** The texts of threads, the user's lists, previews and alerts. They load with their screens. */
+/** The texts of threads, the user's lists and alerts. They load with their screens. */
 export const personalTexts = () => ({ en: english, zh: chinese })[language.value]

@@ -8,6 +8,7 @@ import { Draft, type DraftStore } from './draft.ts'
 import { Uploads } from './files/uploads.ts'
 import { Finder } from './finder.ts'
 import { JoinRequests } from './join-requests.ts'
+import { requestPreview } from './link-previews.ts'
 import { Notices } from './notices.ts'
 import { OpenConversation } from './open-conversation.ts'
 import { OpenRoom } from './open-room.ts'
@@ -70,6 +71,9 @@ export class Chat {
       if (this.#isWanted(message)) this.incoming.value = message
       // Imported messages are older.
       if (Date.now() - message.atMs < 60_000) this.people.noteWriter(message.from)
+    })
+    client.on('outgoing', ({ sent, message }) => {
+      if (sent) requestPreview(client, sent, sent.rewritten ?? message.content)
     })
     client.on('threads', threads => {
       this.threads.value = threads

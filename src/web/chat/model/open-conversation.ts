@@ -1,9 +1,9 @@
 import { computed, effect, type Signal, signal, untracked } from '@preact/signals'
 import type {
+  BasicClient,
   CallOptions,
   Content,
   ConversationSnapshot,
-  LinkPreview,
   LiveConversation,
   MessageItem
 } from 'ringset/client'
@@ -14,6 +14,7 @@ import type { Destination } from './destination.ts'
 import { Draft, draftsInMemory } from './draft.ts'
 import { PageError } from './explanation.ts'
 import type { Uploads } from './files/uploads.ts'
+import { requestPreview } from './link-previews.ts'
 import type { Notices } from './notices.ts'
 import { loadNames, mentionNames, nameOf, people } from './people/names.ts'
 
@@ -42,8 +43,6 @@ export class OpenConversation {
   readonly subject = signal<Subject | undefined>(undefined)
   /** Whether the main timeline also shows the next reply in a thread. */
   readonly broadcast = signal(false)
-  /** Of a link in the draft. */
-  readonly preview = signal<LinkPreview | undefined>(undefined)
   /** The message to which the view scrolls next. */
   readonly target = signal<number | undefined>(undefined)
   readonly title = computed(
@@ -61,6 +60,7 @@ export class OpenConversation {
   })
   readonly mayPin = computed(() => !this.live.group || this.isAdmin.value)
   readonly #draft: Draft
+  readonly #client: BasicClient
   readonly #notices: Notices
   readonly #uploads: Uploads
   readonly #connection: Connection
@@ -80,11 +80,17 @@ export class OpenConversation {
     live: LiveConversation,
     place: Destination,
     draft: Draft,
-    chat: { readonly notices: Notices; readonly connection: Connection; readonly uploads: Uploads }
+    chat: {
+      readonly client: BasicClient
+      readonly notices: Notices
+      readonly connection: Connection
+      readonly uploads: Uploads
+    }
   ) {
     this.live = live
     this.peer = place.kind === 'user' ? place.name : undefined
     this.#draft = draft
+    this.#client = chat.client
     this.#notices = chat.notices
     this.#uploads = chat.uploads
     this.#connection = chat.connection
@@ -167,7 +173,14 @@ export class OpenConversation {
       const edit = (options: CallOptions) =>
         this.live.edit(msgid!, { ...content, text, mentions }, options)
       if (!(await this.#notices.attempt(() => this.amend(edit)))) this.subject.value ??= subject
-      else this.#noteUnreached(text, content)
+      else {
+        this.#noteUnreached(text, content)
+        requestPreview(
+          this.#client,
+          { session: this.live.session, msgid: msgid! },
+          { ...content, text }
+        )
+      }
       return
     }
     const { session, root: thread } = this.live
@@ -178,8 +191,7 @@ export class OpenConversation {
       replyTo: subject?.item.msgid,
       thread,
       broadcast,
-      mentionsAll,
-      preview: this.preview.peek()
+      mentionsAll
     }
     await this.#notices.attempt(() => {
       if (this.hasFiles) this.#uploads.send(session, { text, ...parts })
@@ -189,7 +201,6 @@ export class OpenConversation {
           .send(Object.values(parts).some(Boolean) ? { text, ...parts } : text)
           .catch(() => {})
       this.broadcast.value = false
-      this.preview.value = undefined
       this.#draft.text = ''
       this.subject.value = undefined
       this.#noteUnreached(text, parts)

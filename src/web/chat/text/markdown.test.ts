@@ -7,6 +7,7 @@ import {
   mentionsIn,
   parseMarkdown,
   plainText,
+  previewableLinks,
   type Span
 } from './markdown.ts'
 
@@ -29,6 +30,16 @@ const parsed = (text: string, mentions?: string[]): string[] =>
 const links = (text: string) => [...parsed(text)[0]!.matchAll(/link{(.*?)}/g)].map(([, a]) => a)
 
 describe('Markdown', () => {
+  it('offers no preview for a link in code or in angle brackets', () => {
+    const text =
+      '<https://a.org/x?to=https://b.org> `https://c.org` *www.d.org/a* [e](https://E.org)'
+    expect(previewableLinks(text).map(({ address }) => address)).toEqual([
+      'www.d.org/a',
+      'https://E.org'
+    ])
+    expect(links('<https://a.org/x>')).toEqual(['https://a.org/x'])
+  })
+
   it.each([
     ['see https://example.org/a?b=c#d.', ['https://example.org/a?b=c#d']],
     ['(https://en.example.org/wiki/Ring_(set))', ['https://en.example.org/wiki/Ring_(set)']],

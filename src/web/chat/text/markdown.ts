@@ -7,12 +7,20 @@ import { addressAt, addressStart, wordAt } from './links.ts'
 
 type Style = 'strong' | 'em' | 's'
 
+interface Link {
+  readonly kind: 'link'
+  readonly text: string
+  readonly href: string
+  /** This and the address as it is written are set if the text is not the address. */
+  readonly host?: string
+  readonly address?: string
+}
+
 export type Span =
   | string
   | { readonly kind: 'code'; readonly text: string }
   | { readonly kind: 'mention'; readonly text: string; readonly name: string }
-  /** `host` is set if the text is not the address. */
-  | { readonly kind: 'link'; readonly text: string; readonly href: string; readonly host?: string }
+  | Link
   | { readonly kind: Style; readonly spans: readonly Span[] }
 
 export type Block =
@@ -185,7 +193,10 @@ class Parser {
       const end = start + address.text.length
       if (text[end] !== ')') return undefined
       const { href, host } = new URL(address.href)
-      return [{ kind: 'link', text: labelled[1]!, href, host }, end + 1 - index]
+      return [
+        { kind: 'link', text: labelled[1]!, href, host, address: address.text },
+        end + 1 - index
+      ]
     }
     const closer = openers.at(-1)?.mark
     if (closer && address.text.endsWith(closer)) {
@@ -263,6 +274,15 @@ export function mentionsIn(text: string, names: readonly string[]): string[] {
     typeof span !== 'string' && 'name' in span ? [span.name] : []
   )
   return [...new Set(found)]
+}
+
+/** The links that may have a preview: not those in code or in `<…>`. */
+export function previewableLinks(text: string): { address: string; href: string }[] {
+  return parseMarkdown(text)
+    .flatMap(leavesOfBlock)
+    .filter(span => typeof span !== 'string' && span.kind === 'link')
+    .map(({ text, address = text, href }) => ({ address, href }))
+    .filter(({ address }) => !text.includes(`<${address}`))
 }
 
 /** What looks like a mention, but is none of these names. */

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { uidsOf } from '../../../../../test/support/router-table.ts'
 import { brief, UserWorld } from '../../../../../test/support/user-world.ts'
 import { conversationLimits } from '../../../../protocol/packets/conversation-layouts.ts'
+import { parseSession } from '../../../../protocol/session.ts'
 import { blankStatus } from '../../state/conversations/amendments.ts'
 
 describe.each(['s1', 's2'])('amendments in a session of two with its home in %s', homeSet => {
@@ -41,6 +42,26 @@ describe.each(['s1', 's2'])('amendments in a session of two with its home in %s'
     expect([pins.asOf, pins.msgids, pins.messages.map(brief)]).toEqual([7, [1], [shown]])
     expect(world.call('REACTIONS', { uid: ann, session, msgid: 1, emoji: '+' }).uids).toEqual([bob])
     expect(world.request('PINS', { uid: 'eve', session })).toBe('FORBIDDEN')
+  })
+
+  it('a preview is not marked as an edit, never replaces one, and cannot come from a user', () => {
+    const world = new UserWorld()
+    const { ann, bob, session } = world.pair(homeSet)
+    const preview = (text: string, asOf: number) => {
+      const edit = world.message(ann, session, text, 'edit', 1)
+      return { ...edit, header: { ...edit.header, previewOf: { asOf, editedAtMs: 0 } } }
+    }
+    const shownAfter = (text: string, asOf: number) => {
+      const key = parseSession(session).routingKey
+      world.ask(world.leaderOf(key), 'APPEND', preview(text, asOf), world.routedBy(key), 'client/b')
+      return [false, true].map(copy => brief(world.history(bob, session, copy)[0]!))
+    }
+    world.send(ann, session, 'link')
+    world.send(bob, session, '+', 'reaction', 1)
+    expect(world.request('APPEND', preview('forged', 1))).toBe('FORBIDDEN')
+    expect(shownAfter('link, title', 1)).toEqual(Array(2).fill('link, title +1!'))
+    world.send(ann, session, 'other', 'edit', 1)
+    expect(shownAfter('stale', 3)).toEqual(Array(2).fill('other (edited) +1!'))
   })
 
   it('a recall erases the message and its edits in both sets, and retries remain duplicates', () => {

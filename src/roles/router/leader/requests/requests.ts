@@ -14,7 +14,8 @@ import {
   isContent,
   messageBytes,
   messageKinds,
-  plainHeader
+  plainHeader,
+  previewsLevel
 } from '../../../../protocol/packets/message-header.ts'
 import { type Packet, packet } from '../../../../protocol/packets/packet.ts'
 import type { RetentionPolicy } from '../../../../protocol/packets/retention-kinds.ts'
@@ -185,6 +186,12 @@ export class Requests {
     checkGroupFields(this.#with.parts, payload)
     if (payload.header?.files?.length && !hasLevel(this.#with.parts.env.table().table, 2)) {
       throw new RingsetError('FEATURE_DISABLED')
+    }
+    if (payload.header?.previewOf) {
+      // A user could change a text without the mark of an edit.
+      if (from.startsWith('logic/')) throw new RingsetError('FORBIDDEN')
+      if (!hasLevel(this.#with.parts.env.table().table, previewsLevel))
+        throw new RingsetError('FEATURE_DISABLED')
     }
     if (!this.#admitted(from, request, route.slot)) return
     const noRoom = this.#with.admission.room()

@@ -69,7 +69,7 @@ export function judgeAmendment(
   archived?: ArchivedTarget
 ): Verdict | ErrorCode {
   const { from, atMs } = message
-  const { kind, target: msgid, withheld = false } = message.header!
+  const { kind, target: msgid, withheld = false, previewOf } = message.header!
   const member = rulesOf(row.session).member({ groups, rows, group: row }, from)
   const isReadable = msgid <= row.latest && (member === undefined || mayRead(member, msgid))
   const target = isReadable ? (archived?.target ?? readMessage(rows, row, msgid)) : undefined
@@ -91,6 +91,8 @@ export function judgeAmendment(
   let hasEffect: boolean | ErrorCode
   if (isRecalled(target)) hasEffect = removes ? false : 'MESSAGE_RECALLED'
   else if (needsAuthor && isLate(atMs - target.atMs, rights)) hasEffect = 'EDIT_WINDOW_OVER'
+  else if (previewOf && (archived || isEditedAfter(amendments, rows, row, msgid, previewOf.asOf)))
+    hasEffect = false
   else if (archived !== undefined)
     hasEffect = lateEffectOf(amendments, rows, row, message, archived)
   else hasEffect = isRecall || effectOf(amendments, rows, row, message)
@@ -120,6 +122,16 @@ function lateEffectOf(
     if (changesBody || other.from === from) return 'ROUTER_BEHIND'
   }
   return effect === 'none' ? false : effect === 'changes' || effect
+}
+
+function isEditedAfter(
+  amendments: Amendments,
+  rows: RowReader,
+  row: SessionRow,
+  target: number,
+  asOf: number
+): boolean {
+  return amendments.ofMessage(rows, row, target).edits.some(edit => edit.msgid > asOf)
 }
 
 function isLate(ageMs: number, { isBackEnd, editWindowMs }: SenderRights): boolean {

@@ -5,6 +5,7 @@ import {
 } from '../../../../protocol/packets/conversation-layouts.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
 import {
+  editTimeOf,
   isContent,
   messageKinds,
   plainHeader
@@ -146,7 +147,7 @@ export class MessageView {
   #merged(message: Message, target: Readonly<TargetRow>): Message {
     this.#workBytes += target.reactionCount * reactionCostBytes
     const edit = this.#lastEdit(target)
-    const editedAtMs = edit?.atMs ?? 0
+    const editedAtMs = edit ? editTimeOf(edit) : 0
     // The rows have only the present reactions and pins, which a former member must not learn.
     const status: MessageStatus =
       this.#horizon === undefined

@@ -129,8 +129,8 @@ function Writing({ chat, open }: FooterProps) {
         </p>
       )}
       <Subject chat={chat} open={open} />
-      {subject?.action !== 'edit' && (live.root || /@all|https?:|www\./i.test(draft.text)) && (
-        <DraftNotes chat={chat} open={open} />
+      {subject?.action !== 'edit' && (live.root || /@all/i.test(draft.text)) && (
+        <DraftNotes open={open} />
       )}
       {hasUploads && <UploadList uploads={uploads} open={open} />}
     </Composer>

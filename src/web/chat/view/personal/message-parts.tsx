@@ -3,7 +3,7 @@ import { personalTexts } from '../../language/personal-texts.ts'
 import type { Chat } from '../../model/chat.ts'
 import { labelOf } from '../../model/people/names.ts'
 import { addressAt } from '../../text/links.ts'
-import { parseMarkdown, type Span } from '../../text/markdown.ts'
+import { previewableLinks } from '../../text/markdown.ts'
 import { Avatar } from '../avatar.tsx'
 import { openThread } from '../message/message-menu.tsx'
 import './personal.css'
@@ -40,8 +40,8 @@ export function ThreadLine({ chat, open, item }: ThreadLineProps) {
 
 /** The sender states the preview, so it names its host and must belong to a link of the text. */
 export function PreviewCard({ text, preview }: Content) {
-  const href = linksIn(text).find(link => link === addressAt(preview!.url, 0)?.href)
-  if (href === undefined) return null
+  const href = addressAt(preview!.url, 0)?.href
+  if (!href || !previewableLinks(text).some(link => link.href === href)) return null
   return (
     <a class="link-preview" href={href} target="_blank" rel="noopener noreferrer">
       <small dir="ltr">{new URL(href).host}</small>
@@ -49,17 +49,4 @@ export function PreviewCard({ text, preview }: Content) {
       <span dir="auto">{preview!.description.slice(0, 400)}</span>
     </a>
   )
-}
-
-/** The addresses of the links of a text. Code has none. */
-export function linksIn(text: string): string[] {
-  const ofSpan = (span: Span): string[] => {
-    if (typeof span === 'string') return []
-    if (span.kind === 'link') return [span.href]
-    return 'spans' in span ? span.spans.flatMap(ofSpan) : []
-  }
-  return parseMarkdown(text).flatMap(block => {
-    if (block.kind === 'code') return []
-    return (block.kind === 'list' ? block.items.flat() : block.spans).flatMap(ofSpan)
-  })
 }
