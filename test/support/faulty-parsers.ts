@@ -1,9 +1,11 @@
+import { getHeapStatistics } from 'node:v8'
 import { threadId } from 'node:worker_threads'
 import { serveParsers } from '../../src/services/parsing/serve-parsers.ts'
 
 /** A program for `ParserThread`. */
 export const faultyParsers = {
   thread: () => threadId,
+  heapMiB: () => getHeapStatistics().heap_size_limit / 2 ** 20,
   fail: () => JSON.parse('{'),
   loop: () => {
     for (;;);

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { setFlagsFromString } from 'node:v8'
 import { Worker } from 'node:worker_threads'
 import { RingsetError } from '../../base/errors.ts'
 import { FairQueue } from '../../base/fair-queue.ts'
@@ -12,17 +13,21 @@ declare const PARSER_WORKER_FILE: string | undefined
 /** See docs/reference/limits.md. */
 export const parsingLimits = {
   timeoutMs: 2_000,
-  /** `--max-old-space-size` of the process overrides it. */
   heapMiB: 64,
   queueBytes: 16 * 1024 * 1024,
   /** The share of one core that the thread may use. */
   busyPercent: 10,
+  /** The rest of a longer pause is the debt of the job's user, and delays no others. */
+  pauseMs: 500,
+  /** Jobs of a user with more debt are refused. The debt decreases with the time. */
+  debtMs: 10_000,
   idleMs: 60_000
 }
 /** What a job costs in the queue besides its input. */
 const jobBytes = 4_096
 
 interface Job {
+  readonly uid: string
   readonly name: PropertyKey
   readonly input: Uint8Array
   readonly args: readonly unknown[]
@@ -41,6 +46,8 @@ export class ParserThread<P extends ParserTable = typeof parsers> {
   readonly #file: string
   readonly #queue = new FairQueue<Job>(16 * jobBytes)
   readonly #closing = new AbortController()
+  /** When the debt of a user ends. A new entry takes a whole pause, which bounds their number. */
+  readonly #paidAtMs = new Map<string, number>()
   #worker: Worker | undefined
   #idleTimer: NodeJS.Timeout | undefined
   #isDraining = false
@@ -53,7 +60,8 @@ export class ParserThread<P extends ParserTable = typeof parsers> {
 
   /**
    * Resolves with a copy of the result. Rejects with the error of the parser, with BAD_REQUEST if
-   * it exceeds a limit, and with RATE_LIMITED if too much of this user's input is waiting.
+   * it exceeds a limit, and with RATE_LIMITED if too much of this user's input is waiting, or has
+   * taken too long.
    */
   async parse<N extends keyof P>(
     uid: string,
@@ -67,7 +75,7 @@ export class ParserThread<P extends ParserTable = typeof parsers> {
     if (queue.costOf(uid) + costBytes > (this.#limits.queueBytes - queue.cost) / 4)
       throw new RingsetError('RATE_LIMITED', 'too much content is waiting to be parsed')
     const result = await new Promise((resolve, reject) => {
-      queue.add(uid, { name, input, args, resolve, reject }, costBytes)
+      queue.add(uid, { uid, name, input, args, resolve, reject }, costBytes)
       void this.#drain()
     })
     return result as Awaited<ReturnType<P[N]>>
@@ -84,20 +92,44 @@ export class ParserThread<P extends ParserTable = typeof parsers> {
     this.#isDraining = true
     clearTimeout(this.#idleTimer)
     for (let job = this.#queue.take(); job !== undefined; job = this.#queue.take()) {
+      const retryAfterMs = Math.ceil(this.#debtMs(job.uid) - this.#limits.debtMs)
+      if (retryAfterMs > 0) {
+        job.reject(
+          new RingsetError('RATE_LIMITED', 'earlier content took too long to parse', {
+            retryAfterMs
+          })
+        )
+        continue
+      }
       const worker = await this.#start().catch(cause => {
         job.reject(new RingsetError('OVERLOADED', 'the parser is not available', {}, cause))
       })
       if (worker === undefined) continue
       const busyMs = await this.#run(worker, job)
-      await this.#pause(busyMs * (100 / this.#limits.busyPercent - 1))
+      const restMs = busyMs * (100 / this.#limits.busyPercent - 1)
+      if (restMs > this.#limits.pauseMs) this.#charge(job.uid, restMs)
+      await this.#pause(Math.min(restMs, this.#limits.pauseMs))
     }
     this.#isDraining = false
     this.#idleTimer = setTimeout(() => void this.#stop(), this.#limits.idleMs).unref()
   }
 
+  #debtMs(uid: string): number {
+    return Math.max(0, (this.#paidAtMs.get(uid) ?? 0) - performance.now())
+  }
+
+  #charge(uid: string, durationMs: number): void {
+    for (const user of this.#paidAtMs.keys())
+      if (this.#debtMs(user) === 0) this.#paidAtMs.delete(user)
+    this.#paidAtMs.set(uid, performance.now() + this.#debtMs(uid) + durationMs)
+  }
+
   async #start(): Promise<Worker> {
     this.#closing.signal.throwIfAborted()
     if (this.#worker !== undefined) return this.#worker
+    // This flag would override the limit of each new thread. The main thread keeps its own limit.
+    if (/max.old.space.size/.test(`${process.execArgv} ${process.env.NODE_OPTIONS}`))
+      setFlagsFromString('--max-old-space-size=0')
     const resourceLimits = {
       maxOldGenerationSizeMb: this.#limits.heapMiB,
       maxYoungGenerationSizeMb: 8

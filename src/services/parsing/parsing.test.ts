@@ -1,5 +1,6 @@
 import { join } from 'node:path'
-import { describe, expect, it, onTestFinished } from 'vitest'
+import { setFlagsFromString } from 'node:v8'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { faultyParsers } from '../../../test/support/faulty-parsers.ts'
 import { pageSummary } from './page-summary.ts'
 import { ParserThread, parsingLimits } from './parser-thread.ts'
@@ -33,6 +34,25 @@ describe('the thread', () => {
     const jobs = Promise.allSettled([1, 2].map(() => thread.parse('eve', 'loop', none)))
     await thread.close()
     expect(await jobs).toMatchObject(Array(2).fill({ reason: { code: 'OVERLOADED' } }))
+  })
+
+  it('charges the pause after a long job to its user', async () => {
+    // The pause for this job would last more than an hour.
+    const thread = threadWith({ timeoutMs: 1_000, busyPercent: 0.01, pauseMs: 1 })
+    const users = ['eve', 'eve', 'ann'] as const
+    const jobs = users.map(uid => thread.parse(uid, uid === 'eve' ? 'loop' : 'thread', none))
+    expect(await Promise.allSettled(jobs)).toMatchObject([
+      { reason: { code: 'BAD_REQUEST' } },
+      { reason: { code: 'RATE_LIMITED' } },
+      { status: 'fulfilled' }
+    ])
+  })
+
+  it('keeps its limit of memory if the process has a larger one', async () => {
+    vi.stubEnv('NODE_OPTIONS', '--max-old-space-size=4096')
+    onTestFinished(() => void vi.unstubAllEnvs())
+    setFlagsFromString('--max-old-space-size=4096')
+    expect(await threadWith({}).parse('ann', 'heapMiB', none)).toBeLessThan(1_000)
   })
 
   it("bounds the queue, and serves others before one user's backlog", async () => {
