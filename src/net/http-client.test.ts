@@ -11,7 +11,13 @@ const server = createServer((request, response) => {
   if (action === 'to') response.writeHead(302, { location: decodeURIComponent(rest) }).end()
   else if (action === 'large') response.end(Buffer.alloc(1_001))
   else if (action === 'slow') response.write('a')
-  else if (action === 'upgrade')
+  else if (action === 'pieces') {
+    for (let i = 0; i < 2_000; i++) response.write('a')
+    response.end()
+  } else if (action === 'interim') {
+    for (let i = 0; i < 2_000; i++) response.writeProcessing()
+    response.end()
+  } else if (action === 'upgrade')
     response.writeHead(101, { connection: 'upgrade', upgrade: 'a' }).end()
   else response.end('hello')
 })
@@ -75,6 +81,15 @@ describe('the client for addresses of users', () => {
     expect((await via('/', 1)).status).toBe(200)
     expect((await via('/to/%2F', 1)).status).toBe(302)
     await expect(via('https://169.254.169.254/', 1)).rejects.toMatchObject(forbidden)
+  })
+
+  it.each(['pieces', 'interim'])('ends an answer that has too many parts: %s', async path => {
+    const client = new PublicHttpClient({ allowedNetworks: ['127.0.0.1'] })
+    const request = client.request(`http://127.0.0.1:${port}/${path}`, {
+      ...limits,
+      answerBytes: 9_000
+    })
+    await expect(request).rejects.toThrow('too many small pieces')
   })
 
   it.each([

@@ -2,9 +2,11 @@ import type { LookupAddress } from 'node:dns'
 import { Resolver } from 'node:dns/promises'
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
 import { isIP, isIPv6, type LookupFunction } from 'node:net'
+import { finished } from 'node:stream'
 import { RingsetError, reasonOf } from '../base/errors.ts'
 import { NetworkBlock } from './clients/network-block.ts'
 import { HttpConnections, proxyFor } from './http-proxy.ts'
+import { PieceBudget } from './piece-budget.ts'
 
 export interface HttpRequest {
   /** Default: GET. */
@@ -30,6 +32,8 @@ export interface HttpAnswer {
 
 /** A body that is ignored is read for this time, so that its connection can be used again. */
 const discardMs = 1_000
+/** A longer one closes the connection instead. */
+const discardBytes = 1024 * 1024
 const redirectStatuses = [301, 302, 303, 307, 308]
 
 /** An HTTP client with a deadline and a size limit, for addresses that the operator has chosen. */
@@ -91,11 +95,13 @@ export class HttpClient {
     const lookup = isProxied ? undefined : this.lookupFor(url)
     const address = isProxied ? await this.addressFor(url) : undefined
     signal!.throwIfAborted()
+    const budget = new PieceBudget()
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       // A request that waits for its tunnel reports no error.
       signal!.addEventListener('abort', () => reject(new Error('aborted')))
-      this.#connections
-        .request(url, { method, headers, signal, lookup }, address)
+      const sent = this.#connections.request(url, { method, headers, signal, lookup }, address)
+      sent
+        .on('information', () => budget.take(0) || sent.destroy(fragmented()))
         .on('response', resolve)
         .on('error', reject)
         // Status 101 closes the request without an answer and without an error.
@@ -103,22 +109,40 @@ export class HttpClient {
         .end(request.body)
     })
     const head = { status: response.statusCode!, headers: response.headers }
-    if (answerBytes === 'ignored') {
-      const timer = setTimeout(() => response.destroy(), discardMs).unref()
-      response.resume().on('close', () => clearTimeout(timer))
-      return { ...head, body: Buffer.alloc(0) }
+    if (answerBytes !== 'ignored') {
+      const { body, isCut } = await readBody(response, answerBytes, budget)
+      if (isCut && !request.truncates)
+        throw new Error(`the answer has more than ${answerBytes} bytes`)
+      return { ...head, body }
     }
-    const chunks: Buffer[] = []
-    let bytes = 0
-    for await (const chunk of response as AsyncIterable<Buffer>) {
-      bytes += chunk.length
-      chunks.push(chunk)
-      if (bytes <= answerBytes) continue
-      if (request.truncates) break
-      throw new Error(`the answer has more than ${answerBytes} bytes`)
-    }
-    return { ...head, body: Buffer.concat(chunks) }
+    const timer = setTimeout(() => response.destroy(), discardMs).unref()
+    void readBody(response, discardBytes, budget)
+      .catch(() => {})
+      .finally(() => clearTimeout(timer))
+    return { ...head, body: Buffer.alloc(0) }
   }
+}
+
+const fragmented = (): Error => new Error('the answer has too many small pieces')
+
+/** Closes the connection after about `limitBytes`. */
+function readBody(response: IncomingMessage, limitBytes: number, budget: PieceBudget) {
+  return new Promise<{ body: Buffer; isCut: boolean }>((resolve, reject) => {
+    const pieces: Buffer[] = []
+    let bytes = 0
+    const end = (isCut: boolean): void => resolve({ body: Buffer.concat(pieces), isCut })
+    // An iterator would join the pieces before they are counted.
+    response.on('data', (piece: Buffer) => {
+      if (response.destroyed) return
+      pieces.push(piece)
+      bytes += piece.length
+      if (bytes > limitBytes) end(true)
+      else if (!budget.take(piece.length)) reject(fragmented())
+      else return
+      response.destroy()
+    })
+    finished(response, error => (error ? reject(error) : end(false)))
+  })
 }
 
 const libraryClient = new HttpClient()

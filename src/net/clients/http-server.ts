@@ -1,7 +1,8 @@
-import { createServer, type RequestListener, type Server } from 'node:http'
+import { createServer, IncomingMessage, type RequestListener, type Server } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Clock } from '../../base/ports.ts'
 import type { Certificate } from '../certificate.ts'
+import { PieceBudget } from '../piece-budget.ts'
 import { ignoreError } from '../transports/socket-transport.ts'
 import { type ClientOrigin, ClientOrigins, type OriginLimits } from './client-origins.ts'
 
@@ -43,6 +44,17 @@ interface Connection {
   isTransfer: boolean
 }
 
+/** A listener for `data` would start the flow before the handler reads. */
+class BoundedRequest extends IncomingMessage {
+  readonly #budget = new PieceBudget()
+
+  override push(piece: Buffer | null): boolean {
+    if (piece === null || this.#budget.take(piece.length)) return super.push(piece)
+    this.destroy()
+    return false
+  }
+}
+
 /**
  * An HTTP or HTTPS server for untrusted clients. It adds the limits that `node:http` lacks: each
  * connection has a deadline at all times and one request in progress, and no group of addresses can
@@ -63,6 +75,7 @@ export class HttpServer {
     this.#origins = new ClientOrigins(options.limits, options.clock)
     const { requestMs, idleMs } = this.#timeouts
     const settings = {
+      IncomingMessage: BoundedRequest,
       requestTimeout: requestMs,
       headersTimeout: requestMs,
       keepAliveTimeout: idleMs,

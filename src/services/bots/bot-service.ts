@@ -141,7 +141,7 @@ function addManagement(
     async ({ caller, body, request }) => {
       const { id, path } = await webhooks.create(caller.uid, body.group, body.name).catch(refuse)
       const base = config.entry.publicUrl ?? `${request.protocol}://${request.host}`
-      return { id, url: base.replace(/\/+$/, '') + path }
+      return { id, url: base.replace(/(?<!\/)\/+$/, '') + path }
     }
   )
   routes.add(

@@ -5,11 +5,14 @@ import { RingsetError } from '../../base/errors.ts'
 /** A small file can describe a picture that needs gigabytes in each browser that shows it. */
 export const pictureLimits = { bytes: 32 * 1024, sidePixels: 1_024 } as const
 
-/** These formats cannot contain scripts. The bytes are given as Latin-1. */
+/**
+ * These formats cannot contain scripts. The bytes are given as Latin-1. With a shorter signature,
+ * `imageSize` could try its parsers of other formats.
+ */
 const signatures = {
   'image/png': /^\x89PNG\r\n.{6}IHDR/s,
   'image/jpeg': /^\xff\xd8\xff/,
-  'image/webp': /^RIFF.{4}WEBP/s
+  'image/webp': /^RIFF.{4}WEBPVP8/s
 }
 /** The markers DHT, DQT and DRI. */
 const jpegTables = [0xc4, 0xdb, 0xdd]

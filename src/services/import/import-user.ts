@@ -47,7 +47,7 @@ async function chooseUser(ports: TeamPorts, person: Person) {
   if (person.uid !== undefined)
     return { uid: person.uid, isComplete: await isTaken(ports, person.uid) }
   if (person.bot) return { uid: `${prefix}:${uniqueName(person)}${botSuffix}`, isComplete: false }
-  if (email !== undefined && /^[!-~]+@[!-~]+\.[!-~]+$/.test(email)) {
+  if (email !== undefined && /^(?=[!-~]{5,254}$).+@.+\..+$/.test(email)) {
     const uid =
       config.entry.signIn === 'oidc'
         ? await userOfAddress(records, email)

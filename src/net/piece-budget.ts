@@ -1,0 +1,16 @@
+/** See docs/reference/limits.md. */
+export const pieceLimits = { free: 1_024, averageBytes: 64 } as const
+
+/**
+ * Bounds the number of pieces of an HTTP message. Each piece costs a callback and a buffer, so 256
+ * KiB in chunks of one byte would occupy the event loop for more than half a second.
+ */
+export class PieceBudget {
+  #pieces: number = pieceLimits.free
+
+  /** False if the pieces have been too small. */
+  take(sizeBytes: number): boolean {
+    this.#pieces += sizeBytes / pieceLimits.averageBytes - 1
+    return this.#pieces >= 0
+  }
+}
