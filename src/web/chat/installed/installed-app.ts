@@ -1,5 +1,5 @@
 /** The page as an app: see "As an app" in docs/use/chat-page.md. */
-import { computed, effect, signal } from '@preact/signals'
+import { computed, effect } from '@preact/signals'
 import { language } from '../language/language.ts'
 import type { Account } from '../model/account.ts'
 import { localValues } from '../model/browser-storage.ts'
@@ -7,13 +7,10 @@ import type { Chat } from '../model/chat.ts'
 import { placeOfSession } from '../model/destination.ts'
 import type { Remembered } from '../model/remembered.ts'
 import { goTo } from '../view/page-state.ts'
-import { Notifications, pushUserKey } from './notifications.ts'
+import { Notifications, notifications, pushUserKey } from './notifications.ts'
 import { keepRecentConversations } from './recent-conversations.ts'
 import { closeNotifications, userParameter } from './shown-notifications.ts'
 import { pageUrl, UserStore, updateBadge } from './user-store.ts'
-
-/** Of the user of this tab. Undefined if the browser cannot show any. */
-export const notifications = signal<Notifications | undefined>(undefined)
 
 /** A click on a notification has opened this tab for one of the signed-in users. */
 export function selectNotifiedUser(remembered: Remembered): void {

@@ -175,3 +175,6 @@ export class Notifications {
     return uid === this.#chat.uid && msgid <= (progress?.readTo ?? -1)
   }
 }
+
+/** Of the user of this tab. Undefined if the browser cannot show any. */
+export const notifications = signal<Notifications | undefined>(undefined)

@@ -1,7 +1,7 @@
 import { useEffect } from 'preact/hooks'
 import { Push } from 'ringset/client'
-import { notifications } from '../../installed/installed-app.ts'
 import type { NotificationSettings } from '../../installed/notifications.ts'
+import { notifications } from '../../installed/notifications.ts'
 import { dialogTexts } from '../../language/dialog-texts.ts'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'

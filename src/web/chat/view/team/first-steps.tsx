@@ -1,4 +1,4 @@
-import { notifications } from '../../installed/installed-app.ts'
+import { notifications } from '../../installed/notifications.ts'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { PlusIcon, SearchIcon } from '../icons.tsx'

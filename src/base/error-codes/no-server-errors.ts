@@ -1,2 +1,0 @@
-/** Replaces server-errors.ts in browsers. */
-export const serverErrors = {}
