@@ -1,11 +1,9 @@
 import { createHash } from 'node:crypto'
-import type { EventEmitter } from 'node:events'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { brotliCompressSync, gzipSync } from 'node:zlib'
-import type { InlineConfig, Plugin } from 'vite'
+import type { InlineConfig } from 'vite'
 
 const root = join(import.meta.dirname, '../..')
 const page = join(root, 'src/web/chat')
@@ -33,13 +31,13 @@ export async function buildPage(outDir: string, client = sdk): Promise<void> {
     rmSync(folder, { recursive: true })
   }
   await bundleWorker(outDir)
-  await compressAssets(join(outDir, 'assets'))
+  compressAssets(join(outDir, 'assets'))
 }
 
 /** Builds the web console into `outDir`. It shares no file with the chat page. */
 export async function buildConsole(outDir: string): Promise<void> {
   await bundle(join(root, 'src/web/console'), outDir, { 'ringset/client': sdk })
-  await compressAssets(join(outDir, 'assets'))
+  compressAssets(join(outDir, 'assets'))
 }
 
 /** One classic script, which names the files that it keeps for a start without a network. */
@@ -59,7 +57,6 @@ async function bundleWorker(outDir: string): Promise<void> {
     publicDir: false,
     logLevel: 'warn',
     resolve: { alias: { 'ringset/client': sdk } },
-    plugins: [withoutRemedies],
     define: { RELEASE: JSON.stringify({ id: hash.digest('hex').slice(0, 16), script, files }) },
     build: {
       outDir,
@@ -96,7 +93,6 @@ async function bundle(
   await build({
     ...viteOptions(source, alias),
     base: './',
-    plugins: [withoutRemedies],
     build: {
       outDir,
       emptyOutDir: true,
@@ -112,12 +108,6 @@ async function bundle(
         // Otherwise the first view has all that the SDK exports and any part of the page uses.
         treeshake: { moduleSideEffects: [{ test: /src\/sdk\/client\//, sideEffects: false }] },
         output: {
-          // The first view has the names of all other files.
-          chunkFileNames: ({ isDynamicEntry }) =>
-            `assets/${isDynamicEntry ? '[name]-' : ''}[hash:6].js`,
-          hashCharacters: 'base36',
-          assetFileNames: ({ names }) =>
-            `assets/${names[0]?.endsWith('.css') ? '' : '[name]-'}[hash:6][extname]`,
           // One file for the first view: several small ones compress less well.
           codeSplitting: { groups: [{ name: 'page', tags: ['$initial'] }] }
         }
@@ -144,41 +134,12 @@ async function fontSubset(): Promise<Buffer> {
   return await subsetFont(readFileSync(fontFile), characters, options)
 }
 
-/** The remedy of an error code is for developers and operators. The page has its own texts. */
-const withoutRemedies: Plugin = {
-  name: 'without-remedies',
-  enforce: 'pre',
-  transform: {
-    filter: { id: /error-codes\/[\w-]+-errors\.ts$/ },
-    handler: code =>
-      code.replace(/,\n {4}(['"]).*\1\n {2}\)/g, ", '')").replace(/\.', '[^']*'\)/g, ".', '')")
-  }
-}
-
 /** The entry point sends `FILE.br` or `FILE.gz` instead of `FILE` to browsers that accept it. */
-async function compressAssets(folder: string): Promise<void> {
-  const zopfli = loadZopfli()
+function compressAssets(folder: string): void {
   for (const name of readdirSync(folder).filter(name => /\.(js|css|json)$/.test(name))) {
     const file = join(folder, name)
     const content = readFileSync(file)
     writeFileSync(`${file}.br`, brotliCompressSync(content))
-    // Zopfli's gzip is 4 % smaller, but too slow for the lists of emoji.
-    const gzipped = name.endsWith('.json')
-      ? gzipSync(content, { level: 9 })
-      : await zopfli.gzipAsync(content, { numiterations: name.startsWith('page-') ? 10 : 1 })
-    writeFileSync(`${file}.gz`, gzipped)
+    writeFileSync(`${file}.gz`, gzipSync(content, { level: 9 }))
   }
-}
-
-/** The package adds handlers to the process that would garble the errors of other steps. */
-function loadZopfli(): typeof import('@gfx/zopfli') {
-  const emitter: EventEmitter = process
-  const events = ['uncaughtException', 'unhandledRejection']
-  const before = events.flatMap(event => emitter.listeners(event))
-  const zopfli = createRequire(import.meta.url)('@gfx/zopfli')
-  for (const event of events) {
-    const added = emitter.listeners(event).filter(listener => !before.includes(listener))
-    for (const listener of added) emitter.off(event, listener as () => void)
-  }
-  return zopfli
 }

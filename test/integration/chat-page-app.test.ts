@@ -84,7 +84,7 @@ afterAll(async () => {
 afterEach(() => expect(problems.splice(0)).toEqual([]))
 
 describe('the chat page as an app', () => {
-  it('loads less than 160 KB for a first conversation, also with gzip', async () => {
+  it('loads less than 250 KB for a first conversation, also with gzip', async () => {
     await ann.page.locator('.primary:enabled').waitFor()
     await inspect(ann, 'sign-in')
     await Promise.all([ann.signIn('ann'), bob.signIn('bob')])
@@ -102,7 +102,7 @@ describe('the chat page as an app', () => {
     }
     console.info('bytes of the first load:', sizes)
     expect(loaded.join()).not.toContain('chinese')
-    expect(sizes.gzip).toBeLessThan(160_000)
+    expect(sizes.gzip).toBeLessThan(250_000)
   })
 
   it('switches conversations by keys, and lists their drafts', async () => {

@@ -6,8 +6,8 @@ export const requestErrors = {
     1,
     'unknown',
     false,
-    'A ringset process is in an invalid state: this is a bug.',
-    'Report the error with the log of the node.'
+    'A ringset process is in a state that should be impossible: this is a bug.',
+    'Report the error with the lines of the node log around its time.'
   ),
   TIMEOUT: entry(
     2,
@@ -21,21 +21,21 @@ export const requestErrors = {
     'not-done',
     true,
     'The peer could not be reached.',
-    'Check the process and the address.'
+    'Check that the process runs and that the address is correct.'
   ),
   CANCELLED: entry(
     4,
     'unknown',
     false,
     'The caller or the process stopped before a response arrived.',
-    'Retry if needed; a message needs the same key or id.'
+    'Repeat it if it is still needed. If it was a message, use the same key or id.'
   ),
   OVERLOADED: entry(
     5,
     'not-done',
     true,
     'A bounded queue is full.',
-    'Send more slowly. The response says how long to wait.'
+    'Send more slowly, and retry after the time that the response gives.'
   ),
   UNSUPPORTED: entry(
     6,
@@ -49,13 +49,13 @@ export const requestErrors = {
     'not-done',
     false,
     'The request needs a higher feature level than the cluster has.',
-    'Upgrade the nodes that `ringset doctor` names.'
+    'Complete the upgrade of all nodes. `ringset doctor` names those that are missing.'
   ),
   FRAME_TOO_LARGE: entry(
     20,
     'not-done',
     false,
-    'A frame exceeds the limit.',
+    'A frame announced more bytes than the limit.',
     'Split the message or raise `limits.frameBytes`.'
   ),
   BAD_FRAME: entry(
@@ -63,13 +63,13 @@ export const requestErrors = {
     'not-done',
     false,
     'The connection received bytes that are not a ringset frame, or very many invalid packets.',
-    'Check the protocol version of the client.'
+    'Check that the client speaks this protocol version.'
   ),
   BAD_PACKET: entry(
     22,
     'not-done',
     false,
-    'A packet of a known kind has invalid fields.',
+    'A packet of a known kind has malformed or out-of-range fields.',
     'Compare the packet with docs/reference/protocol.md.'
   ),
   UNKNOWN_KIND: entry(
@@ -83,7 +83,7 @@ export const requestErrors = {
     24,
     'not-done',
     false,
-    'The packet is not allowed at this time.',
+    'The packet is not allowed in the current state of the connection.',
     'Send CONNECT (or HELLO) first.'
   ),
   HANDSHAKE_TIMEOUT: entry(
@@ -91,20 +91,20 @@ export const requestErrors = {
     'not-done',
     true,
     'The first packet did not arrive in time.',
-    'Send CONNECT at once.'
+    'Send CONNECT as soon as the connection is open.'
   ),
   SLOW_CONSUMER: entry(
     26,
     'not-done',
     true,
-    'The client reads too slowly.',
-    'Reconnect. No message is lost.'
+    'The client reads too slowly, and its backlog exceeded a limit.',
+    'Reconnect. No message is lost: the client catches up from its cursors.'
   ),
   IDLE_TIMEOUT: entry(
     27,
     'not-done',
     true,
-    'No data arrived for two heartbeat intervals.',
+    'No data was received for twice the announced heartbeat interval.',
     'Send PING at the announced interval.'
   ),
   TOO_MANY_CONNECTIONS: entry(
@@ -119,7 +119,7 @@ export const requestErrors = {
     'not-done',
     false,
     'The connect token is malformed or its signature is wrong.',
-    'Get a new token (`ringset token UID`).'
+    'Get a new token from your auth service (`ringset token UID`).'
   ),
   TOKEN_EXPIRED: entry(41, 'not-done', false, 'The connect token has expired.', 'Get a new token.'),
   FORBIDDEN: entry(
@@ -141,7 +141,7 @@ export const requestErrors = {
     'not-done',
     false,
     'The user is banned and may not connect.',
-    'Operators: see `ringset user unban UID`.'
+    'An operator can unban the user: `ringset user unban UID`.'
   ),
   SIGN_IN_REFUSED: entry(
     49,
@@ -154,7 +154,7 @@ export const requestErrors = {
     57,
     'not-done',
     false,
-    'The user has signed out in any tab, or an operator has signed the user out.',
+    'The user has signed out, in this tab of the browser or in another one, or an operator has signed the user out.',
     'Ask the user to sign in again.'
   ),
   TOKEN_REVOKED: entry(
@@ -190,7 +190,7 @@ export const requestErrors = {
     'not-done',
     true,
     'The home set of the session is overloaded.',
-    'The response says how long to wait. Other sets are not affected.'
+    'Retry after the time that the response gives. Other sets are not affected.'
   ),
   NO_TABLE: entry(
     68,
@@ -204,7 +204,7 @@ export const requestErrors = {
     'not-done',
     true,
     'The free space for the data folder of the leader is below `storage.reserveBytes`.',
-    'Free space, or lower `storage.reserveBytes`. See docs/operate/troubleshooting.md.'
+    'Free space on the disk, or lower `storage.reserveBytes`. See docs/operate/troubleshooting.md.'
   ),
   BODY_TOO_LARGE: entry(
     80,
@@ -217,28 +217,28 @@ export const requestErrors = {
     188,
     'not-done',
     false,
-    'The cluster does not support the header of the message.',
-    'Send the message with an empty header.'
+    'The header of the message asks for a feature that this cluster does not have.',
+    'Send the message with an empty header: of the kind content, without a target and without mentions.'
   ),
   BAD_UID: entry(
     81,
     'not-done',
     false,
     'A uid is empty, longer than 64 bytes, not well-formed Unicode, or contains control characters. At an entry point, it may also not contain invisible characters, and must have the Unicode form NFC.',
-    'Use 1 to 64 bytes without these characters, and without spaces at the ends.'
+    'Use 1 to 64 bytes of UTF-8 without control characters, invisible characters, and spaces at the ends.'
   ),
   BAD_SESSION: entry(
     82,
     'not-done',
     false,
     'The session id is malformed.',
-    'Use `p2pSession(a, b)` of the SDK.'
+    'Build p2p ids with the SDK (`p2pSession(a, b)`).'
   ),
   DUPLICATE_EXPIRED: entry(
     84,
     'not-done',
     false,
-    'The message id is older than the deduplication window of its device, or a later message of its stream is stored. It was stored or abandoned before.',
+    'The message id is older than the deduplication window of its device, or a later message of its stream is stored. The message was either stored or abandoned before.',
     'Increase clientMsgId with each message, also across restarts. Do not repeat a message that has left the window: `order.window` messages, or 64 without an order.'
   ),
   MESSAGE_ID_REUSED: entry(
@@ -246,7 +246,7 @@ export const requestErrors = {
     'not-done',
     false,
     'The message id or idempotency key was used before with different content.',
-    'Use a new key for each message. Increase clientMsgId with each message, also across restarts, or use a new deviceId.'
+    'Use a new key for each message. Increase clientMsgId with each message and persist it across restarts, or use a new deviceId.'
   ),
   OUT_OF_ORDER: entry(
     90,
@@ -260,7 +260,7 @@ export const requestErrors = {
     'not-done',
     false,
     'The message is not allowed.',
-    'Show the text of the error, which is from the hook.'
+    'Show the text of the error: it is the reason from the hook.'
   ),
   HOOK_FAILED: entry(
     467,
@@ -274,7 +274,7 @@ export const requestErrors = {
     'not-done',
     true,
     'The connection sends faster than its limit.',
-    'Send more slowly. The response says how long to wait.'
+    'Send more slowly, and retry after the time that the response gives.'
   ),
   KICKED: entry(
     89,
@@ -287,14 +287,14 @@ export const requestErrors = {
     99,
     'not-done',
     false,
-    'The user has connected with another device, and this class of devices has a limit.',
+    'The user has connected with another device, and the number of connected devices of this class is limited.',
     'Do not reconnect automatically. Ask the user. `devices` in the configuration sets the limits.'
   ),
   WRONG_PORT: entry(
     94,
     'not-done',
     false,
-    'The address has the wrong kind of port.',
+    'The address belongs to a port of another kind than the client needs.',
     'A LogicClient needs the peer port of a node, `--connect` the control port, and a messenger client the client port of a gateway. The configuration lists them.'
   ),
   CLIENT_CLOSED: entry(
@@ -316,14 +316,14 @@ export const requestErrors = {
     'unknown',
     false,
     'The store of the SDK client could not be read or written.',
-    'Check the path, its permissions and the free space. `cause` is the error of the store.'
+    'Check that the path is that of a file in a writable folder, and that the disk has free space. `cause` is the error of the store.'
   ),
   STORE_DAMAGED: entry(
     168,
     'not-done',
     false,
     'The store of the SDK client does not contain the state of a client.',
-    'Check the path: the file may belong to another program. Delete a damaged store to begin as a new device.'
+    'Check the path: the file may belong to another program. A damaged store can be deleted. The client then begins as a new device.'
   ),
   BAD_REQUEST: entry(
     96,
@@ -364,7 +364,7 @@ export const requestErrors = {
     100,
     'not-done',
     false,
-    'The configuration is invalid.',
+    'The configuration breaks a rule.',
     'The message names file, line, field and rule.'
   ),
   FORMAT_TOO_NEW: entry(

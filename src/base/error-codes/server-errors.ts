@@ -8,10 +8,7 @@ import { routingErrors } from './server/routing-errors.ts'
 import { securityErrors } from './server/security-errors.ts'
 import { settingsErrors } from './server/settings-errors.ts'
 
-/**
- * The codes that no client of a user gets. Bundles for browsers omit them: the field `browser`
- * of package.json replaces this file.
- */
+/** The codes that no client of a user gets. */
 export const serverErrors = {
   ...routingErrors,
   ...operationErrors,

@@ -216,7 +216,6 @@ export const kinds = {
   ...conversationKinds,
   ...retentionKinds,
   ...roomKinds,
-  // Only servers exchange these. `browser` in package.json omits them from bundles.
   ...eventKinds,
   ...notificationKinds,
   ...userDataKinds,
