@@ -64,10 +64,13 @@ const pageAccounts = 100
 /**
  * The uid of a built-in account, or undefined for an invalid name. Names have no case and only
  * ASCII, so `Bob`, `bob` and `ｂob` are one account, and no letter of another script imitates one.
+ * Phones type the apostrophe as `’`.
  */
 export function accountUid(userName: string): string | undefined {
-  const uid = userName.normalize('NFKC').trim().toLowerCase()
-  return uid.length <= hardLimits.uidBytes && /^[a-z0-9][a-z0-9._@+-]*$/.test(uid) ? uid : undefined
+  const uid = userName.normalize('NFKC').trim().toLowerCase().replaceAll('’', "'")
+  return uid.length <= hardLimits.uidBytes && /^[a-z0-9][a-z0-9._@+'=-]*$/.test(uid)
+    ? uid
+    : undefined
 }
 
 /** The accounts of users, in records. All methods also reject with the errors of the routers. */

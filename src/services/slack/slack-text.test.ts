@@ -14,6 +14,12 @@ it.for([
   ['<@U1> <@U2|bob> <#C1|dev> <!here>', '@ann @bob #dev @here'],
   ['*<https://a.test/(x)?b&amp;c|site>*', '**[site](https://a.test/%28x%29?b&c)**'],
   ['<mailto:a@b.test|a@b.test> <javascript:x|y>', 'a@b.test y (javascript:x)'],
+  ['`<tel:5551234|555-1234> <@U1> <a::b>`', '`555-1234 @ann <a::b>`'],
+  ['<tel:+15551234|555-1234> <tel:112|Call> <s3://a/b|b>', '555-1234 Call (112) b (s3://a/b)'],
+  [
+    '<!subteam^S0AB12> <@U0AB12> <#C0AB12|> <!date^60^{date}>',
+    '@unknown-group @unknown-user #unknown-channel 1970-01-01 00:01 UTC'
+  ],
   ['&gt;quote\n:+1: :+1::skin-tone-3: :custom: 1:100:2', '> quote\n👍 👍🏼 :custom: 1:100:2']
 ])('converts %j', ([text, expected]) => {
   expect(textOf({ text })).toBe(expected)
@@ -79,6 +85,15 @@ it('accepts raw control characters in the strings of JSON', () => {
   fc.assert(
     fc.property(fc.json(), json => void expect(parseSlackJson(json)).toEqual(JSON.parse(json)))
   )
+})
+
+it('leaves no markup in blocks and plain texts', () => {
+  const blocks = [{ type: 'usergroup', usergroup_id: 'S0AB12' }]
+  const attachments = [{ title: '<tel:5551234|555-1234>' }]
+  expect(textOf({ text: '<!subteam^S0AB12|@ops>', blocks, attachments })).toBe(
+    '@ops\n\n**555-1234**'
+  )
+  expect(textOf({ text: '*<@U1>* &lt;@U1&gt;', mrkdwn: false })).toBe('*@ann* <@U1>')
 })
 
 it('accepts any JSON, also deeply nested', () => {

@@ -22,6 +22,10 @@ export const asText = (value: unknown): string =>
   typeof value === 'string' || typeof value === 'number' ? `${value}`.toWellFormed() : ''
 
 const depthMax = 6
+/** Addresses and references. In code, `<std::string>` or `<!doctype html>` is neither. */
+const markup =
+  /<((?:(?:mailto|tel|sms|sip|callto):|[a-z][a-z\d+.-]{0,31}:\/\/|[@#][A-Z]|!(?:subteam|date)\^|!(?:here|channel|everyone)\b)[^<>\n]*)>/g
+const isSlackId = (text: string): boolean => /^[BCDGUW](?=.*\d)[A-Z\d]{5,20}$/.test(text)
 const entities: JsonFields = { '&amp;': '&', '&lt;': '<', '&gt;': '>' }
 const unescaped = (text: string): string =>
   text.replace(/&(?:amp|lt|gt);/g, one => `${entities[one]}`)
@@ -48,9 +52,15 @@ function marked(text: string, mark: string | undefined): string {
   return mark + (/^\s*(?:```|>|[-*] |\d+\. )/.test(text) ? '\n' : ' ') + text
 }
 
+function dateOf(seconds: unknown): string {
+  if (!/^\d{1,10}$/.test(asText(seconds))) return ''
+  return `${new Date(Number(seconds) * 1_000).toISOString().slice(0, 16).replace('T', ' ')} UTC`
+}
+
 function link(url: string, label = ''): string {
-  if (label === '' || label === url) return url
+  if (label === '' || label === url) return url.replace(/^(?:mailto|tel):/, '')
   if (url === '' || url === `mailto:${label}` || url === `tel:${label}`) return label
+  if (url.startsWith('tel:')) return /\d{3}/.test(label) ? label : `${label} (${url.slice(4)})`
   if (!/^https?:\/\//i.test(url) || label.length > 200) return `${label} (${url})`
   const address = url.replace(/[() ]/g, one => `%${one.charCodeAt(0).toString(16)}`)
   // The label of a link cannot have brackets.
@@ -60,10 +70,10 @@ function link(url: string, label = ''): string {
 /** The text of a message: its `blocks` or else its `text`, and then its `attachments`. */
 export function slackMessageText(message: unknown, names: SlackNames): string {
   const { text, blocks, attachments, mrkdwn } = asFields(message)
-  const converter = new Converter(names)
+  const converter = new Converter(names, asText(text))
   const main =
     converter.blocks(blocks) ||
-    (mrkdwn === false ? unescaped(asText(text)) : converter.mrkdwn(text))
+    (mrkdwn === false ? converter.literal(asText(text)) : converter.mrkdwn(text))
   return [main, ...asList(attachments).map(one => converter.attachment(asFields(one)))]
     .filter(Boolean)
     .join('\n\n')
@@ -72,9 +82,13 @@ export function slackMessageText(message: unknown, names: SlackNames): string {
 
 class Converter {
   readonly #names: SlackNames
+  /** By reference. Blocks have only the ids, but the text of their message may have the names. */
+  readonly #labels = new Map<string, string>()
 
-  constructor(names: SlackNames) {
+  constructor(names: SlackNames, text: string) {
     this.#names = names
+    for (const [, target, label] of text.matchAll(/<([@#!][\w^]{1,48})\|([^<>\n]{1,100})>/g))
+      this.#labels.set(target!, unescaped(label!))
   }
 
   mrkdwn(given: unknown): string {
@@ -82,7 +96,7 @@ class Converter {
     if (parts.length % 2 === 0) parts.push(parts.splice(-2).join('```'))
     return lines(
       parts.map((part, i) =>
-        i % 2 === 1 ? fenced(this.#code(part)) : this.#inline(i > 0 ? part.trimStart() : part)
+        i % 2 === 1 ? fenced(this.literal(part)) : this.#inline(i > 0 ? part.trimStart() : part)
       )
     )
   }
@@ -191,9 +205,11 @@ class Converter {
       case 'channel':
         return this.#reference(`#${asText(one.channel_id)}`)
       case 'broadcast':
+        return `@${asText(one.range)}`
       case 'usergroup':
-        return `@${asText(one.range ?? one.usergroup_id)}`
+        return this.#reference(`!subteam^${asText(one.usergroup_id)}`)
       case 'date':
+        return asText(one.fallback) || dateOf(one.timestamp)
       case 'color':
         return asText(one.fallback ?? one.value)
       default:
@@ -206,17 +222,22 @@ class Converter {
 
   /** @param given a string or a text object. */
   #plain(given: unknown): string {
-    const text = unescaped(asText(asFields(given).text ?? given))
+    const text = this.literal(asText(asFields(given).text ?? given))
     return text.replace(
       /(?<![a-z\d]):([\w+-]{1,64}(?:::skin-tone-\d)?):/gi,
       (all, name) => this.#names.emoji(name) ?? all
     )
   }
 
-  #code(text: string): string {
-    return unescaped(
-      text.replace(/<((?:https?|mailto):[^<>]*)>/g, (_, inner) => inner.split('|').at(-1))
-    )
+  /** For text without formatting. Slack adds its markup there too. */
+  literal(text: string): string {
+    return text
+      .split(markup)
+      .map((part, i) => {
+        if (i % 2 === 0) return unescaped(part)
+        return /^[@#!]/.test(part) ? this.#reference(part) : unescaped(part.split('|').at(-1)!)
+      })
+      .join('')
   }
 
   /** Code, references and addresses are replaced by NUL while the other text changes. */
@@ -224,10 +245,13 @@ class Converter {
     const kept: string[] = []
     const rest = text
       .replaceAll('\0', '')
-      .replace(/`[^`\n]+`|<(?:[@#!]|[a-z]{2,16}:)[^<>\n]*>|https?:\/\/[^\s<>*]+/g, found => {
-        kept.push(found[0] === '<' ? this.#reference(found.slice(1, -1)) : this.#code(found))
-        return '\0'
-      })
+      .replace(
+        /`[^`\n]+`|<(?:[@#!]|[a-z][a-z\d+.-]{1,31}:)[^<>\n]*>|https?:\/\/[^\s<>*]+/g,
+        found => {
+          kept.push(found[0] === '<' ? this.#reference(found.slice(1, -1)) : this.literal(found))
+          return '\0'
+        }
+      )
       .replace(/(?<![\w*])\*(?!\s)([^*\n]+)(?<!\s)\*(?![\w*])/g, '**$1**')
       .replace(/(?<![\w~])~(?!\s)([^~\n]+)(?<!\s)~(?![\w~])/g, '~~$1~~')
       .replace(/^(?:&gt;){1,3} ?/gm, '> ')
@@ -237,9 +261,13 @@ class Converter {
 
   #reference(inner: string): string {
     const [target = '', ...labels] = unescaped(inner).split('|')
-    const [label, id] = [labels.join('|'), target.slice(1)]
-    if (target[0] === '@') return `@${this.#names.user?.(id) ?? (label || id)}`
-    if (target[0] === '#') return `#${this.#names.channel?.(id) ?? (label || id)}`
+    const label = labels.join('|') || (this.#labels.get(target) ?? '')
+    const id = target.slice(1)
+    const named = (unknown: string): string => label || (isSlackId(id) ? unknown : id)
+    if (target[0] === '@') return `@${this.#names.user?.(id) ?? named('unknown-user')}`
+    if (target[0] === '#') return `#${this.#names.channel?.(id) ?? named('unknown-channel')}`
+    if (target.startsWith('!subteam^')) return `@${label.replace(/^@/, '') || 'unknown-group'}`
+    if (target.startsWith('!date^')) return label || dateOf(id.split('^')[1])
     if (target[0] === '!') return id.includes('^') && label ? label : `@${id}`
     return link(target, label)
   }

@@ -85,7 +85,7 @@ export class TeamLinks {
     // Nothing proves that an e-mail address belongs to this person.
     const isValid = uid !== prefix && uid === accountUid(uid) && !name.includes('@')
     if (isValid && this.#ports.directory.prefixOf(uid) === prefix) return uid
-    throw new RingsetError('BAD_UID', 'a user name has up to 64 of a-z, 0-9 and . _ + -')
+    throw new RingsetError('BAD_UID', "a user name has up to 64 of a-z, 0-9 and . _ + ' = -")
   }
 
   /**

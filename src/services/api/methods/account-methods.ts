@@ -20,7 +20,7 @@ const names = ({ uid }: { readonly uid: string }): string[] => [uid]
 function resolve<Request extends { readonly uid: string }>(request: Request): Request {
   const uid = accountUid(request.uid)
   if (uid !== undefined) return { ...request, uid }
-  throw new RingsetError('BAD_REQUEST', 'a user name has up to 64 of a-z, 0-9 and . _ @ + -')
+  throw new RingsetError('BAD_REQUEST', "a user name has up to 64 of a-z, 0-9 and . _ @ + ' = -")
 }
 
 function requireAccounts({ config: { entry } }: Call): void {

@@ -28,7 +28,7 @@ const english = {
   welcome: 'Welcome! Create your account.',
   fullName: 'Full name',
   taken: 'This user name is taken.',
-  badName: 'A user name has only a–z, 0–9 and . _ + -',
+  badName: "A user name has only a–z, 0–9 and . _ + ' = -",
   forbidden: 'You may not invite this person.'
 }
 
@@ -59,7 +59,7 @@ const chinese: typeof english = {
   welcome: '欢迎！请创建你的账号。',
   fullName: '姓名',
   taken: '此用户名已被使用。',
-  badName: '用户名只能包含 a–z、0–9 和 . _ + -',
+  badName: "用户名只能包含 a–z、0–9 和 . _ + ' = -",
   forbidden: '你无权邀请此人。'
 }
 

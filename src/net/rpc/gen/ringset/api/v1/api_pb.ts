@@ -3561,7 +3561,7 @@ export const RevokeTeamLinkRequestSchema: GenMessage<RevokeTeamLinkRequest> = /*
  */
 export type InviteAccountRequest = Message$1<"ringset.api.v1.InviteAccountRequest"> & {
   /**
-   * The user name: up to 64 of a-z, 0-9 and `. _ @ + -`. Its lower-case form is the uid.
+   * The user name: up to 64 of a-z, 0-9 and `. _ @ + ' = -`. Its lower-case form is the uid.
    *
    * @generated from field: string uid = 1;
    */
@@ -3617,7 +3617,7 @@ export const InviteAccountRequestSchema: GenMessage<InviteAccountRequest> = /*@_
  */
 export type ResetAccountRequest = Message$1<"ringset.api.v1.ResetAccountRequest"> & {
   /**
-   * The user name: up to 64 of a-z, 0-9 and `. _ @ + -`. Its lower-case form is the uid.
+   * The user name: up to 64 of a-z, 0-9 and `. _ @ + ' = -`. Its lower-case form is the uid.
    *
    * @generated from field: string uid = 1;
    */
@@ -4017,7 +4017,7 @@ export const SentSmsSchema: GenMessage<SentSms> = /*@__PURE__*/
  */
 export type SetAccountRoleRequest = Message$1<"ringset.api.v1.SetAccountRoleRequest"> & {
   /**
-   * The user name: up to 64 of a-z, 0-9 and `. _ @ + -`. Its lower-case form is the uid.
+   * The user name: up to 64 of a-z, 0-9 and `. _ @ + ' = -`. Its lower-case form is the uid.
    *
    * @generated from field: string uid = 1;
    */
