@@ -4,6 +4,7 @@ import { createInterface } from 'node:readline/promises'
 import type { Command } from 'commander'
 import { counted } from '../../../src/base/counted.ts'
 import { RingsetError, reasonOf } from '../../../src/base/errors.ts'
+import type { ImportCounts } from '../../../src/operations/import/slack-conversation.ts'
 import { type ImportPlan, importSlack } from '../../../src/operations/import/slack-import.ts'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { ProgressLine } from '../../output/progress-line.ts'
@@ -13,6 +14,7 @@ import { withApi } from '../../target.ts'
 interface ImportOptions extends ClusterOptions {
   readonly yes?: true
   readonly files: boolean
+  readonly activateGuests?: true
   readonly prefix?: string
   readonly users?: string
   readonly report?: string
@@ -28,6 +30,10 @@ export function configureImport(command: Command): void {
     .option('--yes', 'do not ask')
     .option('--no-files', 'link to the files at Slack instead of copying them')
     .option('--users <file>', 'lines with a name or id of Slack, a space, and its uid')
+    .option(
+      '--activate-guests',
+      'make the guests of Slack ordinary users, who can join open groups'
+    )
     .option('--prefix <prefix>', 'import into the tenant with this prefix')
     .option('--report <file>', 'gets all that is not converted (default: FILE.report.txt)')
   withCluster(slack, 'ringset import slack export.zip --yes').action(run)
@@ -39,20 +45,22 @@ async function run(path: string, options: ImportOptions): Promise<void> {
   const losses: Record<string, number> = {}
   const line = new ProgressLine('after Ctrl-C, repeat the command')
   let shownMs = 0
-  const { plan, counts } = await withApi(options, api =>
+  const { plan, counts, dropped } = await withApi(options, api =>
     importSlack({
       api,
       path,
       prefix,
       files,
       uids,
+      activatesGuests: options.activateGuests === true,
       token: process.env.SLACK_TOKEN,
       confirm: plan => {
         line.end()
         append(report, '')
         return confirm(plan, options)
       },
-      onLoss: (what, where) => {
+      onLoss: (kind, where, isDropped) => {
+        const what = isDropped ? `DROPPED ${kind}` : kind
         if (Object.keys(losses).length === 0) append(report, `# ${new Date().toISOString()}\n`)
         losses[what] = (losses[what] ?? 0) + 1
         append(report, `${what}\t${clean(where)}\n`)
@@ -66,13 +74,25 @@ async function run(path: string, options: ImportOptions): Promise<void> {
       }
     })
   ).finally(() => line.end())
-  if (json) return printJson({ plan, imported: counts ?? null, losses, report })
-  if (counts === undefined)
-    return printText('Nothing was changed. Add --yes to import without the question.')
+  if (json) printJson({ plan, imported: counts ?? null, losses, dropped, report })
+  else printResult(plan, counts, losses, report)
+  if (counts !== undefined && dropped > 0)
+    throw new RingsetError('IMPORT_INCOMPLETE', `see the lines with DROPPED in ${report}`)
+}
+
+function printResult(
+  plan: ImportPlan,
+  counts: ImportCounts | undefined,
+  losses: Record<string, number>,
+  report: string
+): void {
+  if (counts === undefined) {
+    printText('Nothing was changed. Add --yes to import without the question.')
+    return
+  }
   const { skipped, ...imported } = counts
   printText(`Imported: ${listed(imported)}.`)
-  if (skipped > 0)
-    printText(`Skipped ${skipped} messages that are not newer than those of an earlier run.`)
+  if (skipped > 0) printText(`Skipped ${skipped} messages that an earlier run has imported.`)
   if (Object.keys(losses).length > 0) printText(`Not converted (each is listed in ${report}):`)
   for (const [what, count] of Object.entries(losses)) printText(`  ${what}: ${count}`)
   if (plan.people.new)

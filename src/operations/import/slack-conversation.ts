@@ -30,7 +30,7 @@ export interface ImportCounts {
   reactions: number
   pins: number
   files: number
-  /** Not newer than the last message of an earlier run. */
+  /** Imported by an earlier run. */
   skipped: number
 }
 
@@ -59,6 +59,23 @@ const countOfPart: Readonly<Record<string, keyof ImportCounts>> = {
   pin: 'pins'
 }
 
+/** The uids of those who have left a conversation, with the position of their last activity. */
+export function formerMembers(
+  { kind, isArchived, members, lastActivity }: SlackConversation,
+  users: ImportRun['users']
+): Map<string, number> {
+  const former = new Map<string, number>()
+  // No one can join an archived group, and Slack lists no members for it.
+  if (kind === 'channel' && isArchived) return former
+  // Two accounts of Slack can be one user.
+  for (const [id, position] of lastActivity) {
+    const { uid } = users.get(id)!
+    former.set(uid, Math.max(position, former.get(uid) ?? 0))
+  }
+  for (const id of members) former.delete(users.get(id)!.uid)
+  return former
+}
+
 /** Converts and sends the messages of one conversation. */
 export class ConversationImport {
   readonly #run: ImportRun
@@ -76,29 +93,27 @@ export class ConversationImport {
     this.#run = run
     this.#conversation = conversation
     this.#target = target
-    // No one can join an archived group, and Slack lists no members for it.
-    if (conversation.kind === 'channel' && conversation.isArchived) return
-    // Two accounts of Slack can be one user.
-    const staying = new Set([...conversation.members].map(id => run.users.get(id)!.uid))
-    for (const [id, position] of [...conversation.lastActivity].sort((a, b) => b[1] - a[1])) {
-      const { uid } = run.users.get(id)!
-      if (!staying.has(uid))
-        this.#leaving.set(position, [...(this.#leaving.get(position) ?? []), uid])
-      staying.add(uid)
-    }
+    for (const [uid, position] of formerMembers(conversation, run.users))
+      this.#leaving.set(position, [...(this.#leaving.get(position) ?? []), uid])
   }
 
   async run(): Promise<void> {
     const { source, counts, onDone } = this.#run
-    let previous = 0
+    const { gaps } = this.#target
+    let previous: SlackMessage | undefined
     for await (const messages of source.messages(this.#conversation)) {
       for (const message of messages) {
-        const { position } = message
-        if (position <= this.#target.position) counts.skipped++
-        else if (position === previous)
-          this.#lose('messages with the time of the previous one', position)
-        else await this.#add(await this.#convert(message))
-        previous = position
+        const { position, sender, fields } = message
+        if (position === previous?.position) {
+          const isCopy = sender === previous.sender && fields.text === previous.fields.text
+          if (!isCopy) this.#drop('messages with the time of another one', position)
+          continue
+        }
+        previous = message
+        if (position > this.#target.position) await this.#add(await this.#convert(message))
+        else if (gaps.some(({ after, before }) => after < position && position < before))
+          this.#drop('messages that are older than those of an earlier run', position)
+        else counts.skipped++
       }
       onDone(messages.length)
     }
@@ -112,11 +127,13 @@ export class ConversationImport {
     })
   }
 
-  #lose(what: string, position: number, detail = ''): void {
-    this.#run.onLoss(
-      what,
-      `${this.#conversation.name} ${new Date(position / 1_000).toISOString()} ${detail}`.trim()
-    )
+  #lose(what: string, position: number, detail = '', isDropped = false): void {
+    const time = new Date(position / 1_000).toISOString()
+    this.#run.onLoss(what, `${this.#conversation.name} ${time} ${detail}`.trim(), isDropped)
+  }
+
+  #drop(what: string, position: number): void {
+    this.#lose(what, position, '', true)
   }
 
   async #add(message: SourceMessage): Promise<void> {
@@ -147,7 +164,7 @@ export class ConversationImport {
     for (const { position, part, code } of losses) {
       const what =
         part === 'thread' ? 'replies outside their thread' : `${part}s that the cluster has refused`
-      this.#lose(`${what} (${code})`, position)
+      this.#lose(`${what} (${code})`, position, '', part === 'message' && code !== 'USER_ERASED')
       const name = countOfPart[part]
       if (name && !lost.has(position)) counts[name]--
     }
@@ -198,7 +215,7 @@ export class ConversationImport {
       whole,
       Math.max(this.#target.bodyBytes - rest - mention * mentions.size - file * files.length, rest)
     )
-    if (text !== whole) this.#lose('ends of texts above limits.bodyBytes', position)
+    if (text !== whole) this.#drop('ends of texts above limits.bodyBytes', position)
     const root = positionOfTs(fields.thread_ts)
     return {
       position,
@@ -207,7 +224,7 @@ export class ConversationImport {
       files,
       atMs: Math.floor(position / 1_000),
       mentions: [...mentions],
-      hasReplies: root === position,
+      hasReplies: false,
       thread: root > 0 && root < position ? root : undefined,
       broadcast: fields.subtype === 'thread_broadcast',
       pinned:

@@ -26,7 +26,7 @@ async function scanned(files: object, damage = (bytes: Buffer) => bytes) {
   onTestFinished(() => source.zip.close())
   const losses: string[] = []
   await source.scan(
-    what => losses.push(what),
+    (what, _, isDropped) => losses.push(isDropped ? `dropped ${what}` : what),
     () => {}
   )
   return { source, losses }
@@ -70,5 +70,43 @@ it('orders messages across files, and reports those that it leaves out', async (
   for await (const day of source.messages(source.conversations.get('C1')!))
     positions.push(...day.map(one => one.position / 1e6))
   expect(positions).toEqual([1, 2, 4.02, 4.1])
-  expect(losses).toHaveLength(3)
+  expect(losses.filter(what => what.startsWith('dropped'))).toHaveLength(3)
+})
+
+it('reads names with backslashes, and files of days that a tool has renamed', async () => {
+  const { source, losses } = await scanned(
+    {
+      ...valid,
+      '设计/2023-11-14.json': [message('1.0')],
+      '设计/2023-11-14 (1).JSON': [message('2.0')]
+    },
+    bytes => Buffer.from(bytes.toString('latin1').replaceAll('/2023', '\\2023'), 'latin1')
+  )
+  expect(source.conversations.get('C1')!.count).toBe(2)
+  expect(losses).toEqual([])
+})
+
+it('credits each name under which an integration has posted', async () => {
+  const app = { id: 'U2', name: 'app', is_bot: true, profile: { bot_id: 'B2' } }
+  const senders = {
+    Ada: { bot_id: 'B1', username: 'Ada', bot_profile: { name: 'Bridge' } },
+    Ben: { bot_id: 'B1', username: 'Ben' },
+    Bridge: { bot_id: 'B1', bot_profile: { name: 'Bridge' } },
+    Cat: { username: 'Cat' },
+    Dan: { user: 'U2', bot_id: 'B2', username: 'Dan' },
+    app: { bot_id: 'B2' },
+    ann: { user: 'U1', bot_id: 'B2', username: 'app' }
+  }
+  const { source } = await scanned({
+    ...valid,
+    'users.json': [...valid['users.json'], app],
+    '设计/2020-01-01.json': Object.values(senders).map((sender, i) => ({
+      ts: `${i + 1}`,
+      ...sender
+    }))
+  })
+  const names: string[] = []
+  for await (const day of source.messages(source.conversations.get('C1')!))
+    names.push(...day.map(({ sender }) => source.users.get(sender)!.name))
+  expect(names).toEqual(Object.keys(senders))
 })

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import { asFields, asList, asText, type JsonFields } from '../../services/slack/slack-text.ts'
 import { invalidExport, type ZipArchive } from './zip-archive.ts'
 
@@ -9,6 +10,8 @@ export interface SlackUser {
   readonly bot: boolean
   readonly deactivated: boolean
   readonly isGuest?: boolean
+  /** Names the user of an app in messages that have no `user`. */
+  readonly botId?: string
 }
 
 const lists = {
@@ -43,8 +46,11 @@ export interface SlackMessage {
   readonly fields: JsonFields
 }
 
-/** Reports something that is not imported as it was. `what` is one of a few texts. */
-export type OnLoss = (what: string, where: string) => void
+/**
+ * Reports something that is not imported as it was. `what` is one of a few texts.
+ * @param isDropped history is missing, so the import fails at its end.
+ */
+export type OnLoss = (what: string, where: string, isDropped?: boolean) => void
 
 /** Bound the memory for hostile input. */
 const usersMax = 200_000
@@ -74,6 +80,7 @@ export class SlackExport {
   /** By the id of a file: its name in the archive, where a tool has added it. */
   readonly uploads = new Map<string, string>()
   readonly files = { count: 0, sizeBytes: 0 }
+  readonly #byBotId = new Map<string, SlackUser>()
 
   constructor(zip: ZipArchive) {
     this.zip = zip
@@ -91,6 +98,7 @@ export class SlackExport {
       throw invalidExport('the archive has no users.json, so it is not an export of Slack')
     const root = userFile.slice(0, userFile.indexOf('/') + 1)
     for (const user of await this.zip.readList(userFile)) this.#addUser(userOf(asFields(user)))
+    for (const user of this.users.values()) if (user.botId) this.#byBotId.set(user.botId, user)
     const byFolder = await this.#readLists(root)
     const known = new Set([userFile, ...Object.keys(lists).map(list => `${root}${list}.json`)])
     for (const [i, file] of names.entries()) {
@@ -98,9 +106,11 @@ export class SlackExport {
       const [folder = '', name = '', upload] = file.startsWith(root)
         ? file.slice(root.length).split('/')
         : []
-      const conversation = /^\d{4}-\d\d-\d\d\.json$/.test(name) ? byFolder.get(folder) : undefined
+      const isDay = /(^|\/)\d{4}-\d\d-\d\d[^/]*\.json$/i.test(file)
+      const conversation = isDay && upload === undefined ? byFolder.get(folder) : undefined
       if (conversation !== undefined) await this.#scanDay(conversation, file, onLoss)
       else if (folder === '__uploads' && upload) this.uploads.set(name, file)
+      else if (isDay) onLoss('files of messages that belong to no listed conversation', file, true)
       else if (!known.has(file)) onLoss('other parts of the archive', file)
     }
     for (const { days } of byFolder.values()) days.sort((a, b) => a.first - b.first)
@@ -160,26 +170,37 @@ export class SlackExport {
     return (await this.zip.readList(file)).map(asFields).flatMap(fields => {
       const position = positionOfTs(fields.ts)
       const subtype = asText(fields.subtype)
-      const sender =
-        asText(fields.user ?? asFields(fields.comment).user ?? fields.bot_id) || 'USLACKBOT'
+      const sender = this.#senderOf(fields)
       let loss: string | undefined
       if (/^(channel|group)_(join|leave)$/.test(subtype))
         loss = 'notes that a member has joined or left'
       else if (/^message_(changed|deleted)$/.test(subtype))
         loss = 'earlier versions of edited or deleted messages'
-      else if (position === 0 || !isId(sender)) loss = 'messages without a valid time or sender'
-      if (loss === undefined) return { position, sender, fields }
-      onLoss?.(loss, `${file} ${shortText(fields.ts)}`)
+      const where = `${file} ${shortText(fields.ts)}`
+      if (loss !== undefined) onLoss?.(loss, where)
+      else if (position > 0 && isId(sender)) return { position, sender, fields }
+      else onLoss?.('messages without a valid time or sender', where, true)
       return []
     })
+  }
+
+  /** An integration can post under any name, for example for the people of a bridged system. */
+  #senderOf(fields: JsonFields): string {
+    const botId = asText(fields.bot_id)
+    const given = asText(asFields(fields.comment).user ?? fields.user)
+    const user = given ? this.users.get(given) : this.#byBotId.get(botId)
+    const id = given || user?.id || botId || 'USLACKBOT'
+    const name = shortText(fields.username)
+    const isPerson = given !== '' && given !== 'USLACKBOT' && !user?.bot
+    if (isPerson || name === '' || name === user?.name || name === user?.handle) return id
+    return `B-${createHash('sha256').update(`${id}/${name}`).digest('hex').slice(0, 24)}`
   }
 
   /** users.json lacks integrations, and the people of other organisations. */
   #noteUser(id: string, message: JsonFields = {}): void {
     const name = shortText(
-      asFields(message.user_profile).real_name ??
-        asFields(message.bot_profile).name ??
-        message.username
+      (id.startsWith('B-') && message.username) ||
+        (asFields(message.user_profile).real_name ?? asFields(message.bot_profile).name)
     )
     const known = this.users.get(id)
     if (known && (known.name !== id || name === '')) return
@@ -203,6 +224,7 @@ function userOf(user: JsonFields): SlackUser {
     handle: shortText(user.name),
     email: (user.is_email_confirmed !== false && shortText(profile.email)) || undefined,
     bot: user.is_bot === true || user.id === 'USLACKBOT',
+    botId: asText(profile.bot_id),
     deactivated: user.deleted === true,
     isGuest: user.is_restricted === true || user.is_ultra_restricted === true
   }

@@ -5,7 +5,12 @@ import { parseSession } from '../../protocol/session.ts'
 import { slackEmoji } from '../../services/slack/emoji.ts'
 import { cutToBytes, slackMessageText } from '../../services/slack/slack-text.ts'
 import { retried } from './retried.ts'
-import { ConversationImport, type ImportCounts, type ImportRun } from './slack-conversation.ts'
+import {
+  ConversationImport,
+  formerMembers,
+  type ImportCounts,
+  type ImportRun
+} from './slack-conversation.ts'
 import { type OnLoss, type SlackConversation, SlackExport, type SlackUser } from './slack-export.ts'
 import { type FileOptions, SlackFiles } from './slack-files.ts'
 import { ZipArchive } from './zip-archive.ts'
@@ -16,6 +21,8 @@ export interface SlackImportOptions extends FileOptions {
   readonly prefix: string
   /** The uids for some people, by their id or name in Slack. */
   readonly uids: ReadonlyMap<string, string>
+  /** Otherwise the new accounts of Slack's guests are deactivated. */
+  readonly activatesGuests?: boolean
   /** Nothing has changed until it resolves with true. */
   confirm(plan: ImportPlan): Promise<boolean>
   readonly onLoss: OnLoss
@@ -33,6 +40,9 @@ export interface ImportPlan {
 
 const usersPerCall = 10
 const conversationsAtOnce = 4
+/** How often a conversation may come into use during its import. */
+const restartsMax = 3
+const withRole = 'these accounts have a role, and get the history of the person with their address'
 /** Leaves room for the name of the source. */
 const titleBytes = 100
 /** These concern only one conversation. */
@@ -47,19 +57,52 @@ const conversationRefusals = [
 
 /**
  * Imports an export of Slack: see docs/operate/import.md. `counts` is undefined if the plan was not
- * confirmed. The cluster knows the progress, so a repetition continues.
+ * confirmed. `dropped` counts the losses of history. The cluster knows the progress, so a
+ * repetition continues.
  */
-export async function importSlack(options: SlackImportOptions) {
+export async function importSlack(given: SlackImportOptions) {
+  let dropped = 0
+  const warnings = new Warnings()
+  const onLoss: OnLoss = (what, where, isDropped = false) => {
+    dropped += Number(isDropped)
+    given.onLoss(what, where, isDropped)
+  }
+  const options = { ...given, onLoss }
   const source = new SlackExport(await ZipArchive.open(options.path))
   const files = new SlackFiles(source, options)
   try {
-    await source.scan(options.onLoss, (done, total) => options.onProgress('reading', done, total))
+    await source.scan(
+      (what, where, isDropped) => {
+        if (isDropped) warnings.add(`the import will FAIL for ${what}`, where)
+        onLoss(what, where, isDropped)
+      },
+      (done, total) => options.onProgress('reading', done, total)
+    )
     const work = new SlackImport(source, options)
-    const plan = await work.plan()
-    return { plan, counts: (await options.confirm(plan)) ? await work.run(files) : undefined }
+    const plan = await work.plan(warnings)
+    const counts = (await options.confirm(plan)) ? await work.run(files) : undefined
+    return { plan, counts, dropped }
   } finally {
     files.close()
     source.zip.close()
+  }
+}
+
+class Warnings {
+  readonly #names = new Map<string, string[]>()
+
+  add(text: string, name: string): void {
+    const names = this.#names.get(text) ?? []
+    this.#names.set(text, names)
+    names.push(name)
+  }
+
+  lines(): string[] {
+    return [...this.#names].map(([text, names]) => {
+      const shown = names.sort().slice(0, text === withRole ? undefined : 5)
+      const rest = names.length - shown.length
+      return `${text}: ${shown.join(', ')}${rest > 0 ? ` and ${rest} more` : ''}`
+    })
   }
 }
 
@@ -82,16 +125,18 @@ class SlackImport {
     this.#total = this.#conversations.reduce((sum, { count }) => sum + count, 0)
   }
 
-  async plan(): Promise<ImportPlan> {
-    const warnings = new Map<string, string[]>()
-    const warn = (text: string, name: string): void =>
-      void (warnings.get(text) ?? warnings.set(text, []).get(text)!).push(name)
+  async plan(warnings: Warnings): Promise<ImportPlan> {
+    const warn = (text: string, name: string): void => warnings.add(text, name)
     const signIn = await this.#importUsers(true)
     for (const user of this.#source.users.values()) {
-      const { uid, state } = this.#users.get(user.id)!
+      const { uid, state, role } = this.#users.get(user.id)!
+      if (state === 'matched' && ['viewer', 'administrator'].includes(role))
+        warn(withRole, `${uid} (${role}; ${user.handle} in Slack)`)
       if (state === 'erased') warn('the messages of erased users are left out', user.id)
       if (state !== 'new' || user.bot || user.deactivated) continue
-      if (user.isGuest) warn('guests become ordinary users, who can join open groups', uid)
+      if (user.isGuest && this.#options.activatesGuests)
+        warn('guests become ordinary users, who can join open groups', uid)
+      else if (user.isGuest) warn('guests are deactivated, unless you add --activate-guests', uid)
       if (signIn === 'oidc')
         warn(
           'these people will never have access to their history, unless they sign in before the import',
@@ -101,35 +146,41 @@ class SlackImport {
         warn('your sign-in method must use these uids; --users chooses others', uid)
     }
     let done = 0
-    await this.#eachConversation(
-      true,
-      warn,
-      async ({ id, name, kind, count, days, last }, target) => {
-        const { session, position, inUse, maxAgeMs = Infinity, maxCount = Infinity } = target
-        this.#options.onProgress('planning', ++done, this.#conversations.length)
-        this.#positions.set(id, position)
-        if (last <= position) return
-        const group = parseSession(session).routingKey
-        if (kind.endsWith('channel') && group !== this.#options.prefix + name)
-          warn('channels get another name, because theirs is not available', group)
-        if (position > 0) warn('only messages after those of an earlier run are added', session)
-        if (inUse) warn('the history follows newer messages, which are marked as read', session)
-        if (days[0]!.first / 1_000 < Date.now() - maxAgeMs || count > maxCount)
-          warn(
-            'retention will DELETE imported messages; raise its limits or add an archive first',
-            session
-          )
-      }
-    )
+    await this.#eachConversation(warn, async conversation => {
+      const { id, name, kind, count, days, last } = conversation
+      this.#options.onProgress('planning', ++done, this.#conversations.length)
+      let target = await this.#prepare(conversation, true)
+      const { position, gaps } = target
+      const first = days[0]?.first ?? 0
+      this.#positions.set(id, position)
+      if (
+        gaps.some(({ after, before }) => days.some(day => after < day.first && day.first < before))
+      )
+        warn('the import will FAIL for messages that are older than those of an earlier run', name)
+      if (last <= position) return
+      // The members depend on the position.
+      if (position > 0) target = await this.#prepare(conversation, true)
+      const { session, inUse, maxAgeMs = Infinity, maxCount = Infinity } = target
+      const group = parseSession(session).routingKey
+      if (inUse)
+        warn('the history of conversations that are in use goes into archived groups', group)
+      else if (kind.endsWith('channel') && group !== this.#options.prefix + name)
+        warn('channels get another name, because theirs is not available', group)
+      else if (kind === 'direct conversation' && !isPair(conversation))
+        warn('direct messages with a third sender go into archived groups', group)
+      if (position > 0) warn('only messages after those of an earlier run are added', session)
+      if (first / 1_000 < Date.now() - maxAgeMs || count > maxCount)
+        warn(
+          'retention will DELETE imported messages; raise its limits or add an archive first',
+          session
+        )
+    })
     return {
       people: tally([...this.#users.values()].map(({ state }) => state)),
       conversations: tally(this.#conversations.map(({ kind }) => kind)),
       messages: this.#total,
       files: this.#source.files,
-      warnings: [...warnings].map(
-        ([text, names]) =>
-          `${text}: ${names.sort().slice(0, 5).join(', ')}${names.length > 5 ? ` and ${names.length - 5} more` : ''}`
-      )
+      warnings: warnings.lines()
     }
   }
 
@@ -151,14 +202,26 @@ class SlackImport {
       counts: { messages: 0, replies: 0, reactions: 0, pins: 0, files: 0, skipped: 0 },
       onDone: count => {
         done += count
-        onProgress('messages', done, this.#total)
+        onProgress('messages', Math.min(done, this.#total), this.#total)
       },
       send: request =>
         retried(() => api.importMessages({ ...request, source: 'slack', prefix }), signal)
     }
-    await this.#eachConversation(false, onLoss, (one, target) =>
-      new ConversationImport(run, one, target).run()
-    )
+    await this.#eachConversation(onLoss, async conversation => {
+      for (let restarts = 0; ; restarts++) {
+        try {
+          const target = await this.#prepare(conversation, false)
+          return await new ConversationImport(run, conversation, target).run()
+        } catch (error) {
+          const { code } = error as RingsetError
+          if (code !== 'CONVERSATION_IN_USE' || restarts === restartsMax) throw error
+          onLoss(
+            'conversations that came into use; the rest is in an archived group',
+            conversation.name
+          )
+        }
+      }
+    })
     return run.counts
   }
 
@@ -168,7 +231,7 @@ class SlackImport {
 
   /** Returns the sign-in method. */
   async #importUsers(dryRun: boolean): Promise<string> {
-    const { api, prefix, signal, uids, onProgress } = this.#options
+    const { api, prefix, signal, uids, activatesGuests, onProgress } = this.#options
     // People get their handles before bots do.
     const all = [...this.#source.users.values()].sort((a, b) => +a.bot - +b.bot)
     for (const name of uids.keys()) {
@@ -184,7 +247,11 @@ class SlackImport {
       onProgress('people', at, all.length)
       const users = all
         .slice(at, at + usersPerCall)
-        .map(one => ({ ...one, uid: this.#chosenUid(one) }))
+        .map(({ isGuest = false, botId: _, ...user }) => ({
+          ...user,
+          uid: this.#chosenUid(user),
+          deactivated: user.deactivated || (isGuest && !activatesGuests)
+        }))
       const answer = await retried(
         () => api.importUsers({ source: 'slack', prefix, users, dryRun }),
         signal
@@ -196,9 +263,8 @@ class SlackImport {
   }
 
   async #eachConversation(
-    dryRun: boolean,
     onRefusal: OnLoss,
-    work: (one: SlackConversation, target: ApiResponse<'importConversation'>) => Promise<void>
+    work: (conversation: SlackConversation) => Promise<void>
   ): Promise<void> {
     const left = this.#conversations.toReversed()
     const failures: unknown[] = []
@@ -206,11 +272,11 @@ class SlackImport {
       while (left.length > 0 && failures.length === 0) {
         const one = left.pop()!
         try {
-          await work(one, await this.#prepare(one, dryRun))
+          await work(one)
         } catch (error) {
           const { code } = error as RingsetError
           if (conversationRefusals.includes(code))
-            onRefusal(`conversations that are left out (${code})`, one.name)
+            onRefusal(`conversations that are left out (${code})`, one.name, one.count > 0)
           else failures.push(error)
         }
       }
@@ -219,19 +285,17 @@ class SlackImport {
     if (failures.length > 0) throw failures[0]
   }
 
-  async #prepare(one: SlackConversation, isPlan: boolean) {
+  async #prepare(one: SlackConversation, dryRun: boolean) {
     const { api, prefix, signal } = this.#options
     const { id, kind, name } = one
-    // An older export must not add people who have left since.
     const position = this.#positions.get(id) ?? 0
-    const dryRun = isPlan || (position > 0 && one.last <= position)
     // Without members, the owner is the last writer, who was able to read all messages.
     const ownerRank = (id: string): number => {
-      const { bot, deactivated } = this.#source.users.get(id)!
-      return bot ? 3 : one.members.has(id) ? Number(deactivated) : 2
+      const { bot, deactivated, isGuest = false } = this.#source.users.get(id)!
+      return bot ? 3 : one.members.has(id) ? Number(deactivated || isGuest) : 2
     }
     const writers = [...one.lastActivity]
-      .filter(([, last]) => dryRun || last > position)
+      .filter(([, last]) => last > position || one.last <= position)
       .sort((a, b) => b[1] - a[1])
       .map(([id]) => id)
     const ids = [...new Set([...one.members, ...writers])].sort(
@@ -239,8 +303,8 @@ class SlackImport {
     )
     if (ids.length === 0) throw new RingsetError('USER_UNKNOWN')
     if (ids.length > groupLimits.members) throw new RingsetError('GROUP_FULL')
-    const isPair = kind === 'direct conversation' && one.members.size > 0 && one.members.size <= 2
-    const members = (isPair ? [...one.members] : ids).map(id => this.#users.get(id)!.uid)
+    const members = ids.map(id => this.#users.get(id)!.uid)
+    const former = formerMembers(one, this.#users)
     const handles = (): string =>
       ids
         .map(id => this.#users.get(id)!.handle)
@@ -248,14 +312,14 @@ class SlackImport {
         .join(', ')
     const isChannel = kind.endsWith('channel')
     const group = {
-      name: isChannel ? name : `slack-${id.toLowerCase()}`,
+      name: isPair(one) ? undefined : isChannel ? name : `slack-${id.toLowerCase()}`,
       title: cutToBytes(isChannel ? name : handles(), titleBytes).replace(/\p{Cc}/gu, ' '),
       description: cutToBytes(
         slackMessageText({ text: one.description }, { emoji: await slackEmoji() }),
         groupLimits.descriptionBytes
       ),
       open: kind === 'channel',
-      archived: one.isArchived
+      archived: one.isArchived || kind === 'direct conversation'
     }
     return await retried(
       () =>
@@ -265,11 +329,21 @@ class SlackImport {
           id,
           members,
           dryRun,
-          ...(!isPair && group)
+          former: members.filter(uid => former.has(uid)),
+          firstPosition: one.days[0]?.first,
+          lastPosition: one.last,
+          messageCount: one.count,
+          ...group
         }),
       signal
     )
   }
+}
+
+/** A conversation of two cannot hold the messages of an integration. */
+function isPair({ kind, members, lastActivity }: SlackConversation): boolean {
+  const hasOthers = [...lastActivity.keys()].some(id => !members.has(id))
+  return kind === 'direct conversation' && members.size <= 2 && !hasOthers
 }
 
 function tally(names: readonly string[]): Record<string, number> {

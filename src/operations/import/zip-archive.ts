@@ -101,7 +101,8 @@ export class ZipArchive {
       const next = once(zip, 'entry')
       zip.readEntry()
       const [entry] = (await next) as [Entry]
-      const name = `${entry.fileName}`.normalize()
+      // Some tools of Windows write backslashes.
+      const name = `${entry.fileName}`.normalize().replaceAll('\\', '/')
       totalBytes += entry.uncompressedSize
       if (totalBytes > limitBytes)
         throw new Error(`it expands to more than ${zipLimits.expansion} times its size`)

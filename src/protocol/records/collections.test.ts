@@ -42,6 +42,7 @@ it('the stored keys of the collections do not change', () => {
     s/import-conversation/
     s/import-progress/
     s/import-member/
+    s/import-index/
     s/import-root/
     s/file/
     s/file-message/

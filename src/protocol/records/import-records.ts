@@ -3,6 +3,17 @@ import { collection } from './declaration.ts'
 
 const kept = { erasure: 'kept', export: 'operational' } as const
 
+const importedConversation = z.object({
+  session: z.string(),
+  isComplete: z.boolean(),
+  /** The number of earlier sessions (ADR 205). */
+  part: z.number().optional(),
+  /** The status that a new group gets at the end of its import. It is archived until then. */
+  releaseAs: z.enum(['active', 'archived']).optional(),
+  gaps: z.array(z.object({ after: z.number(), before: z.number() })).optional()
+})
+export type ImportedConversation = z.infer<typeof importedConversation>
+
 /** The collections that make an import repeatable (ADR 200). All need feature level 3. */
 export const importRecords = {
   /** The uid for an id of the source. It outlives an erasure, which an import must not undo. */
@@ -15,16 +26,32 @@ export const importRecords = {
   conversation: collection({
     ...kept,
     name: 'import-conversation',
-    schema: z.object({ session: z.string(), isComplete: z.boolean() })
+    schema: importedConversation
   }),
-  /** By conversation: the last imported message. `isRead`: the members' cursors have passed it. */
+  /** By conversation: the last imported message. */
   progress: collection({
     ...kept,
     name: 'import-progress',
-    schema: z.object({ position: z.number(), msgid: z.number(), isRead: z.boolean() })
+    schema: z.object({
+      position: z.number(),
+      msgid: z.number(),
+      /** The members' cursors have passed it. */
+      isRead: z.boolean(),
+      /** No live message precedes it, and more may follow. 1.1.0 did not check this. */
+      isOpen: z.boolean().optional()
+    })
   }),
-  /** By conversation and uid: the user was added once. */
+  /** By conversation and uid: the user was added once, or had left in the source. */
   member: collection({ ...kept, name: 'import-member', schema: z.literal(0) }),
-  /** By conversation and position: the msgid of the root of a thread. */
+  /**
+   * By conversation and last position: pairs of a position and its msgid, because a later export
+   * may reply to any message.
+   */
+  index: collection({
+    ...kept,
+    name: 'import-index',
+    schema: z.array(z.tuple([z.number(), z.number()]))
+  }),
+  /** By conversation and position of a missing root: the msgid of the reply that replaces it. */
   root: collection({ ...kept, name: 'import-root', schema: z.number() })
 }

@@ -1,171 +1,213 @@
 import { RingsetError } from '../../base/errors.ts'
 import type { ApiRequest, ApiResponse } from '../../net/rpc/api-calls.ts'
 import { groupLimits } from '../../protocol/packets/group-layouts.ts'
-import { recordLimits } from '../../protocol/packets/record-kinds.ts'
 import type { RetentionPolicy } from '../../protocol/packets/retention-kinds.ts'
-import { importRecords } from '../../protocol/records/import-records.ts'
+import {
+  importRecords,
+  type ImportedConversation as Stored
+} from '../../protocol/records/import-records.ts'
 import { isGroup, isUid, p2pSession, parseSession } from '../../protocol/session.ts'
 import { ignoring, type TeamPorts } from '../team/team-ports.ts'
-import { erasedAmong, inBatches, originKey, uniqueName } from './origin.ts'
+import { ErasedUsers } from './erased-users.ts'
+import { ImportPart, partKey } from './import-part.ts'
+import { originKey, uniqueName } from './origin.ts'
 
 type Request = ApiRequest<'importConversation'>
+type Answer = ApiResponse<'importConversation'>
 
-/** Creates or finds a conversation, and adds each member once. See `ImportConversation`. */
-export async function importConversation(
-  ports: TeamPorts,
-  request: Request
-): Promise<ApiResponse<'importConversation'>> {
-  const { backend, config, records } = ports
-  const conversations = records.collection(importRecords.conversation)
-  const key = originKey(ports, request)
-  const erased = await erasedAmong(ports, request.members)
-  const members = [...new Set(request.members)].filter(uid => !erased.has(uid))
-  const known = (await conversations.get(key))?.value
-  const session =
-    known?.session ??
-    (request.name === undefined ? pairOf(request.members) : await newGroup(ports, request, members))
-  const owner = parseSession(session).routingKey
-  if (!request.dryRun) {
-    if (known === undefined) await conversations.put(key, '', { session, isComplete: false })
-    if (isGroup(session)) await addMembers(ports, key, owner, members)
-    if (!known?.isComplete) {
-      if (isGroup(session) && request.archived)
-        await backend.group(owner).update({ status: 'archived' })
-      await conversations.put(key, '', { session, isComplete: true })
+/** Further gaps are joined with the last one. */
+const gapsMax = 50
+
+/** Chooses the session for the next messages, and prepares it. See `ImportConversation`. */
+export function importConversation(ports: TeamPorts, request: Request): Promise<Answer> {
+  const erased = new ErasedUsers(ports, request.members)
+  return erased.around(() => {
+    const members = [...new Set(request.members)].filter(uid => !erased.has(uid))
+    return new Preparation(ports, request, members).run()
+  })
+}
+
+/** Ends the import of the current part. Rejects with ROUTER_BEHIND while a copy lacks messages. */
+export async function finishPart(ports: TeamPorts, origin: string, stored: Stored): Promise<void> {
+  const part = new ImportPart(ports, origin, stored)
+  await part.markRead()
+  if (stored.releaseAs === undefined) return
+  await part.release(stored.releaseAs === 'archived')
+  await ports.records
+    .collection(importRecords.conversation)
+    .update(origin, '', now =>
+      now?.session === stored.session ? { ...now, releaseAs: undefined } : now
+    )
+}
+
+class Preparation {
+  readonly #ports: TeamPorts
+  readonly #request: Request
+  readonly #origin: string
+  /** Without erased users. */
+  readonly #members: readonly string[]
+  readonly #former: readonly string[]
+
+  constructor(ports: TeamPorts, request: Request, members: readonly string[]) {
+    this.#ports = ports
+    this.#request = request
+    this.#origin = originKey(ports, request)
+    this.#members = members
+    const former = new Set(request.former)
+    this.#former = members.filter(uid => former.has(uid))
+  }
+
+  async run(): Promise<Answer> {
+    const { config, records } = this.#ports
+    const { dryRun, firstPosition = 0, lastPosition = Infinity } = this.#request
+    const conversations = records.collection(importRecords.conversation)
+    const known = (await conversations.get(this.#origin))?.value
+    let stored = known ?? (await this.#firstPart())
+    let isNewGroup = known === undefined && isGroup(stored.session)
+    let { position } = await this.#partOf(stored).progress()
+    const hasNews = lastPosition > position
+    if (hasNews && !isNewGroup && !(await this.#takesHistory(stored))) {
+      if (!dryRun) {
+        await finishPart(this.#ports, this.#origin, stored)
+        position = await this.#partOf(stored).close()
+      }
+      stored = { ...(await this.#newGroup((stored.part ?? 0) + 1)), gaps: stored.gaps }
+      isNewGroup = true
+      if (!dryRun) await this.#partOf(stored).begin(position)
+    }
+    if (!dryRun && (hasNews || !stored.isComplete)) {
+      stored = { ...stored, gaps: withGap(stored.gaps ?? [], position, firstPosition) }
+      await conversations.put(this.#origin, '', stored)
+      if (isGroup(stored.session)) await this.#addMembers(stored)
+      if (!stored.isComplete)
+        await conversations.put(this.#origin, '', { ...stored, isComplete: true })
+    }
+    return {
+      session: stored.session,
+      position,
+      inUse: stored.part !== undefined,
+      gaps: stored.gaps ?? [],
+      ...(await this.#deletingLimits(stored.session, dryRun && isNewGroup)),
+      bodyBytes: config.limits.bodyBytes,
+      fileBytes: config.files.maxBytes
     }
   }
-  const progress = (await records.collection(importRecords.progress).get(owner, key))?.value
-  const isMissing = request.dryRun && known === undefined && isGroup(session)
-  // Any session of the same slot has the policy that a new group will inherit.
-  const retention = await ports.request(owner, 'RETENTION', {
-    uid: '',
-    session: isMissing ? p2pSession(owner, owner) : session,
-    version: 0,
-    policy: undefined
-  })
-  const hasArchive = config.events.sinks.some(({ type }) => type === 'postgres')
-  const deleting = [
-    ...(isMissing ? [] : [retention.policy]),
-    ...(hasArchive ? [] : [retention.inherited])
-  ]
-  const lowest = (name: keyof RetentionPolicy) =>
-    deleting
-      .map(one => one[name])
-      .filter(Boolean)
-      .sort((a, b) => a - b)[0]
-  return {
-    session,
-    position: progress?.position ?? 0,
-    inUse: !isMissing && (await isInUse(ports, session)),
-    maxAgeMs: lowest('maxAgeMs'),
-    maxCount: lowest('maxCount'),
-    bodyBytes: config.limits.bodyBytes,
-    fileBytes: config.files.maxBytes
+
+  #partOf(stored: Stored): ImportPart {
+    return new ImportPart(this.#ports, this.#origin, stored)
+  }
+
+  async #firstPart(): Promise<Stored> {
+    const { name, members } = this.#request
+    if (name !== undefined) return await this.#newGroup(0)
+    if (members.length > 2)
+      throw new RingsetError('BAD_REQUEST', 'a conversation without a name has two members')
+    return { session: p2pSession(members[0]!, members.at(-1)!), isComplete: false }
+  }
+
+  async #takesHistory(stored: Stored): Promise<boolean> {
+    const { backend } = this.#ports
+    const { session, isComplete, releaseAs } = stored
+    const part = this.#partOf(stored)
+    const { isOpen, isRead, msgid } = await part.progress()
+    const latest = (await backend.latest([session]))[0]!.msgid
+    if (!isOpen || (await part.isUsedBetween(msgid, latest))) return false
+    if (isRead && msgid > 0) {
+      // New messages must not displace those of a finished import.
+      const { maxCount = Infinity } = await this.#deletingLimits(session, false)
+      if (latest + (this.#request.messageCount ?? Infinity) > maxCount) return false
+    }
+    const present = await part.present()
+    if (!isGroup(session)) return this.#members.every(uid => present.includes(uid))
+    if (!isComplete) return true
+    const { status, joining } = await backend.group(part.owner).info()
+    const added = await part.added()
+    if (status === 'archived' && !this.#members.every(uid => added.has(uid))) return false
+    if (releaseAs !== undefined) return true
+    // People may write at any moment, and the import removes no one from a released group.
+    const members = new Set(this.#members)
+    const mayRead = joining === 'open' || present.every(uid => members.has(uid))
+    return mayRead && this.#former.length === 0
+  }
+
+  /** Never uses an existing group: any user could have created it to receive a private history. */
+  async #newGroup(part: number): Promise<Stored> {
+    const { backend, directory } = this.#ports
+    const request = this.#request
+    const { prefix, source, description, open, dryRun } = request
+    const { name = `${source}-${request.id.toLowerCase()}`, title = name } = request
+    if (this.#members.length === 0) throw new RingsetError('USER_UNKNOWN', 'all members are erased')
+    const other = request.name === undefined ? name : `${name}-${source}`
+    const unique = `_${uniqueName(request)}`
+    const names =
+      part === 0 ? [name, other, unique] : [other, `${other}-${part}`, `${unique}-${part}`]
+    for (const chosen of names) {
+      if (!isUid(prefix + chosen) || directory.prefixOf(prefix + chosen) !== prefix) continue
+      // With the key, the repetition of a creation also reports a change.
+      const group = backend.group(prefix + chosen, { key: partKey(this.#origin, part) })
+      const settings = {
+        title: chosen === request.name ? title : `${title} (${source})`,
+        description,
+        joining: open && part === 0 ? 'open' : 'closed',
+        history: 'all',
+        status: 'archived',
+        members: this.#members.slice(0, groupLimits.changeUsers)
+      } as const
+      const isOurs = dryRun
+        ? (await group.info().catch(ignoring('GROUP_NOT_FOUND'))) === undefined
+        : (await group.create(settings).catch(ignoring('GROUP_EXISTS')))?.changed
+      if (!isOurs) continue
+      const releaseAs = request.archived || part > 0 ? 'archived' : 'active'
+      return { session: group.session, isComplete: false, part: part || undefined, releaseAs }
+    }
+    throw new RingsetError('GROUP_EXISTS')
+  }
+
+  /** Adds each user once, so a user who has left since an earlier run stays outside. */
+  async #addMembers(stored: Stored): Promise<void> {
+    const part = this.#partOf(stored)
+    const group = this.#ports.backend.group(part.owner)
+    const added = await part.added()
+    const missing = this.#members.filter(uid => !added.has(uid))
+    if (stored.releaseAs !== undefined) await part.noteAdded('former', this.#former)
+    const present = new Set(await part.present())
+    if (missing.some(uid => !present.has(uid))) {
+      if (!stored.isComplete) await group.update({ status: 'active' })
+      await group.add(missing)
+    }
+    if (!stored.isComplete && stored.releaseAs !== undefined)
+      await group.update({ status: 'archived' })
+    await part.noteAdded('all', missing)
+  }
+
+  async #deletingLimits(session: string, isMissing: boolean) {
+    const { config, request } = this.#ports
+    const owner = parseSession(session).routingKey
+    // Any session of the same slot has the policy that a new group will inherit.
+    const retention = await request(owner, 'RETENTION', {
+      uid: '',
+      session: isMissing ? p2pSession(owner, owner) : session,
+      version: 0,
+      policy: undefined
+    })
+    const hasArchive = config.events.sinks.some(({ type }) => type === 'postgres')
+    const deleting = [
+      ...(isMissing ? [] : [retention.policy]),
+      ...(hasArchive ? [] : [retention.inherited])
+    ]
+    const lowest = (name: keyof RetentionPolicy) =>
+      deleting
+        .map(policy => policy[name])
+        .filter(Boolean)
+        .sort((a, b) => a - b)[0]
+    return { maxAgeMs: lowest('maxAgeMs'), maxCount: lowest('maxCount') }
   }
 }
 
-/** Whether the newest message is not from an import. */
-async function isInUse({ backend }: TeamPorts, session: string): Promise<boolean> {
-  const { routingKey } = parseSession(session)
-  const reader = isGroup(session) ? (await backend.group(routingKey).info()).owner : routingKey
-  if (!reader) throw new RingsetError('GROUP_DISSOLVED')
-  const { messages } = await backend.historyBefore(reader, session, Number.MAX_SAFE_INTEGER, 1)
-  return messages.some(({ importedAtMs, type }) => importedAtMs === undefined && type !== 'break')
-}
-
-function pairOf(members: readonly string[]): string {
-  if (members.length > 2)
-    throw new RingsetError('BAD_REQUEST', 'a conversation without a name has two members')
-  return p2pSession(members[0]!, members.at(-1)!)
-}
-
-/** Never uses an existing group: any user could have created it to receive a private history. */
-async function newGroup(
-  ports: TeamPorts,
-  request: Request,
-  members: readonly string[]
-): Promise<string> {
-  const { prefix, source, name, title = name, description, open, dryRun } = request
-  if (members.length === 0) throw new RingsetError('USER_UNKNOWN', 'all members are erased')
-  if (members.length > groupLimits.members) throw new RingsetError('GROUP_FULL')
-  const names = [name, `${name}-${source}`, `_${uniqueName(request)}`].map(one => prefix + one)
-  for (const one of names.filter(one => isUid(one) && ports.directory.prefixOf(one) === prefix)) {
-    // With the key, the repetition of a creation also reports a change.
-    const group = ports.backend.group(one, { key: originKey(ports, request) })
-    const settings = {
-      title: one === names[0] ? title : `${title} (${source})`,
-      description,
-      joining: open ? 'open' : 'closed',
-      history: 'all'
-    } as const
-    const isOurs = dryRun
-      ? (await group.info().catch(ignoring('GROUP_NOT_FOUND'))) === undefined
-      : (
-          await group
-            .create({ ...settings, members: members.slice(0, groupLimits.changeUsers) })
-            .catch(ignoring('GROUP_EXISTS'))
-        )?.changed
-    if (isOurs) return group.session
-  }
-  throw new RingsetError('GROUP_EXISTS')
-}
-
-async function addedMembers(
-  { records }: TeamPorts,
-  key: string,
-  group: string
-): Promise<Set<string>> {
-  const uids = new Set<string>()
-  for await (const one of records.collection(importRecords.member).all(group, `${key}/`))
-    uids.add(one.key.slice(key.length + 1))
-  return uids
-}
-
-/** A user who has left since an earlier run stays outside. */
-async function addMembers(
-  ports: TeamPorts,
-  key: string,
-  group: string,
-  uids: readonly string[]
-): Promise<void> {
-  const { backend, records } = ports
-  const added = await addedMembers(ports, key, group)
-  const missing = uids.filter(uid => !added.has(uid))
-  if (missing.length > 0) await backend.group(group).add(missing)
-  const changes = missing.map(uid =>
-    records.collection(importRecords.member).putting(`${key}/${uid}`, 0)
-  )
-  while (changes.length > 0) await records.write(group, changes.splice(0, recordLimits.changes))
-}
-
-/** Marks the imported messages as read. Rejects with ROUTER_BEHIND while a copy lacks some. */
-export async function markRead(ports: TeamPorts, key: string, session: string): Promise<void> {
-  const parts = parseSession(session)
-  const owner = parts.routingKey
-  const progresses = ports.records.collection(importRecords.progress)
-  const progress = await progresses.get(owner, key)
-  if (progress === undefined || progress.value.isRead) return
-  const { msgid } = progress.value
-  const read = (uid: string, to: number) => ports.request(uid, 'READ', { uid, session, msgid: to })
-  const present =
-    parts.type === 'p2p'
-      ? parts.members
-      : (await ports.backend.group(owner).members()).map(one => one.uid)
-  const former = await addedMembers(ports, key, owner)
-  await inBatches(present, async uid => {
-    former.delete(uid)
-    if ((await read(uid, msgid)).latest < msgid) throw new RingsetError('ROUTER_BEHIND')
-  })
-  await inBatches([...former], async uid => {
-    const range = { uid, session, from: msgid, limit: 1, copy: false }
-    const atHome = await ports.request(owner, 'HISTORY_READ', range).catch(ignoring('NOT_MEMBER'))
-    const last = Math.min(atHome?.latest ?? 0, msgid)
-    if ((await read(uid, last)).latest < last) throw new RingsetError('ROUTER_BEHIND')
-  })
-  await progresses.put(
-    owner,
-    key,
-    { ...progress.value, isRead: true },
-    { version: progress.version }
-  )
+/** Notes that no export has had the positions between `after` and `before`. */
+function withGap(gaps: Answer['gaps'], after: number, before: number) {
+  const earlier = gaps.filter(gap => gap.after < after)
+  if (before <= after) return earlier
+  if (earlier.length < gapsMax) return [...earlier, { after, before }]
+  return earlier.with(-1, { after: earlier.at(-1)!.after, before })
 }

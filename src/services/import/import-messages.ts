@@ -14,12 +14,13 @@ import {
 } from '../../protocol/packets/message-header.ts'
 import { recordLimits } from '../../protocol/packets/record-kinds.ts'
 import { importRecords } from '../../protocol/records/import-records.ts'
-import { isGroup, parseSession } from '../../protocol/session.ts'
-import type { Collection } from '../records/collection.ts'
+import { isGroup } from '../../protocol/session.ts'
 import { compareAndSet, conflict } from '../records/compare-and-set.ts'
 import type { TeamPorts } from '../team/team-ports.ts'
-import { markRead } from './import-conversation.ts'
-import { erasedAmong, inBatches, originKey } from './origin.ts'
+import { ErasedUsers } from './erased-users.ts'
+import { finishPart } from './import-conversation.ts'
+import { ImportPart } from './import-part.ts'
+import { inBatches, originKey } from './origin.ts'
 
 type Request = ApiRequest<'importMessages'>
 type Given = Request['messages'][number]
@@ -36,12 +37,19 @@ export const importLimits = {
   stepBytes: 128 * 1024
 } as const
 
+/** The entries of one record of the index fit into its value. */
+const indexEntries = 100
+
 /** The content of one IMPORT. */
 interface Step {
   readonly messages: Message[]
   /** For each message: what is lost if the router refuses it. */
   readonly parts: Omit<Loss, 'code'>[]
+  /** By position: the msgid of the message, or for a reply, of its root. */
+  readonly index: Map<number, number>
+  /** By the position of a missing root: the msgid of its first reply. */
   readonly roots: Map<number, number>
+  readonly erased: ErasedUsers
   readonly losses: Loss[]
   sizeBytes: number
 }
@@ -59,9 +67,8 @@ export async function importMessages(
 ): Promise<ApiResponse<'importMessages'>> {
   const { messages } = request
   const key = originKey(ports, request)
-  const session = (await ports.records.collection(importRecords.conversation).get(key))?.value
-    .session
-  if (session !== request.session)
+  const stored = (await ports.records.collection(importRecords.conversation).get(key))?.value
+  if (stored?.session !== request.session || !stored.isComplete)
     throw new RingsetError(
       'BAD_REQUEST',
       'session must be from ImportConversation, for the same id'
@@ -74,9 +81,11 @@ export async function importMessages(
     const text = `positions must ascend, a file belongs to one message, and a message has at most ${importLimits.additions} reactions`
     throw new RingsetError('BAD_REQUEST', text)
   }
-  const batch = new Batch(ports, key, session, await erasedAmong(ports, messages.flatMap(uidsOf)))
+  // The members of a released group are no longer the concern of the import.
+  const mayRemove = stored.releaseAs !== undefined
+  const batch = new Batch(ports, new ImportPart(ports, key, stored), mayRemove)
   while (await compareAndSet(() => batch.step(messages)));
-  if (request.last) await markRead(ports, key, session)
+  if (request.last) await finishPart(ports, key, stored)
   return { losses: batch.losses }
 }
 
@@ -84,59 +93,72 @@ export async function importMessages(
 class Batch {
   readonly losses: Loss[] = []
   readonly #ports: TeamPorts
-  readonly #key: string
-  readonly #session: string
-  readonly #owner: string
-  readonly #erased: ReadonlySet<string>
-  readonly #storedRoots: Collection<number>
-  readonly #roots = new Map<number, number>()
+  readonly #part: ImportPart
+  readonly #mayRemove: boolean
+  /** By position, for the roots of earlier steps. */
+  readonly #msgids = new Map<number, number>()
   #latest = 0
 
-  constructor(ports: TeamPorts, key: string, session: string, erased: ReadonlySet<string>) {
+  constructor(ports: TeamPorts, part: ImportPart, mayRemove: boolean) {
     this.#ports = ports
-    this.#key = key
-    this.#session = session
-    this.#owner = parseSession(session).routingKey
-    this.#erased = erased
-    this.#storedRoots = ports.records.collection(importRecords.root)
+    this.#part = part
+    this.#mayRemove = mayRemove
   }
 
   /** False if no message was left. */
   async step(all: readonly Given[]): Promise<boolean | typeof conflict> {
-    const { backend, records, request } = this.#ports
-    const [key, session, owner] = [this.#key, this.#session, this.#owner]
-    const progresses = records.collection(importRecords.progress)
-    const progress = await progresses.get(owner, key)
-    let position = progress?.value.position ?? 0
-    const left = all.filter(one => one.position > position).slice(0, importLimits.stepMessages)
+    const part = this.#part
+    const { position, msgid, isOpen, version } = await part.progress()
+    const left = all.filter(given => given.position > position).slice(0, importLimits.stepMessages)
     if (left.length === 0) return false
     await this.#loadRoots(left, position)
-    this.#latest ||= (await backend.latest([session]))[0]!.msgid
-    const step: Step = { messages: [], parts: [], roots: new Map(), losses: [], sizeBytes: 0 }
+    this.#latest ||= (await this.#ports.backend.latest([part.session]))[0]!.msgid
+    // The router applies the step only if no further message has arrived.
+    if (!isOpen || (await part.isUsedBetween(msgid, this.#latest)))
+      throw new RingsetError('CONVERSATION_IN_USE')
+    const erased = new ErasedUsers(this.#ports, left.flatMap(uidsOf))
+    return await erased.around(() => this.#write(left, version, erased))
+  }
+
+  async #write(left: readonly Given[], version: number, erased: ErasedUsers) {
+    const { records, request } = this.#ports
+    const { key, session, owner } = this.#part
+    const step: Step = {
+      messages: [],
+      parts: [],
+      index: new Map(),
+      roots: new Map(),
+      erased,
+      losses: [],
+      sizeBytes: 0
+    }
+    const rootsMax = recordLimits.changes - 1 - importLimits.stepMessages / indexEntries
+    let position = 0
     for (const given of left) {
       const isFull =
         step.messages.length >= importLimits.stepMessages ||
         step.sizeBytes >= importLimits.stepBytes
-      if (isFull || step.roots.size === recordLimits.changes - 1) break
+      if (isFull || step.roots.size === rootsMax) break
       this.#add(step, given)
       position = given.position
     }
-    const [latest, id, { messages }] = [this.#latest, randomInt(1, 2 ** 48), step]
-    const changes = [...step.roots].map(([at, msgid]) =>
-      this.#storedRoots.putting(`${key}/${at}`, msgid)
-    )
-    changes.push(
-      progresses.putting(
-        key,
-        { position, msgid: latest + messages.length, isRead: false },
-        { version: progress?.version ?? 0 }
-      )
-    )
+    const { messages } = step
+    const latest = this.#latest
+    const id = randomInt(1, 2 ** 48)
+    const progress = { position, msgid: latest + messages.length, isRead: false, isOpen: true }
+    const changes = [records.collection(importRecords.progress).putting(key, progress, { version })]
+    for (const [at, msgid] of step.roots)
+      changes.push(records.collection(importRecords.root).putting(`${key}/${at}`, msgid))
+    for (const rest = [...step.index]; rest.length > 0; ) {
+      const entries = rest.splice(0, indexEntries)
+      const index = records.collection(importRecords.index)
+      changes.push(index.putting(this.#indexKey(entries.at(-1)![0]), entries))
+    }
     const answer = await request(owner, 'IMPORT', { session, latest, messages, id, changes })
     this.#latest = answer.latest
     // The answer may be that of a repeated packet.
-    if (!answer.isApplied && (await progresses.get(owner, key))?.version !== id) return conflict
-    for (const [at, msgid] of step.roots) this.#roots.set(at, msgid)
+    if (!answer.isApplied && (await this.#part.progress()).version !== id) return conflict
+    for (const [at, msgid] of [...step.index, ...step.roots]) this.#msgids.set(at, msgid)
     this.losses.push(...step.losses)
     for (const { msgid, code } of answer.refused) {
       const { position, part } = step.parts[msgid - latest - 1]!
@@ -149,13 +171,23 @@ class Batch {
     return true
   }
 
+  #indexKey(position: number): string {
+    return `${this.#part.key}/${`${position}`.padStart(16, '0')}`
+  }
+
   async #loadRoots(messages: readonly Given[], upTo: number): Promise<void> {
+    const { records } = this.#ports
+    const { key, owner } = this.#part
     const wanted = messages.flatMap(({ thread }) =>
-      thread && thread <= upTo && !this.#roots.has(thread) ? thread : []
+      thread && thread <= upTo && !this.#msgids.has(thread) ? thread : []
     )
     await inBatches([...new Set(wanted)], async position => {
-      const root = await this.#storedRoots.get(this.#owner, `${this.#key}/${position}`)
-      if (root) this.#roots.set(position, root.value)
+      const range = { prefix: `${key}/`, after: this.#indexKey(position - 1), limit: 1 }
+      const { items } = await records.collection(importRecords.index).list(owner, range)
+      const msgid =
+        items[0]?.value.find(([at]) => at === position)?.[1] ??
+        (await records.collection(importRecords.root).get(owner, `${key}/${position}`))?.value
+      if (msgid) this.#msgids.set(position, msgid)
     })
   }
 
@@ -168,7 +200,9 @@ class Batch {
       body: Body,
       header: Partial<MessageHeader>
     ): number | undefined => {
-      const encoded = this.#encode(from, body, part === 'reaction')
+      const encoded = step.erased.has(from)
+        ? 'USER_ERASED'
+        : this.#encode(body, part === 'reaction')
       if (typeof encoded === 'string')
         return void step.losses.push({ position, part, code: encoded })
       const msgid = this.#latest + step.parts.push({ position, part })
@@ -184,9 +218,13 @@ class Batch {
       step.sizeBytes += encoded.body.length
       return msgid
     }
-    const root = thread ? (step.roots.get(thread) ?? this.#roots.get(thread)) : undefined
+    const root = thread
+      ? (step.index.get(thread) ?? step.roots.get(thread) ?? this.#msgids.get(thread))
+      : undefined
     const link =
-      root && isGroup(this.#session) ? { root, broadcast: given.broadcast, author: '' } : undefined
+      root && isGroup(this.#part.session)
+        ? { root, broadcast: given.broadcast, author: '' }
+        : undefined
     const content = {
       text,
       files,
@@ -199,21 +237,23 @@ class Batch {
     const target = push('message', from, content, { thread: link, files: fileIdsOf(files) })
     if (target !== undefined) {
       // Without its root, a thread continues at its first reply.
-      if (thread && !root) step.losses.push({ position, part: 'thread', code: 'MESSAGE_NOT_FOUND' })
-      if (!root && (thread || given.hasReplies)) step.roots.set(thread || position, target)
+      if (thread && !root) {
+        step.losses.push({ position, part: 'thread', code: 'MESSAGE_NOT_FOUND' })
+        step.roots.set(thread, target)
+      }
+      step.index.set(position, root ?? target)
       for (const { emoji, uids } of given.reactions) {
         for (const uid of uids)
           push('reaction', uid, emoji, { kind: messageKinds.reaction, target })
       }
       if (given.pinned) push('pin', from, '', { kind: messageKinds.pin, target })
     }
-    for (const uid of isGroup(this.#session) ? given.leaving : []) {
-      if (!this.#erased.has(uid)) push('leave', uid, '', { kind: messageKinds.membership })
+    for (const uid of this.#mayRemove ? given.leaving : []) {
+      if (!step.erased.has(uid)) push('leave', uid, '', { kind: messageKinds.membership })
     }
   }
 
-  #encode(from: string, body: Body, isEmoji: boolean): Encoded | ErrorCode {
-    if (this.#erased.has(from)) return 'USER_ERASED'
+  #encode(body: Body, isEmoji: boolean): Encoded | ErrorCode {
     try {
       const encoded = encodeBody(body, 'message')
       const limitBytes = isEmoji

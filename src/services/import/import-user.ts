@@ -8,7 +8,8 @@ import { nameFrom } from '../directory/names.ts'
 import { Deactivations } from '../team/deactivations.ts'
 import { isTaken } from '../team/team-links.ts'
 import type { TeamPorts } from '../team/team-ports.ts'
-import { erasedAmong, type Origin, originKey, uniqueName } from './origin.ts'
+import { ErasedUsers } from './erased-users.ts'
+import { type Origin, originKey, uniqueName } from './origin.ts'
 
 type Person = ApiRequest<'importUsers'>['users'][number] & Origin
 type Outcome = ApiResponse<'importUsers'>['users'][number]
@@ -29,13 +30,16 @@ export async function importUser(
   if (person.uid !== undefined && person.uid !== uid) {
     throw new RingsetError('BAD_REQUEST', `${person.id} was already imported as ${uid}`)
   }
-  if ((await erasedAmong(ports, [uid])).has(uid)) return { uid, handle: '', state: 'erased' }
-  if (!isComplete && !dryRun) {
+  const erased = new ErasedUsers(ports, [uid])
+  await erased.around(async () => {
+    if (isComplete || dryRun || erased.has(uid)) return
     await createUser(ports, uid, person)
     await users.put(owner, '', { uid, isComplete: true })
-  }
+  })
+  if (erased.has(uid)) return { uid, handle: '', state: 'erased', role: 'none' }
   const handle = (await ports.directory.fullProfile(uid))?.handle ?? ''
-  return { uid, handle, state: !isComplete ? 'new' : known ? 'known' : 'matched' }
+  const role = (await ports.accounts.get(uid))?.role ?? 'none'
+  return { uid, handle, role, state: !isComplete ? 'new' : known ? 'known' : 'matched' }
 }
 
 /** Only an administrator can create an account whose name has an `@`, so that name is verified. */

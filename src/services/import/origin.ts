@@ -28,18 +28,6 @@ export function uniqueName({ source, id }: Origin): string {
   return `${source}-${createHash('sha256').update(id).digest('hex').slice(0, 12)}`
 }
 
-/** Those of these users whose erasure has ever begun. */
-export async function erasedAmong(
-  { backend }: TeamPorts,
-  uids: Iterable<string>
-): Promise<Set<string>> {
-  const erased = new Set<string>()
-  await inBatches([...new Set(uids)], async uid => {
-    if ((await backend.erasure(uid)).state !== 'none') erased.add(uid)
-  })
-  return erased
-}
-
 const requestsAtOnce = 200
 
 export async function inBatches<T>(

@@ -107,8 +107,8 @@ export async function benchImport(options: ImportBenchOptions): Promise<BenchRep
     const heads = await client.latest(
       Array.from({ length: channelCount }, (_, i) => groupSession(`c${i}`))
     )
-    // Each group also has the event of its creation.
-    const stored = heads.reduce((sum, { msgid }) => sum + msgid - 1, 0) - counts!.reactions
+    // Each group also has the events of its creation and its release.
+    const stored = heads.reduce((sum, { msgid }) => sum + msgid - 2, 0) - counts!.reactions
     if (stored !== messages)
       throw new RingsetError('INTERNAL', `${stored} of ${messages} messages are stored`)
     const facts = {

@@ -10,6 +10,7 @@ import {
 } from '../../../src/operations/import/slack-import.ts'
 import { p2pSession } from '../../../src/protocol/session.ts'
 import { writeZip } from '../../../src/verify/bench/import-bench.ts'
+import { CommandLine } from '../../support/command-line.ts'
 import { WebhookReceiver, withoutRepeats } from '../../support/receivers.ts'
 import { TestCluster } from '../../support/test-cluster.ts'
 
@@ -50,9 +51,13 @@ afterAll(async () => {
   await Promise.all([cluster?.close(), receiver?.close()])
 })
 
-async function run(files: object, options: Partial<SlackImportOptions> = {}) {
+async function run(
+  files: object,
+  options: Partial<SlackImportOptions> = {},
+  people: string[] = []
+) {
   const path = join(cluster.directory, 'export.zip')
-  const users = ['ann', 'bob', 'cy', 'eve'].map(name => ({
+  const users = ['ann', 'bob', 'cy', 'eve', ...people].map(name => ({
     id: `U${name}`,
     name: `${name}.s`,
     deleted: name === 'eve',
@@ -119,6 +124,8 @@ const team = () => ({
 
 const messagesOf = async (uid: string, group: string) =>
   (await api.listMessages({ uid, group })).messages
+const textsOf = async (uid: string, group: string) =>
+  (await messagesOf(uid, group)).map(({ text }) => text)
 const lists = () =>
   Promise.all(
     [ann, bob, cy, eve].map(async uid => (await api.listConversations({ uid })).conversations)
@@ -197,10 +204,12 @@ it('a repetition undoes nothing, and a later export adds only its new messages',
     logic.latest(['group/dev', 'group/board-slack', 'group/slack-g2', p2pSession(ann, eve)])
   const before = await heads()
   expect((await run(team())).counts).toMatchObject({ messages: 0, skipped: 8 })
-  await run({
+  const older = await run({
     'channels.json': [{ id: 'C1', name: 'dev', members: ['Ux'] }],
     'dev/2017-07-13.json': [say(0, 'Ux', 'older export')]
   })
+  expect(older.dropped).toBe(1)
+  expect(older.plan.warnings.join()).toContain('will FAIL')
   expect(await heads()).toEqual(before)
   expect((await lists())[0]!.find(({ group }) => group === 'dev')!.unread).toBe(1)
 
@@ -208,9 +217,11 @@ it('a repetition undoes nothing, and a later export adds only its new messages',
     ...team(),
     'dev/2017-07-15.json': [say(8, 'Ucy', 'erased'), say(9, 'Uann', 'late', { thread_ts: ts(1) })]
   })
-  expect(later.plan.warnings.join()).toContain('follows newer messages')
-  expect(later.counts).toMatchObject({ messages: 1, replies: 1 })
-  expect(later.losses).toEqual([expect.stringContaining('USER_ERASED')])
+  expect(later.plan.warnings.join()).toContain('archived groups: dev-slack')
+  expect(later).toMatchObject({ counts: { messages: 1 }, dropped: 0 })
+  expect(later.losses.join()).toContain('USER_ERASED')
+  expect(await heads()).toEqual(before)
+  expect(await textsOf(ann, 'dev-slack')).toEqual(['late'])
 })
 
 it('continues after a crash, warns of retention, and deletes nothing that a sink lacks', async () => {
@@ -235,4 +246,148 @@ it('continues after a crash, warns of retention, and deletes nothing that a sink
   expect(received().map(({ type, data }) => `${type} ${data.text}`)).toEqual(
     texts.map(text => `message.imported ${text}`)
   )
+})
+
+const pair = (id: string, names: string[], messages: object[]) => ({
+  'dms.json': [{ id, members: names.map(name => `U${name}`) }],
+  [`${id}/2017-07-14.json`]: messages
+})
+const closed = (name: string, names: string[], messages: object[]) => ({
+  'groups.json': [{ id: `G${name}`, name, members: names.map(member => `U${member}`) }],
+  [`${name}/2017-07-14.json`]: messages
+})
+const old = (count: number, user: string) =>
+  Array.from({ length: count }, (_, i) => say(i, user, `old ${i}`))
+/** Runs `action` once, before the call with this number. */
+function beforeCall(call: number, action: () => Promise<unknown>): Partial<SlackImportOptions> {
+  let calls = 0
+  const importMessages: ApiCalls['importMessages'] = async request => {
+    if (++calls === call) await action()
+    return await api.importMessages(request)
+  }
+  return { api: { ...api, importMessages } }
+}
+
+it('leaves a conversation of two alone that is in use, or comes into use', async () => {
+  const [fay, gus, hal] = ['fay@a.test', 'gus@a.test', 'hal@a.test']
+  const logic = cluster.logicClient()
+  await api.sendMessage({ from: fay, to: gus, text: 'today' })
+  const used = await run(pair('D3', ['fay', 'gus'], old(700, 'Ugus')), {}, ['fay', 'gus'])
+  expect(used).toMatchObject({ counts: { messages: 700 }, dropped: 0 })
+  expect(used.plan.warnings.join()).toContain('archived groups: slack-d3')
+  expect(await logic.latest([p2pSession(fay, gus)])).toMatchObject([{ msgid: 1 }])
+  expect((await api.getGroup({ group: 'slack-d3' })).settings!.status).toBe('archived')
+
+  const live = beforeCall(2, () => api.sendMessage({ from: fay, to: hal, text: 'now' }))
+  await run(pair('D4', ['fay', 'hal'], old(1_002, 'Ufay')), live, ['fay', 'hal'])
+  expect(await textsOf(hal, 'slack-d4')).toEqual(['old 1000', 'old 1001'])
+  for (const uid of [gus, hal]) {
+    const { conversations } = await api.listConversations({ uid })
+    expect(conversations.map(({ unread }) => unread).sort()).toEqual([0, 1])
+  }
+})
+
+it('a later export opens no live message to anyone, and leaves mentions unread', async () => {
+  const first = [say(1, 'Ugus', 'gone'), say(2, 'Uann', 'old')]
+  const write = () =>
+    api.sendMessage({
+      from: ann,
+      group: 'pay',
+      content: { text: 'today', mentions: [bob], files: [] }
+    })
+  const tooEarly = beforeCall(1, () =>
+    expect(write()).rejects.toMatchObject({ code: 'GROUP_ARCHIVED' })
+  )
+  await run(closed('pay', ['ann', 'bob'], first), tooEarly, ['gus'])
+  await write()
+  const state = async () => (await lists())[1]!.find(({ group }) => group === 'pay')
+  const unread = await state()
+  expect(unread).toMatchObject({ unread: 1 })
+
+  const later = closed(
+    'pay',
+    ['ann', 'bob'],
+    [...first, say(3, 'Ufay', 'once'), say(4, 'Ubob', 'x')]
+  )
+  await run(later, {}, ['fay', 'gus'])
+  await run(later, {}, ['fay', 'gus'])
+  expect(await state()).toEqual(unread)
+  await expect(textsOf('fay@a.test', 'pay')).rejects.toMatchObject({ code: 'NOT_MEMBER' })
+  expect(await textsOf('gus@a.test', 'pay')).toEqual(['gone'])
+  expect(await textsOf('fay@a.test', 'pay-slack')).toEqual(['once'])
+  expect(await textsOf(bob, 'pay-slack')).toEqual(['once', 'x'])
+})
+
+it('a later export continues an unused group with its threads, as far as retention allows', async () => {
+  const first = old(150, 'Uann')
+  await run(closed('idle', ['ann'], first))
+  const second = [...first, say(200, 'Ubob', 'reply', { thread_ts: ts(120) })]
+  expect((await run(closed('idle', ['ann', 'bob'], second))).losses).toEqual([])
+  const { messages } = await api.listMessages({ uid: bob, group: 'idle', limit: 200 })
+  expect(messages.at(-1)!.thread).toBe(messages.find(({ text }) => text === 'old 120')!.msgid)
+
+  const { plan } = await run(closed('idle', ['ann', 'bob'], old(680, 'Uann')), {
+    confirm: async () => false
+  })
+  expect(plan.warnings.join()).toContain('archived groups: idle-slack')
+})
+
+it('an erasure during an import leaves no text of the user', async () => {
+  const ida = 'ida@a.test'
+  const importMessages: ApiCalls['importMessages'] = async request => {
+    const call = api.importMessages(request)
+    if (!request.last) {
+      await expect.poll(() => textsOf(ann, 'slow'), { ...patient, interval: 1 }).not.toEqual([])
+      await api.eraseUser({ uid: ida })
+    }
+    return await call
+  }
+  // The reactions divide one call into many steps.
+  const reactions = Array.from({ length: 400 }, (_, i) => ({ name: `r${i % 10}`, users: ['Ubob'] }))
+  const messages = old(25, 'Uida').map(message => ({ ...message, reactions }))
+  const { losses } = await run(
+    closed('slow', ['ann', 'bob', 'ida'], messages),
+    { api: { ...api, importMessages } },
+    ['ida']
+  )
+  await expect
+    .poll(() => api.getErasure({ uid: ida }), patient)
+    .toMatchObject({ state: 'finished' })
+  await expect.poll(async () => (await textsOf(ann, 'slow')).join(''), patient).toBe('')
+  expect(losses.join()).toContain('USER_ERASED')
+})
+
+it('names accounts with a role, deactivates guests, and keeps a third sender', async () => {
+  await api.inviteAccount({ uid: "sean.o'neil@a.test", role: 'administrator' })
+  const sean = { id: 'Us', name: 'sean', profile: { email: "Sean.O'Neil@a.test" } }
+  const guest = (id: string) => ({ id, name: id, is_restricted: true })
+  const { plan, dropped } = await run({
+    'users.json': [sean, guest('Ug1')],
+    ...pair('D5', ['s', 'g1'], [say(1, 'Us', 'hi'), { ts: ts(2), bot_id: 'B9', text: 'zoom' }])
+  })
+  expect(plan.warnings.join()).toContain("sean.o'neil@a.test (administrator; sean in Slack)")
+  expect(dropped).toBe(0)
+  expect(await textsOf("sean.o'neil@a.test", 'slack-d5')).toEqual(['hi', 'zoom'])
+  await run({ 'users.json': [guest('Ug2')] }, { activatesGuests: true })
+  expect((await api.getProfiles({ uids: ['ug1@slack', 'ug2@slack'] })).profiles).toMatchObject([
+    { state: 'deactivated' },
+    { state: 'invited' }
+  ])
+})
+
+it('the command fails if it drops history', async () => {
+  await run({ 'lost/2017-07-14.json': old(1, 'Uann') }, { confirm: async () => false })
+  const cli = new CommandLine(cluster.directory, cluster.directory, patient.timeout)
+  const path = join(cluster.directory, 'export.zip')
+  const { code, stdout, stderr } = await cli.run(
+    'import',
+    'slack',
+    path,
+    '--yes',
+    '--report',
+    `${path}.txt`
+  )
+  expect(stdout).toContain('lost/2017-07-14.json')
+  expect(stderr).toContain('IMPORT_INCOMPLETE')
+  expect(code).toBe(1)
 })

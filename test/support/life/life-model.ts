@@ -1,6 +1,7 @@
 import { expect } from 'vitest'
 import type { BasicClient, Message } from '../../../src/sdk/client/api.ts'
 import { Files } from '../../../src/sdk/client/files/files.ts'
+import { expectImported, type Imported } from './life-imports.ts'
 
 /** An acknowledged message. The content of its file is its first text. */
 export interface Sent {
@@ -21,6 +22,7 @@ export interface Model {
   /** A member of the group who can be erased. */
   guest: string
   sets: string[]
+  readonly imported: Imported
 }
 
 export const isLost = ({ gaps }: Pick<Model, 'gaps'>, session: string, msgid: number): boolean =>
@@ -68,6 +70,10 @@ export async function expectModel(
       .poll(content, { interval: 500 })
       .toBe(isRecalled ? 'FILE_NOT_FOUND' : versions[0]!.text)
   }
+  await expectImported(
+    model.imported.messages.filter(({ session, msgid }) => !isLost(model, session, msgid)),
+    session => wholeHistory(reader, session)
+  )
   const { messages, partial } = await reader.search('needle', { limit: 100 })
   // The index of the archive is not used if it may differ from the trial's own messages.
   if (isTrial && partial) return

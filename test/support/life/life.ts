@@ -6,7 +6,8 @@ import { Prng } from '../../../src/base/prng.ts'
 import type { ClusterConfigInput } from '../../../src/config/schema/schema.ts'
 import { Files } from '../../../src/sdk/client/files/files.ts'
 import { PgBouncer, Postgres, WebhookReceiver } from '../receivers.ts'
-import { expectModel, isLost, type Model, type Sent } from './life-model.ts'
+import { importNext } from './life-imports.ts'
+import { expectModel, isLost, type Model, type Sent, wholeHistory } from './life-model.ts'
 import { Site, withinMs } from './site.ts'
 
 /** The methods of `Life` of which a run is made. */
@@ -19,6 +20,7 @@ export const lifeEvents = [
   'stopSinks',
   'addSet',
   'removeSet',
+  'importExport',
   'eraseGuest',
   'kill'
 ] as const
@@ -37,7 +39,13 @@ export class Life {
   /** Production is the first. */
   readonly #sites: Site[] = []
   #pooler: PgBouncer | undefined
-  #model: Model = { sent: [], gaps: [], guest: 'guest', sets: ['s1', 's2'] }
+  #model: Model = {
+    sent: [],
+    gaps: [],
+    guest: 'guest',
+    sets: ['s1', 's2'],
+    imported: { exports: 0, messages: [] }
+  }
   #backup!: { readonly directory: string; readonly model: Model }
   #archiveCopy!: { readonly putBack: () => void; readonly owner: Site }
   #names = 0
@@ -57,6 +65,7 @@ export class Life {
     await this.#addSite(this.#model.sets)
     await (await this.#site.client('ann')).group('team').create({ members: ['bob', 'guest'] })
     await this.chat()
+    await this.importExport()
     await this.check()
     await this.backUp()
   }
@@ -186,6 +195,11 @@ export class Life {
   async removeSet(): Promise<void> {
     if (this.#model.sets.length === 1) await this.addSet()
     await this.#site.cli.json('set', 'remove', this.#model.sets.pop()!)
+  }
+
+  async importExport(): Promise<void> {
+    const ann = await this.#site.client('ann')
+    await importNext(this.#site, this.#model.imported, session => wholeHistory(ann, session))
   }
 
   async eraseGuest(): Promise<void> {

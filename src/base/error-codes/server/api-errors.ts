@@ -64,6 +64,18 @@ export const apiErrors = {
     'The import has stopped before its end.',
     'Remove the cause and repeat the command, which continues where it has stopped.'
   ),
+  CONVERSATION_IN_USE: refusal(
+    838,
+    'People have used the conversation, so it takes no more history.',
+    'Call `ImportConversation` again, and continue in the archived group that it returns.'
+  ),
+  IMPORT_INCOMPLETE: entry(
+    839,
+    'unknown',
+    false,
+    'The import has ended, but a part of the history is missing.',
+    'The report lists each part with its reason. Keep the export.'
+  ),
   API_KEY_EXISTS: refusal(
     463,
     'Another API key has this name.',

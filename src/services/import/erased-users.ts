@@ -1,0 +1,40 @@
+import type { TeamPorts } from '../team/team-ports.ts'
+import { inBatches } from './origin.ts'
+
+/** Knows which of some users are erased, also if an erasure begins while the import writes. */
+export class ErasedUsers {
+  readonly #ports: TeamPorts
+  readonly #uids: readonly string[]
+  readonly #erased = new Set<string>()
+
+  constructor(ports: TeamPorts, uids: Iterable<string>) {
+    this.#ports = ports
+    this.#uids = [...new Set(uids)]
+  }
+
+  /** Whether the erasure of the user has ever begun. */
+  has(uid: string): boolean {
+    return this.#erased.has(uid)
+  }
+
+  /**
+   * Runs a write that leaves out erased users. An erasure that begins meanwhile may miss what is
+   * written, so it is begun again afterwards.
+   */
+  async around<T>(write: () => Promise<T>): Promise<T> {
+    await this.#findErased(async () => {})
+    try {
+      return await write()
+    } finally {
+      await this.#findErased(uid => this.#ports.backend.eraseUser(uid))
+    }
+  }
+
+  #findErased(onFound: (uid: string) => Promise<unknown>): Promise<void> {
+    return inBatches(this.#uids, async uid => {
+      if (this.has(uid) || (await this.#ports.backend.erasure(uid)).state === 'none') return
+      this.#erased.add(uid)
+      await onFound(uid)
+    })
+  }
+}
