@@ -144,7 +144,8 @@ export async function useBackEnds({ test, mqttPorts }: ReleaseSite): Promise<voi
 
 export async function importWorkspace({ test }: ReleaseSite): Promise<void> {
   const path = join(test.directory, 'export.zip')
-  const message = { user: 'U1', thread_ts: '1500000001.000100' }
+  // The export lacks the root, so the first reply replaces it.
+  const message = { user: 'U1', thread_ts: '1500000000.000100' }
   await writeZip(path, [
     ['users.json', () => [{ id: 'U1', name: 'old', profile: { email: 'old@example.com' } }]],
     ['channels.json', () => [{ id: 'C1', name: 'imported', members: ['U1'], creator: 'U1' }]],
