@@ -469,7 +469,9 @@ export class RouteClient {
   }
 
   #expire(pending: Pending): void {
-    const code = pending.maybeDone ? 'TIMEOUT' : (pending.flow?.reason(pending) ?? pending.code)
+    const { flow } = pending
+    const reason = flow?.reason(pending, this.#flows.probes(flow)) ?? pending.code
+    const code = pending.maybeDone ? 'TIMEOUT' : reason
     const facts = { sends: pending.sends, lastCode: pending.code }
     this.#finish(pending, new RingsetError(code, undefined, facts))
   }

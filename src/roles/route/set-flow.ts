@@ -232,10 +232,13 @@ export class SetFlow {
     if (this.leader === replicaId) this.leader = 0
   }
 
-  /** The error of a request that had certainly no effect before its deadline. */
-  reason(pending: Pending): ErrorCode {
+  /**
+   * The error of a request that had certainly no effect before its deadline.
+   * @param probes as in `admits`. A leader whose link is lost counts as unknown.
+   */
+  reason(pending: Pending, probes: number | undefined): ErrorCode {
     if (pending.phase !== 'queued') return certain(pending.code)
-    return this.leader === 0 ? certain(this.absence) : 'OVERLOADED'
+    return probes === undefined ? 'OVERLOADED' : certain(this.absence)
   }
 
   /** Whether requests wait for a place in flight. */

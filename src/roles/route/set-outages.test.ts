@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
-import { RouteBench } from '../../../test/support/route-bench.ts'
+import { hint, RouteBench } from '../../../test/support/route-bench.ts'
+import { routerEndpoint } from '../../protocol/endpoint.ts'
 import { answer } from '../../protocol/packets/packet.ts'
 
 /** Makes the table show this number of the three routers as down. */
@@ -43,4 +44,13 @@ it('uses a set that answers, whatever an outdated table says', () => {
     bench.pass(100)
     expect(bench.client.isDown('s1')).toBe(false)
   }
+})
+
+it('a set is down also if its idle leader was lost, and the probes wait behind other requests', () => {
+  const bench = new RouteBench()
+  bench.client.learn(hint(1, 4))
+  bench.client.onPeer(routerEndpoint('s1', 1), false)
+  for (let i = 0; i < 3; i++) bench.append()
+  markDown(bench, 3).pass(1_100)
+  expect(bench.client.isDown('s1')).toBe(true)
 })
