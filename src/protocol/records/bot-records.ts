@@ -28,9 +28,17 @@ const incomingWebhook = z.looseObject({
   name: z.string(),
   secretHash: z.string(),
   createdBy: z.string(),
-  createdAtMs: z.number()
+  createdAtMs: z.number(),
+  /** The admin who has taken it over from its creator. */
+  managedBy: z.string().optional(),
+  /** The result of the last check of bans. It applies while the set of a user is down. */
+  isBanned: z.boolean().optional()
 })
 export type StoredWebhook = z.output<typeof incomingWebhook>
+
+/** By the index of a piece. A stream of 1.1.0 has none. */
+const pieceDigests = z.record(z.string(), z.string())
+export type PieceDigests = z.output<typeof pieceDigests>
 
 const stream = z.looseObject({
   session: z.string(),
@@ -46,13 +54,17 @@ const stream = z.looseObject({
   /** The text is this number of full chunks, and then `tail`. */
   chunks: z.number(),
   tail: z.string(),
+  /** Of the last block of pieces. */
+  digests: pieceDigests.optional(),
   state: z.enum(['open', 'complete', 'interrupted'])
 })
 export type StoredStream = z.output<typeof stream>
 
 /** `sent` is absent if the stream was interrupted, or its message was refused. */
 const streamEnd = z.object({
+  id: z.string().optional(),
   pieces: z.number(),
+  digests: pieceDigests.optional(),
   sent: z.object({ session: z.string(), msgid: z.number(), atMs: z.number() }).optional()
 })
 export type StreamEnd = z.output<typeof streamEnd>
@@ -100,6 +112,13 @@ export const botRecords = {
   streamChunk: collection({
     name: 'stream-chunk',
     schema: z.string(),
+    erasure: 'service',
+    export: 'operational'
+  }),
+  /** The earlier blocks of digests. They expire after the end of their stream. */
+  streamDigests: collection({
+    name: 'stream-digests',
+    schema: pieceDigests,
     erasure: 'service',
     export: 'operational'
   }),

@@ -1,10 +1,11 @@
-import { randomBytes } from 'node:crypto'
+import { createHash, randomBytes } from 'node:crypto'
 import { isFinalRefusal, RingsetError } from '../../base/errors.ts'
 import { contentHeader, encodeBody } from '../../protocol/content/content.ts'
 import { signalPieceBytes } from '../../protocol/packets/layouts.ts'
 import { type RecordChange, recordLimits } from '../../protocol/packets/record-kinds.ts'
 import {
   botRecords,
+  type PieceDigests,
   type StoredStream,
   type StreamEnd
 } from '../../protocol/records/bot-records.ts'
@@ -30,6 +31,7 @@ export const streamLimits = {
 
 /** A chunk fits into a record also if JSON escapes each character. */
 const chunkLength = 400
+const digestsPerBlock = 32
 /** The part of a message's body that is not its text. */
 const envelopeBytes = 128
 
@@ -48,7 +50,13 @@ export interface Piece {
 type Place = Pick<Item<unknown>, 'owner' | 'key'>
 
 const chunkKey = (id: string, index: number): string => `${id}/${`${index}`.padStart(6, '0')}`
+const blockOf = (index: number): number => Math.floor(index / digestsPerBlock)
 const lengthOf = ({ chunks, tail }: StoredStream): number => chunks * chunkLength + tail.length
+
+function digestOf(streamId: string, { index, text, last, replyTo, thread }: Piece): string {
+  const content = [streamId, text, last, index === 0 && [replyTo, thread]]
+  return createHash('sha256').update(JSON.stringify(content)).digest('base64url').slice(0, 8)
+}
 
 /**
  * Streamed messages (ADR 199). The text so far is in records at the home of the conversation, and
@@ -58,12 +66,14 @@ export class Streams {
   readonly #ports: BotPorts
   readonly #streams: Collection<StoredStream>
   readonly #chunks: Collection<string>
+  readonly #digests: Collection<PieceDigests>
   readonly #ends: Collection<StreamEnd>
 
   constructor(ports: BotPorts) {
     this.#ports = ports
     this.#streams = ports.records.collection(botRecords.stream)
     this.#chunks = ports.records.collection(botRecords.streamChunk)
+    this.#digests = ports.records.collection(botRecords.streamDigests)
     this.#ends = ports.records.collection(botRecords.streamEnd)
   }
 
@@ -81,7 +91,8 @@ export class Streams {
 
   /**
    * Adds a piece; a repetition has no effect. Returns the message after the last piece. Rejects
-   * with STREAM_ENDED, BAD_REQUEST, BODY_TOO_LARGE, and the refusals of a message.
+   * with IDEMPOTENCY_KEY_REUSED, STREAM_ENDED, BAD_REQUEST, BODY_TOO_LARGE, and the refusals of a
+   * message.
    * @param onSignal gets the number of members to whom the piece is sent.
    */
   async add(piece: Piece, onSignal: (memberCount: number) => void): Promise<StreamEnd['sent']> {
@@ -92,6 +103,8 @@ export class Streams {
     const end = await compareAndSet<StreamEnd | undefined>(async () => {
       const stored = await this.#streams.get(owner, key)
       const earlier = stored ? undefined : await this.#ends.get(owner, key)
+      const known = (stored ?? earlier)?.value
+      if (known !== undefined) await this.#checkRepetition(owner, known, piece)
       if (earlier !== undefined) return earlier.value
       let stream = stored?.value ?? (await this.#begin(owner, piece))
       if (stream.state === 'open' && (index >= stream.pieces || piece.last)) {
@@ -129,6 +142,31 @@ export class Streams {
     return await Promise.all(
       open.map(async one => ({ ...one, text: await this.#textOf(owner, one) }))
     )
+  }
+
+  async #checkRepetition(
+    owner: string,
+    { id, pieces, digests }: Pick<StreamEnd, 'id' | 'pieces' | 'digests'>,
+    piece: Piece
+  ): Promise<void> {
+    const { index } = piece
+    if (id === undefined || index >= pieces) return
+    const digest =
+      digests?.[index] ??
+      (await this.#digests.get(owner, chunkKey(id, blockOf(index))))?.value[index]
+    if (digest === undefined || digest === digestOf(id, piece)) return
+    const text = `piece ${index} of the stream ${piece.id} was sent with other content`
+    throw new RingsetError('IDEMPOTENCY_KEY_REUSED', text)
+  }
+
+  /** Adds the digest of a piece to the stream. Returns the write of a block that has ended. */
+  #addDigest(stream: StoredStream, piece: Piece): RecordChange[] {
+    const { id, digests = {} } = stream
+    const block = blockOf(Number(Object.keys(digests)[0] ?? piece.index))
+    const isSameBlock = block === blockOf(piece.index)
+    stream.digests = { ...(isSameBlock && digests), [piece.index]: digestOf(id, piece) }
+    const dueAtMs = this.#ports.clock.wallMs() + streamLimits.lifeMs + streamLimits.endedMs
+    return isSameBlock ? [] : [this.#digests.putting(chunkKey(id, block), digests, { dueAtMs })]
   }
 
   async #begin(owner: string, { session, from, replyTo, thread }: Piece): Promise<StoredStream> {
@@ -179,7 +217,7 @@ export class Streams {
       throw new RingsetError('BODY_TOO_LARGE')
     if (!piece.last && clock.wallMs() > stream.beganAtMs + streamLimits.lifeMs)
       stream.state = 'interrupted'
-    const changes: RecordChange[] = []
+    const changes = this.#addDigest(stream, piece)
     for (; stream.tail.length >= chunkLength; stream.tail = stream.tail.slice(chunkLength)) {
       changes.push(
         this.#chunks.putting(
@@ -203,15 +241,16 @@ export class Streams {
     const { clock, records } = this.#ports
     // Chunks are deleted only after the end is stored, so without it this text is complete.
     const text = await this.#textOf(owner, stream)
+    const { id, pieces, digests } = stream
     const end = await this.#ends.update(
       owner,
       key,
-      async known => known ?? { pieces: stream.pieces, sent: await this.#store(stream, text) },
+      async known => known ?? { id, pieces, digests, sent: await this.#store(stream, text) },
       clock.wallMs() + streamLimits.endedMs
     )
     this.#signal(stream, 0, undefined)
     const changes = Array.from({ length: stream.chunks }, (_, i) =>
-      this.#chunks.deleting(chunkKey(stream.id, i))
+      this.#chunks.deleting(chunkKey(id, i))
     )
     changes.push(this.#streams.deleting(key))
     while (changes.length > 0) await records.write(owner, changes.splice(0, recordLimits.changes))
