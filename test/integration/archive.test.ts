@@ -7,6 +7,7 @@ import { silentLog } from '../../src/base/ports.ts'
 import { compileTable } from '../../src/protocol/table/compile-table.ts'
 import { RouterArchive } from '../../src/services/archive/router-archive.ts'
 import { ArchiveSink } from '../../src/services/events/archive-sink.ts'
+import { BotReceiver } from '../support/bot-receiver.ts'
 import { wholeHistory } from '../support/life/life-model.ts'
 import { Site, withinMs } from '../support/life/site.ts'
 import { Postgres } from '../support/receivers.ts'
@@ -65,6 +66,39 @@ async function textsOf(uid: string, session: string, at = site): Promise<string[
     .map(({ type, text }) => (type === 'break' ? '…' : text))
     .filter(text => text !== 'filler')
 }
+
+it('a bot gets the messages that were archived while its receiver was down', async () => {
+  const receiver = await new BotReceiver().start()
+  onTestFinished(() => receiver.close())
+  receiver.isDown = true
+  const { api } = site.cluster.cluster.control
+  const ann = await site.client('ann')
+  const [group, session] = ['ops', 'group/ops']
+  const { uid } = await api.createBot({ uid: 'late' })
+  await api.createGroup({ group, owner: 'ann', members: [uid] })
+  for (let i = 0; i < 5; i++) await ann.send(session, 'before the webhook')
+  await api.updateBot({ uid, webhookUrl: receiver.url })
+  const texts = Array.from({ length: 120 }, (_, i) => `${i}`)
+  for (const text of texts) await ann.send(session, text)
+  const { msgid } = await ann.send(session, 'mistake')
+  await ann.recall(session, msgid)
+  await api.removeGroupMembers({ group, uids: [uid] })
+  await ann.send(session, 'while outside')
+  await api.addGroupMembers({ group, uids: [uid] })
+  await ann.send(session, 'back')
+  await archiveAll(session)
+  receiver.isDown = false
+  await poll(() => receiver.texts()).toEqual([
+    ...texts,
+    undefined,
+    'back',
+    ...Array(7).fill('filler')
+  ])
+  const ofType = (type: string) => receiver.events.filter(event => event.type === type)
+  expect(ofType('message.recalled')).toMatchObject([{ data: { target: msgid } }])
+  expect(ofType('conversation.interrupted')).toEqual([])
+  await api.deleteBot({ uid })
+})
 
 it('a rewound archive is refilled, shows nothing that was removed, and names its gaps', async () => {
   const [ann, eve] = [await site.client('ann'), await site.client('eve')]

@@ -89,8 +89,20 @@ const registered = struct({ newerConnSeq: uint(), position })
 /** Set by a logic if a hook has changed the message. */
 export const rewritten = added(optional(rewrittenBody), undefined)
 const appended = struct({ msgid: uint(), duplicate: bool(), atMs: uint(), rewritten })
-/** `copy`: read the copy in the set of `uid`; otherwise the session's home. */
-const historyRange = struct({ uid, session, from: uint(), limit: uint(), copy: bool() })
+/** Routers of a lower feature level ignore `received`. */
+export const receivedHistoryLevel = 4
+/**
+ * `copy`: read the copy in the set of `uid`; otherwise the session's home. `received`: read only
+ * the periods of membership, as SYNC does.
+ */
+const historyRange = struct({
+  uid,
+  session,
+  from: uint(),
+  limit: uint(),
+  copy: bool(),
+  received: added(optional(bool()), undefined)
+})
 /** See PING. `skip`: the number of sessions that earlier parts have examined. */
 const syncRequest = struct({
   uid,

@@ -5,16 +5,19 @@ import { backoffMs } from '../../base/retry/backoff.ts'
 import { parseWebhookSecrets, webhookHeaders } from '../../config/secrets.ts'
 import { HttpClient, PublicHttpClient } from '../../net/http-client.ts'
 import type { Message } from '../../protocol/packets/layouts.ts'
+import { receivedHistoryLevel } from '../../protocol/packets/request-kinds.ts'
 import {
   type BotCommand,
   type BotDelivery,
   botRecords,
   type StoredBot
 } from '../../protocol/records/bot-records.ts'
+import { hasLevel } from '../../protocol/table/feature-level.ts'
 import { isProduction } from '../../protocol/table/lineage.ts'
 import { encodeEvent, messageEvent, type PublicEvent } from '../events/event-format.ts'
 import type { Collection, Item } from '../records/collection.ts'
 import { type BotPorts, Bots, conversationsOf } from './bots.ts'
+import { type Batch, type ReadReceived, readMissed, withoutOutdated } from './missed-messages.ts'
 
 const pollMs = 250
 const renewMs = 2_000
@@ -23,8 +26,6 @@ const timeoutMs = 10_000
 const retryMs = { min: 500, max: 60_000 } as const
 /** Conversations of one bot whose events are being sent. */
 const concurrency = 8
-/** Older events are skipped. */
-const backlogMs = 86_400_000
 const eventBytes = 96 * 1024
 /** The receiver refuses this event, and a repetition would not help. */
 const skippingStatuses = [400, 413, 422]
@@ -169,27 +170,41 @@ export class BotWebhook {
 
   /** False if there was nothing to read. */
   async #sendPage(session: string): Promise<boolean> {
-    const { clock, request } = this.#ports
     const uid = this.#uid
-    const startMs = Math.floor(Math.max(this.#webhook!.sinceMs - 1, clock.wallMs() - backlogMs))
+    const { sinceMs } = this.#webhook!
     const stored = (await this.#cursors.get(uid, session))?.value ?? 0
-    const cursors = [{ session, msgid: stored }]
-    const [page] = (await request(uid, 'SYNC', { ...blankSync, uid, cursors, startMs })).pages
-    if (page === undefined) return false
+    const batch = await this.#read(session, stored, sinceMs)
+    if (batch === undefined) return false
     const commands = await this.#bots.commands(uid)
-    let msgid = Math.max(stored, page.first - 1)
+    const wanted = batch.messages.filter(
+      ({ from, atMs, header }) => from !== uid && atMs >= sinceMs && !header?.importedAtMs
+    )
+    let msgid = stored
     try {
-      for (const message of page.messages) {
-        const isWanted =
-          message.from !== uid && message.atMs > startMs && !message.header?.importedAtMs
-        const event = isWanted && eventFor(session, message, commands)
+      for (const message of withoutOutdated(wanted, this.#ports.clock.wallMs())) {
+        const event = eventFor(session, message, commands)
         if (event) await this.#post(event)
         msgid = message.msgid
       }
+      msgid = batch.to
     } finally {
       if (msgid > stored && this.#hasLease) await this.#cursors.put(uid, session, msgid)
     }
     return msgid > stored
+  }
+
+  async #read(session: string, cursor: number, sinceMs: number): Promise<Batch | undefined> {
+    const { clock, request, table } = this.#ports
+    const uid = this.#uid
+    const sync = { ...blankSync, uid, cursors: [{ session, msgid: cursor }], startMs: sinceMs - 1 }
+    const [page] = (await request(uid, 'SYNC', sync)).pages
+    if (page === undefined) return undefined
+    const { first, messages } = page
+    if (first <= cursor + 1 || !hasLevel(table().table, receivedHistoryLevel))
+      return { messages, to: messages.at(-1)?.msgid ?? first - 1 }
+    const read: ReadReceived = (from, limit) =>
+      request(uid, 'HISTORY_READ', { uid, session, from, limit, copy: true, received: true })
+    return await readMissed(read, cursor, first, sinceMs, clock.wallMs())
   }
 
   async #post(event: PublicEvent): Promise<void> {

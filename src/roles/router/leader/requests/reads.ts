@@ -590,16 +590,23 @@ export class Reads {
     }
     const reader =
       uid === ''
-        ? { row, latest: row.latest, readable: allMessages, member: undefined }
+        ? {
+            row,
+            latest: row.latest,
+            readable: allMessages,
+            received: allMessages,
+            member: undefined
+          }
         : participantOf(this.#parts, row, uid)
     if (reader === undefined) {
       // The join may be on its way to the copy.
       if (stale) return { session, first: 0, latest: 0, messages: [], stale, readable: [] }
       return machine.groups.info(rows, row).version === 0 ? 'GROUP_NOT_FOUND' : 'NOT_MEMBER'
     }
-    const { page } = this.#pages.ofUser(uid, reader, reader.readable, from, limit, pageBytes)
+    const ranges = request.received ? reader.received : reader.readable
+    const { page } = this.#pages.ofUser(uid, reader, ranges, from, limit, pageBytes)
     if (reader.member === undefined) return { ...page, stale }
-    const readable = reader.readable.map(one => ({ ...one, to: Math.min(one.to, reader.latest) }))
+    const readable = ranges.map(range => ({ ...range, to: Math.min(range.to, reader.latest) }))
     return { ...page, stale, readable }
   }
 
