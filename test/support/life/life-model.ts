@@ -23,6 +23,14 @@ export interface Model {
   guest: string
   sets: string[]
   readonly imported: Imported
+  /** See `LifeOfBots`. */
+  readonly bots: {
+    readonly messages: { msgid: number; text: string; thread?: number; isOfBot?: true }[]
+    /** The id of the open stream. */
+    stream: string
+    idleAtMs: number
+    webhookPath: string
+  }
 }
 
 export const isLost = ({ gaps }: Pick<Model, 'gaps'>, session: string, msgid: number): boolean =>

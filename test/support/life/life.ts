@@ -6,6 +6,7 @@ import { Prng } from '../../../src/base/prng.ts'
 import type { ClusterConfigInput } from '../../../src/config/schema/schema.ts'
 import { Files } from '../../../src/sdk/client/files/files.ts'
 import { PgBouncer, Postgres, WebhookReceiver } from '../receivers.ts'
+import { LifeOfBots } from './life-bots.ts'
 import { importNext } from './life-imports.ts'
 import { expectModel, isLost, type Model, type Sent, wholeHistory } from './life-model.ts'
 import { Site, withinMs } from './site.ts'
@@ -18,6 +19,7 @@ export const lifeEvents = [
   'rewindArchive',
   'emptyArchive',
   'stopSinks',
+  'stopBot',
   'addSet',
   'removeSet',
   'importExport',
@@ -36,6 +38,7 @@ export class Life {
   readonly #filesFolder = join(this.#folder, 'files')
   readonly #postgres = new Postgres()
   readonly #webhook = new WebhookReceiver()
+  readonly #bots = new LifeOfBots(() => ({ site: this.#site, model: this.#model }))
   /** Production is the first. */
   readonly #sites: Site[] = []
   #pooler: PgBouncer | undefined
@@ -44,7 +47,8 @@ export class Life {
     gaps: [],
     guest: 'guest',
     sets: ['s1', 's2'],
-    imported: { exports: 0, messages: [] }
+    imported: { exports: 0, messages: [] },
+    bots: { messages: [], stream: '', idleAtMs: 0, webhookPath: '' }
   }
   #backup!: { readonly directory: string; readonly model: Model }
   #archiveCopy!: { readonly putBack: () => void; readonly owner: Site }
@@ -64,6 +68,7 @@ export class Life {
     this.#pooler = await new PgBouncer(this.#postgres).start()
     await this.#addSite(this.#model.sets)
     await (await this.#site.client('ann')).group('team').create({ members: ['bob', 'guest'] })
+    await this.#bots.start()
     await this.chat()
     await this.importExport()
     await this.check()
@@ -72,6 +77,7 @@ export class Life {
 
   /** Messages in each conversation, a file, and amendments of messages of any age. */
   async chat(): Promise<void> {
+    await this.#bots.chat()
     const { guest, sent } = this.#model
     const senders = {
       [team]: ['ann', 'bob', guest],
@@ -128,6 +134,7 @@ export class Life {
       }
     }
     await expectModel(this.#model, await this.#site.client('ann'))
+    await this.#bots.check()
     expect(JSON.stringify(this.#webhook.events)).not.toContain('stray')
     expect(
       await this.#postgres.query("SELECT text FROM ringset.messages WHERE text = 'stray'")
@@ -186,6 +193,10 @@ export class Life {
     await this.#site.sinksAreUpToDate()
   }
 
+  stopBot(): Promise<void> {
+    return this.#bots.stopBot()
+  }
+
   async addSet(): Promise<void> {
     const id = `t${`${this.#names++}`.padStart(4, '0')}`
     await this.#site.cli.json('set', 'add', id)
@@ -220,6 +231,7 @@ export class Life {
   }
 
   async close(): Promise<void> {
+    this.#bots.close()
     for (const site of this.#sites) await site.close()
     await Promise.all([this.#pooler?.close(), this.#postgres.close(), this.#webhook.close()])
     rmSync(this.#folder, { recursive: true, force: true })
