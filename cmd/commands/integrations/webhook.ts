@@ -35,13 +35,14 @@ async function list(group: string, options: UserOptions): Promise<void> {
   const webhooks = await withBots(options, bots => bots.webhooks(group))
   if (options.json) return printJson({ webhooks })
   if (webhooks.length === 0) return print('the group has no webhooks')
-  const rows = webhooks.map(({ id, name, createdBy, isActive }) => [
+  const rows = webhooks.map(({ id, name, createdBy, managedBy = createdBy, isActive }) => [
     id,
     clean(name),
     clean(createdBy),
+    clean(managedBy),
     isActive ? 'active' : 'suspended'
   ])
-  for (const line of tableLines(['id', 'name', 'creator', 'state'], rows)) print(line)
+  for (const line of tableLines(['id', 'name', 'creator', 'managed by', 'state'], rows)) print(line)
 }
 
 async function remove(group: string, id: string, options: UserOptions): Promise<void> {

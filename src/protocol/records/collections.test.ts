@@ -37,6 +37,7 @@ it('the stored keys of the collections do not change', () => {
     s/incoming-webhook/
     s/stream/
     s/stream-chunk/
+    s/stream-digests/
     s/stream-end/
     s/import-user/
     s/import-conversation/

@@ -28,7 +28,8 @@ const webhook = z.object({
   name: z.string(),
   createdBy: z.string(),
   createdAtMs: z.number(),
-  isActive: z.boolean().describe('False while it or its creator is banned, or not a member.')
+  managedBy: z.string().describe('The creator, or the admin who has taken it over.'),
+  isActive: z.boolean().describe('False while it is suspended.')
 })
 /** Bots of one group whose commands are offered. */
 const botsMax = 50

@@ -3,12 +3,14 @@ import { RingsetError } from '../../base/errors.ts'
 import { RateLimit } from '../../base/rate-limit.ts'
 import { hashOfApiKey } from '../../net/clients/token.ts'
 import { botRecords, type StoredWebhook } from '../../protocol/records/bot-records.ts'
-import { botSuffix, groupSession, isUid } from '../../protocol/session.ts'
+import { teamRecords } from '../../protocol/records/team-records.ts'
+import { botSuffix, groupSession, isBotUid, isUid } from '../../protocol/session.ts'
 import { checkedName } from '../directory/names.ts'
 import type { ExamineField } from '../entry/service/examine-field.ts'
 import type { ParserThread } from '../parsing/parser-thread.ts'
-import type { Collection } from '../records/collection.ts'
-import { isBanned, requireSets } from '../team/team-ports.ts'
+import type { Collection, Item } from '../records/collection.ts'
+import { placedId } from '../records/placed-id.ts'
+import { ignoring, isBanned, requireSets } from '../team/team-ports.ts'
 import type { BotPorts } from './bots.ts'
 import { checkAsUser, checkQuotas, roleIn } from './user-rights.ts'
 
@@ -59,11 +61,12 @@ export class IncomingWebhooks {
     const { items } = await this.#webhooks.list(group)
     items.sort((a, b) => a.value.createdAtMs - b.value.createdAtMs)
     return await Promise.all(
-      items.map(async ({ key, value }) => ({
-        ...value,
-        id: key,
-        isActive: await this.#isActive(group, value)
-      }))
+      items.map(async item => {
+        const manager = await this.#managerOf(item)
+        const { key: id, value } = item
+        const managedBy = manager ?? value.managedBy ?? value.createdBy
+        return { ...value, id, managedBy, isActive: manager !== undefined }
+      })
     )
   }
 
@@ -87,8 +90,7 @@ export class IncomingWebhooks {
     const secret = randomBytes(24).toString('base64url')
     const secretHash = hashOfApiKey(secret)
     const id = idOf(secretHash)
-    // No bot with a key can have a uid with two colons.
-    const uid = `${directory.prefixOf(admin)}hook:${id}${botSuffix}`
+    const uid = this.#newUid(admin, group)
     await this.#webhooks.put(group, id, {
       uid,
       name,
@@ -116,18 +118,17 @@ export class IncomingWebhooks {
     const { backend, config } = this.#ports
     const group = Buffer.from(encodedGroup, 'base64url').toString()
     const secretHash = hashOfApiKey(secret)
-    const webhook = isUid(group)
-      ? (await this.#webhooks.get(group, idOf(secretHash)))?.value
-      : undefined
-    if (webhook?.secretHash !== secretHash)
+    const webhook = isUid(group) ? await this.#webhooks.get(group, idOf(secretHash)) : undefined
+    if (webhook?.value.secretHash !== secretHash)
       throw new RingsetError('FORBIDDEN', 'no webhook has this address')
-    const { uid, createdBy } = webhook
+    const { uid, createdBy } = webhook.value
     this.#posts.take(uid)
     this.#postsOfUser.take(createdBy)
-    if (!(await this.#isActive(group, webhook))) {
+    const manager = await this.#managerOf(webhook)
+    if (manager === undefined) {
       throw new RingsetError(
         'FORBIDDEN',
-        'this webhook or its creator is no longer an active member of the group'
+        'this webhook is suspended: it or its creator is banned, it is not a member, or the group has no active admin'
       )
     }
     const session = groupSession(group)
@@ -137,18 +138,73 @@ export class IncomingWebhooks {
       request,
       config.limits.bodyBytes
     )
-    // The address must not outlast its creator's right to write.
-    await checkAsUser(this.#ports, webhook.createdBy, session)
-    await checkQuotas(this.#ports, uid, session)
+    await checkAsUser(this.#ports, manager, session)
+    await checkQuotas(this.#ports, uid, session).catch(ignoring('SET_UNAVAILABLE'))
     const body = (await this.#moderation?.examineMessage(uid, session, text)) ?? text
     await backend.append({ uid, session, body })
   }
 
-  /** The creator knows the address, which must not outlast a ban or a removal. */
-  async #isActive(group: string, { uid, createdBy }: StoredWebhook): Promise<boolean> {
-    const isMember = async (one: string) =>
-      (await roleIn(this.#ports, group, one)) && !(await isBanned(this.#ports, one))
-    return (await Promise.all([uid, createdBy].map(isMember))).every(Boolean)
+  /** In the slot of the group, so that the two stay in one set (ADR 207). */
+  #newUid(admin: string, group: string): string {
+    const { directory } = this.#ports
+    const view = this.#ports.table()
+    const prefix = directory.prefixOf(admin)
+    // No bot with a key can have a uid with two colons.
+    const uidOf = (id: string): string => `${prefix}hook:${id}${botSuffix}`
+    const wanted = view.slotOf(directory.prefixOf(group) === prefix ? group : admin)
+    return uidOf(placedId(view.table!.slotCount, id => view.slotOf(uidOf(id)) === wanted))
+  }
+
+  /**
+   * The member with whose rights the webhook posts: its creator, or the admin who has taken it
+   * over. Undefined while it is suspended. It stores what has changed (ADR 207).
+   */
+  async #managerOf({ owner: group, key, value, version }: Item<StoredWebhook>) {
+    const { uid, createdBy, managedBy = createdBy, isBanned: wasBanned = false } = value
+    const [role, ...states] = await Promise.all([
+      roleIn(this.#ports, group, uid),
+      this.#stateOf(uid),
+      this.#stateOf(createdBy)
+    ])
+    const [ofWebhook, ofCreator] = states
+    const hasBan =
+      (ofWebhook !== 'active' && ofWebhook !== 'unknown') ||
+      ofCreator === 'banned' ||
+      (wasBanned && states.includes('unknown'))
+    const manager = role && !hasBan ? await this.#activeManager(group, managedBy) : undefined
+    if (hasBan !== wasBanned || (manager ?? managedBy) !== managedBy) {
+      const changed = { ...value, isBanned: hasBan, managedBy: manager ?? managedBy }
+      await this.#webhooks.put(group, key, changed, { version })
+    }
+    return manager
+  }
+
+  /** `present` if that user is still an active member; otherwise an admin, the owner first. */
+  async #activeManager(group: string, present: string): Promise<string | undefined> {
+    const { backend } = this.#ports
+    const isActive = async (uid: string): Promise<boolean> =>
+      !(await isBanned(this.#ports, uid).catch(ignoring('SET_UNAVAILABLE')))
+    if ((await roleIn(this.#ports, group, present)) && (await isActive(present))) return present
+    const admins = (await backend.group(group).members())
+      .filter(({ uid, role }) => role !== 'member' && !isBotUid(uid))
+      .sort((a, b) => Number(b.role === 'owner') - Number(a.role === 'owner'))
+    for (const { uid } of admins) if (await isActive(uid)) return uid
+    return undefined
+  }
+
+  /** A deactivation and an erasure also ban the user, but not for abuse. */
+  async #stateOf(uid: string): Promise<'active' | 'banned' | 'departed' | 'unknown'> {
+    const { backend, records } = this.#ports
+    try {
+      const { bannedSinceMs } = (await backend.lookup([uid]))[0]!
+      if (bannedSinceMs === 0) return 'active'
+      const deactivation = await records.collection(teamRecords.deactivation).get(uid, uid)
+      if (deactivation?.value.staysBanned === false) return 'departed'
+      const { state, finishedAtMs = 0 } = await backend.erasure(uid)
+      return state === 'running' || finishedAtMs >= bannedSinceMs ? 'departed' : 'banned'
+    } catch (error) {
+      return ignoring('SET_UNAVAILABLE')(error as RingsetError) ?? 'unknown'
+    }
   }
 
   async #requireAdmin(uid: string, group: string): Promise<void> {

@@ -2,16 +2,21 @@ import { randomBytes } from 'node:crypto'
 import { RingsetError } from '../../base/errors.ts'
 import { probePrefix } from '../../protocol/records/directory-records.ts'
 import { type StoredTeamLink, teamRecords } from '../../protocol/records/team-records.ts'
+import { hasLevel } from '../../protocol/table/feature-level.ts'
 import { accountUid } from '../accounts/accounts.ts'
 import { hashOf } from '../entry/guesses/known-sources.ts'
 import type { Collection } from '../records/collection.ts'
-import { isBanned, requireSets, type TeamPorts } from './team-ports.ts'
+import { placedId } from '../records/placed-id.ts'
+import { ignoring, isBanned, requireSets, type TeamPorts } from './team-ports.ts'
 
 /** The page uses the personal link of a new account at once. */
 const personalLinkMs = 600_000
 
-const ownerOf = (id: string): string => `#team-link/${id}`
-const isId = (text: string): boolean => /^[0-9a-f]{12}$/.test(text)
+/** From this feature level, the link of a tenant is stored in the slots of that tenant. */
+const tenantLinksLevel = 4
+
+/** The id of such a link ends with the first slot of its tenant, in four more digits. */
+const isId = (text: string): boolean => /^[0-9a-f]{12}([0-9a-f]{4})?$/.test(text)
 
 /** Links with which a limited number of people create their own accounts (ADR 191). */
 export class TeamLinks {
@@ -31,13 +36,38 @@ export class TeamLinks {
     >,
     lifetimeMs: number
   ) {
-    requireSets(this.#ports)
-    const id = randomBytes(6).toString('hex')
-    const code = `${id}.${randomBytes(24).toString('base64url')}`
     const expiresAtMs = Math.ceil(this.#ports.records.wallMs() + lifetimeMs)
-    const link = { ...facts, hash: hashOf(code), used: 0 }
-    await this.#links.put(ownerOf(id), id, link, { dueAtMs: expiresAtMs })
-    return { ...shown(id, link, expiresAtMs), code }
+    for (const id of this.#newIds(facts.prefix, facts.creatorUid)) {
+      const code = `${id}.${randomBytes(24).toString('base64url')}`
+      const link = { ...facts, hash: hashOf(code), used: 0 }
+      const isStored = await this.#links
+        .put(this.#ownerOf(id), id, link, { dueAtMs: expiresAtMs })
+        .catch(ignoring('SET_UNAVAILABLE'))
+      if (isStored) return { ...shown(id, link, expiresAtMs), code }
+    }
+    throw new RingsetError('SET_UNAVAILABLE')
+  }
+
+  /** One for each set that can store the link. The creator's set is first: each use needs it. */
+  *#newIds(prefix: string, creatorUid: string | undefined): Generator<string> {
+    const view = this.#ports.table()
+    const setOf = (slot: number) => view.owner(slot)?.setId
+    const tenants = hasLevel(view.table, tenantLinksLevel) ? view.table!.tenants : []
+    const tenant = tenants.find(tenant => tenant.prefix === prefix)
+    const suffix = tenant?.first.toString(16).padStart(4, '0') ?? ''
+    const preferred = creatorUid && setOf(view.slotOf(creatorUid))
+    const setIds = requireSets(this.#ports)
+      .ids(tenant?.prefix ?? '')
+      .toSorted((a, b) => Number(b === preferred) - Number(a === preferred))
+    const nameOf = (id: string) => this.#ownerOf(id + suffix)
+    for (const setId of setIds)
+      yield placedId(view.table!.slotCount, id => setOf(view.slotOf(nameOf(id))) === setId) + suffix
+  }
+
+  #ownerOf(id: string): string {
+    const firstSlot = Number.parseInt(id.slice(12), 16)
+    const tenant = this.#ports.table().table?.tenants.find(({ first }) => first === firstSlot)
+    return `${tenant?.prefix ?? ''}#team-link/${id}`
   }
 
   async list(after: string | undefined) {
@@ -47,18 +77,18 @@ export class TeamLinks {
 
   /** Rejects with INVITATION_INVALID. @param owns gets the prefix of the link. */
   async revoke(id: string, owns: (prefix: string) => boolean): Promise<void> {
-    const found = isId(id) && (await this.#links.get(ownerOf(id), id))
+    const found = isId(id) && (await this.#links.get(this.#ownerOf(id), id))
     if (!found || !owns(found.value.prefix)) {
       throw new RingsetError('INVITATION_INVALID', 'no team link has this id')
     }
-    await this.#links.delete(ownerOf(id), id)
+    await this.#links.delete(this.#ownerOf(id), id)
   }
 
   /** Rejects with INVITATION_INVALID unless the link admits another person. */
   async open(code: string): Promise<{ id: string; link: StoredTeamLink }> {
     const id = code.split('.')[0]!
     const link = usable(
-      isId(id) ? (await this.#links.get(ownerOf(id), id))?.value : undefined,
+      isId(id) ? (await this.#links.get(this.#ownerOf(id), id))?.value : undefined,
       code
     )
     const { apiKeys = [] } = this.#ports.table().table ?? {}
@@ -99,7 +129,7 @@ export class TeamLinks {
     await check(uid)
     if (reservedNames.includes(uid.slice(this.#ports.directory.prefixOf(uid).length))) throw taken()
     if (await isTaken(this.#ports, uid)) throw taken()
-    await this.#links.update(ownerOf(id), id, now => ({
+    await this.#links.update(this.#ownerOf(id), id, now => ({
       ...usable(now, code),
       used: now!.used + 1
     }))
@@ -111,7 +141,11 @@ export class TeamLinks {
       return { id, uid, code: personal.code }
     } catch (error) {
       if (error instanceof RingsetError && error.code === 'ACCOUNT_EXISTS') {
-        await this.#links.update(ownerOf(id), id, now => now && { ...now, used: now.used - 1 })
+        await this.#links.update(
+          this.#ownerOf(id),
+          id,
+          now => now && { ...now, used: now.used - 1 }
+        )
       }
       throw error
     }

@@ -17,6 +17,7 @@ import { Personal } from '../../../src/sdk/client/conversations/personal.ts'
 import { createClient } from '../../../src/sdk/client/node/node.ts'
 import type { PublicEvent } from '../../../src/services/events/event-format.ts'
 import { startWithFront } from '../../support/bot-cluster.ts'
+import { BotReceiver } from '../../support/bot-receiver.ts'
 import { launchBrowser } from '../../support/browser.ts'
 import { eventually } from '../../support/eventually.ts'
 import { visit } from '../../support/page-person.ts'
@@ -33,7 +34,10 @@ const patient = { timeout: 30_000 }
 
 beforeAll(async () => {
   ;[site, browser] = await Promise.all([
-    startWithFront({ linkPreviews: { allowedNetworks: ['127.0.0.1'] } }),
+    startWithFront({
+      linkPreviews: { allowedNetworks: ['127.0.0.1'] },
+      retention: { maxCount: 20, graceMs: 0 }
+    }),
     launchBrowser()
   ])
   api = site.test.cluster.control.api
@@ -77,6 +81,11 @@ async function botIn(group: string, members: string[] = [], webhookUrl?: string)
     return (await (await fetch(`${site.url}/v1/${method}`, init)).json()) as Record<string, unknown>
   }
   return { ...secrets, group, call }
+}
+
+async function post(url: string, body: string | URLSearchParams = '{"text":"a"}') {
+  const answer = await fetch(url, { method: 'POST', body })
+  return answer.ok ? await answer.text() : answer.status
 }
 
 const textsIn = async (group: string) =>
@@ -201,10 +210,6 @@ it('an incoming webhook needs its secret, and ends with the rights of its creato
     await ann.createWebhook(group, 'CI'),
     await eve.createWebhook(group, 'Spam')
   ]
-  const post = async (url: string, body: string | URLSearchParams = '{"text":"a"}') => {
-    const answer = await fetch(url, { method: 'POST', body })
-    return answer.ok ? await answer.text() : answer.status
-  }
   expect(await post(other.url)).toBe('ok')
   expect(
     await post(own.url, new URLSearchParams({ payload: '{"text":"*b*","channel":"secret"}' }))
@@ -213,7 +218,8 @@ it('an incoming webhook needs its secret, and ends with the rights of its creato
     403, 400, 400
   ])
   await api.updateGroup({ group, settings: { posting: 'admins' } })
-  await api.setGroupRole({ group, uids: [`hook:${other.id}:bot`], role: 'admin' })
+  const senders = (await api.listMessages({ uid: 'ann', group })).messages.map(({ from }) => from)
+  await api.setGroupRole({ group, uids: senders, role: 'admin' })
   await api.setGroupRole({ group, uids: ['eve'], role: 'member' })
   expect(await post(other.url)).toBe(403)
   await api.updateGroup({ group, settings: { posting: 'members' } })
@@ -225,6 +231,69 @@ it('an incoming webhook needs its secret, and ends with the rights of its creato
   await api.addGroupMembers({ group, uids: ['heir'] })
   await api.leaveGroup({ group, uid: 'ann' })
   expect((await api.getGroup({ group })).owner).toBe('heir')
+})
+
+it('an admin takes over the webhooks of a person who is deactivated, erased or removed', async () => {
+  const group = 'handover'
+  const creators = ['gone', 'erased', 'removed']
+  await api.createGroup({ group, owner: 'gone', members: ['ann', 'erased', 'removed'] })
+  await api.setGroupRole({ group, uids: ['ann', 'erased', 'removed'], role: 'admin' })
+  const urls: string[] = []
+  for (const uid of creators)
+    urls.push((await new Bots(await connected(uid)).createWebhook(group, uid)).url)
+  const postAll = () => Promise.all(urls.map(url => post(url)))
+  await api.removeGroupMembers({ group, uids: ['removed'] })
+  await api.eraseUser({ uid: 'erased' })
+  expect(await postAll()).toEqual(['ok', 'ok', 'ok'])
+  await api.deactivateUser({ uid: 'gone' })
+  expect(await postAll()).toEqual(['ok', 'ok', 'ok'])
+  expect(await new Bots(await connected('ann')).webhooks(group)).toMatchObject(
+    creators.map(createdBy => ({ createdBy, managedBy: 'ann', isActive: true }))
+  )
+  await Promise.all(['gone', 'removed'].map(uid => api.banUser({ uid })))
+  expect(await postAll()).toEqual([403, 'ok', 403])
+})
+
+it('a piece or the id of a stream that is reused with other content is refused', async () => {
+  const { group, call } = await botIn('repeater')
+  const send = async (id: string, index: number, text: string, rest = {}) =>
+    (await api.streamMessage({ from: 'repeater:bot', group, id, index, text, ...rest })).sent
+  const expectRefusal = (...piece: Parameters<typeof send>) =>
+    expect(send(...piece)).rejects.toMatchObject({ code: 'IDEMPOTENCY_KEY_REUSED' })
+  const last = { last: true }
+  await send('a', 0, 'Do not ')
+  expect(await call('stream-message', { group, id: 'a', text: 'You may ' })).toMatchObject({
+    code: 'IDEMPOTENCY_KEY_REUSED'
+  })
+  await expectRefusal('a', 0, 'Do not ', { replyTo: 1 })
+  for (let index = 1; index < 40; index++) await send('a', index, '')
+  await send('a', 0, 'Do not ')
+  await expectRefusal('a', 0, 'You may ')
+  await expectRefusal('a', 39, '', last)
+  const sent = await send('a', 40, 'delete it.', last)
+  expect(await send('a', 40, 'delete it.', last)).toEqual(sent)
+  await expectRefusal('a', 40, 'keep it.', last)
+  await expectRefusal('a', 0, 'Another message', last)
+  expect(await textsIn(group)).toEqual(['Do not delete it.'])
+})
+
+it('a webhook of a bot gets a gap for the messages that retention has deleted', async () => {
+  const receiver = await new BotReceiver().start()
+  onTestFinished(() => receiver.close())
+  receiver.isDown = true
+  const { group } = await botIn('forgetful', [], receiver.url)
+  const ann = await connected('ann')
+  const session = groupSession(group)
+  const { msgid } = await ann.send(session, 'deleted')
+  for (const text of [...Array(30).fill('filler'), 'kept']) await ann.send(session, text)
+  await expect.poll(() => textsIn(group), patient).not.toContain('deleted')
+  receiver.isDown = false
+  await expect.poll(() => receiver.texts(), patient).toContain('kept')
+  // A request that was on its way may have arrived before the gap.
+  const missed = receiver.events.findIndex(({ type }) => type === 'conversation.interrupted')
+  const [before, gap, next] = [-1, 0, 1].map(offset => receiver.events[missed + offset]?.data)
+  expect(gap).toMatchObject({ after: before?.msgid ?? 0, msgid: Number(next?.msgid) - 1 })
+  expect(gap!.msgid).toBeGreaterThanOrEqual(msgid)
 })
 
 async function fireAlert(webhookUrl: string): Promise<void> {

@@ -11,7 +11,9 @@ const english = {
   shownOnce: 'Copy the address now: it is not shown again. Anyone who has it can post here.',
   copy: 'Copy address',
   createdBy: (name: string) => `created by ${name}`,
-  suspended: 'suspended: it or its creator is no longer an active member',
+  takenOver: (admin: string, creator: string) =>
+    `taken over by ${admin}; ${creator} may still know the address`,
+  suspended: 'suspended: it or its creator is banned, or it is not a member',
   remove: (name: string) => `Remove the webhook ${name}`,
   removeQuestion: (name: string) => ({
     title: `Remove ${name}?`,
@@ -30,7 +32,8 @@ const chinese: typeof english = {
   shownOnce: '请立即复制，此地址不会再次显示。任何持有该地址的人都可以在本群发消息。',
   copy: '复制地址',
   createdBy: name => `由 ${name} 创建`,
-  suspended: '已暂停：它或其创建者已不是有效成员',
+  takenOver: (admin, creator) => `已由 ${admin} 接管；${creator} 可能仍知道该地址`,
+  suspended: '已暂停：它或其创建者已被封禁，或它已不是群成员',
   remove: name => `移除 Webhook ${name}`,
   removeQuestion: name => ({
     title: `移除 ${name}？`,

@@ -85,14 +85,17 @@ function Webhook({
   readonly webhook: IncomingWebhook
   onRemove(): unknown
 }) {
-  const { name, isActive, createdBy } = webhook
+  const { name, isActive, createdBy, managedBy = createdBy } = webhook
   const texts = botTexts()
+  const origin =
+    managedBy === createdBy
+      ? texts.createdBy(labelOf(createdBy))
+      : texts.takenOver(labelOf(managedBy), labelOf(createdBy))
   return (
     <li class="person">
       <Avatar name={name} isPlain />
       <span class="person-text">
-        <bdi>{name}</bdi>{' '}
-        <span class="hint">{isActive ? texts.createdBy(labelOf(createdBy)) : texts.suspended}</span>
+        <bdi>{name}</bdi> <span class="hint">{isActive ? origin : texts.suspended}</span>
       </span>
       <IconButton
         icon={DeleteIcon}
