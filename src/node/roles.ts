@@ -12,6 +12,7 @@ import {
 import { raftSettings } from '../config/raft-timing.ts'
 import { refusesUnknownUsers } from '../config/schema/directory-schema.ts'
 import { archiveOf, sinksOf } from '../config/schema/events-schema.ts'
+import { hookWants } from '../config/schema/hook-schema.ts'
 import type { RoleConfigOf } from '../config/schema/schema.ts'
 import type { ClientListener, ClientPort, Translate } from '../net/clients/client-listener.ts'
 import { verifyToken } from '../net/clients/token.ts'
@@ -463,7 +464,7 @@ class RoleBuilder implements NodeRoles {
       get concurrency() {
         return config.hook.concurrency
       },
-      wants: kind => (kind === 'field' ? config.hook.fields : kind !== 'room' || config.hook.rooms),
+      wants: (kind, uid) => hookWants(config.hook, kind, uid),
       ask: (message, done) =>
         void service.ask(message).then(verdict => asInput(() => done(verdict)))
     }

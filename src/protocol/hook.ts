@@ -55,7 +55,7 @@ export type HookVerdict = 'allow' | Rewrite | RingsetError
 export interface Hook {
   /** Limit of the calls in progress at one logic. */
   readonly concurrency: number
-  wants(kind: HookedMessage['kind'] | 'field'): boolean
+  wants(kind: HookedMessage['kind'] | 'field', uid: string): boolean
   /** Calls `done` once, as a later input of the logic, at the latest when its time is up. */
   ask(message: HookedMessage, done: (verdict: HookVerdict) => void): void
 }

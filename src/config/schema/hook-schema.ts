@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { count, file, milliseconds, settable, webAddress, word, yesOrNo } from './fields.ts'
+import { count, file, listOf, milliseconds, settable, webAddress, word, yesOrNo } from './fields.ts'
 
 export const hook = z.strictObject({
   url: webAddress({
@@ -26,6 +26,12 @@ export const hook = z.strictObject({
       about:
         'Whether the hook also sees titles and descriptions of groups, profiles, and file names.',
       tradeOff: 'Without it, users can show any text to others there.'
+    })
+  ),
+  exemptBots: settable(
+    listOf(z.string().max(64).endsWith(':bot'), 1_000, {
+      about: 'The uid of a bot or a webhook whose texts the hook does not see.',
+      tradeOff: 'Only such a bot shows the pieces of a streamed message before its end.'
     })
   ),
   timeoutMs: settable(
@@ -56,3 +62,9 @@ export const hook = z.strictObject({
     )
   )
 })
+
+/** Whether the cluster has a hook that sees such a text of this user. */
+export function hookWants(config: z.output<typeof hook>, kind: string, uid: string): boolean {
+  if ((config.url ?? config.module) === undefined || config.exemptBots.includes(uid)) return false
+  return kind === 'field' ? config.fields : kind !== 'room' || config.rooms
+}

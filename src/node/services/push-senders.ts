@@ -1,3 +1,4 @@
+import { isFrom } from '../../protocol/actor.ts'
 import { type EndpointId, pushEndpoint } from '../../protocol/endpoint.ts'
 import { answer, type Packet } from '../../protocol/packets/packet.ts'
 import { isProduction } from '../../protocol/table/lineage.ts'
@@ -37,7 +38,7 @@ export function pushService(
 function listen({ node, network, runner }: NodeParts, service: PushService): PushService {
   const self = pushEndpoint(node.id)
   const onPacket = (from: EndpointId, received: Packet): void => {
-    if (received.kind !== 'WEB_PUSH' || !from.startsWith('router/')) return
+    if (received.kind !== 'WEB_PUSH' || !isFrom(from, 'router')) return
     service.notify(received.payload.items)
     network.send(self, from, answer(received, 'WEB_PUSH_OK', {}))
   }

@@ -53,6 +53,7 @@ export function checkMessage(message: Pick<Message, 'type' | 'header' | 'body'>)
   ) {
     throw new RingsetError('BAD_PACKET', 'only content has files, and their ids are 32 hex digits')
   }
+  if (header.onBehalfOf !== undefined) checkUid(header.onBehalfOf)
   for (const uid of mentions) checkUid(uid)
   if (kind === messageKinds.content || kind === messageKinds.edit) return
   const isText = type === messageTypes.text && mentions.length === 0

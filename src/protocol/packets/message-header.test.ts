@@ -26,7 +26,8 @@ it.each<[string, Partial<MessageHeader>]>([
   ['0c000000000000000000010107', { late: [7] }],
   ['0f000000000000000000000103070100', { thread: { root: 7, broadcast: true, author: '' } }],
   [`12${'00'.repeat(15)}010709`, { previewOf: { asOf: 7, editedAtMs: 9 } }],
-  [`12${'00'.repeat(16)}beef`, { unknownFields: Buffer.from('beef', 'hex') }]
+  [`13${'00'.repeat(16)}010161`, { onBehalfOf: 'a' }],
+  [`13${'00'.repeat(17)}beef`, { unknownFields: Buffer.from('beef', 'hex') }]
 ])('the header %s keeps its bytes', (hex, fields) => {
   expect(decoded(hex)).toEqual({ ...plainHeader, ...fields })
   expect(hexOf(decoded(hex))).toBe(hex)

@@ -39,8 +39,8 @@ export const messageKinds = {
 /** Limits of the format: the bytes of a header, and the lengths of its lists. */
 export const headerLimits = { headerBytes: 16_384, mentions: 100, edits: 255 } as const
 
-/** The feature level from which the preview of a link can follow its message. */
-export const previewsLevel = 4
+/** The feature level of the fields that only services send: `previewOf` and `onBehalfOf`. */
+export const serviceFieldsLevel = 4
 
 /** The part of a message that servers read. The body stays opaque. */
 export interface MessageHeader {
@@ -89,6 +89,11 @@ export interface MessageHeader {
    * cannot send it. From level 4 on.
    */
   readonly previewOf?: Pick<MessageStatus, 'asOf' | 'editedAtMs'> | undefined
+  /**
+   * Of a message that a webhook posts to a group: the member who is responsible for it. That member
+   * needs the right to write, and the message counts for that member's storage. From level 4 on.
+   */
+  readonly onBehalfOf?: string | undefined
   /** The encoded fields of a newer release. They are kept when the message is encoded again. */
   readonly unknownFields?: Buffer
 }
@@ -109,7 +114,8 @@ const rareFields = {
   mentionsAll: bool(),
   indexed: bool(),
   importedAtMs: optional(uint()),
-  previewOf: optional(struct({ asOf: uint(), editedAtMs: uint() }))
+  previewOf: optional(struct({ asOf: uint(), editedAtMs: uint() })),
+  onBehalfOf: optional(text(64))
 }
 const rareNames = Object.keys(rareFields) as (keyof typeof rareFields)[]
 

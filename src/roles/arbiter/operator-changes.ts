@@ -1,4 +1,5 @@
 import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
+import { isFrom } from '../../protocol/actor.ts'
 import type { EndpointId } from '../../protocol/endpoint.ts'
 import type { Packet } from '../../protocol/packets/packet.ts'
 import type { ApiKey } from '../../protocol/table/api-keys.ts'
@@ -108,7 +109,7 @@ export class OperatorChanges {
 
   /** The node repeats its report until the table shows the result. */
   onReplaced(from: EndpointId, knownEpoch: number): void {
-    if (!from.startsWith('control/')) return
+    if (!isFrom(from, 'control')) return
     const command = { type: 'replaced', knownEpoch } as const
     const change = { endpoint: 'replaced', command, caller: () => {} }
     this.#apply(change, table => withReplacement(table, knownEpoch))

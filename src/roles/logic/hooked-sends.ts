@@ -62,7 +62,7 @@ export class HookedSends {
     const { session, uid, deviceId, clientMsgId, type, header = plainHeader, body } = message
     const inTurn = this.#enter(`${uid}\n${session}\n${deviceId}`)
     const kind = hookedKinds.get(header.kind)
-    if (kind === undefined || !this.#hook.wants(kind)) {
+    if (kind === undefined || !this.#hook.wants(kind, uid)) {
       inTurn(() => store(message, request.finish))
       return
     }
@@ -80,7 +80,7 @@ export class HookedSends {
     const { room, uid, nonce, type, body } = message
     const publish = (content: Partial<Rewrite>): void =>
       request.send(room, 'ROOM_PUBLISH', { ...message, ...content }, request.finish)
-    if (!this.#hook.wants('room')) {
+    if (!this.#hook.wants('room', uid)) {
       publish({})
       return
     }
@@ -102,7 +102,7 @@ export class HookedSends {
     if (
       given.length === 0 ||
       !(isUpdate || change.action === 'create') ||
-      !this.#hook.wants('field')
+      !this.#hook.wants('field', uid)
     ) {
       changeGroup(request, payload)
       return

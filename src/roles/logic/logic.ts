@@ -1,10 +1,12 @@
 import { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
+import { isFrom } from '../../protocol/actor.ts'
 import { Announcer, arbitersOf } from '../../protocol/announcer.ts'
 import { checkMessage } from '../../protocol/content/message-check.ts'
 import type { EndpointId } from '../../protocol/endpoint.ts'
 import type { Hook } from '../../protocol/hook.ts'
 import { type PayloadOf, type RequestWith, requestsWith } from '../../protocol/packets/kinds.ts'
+import { plainHeader } from '../../protocol/packets/message-header.ts'
 import { answer, type Packet } from '../../protocol/packets/packet.ts'
 import type { Role, RoleEnv } from '../../protocol/role.ts'
 import { parseSession, type SessionParts } from '../../protocol/session.ts'
@@ -157,7 +159,7 @@ export class Logic implements Role {
 
   #append(from: EndpointId, request: Packet<'APPEND'>): void {
     const { payload } = request
-    const routingKey = this.#checkedMessage(payload)
+    const routingKey = this.#checkedMessage(from, payload)
     const options = this.#answering<'APPEND'>(from, request)
     const deadlineAtMs = this.#env.nowMs() + options.deadlineMs
     if (!this.#usesHook()) this.#store(routingKey, payload, deadlineAtMs, options.onDone)
@@ -204,15 +206,16 @@ export class Logic implements Role {
     return new CompoundRequest(this.#env, this.#route, options)
   }
 
-  #checkedMessage(message: PayloadOf<'APPEND'>): string {
+  #checkedMessage(from: EndpointId, message: PayloadOf<'APPEND'>): string {
     const { session, uid, body } = message
     const parts = parseSession(session)
     checkMember(parts, uid)
     if (body.length > this.#options.bodyLimitBytes) throw new RingsetError('BODY_TOO_LARGE')
     checkMessage(message)
-    if (message.header?.notice || message.header?.rewritten) {
-      throw new RingsetError('UNSUPPORTED_MESSAGE')
-    }
+    const { notice, rewritten, previewOf, onBehalfOf } = message.header ?? plainHeader
+    if (notice || rewritten) throw new RingsetError('UNSUPPORTED_MESSAGE')
+    // A device could change a text without the mark of an edit, or use the quota of another user.
+    if ((previewOf ?? onBehalfOf) && !isFrom(from, 'control')) throw new RingsetError('FORBIDDEN')
     return parts.routingKey
   }
 

@@ -2,6 +2,7 @@ import { type ErrorCode, errorCodeOf, errorCodes } from '../../base/error-codes/
 import { RingsetError } from '../../base/errors.ts'
 import { PendingTable } from '../../base/pending-table.ts'
 import { backoffMs, withJitter } from '../../base/retry/backoff.ts'
+import { isFrom } from '../../protocol/actor.ts'
 import type { EndpointId } from '../../protocol/endpoint.ts'
 import { answerTo, type PayloadOf, type RequestKind } from '../../protocol/packets/kinds.ts'
 import type { LeaderHint } from '../../protocol/packets/layouts.ts'
@@ -160,7 +161,7 @@ export class RouteClient {
   }
 
   onPeer(peer: EndpointId, up: boolean): void {
-    if (!peer.startsWith('router/')) return
+    if (!isFrom(peer, 'router')) return
     this.#flows.onPeer(peer, up)
     for (const pending of up ? [] : this.#pending.values()) {
       if (pending.phase !== 'sent' || pending.sentTo !== peer) continue

@@ -1,5 +1,6 @@
 import { RingsetError } from '../../base/errors.ts'
 import { withDefaults } from '../../base/live-options.ts'
+import { actorOf, isFrom } from '../../protocol/actor.ts'
 import { Announcer, arbitersOf } from '../../protocol/announcer.ts'
 import { type EndpointId, routerEndpoint } from '../../protocol/endpoint.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
@@ -202,7 +203,7 @@ export class Router implements Role {
     const own = `router/${this.#options.setId}/`
     if (peer.startsWith(own)) {
       this.#replica.peer(Number(peer.slice(own.length)), up, refused && this.listed())
-    } else if (!up && peer.startsWith('router/')) {
+    } else if (!up && isFrom(peer, 'router')) {
       this.#leader.calls.onPeerDown(peer)
     }
   }
@@ -306,6 +307,7 @@ export class Router implements Role {
   }
 
   #dispatch(from: EndpointId, received: Packet): void {
+    if (actorOf(from) === undefined) throw new RingsetError('FORBIDDEN', 'an unknown sender')
     if (received.hop > hopsMax) throw new RingsetError('BAD_PACKET', 'too many hops')
     const { requests, reads } = this.#leader
     switch (received.kind) {

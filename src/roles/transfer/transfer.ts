@@ -2,6 +2,7 @@ import { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.t
 import { RingsetError } from '../../base/errors.ts'
 import { type ClientScheme, isMqtt } from '../../base/host-port.ts'
 import { TimerWheel } from '../../base/timer-wheel.ts'
+import { isFrom } from '../../protocol/actor.ts'
 import { Announcer, arbitersOf } from '../../protocol/announcer.ts'
 import type { ClientLinks, TransferRole } from '../../protocol/client-links.ts'
 import type { EndpointId } from '../../protocol/endpoint.ts'
@@ -173,7 +174,7 @@ export class Transfer implements TransferRole {
     if (kind === 'LOAD') this.#env.send(from, loadOf(this.#options, received, this.connections))
     else if (isForConnections(received)) this.#onRouterPacket(from, received)
     else if (kind === 'ROOM_BROADCAST') this.#rooms.onBroadcast(from, received)
-    else if (from.startsWith('logic/')) this.#caller.onPacket(from, received)
+    else if (isFrom(from, 'logic')) this.#caller.onPacket(from, received)
     else if (!this.#announcer.onPacket(received)) this.#route.onPacket(from, received)
   }
 
@@ -382,7 +383,7 @@ export class Transfer implements TransferRole {
 
   /** A router may still know the connections of an earlier run of this gateway. */
   #onRouterPacket(from: EndpointId, order: ConnectionPacket): void {
-    if (!from.startsWith('router/') || order.payload.transferBootId !== this.#instance.bootId) {
+    if (!isFrom(from, 'router') || order.payload.transferBootId !== this.#instance.bootId) {
       this.#env.metrics.count('transfer_fenced_total')
     } else if (order.kind === 'DELIVER') this.#deliver(order.payload)
     else if (order.kind === 'EVICT') this.#evict(order.payload)

@@ -4,7 +4,11 @@ import { RateLimit } from '../../base/rate-limit.ts'
 import { decodeBody, encodeBody } from '../../protocol/content/content.ts'
 import type { LinkPreview } from '../../protocol/content/content-types.ts'
 import type { Message } from '../../protocol/packets/layouts.ts'
-import { messageKinds, plainHeader, previewsLevel } from '../../protocol/packets/message-header.ts'
+import {
+  messageKinds,
+  plainHeader,
+  serviceFieldsLevel
+} from '../../protocol/packets/message-header.ts'
 import { parseSession } from '../../protocol/session.ts'
 import { hasLevel } from '../../protocol/table/feature-level.ts'
 import type { BotPorts } from '../bots/bots.ts'
@@ -37,7 +41,8 @@ export class LinkPreviews {
     link: string
   ): Promise<LinkPreview | undefined> {
     const { config, table } = this.#ports
-    if (!config.linkPreviews.enabled || !hasLevel(table().table, previewsLevel)) return undefined
+    if (!config.linkPreviews.enabled || !hasLevel(table().table, serviceFieldsLevel))
+      return undefined
     this.#requests.take(uid)
     try {
       return await this.#add(uid, session, msgid, link)

@@ -1,4 +1,5 @@
 import type { ErrorCode } from '../../../base/error-codes/error-codes.ts'
+import { actorOf } from '../../../protocol/actor.ts'
 import type { EndpointId } from '../../../protocol/endpoint.ts'
 import type { LeaderHint } from '../../../protocol/packets/layouts.ts'
 import type { PacketHeader } from '../../../protocol/packets/packet.ts'
@@ -87,7 +88,7 @@ export class Admission {
    * has this information; elsewhere the result is false.
    */
   isBanned(from: EndpointId, uid: string): boolean {
-    if (!from.startsWith('logic/')) return false
+    if (actorOf(from) !== 'user') return false
     const { env, machine, rows } = this.#parts
     const slot = env.table().slotOf(uid)
     if (machine.ownership.state(rows, slot) !== 'owned') return false

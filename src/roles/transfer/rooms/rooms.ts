@@ -1,6 +1,7 @@
 import { type ErrorCode, errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { rateOf, TokenBucket, TokenBuckets } from '../../../base/token-bucket.ts'
+import { isFrom } from '../../../protocol/actor.ts'
 import type { ClientLinks } from '../../../protocol/client-links.ts'
 import type { EndpointId } from '../../../protocol/endpoint.ts'
 import { clientError } from '../../../protocol/packets/client-errors.ts'
@@ -76,7 +77,7 @@ export class Rooms {
   }
 
   onBroadcast(from: EndpointId, { payload }: Packet<'ROOM_BROADCAST'>): void {
-    if (!from.startsWith('router/') || this.#env.table().epoch === 0) return
+    if (!isFrom(from, 'router') || this.#env.table().epoch === 0) return
     // An unknown room has a subscription that this gateway has given up. A new room ends it.
     const room = this.#leases.get(payload.room) ?? this.#open(payload.room)
     if (room === undefined) return

@@ -1,4 +1,5 @@
 import { RingsetError } from '../../../../base/errors.ts'
+import { isFrom } from '../../../../protocol/actor.ts'
 import { type EndpointId, transferEndpoint } from '../../../../protocol/endpoint.ts'
 import { groupLimits } from '../../../../protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
@@ -42,7 +43,7 @@ const signalsMax = 1_000
 
 /** The server API limits pieces by the size of their group. Users cannot send any. */
 const isOrigin = (from: EndpointId, { piece }: PayloadOf<'SIGNAL'>): boolean =>
-  from.startsWith(piece ? 'control/' : 'logic/')
+  isFrom(from, piece ? 'control' : 'logic')
 
 /**
  * Sends changes to the devices of the users in this set, once per turn, without retries. A device
@@ -112,7 +113,7 @@ export class Notices {
   /** The set of the sender has the roster, and forwards the signal to the other sets. */
   #signalGroup(from: EndpointId, payload: PayloadOf<'SIGNAL'>): void {
     const { uid: sender, session, name, piece } = payload
-    const isForwarded = from.startsWith('router/')
+    const isForwarded = isFrom(from, 'router')
     if (sender === '' || !(isForwarded || isOrigin(from, payload))) {
       throw new RingsetError('FORBIDDEN')
     }

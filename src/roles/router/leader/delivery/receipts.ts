@@ -1,4 +1,5 @@
 import { RingsetError } from '../../../../base/errors.ts'
+import { isFrom } from '../../../../protocol/actor.ts'
 import { type EndpointId, routerEndpoint } from '../../../../protocol/endpoint.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { type Packet, packet, priorities } from '../../../../protocol/packets/packet.ts'
@@ -77,8 +78,8 @@ export class Receipts {
 
   /** Receipts of devices, from their gateways or from the leader of their set. */
   take(from: EndpointId, received: Packet<'RECEIPTS'>): void {
-    const isFromRouter = from.startsWith('router/')
-    if (!isFromRouter && !from.startsWith('transfer/')) throw new RingsetError('FORBIDDEN')
+    const isFromRouter = isFrom(from, 'router')
+    if (!isFromRouter && !isFrom(from, 'transfer')) throw new RingsetError('FORBIDDEN')
     const { env, replica, setId } = this.#parts
     if (replica.leading()) {
       for (const item of received.payload.items) this.#add(item, isFromRouter)

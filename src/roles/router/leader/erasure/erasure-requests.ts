@@ -1,5 +1,6 @@
 import type { ByteWriter } from '../../../../base/bytes.ts'
 import { RingsetError } from '../../../../base/errors.ts'
+import { isFrom } from '../../../../protocol/actor.ts'
 import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import { blankChange } from '../../../../protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
@@ -68,7 +69,7 @@ export class ErasureRequests {
     const { parts, routes } = this.#ports
     const isStep =
       request.kind === 'ERASE' ? request.payload.session !== '' : request.payload.erases
-    if (isStep && !from.startsWith('router/')) throw new RingsetError('FORBIDDEN')
+    if (isStep && !isFrom(from, 'router')) throw new RingsetError('FORBIDDEN')
     if (request.kind === 'USER_ROOMS') return request.payload.slot
     const { uid, session } = request.payload
     return isStep ? routes.homeSlot(session) : parts.env.table().slotOf(uid)

@@ -1,5 +1,6 @@
 import { RingsetError } from '../../../../base/errors.ts'
 import { TimerWheel, type WheelEntry } from '../../../../base/timer-wheel.ts'
+import { isFrom } from '../../../../protocol/actor.ts'
 import { callStepOf } from '../../../../protocol/calls/call-messages.ts'
 import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import type { EndpointId } from '../../../../protocol/endpoint.ts'
@@ -150,7 +151,7 @@ export class Notifier {
   take(from: EndpointId, received: Packet): boolean {
     if (received.kind === 'NOTIFICATION_READ') this.#read(from, received)
     else if (received.kind !== 'UNACKNOWLEDGED') return false
-    else if (!from.startsWith('transfer/')) throw new RingsetError('FORBIDDEN')
+    else if (!isFrom(from, 'transfer')) throw new RingsetError('FORBIDDEN')
     else if (this.#options?.enabled && this.#ports.parts.replica.leading()) {
       for (const item of received.payload.items) this.#unacknowledged(item)
     }

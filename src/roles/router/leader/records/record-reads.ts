@@ -1,4 +1,5 @@
 import { RingsetError } from '../../../../base/errors.ts'
+import { isFrom } from '../../../../protocol/actor.ts'
 import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { withoutSecrets } from '../../../../protocol/records/collections.ts'
@@ -29,7 +30,7 @@ export function* readRecords(
   request: PayloadOf<'RECORDS_READ'>
 ): Generator<Wait, PayloadOf<'RECORDS_READ_OK'>> {
   const { records, more } = yield* findRecords(parts, request)
-  if (!from.startsWith('client/')) return { records, more }
+  if (isFrom(from, 'control')) return { records, more }
   return {
     records: records.map(one => ({ ...one, value: withoutSecrets(one.key, one.value) })),
     more

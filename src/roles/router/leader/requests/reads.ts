@@ -1,6 +1,7 @@
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../../base/errors.ts'
 import { FairQueue } from '../../../../base/fair-queue.ts'
+import { isFrom } from '../../../../protocol/actor.ts'
 import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import { answerTo, type KindName, type PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { type Packet, packet } from '../../../../protocol/packets/packet.ts'
@@ -206,7 +207,7 @@ export class Reads {
    * routed by an older table than its own must be in the log already, and no more may be routed so.
    */
   #routingRefusal(from: EndpointId, request: ReadPacket): ErrorCode | undefined {
-    if (request.kind !== 'HISTORY_READ' || !from.startsWith('router/')) return undefined
+    if (request.kind !== 'HISTORY_READ' || !isFrom(from, 'router')) return undefined
     const { env, machine, rows } = this.#parts
     const { epoch } = env.table()
     if (request.epoch > epoch) env.send(from, packet('TABLE_PULL', {}))
@@ -560,7 +561,7 @@ export class Reads {
 
   #answerHistory(from: EndpointId, request: Packet<'HISTORY_READ'>): void {
     const stored = this.#history(from, request.payload)
-    if (typeof stored === 'string' || from.startsWith('router/')) {
+    if (typeof stored === 'string' || isFrom(from, 'router')) {
       this.#answer(from, request, stored)
       return
     }
@@ -583,7 +584,7 @@ export class Reads {
     const { pageBytes } = this.#limits
     const row = machine.sessions.get(rows, this.#routes.homeSlot(session), session)
     const stale = machine.ownership.state(rows, row.slot) !== 'owned'
-    if (caller.startsWith('router/')) {
+    if (isFrom(caller, 'router')) {
       const base = encodeBase(machine, rows, row, from)
       const { page } = this.#pages.page(row, session, from, limit, pageBytes)
       return { ...page, stale, ...(base && { base }) }

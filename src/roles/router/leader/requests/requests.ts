@@ -1,6 +1,7 @@
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../../base/errors.ts'
 import { FairQueue } from '../../../../base/fair-queue.ts'
+import { isBackEnd } from '../../../../protocol/actor.ts'
 import { checkMessage } from '../../../../protocol/content/message-check.ts'
 import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import {
@@ -15,7 +16,7 @@ import {
   messageBytes,
   messageKinds,
   plainHeader,
-  previewsLevel
+  serviceFieldsLevel
 } from '../../../../protocol/packets/message-header.ts'
 import { type Packet, packet } from '../../../../protocol/packets/packet.ts'
 import type { RetentionPolicy } from '../../../../protocol/packets/retention-kinds.ts'
@@ -187,11 +188,9 @@ export class Requests {
     if (payload.header?.files?.length && !hasLevel(this.#with.parts.env.table().table, 2)) {
       throw new RingsetError('FEATURE_DISABLED')
     }
-    if (payload.header?.previewOf) {
-      // A user could change a text without the mark of an edit.
-      if (from.startsWith('logic/')) throw new RingsetError('FORBIDDEN')
-      if (!hasLevel(this.#with.parts.env.table().table, previewsLevel))
-        throw new RingsetError('FEATURE_DISABLED')
+    const isOfService = payload.header?.previewOf ?? payload.header?.onBehalfOf
+    if (isOfService && !hasLevel(this.#with.parts.env.table().table, serviceFieldsLevel)) {
+      throw new RingsetError('FEATURE_DISABLED')
     }
     if (!this.#admitted(from, request, route.slot)) return
     const noRoom = this.#with.admission.room()
@@ -219,7 +218,7 @@ export class Requests {
     const needsNoUser = notice || kind === messageKinds.edit || kind === messageKinds.recall
     const isAnonymous = uid === '' && needsNoUser && isGroup(session)
     if (!notice && !isAnonymous) return this.#routeOf(session, uid)
-    if (from.startsWith('logic/')) throw new RingsetError('FORBIDDEN')
+    if (!isBackEnd(from)) throw new RingsetError('FORBIDDEN')
     if (!hasLevel(this.#with.parts.env.table().table, 2)) throw new RingsetError('FEATURE_DISABLED')
     return isAnonymous ? this.#with.routes.route(session) : this.#routeOf(session, uid)
   }
@@ -271,9 +270,9 @@ export class Requests {
       this.#with.replies.error(from, request, 'FEATURE_DISABLED')
       return
     }
-    const isBackEnd = !from.startsWith('logic/')
+    const isExempt = isBackEnd(from)
     const isBanned = this.#with.admission.isBanned(from, payload.uid)
-    const refusal = isBanned ? 'BANNED' : isBackEnd ? undefined : this.#quotaRefusal(payload, route)
+    const refusal = isBanned ? 'BANNED' : isExempt ? undefined : this.#quotaRefusal(payload, route)
     if (refusal !== undefined) {
       this.#with.replies.error(from, request, refusal)
       return
@@ -286,11 +285,20 @@ export class Requests {
       routing = { localMembers: 0, targetSets }
     }
     const [blocksPeer, withheld] = blocksAtHome(this.#with.parts, route, payload)
-    const isFree = isBackEnd || payload.header?.kind === messageKinds.recall
-    const isOverQuota = !isFree && this.#with.storage.isExceeded(payload.uid, payload.body.length)
+    const isFree = isExempt || payload.header?.kind === messageKinds.recall
+    const isOverQuota =
+      !isFree &&
+      this.#with.storage.isExceeded(payload.header?.onBehalfOf ?? payload.uid, payload.body.length)
     const { editWindowMs } = this.#with.limits
     const isToDeactivated = !isFree && hasDeactivated(this.#with.parts, route.members)
-    const rights = { isBackEnd, blocksPeer, isOverQuota, isToDeactivated, editWindowMs, archived }
+    const rights = {
+      isBackEnd: isExempt,
+      blocksPeer,
+      isOverQuota,
+      isToDeactivated,
+      editWindowMs,
+      archived
+    }
     const header = withheld ? { ...(payload.header ?? plainHeader), withheld } : payload.header
     const message = withheld
       ? { ...payload, header }
@@ -378,7 +386,7 @@ export class Requests {
     checkRetention(payload)
     const route = routes.route(session)
     if (!this.#admitted(from, request, route.slot)) return
-    const isUser = from.startsWith('logic/')
+    const isUser = !isBackEnd(from)
     if (admission.isBanned(from, uid)) throw new RingsetError('BANNED')
     if (isUser && !limits.retention.usersMaySet) {
       throw new RingsetError('FORBIDDEN', 'users may not set a retention policy in this cluster')
@@ -413,7 +421,7 @@ export class Requests {
     if (!this.#admitted(from, request, routes.homeSlot(session))) return
     checkSettingLevels(this.#with.parts, request.payload.change.settings)
     const refusal = admission.isBanned(from, uid) ? 'BANNED' : admission.room()
-    const isUser = from.startsWith('logic/')
+    const isUser = !isBackEnd(from)
     checkDeactivated(this.#with.parts, request.payload.change, isUser)
     const charge =
       refusal ??

@@ -2,6 +2,7 @@ import type { ByteWriter } from '../../../../base/bytes.ts'
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../../base/errors.ts'
 import { rateOf, TokenBucket, TokenBuckets } from '../../../../base/token-bucket.ts'
+import { isBackEnd, isFrom } from '../../../../protocol/actor.ts'
 import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import { type Packet, packet } from '../../../../protocol/packets/packet.ts'
 import type { RoomMessage, RoomSettings } from '../../../../protocol/packets/room-kinds.ts'
@@ -129,7 +130,7 @@ export class RoomHome {
       this.#ports.proposer.refuse(from, request, refusal)
       return
     }
-    const command = { slot, slotEpoch, ...payload, isFromUser: isFromUser(from) }
+    const command = { slot, slotEpoch, ...payload, isFromUser: !isBackEnd(from) }
     const write = (writer: ByteWriter): void => writeCommand(writer, 'roomPublish', command)
     this.#ports.proposer.propose<Published>(from, request, write, ({ id, atMs, isNew }) => {
       replies.ok(from, request, 'ROOM_PUBLISH_OK', { id, atMs })
@@ -159,7 +160,7 @@ export class RoomHome {
     const { room, uid, body } = request.payload
     if (admission.isBanned(from, uid)) return 'BANNED'
     const settings = parts.machine.rooms.settings(parts.rows, request.slot, room)
-    const isUser = isFromUser(from)
+    const isUser = !isBackEnd(from)
     const refusal = (isUser ? senderRefusal(settings, uid) : undefined) ?? admission.room()
     if (refusal !== undefined) return refusal
     const rate = this.#rates.of(`${isUser} ${room}`, parts.env.nowMs())
@@ -182,7 +183,7 @@ export class RoomHome {
   }
 
   #lease(from: EndpointId, request: Packet<'ROOM_LEASE'>): void {
-    if (!from.startsWith('transfer/')) throw new RingsetError('FORBIDDEN')
+    if (!isFrom(from, 'transfer')) throw new RingsetError('FORBIDDEN')
     const leaseId = this.#subscriptions.report(from, request)
     if (leaseId === undefined) {
       this.#ports.proposer.refuse(from, request, 'OVERLOADED')
@@ -220,8 +221,4 @@ export class RoomHome {
     this.#news.set(audience, news)
     return news
   }
-}
-
-function isFromUser(from: EndpointId): boolean {
-  return from.startsWith('logic/')
 }

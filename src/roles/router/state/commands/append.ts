@@ -305,7 +305,10 @@ function judge(
     return judgeAmendment(state, rows, row, message, { isBackEnd, editWindowMs }, archived)
   }
   const at = { groups: state.groups, rows, group: row }
-  const refusal = contentRefusal(at, message, isBackEnd, archived?.target)
+  const { onBehalfOf } = message.header!
+  const refusal =
+    (onBehalfOf === undefined ? undefined : postRefusal(at, onBehalfOf, kind, wallMs)) ??
+    contentRefusal(at, message, isBackEnd, archived?.target)
   if (refusal !== undefined || archived === undefined) return refusal
   const thread = { ...message.header!.thread!, author: archived.target.from }
   return { hasEffect: true, withheld: false, thread }

@@ -86,7 +86,7 @@ export class StoredBytes {
   }
 
   #rowOf({ rows, space }: Applying, message: Message): UsageRow | undefined {
-    const { from } = message
+    const from = message.header?.onBehalfOf ?? message.from
     if (from === '' || hasDisappeared(message) || !this.isCounting(rows)) return undefined
     const slot = slotOfKey(from, space)
     const isHere = this.#ownership.state(rows, slot) === 'owned'
