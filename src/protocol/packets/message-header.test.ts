@@ -25,7 +25,7 @@ it.each<[string, Partial<MessageHeader>]>([
   ['0b0000000000000000010161', { files: ['a'] }],
   ['0c000000000000000000010107', { late: [7] }],
   ['0f000000000000000000000103070100', { thread: { root: 7, broadcast: true, author: '' } }],
-  [`12${'00'.repeat(15)}010709`, { previewOf: { asOf: 7, editedAtMs: 9 } }],
+  [`13${'00'.repeat(15)}01020709`, { previewOf: { asOf: 7, editedAtMs: 9 } }],
   [`13${'00'.repeat(16)}010161`, { onBehalfOf: 'a' }],
   [`13${'00'.repeat(17)}beef`, { unknownFields: Buffer.from('beef', 'hex') }]
 ])('the header %s keeps its bytes', (hex, fields) => {

@@ -1,6 +1,6 @@
 import { ByteReader } from '../../base/bytes.ts'
 import { RingsetError } from '../../base/errors.ts'
-import { bool, type Field, list, optional, struct, text, u8, uint } from '../../base/fields.ts'
+import { bool, type Field, list, optional, record, struct, text, u8, uint } from '../../base/fields.ts'
 import { fileLimits } from '../files.ts'
 import {
   type MessageStatus,
@@ -114,7 +114,7 @@ const rareFields = {
   mentionsAll: bool(),
   indexed: bool(),
   importedAtMs: optional(uint()),
-  previewOf: optional(struct({ asOf: uint(), editedAtMs: uint() })),
+  previewOf: optional(record({ asOf: uint(), editedAtMs: uint() })),
   onBehalfOf: optional(text(64))
 }
 const rareNames = Object.keys(rareFields) as (keyof typeof rareFields)[]
