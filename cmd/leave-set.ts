@@ -8,8 +8,8 @@ import type {
   CarriedSlots,
   SetOperator,
   SetWork
-} from '../src/services/control/operators/set-operator.ts'
-import { slotsText } from '../src/services/control/operators/slot-list.ts'
+} from '../src/operations/operators/set-operator.ts'
+import { slotsText } from '../src/operations/operators/slot-list.ts'
 import { exitCodes } from './failure.ts'
 import type { JsonOptions } from './options.ts'
 import { note, print, printJson } from './output/terminal.ts'

@@ -2,7 +2,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { parseQuantity, timeUnits } from '../src/base/units/units.ts'
 import { dataFolder, defaultDataDirectory } from '../src/config/data-folder.ts'
 import { textOf } from '../src/config/text-of.ts'
-import { movesAtOnce, slotsAtOnce } from '../src/services/control/operators/slot-operator.ts'
+import { movesAtOnce, slotsAtOnce } from '../src/operations/operators/slot-operator.ts'
 import { withProgram } from './invocation.ts'
 import { columnsOf } from './output/wrap.ts'
 

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { RingsetError } from '../src/base/errors.ts'
-import type { SetOperator } from '../src/services/control/operators/set-operator.ts'
-import type { LogEnd, RecoveryPlan } from '../src/services/control/operators/set-recovery.ts'
+import type { SetOperator } from '../src/operations/operators/set-operator.ts'
+import type { LogEnd, RecoveryPlan } from '../src/operations/operators/set-recovery.ts'
 import type { SetScene } from './leave-set.ts'
 import { type RecoverOptions, recoverSet, recoveryLines } from './recover-set.ts'
 

@@ -3,8 +3,8 @@ import {
   isBeyond,
   type LogEnd,
   type RecoveryPlan
-} from '../src/services/control/operators/set-recovery.ts'
-import type { PlannedMove } from '../src/services/control/operators/slot-operator.ts'
+} from '../src/operations/operators/set-recovery.ts'
+import type { PlannedMove } from '../src/operations/operators/slot-operator.ts'
 import { leaveCluster, nodesToStop, type SetScene } from './leave-set.ts'
 import type { JsonOptions } from './options.ts'
 import { note, print, printJson, tableLines } from './output/terminal.ts'

@@ -3,7 +3,7 @@ import {
   type PlacedReplica,
   ReplicaOperator,
   type TransferReport
-} from '../src/services/control/operators/replica-operator.ts'
+} from '../src/operations/operators/replica-operator.ts'
 import { type ClusterOptions, wholeNumber } from './options.ts'
 import { note, print, printJson } from './output/terminal.ts'
 import { withControl } from './target.ts'

@@ -1,5 +1,6 @@
 import { grouped } from '../../src/base/counted.ts'
 import type { Attention } from '../../src/operations/doctor/cluster-checks.ts'
+import { slotsText } from '../../src/operations/operators/slot-list.ts'
 import type {
   ClusterStatus,
   GroupView,
@@ -9,7 +10,6 @@ import type {
   SinkView
 } from '../../src/services/control/cluster-status.ts'
 import { pendingLevel } from '../../src/services/control/cluster-status.ts'
-import { slotsText } from '../../src/services/control/operators/slot-list.ts'
 import { withProgram } from '../invocation.ts'
 import type { Picture, SetRates } from './rates.ts'
 import { bytesText, type Colour, clean, durationText, paint, tableLines } from './terminal.ts'

@@ -64,7 +64,7 @@ export async function buildProgram(dir: string): Promise<void> {
     })
     return JSON.stringify(output[0].fileName)
   }
-  const PARSER_WORKER_FILE = await bundle({ parsers: 'src/services/parsing/parsers.ts' })
+  const PARSER_WORKER_FILE = await bundle({ parsers: 'src/services/foundation/parsing/parsers.ts' })
   const MAIN_FILE = await bundle({ main: 'cmd/ringset.ts' }, { PARSER_WORKER_FILE })
   const file = join(dir, 'ringset.js')
   await build({

@@ -10,8 +10,8 @@ import { isAllowedPage, originRefusal } from '../net/clients/allowed-pages.ts'
 import { consoleSecret, hashOfApiKey } from '../net/clients/token.ts'
 import type { NodeParts } from '../node/node-parts.ts'
 import { allowedPages } from '../node/services/entry-points.ts'
-import type { Directory } from '../services/directory/directory.ts'
 import { bearerOf, type Callers } from '../services/entry/service/callers.ts'
+import type { Directory } from '../services/foundation/directory/directory.ts'
 import { type Action, consoleHeader, type Issue, type Operator } from './api/console-api.ts'
 
 /** More would only lengthen the header with the policy. */

@@ -11,22 +11,22 @@ import {
   retireSet,
   type SetTarget
 } from '../operations/launch/set-change.ts'
-import { checkUid } from '../protocol/session.ts'
-import { KeyOperator } from '../services/control/operators/key-operator.ts'
-import { ReplicaOperator } from '../services/control/operators/replica-operator.ts'
+import { KeyOperator } from '../operations/operators/key-operator.ts'
+import { ReplicaOperator } from '../operations/operators/replica-operator.ts'
 import {
   type CarriedSlots,
   SetOperator,
   type SetWork
-} from '../services/control/operators/set-operator.ts'
-import { readSlots } from '../services/control/operators/slot-list.ts'
+} from '../operations/operators/set-operator.ts'
+import { readSlots } from '../operations/operators/slot-list.ts'
 import {
   movesAtOnce,
   type PlannedMove,
   SlotOperator
-} from '../services/control/operators/slot-operator.ts'
-import { TraceOperator } from '../services/control/operators/trace-operator.ts'
-import { TransferOperator } from '../services/control/operators/transfer-operator.ts'
+} from '../operations/operators/slot-operator.ts'
+import { TraceOperator } from '../operations/operators/trace-operator.ts'
+import { TransferOperator } from '../operations/operators/transfer-operator.ts'
+import { checkUid } from '../protocol/session.ts'
 import type { Action, Plan } from './api/console-api.ts'
 import type { ConsoleHost } from './console-host.ts'
 import { prepareLabOrder } from './lab/lab-orders.ts'

@@ -9,7 +9,7 @@ import type { NodeParts } from '../node/node-parts.ts'
 import type { Administration } from '../node/services/administration.ts'
 import { placesOf } from '../operations/launch/running-cluster.ts'
 import { ClusterControl } from '../services/control/cluster-control.ts'
-import type { Directory } from '../services/directory/directory.ts'
+import type { Directory } from '../services/foundation/directory/directory.ts'
 
 export interface PlaceOptions {
   readonly parts: NodeParts

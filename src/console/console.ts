@@ -1,5 +1,5 @@
 import type { StartConsole } from '../node/services/entry-points.ts'
-import { TraceOperator } from '../services/control/operators/trace-operator.ts'
+import { TraceOperator } from '../operations/operators/trace-operator.ts'
 import { Operators } from './access.ts'
 import { Alerts } from './alerts.ts'
 import type { Action, Finding, Operator, Overview } from './api/console-api.ts'

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { descriptionOf } from '../config/settings.ts'
+import { SettingsOperator } from '../operations/operators/settings-operator.ts'
 import { checkUid, groupSession, parseSession, peerOf } from '../protocol/session.ts'
-import { SettingsOperator } from '../services/control/operators/settings-operator.ts'
-import type { Directory } from '../services/directory/directory.ts'
+import type { Directory } from '../services/foundation/directory/directory.ts'
 import type {
   ApiKeyFacts,
   GroupFacts,

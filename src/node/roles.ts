@@ -47,9 +47,9 @@ import type { Router } from '../roles/router/router.ts'
 import type { Transfer } from '../roles/transfer/transfer.ts'
 
 import { defaultTransferLimits, defaultTransferTimes } from '../roles/transfer/transfer-options.ts'
+import type { HookService } from '../services/adapters/hooks/hooks.ts'
 import { GatewayLoads } from '../services/entry/gateway-loads.ts'
-import type { HookService } from '../services/hooks/hooks.ts'
-import type { Records } from '../services/records/records.ts'
+import type { Records } from '../services/foundation/records/records.ts'
 import type { Database } from '../storage/database.ts'
 import { OutputGate } from './backup/output-gate.ts'
 import { reportTakeover } from './backup/report-takeover.ts'
@@ -209,7 +209,7 @@ class RoleBuilder implements NodeRoles {
 
   async #startMqtt(records: Records): Promise<Translate> {
     const { node, bootId, clock, keeper, log, metrics, network, secrets } = this.#parts
-    const { createMqttService } = await import('../services/mqtt/mqtt.ts')
+    const { createMqttService } = await import('../services/adapters/mqtt/mqtt.ts')
     const mqtt = createMqttService({
       nodeId: node.id,
       credential: secrets.credential,
@@ -241,7 +241,7 @@ class RoleBuilder implements NodeRoles {
     const sink = archiveOf(this.#parts.config)
     if (sink === undefined) return undefined
     // A node without an archive does not load the driver.
-    const { RouterArchive } = await import('../services/archive/router-archive.ts')
+    const { RouterArchive } = await import('../services/adapters/archive/router-archive.ts')
     const onReplaced = (knownEpoch: number): void => reportTakeover(this.#parts, knownEpoch)
     const archive = new RouterArchive(sink, { log, view, run, onReplaced })
     this.#archives.push(archive)
@@ -450,7 +450,7 @@ class RoleBuilder implements NodeRoles {
   async hookService(): Promise<HookService | undefined> {
     const { config, log, metrics } = this.#parts
     if ((config.hook.url ?? config.hook.module) === undefined) return undefined
-    const { HookService } = await import('../services/hooks/hooks.ts')
+    const { HookService } = await import('../services/adapters/hooks/hooks.ts')
     this.#hookService ??= await HookService.start(config.hook, log, metrics)
     return this.#hookService
   }

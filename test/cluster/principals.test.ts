@@ -6,9 +6,9 @@ import type { Reads, Writes } from '../../src/console/api/console-api.ts'
 import { ServerApi } from '../../src/net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { type Credential, credentialRoles, parseCredential } from '../../src/net/tls/credential.ts'
 import { freePorts } from '../../src/operations/launch/free-ports.ts'
+import { KeyOperator } from '../../src/operations/operators/key-operator.ts'
 import { apiScopes } from '../../src/protocol/table/api-keys.ts'
 import { pathOf } from '../../src/services/api/dispatcher.ts'
-import { KeyOperator } from '../../src/services/control/operators/key-operator.ts'
 import { Pki } from '../../src/services/pki/pki.ts'
 import {
   tryControlPort,

@@ -6,7 +6,7 @@ import { freePorts } from '../../src/operations/launch/free-ports.ts'
 import type {
   ChangeReport,
   TransferReport
-} from '../../src/services/control/operators/replica-operator.ts'
+} from '../../src/operations/operators/replica-operator.ts'
 import { judgementText, onlyMessages } from '../../src/verify/traffic/history-recorder.ts'
 import { ChatWorkload, conversations } from '../support/chat-workload.ts'
 import { eventually } from '../support/eventually.ts'

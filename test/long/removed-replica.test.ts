@@ -2,7 +2,7 @@ import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { dataFolder } from '../../src/config/data-folder.ts'
-import type { ChangeReport } from '../../src/services/control/operators/replica-operator.ts'
+import type { ChangeReport } from '../../src/operations/operators/replica-operator.ts'
 import { eventually } from '../support/eventually.ts'
 import { withOneSet } from '../support/one-set.ts'
 

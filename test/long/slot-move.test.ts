@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { RingsetError } from '../../src/base/errors.ts'
-import { compileTable } from '../../src/protocol/table/compile-table.ts'
-import { ownersOf } from '../../src/protocol/table/runs.ts'
-import type { ClusterStatus } from '../../src/services/control/cluster-status.ts'
 import {
   type MoveReport,
   type PlannedMove,
   SlotOperator
-} from '../../src/services/control/operators/slot-operator.ts'
+} from '../../src/operations/operators/slot-operator.ts'
+import { compileTable } from '../../src/protocol/table/compile-table.ts'
+import { ownersOf } from '../../src/protocol/table/runs.ts'
+import type { ClusterStatus } from '../../src/services/control/cluster-status.ts'
 import { HistoryRecorder, judgementText } from '../../src/verify/traffic/history-recorder.ts'
 import { Workload } from '../../src/verify/traffic/workload.ts'
 import { CommandLine } from '../support/command-line.ts'

@@ -5,9 +5,9 @@ import {
   recordKey,
   type StoredRecord
 } from '../../src/protocol/packets/record-kinds.ts'
-import type { RecordPort } from '../../src/services/records/collection.ts'
-import { Records } from '../../src/services/records/records.ts'
-import type { Sets } from '../../src/services/records/sets.ts'
+import type { RecordPort } from '../../src/services/foundation/records/collection.ts'
+import { Records } from '../../src/services/foundation/records/records.ts'
+import type { Sets } from '../../src/services/foundation/records/sets.ts'
 
 /** Records without a cluster, for the tests of services. `records.test.ts` compares it with one. */
 export class MemoryRecords implements RecordPort {

@@ -1,13 +1,13 @@
 import type { Command } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
-import type { ClusterControl } from '../../../src/services/control/cluster-control.ts'
-import { clusterStatus } from '../../../src/services/control/cluster-status.ts'
 import {
   type ArbiterRecoveryPlan,
   planArbiterRecovery,
   recoverArbiters
-} from '../../../src/services/control/operators/arbiter-recovery.ts'
-import { arbiterGroup } from '../../../src/services/control/operators/replica-operator.ts'
+} from '../../../src/operations/operators/arbiter-recovery.ts'
+import { arbiterGroup } from '../../../src/operations/operators/replica-operator.ts'
+import type { ClusterControl } from '../../../src/services/control/cluster-control.ts'
+import { clusterStatus } from '../../../src/services/control/cluster-status.ts'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { note, print, printJson, tableLines } from '../../output/terminal.ts'
 import {

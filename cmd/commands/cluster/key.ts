@@ -1,15 +1,12 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
+import { type KeyChange, KeyOperator } from '../../../src/operations/operators/key-operator.ts'
 import {
   type ApiKey,
   apiScopes,
   rolesScope,
   smsScope
 } from '../../../src/protocol/table/api-keys.ts'
-import {
-  type KeyChange,
-  KeyOperator
-} from '../../../src/services/control/operators/key-operator.ts'
 import { type ClusterOptions, durationMs, wholeNumber, withCluster } from '../../options.ts'
 import { note, print, printJson, tableLines } from '../../output/terminal.ts'
 import { withControl } from '../../target.ts'

@@ -8,7 +8,7 @@ import {
   type SettingsChange,
   SettingsOperator,
   type SettingsVersion
-} from '../../../src/services/control/operators/settings-operator.ts'
+} from '../../../src/operations/operators/settings-operator.ts'
 import { exitCodes } from '../../failure.ts'
 import { type ClusterOptions, wholeNumber, withCluster } from '../../options.ts'
 import {

@@ -2,7 +2,7 @@ import { type Command, InvalidArgumentError } from 'commander'
 import {
   type DrainReport,
   TransferOperator
-} from '../../../src/services/control/operators/transfer-operator.ts'
+} from '../../../src/operations/operators/transfer-operator.ts'
 import {
   type ClusterOptions,
   type JsonOptions,

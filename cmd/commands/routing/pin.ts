@@ -5,9 +5,9 @@ import {
   PinOperator,
   type PinReport,
   type PinView
-} from '../../../src/services/control/operators/pin-operator.ts'
-import { slotsText } from '../../../src/services/control/operators/slot-list.ts'
-import type { CarryOptions } from '../../../src/services/control/operators/slot-operator.ts'
+} from '../../../src/operations/operators/pin-operator.ts'
+import { slotsText } from '../../../src/operations/operators/slot-list.ts'
+import type { CarryOptions } from '../../../src/operations/operators/slot-operator.ts'
 import { exitCodes } from '../../failure.ts'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
 import { planLines, progressText } from '../../output/plan-lines.ts'

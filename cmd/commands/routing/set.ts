@@ -3,11 +3,8 @@ import { RingsetError } from '../../../src/base/errors.ts'
 import { clientPorts } from '../../../src/config/node-ports.ts'
 import { bringSet, newSetOf, planSet } from '../../../src/operations/launch/set-change.ts'
 import type { SetLayout } from '../../../src/operations/launch/set-layout.ts'
-import { SetOperator } from '../../../src/services/control/operators/set-operator.ts'
-import type {
-  MovePace,
-  PlannedMove
-} from '../../../src/services/control/operators/slot-operator.ts'
+import { SetOperator } from '../../../src/operations/operators/set-operator.ts'
+import type { MovePace, PlannedMove } from '../../../src/operations/operators/slot-operator.ts'
 import {
   leaveCluster,
   movedText,

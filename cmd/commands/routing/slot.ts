@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError } from 'commander'
-import { readSlots, slotsText } from '../../../src/services/control/operators/slot-list.ts'
+import { readSlots, slotsText } from '../../../src/operations/operators/slot-list.ts'
 import {
   type AbortReport,
   type CarryOptions,
@@ -8,7 +8,7 @@ import {
   movesAtOnce,
   type PlannedMove,
   SlotOperator
-} from '../../../src/services/control/operators/slot-operator.ts'
+} from '../../../src/operations/operators/slot-operator.ts'
 import { exitCodes } from '../../failure.ts'
 import {
   type ClusterOptions,

@@ -1,9 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
-import {
-  TraceOperator,
-  type UserTrace
-} from '../../../src/services/control/operators/trace-operator.ts'
+import { TraceOperator, type UserTrace } from '../../../src/operations/operators/trace-operator.ts'
 import { type ClusterOptions, wholeTime, withCluster } from '../../options.ts'
 import { clean, note, print } from '../../output/terminal.ts'
 import { StopSignals } from '../../stop-signals.ts'

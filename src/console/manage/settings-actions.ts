@@ -7,12 +7,12 @@ import {
   withOverrides
 } from '../../config/settings.ts'
 import { refuseDeletion } from '../../node/control/deleting-settings.ts'
-import { operatorRecords, webhookOwner } from '../../protocol/records/operator-records.ts'
-import { KeyOperator } from '../../services/control/operators/key-operator.ts'
+import { KeyOperator } from '../../operations/operators/key-operator.ts'
 import {
   type SettingsChange,
   SettingsOperator
-} from '../../services/control/operators/settings-operator.ts'
+} from '../../operations/operators/settings-operator.ts'
+import { operatorRecords, webhookOwner } from '../../protocol/records/operator-records.ts'
 import type { SettingsAction } from '../api/console-api.ts'
 import { withoutSecrets } from '../overview.ts'
 import type { Of, Preparation, Scene } from '../scene.ts'

@@ -1,5 +1,5 @@
 import { RingsetError } from '../../base/errors.ts'
-import { accountUid } from '../../services/accounts/accounts.ts'
+import { accountUid } from '../../services/foundation/accounts/accounts.ts'
 import type { TeamAction } from '../api/console-api.ts'
 import type { Of, Preparation, Scene } from '../scene.ts'
 

@@ -1,5 +1,5 @@
-import type { AuditLog } from '../../services/audit/audit-log.ts'
 import type { CallName, RequestOf } from '../../services/control/control-source.ts'
+import type { AuditLog } from '../../services/foundation/audit/audit-log.ts'
 
 const groupName = (set: string): string => (set === '' ? 'the arbiters' : `set ${set}`)
 const capital = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1)

@@ -15,9 +15,9 @@ import type {
 } from '../../roles/route/route-types.ts'
 import { keyInSet, setsOfPrefix } from '../../roles/route/set-keys.ts'
 import { outageError } from '../../roles/route/set-outages.ts'
-import type { CallSet } from '../../services/events/exporter.ts'
-import { Records } from '../../services/records/records.ts'
-import type { Sets } from '../../services/records/sets.ts'
+import type { CallSet } from '../../services/adapters/events/exporter.ts'
+import { Records } from '../../services/foundation/records/records.ts'
+import type { Sets } from '../../services/foundation/records/sets.ts'
 import type { NodeParts } from '../node-parts.ts'
 
 const lookupMs = 2_000

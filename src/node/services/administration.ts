@@ -1,6 +1,6 @@
 import type { Dispatcher } from '../../services/api/dispatcher.ts'
-import { AuditLog } from '../../services/audit/audit-log.ts'
-import type { Directory } from '../../services/directory/directory.ts'
+import { AuditLog } from '../../services/foundation/audit/audit-log.ts'
+import type { Directory } from '../../services/foundation/directory/directory.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 
@@ -23,7 +23,7 @@ export class Administration {
 
   async directory(): Promise<Directory> {
     const { config, clock, keeper } = this.#parts
-    const { Directory } = await import('../../services/directory/directory.ts')
+    const { Directory } = await import('../../services/foundation/directory/directory.ts')
     this.#directory ??= new Directory({
       records: this.#routes.records,
       cluster: config.cluster,

@@ -1,6 +1,6 @@
 import { postSignal } from '../../roles/route/post-once.ts'
-import type { BotPorts } from '../../services/bots/bots.ts'
-import type { Directory } from '../../services/directory/directory.ts'
+import type { BotPorts } from '../../services/features/bots/bots.ts'
+import type { Directory } from '../../services/foundation/directory/directory.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 import { teamPorts } from './team-ports.ts'

@@ -5,9 +5,9 @@ import { setAsideLevel } from '../../protocol/packets/event-kinds.ts'
 import { operatorRecords, webhookOwner } from '../../protocol/records/operator-records.ts'
 import { hasLevel } from '../../protocol/table/feature-level.ts'
 import { isProduction, mustBeProduction } from '../../protocol/table/lineage.ts'
-import { largestEventBytes } from '../../services/events/event-format.ts'
-import { type Attempt, Exporter, reasonOf } from '../../services/events/exporter.ts'
-import { type Sink, testEvent } from '../../services/events/sink.ts'
+import { largestEventBytes } from '../../services/adapters/events/event-format.ts'
+import { type Attempt, Exporter, reasonOf } from '../../services/adapters/events/exporter.ts'
+import { type Sink, testEvent } from '../../services/adapters/events/sink.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 
@@ -127,7 +127,7 @@ export class EventExports {
 
   /** A webhook of the console reaches only the addresses that users may reach (ADR 192). */
   async #openWebhook(config: SinkConfig): Promise<Sink> {
-    const { WebhookSink } = await import('../../services/events/webhook-sink.ts')
+    const { WebhookSink } = await import('../../services/adapters/events/webhook-sink.ts')
     if (config.record === undefined) return new WebhookSink(config)
     const { PublicHttpClient } = await import('../../net/http-client.ts')
     const webhooks = this.#routes!.records.collection(operatorRecords.webhook)
@@ -145,11 +145,13 @@ export class EventExports {
       case 'webhook':
         return await this.#openWebhook(config)
       case 'nats':
-        return new (await import('../../services/events/nats-sink.ts')).NatsSink(config)
+        return new (await import('../../services/adapters/events/nats-sink.ts')).NatsSink(config)
       case 'clickhouse':
-        return new (await import('../../services/events/clickhouse-sink.ts')).ClickHouseSink(config)
+        return new (
+          await import('../../services/adapters/events/clickhouse-sink.ts')
+        ).ClickHouseSink(config)
       case 'postgres': {
-        const { ArchiveSink } = await import('../../services/events/archive-sink.ts')
+        const { ArchiveSink } = await import('../../services/adapters/events/archive-sink.ts')
         const table = () => this.#parts.keeper.view().table!
         const { events } = this.#parts.config
         return new ArchiveSink(

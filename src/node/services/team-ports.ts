@@ -1,7 +1,7 @@
-import { Accounts } from '../../services/accounts/accounts.ts'
 import { backendOf } from '../../services/api/method.ts'
-import type { Directory } from '../../services/directory/directory.ts'
-import type { TeamPorts } from '../../services/team/team-ports.ts'
+import type { TeamPorts } from '../../services/features/team/team-ports.ts'
+import { Accounts } from '../../services/foundation/accounts/accounts.ts'
+import type { Directory } from '../../services/foundation/directory/directory.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 

@@ -1,6 +1,6 @@
 import { counted } from '../../base/counted.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
-import type { PlannedMove } from '../../services/control/operators/slot-operator.ts'
+import type { PlannedMove } from '../operators/slot-operator.ts'
 
 export type ScaleSettings = Pick<ClusterConfig, 'autoscale' | 'watermarks'>
 

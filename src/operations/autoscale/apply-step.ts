@@ -1,13 +1,6 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { RingsetError } from '../../base/errors.ts'
-import {
-  type CarriedSlots,
-  SetOperator,
-  type SetWork
-} from '../../services/control/operators/set-operator.ts'
-import { SlotOperator } from '../../services/control/operators/slot-operator.ts'
-import { TransferOperator } from '../../services/control/operators/transfer-operator.ts'
 import { placesOf } from '../launch/running-cluster.ts'
 import {
   addGateway,
@@ -18,6 +11,9 @@ import {
   type SetTarget
 } from '../launch/set-change.ts'
 import { freeSetId } from '../launch/set-layout.ts'
+import { type CarriedSlots, SetOperator, type SetWork } from '../operators/set-operator.ts'
+import { SlotOperator } from '../operators/slot-operator.ts'
+import { TransferOperator } from '../operators/transfer-operator.ts'
 import type { Step } from './advice.ts'
 
 const operatorTimeoutMs = 60_000

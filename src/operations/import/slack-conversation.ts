@@ -2,7 +2,7 @@ import type { ApiRequest, ApiResponse } from '../../net/rpc/api-calls.ts'
 import type { Attachment } from '../../protocol/content/content-types.ts'
 import { fileLimits } from '../../protocol/files.ts'
 import { headerLimits } from '../../protocol/packets/message-header.ts'
-import type { EmojiOf } from '../../services/slack/emoji.ts'
+import type { EmojiOf } from '../../services/adapters/slack/emoji.ts'
 import {
   asFields,
   asList,
@@ -10,7 +10,7 @@ import {
   cutToBytes,
   type JsonFields,
   slackMessageText
-} from '../../services/slack/slack-text.ts'
+} from '../../services/adapters/slack/slack-text.ts'
 import {
   type OnLoss,
   positionOfTs,

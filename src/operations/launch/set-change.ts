@@ -8,12 +8,7 @@ import { withNode, withoutNode, withoutSet, withSet } from '../../config/edit-co
 import { type ClusterConfig, type NodeConfig, setOfRole } from '../../config/schema/schema.ts'
 import { replaceFile } from '../../config/whole-file.ts'
 import type { ClusterControl } from '../../services/control/cluster-control.ts'
-import type {
-  CarriedSlots,
-  NewSet,
-  SetOperator,
-  SetWork
-} from '../../services/control/operators/set-operator.ts'
+import type { CarriedSlots, NewSet, SetOperator, SetWork } from '../operators/set-operator.ts'
 import { withLaunchLock } from './launch-lock.ts'
 import { readiness } from './readiness.ts'
 import type { RunningCluster, StopReport } from './running-cluster.ts'

@@ -2,10 +2,10 @@ import { stringify } from 'yaml'
 import { RingsetError } from '../../base/errors.ts'
 import { portsOf } from '../../config/node-ports.ts'
 import { type ClusterConfig, type NodeConfig, setOfRole } from '../../config/schema/schema.ts'
-import { arbiterGroup } from '../../services/control/operators/replica-operator.ts'
 import { hostsOf } from '../deploy/deploy-folder.ts'
 import type { ProcessLayout } from '../deploy/processes.ts'
 import { nodeLines, processPorts, setsMax } from '../deploy/templates.ts'
+import { arbiterGroup } from '../operators/replica-operator.ts'
 
 /** `group` is a set, or `arbiterGroup`. */
 export function replicasOf(nodes: readonly NodeConfig[]) {

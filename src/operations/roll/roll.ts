@@ -3,11 +3,8 @@ import { RingsetError } from '../../base/errors.ts'
 import { type ClusterConfig, type NodeConfig, setOfRole } from '../../config/schema/schema.ts'
 import type { ClusterControl, ClusterSample } from '../../services/control/cluster-control.ts'
 import type { NodeStatus } from '../../services/control/control-source.ts'
-import {
-  type DrainProgress,
-  TransferOperator
-} from '../../services/control/operators/transfer-operator.ts'
 import { reportedConfig } from '../launch/reported-config.ts'
+import { type DrainProgress, TransferOperator } from '../operators/transfer-operator.ts'
 import {
   expectedPauseMs,
   groupFault,

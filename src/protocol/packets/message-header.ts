@@ -1,6 +1,16 @@
 import { ByteReader } from '../../base/bytes.ts'
 import { RingsetError } from '../../base/errors.ts'
-import { bool, type Field, list, optional, record, struct, text, u8, uint } from '../../base/fields.ts'
+import {
+  bool,
+  type Field,
+  list,
+  optional,
+  record,
+  struct,
+  text,
+  u8,
+  uint
+} from '../../base/fields.ts'
 import { fileLimits } from '../files.ts'
 import {
   type MessageStatus,

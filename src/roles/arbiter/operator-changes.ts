@@ -1,6 +1,6 @@
 import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
-import { isFrom } from '../../protocol/actor.ts'
 import type { EndpointId } from '../../protocol/endpoint.ts'
+import { isFrom } from '../../protocol/endpoint.ts'
 import type { Packet } from '../../protocol/packets/packet.ts'
 import type { ApiKey } from '../../protocol/table/api-keys.ts'
 import { withReplacement } from '../../protocol/table/lineage.ts'

@@ -2,7 +2,7 @@ import type { DescMethod } from '@bufbuild/protobuf'
 import { RingsetError } from '../../base/errors.ts'
 import type { ApiRequest, MethodName } from '../../net/rpc/api-calls.ts'
 import { messageKinds, plainHeader } from '../../protocol/packets/message-header.ts'
-import { checkAsUser, checkQuotas, roleIn } from '../bots/user-rights.ts'
+import { checkAsUser, checkQuotas, roleIn } from '../features/bots/user-rights.ts'
 import { type Call, type ConversationFields, sessionAt } from './method.ts'
 
 /** How the key of a bot may use a method. */

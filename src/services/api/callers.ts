@@ -10,7 +10,7 @@ import type { StoredBot } from '../../protocol/records/bot-records.ts'
 import { type ApiKey, rolesScope } from '../../protocol/table/api-keys.ts'
 import type { RoutingTable, Tenant } from '../../protocol/table/table.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
-import { type BotPorts, Bots, botLimits, uidOfBotKey } from '../bots/bots.ts'
+import { type BotPorts, Bots, botLimits, uidOfBotKey } from '../features/bots/bots.ts'
 
 /** Limit of the calls of one key that are in progress at one server. */
 export const callsPerKey = 256

@@ -17,8 +17,8 @@ import { type Problem, scope } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
 import type { Plain } from '../../net/rpc/plain.ts'
 import { decodePlain, encodePlain } from '../../net/rpc/plain.ts'
 import { probePrefix } from '../../protocol/records/directory-records.ts'
-import type { AuditLog } from '../audit/audit-log.ts'
-import { botKeyPrefix } from '../bots/bots.ts'
+import { botKeyPrefix } from '../features/bots/bots.ts'
+import type { AuditLog } from '../foundation/audit/audit-log.ts'
 import { actingAs, botRuleOf } from './bot-rules.ts'
 import {
   BotCallers,

@@ -5,9 +5,9 @@ import type { FileRecord } from '../../protocol/records/file-records.ts'
 import { groupSession, namesOfSession, p2pSession } from '../../protocol/session.ts'
 import { BackendCalls } from '../../sdk/backend/logic-client.ts'
 import type { BackendLink } from '../../sdk/backend/node-links.ts'
-import type { BotPorts } from '../bots/bots.ts'
-import type { CallStore } from '../calls/call-store.ts'
-import type { SmsGateway } from '../sms/sms-gateway.ts'
+import type { SmsGateway } from '../adapters/sms/sms-gateway.ts'
+import type { BotPorts } from '../features/bots/bots.ts'
+import type { CallStore } from '../features/calls/call-store.ts'
 import type { Caller } from './callers.ts'
 
 export interface ApiFiles {

@@ -1,7 +1,7 @@
 import { RingsetError } from '../../base/errors.ts'
 import type { ApiResponse } from '../../net/rpc/api-calls.ts'
 import { checkUid } from '../../protocol/session.ts'
-import { accountUid } from '../accounts/accounts.ts'
+import { accountUid } from '../foundation/accounts/accounts.ts'
 import type { Call } from './method.ts'
 
 /** See `CheckUser`. It never names a user outside the tenant of the caller. */

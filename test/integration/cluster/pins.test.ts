@@ -1,17 +1,14 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { RingsetError } from '../../../src/base/errors.ts'
 import { wholeClusterConfig } from '../../../src/operations/launch/whole-cluster.ts'
-import type { BasicClient } from '../../../src/sdk/client/api.ts'
-import {
-  GreyOperator,
-  type GreyReport
-} from '../../../src/services/control/operators/grey-operator.ts'
+import { GreyOperator, type GreyReport } from '../../../src/operations/operators/grey-operator.ts'
 import {
   PinOperator,
   type PinReport,
   type PinView
-} from '../../../src/services/control/operators/pin-operator.ts'
-import { SlotOperator } from '../../../src/services/control/operators/slot-operator.ts'
+} from '../../../src/operations/operators/pin-operator.ts'
+import { SlotOperator } from '../../../src/operations/operators/slot-operator.ts'
+import type { BasicClient } from '../../../src/sdk/client/api.ts'
 import { CommandLine } from '../../support/command-line.ts'
 import { eventually } from '../../support/eventually.ts'
 import { TestCluster } from '../../support/test-cluster.ts'

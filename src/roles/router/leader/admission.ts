@@ -1,6 +1,6 @@
 import type { ErrorCode } from '../../../base/error-codes/error-codes.ts'
-import { actorOf } from '../../../protocol/actor.ts'
 import type { EndpointId } from '../../../protocol/endpoint.ts'
+import { actorOf } from '../../../protocol/endpoint.ts'
 import type { LeaderHint } from '../../../protocol/packets/layouts.ts'
 import type { PacketHeader } from '../../../protocol/packets/packet.ts'
 import type { RoleEnv } from '../../../protocol/role.ts'

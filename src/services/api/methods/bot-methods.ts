@@ -1,7 +1,7 @@
 import { RingsetError } from '../../../base/errors.ts'
 import { botSuffix, isBotUid, isUid } from '../../../protocol/session.ts'
-import { Bots } from '../../bots/bots.ts'
-import { Streams, streamLimits } from '../../bots/streams.ts'
+import { Bots } from '../../features/bots/bots.ts'
+import { Streams, streamLimits } from '../../features/bots/streams.ts'
 import { inRange, type Methods, namesAt, pageCost, requireIsolation, sessionAt } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
 

@@ -1,6 +1,6 @@
 import { RingsetError } from '../../../base/errors.ts'
-import { placeOf } from '../../calls/call-access.ts'
-import { turnCredentials } from '../../calls/turn-credentials.ts'
+import { placeOf } from '../../features/calls/call-access.ts'
+import { turnCredentials } from '../../features/calls/turn-credentials.ts'
 import { type Methods, pageCost } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
 

@@ -1,8 +1,8 @@
 import { groupLimits } from '../../../protocol/packets/group-layouts.ts'
 import { namesOfSession } from '../../../protocol/session.ts'
-import { importConversation } from '../../import/import-conversation.ts'
-import { importLimits, importMessages, uidsOf } from '../../import/import-messages.ts'
-import { importUser } from '../../import/import-user.ts'
+import { importConversation } from '../../features/import/import-conversation.ts'
+import { importLimits, importMessages, uidsOf } from '../../features/import/import-messages.ts'
+import { importUser } from '../../features/import/import-user.ts'
 import { inRange, type Methods } from '../method.ts'
 
 export const importMethods = {

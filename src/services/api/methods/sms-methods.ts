@@ -1,7 +1,7 @@
 import { RingsetError, reasonOf } from '../../../base/errors.ts'
 import { smsScope } from '../../../protocol/table/api-keys.ts'
 import { mustBeProduction } from '../../../protocol/table/lineage.ts'
-import type { MailedLink } from '../../accounts/link-mail.ts'
+import type { MailedLink } from '../../foundation/accounts/link-mail.ts'
 import type { Call, Methods } from '../method.ts'
 
 /** The audit log has only the beginning and the end of a number. */

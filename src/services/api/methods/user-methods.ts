@@ -2,8 +2,8 @@ import { RingsetError } from '../../../base/errors.ts'
 import { createToken, operatorOrigin } from '../../../net/clients/token.ts'
 import type { UserChange } from '../../../protocol/packets/layouts.ts'
 import { hasLevel } from '../../../protocol/table/feature-level.ts'
-import { Deactivations } from '../../team/deactivations.ts'
-import { isBanned } from '../../team/team-ports.ts'
+import { Deactivations } from '../../features/team/deactivations.ts'
+import { isBanned } from '../../features/team/team-ports.ts'
 import { KeyCaller } from '../callers.ts'
 import {
   batchCost,

@@ -10,8 +10,8 @@ import {
   type StoredSignIn,
   type UserRole
 } from '../../../protocol/records/account-records.ts'
-import type { Collection } from '../../records/collection.ts'
-import type { Records } from '../../records/records.ts'
+import type { Collection } from '../../foundation/records/collection.ts'
+import type { Records } from '../../foundation/records/records.ts'
 import { type Caller, type CallerOptions, refusalOf, type UserAccess } from '../service/callers.ts'
 import type { SignInHooks } from '../service/sign-in-hooks.ts'
 import type { VerifiedUser } from '../user-verifier.ts'

@@ -1,5 +1,5 @@
 import type { FastifyRequest } from 'fastify'
-import type { Records } from '../../records/records.ts'
+import type { Records } from '../../foundation/records/records.ts'
 import type { Devices } from '../devices/devices.ts'
 import type { SignIn } from '../sign-in.ts'
 import type { Callers } from './callers.ts'

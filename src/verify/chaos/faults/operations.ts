@@ -3,14 +3,11 @@ import { RingsetError } from '../../../base/errors.ts'
 import type { Prng } from '../../../base/prng.ts'
 import type { OpenChanges } from '../../../operations/launch/open-changes.ts'
 import type { RunningCluster } from '../../../operations/launch/running-cluster.ts'
+import { arbiterGroup, ReplicaOperator } from '../../../operations/operators/replica-operator.ts'
+import { SlotOperator } from '../../../operations/operators/slot-operator.ts'
+import { TransferOperator } from '../../../operations/operators/transfer-operator.ts'
 import { pinnedSlots } from '../../../protocol/table/pins.ts'
 import { ownersOf } from '../../../protocol/table/runs.ts'
-import {
-  arbiterGroup,
-  ReplicaOperator
-} from '../../../services/control/operators/replica-operator.ts'
-import { SlotOperator } from '../../../services/control/operators/slot-operator.ts'
-import { TransferOperator } from '../../../services/control/operators/transfer-operator.ts'
 import type { DrillCluster } from '../cluster/arena.ts'
 import type { ScenarioFault } from '../scenario.ts'
 import { drainedIn, undrain } from './put-back.ts'

@@ -1,10 +1,10 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { RingsetError } from '../../../base/errors.ts'
 import type { OpenChanges } from '../../../operations/launch/open-changes.ts'
+import { SlotOperator } from '../../../operations/operators/slot-operator.ts'
+import { TransferOperator } from '../../../operations/operators/transfer-operator.ts'
 import { ownersOf } from '../../../protocol/table/runs.ts'
 import type { ClusterControl } from '../../../services/control/cluster-control.ts'
-import { SlotOperator } from '../../../services/control/operators/slot-operator.ts'
-import { TransferOperator } from '../../../services/control/operators/transfer-operator.ts'
 
 const patienceMs = 60_000
 const pollMs = 200

@@ -3,8 +3,8 @@ import { dataFolder } from '../../../config/data-folder.ts'
 import type { RunningCluster } from '../../../operations/launch/running-cluster.ts'
 import { enlistSet, placeSet, retireSet, startSet } from '../../../operations/launch/set-change.ts'
 import { freeSetId, newSetLayout } from '../../../operations/launch/set-layout.ts'
-import { type CarriedSlots, SetOperator } from '../../../services/control/operators/set-operator.ts'
-import type { MovePace } from '../../../services/control/operators/slot-operator.ts'
+import { type CarriedSlots, SetOperator } from '../../../operations/operators/set-operator.ts'
+import type { MovePace } from '../../../operations/operators/slot-operator.ts'
 
 const patienceMs = 60_000
 

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
+import { ReplicaOperator } from '../../../operations/operators/replica-operator.ts'
 import type { ClusterControl } from '../../../services/control/cluster-control.ts'
 import { clusterStatus } from '../../../services/control/cluster-status.ts'
-import { ReplicaOperator } from '../../../services/control/operators/replica-operator.ts'
 import type { ReadBack } from '../../traffic/read-back.ts'
 import { failureText } from '../failure-text.ts'
 

@@ -1,6 +1,5 @@
 import { RingsetError } from '../../../../base/errors.ts'
-import { isFrom } from '../../../../protocol/actor.ts'
-import { type EndpointId, transferEndpoint } from '../../../../protocol/endpoint.ts'
+import { type EndpointId, isFrom, transferEndpoint } from '../../../../protocol/endpoint.ts'
 import { groupLimits } from '../../../../protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { ReadState, Signal } from '../../../../protocol/packets/layouts.ts'

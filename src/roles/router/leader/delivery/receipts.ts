@@ -1,6 +1,5 @@
 import { RingsetError } from '../../../../base/errors.ts'
-import { isFrom } from '../../../../protocol/actor.ts'
-import { type EndpointId, routerEndpoint } from '../../../../protocol/endpoint.ts'
+import { type EndpointId, isFrom, routerEndpoint } from '../../../../protocol/endpoint.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { type Packet, packet, priorities } from '../../../../protocol/packets/packet.ts'
 import { writeCommand } from '../../state/commands.ts'

@@ -1,7 +1,7 @@
 import type { ByteWriter } from '../../../../base/bytes.ts'
 import { RingsetError } from '../../../../base/errors.ts'
-import { isFrom } from '../../../../protocol/actor.ts'
 import type { EndpointId } from '../../../../protocol/endpoint.ts'
+import { isFrom } from '../../../../protocol/endpoint.ts'
 import { blankChange } from '../../../../protocol/packets/group-layouts.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { Packet } from '../../../../protocol/packets/packet.ts'

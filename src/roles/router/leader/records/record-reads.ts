@@ -1,6 +1,6 @@
 import { RingsetError } from '../../../../base/errors.ts'
-import { isFrom } from '../../../../protocol/actor.ts'
 import type { EndpointId } from '../../../../protocol/endpoint.ts'
+import { isFrom } from '../../../../protocol/endpoint.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { withoutSecrets } from '../../../../protocol/records/collections.ts'
 import type { RowPage } from '../../../../raft/replica/store.ts'

@@ -1,0 +1,166 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { RingsetError } from '../../base/errors.ts'
+import type { RoutingTable } from '../../protocol/table/table.ts'
+import type { ClusterSample } from '../../services/control/cluster-control.ts'
+import type { Callable, NodeStatus, ReplicaStatus } from '../../services/control/control-source.ts'
+import { arbiterGroup, type OperatedCluster, ReplicaOperator } from './replica-operator.ts'
+import { isSound, votersAmong } from './set-recovery.ts'
+
+/** An arbiter, and what a recovery does with it. */
+export interface ArbiterFate {
+  readonly replica: number
+  readonly node: string
+  /**
+   * `continues`: becomes the only voter. `kept`: gets the log of that one, then its vote again.
+   * `removed`: leaves the group permanently.
+   */
+  readonly fate: 'continues' | 'kept' | 'removed'
+  /** Epoch of the newest table in its log; 0: it has none; null: it does not respond. */
+  readonly epoch: number | null
+}
+
+export interface ArbiterRecoveryPlan {
+  /** `sets`: no arbiter with data is left, so only the routing table of the nodes remains. */
+  readonly source: 'survivor' | 'sets'
+  readonly arbiters: readonly ArbiterFate[]
+  /** Nodes that do not respond. They may have a newer table. */
+  readonly silent: readonly string[]
+  /** The newest table of any node. */
+  readonly table: RoutingTable
+  /** The highest term of the arbiters that respond. */
+  readonly term: number
+}
+
+export interface ArbiterRecoveryReport {
+  /** Epoch of the first table of the recovered group. */
+  readonly epoch: number
+  readonly voters: readonly number[]
+  /** Kept arbiters that did not catch up in time. */
+  readonly learners: readonly number[]
+}
+
+interface RecoveredCluster extends OperatedCluster {
+  node(id: string): ReturnType<OperatedCluster['node']> & Callable<'recoverArbiters'>
+}
+
+interface Responder {
+  readonly node: string
+  readonly raft: ReplicaStatus
+  readonly epoch: number
+  readonly stateLost: boolean
+}
+
+const catchUpMs = 20_000
+const pollMs = 200
+
+/**
+ * Chooses the arbiter that continues the group. Throws NO_TABLE, WRONG_CLUSTER, ARBITERS_ALIVE,
+ * TABLE_LOST, NO_ARBITER, SURVIVOR_BEHIND.
+ * @param nodeId the node of that arbiter. Default: the one with the most committed entries.
+ */
+export function planArbiterRecovery(sample: ClusterSample, nodeId?: string): ArbiterRecoveryPlan {
+  const { table } = sample
+  if (table === undefined) throw new RingsetError('NO_TABLE', 'no node that responds has a table')
+  const answered = sample.nodes.flatMap(({ status }) => status ?? [])
+  mustBeOneCluster(answered, table)
+  const responders = answered.flatMap(({ nodeId: node, arbiters }) =>
+    arbiters.flatMap(({ raft, epoch, stateLost }) => (raft ? { node, raft, epoch, stateLost } : []))
+  )
+  const listed = responders.filter(({ raft }) =>
+    table.arbiters.some(({ replicaId }) => replicaId === raft.replica)
+  )
+  mustBeLost(listed)
+  mustHaveNewestTable(answered, table)
+  const unused = responders.filter(one => !listed.includes(one) && one.raft.lastIndex === 0)
+  const chosen = choose([...listed, ...unused], nodeId)
+  const arbiters = [...new Set([chosen, ...listed])].map((one): ArbiterFate => {
+    const { node, raft, epoch } = one
+    return { replica: raft.replica, node, fate: one === chosen ? 'continues' : 'kept', epoch }
+  })
+  for (const { replicaId: replica, nodeId: node } of table.arbiters) {
+    if (arbiters.some(one => one.replica === replica)) continue
+    arbiters.push({ replica, node, fate: 'removed', epoch: null })
+  }
+  return {
+    source: chosen.epoch > 0 ? 'survivor' : 'sets',
+    arbiters: arbiters.sort((a, b) => a.replica - b.replica),
+    silent: sample.nodes.flatMap(({ id, status }) => (status === undefined ? id : [])),
+    table,
+    term: Math.max(0, ...listed.map(({ raft }) => raft.term))
+  }
+}
+
+/** Executes a plan, and gives the kept arbiters their votes. Throws the errors of the arbiter. */
+export async function recoverArbiters(
+  cluster: RecoveredCluster,
+  { arbiters, table, term }: ArbiterRecoveryPlan
+): Promise<ArbiterRecoveryReport> {
+  const first = arbiters.find(({ fate }) => fate === 'continues')!
+  const kept = arbiters.flatMap(({ fate, replica }) => (fate === 'kept' ? replica : []))
+  const order = { table: JSON.stringify(table), kept, term }
+  const { epoch } = await cluster.node(first.node).calls.recoverArbiters(order)
+  const operator = new ReplicaOperator(cluster)
+  const voters = [first.replica]
+  const endMs = performance.now() + catchUpMs
+  for (;;) {
+    for (const replica of kept.filter(one => !voters.includes(one))) {
+      await operator.promote(arbiterGroup, replica, true).then(
+        () => voters.push(replica),
+        error => {
+          if (!(error instanceof RingsetError)) throw error
+        }
+      )
+    }
+    const learners = kept.filter(one => !voters.includes(one))
+    if (learners.length === 0 || performance.now() > endMs) {
+      return { epoch, voters: voters.sort((a, b) => a - b), learners }
+    }
+    await sleep(pollMs)
+  }
+}
+
+function mustBeOneCluster(answered: readonly NodeStatus[], table: RoutingTable): void {
+  const other = answered.find(({ clusterId }) => clusterId !== '' && clusterId !== table.clusterId)
+  if (other === undefined) return
+  const text = `node ${other.nodeId} belongs to cluster ${other.clusterId}, not ${table.clusterId}`
+  throw new RingsetError('WRONG_CLUSTER', text, { node: other.nodeId })
+}
+
+function mustBeLost(listed: readonly Responder[]): void {
+  if (listed.some(({ stateLost }) => stateLost)) return
+  const sound = listed.filter(({ raft }) => isSound(raft))
+  const led = sound.find(({ raft }) => raft.leader !== 0 && raft.membership === 'voter')
+  if (led !== undefined) {
+    throw new RingsetError('ARBITERS_ALIVE', `arbiter ${led.raft.leader} leads the arbiters`)
+  }
+  const { count, total } = votersAmong(sound.map(({ raft }) => raft))
+  if (2 * count <= total) return
+  throw new RingsetError('ARBITERS_ALIVE', `${count} of the ${total} voting arbiters respond`)
+}
+
+/** An older table would give slots to sets that have already handed them over. */
+function mustHaveNewestTable(answered: readonly NodeStatus[], { epoch }: RoutingTable): void {
+  const routers = answered.flatMap(({ routers }) => routers)
+  const ahead = routers.find(({ routeEpoch }) => routeEpoch > epoch)
+  if (ahead === undefined) return
+  const text = `set ${ahead.set} has acted on the table of epoch ${ahead.routeEpoch}, but the newest table of the nodes has epoch ${epoch}`
+  throw new RingsetError('TABLE_LOST', text, { set: ahead.set })
+}
+
+/** The logs of the other arbiters are cut at the commit index of the chosen one. */
+function choose(candidates: readonly Responder[], nodeId: string | undefined): Responder {
+  const [best] = candidates.toSorted((a, b) => {
+    return b.raft.commit - a.raft.commit || Number(b.stateLost) - Number(a.stateLost)
+  })
+  const chosen = nodeId === undefined ? best : candidates.find(({ node }) => node === nodeId)
+  if (chosen === undefined || best === undefined) {
+    const where = nodeId === undefined ? '' : ` on node ${nodeId}`
+    throw new RingsetError(
+      'NO_ARBITER',
+      `no arbiter of the table, and no new one, responds${where}`
+    )
+  }
+  if (chosen.raft.commit >= best.raft.commit) return chosen
+  const text = `the arbiter on node ${best.node} has more entries than that on node ${chosen.node}`
+  throw new RingsetError('SURVIVOR_BEHIND', text, { node: best.node })
+}

@@ -1,0 +1,77 @@
+import type { GreyRule, RoutingTable } from '../../protocol/table/table.ts'
+import {
+  ArbiterCalls,
+  operatorTimeoutMs,
+  type TableCluster
+} from '../../services/control/arbiter-calls.ts'
+import type { Callable } from '../../services/control/control-source.ts'
+
+type GreyNode = Callable<'setGrey' | 'undoGrey'>
+
+/** A logic service in the routing table. */
+export interface GreyLogic {
+  readonly id: string
+  readonly set: string
+  readonly node: string
+  readonly version: string
+  readonly state: string
+}
+
+/** A rule, and the logic services of its version. */
+export type RuleView = GreyRule & { readonly logics: readonly GreyLogic[] }
+
+export interface GreyReport {
+  readonly epoch: number
+  /** False when the table already had the change. */
+  readonly changed: boolean
+  /** All rules that are in force now. */
+  readonly rules: readonly RuleView[]
+  /** Logic services of versions without a rule. */
+  readonly others: readonly GreyLogic[]
+}
+
+/** Changes the rules that select logic services of a version for some users. */
+export class GreyOperator {
+  readonly #arbiters: ArbiterCalls<GreyNode>
+
+  constructor(cluster: TableCluster<GreyNode>, timeoutMs = operatorTimeoutMs) {
+    this.#arbiters = new ArbiterCalls(cluster, timeoutMs)
+  }
+
+  /**
+   * Replaces an earlier rule for the same version. Throws USAGE for an invalid rule, BAD_UID,
+   * OVERLOADED when there are too many rules.
+   */
+  async set({ version, percent, uids, prefixes }: GreyRule): Promise<GreyReport> {
+    const hundredths = Math.round(percent * 100)
+    const order = { version, hundredths, uids: [...uids], prefixes: [...prefixes] }
+    const { epoch, changed } = await this.#arbiters.ask(({ calls }) => calls.setGrey(order))
+    return reportOf(await this.#arbiters.table(epoch), changed)
+  }
+
+  /** @param version empty for all rules. */
+  async undo(version: string): Promise<GreyReport> {
+    const { epoch, changed } = await this.#arbiters.ask(({ calls }) => calls.undoGrey({ version }))
+    return reportOf(await this.#arbiters.table(epoch), changed)
+  }
+
+  async list(): Promise<Omit<GreyReport, 'changed'>> {
+    const { changed: _changed, ...report } = reportOf(await this.#arbiters.table(), false)
+    return report
+  }
+}
+
+function reportOf({ epoch, grey, sets }: RoutingTable, changed: boolean): GreyReport {
+  const logics = sets.flatMap(set =>
+    set.logics.map(({ id, nodeId, version, state }): GreyLogic => {
+      return { id, set: set.id, node: nodeId, version, state }
+    })
+  )
+  const ofVersion = (version: string) => logics.filter(logic => logic.version === version)
+  return {
+    epoch,
+    changed,
+    rules: grey.map(rule => ({ ...rule, logics: ofVersion(rule.version) })),
+    others: logics.filter(({ version }) => grey.every(rule => rule.version !== version))
+  }
+}

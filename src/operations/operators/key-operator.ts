@@ -1,0 +1,60 @@
+import { RingsetError } from '../../base/errors.ts'
+import { createApiKey, hashOfApiKey } from '../../net/clients/token.ts'
+import type { ApiKey } from '../../protocol/table/api-keys.ts'
+import { ArbiterCalls, operatorTimeoutMs } from '../../services/control/arbiter-calls.ts'
+import type { ClusterControl } from '../../services/control/cluster-control.ts'
+import type { ControlClient } from '../../services/control/control-client.ts'
+
+export interface KeyChange {
+  readonly key: ApiKey
+  /** Nodes that do not respond, or have not received the change yet. */
+  readonly pending: readonly string[]
+}
+
+/** Creates, lists and revokes the keys of the server API. */
+export class KeyOperator {
+  readonly #arbiters: ArbiterCalls<ControlClient>
+
+  constructor(cluster: ClusterControl, timeoutMs = operatorTimeoutMs) {
+    this.#arbiters = new ArbiterCalls(cluster, timeoutMs)
+  }
+
+  /** From the node with the newest table. Needs no arbiter. */
+  async list(): Promise<readonly ApiKey[]> {
+    return (await this.#arbiters.table()).apiKeys ?? []
+  }
+
+  /**
+   * Only the hash of `secret` leaves this process. Throws API_KEY_EXISTS, TOO_MANY_API_KEYS,
+   * TENANT_UNKNOWN, USAGE.
+   */
+  async create(
+    rights: Omit<ApiKey, 'hash' | 'createdAtMs'>
+  ): Promise<KeyChange & { readonly secret: string }> {
+    const secret = createApiKey()
+    const scopes = [...new Set(rights.scopes)].sort()
+    const key = { ...rights, scopes, hash: hashOfApiKey(secret), createdAtMs: Date.now() }
+    const { epoch } = await this.#arbiters.ask(({ calls }) => calls.addApiKey(key))
+    return { secret, key, pending: await this.#arbiters.spread(epoch) }
+  }
+
+  /** Throws API_KEY_UNKNOWN. */
+  async setScopes(name: string, scopes: readonly string[]): Promise<KeyChange> {
+    const key = { ...(await this.#named(name)), scopes: [...new Set(scopes)].sort() }
+    const { epoch } = await this.#arbiters.ask(({ calls }) => calls.setApiKeyScopes(key))
+    return { key, pending: await this.#arbiters.spread(epoch) }
+  }
+
+  async #named(name: string): Promise<ApiKey> {
+    const key = (await this.list()).find(one => one.name === name)
+    if (key === undefined) throw new RingsetError('API_KEY_UNKNOWN', `there is no key ${name}`)
+    return key
+  }
+
+  /** Throws API_KEY_UNKNOWN. */
+  async revoke(name: string): Promise<KeyChange> {
+    const key = await this.#named(name)
+    const { epoch } = await this.#arbiters.ask(({ calls }) => calls.revokeApiKey(key))
+    return { key, pending: await this.#arbiters.spread(epoch) }
+  }
+}

@@ -1,0 +1,102 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { RoutingTable } from '../../protocol/table/table.ts'
+import { type ArbiterCalls, pollMs } from '../../services/control/arbiter-calls.ts'
+import { moveWaits } from './move-waits.ts'
+
+/** For at most this number of moves, each poll waits for a newer table instead of a fixed time. */
+const fewMoves = 4
+/**
+ * First poll interval for nodes that cannot wait for a newer table. It grows with the duration of
+ * the moves.
+ */
+const soonMs = 20
+/** That interval as a share of the duration of the moves so far. */
+const lateShare = 1 / 4
+/**
+ * The reason for waiting needs the status of all nodes, which is expensive. It is read only after
+ * this time without progress. The progress itself comes from one node.
+ */
+const wholeLookAfterMs = 1_000
+
+/**
+ * Polls the routing table for the progress of moves: often for a few moves, less often for many.
+ */
+export class MovePoller {
+  /** Reasons why moves are waiting. */
+  waits: readonly string[] = []
+  readonly #arbiters: ArbiterCalls<unknown>
+  readonly #signal: AbortSignal | undefined
+  /** Epoch of a table that contains all started moves. */
+  #epoch = 0
+  /** Epoch of the newest table that was read. */
+  #seen = 0
+  #begunMs = performance.now()
+  #underWay = 0
+  /** Time of the last progress, or of the last status of all nodes. */
+  #stillSinceMs = performance.now()
+
+  /** @param signal aborted: do not wait between polls. */
+  constructor(arbiters: ArbiterCalls<unknown>, signal?: AbortSignal) {
+    this.#arbiters = arbiters
+    this.#signal = signal
+  }
+
+  /** @param epoch of a table that contains all started moves. */
+  began(epoch: number): void {
+    this.#epoch = Math.max(this.#epoch, epoch)
+    this.#begunMs = performance.now()
+    this.#progressed()
+  }
+
+  /**
+   * Waits, and returns a table that contains all started moves. Undefined when there was none or no
+   * move is in progress. Throws the errors of `ArbiterCalls.look`.
+   */
+  async next(underWay: number): Promise<RoutingTable | undefined> {
+    if (underWay === 0) {
+      await this.#rest(soonMs)
+      return undefined
+    }
+    if (underWay !== this.#underWay) {
+      this.#underWay = underWay
+      this.#progressed()
+    }
+    let table = underWay > fewMoves ? await this.#later() : await this.#newer()
+    if (performance.now() - this.#stillSinceMs > wholeLookAfterMs) {
+      // Finds another node if the polled one is down or behind.
+      const whole = await this.#arbiters.look(this.#epoch)
+      this.#stillSinceMs = performance.now()
+      this.waits = moveWaits(whole.status)
+      table = whole.table
+    }
+    this.#seen = Math.max(this.#seen, table?.epoch ?? 0)
+    return table
+  }
+
+  /** After progress, the reason for waiting no longer applies. */
+  #progressed(): void {
+    this.#stillSinceMs = performance.now()
+    this.waits = []
+  }
+
+  async #later(): Promise<RoutingTable | undefined> {
+    await this.#rest(pollMs)
+    return this.#arbiters.tableOfNewest(this.#epoch)
+  }
+
+  async #newer(): Promise<RoutingTable | undefined> {
+    const fromMs = performance.now()
+    const known = Math.max(this.#seen, this.#epoch)
+    const table = await this.#arbiters.tableOfNewest(this.#epoch, known, pollMs)
+    if (table === undefined || table.epoch <= known) {
+      const nowMs = performance.now()
+      const restMs = Math.max(soonMs, (nowMs - this.#begunMs) * lateShare)
+      await this.#rest(Math.min(restMs, pollMs) - (nowMs - fromMs))
+    }
+    return table
+  }
+
+  async #rest(restMs: number): Promise<void> {
+    if (restMs > 0) await sleep(restMs, undefined, { signal: this.#signal }).catch(() => {})
+  }
+}

@@ -1,0 +1,25 @@
+import { describe, expect, it } from 'vitest'
+import type { ClusterStatus } from '../../services/control/cluster-status.ts'
+import { moveWaits } from './move-waits.ts'
+
+describe('the reasons why moving slots wait', () => {
+  /** A slot moves from s1 to s2, which has messages for s1 and old data of another slot. */
+  const waits = (state: 'active' | 'lost'): string[] => {
+    const router = { leader: 1, replicas: [{ id: 3, node: 'n3', role: 'follower' }] }
+    const outboxes = [{ to: 's1', waiting: 5 }]
+    const sets = [
+      { id: 's1', state, router, leaving: 0, outboxes: [] },
+      { id: 's2', state: 'active', router, leaving: 1, outboxes }
+    ]
+    const moves = [{ slot: 7, from: 's1', to: 's2' }]
+    return moveWaits({ sets, moves } as unknown as ClusterStatus)
+  }
+
+  it('are old data and messages in the target set', () => {
+    expect(waits('active')).toEqual(['s2 is sending its outbox to s1 (5 messages)'])
+  })
+
+  it('exclude these when the slot comes from a lost set', () => {
+    expect(waits('lost')).toEqual([])
+  })
+})

@@ -1,0 +1,38 @@
+import { counted } from '../../base/counted.ts'
+import type { ClusterStatus, OutboxView, SetView } from '../../services/control/cluster-status.ts'
+
+/** Reasons why moving slots are waiting. Empty if none is known. */
+export function moveWaits({ sets, moves }: ClusterStatus): string[] {
+  const involved = new Set(moves.flatMap(({ from, to }) => [from, to]))
+  const lost = new Set(sets.filter(({ state }) => state === 'lost').map(({ id }) => id))
+  const targets = new Set(moves.filter(({ from }) => !lost.has(from)).map(({ to }) => to))
+  return sets.flatMap(set => {
+    if (involved.has(set.id) && set.state === 'lost') return silentSurvivor(set)
+    if (involved.has(set.id) && set.router.leader === null) return [`${set.id} has no leader`]
+    return targets.has(set.id) ? remainsOf(set) : []
+  })
+}
+
+/** Slots can leave a lost set only while the replica with its data responds. */
+function silentSurvivor({ id, router }: SetView): string[] {
+  const silent = router.replicas.filter(({ role }) => role === 'unreachable')
+  return silent.map(({ id: replica, node }) => {
+    return `replica ${replica} of ${id} on ${node}does not respond, and the slots are read from it`
+  })
+}
+
+/**
+ * What a set must complete for slots that have moved away. Until then it accepts only slots of lost
+ * sets.
+ */
+export function remainsOf({ id, leaving, outboxes }: SetView): string[] {
+  if (leaving === 0) return []
+  const waiting = outboxes.map(outbox => outboxWait(id, outbox))
+  if (waiting.length > 0) return waiting
+  const slots = leaving === 1 ? 'a slot' : `${leaving} slots`
+  return [`${id} is deleting the old data of ${slots}`]
+}
+
+export function outboxWait(set: string, { to, waiting }: OutboxView): string {
+  return `${set} is sending its outbox to ${to} (${counted(waiting, 'message')})`
+}

@@ -1,0 +1,189 @@
+import { ownersOf } from '../../protocol/table/runs.ts'
+import { slotOfKey, slotsOfRange } from '../../protocol/table/slot-of.ts'
+import type { RoutingTable, SlotRange } from '../../protocol/table/table.ts'
+import { tenantNamed, tenantOfPrefix } from '../../protocol/table/tenants.ts'
+import {
+  ArbiterCalls,
+  operatorTimeoutMs,
+  type TableCluster
+} from '../../services/control/arbiter-calls.ts'
+import type { Callable } from '../../services/control/control-source.ts'
+import {
+  type CarryOptions,
+  type MoveReport,
+  type PlannedMove,
+  SlotOperator,
+  targetsOf
+} from './slot-operator.ts'
+
+type PinNode = Callable<'addPin' | 'removePin' | 'moveSlots' | 'abortMoves'>
+
+/** Whose slots a pin holds: a user, or a tenant by its id or prefix. */
+export type Pinned =
+  | { readonly uid: string }
+  | { readonly tenant: string }
+  | { readonly prefix: string }
+
+/** A user or a tenant, and the locations of its slots. */
+export interface PinView {
+  /** Empty for a tenant. */
+  readonly uid: string
+  /** Empty for a user. */
+  readonly tenant: string
+  /** Prefix of the tenant's users. */
+  readonly prefix: string
+  /** The slots are the `slots` slots from `first`. */
+  readonly first: number
+  readonly slots: number
+  /** The set of the pin; empty if there is none. */
+  readonly set: string
+  /** Number of the slots by set. */
+  readonly owners: Readonly<Record<string, number>>
+  /** Number of the slots that are moving. */
+  readonly moving: number
+}
+
+export interface PinReport extends PinView, Pick<MoveReport, 'moved' | 'aborted'> {
+  /** Number of slots of the plan. */
+  readonly total: number
+  /** False when the pin already existed, or did not exist. */
+  readonly changed: boolean
+  readonly seconds: number
+}
+
+export interface PinPlan extends PinView {
+  readonly moves: readonly PlannedMove[]
+}
+
+/** The subject of a pin, and its slots. */
+interface Holder extends SlotRange {
+  readonly uid: string
+  readonly tenant: string
+}
+
+/** Pins the slots of users and tenants to sets, and removes the pins. */
+export class PinOperator {
+  readonly #arbiters: ArbiterCalls<PinNode>
+  readonly #slots: SlotOperator
+
+  constructor(cluster: TableCluster<PinNode>, timeoutMs = operatorTimeoutMs) {
+    this.#arbiters = new ArbiterCalls(cluster, timeoutMs)
+    this.#slots = new SlotOperator(cluster, timeoutMs)
+  }
+
+  /**
+   * Throws BAD_UID, TENANT_UNKNOWN, SET_UNKNOWN, SLOT_PINNED, SLOT_MOVING; OVERLOADED while too
+   * many other slots are moving.
+   */
+  async add(pinned: Pinned, set: string, options: CarryOptions = {}): Promise<PinReport> {
+    const startMs = performance.now()
+    const before = await this.#arbiters.table()
+    const holder = holderOf(before, pinned)
+    const { uid, tenant } = holder
+    const { changed, epoch } = await this.#arbiters.ask(({ calls }) =>
+      calls.addPin({ uid, tenant, set })
+    )
+    const plan = misplaced(await this.#arbiters.table(epoch), holder, () => set)
+    const total = Math.max(plan.length, misplaced(before, holder, () => set).length)
+    return this.#carry(holder, plan, { changed, total, startMs, options })
+  }
+
+  /** The result of `add` without changing anything. Throws the same errors. */
+  async plan(pinned: Pinned, set: string): Promise<PinPlan> {
+    const table = await this.#arbiters.table()
+    const holder = holderOf(table, pinned)
+    const moves = await this.#slots.plan(slotsOfRange(holder), set)
+    return { ...viewOf(table, holder), moves }
+  }
+
+  /**
+   * @param now move the slots back to their sets in the ring, unless other pins hold them. Throws
+   * BAD_UID, TENANT_UNKNOWN.
+   */
+  async remove(pinned: Pinned, now: boolean, options: CarryOptions = {}): Promise<PinReport> {
+    const startMs = performance.now()
+    const holder = holderOf(await this.#arbiters.table(), pinned)
+    const { uid, tenant } = holder
+    const { changed, epoch } = await this.#arbiters.ask(({ calls }) =>
+      calls.removePin({ uid, tenant })
+    )
+    if (!now) return this.#carry(holder, [], { changed, total: 0, startMs, options })
+    const table = await this.#arbiters.table(epoch)
+    const targets = targetsOf(table)
+    const wrong = table.moves.filter(({ slot, to }) => inside(holder, slot) && to !== targets[slot])
+    if (wrong.length > 0) await this.#slots.abort(wrong.map(({ slot }) => slot))
+    const plan = misplaced(await this.#arbiters.table(epoch), holder, slot => targets[slot]!)
+    return this.#carry(holder, plan, { changed, total: plan.length, startMs, options })
+  }
+
+  /** All tenants, pinned or not, and all pinned users. */
+  async list(): Promise<{ readonly slotCount: number; readonly pins: readonly PinView[] }> {
+    const table = await this.#arbiters.table()
+    const tenants = table.tenants.map(({ id }) => ({ tenant: id }))
+    const users = table.pins.flatMap(({ match, value }) =>
+      match === 'uid' ? [{ uid: value }] : []
+    )
+    const pins = [...tenants, ...users].map(pinned => viewOf(table, holderOf(table, pinned)))
+    return { slotCount: table.slotCount, pins }
+  }
+
+  async #carry(
+    holder: Holder,
+    plan: readonly PlannedMove[],
+    about: {
+      readonly changed: boolean
+      readonly total: number
+      readonly startMs: number
+      readonly options: CarryOptions
+    }
+  ): Promise<PinReport> {
+    const { changed, total, startMs, options } = about
+    // Slots that arrived before the plan was made.
+    const early = total - plan.length
+    const { onProgress } = options
+    const { moved, aborted } = await this.#slots.carry(plan, {
+      ...options,
+      onProgress: progress =>
+        onProgress?.({ ...progress, moved: progress.moved + early, total: progress.total + early })
+    })
+    const view = viewOf(await this.#arbiters.table(), holder)
+    const seconds = Math.round(performance.now() - startMs) / 1_000
+    return { ...view, moved: moved + early, total, aborted, changed, seconds }
+  }
+}
+
+function holderOf(table: RoutingTable, pinned: Pinned): Holder {
+  if ('uid' in pinned) {
+    return { ...pinned, tenant: '', prefix: '', first: slotOfKey(pinned.uid, table), count: 1 }
+  }
+  const { id, prefix, first, count } =
+    'tenant' in pinned ? tenantNamed(table, pinned.tenant) : tenantOfPrefix(table, pinned.prefix)
+  return { uid: '', tenant: id, prefix, first, count }
+}
+
+const inside = ({ first, count }: SlotRange, slot: number): boolean =>
+  slot >= first && slot < first + count
+
+/** Slots that are not in the target set. */
+function misplaced(
+  { runs }: RoutingTable,
+  holder: SlotRange,
+  targetOf: (slot: number) => string
+): PlannedMove[] {
+  const owners = ownersOf(runs)
+  return slotsOfRange(holder).flatMap(slot => {
+    const [from, to] = [owners[slot]!, targetOf(slot)]
+    return from === to ? [] : [{ slot, from, to }]
+  })
+}
+
+function viewOf(table: RoutingTable, { uid, tenant, prefix, first, count }: Holder): PinView {
+  const owners: Record<string, number> = {}
+  for (const owner of ownersOf(table.runs).slice(first, first + count)) {
+    owners[owner] = (owners[owner] ?? 0) + 1
+  }
+  const [match, value] = uid === '' ? ['tenant', tenant] : ['uid', uid]
+  const pin = table.pins.find(one => one.match === match && one.value === value)
+  const moving = table.moves.filter(({ slot }) => inside({ prefix, first, count }, slot)).length
+  return { uid, tenant, prefix, first, slots: count, set: pin?.setId ?? '', owners, moving }
+}

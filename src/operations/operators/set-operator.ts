@@ -1,0 +1,308 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { RingsetError } from '../../base/errors.ts'
+import { pinName } from '../../protocol/table/pins.ts'
+import { ownersOf } from '../../protocol/table/runs.ts'
+import type { RoutingTable } from '../../protocol/table/table.ts'
+import {
+  ArbiterCalls,
+  operatorTimeoutMs,
+  pollMs,
+  type TableCluster
+} from '../../services/control/arbiter-calls.ts'
+import type { Callable, RequestOf } from '../../services/control/control-source.ts'
+import { outboxWait, remainsOf } from './move-waits.ts'
+import { type RecoveryPlan, ReplicaReports } from './set-recovery.ts'
+import {
+  type CarryOptions,
+  type MovePace,
+  type MoveProgress,
+  movesAtOnce,
+  type PlannedMove,
+  SlotOperator,
+  targetsOf
+} from './slot-operator.ts'
+
+/** The part of `ClusterControl` that changes of sets need. */
+export type SetCluster = TableCluster<
+  Callable<'moveSlots' | 'abortMoves' | 'changeSet' | 'drainTransfer'>
+>
+
+/** A set to add to the routing table. */
+export interface NewSet {
+  readonly id: string
+  readonly zone: string
+  readonly weight: number
+  /** Founding members of its router group. */
+  readonly routers: readonly {
+    readonly replica: number
+    readonly node: string
+    readonly address: string
+  }[]
+}
+
+export interface CarriedSlots {
+  readonly moved: number
+  readonly total: number
+  /** Slots whose moves were aborted, ascending. */
+  readonly aborted: readonly number[]
+}
+
+/** Default of `atOnce`: `movesAtOnce`. */
+export interface SetWork extends MovePace {
+  /** Aborted: stop waiting, and start no more moves. */
+  readonly signal?: AbortSignal | undefined
+  readonly onMoves?: ((progress: MoveProgress) => void) | undefined
+  /** Called with a description of the condition that is waited for. */
+  readonly onWait?: ((text: string) => void) | undefined
+}
+
+/**
+ * Adds sets to a running cluster and removes them. All state is in the routing table and in the
+ * logs of the sets, so any process may repeat any step.
+ */
+export class SetOperator {
+  readonly #cluster: SetCluster
+  readonly #timeoutMs: number
+  readonly #arbiters: ArbiterCalls<ReturnType<SetCluster['node']>>
+  readonly #slots: SlotOperator
+
+  /**
+   * @param timeoutMs for finding a leader and a responding node.
+   * @param over aborted: stop waiting.
+   */
+  constructor(cluster: SetCluster, timeoutMs = operatorTimeoutMs, over?: AbortSignal) {
+    this.#cluster = cluster
+    this.#timeoutMs = timeoutMs
+    this.#arbiters = new ArbiterCalls(cluster, timeoutMs, over)
+    this.#slots = new SlotOperator(cluster, timeoutMs, over)
+  }
+
+  /** The newest table. Throws UNREACHABLE, NO_TABLE. */
+  table(): Promise<RoutingTable> {
+    return this.#arbiters.table()
+  }
+
+  /** Throws SET_USED when a set of that name was removed before. Changes nothing. */
+  async mustBeFree(id: string): Promise<void> {
+    try {
+      // A set without routers is never created: the arbiters only check its name.
+      await this.#change({ set: id, change: 'add', zone: '', weightHundredths: 100, routers: [] })
+    } catch (error) {
+      if (!(error instanceof RingsetError) || error.code !== 'BAD_PACKET') throw error
+    }
+  }
+
+  /**
+   * Adds the set to the table, without slots, or cancels its removal. Throws SET_USED, OVERLOADED.
+   */
+  async add({ id, zone, weight, routers }: NewSet): Promise<void> {
+    const weightHundredths = Math.round(weight * 100)
+    await this.#change({ set: id, change: 'add', zone, weightHundredths, routers: [...routers] })
+  }
+
+  /**
+   * The moves that give the set its share.
+   * @param planned the set, if the table does not contain it yet.
+   */
+  async planFill(id: string, planned?: NewSet): Promise<PlannedMove[]> {
+    const table = await this.table()
+    return fillOf(planned === undefined ? table : withPlanned(table, planned), id)
+  }
+
+  /** Moves its share of the slots to the set. Repeats aborted moves while others succeed. */
+  fill(id: string, work: SetWork = {}): Promise<CarriedSlots> {
+    return this.#carry(async () => fillOf(await this.table(), id), work)
+  }
+
+  /** The moves that empty the set. Throws SET_UNKNOWN, LAST_SET, SET_PINNED. */
+  async planDrain(id: string): Promise<PlannedMove[]> {
+    const table = await this.table()
+    mustLeave(table, id)
+    return drainOf(table, id)
+  }
+
+  /**
+   * Stops the set from accepting slots, and moves its slots to the other sets. Throws the errors of
+   * `planDrain`.
+   */
+  async drain(id: string, work: SetWork = {}): Promise<CarriedSlots> {
+    mustLeave(await this.table(), id)
+    await this.#change({ set: id, change: 'drain', zone: '', weightHundredths: 0, routers: [] })
+    const coming = (await this.table()).moves.filter(({ to }) => to === id)
+    if (coming.length > 0) await this.#slots.abort(coming.map(({ slot }) => slot))
+    return this.#carry(async () => drainOf(await this.table(), id), work)
+  }
+
+  /**
+   * The plan for the recovery of a set that has lost its majority. Always waits until the timeout:
+   * a node may respond late, and replicas that have just started need time to elect a leader.
+   * Throws the errors of `planDrain`, and SET_ALIVE, NODE_UNKNOWN, NO_SURVIVOR, REPLICA_UNKNOWN,
+   * REPLICA_DOWN, SURVIVOR_BEHIND, SET_LOST.
+   *
+   * @param from the number of the replica to read; undefined: the one with the most data.
+   */
+  async planRecovery(id: string, from?: number): Promise<RecoveryPlan> {
+    const table = await this.table()
+    mustLeave(table, id)
+    const set = table.sets.find(one => one.id === id)!
+    const reports = new ReplicaReports(set)
+    const endMs = performance.now() + this.#timeoutMs
+    for (;;) {
+      reports.add(await this.#cluster.sample())
+      if (performance.now() >= endMs) break
+      await sleep(pollMs)
+    }
+    const moves = drainOf(table, id)
+    return { set: id, lost: set.state === 'lost', ...reports.choose(from), moves }
+  }
+
+  /**
+   * Marks the set as lost, permanently: data that the surviving replica lacks is lost. Then moves
+   * its slots to the other sets, which read the data from that replica. May be repeated.
+   */
+  async recover({ set, survivor }: RecoveryPlan, work: SetWork = {}): Promise<CarriedSlots> {
+    const routers = [{ replica: survivor.replica, node: survivor.node, address: '' }]
+    await this.#change({ set, change: 'lose', zone: '', weightHundredths: 0, routers })
+    return this.#carry(async () => drainOf(await this.table(), set), work)
+  }
+
+  /**
+   * Makes the gateways of a set without slots disconnect their remaining clients, and waits for it
+   * with a timeout.
+   */
+  async drainGateways(id: string, { signal, onWait }: SetWork = {}): Promise<void> {
+    const endMs = performance.now() + gatewaysMs
+    const asked = new Set<string>()
+    while (!signal?.aborted) {
+      const { status } = await this.#arbiters.look()
+      const live = (status.sets.find(set => set.id === id)?.transfers ?? []).filter(
+        ({ state }) => state !== 'unreachable'
+      )
+      for (const { id: transfer, node } of live) {
+        if (asked.has(transfer)) continue
+        asked.add(transfer)
+        // If a gateway fails now, its clients are disconnected anyway.
+        await this.#cluster
+          .node(node)
+          .calls.drainTransfer({ transfer, overMs: gatewaysMs / 4, force: true })
+          .catch(() => {})
+      }
+      const left = live.reduce((sum, { connections }) => sum + connections, 0)
+      if (left === 0 || performance.now() > endMs) return
+      onWait?.(`${id} has ${left} connections left`)
+      await sleep(pollMs, undefined, { signal }).catch(() => {})
+    }
+  }
+
+  /**
+   * Removes the set from the table. Waits until the set is empty, without a timeout. Returns false
+   * when aborted.
+   */
+  async remove(id: string, { signal, onWait }: SetWork = {}): Promise<boolean> {
+    while (!signal?.aborted) {
+      try {
+        const change = { set: id, change: 'remove', zone: '', weightHundredths: 0, routers: [] }
+        await this.#change(change)
+        return true
+      } catch (error) {
+        if (!(error instanceof RingsetError) || error.code !== 'SET_NOT_EMPTY') throw error
+      }
+      const { status } = await this.#arbiters.look()
+      const view = status.sets.find(set => set.id === id)
+      onWait?.(view === undefined ? `${id} does not respond` : whatIsLeft(view))
+      await sleep(pollMs, undefined, { signal }).catch(() => {})
+    }
+    return false
+  }
+
+  async #carry(plan: () => Promise<PlannedMove[]>, work: SetWork): Promise<CarriedSlots> {
+    const { atOnce = movesAtOnce, perSecond, signal, onMoves } = work
+    let moved = 0
+    for (;;) {
+      const due = await plan()
+      const total = moved + due.length
+      if (due.length === 0) return { moved, total, aborted: [] }
+      const before = moved
+      const options: CarryOptions = {
+        atOnce,
+        perSecond,
+        signal,
+        onProgress: progress => {
+          onMoves?.({ ...progress, moved: before + progress.moved, total })
+        }
+      }
+      const report = await this.#slots.carry(due, options)
+      moved += report.moved
+      // Aborted moves are repeated while at least one move succeeds.
+      if (signal?.aborted || report.moved === 0) return { moved, total, aborted: report.aborted }
+    }
+  }
+
+  async #change(order: RequestOf<'changeSet'>): Promise<void> {
+    const { epoch } = await this.#arbiters.ask(({ calls }) => calls.changeSet(order))
+    await this.#arbiters.table(epoch)
+  }
+}
+
+const gatewaysMs = 8_000
+
+function withPlanned(table: RoutingTable, { id, zone, weight }: NewSet): RoutingTable {
+  if (table.sets.some(set => set.id === id)) return table
+  const entry = {
+    id,
+    zone,
+    weight,
+    state: 'active',
+    transfers: [],
+    logics: [],
+    routers: []
+  } as const
+  return { ...table, sets: [...table.sets, entry] }
+}
+
+function fillOf(table: RoutingTable, id: string): PlannedMove[] {
+  const asActive = table.sets.map(set =>
+    set.id === id ? { ...set, state: 'active' as const } : set
+  )
+  const owners = ownersOf(table.runs)
+  const elsewhere = new Set(table.moves.filter(({ to }) => to !== id).map(({ slot }) => slot))
+  return targetsOf({ ...table, sets: asActive })
+    .map((to, slot) => ({ slot, from: owners[slot]!, to }))
+    .filter(({ slot, from, to }) => to === id && from !== id && !elsewhere.has(slot))
+}
+
+function drainOf(table: RoutingTable, id: string): PlannedMove[] {
+  const others = table.sets.filter(set => set.id !== id)
+  const targets = targetsOf({ ...table, sets: others })
+  const underWay = new Map(table.moves.map(({ slot, to }) => [slot, to]))
+  return ownersOf(table.runs).flatMap((from, slot) => {
+    return from === id ? [{ slot, from, to: underWay.get(slot) ?? targets[slot]! }] : []
+  })
+}
+
+function mustLeave(table: RoutingTable, id: string): void {
+  const known = table.sets.map(set => set.id)
+  if (!known.includes(id)) {
+    const text = `there is no set ${id}; the sets are ${known.join(', ')}`
+    throw new RingsetError('SET_UNKNOWN', text, { set: id })
+  }
+  if (table.sets.every(set => set.id === id || set.state !== 'active')) {
+    throw new RingsetError('LAST_SET', `${id} is the last set that accepts slots`, { set: id })
+  }
+  const pins = table.pins.filter(({ setId }) => setId === id)
+  if (pins.length > 0) {
+    const text = `${pins.length} pins select set ${id}, such as ${pinName(pins[0]!)}`
+    throw new RingsetError('SET_PINNED', text, { set: id })
+  }
+}
+
+function whatIsLeft(view: Parameters<typeof remainsOf>[0]): string {
+  const { id, state, router, outboxes } = view
+  if (state === 'lost') return `${id} still has slots`
+  if (router.leader === null) return `${id} has no leader`
+  const [remains] = remainsOf(view)
+  if (remains !== undefined) return remains
+  const [outbox] = outboxes
+  if (outbox === undefined) return `${id} has not confirmed yet that it is empty`
+  return outboxWait(id, outbox)
+}

@@ -1,0 +1,185 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { counted } from '../../base/counted.ts'
+import { RingsetError } from '../../base/errors.ts'
+import { exactDuration } from '../../base/units/units.ts'
+import { ArbiterCalls, operatorTimeoutMs } from '../../services/control/arbiter-calls.ts'
+import type { ClusterControl, NodeSample } from '../../services/control/cluster-control.ts'
+import type { ControlClient } from '../../services/control/control-client.ts'
+import type { RequestOf } from '../../services/control/control-source.ts'
+
+export interface SettingsChange {
+  readonly version: number
+  /** False if the settings already had these values. */
+  readonly changed: boolean
+  /** Nodes that use this version or a later one. */
+  readonly applied: readonly string[]
+  /** Nodes that do not respond, or have not received the version yet. */
+  readonly pending: readonly string[]
+  /** Nodes whose file or release does not allow the values. They keep their earlier ones. */
+  readonly refused: readonly string[]
+  /** What the change deletes, how much of it exists, and when that begins. */
+  readonly deletion?: string
+}
+
+type Change = Omit<RequestOf<'changeSettings'>, 'confirmed'>
+
+export interface SettingView {
+  readonly name: string
+  /** The value in force. */
+  readonly value: unknown
+  /** The value in the configuration file of the node that responded. */
+  readonly fileValue: unknown
+  /** Whether a cluster-wide setting overrides the file. */
+  readonly overridden: boolean
+}
+
+export interface SettingsVersion {
+  readonly version: number
+  /** Milliseconds since 1970. */
+  readonly atMs: number
+  readonly comment: string
+  /** All overridden fields of this version. */
+  readonly values: Readonly<Record<string, unknown>>
+}
+
+/** Time that a change waits for responding nodes. */
+const spreadMs = 3_000
+const pollMs = 50
+
+/**
+ * Reads and changes the cluster-wide settings. A change that deletes data throws
+ * DELETION_UNCONFIRMED with its extent, unless it `mayDelete`.
+ */
+export class SettingsOperator {
+  readonly #cluster: ClusterControl
+  readonly #arbiters: ArbiterCalls<ControlClient>
+
+  constructor(cluster: ClusterControl, timeoutMs = operatorTimeoutMs) {
+    this.#cluster = cluster
+    this.#arbiters = new ArbiterCalls(cluster, timeoutMs)
+  }
+
+  /** From the node with the newest table. Needs no arbiter. */
+  async get(): Promise<{ version: number; settings: SettingView[] }> {
+    const { status } = await this.#arbiters.look()
+    const newest = status.nodes.reduce((best, node) => (node.epoch > best.epoch ? node : best))
+    const { version, settings } = await this.#cluster.node(newest.id).calls.getSettings({})
+    return {
+      version,
+      settings: settings.map(({ name, json, fileJson, overridden }) => {
+        return { name, value: JSON.parse(json), fileValue: JSON.parse(fileJson), overridden }
+      })
+    }
+  }
+
+  /** Newest first. */
+  async history(): Promise<SettingsVersion[]> {
+    const { versions } = await this.#arbiters.ask(({ calls }) => calls.getSettingsHistory({}))
+    return versions.map(({ version, atMs, comment, values }) => {
+      const entries = Object.entries(values).map(([name, json]) => [name, JSON.parse(json)])
+      return { version, atMs, comment, values: Object.fromEntries(entries) }
+    })
+  }
+
+  /** Changes all values or none. Throws SETTING_INVALID. */
+  set(
+    values: Readonly<Record<string, unknown>>,
+    comment = '',
+    mayDelete = false
+  ): Promise<SettingsChange> {
+    const entries = Object.entries(values).map(([name, value]) => [name, JSON.stringify(value)])
+    return this.#change({ set: Object.fromEntries(entries), unset: [], comment }, mayDelete)
+  }
+
+  /** The values of the configuration files apply again. Throws SETTING_INVALID. */
+  unset(names: readonly string[], comment = '', mayDelete = false): Promise<SettingsChange> {
+    return this.#change({ set: {}, unset: [...names], comment }, mayDelete)
+  }
+
+  /**
+   * Creates a new version with the values of an earlier one. Throws SETTINGS_VERSION_UNKNOWN.
+   *
+   * @param version 0: no overrides. Default: the one before the present version.
+   */
+  async rollback(version?: number, comment?: string, mayDelete = false): Promise<SettingsChange> {
+    // Determined once, so that a repeated request does not go back further.
+    const restoreVersion = version ?? (await this.get()).version - 1
+    if (restoreVersion < 0) {
+      throw new RingsetError('SETTINGS_VERSION_UNKNOWN', 'the settings have never been changed')
+    }
+    const text = comment ?? `rollback to ${restoreVersion}`
+    return this.#change({ set: {}, unset: [], restoreVersion, comment: text }, mayDelete)
+  }
+
+  async #change(change: Change, mayDelete: boolean): Promise<SettingsChange> {
+    try {
+      return await this.#write({ ...change, confirmed: false })
+    } catch (error) {
+      if (!(error instanceof RingsetError) || error.code !== 'DELETION_UNCONFIRMED') throw error
+      const deletion = `${error.message}: ${await this.extentOf(change)}`
+      if (!mayDelete) throw new RingsetError('DELETION_UNCONFIRMED', deletion)
+      return { ...(await this.#write({ ...change, confirmed: true })), deletion }
+    }
+  }
+
+  /** How much a change would delete, and when. */
+  async extentOf({ set, unset, restoreVersion }: Change): Promise<string> {
+    const base =
+      restoreVersion === undefined
+        ? (await this.get()).settings
+            .filter(one => one.overridden)
+            .map(({ name, value }) => [name, value] as const)
+        : Object.entries(
+            (await this.history()).find(one => one.version === restoreVersion)?.values ?? {}
+          )
+    const kept = base
+      .filter(([name]) => !unset.includes(name))
+      .map(([name, value]) => [name, JSON.stringify(value)])
+    const values = { ...Object.fromEntries(kept), ...set }
+    const { sets } = (await this.#arbiters.look()).status
+    const answers = await Promise.all(
+      sets.map(({ id, router }) => {
+        const node = router.replicas.find(({ role }) => role === 'leader')?.node
+        if (node === undefined) return undefined
+        return this.#cluster
+          .node(node)
+          .calls.measureDeletion({ set: id, values })
+          .catch(() => undefined)
+      })
+    )
+    const known = answers.filter(one => one !== undefined)
+    if (known[0] === undefined) return 'no set says how much that is'
+    const sum = (noun: 'message' | 'conversation' | 'event'): string =>
+      counted(
+        known.reduce((total, one) => total + one[`${noun}s`], 0),
+        noun
+      )
+    const about = known.every(({ exact }) => exact) ? '' : 'about '
+    const { graceMs } = known[0]
+    return [
+      `${about}${sum('message')} in ${sum('conversation')} and ${sum('event')}`,
+      ...sets.filter((_, i) => !answers[i]).map(({ id }) => `an unknown amount in set ${id}`),
+      graceMs === 0 ? 'at once' : `after a grace period of ${exactDuration(graceMs)}`
+    ].join(', ')
+  }
+
+  async #write(request: RequestOf<'changeSettings'>): Promise<SettingsChange> {
+    const { version, changed } = await this.#arbiters.ask(node =>
+      node.calls.changeSettings(request)
+    )
+    const stateOf = ({ status }: NodeSample) => {
+      const { settings_version = 0, settings_refused_version = 0 } = status?.metrics ?? {}
+      if (status !== undefined && settings_version >= version) return 'applied'
+      return settings_refused_version >= Math.max(1, version) ? 'refused' : 'pending'
+    }
+    const endMs = performance.now() + spreadMs
+    for (; ; await sleep(pollMs)) {
+      const { nodes } = await this.#cluster.sample()
+      const isSpreading = nodes.some(node => node.status && stateOf(node) === 'pending')
+      if (isSpreading && performance.now() < endMs) continue
+      const ids = (state: string) => nodes.filter(one => stateOf(one) === state).map(({ id }) => id)
+      const [applied, pending, refused] = [ids('applied'), ids('pending'), ids('refused')]
+      return { version, changed, applied, pending, refused }
+    }
+  }
+}

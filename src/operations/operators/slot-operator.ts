@@ -1,0 +1,227 @@
+import { RingsetError } from '../../base/errors.ts'
+import { TokenBucket } from '../../base/token-bucket.ts'
+import { pinNames, pinnedSlots } from '../../protocol/table/pins.ts'
+import { targetOwners } from '../../protocol/table/ring/ring.ts'
+import { ownersOf } from '../../protocol/table/runs.ts'
+import type { RoutingTable } from '../../protocol/table/table.ts'
+import {
+  ArbiterCalls,
+  operatorTimeoutMs,
+  type TableCluster
+} from '../../services/control/arbiter-calls.ts'
+import type { Callable } from '../../services/control/control-source.ts'
+import { MovePoller } from './move-poller.ts'
+
+/** The part of `ClusterControl` that moves of slots need. */
+export type SlotCluster = TableCluster<Callable<'moveSlots' | 'abortMoves'>>
+
+/** A slot that is not in its target set. */
+export interface PlannedMove {
+  readonly slot: number
+  readonly from: string
+  readonly to: string
+}
+
+export interface MoveProgress {
+  /** Slots that have arrived. */
+  readonly moved: number
+  /** Slots whose moves were aborted. */
+  readonly aborted: number
+  readonly total: number
+  /** Reasons why moving slots are waiting. */
+  readonly waits: readonly string[]
+}
+
+export interface MoveReport {
+  /** Slots that have arrived. */
+  readonly moved: number
+  /** Slots of the plan. */
+  readonly total: number
+  /** How long it took. */
+  readonly seconds: number
+  /** Slots whose moves were aborted, ascending. */
+  readonly aborted: readonly number[]
+}
+
+export interface AbortReport {
+  /** Slots that did not move, ascending. */
+  readonly aborted: readonly number[]
+  /** Slots that had already moved, ascending. */
+  readonly moved: readonly number[]
+}
+
+/** Limits of moves, which compete with the traffic of the cluster for its processors. */
+export interface MovePace {
+  /** Limit of moves in progress. */
+  readonly atOnce?: number | undefined
+  /** Limit of moves started per second; may be a fraction. Default: no limit except `atOnce`. */
+  readonly perSecond?: number | undefined
+}
+
+/** Default of `atOnce`: no limit except that of one call. */
+export interface CarryOptions extends MovePace {
+  /** False: return as soon as all moves have started. */
+  readonly wait?: boolean
+  /** Aborted: stop waiting, and start no more moves. Moves in progress continue. */
+  readonly signal?: AbortSignal | undefined
+  readonly onProgress?: ((progress: MoveProgress) => void) | undefined
+}
+
+/** Limit per command and per call. */
+export const slotsAtOnce = 1_024
+
+/**
+ * Default limit of moves in progress for large plans. It is low, so that the moves end soon after
+ * the command is stopped.
+ */
+export const movesAtOnce = 64
+
+/**
+ * Moves slots between the sets of a running cluster. The result of a move is in the routing table,
+ * so nothing is lost when a command ends.
+ */
+export class SlotOperator {
+  readonly #arbiters: ArbiterCalls<ReturnType<SlotCluster['node']>>
+
+  /**
+   * @param timeoutMs for finding a leader and a responding node.
+   * @param over aborted: stop waiting.
+   */
+  constructor(cluster: SlotCluster, timeoutMs = operatorTimeoutMs, over?: AbortSignal) {
+    this.#arbiters = new ArbiterCalls(cluster, timeoutMs, over)
+  }
+
+  /**
+   * The moves that bring the slots to the set, including those in progress. Throws SET_UNKNOWN,
+   * SLOT_UNKNOWN, SLOT_PINNED, and SLOT_MOVING for a slot that is moving to another set.
+   */
+  async plan(slots: readonly number[], to: string): Promise<PlannedMove[]> {
+    const table = await this.#arbiters.table()
+    if (!table.sets.some(({ id }) => id === to)) {
+      const known = table.sets.map(({ id }) => id).join(', ')
+      throw new RingsetError('SET_UNKNOWN', `there is no set ${to}; the sets are ${known}`, { to })
+    }
+    mustHave(table, slots)
+    mustBeFree(table, slots, to)
+    return planned(table, new Map(slots.map(slot => [slot, to])))
+  }
+
+  /**
+   * The moves that give each set its share by weight, and bring pinned slots to their sets. Throws
+   * SLOT_MOVING for a slot that is moving to another set.
+   */
+  async planRebalance(): Promise<PlannedMove[]> {
+    const table = await this.#arbiters.table()
+    return planned(table, new Map(targetsOf(table).map((to, slot) => [slot, to])))
+  }
+
+  /**
+   * Starts the moves and waits until all have ended. Throws the errors of the arbiters; moves that
+   * have started then continue.
+   */
+  async carry(plan: readonly PlannedMove[], options: CarryOptions = {}): Promise<MoveReport> {
+    const { atOnce = slotsAtOnce, wait = true, signal, onProgress } = options
+    const { perSecond = Number.POSITIVE_INFINITY } = options
+    const startMs = performance.now()
+    const waiting = [...plan]
+    let underWay: PlannedMove[] = []
+    let moved = 0
+    const aborted: number[] = []
+    const poller = new MovePoller(this.#arbiters, signal)
+    // One move starts at once, and a pause is not followed by a burst.
+    const rate = { perSecond, capacity: Math.max(1, perSecond) }
+    const bucket = new TokenBucket(rate, startMs, Number.isFinite(perSecond) ? 1 : perSecond)
+    for (;;) {
+      const wanted = Math.min(slotsAtOnce, atOnce - underWay.length, waiting.length)
+      const room = bucket.take(performance.now(), wanted)
+      const next = signal?.aborted ? [] : waiting.splice(0, room)
+      if (next.length > 0) poller.began(await this.#begin(next))
+      underWay.push(...next)
+      onProgress?.({ moved, aborted: aborted.length, total: plan.length, waits: poller.waits })
+      const through = (underWay.length === 0 || !wait) && waiting.length === 0
+      if (through || signal?.aborted) break
+      const table = await poller.next(underWay.length)
+      if (table === undefined) continue
+      const owners = ownersOf(table.runs)
+      const still = underWay.filter(move => isUnderWay(table, move))
+      for (const { slot, to } of underWay.filter(move => !still.includes(move))) {
+        if (owners[slot] === to) moved++
+        else aborted.push(slot)
+      }
+      underWay = still
+    }
+    const seconds = Math.round(performance.now() - startMs) / 1_000
+    return { moved, total: plan.length, seconds, aborted: aborted.sort((a, b) => a - b) }
+  }
+
+  /**
+   * Aborts moves: the slots stay in their present sets.
+   * @param slots undefined for all. Throws SLOT_UNKNOWN, and the errors of the arbiters.
+   */
+  async abort(slots?: readonly number[]): Promise<AbortReport> {
+    const before = await this.#arbiters.table()
+    mustHave(before, slots ?? [])
+    const moves = before.moves.filter(({ slot }) => slots?.includes(slot) ?? true)
+    const { epoch } = await this.#arbiters.ask(({ calls }) =>
+      calls.abortMoves({ slots: [...(slots ?? [])] })
+    )
+    const owners = ownersOf((await this.#arbiters.table(epoch)).runs)
+    const arrived = moves.filter(({ slot, to }) => owners[slot] === to)
+    return {
+      aborted: moves.filter(move => !arrived.includes(move)).map(({ slot }) => slot),
+      moved: arrived.map(({ slot }) => slot)
+    }
+  }
+
+  /** Returns the epoch of a table that contains all the moves. */
+  async #begin(moves: readonly PlannedMove[]): Promise<number> {
+    let epoch = 0
+    for (const to of new Set(moves.map(move => move.to))) {
+      const slots = moves.filter(move => move.to === to).map(({ slot }) => slot)
+      epoch = (await this.#arbiters.ask(({ calls }) => calls.moveSlots({ slots, to }))).epoch
+    }
+    return epoch
+  }
+}
+
+function mustHave({ slotCount }: RoutingTable, slots: readonly number[]): void {
+  const wrong = slots.find(slot => slot >= slotCount)
+  if (wrong === undefined) return
+  const text = `the cluster has no slot ${wrong}; its slots are 0 to ${slotCount - 1}`
+  throw new RingsetError('SLOT_UNKNOWN', text, { slot: wrong })
+}
+
+function mustBeFree(table: RoutingTable, slots: readonly number[], to: string): void {
+  const pinned = pinnedSlots(table)
+  const held = slots.find(slot => (pinned.get(slot) ?? to) !== to)
+  if (held === undefined) return
+  const text = `slot ${held} is pinned to set ${pinned.get(held)} by ${pinNames(table, held)}`
+  throw new RingsetError('SLOT_PINNED', text, { slot: held })
+}
+
+/**
+ * The target set of each slot: the set of its pin, or else its set in the ring of the active sets.
+ */
+export function targetsOf(table: RoutingTable): string[] {
+  const pinned = pinnedSlots(table)
+  const sets = table.sets.filter(({ state }) => state === 'active')
+  return targetOwners(table.slotCount, sets).map((to, slot) => pinned.get(slot) ?? to)
+}
+
+/** @param targets the target set of each slot. */
+function planned(table: RoutingTable, targets: ReadonlyMap<number, string>): PlannedMove[] {
+  const owners = ownersOf(table.runs)
+  const conflict = table.moves.find(({ slot, to }) => to !== (targets.get(slot) ?? to))
+  if (conflict !== undefined) {
+    const text = `slot ${conflict.slot} is moving to ${conflict.to}`
+    throw new RingsetError('SLOT_MOVING', text, { slot: conflict.slot })
+  }
+  return [...targets]
+    .map(([slot, to]) => ({ slot, from: owners[slot]!, to }))
+    .filter(({ from, to }) => from !== to)
+    .sort((a, b) => a.slot - b.slot)
+}
+
+function isUnderWay({ moves }: RoutingTable, { slot, to }: PlannedMove): boolean {
+  return moves.some(move => move.slot === slot && move.to === to)
+}

@@ -1,0 +1,112 @@
+import { RingsetError } from '../../../base/errors.ts'
+import { contentHeader, decodeBody, encodeBody } from '../../../protocol/content/content.ts'
+import type { Content, MessageType } from '../../../protocol/content/content-types.ts'
+import { messageTypes } from '../../../protocol/content/message-check.ts'
+import { fileLimits } from '../../../protocol/files.ts'
+import type { HookedField, HookedMessage, HookVerdict } from '../../../protocol/hook.ts'
+import { groupLimits } from '../../../protocol/packets/group-layouts.ts'
+import { parseSession, peerOf } from '../../../protocol/session.ts'
+
+/** What a hook gets: see docs/build/hooks.md. */
+export interface HookRequest {
+  readonly kind: HookedMessage['kind']
+  readonly field?: HookedField
+  readonly from: string
+  readonly deviceId?: string
+  readonly session?: string
+  readonly to?: string | undefined
+  readonly group?: string
+  readonly room?: string
+  readonly target?: number
+  readonly type: MessageType
+  readonly text: string
+  readonly content?: Content
+  readonly data?: Uint8Array
+}
+
+/** Limit of the reason of a refusal. */
+const reasonChars = 200
+
+/** Limits of a rewrite. A user must not get another handle than the chosen one. */
+const fieldBytes: Readonly<Record<HookedField, number>> = {
+  'group.title': groupLimits.titleBytes,
+  'group.description': groupLimits.descriptionBytes,
+  'profile.name': 1_024,
+  'profile.status': 1_024,
+  'profile.handle': 0,
+  'file.name': fileLimits.nameBytes
+}
+
+export function requestOf(message: HookedMessage): HookRequest {
+  const { kind, field, uid, target, body } = message
+  const { type, content } = decodeBody(message)
+  const isOpaque = type === 'bytes' || type === 'other'
+  return {
+    kind,
+    from: uid,
+    ...placeOf(message),
+    ...(target > 0 && { target }),
+    type,
+    ...(field && { field }),
+    text: isOpaque ? '' : content.text,
+    ...(type === 'structured' && { content }),
+    // A copy, because a worker would get the whole buffer of which the body is a part.
+    ...(isOpaque && { data: new Uint8Array(body) })
+  }
+}
+
+function placeOf({ kind, place, uid, deviceId }: HookedMessage): Partial<HookRequest> {
+  if (kind === 'room') return { room: place }
+  const parts = parseSession(place)
+  const other = parts.type === 'group' ? { group: parts.routingKey } : { to: peerOf(parts, uid) }
+  return { deviceId, session: place, ...other }
+}
+
+/**
+ * The meaning of an answer. Throws if it has no known action. A rewrite that cannot be applied is a
+ * refusal: the hook does not want the original.
+ */
+export function verdictOf(
+  answer: unknown,
+  message: HookedMessage,
+  asked: HookRequest
+): HookVerdict {
+  const { action, reason, text, content } = (answer ?? {}) as Readonly<Record<string, unknown>>
+  if (action === 'allow') return 'allow'
+  if (action === 'refuse') {
+    const line = typeof reason === 'string' ? reason.replaceAll(/\p{Cc}+/gu, ' ').trim() : ''
+    return new RingsetError('MESSAGE_REFUSED', line.slice(0, reasonChars).toWellFormed())
+  }
+  if (action !== 'rewrite') throw new Error('the action is not allow, rewrite or refuse')
+  try {
+    const { type, body } = encodeBody(content ?? { ...asked.content, text }, 'rewrite')
+    if (body.equals(message.body)) return 'allow'
+    const isText = type === messageTypes.text && body.length > 0
+    const fits = !message.field || (isText && body.length <= fieldBytes[message.field])
+    if (message.kind === 'reaction' || !fits) return new RingsetError('MESSAGE_REFUSED')
+    const header =
+      message.kind === 'room' ? undefined : contentHeader(message.place, { type, body })
+    return { type, body, mentions: header?.mentions ?? [], files: header?.files }
+  } catch (cause) {
+    return new RingsetError('HOOK_FAILED', undefined, {}, cause)
+  }
+}
+
+/** Combines the verdict about a message with those about the names of the files that it keeps. */
+export function withFileNames(
+  verdict: HookVerdict,
+  message: HookedMessage,
+  byName: ReadonlyMap<string, HookVerdict>
+): HookVerdict {
+  if (verdict instanceof RingsetError || [...byName.values()].every(one => one === 'allow'))
+    return verdict
+  const kept = verdict === 'allow' ? message : { ...message, ...verdict }
+  const { content } = decodeBody(kept)
+  const files = []
+  for (const file of content.files ?? []) {
+    const ofName = byName.get(file.name) ?? 'allow'
+    if (ofName instanceof RingsetError) return ofName
+    files.push(ofName === 'allow' ? file : { ...file, name: ofName.body.toString() })
+  }
+  return verdictOf({ action: 'rewrite', content: { ...content, files } }, message, requestOf(kept))
+}

@@ -1,0 +1,21 @@
+import type { Packet as MqttPacket } from 'mqtt-packet'
+import type { RingsetError } from '../../../base/errors.ts'
+import type { Packet } from '../../../protocol/packets/packet.ts'
+
+/** A connection, as the parts of a session use it. */
+export interface ClientWire {
+  /** Whether the client speaks MQTT 5. */
+  readonly hasReasons: boolean
+  /** Bytes that the client has not read yet. */
+  readonly backlogBytes: number
+  /** False if the packet is larger than the client accepts. */
+  send(packet: MqttPacket): boolean
+  /** Sends an acknowledgement, with an explanation of the error if the client accepts it. */
+  answer(packet: MqttPacket, error: RingsetError | undefined): void
+  /** False when the packet was dropped. */
+  toGateway(packet: Packet): boolean
+  /** Charges a packet that the gateway does not see to the budget of the user. */
+  charge(sizeBytes: number): void
+  /** Ends the connection. */
+  fail(error: RingsetError): void
+}

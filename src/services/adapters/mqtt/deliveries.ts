@@ -1,0 +1,227 @@
+import { randomInt } from 'node:crypto'
+import type { IPublishPacket } from 'mqtt-packet'
+import { RingsetError } from '../../../base/errors.ts'
+import type { Clock, Metrics } from '../../../base/ports.ts'
+import type { Cursor, Message, Page } from '../../../protocol/packets/layouts.ts'
+import type { RoomMessage } from '../../../protocol/packets/room-kinds.ts'
+import { p2pSession } from '../../../protocol/session.ts'
+import { pageBytes } from '../../../roles/transfer/delivery/pushes.ts'
+import { Inbox } from '../../../sdk/client/receiving/inbox.ts'
+import type { ClientWire } from './client-wire.ts'
+import { type Publication, publicationOf, roomPublication } from './payloads.ts'
+import type { Match, Subscriptions } from './subscriptions.ts'
+import { jsonPrefix } from './topics.ts'
+
+/** Limit of the messages without a PUBACK, also if the Receive Maximum of the client is higher. */
+const inFlightMax = 64
+/** No further message is written while the client has not read this much. */
+const backlogBytesMax = 64 * 1024
+/** Limit of the pages that wait for a slow client. Further messages are read again later. */
+const waitingBytesMax = 256 * 1024
+/** A client that takes none of its messages for this time is disconnected. */
+const stalledMs = 60_000
+const packetIdMax = 65_535
+
+interface DeliveriesParts {
+  readonly uid: string
+  readonly deviceId: string
+  readonly receiveMaximum: number
+  readonly wire: ClientWire
+  readonly subscriptions: Subscriptions
+  readonly clock: Clock
+  readonly metrics: Metrics
+}
+
+/**
+ * The messages for a client. The inbox orders them and finds missing ones. Its cursors move when a
+ * message is written; those of `takeAcknowledged` stay before each message that lacks its PUBACK.
+ */
+export class Deliveries {
+  readonly inbox = new Inbox((session, message) => this.#offer(session, message))
+  readonly #parts: DeliveriesParts
+  #isOpen = false
+  /** The next message of each conversation that waits for room. They take turns. */
+  readonly #waiting = new Map<string, Message>()
+  #waitingBytes = 0
+  /** The packets of one message that are not written yet. */
+  readonly #unsent: { readonly packet: IPublishPacket; readonly place: Cursor }[] = []
+  /** By packet identifier. */
+  readonly #inFlight = new Map<number, Cursor>()
+  /** Random, because some clients send the PUBACKs of their previous connection. */
+  #packetId = randomInt(packetIdMax)
+  /** Conversations with a PUBACK since the last `takeAcknowledged`. */
+  readonly #acknowledged = new Set<string>()
+  #progressAtMs = 0
+
+  constructor(parts: DeliveriesParts) {
+    this.#parts = parts
+  }
+
+  get isIdle(): boolean {
+    return this.#inFlight.size === 0 && this.#unsent.length === 0
+  }
+
+  /** Continues at the cursors of a stored session. */
+  restore(cursors: Iterable<Cursor>): void {
+    for (const { session, msgid } of cursors) {
+      this.inbox.accept({ session, first: msgid + 1, latest: msgid, messages: [] })
+    }
+    this.inbox.takeChanged()
+  }
+
+  /** Messages are written only between `open` and `stop`. */
+  open(): void {
+    this.#isOpen = true
+    this.#progressAtMs = this.#parts.clock.nowMs()
+  }
+
+  stop(): void {
+    this.#isOpen = false
+  }
+
+  /** The pages of a PUSH that the inbox may take. It fetches the others when it has room. */
+  admit(pages: Page[]): Page[] {
+    if (this.#waiting.size === 0) this.#waitingBytes = 0
+    if (this.#waitingBytes < waitingBytesMax) {
+      for (const page of pages) this.#waitingBytes += pageBytes(page)
+      return pages
+    }
+    const heads = pages.map(({ session, latest }) => ({ session, msgid: latest }))
+    this.inbox.confirm([], heads)
+    return []
+  }
+
+  /** False for an identifier that is not in use. */
+  onPuback(packetId: number): boolean {
+    const place = this.#inFlight.get(packetId)
+    if (place === undefined) return false
+    this.#inFlight.delete(packetId)
+    this.#acknowledged.add(place.session)
+    this.#progressAtMs = this.#parts.clock.nowMs()
+    return true
+  }
+
+  /** Writes waiting messages while the client has room. */
+  flush(): void {
+    this.#writeUnsent()
+    for (const [session, message] of this.#waiting) {
+      if (!this.#hasRoom()) return
+      this.#waiting.delete(session)
+      this.#write(session, message)
+      this.inbox.settled(session)
+    }
+  }
+
+  tick(): void {
+    const { clock, wire } = this.#parts
+    if (this.isIdle && this.#waiting.size === 0) this.#progressAtMs = clock.nowMs()
+    else if (this.#isOpen && clock.nowMs() - this.#progressAtMs > stalledMs) {
+      wire.fail(new RingsetError('SLOW_CONSUMER'))
+    }
+  }
+
+  /** The cursors that may have moved since the last call. */
+  takeAcknowledged(): Cursor[] {
+    const cursors = new Map(this.inbox.takeChanged().map(({ session, msgid }) => [session, msgid]))
+    for (const session of this.#acknowledged) cursors.set(session, this.inbox.cursor(session))
+    this.#acknowledged.clear()
+    const open = [...this.#inFlight.values(), ...this.#unsent.map(({ place }) => place)]
+    for (const { session, msgid } of open) {
+      const cursor = cursors.get(session)
+      if (cursor !== undefined && cursor >= msgid) cursors.set(session, msgid - 1)
+    }
+    return [...cursors].map(([session, msgid]) => ({ session, msgid }))
+  }
+
+  /** A room does not wait for a slow listener. Kept messages are sent as retained ones. */
+  writeRoom(room: string, messages: readonly RoomMessage[], areKept: boolean): void {
+    const { uid, wire, subscriptions, metrics } = this.#parts
+    for (const message of messages) {
+      if (!this.#isOpen || (!areKept && wire.backlogBytes > backlogBytesMax)) {
+        metrics.count('room_skipped_total')
+        continue
+      }
+      const publication = roomPublication(room, message)
+      for (const match of subscriptions.matches(publication.topic, message.from === uid)) {
+        this.#send({ ...packetOf(publication, match), retain: areKept })
+      }
+    }
+  }
+
+  #offer(session: string, message: Message): 'done' | 'pending' {
+    if (this.#matchesOf(session, message).length === 0) return 'done'
+    if (this.#waiting.size > 0 || !this.#hasRoom()) {
+      this.#waiting.set(session, message)
+      return 'pending'
+    }
+    this.#write(session, message)
+    return 'done'
+  }
+
+  /** The inbox has no messages of its own user, except notes from another device. */
+  #matchesOf(session: string, message: Message): (readonly [Publication, Match])[] {
+    const { uid, deviceId, subscriptions } = this.#parts
+    const isOwn =
+      message.from === uid && (message.deviceId === deviceId || session !== p2pSession(uid, uid))
+    const publication = isOwn ? undefined : publicationOf(session, message, uid)
+    if (publication === undefined) return []
+    return subscriptions.matches(publication.topic, false).map(match => [publication, match])
+  }
+
+  #write(session: string, message: Message): void {
+    const place = { session, msgid: message.msgid }
+    for (const [publication, match] of this.#matchesOf(session, message)) {
+      this.#unsent.push({ packet: packetOf(publication, match), place })
+    }
+    this.#writeUnsent()
+  }
+
+  #writeUnsent(): void {
+    while (this.#unsent.length > 0 && this.#mayWrite()) {
+      const { packet, place } = this.#unsent.shift()!
+      if (packet.qos === 1) packet.messageId = this.#nextPacketId()
+      if (this.#send(packet) && packet.qos === 1) this.#inFlight.set(packet.messageId!, place)
+      else {
+        this.#acknowledged.add(place.session)
+        this.#progressAtMs = this.#parts.clock.nowMs()
+      }
+    }
+  }
+
+  /** A packet above the client's Maximum Packet Size counts as delivered (section 3.1.2.11.4). */
+  #send(packet: IPublishPacket): boolean {
+    const { wire, metrics } = this.#parts
+    const isSent = wire.send(packet)
+    metrics.count(isSent ? 'mqtt_deliveries_total' : 'mqtt_oversized_total')
+    return isSent
+  }
+
+  #mayWrite(): boolean {
+    const { wire, receiveMaximum } = this.#parts
+    const isFull = this.#inFlight.size >= Math.min(receiveMaximum, inFlightMax)
+    return this.#isOpen && !isFull && wire.backlogBytes < backlogBytesMax
+  }
+
+  #hasRoom(): boolean {
+    return this.#unsent.length === 0 && this.#mayWrite()
+  }
+
+  #nextPacketId(): number {
+    do this.#packetId = (this.#packetId % packetIdMax) + 1
+    while (this.#inFlight.has(this.#packetId))
+    return this.#packetId
+  }
+}
+
+function packetOf(publication: Publication, { isJson, qos, ids }: Match): IPublishPacket {
+  const { payload, properties } = publication.render(isJson)
+  return {
+    cmd: 'publish',
+    qos,
+    dup: false,
+    retain: false,
+    payload,
+    topic: isJson ? jsonPrefix + publication.topic : publication.topic,
+    properties: ids.length === 0 ? properties! : { ...properties, subscriptionIdentifier: ids }
+  }
+}

@@ -1,0 +1,139 @@
+import { type Duplex, duplexPair } from 'node:stream'
+import { connect } from 'node:tls'
+import { RingsetError } from '../../../base/errors.ts'
+import { isMqtt, schemeOf } from '../../../base/host-port.ts'
+import { parseAddress } from '../../../net/address.ts'
+import type { Current } from '../../../net/reloaded.ts'
+import type { Credential } from '../../../net/tls/credential.ts'
+import { dialOptions, forwardProtocol } from '../../../net/tls/tls-dial.ts'
+import { ignoreError } from '../../../net/transports/socket-transport.ts'
+import type { TransferEntry } from '../../../protocol/table/table.ts'
+import type { TableView } from '../../../protocol/table/table-view.ts'
+
+/** Limit of simultaneous handshakes: the links between nodes need the same ports. */
+const dialsMax = 8
+const waitingDialsMax = 1_000
+const dialTimeoutMs = 2_000
+const attemptsMax = 3
+/** Detects a machine that has failed without closing its connections. */
+const keepAliveMs = 30_000
+
+export interface ForwarderOptions {
+  readonly nodeId: string
+  readonly credential: Current<Credential>
+  table(): TableView
+  /** Ids of the gateways that get clients only when the others have failed. */
+  readonly standbys: readonly string[]
+  /** Passes a connection to a gateway of this node. False if it has no such gateway. */
+  adopt(gatewayId: string, stream: Duplex): boolean
+}
+
+/**
+ * Carries the bytes of an MQTT client to a gateway of its user's set, because MQTT clients follow
+ * no redirects. Each client has its own connection to the peer port of that node (ADR 126).
+ */
+export class Forwarder {
+  readonly #options: ForwarderOptions
+  #dials = 0
+  readonly #waiting: (() => void)[] = []
+
+  constructor(options: ForwarderOptions) {
+    this.#options = options
+  }
+
+  /**
+   * Rejects with OVERLOADED and SET_UNAVAILABLE.
+   * @param isWanted false when the client has left.
+   */
+  async open(uid: string, isWanted: () => boolean): Promise<Duplex> {
+    const { nodeId, adopt } = this.#options
+    for (const gateway of this.#gatewaysOf(uid).slice(0, attemptsMax)) {
+      if (gateway.nodeId === nodeId) {
+        const [own, other] = linkedPair()
+        if (adopt(gateway.id, other)) return own
+        continue
+      }
+      await this.#takeTurn()
+      const socket = isWanted() ? await this.#dial(gateway) : undefined
+      this.#passTurn()
+      if (socket !== undefined) return socket
+    }
+    throw new RingsetError('SET_UNAVAILABLE', "no gateway of the user's set is reachable")
+  }
+
+  /** A connection from another node. Its first bytes name the gateway. */
+  accept(socket: Duplex): void {
+    const timer = setTimeout(() => socket.destroy(), dialTimeoutMs)
+    socket.once('data', (first: Buffer) => {
+      clearTimeout(timer)
+      const end = first.indexOf('\n')
+      socket.pause().unshift(first.subarray(end + 1))
+      if (end < 0 || !this.#options.adopt(first.toString('utf8', 0, end), socket)) socket.destroy()
+    })
+  }
+
+  /** Those on this node first, the others in random order. */
+  #gatewaysOf(uid: string): TransferEntry[] {
+    const { table, nodeId, standbys } = this.#options
+    const view = table()
+    const gateways = view.set(view.owner(view.slotOf(uid))?.setId ?? '')?.transfers ?? []
+    return gateways
+      .filter(({ clientAddresses }) => clientAddresses.some(one => isMqtt(schemeOf(one))))
+      .map(gateway => {
+        // The table may be old, and a draining gateway accepts clients if it is the last one.
+        const rank =
+          gateway.state !== 'up'
+            ? 3
+            : standbys.includes(gateway.id)
+              ? 2
+              : Number(gateway.nodeId !== nodeId)
+        return { gateway, rank: rank + Math.random() }
+      })
+      .sort((a, b) => a.rank - b.rank)
+      .map(({ gateway }) => gateway)
+  }
+
+  #dial({ id, nodeId, address }: TransferEntry): Promise<Duplex | undefined> {
+    return new Promise(resolve => {
+      const socket = connect({
+        ...parseAddress(address),
+        ...dialOptions(this.#options.credential.value, 'peer', nodeId),
+        ALPNProtocols: [forwardProtocol]
+      })
+      const timer = setTimeout(() => socket.destroy(), dialTimeoutMs)
+      const done = (result?: Duplex): void => {
+        clearTimeout(timer)
+        resolve(result)
+      }
+      socket.on('error', () => socket.destroy()).once('close', () => done())
+      socket.once('secureConnect', () => {
+        socket.setNoDelay().setKeepAlive(true, keepAliveMs).write(`${id}\n`)
+        done(socket)
+      })
+    })
+  }
+
+  async #takeTurn(): Promise<void> {
+    if (this.#dials < dialsMax) this.#dials++
+    else if (this.#waiting.length >= waitingDialsMax) throw new RingsetError('OVERLOADED')
+    else await new Promise<void>(resolve => this.#waiting.push(resolve))
+  }
+
+  #passTurn(): void {
+    const next = this.#waiting.shift()
+    if (next === undefined) this.#dials--
+    else next()
+  }
+}
+
+/** Two ends of a connection in memory. As with sockets, an end reads all data before it closes. */
+function linkedPair(): [Duplex, Duplex] {
+  const pair = duplexPair()
+  for (const [i, end] of pair.entries()) {
+    const other = pair[1 - i]!
+    end.on('error', ignoreError)
+    end.once('end', () => end.destroy())
+    end.once('close', () => other.push(null))
+  }
+  return pair
+}

@@ -1,0 +1,109 @@
+import { isUtf8 } from 'node:buffer'
+import type { IPublishPacket } from 'mqtt-packet'
+import { RingsetError } from '../../../base/errors.ts'
+import { decodeBody, type Encoded, encodeBody } from '../../../protocol/content/content.ts'
+import { messageTypes } from '../../../protocol/content/message-check.ts'
+import { isBreak } from '../../../protocol/eras.ts'
+import type { Message } from '../../../protocol/packets/layouts.ts'
+import { isContent } from '../../../protocol/packets/message-header.ts'
+import type { RoomMessage } from '../../../protocol/packets/room-kinds.ts'
+import { amendmentKind, statusOf } from '../../../sdk/client/conversations/amendments.ts'
+import { escapeLevel, inboxTopic, roomTopic } from './topics.ts'
+
+const binaryType = 'application/octet-stream'
+/** The fields of the SDK's `Content` as JSON. */
+const structuredType = 'application/vnd.ringset.content+json'
+
+/** The body of a PUBLISH, as the SDK takes it. Throws BAD_PACKET. */
+export function bodyOf({ payload, properties }: IPublishPacket): unknown {
+  const bytes = payload as Buffer
+  const isText = isUtf8(bytes)
+  if (!isText && properties?.payloadFormatIndicator === true) {
+    throw new RingsetError('BAD_PACKET', 'the payload is not UTF-8')
+  }
+  if (properties?.contentType !== structuredType) {
+    return isText && properties?.contentType !== binaryType ? bytes.toString() : bytes
+  }
+  try {
+    return JSON.parse(bytes.toString())
+  } catch {
+    throw new RingsetError('BAD_PACKET', 'the payload is not JSON')
+  }
+}
+
+/** Throws like `bodyOf` and `encodeBody`. */
+export function encodedOf(publish: IPublishPacket): Encoded {
+  return encodeBody(bodyOf(publish), 'payload')
+}
+
+/** A message, an amendment or a message of a room, as subscribers get it. */
+export class Publication {
+  /** Without the prefix for JSON. */
+  readonly topic: string
+  readonly #message: Encoded & { readonly from: string; readonly atMs: number }
+  readonly #id: number
+  readonly #update: { readonly kind: string; readonly target: number } | undefined
+
+  constructor(
+    topic: string,
+    message: Message | RoomMessage,
+    update?: { readonly kind: string; readonly target: number }
+  ) {
+    this.topic = topic
+    this.#message = message
+    this.#id = 'msgid' in message ? message.msgid : message.id
+    this.#update = update
+  }
+
+  /** The payload, and the properties for MQTT 5. Amendments are always JSON. */
+  render(asJson: boolean): Pick<IPublishPacket, 'payload' | 'properties'> {
+    const { from, atMs, type, body } = this.#message
+    const userProperties = { from: escapeLevel(from), msgid: `${this.#id}`, atMs: `${atMs}` }
+    const text = { payloadFormatIndicator: true, userProperties }
+    if (asJson || this.#update !== undefined) {
+      const fields = { msgid: this.#id, from, atMs, ...this.#update, ...this.#content() }
+      const payload = JSON.stringify(fields, bytesAsBase64)
+      return { payload, properties: { ...text, contentType: 'application/json' } }
+    }
+    if (type === messageTypes.structured) {
+      return { payload: decodeBody(this.#message).content.text, properties: text }
+    }
+    const isText = type === messageTypes.text || type === messageTypes.url
+    return {
+      payload: body,
+      properties: isText ? text : { contentType: binaryType, userProperties }
+    }
+  }
+
+  #content(): object {
+    const { body } = this.#message
+    const kind = this.#update?.kind ?? 'edit'
+    if (kind !== 'edit') return body.length === 0 ? {} : { emoji: body.toString() }
+    const { type, content } = decodeBody(this.#message)
+    return type === 'bytes' || type === 'other' ? { type, body } : { type, ...content }
+  }
+}
+
+function bytesAsBase64(this: Record<string, unknown>, name: string, value: unknown): unknown {
+  const own = this[name]
+  return own instanceof Uint8Array ? Buffer.from(own).toString('base64') : value
+}
+
+/** Undefined for a message that MQTT does not show, such as a change of the members. */
+export function publicationOf(
+  session: string,
+  message: Message,
+  uid: string
+): Publication | undefined {
+  const kind = amendmentKind(message)
+  if (kind !== undefined) {
+    const update = { kind, target: message.header!.target }
+    return new Publication(inboxTopic(session, uid, 'updates'), message, update)
+  }
+  const isShown = isContent(message) && !isBreak(message) && statusOf(message).recalledAtMs === 0
+  return isShown ? new Publication(inboxTopic(session, uid, 'messages'), message) : undefined
+}
+
+export function roomPublication(room: string, message: RoomMessage): Publication {
+  return new Publication(roomTopic(room), message)
+}

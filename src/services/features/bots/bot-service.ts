@@ -1,0 +1,186 @@
+import { z } from 'zod'
+import { isFinalRefusal, RingsetError } from '../../../base/errors.ts'
+import { RateLimit } from '../../../base/rate-limit.ts'
+import { hardLimits } from '../../../protocol/packets/layouts.ts'
+import { botCommand, botRecords } from '../../../protocol/records/bot-records.ts'
+import { isBotUid, isUid, parseSession, readSession } from '../../../protocol/session.ts'
+import { httpCodes } from '../../entry/http-errors.ts'
+import type { EntryService, ServiceContext } from '../../entry/service/service.ts'
+import { ServiceRoutes } from '../../entry/service/service-routes.ts'
+import type { ParserThread } from '../../foundation/parsing/parser-thread.ts'
+import { readAvailable } from '../../foundation/records/sets.ts'
+import { BotWebhook } from './bot-webhook.ts'
+import { type BotPorts, Bots } from './bots.ts'
+import { IncomingWebhooks, type Moderation, webhookLimits } from './incoming-webhooks.ts'
+import { Streams } from './streams.ts'
+
+const ofSession = z.object({
+  session: z
+    .string()
+    .max(hardLimits.sessionBytes)
+    .refine(id => readSession(id) !== undefined, { error: 'is not the id of a conversation' })
+})
+const ofGroup = z.object({
+  group: z.string().refine(isUid, { error: 'is not the name of a group' })
+})
+const webhook = z.object({
+  id: z.string(),
+  name: z.string(),
+  createdBy: z.string(),
+  createdAtMs: z.number(),
+  managedBy: z.string().describe('The creator, or the admin who has taken it over.'),
+  isActive: z.boolean().describe('False while it is suspended.')
+})
+/** Bots of one group whose commands are offered. */
+const botsMax = 50
+
+/** The routes of docs/build/bots.md. The entry point also calls the webhooks of bots. */
+export function botService(
+  ports: BotPorts,
+  parser: ParserThread,
+  moderation: Moderation | undefined
+): EntryService {
+  return context => {
+    const { records, routes, signIns } = context
+    const closing = new AbortController()
+    routes.app.addHook('onClose', async () => closing.abort())
+    records.onDue(records.collection(botRecords.delivery), lease =>
+      new BotWebhook(ports, lease.owner, closing.signal).start(lease)
+    )
+    signIns.onBegin(async ({ uid }) => {
+      if (isBotUid(uid) && (await ports.directory.fullProfile(uid))?.isBot)
+        throw new RingsetError('SIGN_IN_REFUSED')
+    })
+    const webhooks = new IncomingWebhooks(ports, parser, moderation)
+    addReads(context, ports)
+    addManagement(context, webhooks, ports)
+    routes.app.register(async scope =>
+      addPosts(new ServiceRoutes(scope, context.callers), webhooks)
+    )
+  }
+}
+
+function addReads({ routes }: ServiceContext, ports: BotPorts): void {
+  const [bots, streams] = [new Bots(ports), new Streams(ports)]
+  streams.handleTasks()
+  routes.add(
+    {
+      method: 'POST',
+      path: '/streams',
+      access: 'user',
+      summary: 'The messages that bots are writing in a conversation',
+      body: ofSession,
+      answer: z.array(
+        z.object({
+          id: z.string(),
+          from: z.string(),
+          text: z.string(),
+          thread: z.number().optional()
+        })
+      )
+    },
+    ({ caller, body }) => streams.of(caller.uid, body.session)
+  )
+  // Each request may read all members of a large group.
+  const commandReads = new RateLimit(60, ports.clock.nowMs)
+  routes.add(
+    {
+      method: 'POST',
+      path: '/commands',
+      access: 'user',
+      summary: 'The slash commands of the bots in a conversation',
+      body: ofSession,
+      answer: z.array(botCommand.extend({ bot: z.string() }))
+    },
+    async ({ caller: { uid }, body }) => {
+      commandReads.take(uid)
+      const parts = parseSession(body.session)
+      const members =
+        parts.type === 'p2p'
+          ? parts.members
+          : (await ports.backend.group(parts.routingKey, { uid }).members().catch(refuse)).map(
+              one => one.uid
+            )
+      const { found } = await readAvailable(
+        members.filter(isBotUid).slice(0, botsMax),
+        async bot =>
+          (await ports.directory.profile(bot, uid)) &&
+          (await bots.commands(bot)).map(one => ({ ...one, bot }))
+      )
+      return found.flat()
+    }
+  )
+}
+
+function addManagement(
+  { routes }: ServiceContext,
+  webhooks: IncomingWebhooks,
+  { config }: BotPorts
+): void {
+  const common = { method: 'POST', access: 'user' } as const
+  routes.add(
+    {
+      ...common,
+      path: '/webhooks/list',
+      summary: 'The incoming webhooks of a group, for its admins',
+      body: ofGroup,
+      answer: z.array(webhook)
+    },
+    ({ caller, body }) => webhooks.list(caller.uid, body.group)
+  )
+  routes.add(
+    {
+      ...common,
+      path: '/webhooks/create',
+      summary: 'Create an incoming webhook',
+      body: ofGroup.extend({ name: z.string().max(1_024) }),
+      answer: z.object({
+        id: z.string(),
+        url: z.string().describe('A secret. It is shown only once.')
+      })
+    },
+    async ({ caller, body, request }) => {
+      const { id, path } = await webhooks.create(caller.uid, body.group, body.name).catch(refuse)
+      const base = config.entry.publicUrl ?? `${request.protocol}://${request.host}`
+      return { id, url: base.replace(/(?<!\/)\/+$/, '') + path }
+    }
+  )
+  routes.add(
+    {
+      ...common,
+      path: '/webhooks/remove',
+      summary: 'Remove an incoming webhook',
+      body: ofGroup.extend({ id: z.string().max(64) }),
+      answer: z.object({})
+    },
+    ({ caller, body }) => webhooks.remove(caller.uid, body.group, body.id).then(() => ({}), refuse)
+  )
+}
+
+function addPosts(routes: ServiceRoutes, webhooks: IncomingWebhooks): void {
+  // Like Slack, it ignores the content type: `curl -d` sends JSON as a form.
+  routes.app.removeAllContentTypeParsers()
+  routes.app.addContentTypeParser('*', { parseAs: 'buffer' }, (_, body, done) => done(null, body))
+  routes.add(
+    {
+      method: 'POST',
+      path: '/hooks/:group/:secret',
+      access: 'public',
+      summary: "Post a message in Slack's format, as JSON or in the form field `payload`",
+      params: z.object({ group: z.string(), secret: z.string() }),
+      statuses: { 200: 'The message is stored. The answer is `ok`.' },
+      options: { bodyLimit: webhookLimits.requestBytes }
+    },
+    async ({ params, request, reply }) => {
+      const body = (request.body as Buffer | undefined) ?? Buffer.alloc(0)
+      await webhooks.post(params.group, params.secret, body).catch(refuse)
+      return reply.type('text/plain').send('ok')
+    }
+  )
+}
+
+/** The refusals of routers, such as MEMBER_MUTED, have no HTTP status of their own. */
+function refuse(error: unknown): never {
+  const needsStatus = isFinalRefusal(error) && !httpCodes.some(code => code === error.code)
+  throw needsStatus ? new RingsetError('FORBIDDEN', error.message) : error
+}

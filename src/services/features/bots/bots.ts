@@ -1,0 +1,192 @@
+import { randomBytes } from 'node:crypto'
+import { RingsetError } from '../../../base/errors.ts'
+import type { Clock } from '../../../base/ports.ts'
+import { hashOfApiKey } from '../../../net/clients/token.ts'
+import { PublicHttpClient } from '../../../net/http-client.ts'
+import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
+import type { RecordChange } from '../../../protocol/packets/record-kinds.ts'
+import { userDataPage } from '../../../protocol/packets/user-data-kinds.ts'
+import {
+  type BotCommand,
+  type BotDelivery,
+  botRecords,
+  type StoredBot
+} from '../../../protocol/records/bot-records.ts'
+import { botSuffix, isBotUid, isUid, parseSession } from '../../../protocol/session.ts'
+import { checkedName, checkedStatus } from '../../foundation/directory/names.ts'
+import type { Collection, Item } from '../../foundation/records/collection.ts'
+import { compareAndSet, conflict } from '../../foundation/records/compare-and-set.ts'
+import { isBanned, requireSets, type TeamPorts } from '../team/team-ports.ts'
+
+/** See docs/reference/limits.md. */
+export const botLimits = {
+  commands: 25,
+  descriptionBytes: 100,
+  urlBytes: 1_000,
+  callsPerSecond: 50
+} as const
+
+export const botKeyPrefix = 'rsb_'
+
+/** What the services for bots use of their node. */
+export interface BotPorts extends TeamPorts {
+  readonly clock: Clock
+  /** Without an answer, and without retries. */
+  signal(payload: PayloadOf<'SIGNAL'>): void
+}
+
+export interface BotChange {
+  readonly newKey: boolean
+  /** Empty removes the webhook. */
+  readonly webhookUrl?: string | undefined
+  readonly isTrusted: boolean
+}
+
+/** The accounts of bots: see docs/build/bots.md. Methods also reject with the errors of routers. */
+export class Bots {
+  readonly #ports: BotPorts
+  readonly #bots: Collection<StoredBot>
+  readonly #commands: Collection<readonly BotCommand[]>
+  readonly #deliveries: Collection<BotDelivery>
+
+  constructor(ports: BotPorts) {
+    this.#ports = ports
+    this.#bots = ports.records.collection(botRecords.bot)
+    this.#commands = ports.records.collection(botRecords.commands)
+    this.#deliveries = ports.records.collection(botRecords.delivery)
+  }
+
+  /** Undefined also for a bot that is banned or deactivated. */
+  async active(uid: string): Promise<StoredBot | undefined> {
+    const bot = await this.#bots.get(uid, uid)
+    return bot === undefined || (await isBanned(this.#ports, uid)) ? undefined : bot.value
+  }
+
+  /** Returns the secrets. Rejects with ACCOUNT_EXISTS, BANNED, BAD_PROFILE and FEATURE_DISABLED. */
+  async create(uid: string, name: string | undefined, change: Omit<BotChange, 'newKey'>) {
+    const { directory } = this.#ports
+    requireSets(this.#ports)
+    this.#checkUrl(change)
+    const exists = new RingsetError('ACCOUNT_EXISTS', `${uid} exists already`)
+    if (await this.#bots.get(uid, uid)) throw exists
+    if (await isBanned(this.#ports, uid)) throw new RingsetError('BANNED')
+    const userName = uid.slice(directory.prefixOf(uid).length, -botSuffix.length)
+    await directory.ensureBot({ uid, userName, name: name && checkedName(name) }, true)
+    const secrets = await this.#write(uid, undefined, { ...change, newKey: true })
+    if (secrets === conflict) throw exists
+    return secrets
+  }
+
+  /** Returns the new secrets. Rejects with ACCOUNT_NOT_FOUND. */
+  update(uid: string, change: BotChange) {
+    this.#checkUrl(change)
+    return compareAndSet(async () => this.#write(uid, await this.#existing(uid), change))
+  }
+
+  /** The record is deleted last, so that a failed call can be repeated. */
+  async delete(uid: string): Promise<void> {
+    const { backend, directory, records } = this.#ports
+    await this.update(uid, { newKey: true, webhookUrl: '', isTrusted: false })
+    for await (const { session, role } of conversationsOf(this.#ports, uid, true)) {
+      if (role) await backend.group(parseSession(session).routingKey, { uid }).leave()
+    }
+    await directory.update(uid, { isListed: false })
+    await records.write(uid, [this.#bots.deleting(uid), this.#commands.deleting('')])
+  }
+
+  /** Ascending by uid. @param prefix of a tenant. */
+  async list(after: string | undefined, prefix = '') {
+    const { items, ...page } = await this.#bots.find({
+      after,
+      prefix,
+      tenant: prefix || undefined,
+      limit: 50
+    })
+    const bots = items.map(async ({ owner: uid, value }) => ({
+      uid,
+      createdAtMs: value.createdAtMs,
+      // The rest of an address may be a secret.
+      webhookOrigin: value.webhook && new URL(value.webhook.url).origin,
+      webhookError: (await this.#deliveries.get(uid))?.value.error,
+      commands: await this.commands(uid)
+    }))
+    return { ...page, bots: await Promise.all(bots) }
+  }
+
+  async commands(uid: string): Promise<readonly BotCommand[]> {
+    return (await this.#commands.get(uid))?.value ?? []
+  }
+
+  /** Rejects with BAD_REQUEST and ACCOUNT_NOT_FOUND. */
+  async setCommands(uid: string, commands: readonly BotCommand[]): Promise<void> {
+    const { commands: count, descriptionBytes } = botLimits
+    const isValid = ({ name, description }: BotCommand): boolean =>
+      /^[a-z][a-z0-9_-]{0,31}$/.test(name) && Buffer.byteLength(description) <= descriptionBytes
+    const isUnique = new Set(commands.map(({ name }) => name)).size === commands.length
+    if (commands.length > count || !isUnique || !commands.every(isValid)) {
+      const text = `a bot has up to ${count} commands, each with its own name of up to 32 of a-z, 0-9, _ and -, and a description of up to ${descriptionBytes} bytes`
+      throw new RingsetError('BAD_REQUEST', text)
+    }
+    await this.#existing(uid)
+    const cleaned = commands.map(({ name, description }) => ({
+      name,
+      description: checkedStatus(description)
+    }))
+    await this.#commands.put(uid, '', cleaned)
+  }
+
+  async #existing(uid: string): Promise<Item<StoredBot>> {
+    const bot = await this.#bots.get(uid, uid)
+    if (bot === undefined) throw new RingsetError('ACCOUNT_NOT_FOUND', `there is no bot ${uid}`)
+    return bot
+  }
+
+  #checkUrl({ webhookUrl: url, isTrusted }: Omit<BotChange, 'newKey'>): void {
+    if (!url) return
+    if (!/^https?:\/\/[!-~]+$/.test(url) || !URL.canParse(url) || url.length > botLimits.urlBytes) {
+      throw new RingsetError('BAD_REQUEST', 'the address of a webhook must be an HTTP or HTTPS URL')
+    }
+    if (!isTrusted) new PublicHttpClient(this.#ports.config.outbound).check(url)
+  }
+
+  async #write(uid: string, before: Item<StoredBot> | undefined, change: BotChange) {
+    const { newKey, webhookUrl: url, isTrusted } = change
+    const nowMs = Math.floor(this.#ports.clock.wallMs())
+    const bot: StoredBot = { keyHash: '', createdAtMs: nowMs, ...before?.value }
+    const keyParts = [Buffer.from(uid), randomBytes(32)].map(part => part.toString('base64url'))
+    const key = newKey ? botKeyPrefix + keyParts.join('.') : undefined
+    if (key !== undefined) bot.keyHash = hashOfApiKey(key)
+    const secret = `whsec_${randomBytes(32).toString('base64')}`
+    const changes: RecordChange[] = []
+    if (url) {
+      bot.webhook = { url, secret, isTrusted, sinceMs: bot.webhook?.sinceMs ?? nowMs }
+      changes.push(this.#deliveries.putting('', { holder: '' }, { dueAtMs: nowMs }))
+    } else if (url === '') {
+      bot.webhook = undefined
+      changes.push(this.#deliveries.deleting(''))
+    }
+    changes.push(this.#bots.putting(uid, bot, { version: before?.version ?? 0 }))
+    if (!(await this.#ports.records.write(uid, changes))) return conflict
+    return { uid, key, webhookSecret: url ? secret : undefined }
+  }
+}
+
+/** The bot that a key names. The key is not checked. */
+export function uidOfBotKey(key: string): string | undefined {
+  const uid = Buffer.from(key.slice(botKeyPrefix.length).split('.')[0]!, 'base64url').toString()
+  return isUid(uid) && isBotUid(uid) ? uid : undefined
+}
+
+/** All groups of a user, or all conversations of two. */
+export async function* conversationsOf({ request }: BotPorts, uid: string, groups: boolean) {
+  for (let skip = 0; ; skip += userDataPage) {
+    const { conversations } = await request(uid, 'USER_DATA', {
+      uid,
+      groups,
+      skip,
+      limit: userDataPage
+    })
+    yield* conversations
+    if (conversations.length < userDataPage) return
+  }
+}

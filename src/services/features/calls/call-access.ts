@@ -1,0 +1,128 @@
+import { isFinalRefusal, RingsetError } from '../../../base/errors.ts'
+import { type CallKind, roomPlacePrefix } from '../../../protocol/calls/call-types.ts'
+import { checkRoom } from '../../../protocol/room.ts'
+import { isBotUid, parseSession } from '../../../protocol/session.ts'
+import { isProduction } from '../../../protocol/table/lineage.ts'
+import { sameTenant } from '../../../protocol/table/tenants.ts'
+import type { BotPorts } from '../bots/bots.ts'
+import { checkAsUser, checkQuotas } from '../bots/user-rights.ts'
+
+/** Where a call can be. */
+export interface Place {
+  readonly id: string
+  readonly kind: CallKind
+  /** The routing key of the conversation or the room. */
+  readonly owner: string
+  /** The users, the group or the room. */
+  readonly names: readonly string[]
+}
+
+/** Throws BAD_SESSION and BAD_ROOM. */
+export function placeOf(id: string): Place {
+  if (id.startsWith(roomPlacePrefix)) {
+    const owner = id.slice(roomPlacePrefix.length)
+    checkRoom(owner)
+    return { id, kind: 'stream', owner, names: [owner] }
+  }
+  const parts = parseSession(id)
+  const owner = parts.routingKey
+  if (parts.type === 'group') return { id, kind: 'conference', owner, names: [owner] }
+  const names = parts.members
+  return { id, kind: names[0] === names[1] ? 'phone' : 'pair', owner, names }
+}
+
+/** Checks the permissions for calls. Taking part requires permission to send messages. */
+export class CallAccess {
+  readonly #ports: BotPorts
+
+  constructor(ports: BotPorts) {
+    this.#ports = ports
+  }
+
+  isOffered(uid: string, { kind, names }: Place): boolean {
+    const { config, records, table } = this.#ports
+    const { enabled, mediaServers, streamers, phone } = config.calls
+    if (!enabled || records.sets === undefined) return false
+    if (kind === 'stream')
+      return mediaServers.length > 0 && (streamers.length === 0 || streamers.includes(uid))
+    if (kind === 'phone')
+      return phone.trunk !== undefined && phone.users.includes(uid) && isProduction(table().table)
+    return kind === 'conference' || !names.some(isBotUid)
+  }
+
+  /** Rejects with FORBIDDEN or NOT_MEMBER. Resolves with the version of a group. */
+  async checkReader(uid: string, { id, kind, owner, names }: Place): Promise<number | undefined> {
+    const { config, table, request, backend } = this.#ports
+    const isForeign =
+      config.cluster.isolateTenants && !names.every(name => sameTenant(table().table!, uid, name))
+    if (isForeign) throw new RingsetError('FORBIDDEN')
+    if (kind === 'conference') {
+      const { state, dissolved, version } = await request(owner, 'GROUP_INFO', {
+        uid,
+        session: id,
+        invite: ''
+      })
+      if (state === 'member' && !dissolved) return version
+      throw new RingsetError('NOT_MEMBER')
+    }
+    const isAllowed =
+      kind === 'stream'
+        ? !(await backend.roomInfo(owner)).banned.includes(uid)
+        : names.includes(uid)
+    if (!isAllowed) throw new RingsetError('FORBIDDEN')
+    return undefined
+  }
+
+  /** Rejects with the refusal that a message would get. */
+  async checkMember(uid: string, place: Place): Promise<void> {
+    const { config, backend } = this.#ports
+    await this.checkReader(uid, place)
+    if (place.kind !== 'stream') {
+      await checkAsUser(this.#ports, uid, place.id)
+    } else if (
+      !config.calls.streamers.includes(uid) &&
+      (await backend.roomInfo(place.owner)).readOnly
+    ) {
+      throw new RingsetError('CALL_NOT_ALLOWED', 'the room is read-only')
+    }
+  }
+
+  /** Also applies the quotas of the user. Resolves with false if the callee must not be rung. */
+  async checkStart(uid: string, place: Place, number: string | undefined): Promise<boolean> {
+    const { config } = this.#ports
+    if (!this.isOffered(uid, place)) throw new RingsetError('CALL_NOT_ALLOWED')
+    if (
+      place.kind === 'phone' &&
+      !config.calls.phone.allowedPrefixes.some(one => number?.startsWith(one))
+    ) {
+      throw new RingsetError('CALL_NOT_ALLOWED', 'this number may not be called')
+    }
+    await this.checkMember(uid, place)
+    if (place.kind !== 'pair') return true
+    const mayRing = await this.mayRing(uid, place)
+    await checkQuotas(this.#ports, uid, place.id)
+    return mayRing
+  }
+
+  /** Applies the blocks and privacy settings of the callee. Rejects with USER_UNKNOWN. */
+  async mayRing(uid: string, { names }: Place): Promise<boolean> {
+    const callee = names.find(one => one !== uid)!
+    const { refused, unknown } = await this.#ports.request(callee, 'MAY_ADD', {
+      by: uid,
+      uids: [callee],
+      isCall: true
+    })
+    if (unknown?.length) throw new RingsetError('USER_UNKNOWN')
+    return refused.length === 0
+  }
+
+  /** Those of these members who have lost their right. Rejects if the home does not answer. */
+  async findExcluded(uids: readonly string[], place: Place): Promise<string[]> {
+    const isRefused = (error: unknown): true => {
+      if (isFinalRefusal(error)) return true
+      throw error
+    }
+    const found = await Promise.all(uids.map(uid => this.checkMember(uid, place).catch(isRefused)))
+    return uids.filter((_, i) => found[i])
+  }
+}

@@ -1,0 +1,73 @@
+import { z } from 'zod'
+import type { Caller } from '../../entry/service/callers.ts'
+import type { EntryService } from '../../entry/service/service.ts'
+import type { Moderation } from '../bots/incoming-webhooks.ts'
+import { callRequests } from './call-requests.ts'
+import { type CallPorts, CallStore } from './call-store.ts'
+import { MediaRequests } from './media-requests.ts'
+import { Signalling } from './signalling.ts'
+
+const answer = z.looseObject({}).describe('See docs/internals/calls.md.')
+const options = { bodyLimit: 32 * 1024 }
+
+/** The routes and tasks of calls: see docs/internals/calls.md. */
+export function callService(ports: CallPorts, moderation: Moderation | undefined): EntryService {
+  return ({ routes, callers }) => {
+    const store = new CallStore(ports)
+    const signalling = new Signalling(ports, store, moderation)
+    const media = new MediaRequests(ports, store)
+    const access = 'user'
+    const post = <Body>(
+      name: string,
+      summary: string,
+      body: z.ZodType<Body>,
+      handle: (caller: Caller, body: Body) => Promise<unknown>
+    ): void =>
+      routes.add(
+        { method: 'POST', path: `/calls/${name}`, access, summary, body, options, answer },
+        async call => Object(await handle(call.caller, call.body))
+      )
+    store.runTasks(caller => callers.hasEnded(caller))
+    for (const name of ['started', 'ended', 'failed', 'moved'])
+      ports.metrics.count(`calls_${name}_total`, 0)
+    routes.app.addHook('onClose', async () => store.servers.close())
+    routes.add(
+      {
+        method: 'GET',
+        path: '/calls',
+        access,
+        summary: 'The running call of a place',
+        answer,
+        query: callRequests.status
+      },
+      ({ caller, query }) => signalling.status(caller.uid, query).then(status => ({ ...status }))
+    )
+    post('start', 'Starts a call, or joins that of the place', callRequests.start, (caller, body) =>
+      signalling.start(caller, body)
+    )
+    post(
+      'answer',
+      'Answers a call, unless another device has',
+      callRequests.answer,
+      (caller, body) => signalling.answer(caller, body)
+    )
+    post('decline', 'Declines a call on all devices', callRequests.leave, ({ uid }, body) =>
+      signalling.leave(uid, body, 'decline')
+    )
+    post('leave', 'Leaves a call', callRequests.leave, ({ uid }, body) =>
+      signalling.leave(uid, body, 'leave')
+    )
+    post(
+      'sync',
+      'Keeps a device in a call, and carries its signalling',
+      callRequests.sync,
+      (caller, body) => signalling.sync(caller, body)
+    )
+    post(
+      'media',
+      'Opens or keeps a connection to the media server',
+      callRequests.media,
+      (caller, body) => media.handle(caller, body)
+    )
+  }
+}

@@ -1,0 +1,159 @@
+import { RingsetError } from '../../../base/errors.ts'
+import { decodeGroupEvent } from '../../../protocol/packets/group-layouts.ts'
+import type { Message } from '../../../protocol/packets/layouts.ts'
+import { messageKinds, plainHeader } from '../../../protocol/packets/message-header.ts'
+import { recordLimits } from '../../../protocol/packets/record-kinds.ts'
+import { importRecords } from '../../../protocol/records/import-records.ts'
+import { isGroup, parseSession } from '../../../protocol/session.ts'
+import { compareAndSet, conflict } from '../../foundation/records/compare-and-set.ts'
+import { ignoring, type TeamPorts } from '../team/team-ports.ts'
+import { inBatches } from './origin.ts'
+
+const pageMessages = 500
+
+/**
+ * A session that receives history. A conversation of the source gets a further part when its last
+ * one cannot take more without an effect on what people have (ADR 205).
+ */
+export class ImportPart {
+  /** Names its records. */
+  readonly key: string
+  readonly session: string
+  /** The owner of its records, and the name of a group. */
+  readonly owner: string
+  readonly #ports: TeamPorts
+
+  constructor(
+    ports: TeamPorts,
+    origin: string,
+    { session, part }: { readonly session: string; readonly part?: number | undefined }
+  ) {
+    this.#ports = ports
+    this.key = partKey(origin, part ?? 0)
+    this.session = session
+    this.owner = parseSession(session).routingKey
+  }
+
+  /** `version` is 0 before the first write. */
+  async progress() {
+    const stored = await this.#progresses.get(this.owner, this.key)
+    const value = stored?.value ?? { position: 0, msgid: 0, isRead: true, isOpen: true }
+    return { ...value, version: stored?.version ?? 0 }
+  }
+
+  /** Whether a message in this range is from the use of the session, or cannot be examined. */
+  async isUsedBetween(after: number, latest: number): Promise<boolean> {
+    if (latest <= after) return false
+    const { owner, session } = this
+    const { backend, request } = this.#ports
+    const uid = isGroup(session) ? (await backend.group(owner).info()).owner : owner
+    if (!uid) return true
+    for (let from = after + 1; from <= latest; ) {
+      const range = { uid, session, from, limit: pageMessages, copy: false }
+      const { messages } = await request(owner, 'HISTORY_READ', range)
+      if (messages.length === 0) return true
+      for (const message of messages) if (message.msgid !== from++ || isUse(message)) return true
+    }
+    return false
+  }
+
+  /** All users that the import has added, or those of them who had left in the source. */
+  async added(which: 'all' | 'former' = 'all'): Promise<Set<string>> {
+    const prefix = this.#prefixOf(which)
+    const uids = new Set<string>()
+    const members = this.#ports.records.collection(importRecords.member)
+    for await (const { key } of members.all(this.owner, prefix)) uids.add(key.slice(prefix.length))
+    return uids
+  }
+
+  async noteAdded(which: 'all' | 'former', uids: readonly string[]): Promise<void> {
+    const { records } = this.#ports
+    const members = records.collection(importRecords.member)
+    const changes = uids.map(uid => members.putting(this.#prefixOf(which) + uid, 0))
+    while (changes.length > 0)
+      await records.write(this.owner, changes.splice(0, recordLimits.changes))
+  }
+
+  async present(): Promise<readonly string[]> {
+    const parts = parseSession(this.session)
+    if (parts.type === 'p2p') return parts.members
+    const members = this.#ports.backend.group(this.owner).members()
+    return ((await members.catch(ignoring('GROUP_DISSOLVED'))) ?? []).map(({ uid }) => uid)
+  }
+
+  /** Ends the first import of a group: former members leave, and then people may write. */
+  async release(staysArchived: boolean): Promise<void> {
+    const { backend } = this.#ports
+    const { owner } = await backend.group(this.owner).info()
+    if (!owner) return
+    const former = await this.added('former')
+    for (const uid of await this.present()) {
+      if (former.has(uid) && uid !== owner) await backend.group(this.owner, { uid }).leave()
+    }
+    if (!staysArchived) await backend.group(this.owner).update({ status: 'active' })
+  }
+
+  /** Marks the imported messages as read. Rejects with ROUTER_BEHIND while a copy lacks some. */
+  async markRead(): Promise<void> {
+    const { owner, session } = this
+    const { request } = this.#ports
+    const { version, ...progress } = await this.progress()
+    if (progress.isRead || !progress.isOpen) return
+    const { msgid } = progress
+    const read = async (uid: string, to: number): Promise<void> => {
+      const { latest } = await request(uid, 'READ', { uid, session, msgid: to })
+      if (latest < to) throw new RingsetError('ROUTER_BEHIND')
+    }
+    const former = await this.added()
+    await inBatches(await this.present(), uid => {
+      former.delete(uid)
+      return read(uid, msgid)
+    })
+    await inBatches([...former], async uid => {
+      const range = { uid, session, from: msgid, limit: 1, copy: false }
+      const atHome = await request(owner, 'HISTORY_READ', range).catch(ignoring('NOT_MEMBER'))
+      await read(uid, Math.min(atHome?.latest ?? 0, msgid))
+    })
+    await this.#progresses.put(owner, this.key, { ...progress, isRead: true }, { version })
+  }
+
+  /** Makes it continue at the position of the previous part. */
+  async begin(position: number): Promise<void> {
+    const progress = { position, msgid: 0, isRead: true, isOpen: true }
+    await this.#progresses.put(this.owner, this.key, progress, { version: 0 })
+  }
+
+  /** Returns the final position. A concurrent import cannot add to it afterwards. */
+  close(): Promise<number> {
+    return compareAndSet(async () => {
+      const { version, ...progress } = await this.progress()
+      const closed = { ...progress, isOpen: false }
+      const isWritten = await this.#progresses.put(this.owner, this.key, closed, { version })
+      return isWritten ? progress.position : conflict
+    })
+  }
+
+  get #progresses() {
+    return this.#ports.records.collection(importRecords.progress)
+  }
+
+  #prefixOf(which: 'all' | 'former'): string {
+    return which === 'all' ? `${this.key}/` : `${this.key}#former/`
+  }
+}
+
+export const partKey = (origin: string, part: number): string =>
+  part === 0 ? origin : `${origin}~${part}`
+
+/** Erasures and retention write these too. */
+const harmlessKinds: readonly number[] = [
+  messageKinds.recall,
+  messageKinds.unreaction,
+  messageKinds.expiry
+]
+
+function isUse({ header = plainHeader, body }: Message): boolean {
+  if (header.importedAtMs || harmlessKinds.includes(header.kind)) return false
+  // An import must not bring back a user whom an admin has removed.
+  return header.kind !== messageKinds.membership || decodeGroupEvent(body).action === 'remove'
+}

@@ -1,0 +1,189 @@
+import { randomInt } from 'node:crypto'
+import { RingsetError } from '../../../base/errors.ts'
+import { groupRoles } from '../../../protocol/packets/group-layouts.ts'
+import type { RecordChange } from '../../../protocol/packets/record-kinds.ts'
+import { userDataPage } from '../../../protocol/packets/user-data-kinds.ts'
+import { teamRecords } from '../../../protocol/records/team-records.ts'
+import { checkUid, isBotUid, parseSession } from '../../../protocol/session.ts'
+import { compareAndSet, conflict } from '../../foundation/records/compare-and-set.ts'
+import { taskRetryMs } from '../../foundation/records/records.ts'
+import { ignoreUnavailable, readAvailable, type Sets } from '../../foundation/records/sets.ts'
+import { isBanned, requireSets, type TeamPorts } from './team-ports.ts'
+
+const informedOwner = '#deactivations'
+/** Members whose state is read at once. */
+const candidatesAtOnce = 16
+
+interface Outcome {
+  /** The groups that the user owned. `owner` is still the user if no other member is active. */
+  readonly groups: { group: string; owner: string }[]
+  /** False while a set is down. A task does the rest. */
+  readonly isComplete: boolean
+}
+
+/**
+ * One record says whether a user is deactivated. The ban, the label of the profile, the lists of
+ * the sets and the owners of groups follow from it (ADR 189).
+ */
+export class Deactivations {
+  readonly #ports: TeamPorts
+  readonly #states
+  readonly #tasks
+
+  constructor(ports: TeamPorts) {
+    this.#ports = ports
+    this.#states = ports.records.collection(teamRecords.deactivation)
+    this.#tasks = ports.records.collection(teamRecords.deactivationChange)
+  }
+
+  /** For entry points. */
+  handleTasks(): void {
+    const { records } = this.#ports
+    records.onDue(this.#tasks, async ({ owner }) => {
+      if (!(await this.#reconcile(owner)).isComplete) throw new RingsetError('SET_UNAVAILABLE')
+    })
+    records.onErase(async uid => {
+      if (await this.has(uid)) await this.#change(uid, [this.#states.deleting(uid)])
+    })
+    records.onLayout(sets => this.#informNewSets(sets))
+  }
+
+  async has(uid: string): Promise<boolean> {
+    checkUid(uid)
+    return (
+      this.#ports.records.sets !== undefined && (await this.#states.get(uid, uid)) !== undefined
+    )
+  }
+
+  /** A repetition also transfers the groups that have got an active member since. */
+  async deactivate(uid: string): Promise<Outcome & { changed: boolean }> {
+    requireSets(this.#ports)
+    return await compareAndSet(async () => {
+      const changed = !(await this.has(uid))
+      const staysBanned = await isBanned(this.#ports, uid)
+      const state = { sinceMs: this.#ports.records.wallMs(), staysBanned }
+      const outcome = await this.#change(
+        uid,
+        changed ? [this.#states.putting(uid, state, { version: 0 })] : []
+      )
+      return outcome ? { ...outcome, changed } : conflict
+    })
+  }
+
+  /** Only this call ends the ban. A late task could end a later ban. */
+  async reactivate(uid: string): Promise<Outcome & { changed: boolean }> {
+    const { backend } = this.#ports
+    checkUid(uid)
+    return await compareAndSet(async () => {
+      const stored = await this.#states.get(uid, uid)
+      if (stored === undefined) return { changed: false, groups: [], isComplete: true }
+      const { state, finishedAtMs = 0 } = await backend.erasure(uid)
+      const isErased = state === 'running' || finishedAtMs > stored.value.sinceMs
+      if (!stored.value.staysBanned && !isErased) await backend.unban(uid)
+      const outcome = await this.#change(uid, [this.#states.deleting(uid, stored.version)])
+      return outcome ? { ...outcome, changed: true } : conflict
+    })
+  }
+
+  /** A ban of a deactivated user must outlast the reactivation. */
+  async keepBanned(uid: string): Promise<void> {
+    await this.#states.update(uid, uid, state => state && { ...state, staysBanned: true })
+  }
+
+  /** Undefined after a concurrent change. */
+  async #change(uid: string, changes: RecordChange[]): Promise<Outcome | undefined> {
+    const { records } = this.#ports
+    const version = randomInt(1, 2 ** 48)
+    const task = this.#tasks.putting('', {}, { dueAtMs: records.wallMs() + taskRetryMs })
+    if (!(await records.write(uid, [...changes, task], version))) return undefined
+    const outcome = await this.#reconcile(uid)
+    if (outcome.isComplete) await this.#tasks.delete(uid, '', version)
+    return outcome
+  }
+
+  #reconcile(uid: string): Promise<Outcome> {
+    const { backend, directory, records } = this.#ports
+    const notices = records.collection(teamRecords.deactivationNotice)
+    return compareAndSet(async () => {
+      const sets = requireSets(this.#ports)
+      const isDeactivated = await this.has(uid)
+      if (isDeactivated && !(await isBanned(this.#ports, uid))) await backend.ban(uid)
+      await directory.label(uid, 'isDeactivated', isDeactivated)
+      const { hasGaps } = await readAvailable(sets.ids(), setId =>
+        notices.put(sets.ownerIn(setId), uid, { isDeactivated }, { dueAtMs: records.wallMs() })
+      )
+      // After a slot move, a notice may have reached another set.
+      const isInformed = !hasGaps && sets.layout === records.sets?.layout
+      const outcome = isDeactivated
+        ? await this.#transferGroups(uid)
+        : { groups: [], isComplete: true }
+      // These writes may have undone those of a later change.
+      if (isDeactivated !== (await this.has(uid))) return conflict
+      return { ...outcome, isComplete: isInformed && outcome.isComplete }
+    })
+  }
+
+  async #transferGroups(uid: string): Promise<Outcome> {
+    const groups: Outcome['groups'] = []
+    let isComplete = true
+    for (let skip = 0; ; skip += userDataPage) {
+      const request = { uid, groups: true, skip, limit: userDataPage }
+      const { conversations } = await this.#ports.request(uid, 'USER_DATA', request)
+      for (const { session } of conversations.filter(({ role }) => role === 'owner')) {
+        const group = parseSession(session).routingKey
+        const owner = await this.#transfer(group, uid).catch(ignoreUnavailable)
+        if (owner === undefined) isComplete = false
+        else groups.push({ group, owner })
+      }
+      if (conversations.length < userDataPage) return { groups, isComplete }
+    }
+  }
+
+  /** Resolves with the owner; with undefined if only members of a set that is down remain. */
+  async #transfer(name: string, former: string): Promise<string | undefined> {
+    const { backend, directory } = this.#ports
+    const group = backend.group(name)
+    const [owner, ...others] = (await group.members())
+      .sort(
+        (a, b) => groupRoles.indexOf(b.role) - groupRoles.indexOf(a.role) || a.sinceMs - b.sinceMs
+      )
+      .map(({ uid }) => uid)
+    if (owner !== former) return owner
+    let isCertain = true
+    while (others.length > 0) {
+      const { found, hasGaps } = await readAvailable(
+        others.splice(0, candidatesAtOnce),
+        async uid =>
+          isBotUid(uid) ||
+          (await isBanned(this.#ports, uid)) ||
+          (await directory.fullProfile(uid))?.state
+            ? undefined
+            : uid
+      )
+      if (found[0] !== undefined) return await group.transfer(found[0]).then(() => found[0])
+      isCertain &&= !hasGaps
+    }
+    return isCertain ? former : undefined
+  }
+
+  /** A set gets notices only while it has slots, so it may have missed some. */
+  async #informNewSets(sets: Sets): Promise<void> {
+    const { records } = this.#ports
+    const informed = records.collection(teamRecords.informedSet)
+    const added = new Set(sets.ids())
+    for await (const { key } of informed.all(informedOwner)) {
+      if (!added.delete(key)) await informed.delete(informedOwner, key)
+    }
+    if (added.size === 0) return
+    let after: string | undefined
+    do {
+      const { items, next, isPartial } = await this.#states.find({ after })
+      if (isPartial) throw new RingsetError('SET_UNAVAILABLE')
+      await Promise.all(
+        items.map(({ owner }) => this.#tasks.put(owner, '', {}, { dueAtMs: records.wallMs() }))
+      )
+      after = next
+    } while (after !== undefined)
+    for (const setId of added) await informed.put(informedOwner, setId, {})
+  }
+}

@@ -1,0 +1,92 @@
+import type { OpenGroup } from '../../../protocol/records/profile.ts'
+import { groupNameOwner, teamRecords } from '../../../protocol/records/team-records.ts'
+import { nameWords } from '../../../protocol/search/words.ts'
+import { matches } from '../../foundation/directory/people-index.ts'
+import { taskRetryMs } from '../../foundation/records/records.ts'
+import { readAvailable } from '../../foundation/records/sets.ts'
+import { ignoring, requireSets, type TeamPorts } from './team-ports.ts'
+
+/** One request returns this many groups, and examines this many pages of 200. */
+const resultsMax = 50
+const pagesMax = 5
+
+const backfillOwner = '#group-backfill'
+/** The backfill stores its position after this time. */
+const backfillRunMs = 5_000
+
+/**
+ * A page of the open groups of the user's tenant that match `text`. It may be empty with `next`.
+ */
+export async function findOpenGroups(ports: TeamPorts, uid: string, text: string, after?: string) {
+  const { backend, config, directory, records } = ports
+  requireSets(ports)
+  const own = directory.prefixOf(uid)
+  // Without isolation, the groups of a tenant's users need not have its prefix.
+  const range = config.cluster.isolateTenants ? { prefix: own, tenant: own } : {}
+  const query = nameWords(text)
+  const names: string[] = []
+  let [next, isPartial] = [after, false]
+  for (let pages = 0; pages < pagesMax && names.length < resultsMax; pages++) {
+    const page = await records.collection(teamRecords.openGroup).find({ ...range, after: next })
+    for (const { key, value } of page.items) {
+      if (![own, ''].includes(directory.prefixOf(key))) continue
+      if (matches(query, nameWords(`${key} ${value.title} ${value.description}`))) names.push(key)
+    }
+    isPartial ||= page.isPartial
+    next = page.next
+    if (next === undefined) break
+    // The position must not reveal a name of another tenant, so it skips all of them.
+    const prefix = directory.prefixOf(next)
+    if (prefix !== own && prefix !== '') next = `${prefix}\u{10ffff}`
+  }
+  if (names.length > resultsMax) next = names[resultsMax - 1]
+  const { found, hasGaps } = await readAvailable(names.slice(0, resultsMax), async name => {
+    const info = await backend
+      .group(name, { uid })
+      .info()
+      .catch(ignoring('NOT_MEMBER', 'GROUP_NOT_FOUND'))
+    if (info === undefined) return undefined
+    const { title, description, memberCount, state } = info
+    return {
+      name,
+      title,
+      description,
+      memberCount,
+      isMember: state === 'member'
+    } satisfies OpenGroup
+  })
+  return { groups: found, isPartial: isPartial || hasGaps, next }
+}
+
+/** Reserves the names of the groups from before level 3 and lists the open ones, once. */
+export function backfillGroups(ports: TeamPorts): void {
+  const { backend, records } = ports
+  const progress = records.collection(teamRecords.groupBackfill)
+  const reserved = records.collection(teamRecords.groupName)
+  records.onDue(progress, async ({ value: at, version }) => {
+    const { slotCount, tenants } = ports.table().table!
+    for (
+      const endMs = records.wallMs() + backfillRunMs;
+      at.slot < slotCount && records.wallMs() < endMs;
+    ) {
+      const { names, next } = await ports.request(at.slot, 'NAMES', { ...at, groups: true })
+      for (const name of names) {
+        await reserved.put(groupNameOwner(name, tenants), '', { name }, { version: 0 })
+        // An update without a change makes no event, but writes the entry.
+        await backend.group(name).update({}).catch(ignoring('GROUP_DISSOLVED', 'GROUP_NOT_FOUND'))
+      }
+      at.after = next
+      if (next === '') at.slot++
+    }
+    await progress.put(backfillOwner, '', at, {
+      version,
+      dueAtMs: at.slot < slotCount ? records.wallMs() : 0
+    })
+  })
+  records.onLayout(async () => {
+    if (await progress.get(backfillOwner)) return
+    // By then all routers know the level.
+    const first = { version: 0, dueAtMs: records.wallMs() + taskRetryMs }
+    await progress.put(backfillOwner, '', { slot: 0, after: '' }, first)
+  })
+}

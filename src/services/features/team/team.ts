@@ -1,0 +1,198 @@
+import { z } from 'zod'
+import { RingsetError } from '../../../base/errors.ts'
+import type { Log } from '../../../base/ports.ts'
+import { RateLimit } from '../../../base/rate-limit.ts'
+import { type ApiCalls, type ApiOperator, pagesOf } from '../../../net/rpc/api-calls.ts'
+import type { Caller } from '../../entry/service/callers.ts'
+import type { EntryService, ServiceContext } from '../../entry/service/service.ts'
+import { accountUid } from '../../foundation/accounts/accounts.ts'
+import { mailAddressOf } from '../../foundation/accounts/link-mail.ts'
+import { checkPassword } from '../../foundation/accounts/passwords.ts'
+import { Deactivations } from './deactivations.ts'
+import { backfillGroups, findOpenGroups } from './open-groups.ts'
+import { hasConversations, isTaken, TeamLinks } from './team-links.ts'
+import type { TeamPorts } from './team-ports.ts'
+
+interface TeamOptions extends TeamPorts {
+  readonly log: Log
+  nowMs(): number
+  api(operator: ApiOperator): Promise<ApiCalls>
+}
+
+/** Each one asks all sets. */
+const groupSearchesPerMinute = 120
+
+const text = z.string().max(256)
+const teamLink = z.object({ id: text, limit: z.int(), used: z.int(), expiresAtMs: z.number() })
+const openGroup = z.object({
+  name: text,
+  title: text,
+  description: z.string(),
+  memberCount: z.int(),
+  isMember: z.boolean()
+})
+
+/** The routes and tasks of docs/use/team.md. */
+export function teamService(options: TeamOptions): EntryService {
+  return context => {
+    new Deactivations(options).handleTasks()
+    backfillGroups(options)
+    addGroupDirectory(context, options)
+    if (options.config.entry.signIn !== 'accounts') return
+    addJoining(context, options)
+    addInvitations(context, options)
+    addTeamLinks(context, options)
+  }
+}
+
+function addGroupDirectory({ routes }: ServiceContext, options: TeamOptions): void {
+  const searches = new RateLimit(groupSearchesPerMinute, options.nowMs)
+  routes.add(
+    {
+      method: 'POST',
+      path: '/find-groups',
+      access: 'user',
+      summary: 'Up to 50 open groups, by name. A page may be empty although it has `next`',
+      body: z.strictObject({ text: text.optional(), after: z.string().max(128).optional() }),
+      answer: z.object({
+        groups: z.array(openGroup),
+        isPartial: z.boolean(),
+        next: text.optional()
+      })
+    },
+    async ({ caller, body }) => {
+      if (!options.config.directory.search) throw new RingsetError('DIRECTORY_SEARCH_OFF')
+      searches.take(caller.uid)
+      return await findOpenGroups(options, caller.uid, body.text ?? '', body.after)
+    }
+  )
+}
+
+function addJoining({ routes }: ServiceContext, options: TeamOptions): void {
+  const links = new TeamLinks(options)
+  const code = text.describe('What follows `#team=` in the link.')
+  routes.add(
+    {
+      method: 'POST',
+      path: '/team-link',
+      access: 'public',
+      summary: 'Check a team link, without using it',
+      body: z.object({ code }),
+      answer: z.object({ prefix: text.describe('The uids of the new users begin with it.') })
+    },
+    async ({ body }) => ({ prefix: (await links.open(body.code)).link.prefix })
+  )
+  routes.add(
+    {
+      method: 'POST',
+      path: '/team-link/join',
+      access: 'public',
+      summary:
+        'Create an account with a team link. `POST /v1/invitation/accept` then sets the password',
+      body: z.object({
+        code,
+        user: text,
+        name: text,
+        password: z.string().max(1_024).describe('It is only checked.')
+      }),
+      answer: z.object({ uid: text, code: text })
+    },
+    async ({ body, request }) => {
+      const { passwordMinLength } = options.config.entry.accounts
+      const { id, ...account } = await links.join(body.code, body.user, body.name, uid =>
+        checkPassword(body.password, uid, passwordMinLength)
+      )
+      options.log.info('team_link_used', { link: id, uid: account.uid, address: request.ip })
+      return account
+    }
+  )
+}
+
+/** A sign-in of the chat page lasts for weeks, so it gets fewer rights than one of the console. */
+function apiOf({ config, api }: TeamOptions, { uid }: Caller): Promise<ApiCalls> {
+  if (!config.console.enabled) throw new RingsetError('FORBIDDEN', '`console.enabled` is off')
+  return api({ name: uid, uid, via: 'console', isPerson: true, isOnChatPage: true })
+}
+
+function addInvitations({ routes }: ServiceContext, options: TeamOptions): void {
+  const { config, directory } = options
+  routes.add(
+    {
+      method: 'POST',
+      path: '/admin/invite',
+      access: 'administrator',
+      summary: 'Create an account without a role in the own tenant, and mail its link if possible',
+      body: z.strictObject({
+        user: text.describe('A user name or an e-mail address.'),
+        name: text.optional()
+      }),
+      answer: z.object({
+        uid: text,
+        code: text,
+        expiresAtMs: z.number(),
+        mailed: z.boolean().optional()
+      })
+    },
+    async ({ caller, body: { user, name } }) => {
+      const prefix = directory.prefixOf(caller.uid)
+      const given = accountUid(user) ?? user
+      const uid = given.startsWith(prefix) ? given : prefix + given
+      if (directory.prefixOf(uid) !== prefix)
+        throw new RingsetError('FORBIDDEN', 'the name belongs to a tenant')
+      const api = await apiOf(options, caller)
+      const isRenewal = (await options.accounts.get(uid)) !== undefined
+      // The holder of the link could read these conversations.
+      if (await (isRenewal ? hasConversations : isTaken)(options, uid))
+        throw new RingsetError('ACCOUNT_EXISTS')
+      return await api.inviteAccount({ uid, name, email: mailAddressOf(config, user) })
+    }
+  )
+}
+
+function addTeamLinks({ routes }: ServiceContext, options: TeamOptions): void {
+  const route = { access: 'administrator', path: '/admin/team-links' } as const
+  const prefixOf = ({ uid }: Caller): string => options.directory.prefixOf(uid)
+  routes.add(
+    {
+      ...route,
+      method: 'POST',
+      summary: 'Create a team link for the own tenant',
+      body: z.strictObject({ limit: z.uint32(), ttlSeconds: z.uint32() }),
+      answer: teamLink.extend({ code: text })
+    },
+    async ({ caller, body }) => {
+      const link = await (await apiOf(options, caller)).createTeamLink({
+        ...body,
+        prefix: prefixOf(caller)
+      })
+      return { ...link, code: link.code! }
+    }
+  )
+  routes.add(
+    {
+      ...route,
+      method: 'GET',
+      summary: 'The team links of the own tenant, without their codes',
+      answer: z.object({ links: z.array(teamLink), isPartial: z.boolean() })
+    },
+    async ({ caller }) => {
+      const all = { links: [] as z.input<typeof teamLink>[], isPartial: false }
+      for await (const page of pagesOf((await apiOf(options, caller)).listTeamLinks)) {
+        all.links.push(...page.links.filter(({ prefix }) => prefix === prefixOf(caller)))
+        all.isPartial ||= page.isPartial
+      }
+      return all
+    }
+  )
+  routes.add(
+    {
+      ...route,
+      method: 'POST',
+      path: '/admin/team-links/revoke',
+      summary: 'End a team link',
+      body: z.strictObject({ id: text }),
+      answer: z.object({})
+    },
+    async ({ caller, body }) => (await apiOf(options, caller)).revokeTeamLink(body).then(() => ({}))
+  )
+}

@@ -1,0 +1,17 @@
+import type { EntryService } from '../../entry/service/service.ts'
+import { Accounts, type BuiltInOptions } from './accounts.ts'
+import { addBuiltInAccounts } from './built-in.ts'
+import type { OidcOptions } from './oidc-routes.ts'
+
+/** The sign-in methods `accounts` and `oidc`: see docs/use/sign-in.md. */
+export function accountService(options: BuiltInOptions & OidcOptions): EntryService {
+  return async context => {
+    const accounts = new Accounts(context.records, options.clock.wallMs)
+    // Also after the operator has chosen another method.
+    context.records.onErase(uid => accounts.erase(uid))
+    if (options.settings.signIn === 'accounts') addBuiltInAccounts(context, accounts, options)
+    if (options.settings.signIn !== 'oidc') return
+    const { addOidcRoutes } = await import('./oidc-routes.ts')
+    addOidcRoutes(context, accounts, options)
+  }
+}

@@ -1,0 +1,68 @@
+import { RingsetError } from '../../../base/errors.ts'
+import { slackEmoji } from '../../adapters/slack/emoji.ts'
+import { parseSlackJson } from '../../adapters/slack/slack-json.ts'
+import { asFields, cutToBytes, slackMessageText } from '../../adapters/slack/slack-text.ts'
+
+/** For each of `text`, `blocks` and `attachments`. Slack cuts a text at the same length. */
+export const postLimits = { characters: 40_000, values: 5_000, depth: 32 } as const
+
+/** The Markdown for the request of an incoming webhook. Rejects with BAD_REQUEST. */
+export async function slackPostText(request: Buffer, limitBytes: number): Promise<string> {
+  const { text, blocks, attachments, mrkdwn } = asFields(payloadOf(request.toString()))
+  const parts = { text: bounded(text), blocks: bounded(blocks), attachments: bounded(attachments) }
+  const converted = slackMessageText(
+    {
+      text: parts.text.value,
+      blocks: parts.blocks.value,
+      attachments: parts.attachments.value,
+      mrkdwn
+    },
+    { emoji: await slackEmoji() }
+  )
+  if (converted === '')
+    throw new RingsetError(
+      'BAD_REQUEST',
+      'the message has no `text`, `attachments` or `blocks` with a text'
+    )
+  const isCut = Object.values(parts).some(part => part.isCut)
+  return cutToBytes(isCut ? `${converted} […]` : converted, limitBytes)
+}
+
+function payloadOf(body: string): unknown {
+  try {
+    return parseSlackJson(
+      /^\s*\{/.test(body) ? body : (new URLSearchParams(body).get('payload') ?? '')
+    )
+  } catch {
+    throw new RingsetError('BAD_REQUEST', 'the body or the form field `payload` must be JSON')
+  }
+}
+
+/** The beginning of a JSON value, within `postLimits`. This bounds the work of its conversion. */
+function bounded(whole: unknown): { value: unknown; isCut: boolean } {
+  let characters: number = postLimits.characters
+  let values: number = postLimits.values
+  let isCut = false
+  const copy = (value: unknown, depth: number): unknown => {
+    if (typeof value === 'string') {
+      const kept = value.slice(0, characters)
+      characters -= kept.length
+      isCut ||= kept.length < value.length
+      return kept
+    }
+    if (typeof value !== 'object' || value === null) return value
+    const entries: [string | number, unknown][] = []
+    for (const [key, item] of Array.isArray(value) ? value.entries() : Object.entries(value)) {
+      // The type may follow the text that has reached the limit.
+      if (key === 'type' && typeof item === 'string') entries.push([key, item])
+      else if (values-- > 0 && depth < postLimits.depth) entries.push([key, copy(item, depth + 1)])
+      else {
+        isCut = true
+        if (Array.isArray(value)) break
+      }
+    }
+    return Array.isArray(value) ? entries.map(([, item]) => item) : Object.fromEntries(entries)
+  }
+  const value = copy(whole, 0)
+  return { value, isCut }
+}
