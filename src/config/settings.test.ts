@@ -10,7 +10,7 @@ it.each([
     [{ tenant: 'a', maxAgeMs: '2s' }],
     [{ tenant: 'a', maxAgeMs: 2_000, maxCount: 0 }]
   ]
-])('%s stores %j as numbers, which nodes of 1.0.0 can read', (name, written, value) => {
+])('%s stores %j as numbers', (name, written, value) => {
   expect(JSON.parse(settingOf(name, JSON.stringify(written)).json)).toEqual(value)
 })
 

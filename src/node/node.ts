@@ -74,7 +74,7 @@ export interface NodeOptions {
 export interface RunningNode {
   /**
    * Resolves when the node has stopped gracefully. Rejects after a fatal error (DISK_FAILED,
-   * VERSION_TOO_OLD, INTERNAL).
+   * VERSION_TOO_OLD, FORMAT_TOO_OLD, INTERNAL).
    */
   readonly stopped: Promise<void>
   /**
@@ -269,11 +269,12 @@ export class Node implements RunningNode {
   }
 
   /**
-   * Throws VERSION_TOO_OLD if the cached table has an unknown feature level. The node stops when it
-   * adopts such a table, which is before it handles the packet that carried it (E-8).
+   * Throws the `levelFault` of the cached table, before the database is opened. The node stops when
+   * it adopts such a table, which is before it handles the packet that carried it (E-8).
    */
   #guardLevel(): void {
-    const faultOf = ({ table }: TableView) => levelFault(table?.level ?? 0, this.#parts.knownLevel)
+    const faultOf = ({ table }: TableView) =>
+      table && levelFault(table.level, this.#parts.knownLevel)
     const cached = faultOf(this.#keeper.view())
     if (cached !== undefined) throw cached
     this.#keeper.onAdopted(view => {

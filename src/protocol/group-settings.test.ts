@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
 import { ByteReader, ByteWriter } from '../base/bytes.ts'
-import { type Field, oneOf, record } from '../base/fields.ts'
+import type { Field } from '../base/fields.ts'
 import { defaultGroupSettings } from './group-settings.ts'
-import { blankChange, groupActions, groupChange, groupSettings } from './packets/group-layouts.ts'
+import { blankChange, groupChange, groupSettings } from './packets/group-layouts.ts'
 
 function sent<T>(field: Field<T>, value: T): ByteReader {
   const writer = new ByteWriter(64)
@@ -12,21 +12,16 @@ function sent<T>(field: Field<T>, value: T): ByteReader {
 
 const settings = { title: 'Team', later: 'yes' }
 
-it.each(['create', 'update'] as const)(
-  '%s with a later setting is forwarded whole, and refused by version 1.0.0',
-  action => {
-    const change = { ...blankChange, action, settings }
-    expect(groupChange.read(sent(groupChange, change))).toEqual(change)
-    const released = record({ action: oneOf(groupActions.slice(0, 12)) })
-    expect(() => released.read(sent(groupChange, change))).toThrow('unknown word')
-    expect(released.read(sent(groupChange, { ...change, settings: { title: 'Team' } }))).toEqual({
-      action
-    })
-  }
-)
-
-it('the numbers of the actions with named settings stay', () => {
-  expect(sent(groupChange, { ...blankChange, action: 'create', settings }).raw(2)[1]).toBe(12)
+it.each([
+  ['create', 12],
+  ['update', 13]
+] as const)('%s keeps a later setting, also with the number of version 1.1.0', (action, number) => {
+  const change = { ...blankChange, action, settings }
+  const reader = sent(groupChange, change)
+  const bytes = Buffer.from(reader.raw(reader.remaining))
+  expect(groupChange.read(new ByteReader(bytes))).toEqual(change)
+  bytes[1] = number
+  expect(groupChange.read(new ByteReader(bytes))).toEqual(change)
 })
 
 it('later settings take bytes only if they differ from their defaults', () => {

@@ -3,6 +3,8 @@
  * command line follow from this file: see "A setting of groups" in docs/internals/extending.md.
  */
 
+import { oldestLevel } from './table/feature-level.ts'
+
 export interface GroupSettings {
   /** At most 128 bytes. Empty by default: show the name then. */
   readonly title: string
@@ -35,14 +37,14 @@ export const groupChoices: { readonly [K in GroupChoice]: readonly GroupSettings
   status: ['active', 'archived']
 }
 
-/** What the SDK does not need: the feature level of each choice, and its line in `--help`. */
-export const groupChoiceFacts: Record<GroupChoice, { level: number; help: string }> = {
-  joining: { level: 1, help: 'joins without invitation' },
-  history: { level: 1, help: 'what new members may read' },
-  posting: { level: 1, help: 'who may write' },
-  adding: { level: 1, help: 'who may add users' },
-  alerting: { level: 3, help: 'who may mention all' },
-  status: { level: 3, help: 'archived: read-only' }
+/** What the SDK does not need: the line in `--help`, and the level of a choice that 1.1.0 lacks. */
+export const groupChoiceFacts: Record<GroupChoice, { level?: number; help: string }> = {
+  joining: { help: 'joins without invitation' },
+  history: { help: 'what new members may read' },
+  posting: { help: 'who may write' },
+  adding: { help: 'who may add users' },
+  alerting: { help: 'who may mention all' },
+  status: { help: 'archived: read-only' }
 }
 
 /** An object with one property for each choice. */
@@ -62,9 +64,9 @@ export const defaultGroupSettings = {
 
 /** The feature level that a value needs. Infinite if this version does not know it. */
 export function levelOfSetting(name: string, value: string): number {
-  if (name === 'title' || name === 'description') return 1
+  if (name === 'title' || name === 'description') return oldestLevel
   const choice = name as GroupChoice
   const isKnown =
     Object.hasOwn(groupChoices, name) && groupChoices[choice].some(one => one === value)
-  return isKnown ? groupChoiceFacts[choice].level : Number.POSITIVE_INFINITY
+  return isKnown ? (groupChoiceFacts[choice].level ?? oldestLevel) : Number.POSITIVE_INFINITY
 }

@@ -17,7 +17,7 @@ export interface DataFormats {
   readonly migrations: ReadonlyMap<number, Migration>
 }
 
-/** Formats 1 and 2 are those of the builds before version 0.2.0. Format 1 has no file `format`. */
+/** No release has written the formats 1 and 2. Format 1 has no file `format`. */
 const dataFormats: DataFormats = { current: 3, migrations: new Map() }
 
 const fileName = 'format'

@@ -55,13 +55,13 @@ describe('the routing table', () => {
     const clock = { nowMs: () => nowMs, wallMs: Date.now }
     const options = { clock, table: fakeTable(3), limits: { pingMs: 10 } }
     const [a, b] = await pair(options, options)
-    const raiseLevel = ({ keeper }: typeof a) =>
-      Object.assign(keeper.view(), { table: { level: 3, sets: [] } })
+    const separateSets = ({ keeper }: typeof a) =>
+      Object.assign(keeper.view(), { table: { sets: [] } })
     const pings = () =>
       [a, b].map(({ counts }) => counts.get('packets_to_peers_link_pong_total') ?? 0)
     const passUntil = (what: string, holds: () => boolean) =>
       until(what, () => ++nowMs > 0 && holds())
-    for (const one of [a, b]) raiseLevel(one)
+    for (const one of [a, b]) separateSets(one)
     a.network.send('x', 'y', numbered(1))
     await passUntil('pings', () => pings().every(count => count > 1))
 
@@ -72,7 +72,7 @@ describe('the routing table', () => {
     expect(pings()).toEqual(before)
 
     b.keeper.adopt(fakeTable(4))
-    raiseLevel(b)
+    separateSets(b)
     await passUntil('adopted', () => a.keeper.view().epoch === 4)
     expect(a.peers).toEqual(['y up'])
   })

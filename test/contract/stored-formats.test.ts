@@ -9,11 +9,12 @@ import {
   messageKinds,
   plainHeader
 } from '../../src/protocol/packets/message-header.ts'
+import { oldestLevel } from '../../src/protocol/table/feature-level.ts'
 import { encodeTable } from '../../src/protocol/table/table-codec.ts'
 import type { StateMachine } from '../../src/raft/replica/state-machine.ts'
 import {
   type ArbiterCommand,
-  commandLevels,
+  commandTypes,
   encodeCommands
 } from '../../src/roles/arbiter/arbiter-commands.ts'
 import { ArbiterMachine } from '../../src/roles/arbiter/arbiter-machine.ts'
@@ -100,10 +101,9 @@ const owners = [{ slot: table.slotOf('bob'), setId: 's2' }]
 const changeGroup = (
   id: number,
   change: Partial<GroupChange> & Pick<GroupChange, 'action'>,
-  name: 'groupChange' | 'strictGroupChange' | 'groupChangeKeepingFiles' = 'groupChange',
   uid = 'ann'
 ): Step =>
-  step(name, {
+  step('groupChange', {
     ...team,
     owners,
     targetSets: ['s2'],
@@ -244,9 +244,9 @@ routerScript.push(
 )
 
 routerScript.push(
-  changeGroup(24, { action: 'add', uids: ['bob'] }, 'strictGroupChange'),
-  changeGroup(25, { action: 'leave' }, 'strictGroupChange'),
-  changeGroup(26, { action: 'remove', uids: ['ann'] }, 'strictGroupChange', 'bob')
+  changeGroup(24, { action: 'add', uids: ['bob'] }),
+  changeGroup(25, { action: 'leave', uids: ['bob'] }),
+  changeGroup(26, { action: 'remove', uids: ['ann'] }, 'bob')
 )
 
 const expiring = { ...home, session }
@@ -259,7 +259,7 @@ routerScript.push(
     slots: [{ slot: home.slot, maxAgeMs: 9_000, maxCount: 80 }]
   }),
   step('scheduleSessions', { ...home, sessions: [session], isLast: true }),
-  step('sessionPolicy', {
+  step('sessionTimer', {
     ...expiring,
     targetSets: ['s2'],
     uid: 'ann',
@@ -310,7 +310,7 @@ routerScript.push(
       { key: 'u/b/', version: undefined, content: undefined }
     ]
   }),
-  step('registerSignIn', {
+  step('register', {
     ...login,
     uid: 'sue',
     route: route({ transferId: 't8' }),
@@ -330,7 +330,7 @@ routerScript.push(
     maxCount: 50
   }),
   step('disappear', { ...expiring, ...routing, atMs: 2 * entryWallMs }),
-  changeGroup(27, { action: 'dissolve' }, 'groupChangeKeepingFiles', '')
+  changeGroup(27, { action: 'dissolve' }, '')
 )
 
 routerScript.push([
@@ -387,7 +387,7 @@ routerScript.push(
 )
 
 routerScript.push(
-  step('registerSignIn', {
+  step('register', {
     ...login,
     uid: 'zed',
     route: route({ transferId: 't8' }),
@@ -490,7 +490,7 @@ const newSet = { setId: 's3', epoch: 20, zone: 'z', weight: 150 }
 const routers = [{ replicaId: 2, ...node }]
 
 const arbiterScript: readonly ArbiterCommand[] = [
-  { type: 'bootstrap', table: encodeTable({ ...table.table!, level: 1 }) },
+  { type: 'bootstrap', table: encodeTable({ ...table.table!, level: oldestLevel }) },
   { type: 'announce', process: { ...gateway, bootId: 11 } },
   { type: 'announce', process: { ...gateway, bootId: 12 } },
   { type: 'down', endpoint: 'transfer/t1', bootId: 12 },
@@ -508,7 +508,7 @@ const arbiterScript: readonly ArbiterCommand[] = [
   },
   { type: 'order', order: { type: 'ungrey', version: '2.0.0' } },
   { type: 'set', change: { step: 'lose', ...newSet, setId: 's2', routers } },
-  { type: 'level', level: 1 },
+  { type: 'level', level: oldestLevel },
   {
     type: 'settings',
     revision: { version: 1, values: [{ name: 'a.b', json: '2' }], atMs: 77, comment: 'why' }
@@ -520,10 +520,9 @@ const arbiterScript: readonly ArbiterCommand[] = [
   },
   {
     type: 'recover',
-    table: encodeTable({ ...table.table!, level: 1 }),
+    table: encodeTable({ ...table.table!, level: oldestLevel }),
     arbiters: [{ replicaId: 4, ...node }]
   },
-  { type: 'level', level: 2 },
   {
     type: 'addKey',
     key: {
@@ -537,7 +536,6 @@ const arbiterScript: readonly ArbiterCommand[] = [
     }
   },
   { type: 'revokeKey', hash: 'ab'.repeat(32) },
-  { type: 'level', level: 3 },
   { type: 'replaced', knownEpoch: 7 },
   { type: 'takeOver' },
   {
@@ -607,7 +605,7 @@ describe('the bytes of all commands and rows are fixed', () => {
   it('for arbiters', () => {
     const entries = arbiterScript.map((one): [string, Buffer] => [one.type, encodeCommands([one])])
     const keys = expectBytes('arbiter.txt', new ArbiterMachine(), entries)
-    expect(new Set(entries.map(([name]) => name))).toEqual(new Set(Object.keys(commandLevels)))
+    expect(new Set(entries.map(([name]) => name))).toEqual(new Set(commandTypes))
     // Arbiters have no catalog of rows, so the declarations of `RowFormat` are counted.
     const folder = new URL('../../src/roles/arbiter/', import.meta.url)
     const formats = readdirSync(folder, { recursive: true, encoding: 'utf8' })
@@ -619,7 +617,7 @@ describe('the bytes of all commands and rows are fixed', () => {
 
 it('the layout of a command cannot have added fields', () => {
   const layout = struct({ slot: uint(), untilMs: added(uint(), 0) })
-  expect(() => command({ number: 99, level: 2, layout, apply: () => ({}) })).toThrow(/added fields/)
+  expect(() => command({ number: 99, layout, apply: () => ({}) })).toThrow(/added fields/)
   // The form of an entry of the arbiters.
   expect(() => list(variant({ later: layout }))).toThrow(/added fields/)
 })

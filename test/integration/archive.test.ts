@@ -196,6 +196,18 @@ it.for([
   await expect(sink.test().finally(() => sink.close())).rejects.toThrow(reason)
 })
 
+it('an archive from before version 1.1.0 is refused, and not changed', async () => {
+  await postgres.query(`CREATE SCHEMA old;
+    CREATE TABLE old.cluster (one boolean, id text); INSERT INTO old.cluster VALUES (true, 'a')`)
+  const table = await site.cluster.newestTable()
+  const config = { ...site.cluster.cluster.config.events.sinks[0]!, schema: 'old' }
+  const sink = new ArchiveSink(config, () => table)
+  const testing = sink.test().finally(() => sink.close())
+  await expect(testing).rejects.toMatchObject({ code: 'FORMAT_TOO_OLD' })
+  const tables = await postgres.query("SELECT tablename FROM pg_tables WHERE schemaname = 'old'")
+  expect(tables).toEqual([{ tablename: 'cluster' }])
+})
+
 it('the timeline that a takeover abandons returns only if its cluster takes the archive back', async () => {
   const team = 'group/team'
   const ann = await site.client('ann')

@@ -1,8 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { SearchQuery } from '../../src/protocol/search/words.ts'
 import type { BasicClient, Message } from '../../src/sdk/client/api.ts'
-import { Archive } from '../../src/services/adapters/archive/archive.ts'
-import { Reindexer } from '../../src/services/adapters/archive/reindex.ts'
 import { CommandLine } from '../support/command-line.ts'
 import { Postgres } from '../support/receivers.ts'
 import { TestCluster } from '../support/test-cluster.ts'
@@ -78,18 +75,6 @@ it('search, export and erasure cover the messages that are only in the archive',
   const range = { from: bob.uid, sinceMs: atMs, beforeMs: atMs + 1 }
   expect((await ann.search('', range)).messages.map(({ text }) => text)).toContain('海上 of bob')
 
-  // The index of version 1.0.0 has only whole words.
-  await postgres.query(
-    `UPDATE ringset.messages SET word_keys = '{${new SearchQuery('before').wholeKeys()}}' WHERE text LIKE '%before%'`
-  )
-  await postgres.query('DROP TABLE ringset.reindex')
-  const table = await cluster.newestTable()
-  const archive = new Archive(cluster.cluster.config.events.sinks[0]!, () => table)
-  await archive.write(async () => {})
-  expect(await found(ann, 'before')).toContain('上海 before bob')
-  await archive.write(sql => new Reindexer(archive, () => true).check(sql))
-  await poll(() => found(ann, 'bef')).toEqual(['上海 before bob'])
-  await archive.close()
   expect(await cli.json('user', 'export', ann.uid)).toMatchObject({
     user: { uid: ann.uid },
     conversations: [{ with: bob.uid }, { group: 'team', role: 'owner' }],

@@ -161,7 +161,7 @@ export const arbitraryTable: fc.Arbitrary<RoutingTable> = fc
       { maxLength: 3, selector: ([slot]) => slot }
     )
     const still = fc.record({
-      level: fc.integer({ min: 1, max: 300 }),
+      level: fc.integer({ min: 3, max: 300 }),
       clusterId: fc.stringMatching(/^[0-9a-f]{12}$/),
       epoch: fc.constant(epoch),
       slotCount: fc.constant(slotCount),

@@ -25,7 +25,6 @@ export class EntryHarness {
   readonly tokenKeys: Buffer[]
   wallMs = 1_700_000_000_000
   nowMs = 0
-  level = 3
   /** Of the next entry point; by default a free one. */
   port = 0
   services: readonly EntryService[] = []
@@ -61,7 +60,6 @@ export class EntryHarness {
     const clock = { nowMs: () => this.nowMs, wallMs: () => this.wallMs }
     const tokenKeys = { value: this.tokenKeys, onChange: () => {} }
     const log = { ...silentLog, info: this.#record, warn: this.#record, error: this.#record }
-    const hasLevel = (level: number) => level <= this.level
     const server = await startEntryServer({
       at: { host: '127.0.0.1', port: this.port },
       certificate,
@@ -80,10 +78,9 @@ export class EntryHarness {
       log,
       metrics: { ...noMetrics, gauge: (name, value) => this.gauges.set(name, value) },
       services: [
-        accountService({ settings: parsed, cluster: 'test', clock, log, hasLevel, tokenKeys }),
+        accountService({ settings: parsed, cluster: 'test', clock, log, tokenKeys }),
         ...this.services
       ],
-      hasLevel,
       accessOf: async uid => ({
         bannedSinceMs: 0,
         notBeforeMs: await this.notBeforeMs(uid),

@@ -18,7 +18,6 @@ export class MemoryRecords implements RecordPort {
   onCall = (_kind: string, _owner: string): void => {}
   /** The owners in the second set, which is down if there is such a function. */
   isDown: ((owner: string) => boolean) | undefined
-  level = 3
 
   constructor(wallMs: () => number = Date.now) {
     this.wallMs = wallMs
@@ -30,16 +29,14 @@ export class MemoryRecords implements RecordPort {
     return kind === 'RECORDS_READ' ? this.#read(payload) : this.#write(payload)
   }) as RecordPort['call']
 
-  sets(): Sets | undefined {
+  sets(): Sets {
     const call = async (setId: string, _: string, { key, after }: PayloadOf<'RECORDS_SCAN'>) => {
       if (setId === 'down') throw new RingsetError('SET_UNAVAILABLE')
       const here = [...this.stored.values()].filter(({ owner }) => !this.isDown?.(owner))
       return { records: here.filter(one => one.key.startsWith(key) && one.key > after), next: '' }
     }
     const ids = () => (this.isDown ? ['down', 'up'] : ['up'])
-    return this.level < 3
-      ? undefined
-      : { layout: 1, ids, ownerIn: String, call: call as Sets['call'] }
+    return { layout: 1, ids, ownerIn: String, call: call as Sets['call'] }
   }
 
   /** Runs the due tasks and deletes expired records. Rejects with the error of a task. */

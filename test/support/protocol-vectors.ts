@@ -25,7 +25,7 @@ export const exampleTable: RoutingTable = {
   moves: [],
   grey: [],
   tenants: [],
-  level: 1,
+  level: 3,
   pins: [],
   sets: [
     {

@@ -10,7 +10,7 @@ export function sampleTable(setCount: number, slotCount = 1_024): RoutingTable {
   const sets = Array.from({ length: setCount }, (_, i) => sampleSet(i, setCount < 100 ? 2 : 3))
   const owners = targetOwners(slotCount, sets)
   const runs = runsOf(owners, new Array<number>(slotCount).fill(1))
-  const rest = { level: 1, moves: [], grey: [], tenants: [], pins: [], arbiters: [] }
+  const rest = { level: 3, moves: [], grey: [], tenants: [], pins: [], arbiters: [] }
   return { clusterId: '0a0000000001', epoch: 1, slotCount, runs, sets, ...rest }
 }
 

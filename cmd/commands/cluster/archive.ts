@@ -8,8 +8,6 @@ import {
   sizeOf
 } from '../../../src/operations/backup/archive-operator.ts'
 import { verifyBackup } from '../../../src/operations/backup/verify-backup.ts'
-import { hasLevel } from '../../../src/protocol/table/feature-level.ts'
-import { archiveLevel } from '../../../src/roles/router/state/retention/archive-commands.ts'
 import type { ClusterControl } from '../../../src/services/control/cluster-control.ts'
 import { clusterStatus } from '../../../src/services/control/cluster-status.ts'
 import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
@@ -40,7 +38,6 @@ async function inspect(control: ClusterControl, isFull = false) {
   const status = clusterStatus(sample)
   const operator = new ArchiveOperator(control, status)
   const before = await operator.state()
-  if (!hasLevel(sample.table, archiveLevel)) throw new RingsetError('FEATURE_DISABLED')
   if (status.mode !== 'production' || (before.owner !== '' && !before.isOwn)) {
     const owner = before.owner === '' ? 'is empty' : `belongs to cluster ${before.owner}`
     throw new RingsetError(

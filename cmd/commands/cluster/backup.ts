@@ -17,11 +17,7 @@ import { Repository } from '../../../src/operations/backup/repository/repository
 import { runBackup } from '../../../src/operations/backup/repository/run-backup.ts'
 import { restoreBackup } from '../../../src/operations/backup/restore-backup.ts'
 import { planTakeover } from '../../../src/operations/backup/takeover.ts'
-import {
-  exclusionsOf,
-  mustHaveFiles,
-  verifyBackup
-} from '../../../src/operations/backup/verify-backup.ts'
+import { exclusionsOf, verifyBackup } from '../../../src/operations/backup/verify-backup.ts'
 import type { ClusterControl } from '../../../src/services/control/cluster-control.ts'
 import { withProgram } from '../../invocation.ts'
 import {
@@ -272,7 +268,6 @@ async function runVerify(directory: string, { json }: JsonOptions): Promise<void
     throw new RingsetError('USAGE', 'for a repository, `ringset backup fetch` verifies a backup')
   }
   const { manifest } = (await verifyBackup(directory)).reader
-  mustHaveFiles(manifest)
   const verdict = exclusionsOf(manifest).length === 0 ? 'complete and undamaged' : 'undamaged'
   if (json) printJson(reportOf(directory, manifest))
   else printBackup(`${directory} is ${verdict}`, manifest)

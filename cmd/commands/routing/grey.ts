@@ -19,7 +19,7 @@ interface SetOptions extends ClusterOptions {
 }
 
 export function configureGrey(command: Command): void {
-  withExample(command, 'ringset grey set 0.2.0 --percent 5', 'ringset grey undo')
+  withExample(command, 'ringset grey set 1.2.0 --percent 5', 'ringset grey undo')
   const set = command
     .command('set')
     .argument('<version>', 'version of logic services, exactly as they announce it')
@@ -28,7 +28,7 @@ export function configureGrey(command: Command): void {
     .option('--users <uids>', 'uids, separated by commas', names)
     .option('--prefix <prefixes>', 'prefixes of uids, separated by commas', names)
     .option('--tenant <tenants>', 'tenants, separated by commas; their prefixes are used', names)
-  withCluster(set, 'ringset grey set 0.2.0 --percent 5', 'ringset grey set 0.2.0 --users ann,bob')
+  withCluster(set, 'ringset grey set 1.2.0 --percent 5', 'ringset grey set 1.2.0 --users ann,bob')
   set.action((version: string, options: SetOptions) => runSet(version, options))
   const list = command
     .command('list')
@@ -39,7 +39,7 @@ export function configureGrey(command: Command): void {
     .command('undo')
     .argument('[version]', 'version of the rule (default: all rules)')
     .description('remove a rule, with immediate effect for all users')
-  withCluster(undo, 'ringset grey undo', 'ringset grey undo 0.2.0')
+  withCluster(undo, 'ringset grey undo', 'ringset grey undo 1.2.0')
   undo.action((version: string | undefined, options: ClusterOptions) => runUndo(version, options))
 }
 

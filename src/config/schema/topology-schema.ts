@@ -33,8 +33,7 @@ export const tls = z.strictObject({
   useNodeCertificate: yesOrNo(false, {
     about:
       'Encrypts the ports for clients with the certificate of the node, instead of `certificate`. For a proxy that trusts `pki/ca.pem` and expects the name `node.ringset.internal`.',
-    tradeOff:
-      'Browsers do not trust that certificate, so all users must come through the proxy. Certificates of version 0.2.0 lack the name: renew them.'
+    tradeOff: 'Browsers do not trust that certificate, so all users must come through the proxy.'
   }),
   allowPlaintext: yesOrNo(false, {
     about:

@@ -5,7 +5,6 @@ import { PublicHttpClient } from '../../net/http-client.ts'
 import type { ApiResponse } from '../../net/rpc/api-calls.ts'
 import { KeyOperator } from '../../operations/operators/key-operator.ts'
 import { operatorRecords, webhookOwner } from '../../protocol/records/operator-records.ts'
-import { hasLevel } from '../../protocol/table/feature-level.ts'
 import { mailAddressOf } from '../../services/foundation/accounts/link-mail.ts'
 import type { Issue, Issued } from '../api/console-api.ts'
 import type { Scene } from '../scene.ts'
@@ -71,8 +70,7 @@ async function saveSink(
   { name, isNew, url, types, prefixes }: Issue & { do: 'sink' }
 ): Promise<Issued> {
   const { place, actor } = scene
-  const { config, keeper } = place.parts
-  if (!hasLevel(keeper.view().table, 3)) throw new RingsetError('FEATURE_DISABLED')
+  const { config } = place.parts
   const before = webhookOf(scene, name)
   if (isNew === (before !== undefined)) {
     throw new RingsetError(

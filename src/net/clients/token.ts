@@ -3,7 +3,7 @@ import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import { checkUid } from '../../protocol/session.ts'
 import { readUid, tokenLayout } from '../../protocol/token-claim.ts'
 
-/** `rs2.<uid>.<issued>.<expiry>.<origin>.<mac>`. Nodes read it from feature level 3. */
+/** `rs2.<uid>.<issued>.<expiry>.<origin>.<mac>`. */
 const originLayout = 'rs2'
 /** The clock of an issuer may be ahead by this time. */
 const clockLeadMs = 30_000

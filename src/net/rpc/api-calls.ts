@@ -38,12 +38,6 @@ export interface EncodedCall {
 
 export const idempotencyHeader = 'idempotency-key'
 
-/**
- * Where version 1.0.0 has `IssueToken` on the control port, with the same bytes. `roll` needs
- * tokens from nodes of the other version.
- */
-export const formerTokenPath = '/ringset.control.v1.NodeControl/IssueToken'
-
 export function apiCalls(
   call: (method: DescMethod, request: object) => Promise<unknown>
 ): ApiCalls {

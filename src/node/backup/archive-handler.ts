@@ -41,7 +41,6 @@ export class ArchiveHandler {
     if (checksServer) await this.#archive.database.transaction('write', checkServer)
     try {
       return await this.#archive.read(async ({ sql, owner, isOwn }) => {
-        if (!owner.isMigrated) return { ...empty, owner: owner.id, isOwn }
         const gaps = await listGaps(sql, after, page.limit)
         const hasAbandoned = (await sql('SELECT 1 FROM abandoned_messages LIMIT 1')).length > 0
         return { owner: owner.id, isOwn, gaps, hasAbandoned }

@@ -70,8 +70,7 @@ export class BackupHandler {
       const { index, term } = await snapshot.open()
       log.info('backup_snapshot_opened', { set, index })
       const secrets = { secretFingerprint: own.secretIds()[0]!, files: namedFiles(config) }
-      const filesInBucket = config.files.s3.url !== undefined
-      return { snapshot: id, index, term, wallMs: clock.wallMs(), filesInBucket, ...secrets }
+      return { snapshot: id, index, term, wallMs: clock.wallMs(), ...secrets }
     } catch (error) {
       snapshot.close()
       throw error

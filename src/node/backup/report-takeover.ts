@@ -1,7 +1,6 @@
 import { arbitersOf } from '../../protocol/announcer.ts'
 import { packet } from '../../protocol/packets/packet.ts'
-import { hasLevel } from '../../protocol/table/feature-level.ts'
-import { isProduction, lineageLevel } from '../../protocol/table/lineage.ts'
+import { isProduction } from '../../protocol/table/lineage.ts'
 import type { NodeParts } from '../node-parts.ts'
 
 /**
@@ -14,7 +13,7 @@ export function reportTakeover(
   knownEpoch: number
 ): void {
   const view = keeper.view()
-  if (!isProduction(view.table) || !hasLevel(view.table, lineageLevel)) return
+  if (!isProduction(view.table)) return
   log.warn('takeover_noticed', { knownEpoch })
   for (const arbiter of arbitersOf(view, [])) {
     network.send(`control/${node.id}`, arbiter, packet('TAKEOVER_REPORT', { knownEpoch }))

@@ -4,7 +4,6 @@ import { Prng } from '../../base/prng.ts'
 import { arbiterEndpoint, type EndpointId } from '../../protocol/endpoint.ts'
 import type { AnswerKind, PayloadOf, RequestKind } from '../../protocol/packets/kinds.ts'
 import { type Packet, packet } from '../../protocol/packets/packet.ts'
-import { hasLevel } from '../../protocol/table/feature-level.ts'
 import type { RouteClient } from '../../roles/route/route-client.ts'
 import { RouteRole } from '../../roles/route/route-role.ts'
 import type {
@@ -83,8 +82,7 @@ export class RouteHandler extends RouteRole {
     const { env } = this.link
     for (const untilMs = env.nowMs() + changeMs; env.nowMs() < untilMs; ) {
       const { table, epoch } = env.table()
-      // Arbiters of version 1.0.0 do not know the request.
-      if (epoch >= this.#newestEpoch || (table && !hasLevel(table, 3))) return
+      if (epoch >= this.#newestEpoch) return
       for (const { replicaId } of table?.arbiters ?? []) {
         env.send(arbiterEndpoint(replicaId), packet('NEWEST_EPOCH', {}))
       }
@@ -118,7 +116,7 @@ export class RouteHandler extends RouteRole {
 
   #sets(): Sets | undefined {
     const { table } = this.#parts.keeper.view()
-    if (table === undefined || !hasLevel(table, 3)) return undefined
+    if (table === undefined) return undefined
     return {
       get layout() {
         return table.runs.reduce((newest, run) => Math.max(newest, run.slotEpoch), 0)

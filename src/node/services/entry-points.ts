@@ -5,7 +5,6 @@ import { packagePath } from '../../config/package-path.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import type { AllowedPages } from '../../net/clients/allowed-pages.ts'
 import { arbiterEndpoint } from '../../protocol/endpoint.ts'
-import { hasLevel } from '../../protocol/table/feature-level.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
 import type { HookService } from '../../services/adapters/hooks/hooks.ts'
 import { ChoiceRules } from '../../services/entry/choice-rules.ts'
@@ -122,8 +121,6 @@ export class EntryPoints {
         clock,
         log,
         metrics,
-        // Without a table, the stricter rules apply.
-        hasLevel: level => keeper.view().epoch === 0 || hasLevel(keeper.view().table, level),
         services: entryServices(parts, routes, directory, administration, hook),
         accessOf: uid => routes.lookup(uid, lookupMs),
         endSignIns: async (uid, ids) => {
@@ -149,8 +146,7 @@ export class EntryPoints {
 }
 
 function setsWithRecords({ table }: TableView): string[] {
-  const sets = hasLevel(table, 2) ? table!.sets : []
-  return sets.filter(({ state }) => state !== 'lost').map(({ id }) => id)
+  return (table?.sets ?? []).filter(({ state }) => state !== 'lost').map(({ id }) => id)
 }
 
 export function allowedPages({ cluster, entry, nodes }: ClusterConfig): AllowedPages {

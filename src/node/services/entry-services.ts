@@ -1,5 +1,4 @@
 import { PublicHttpClient } from '../../net/http-client.ts'
-import { hasLevel } from '../../protocol/table/feature-level.ts'
 import { SessionStore } from '../../services/adapters/mqtt/stored-session.ts'
 import type { ExamineField } from '../../services/entry/service/examine-field.ts'
 import type { EntryService } from '../../services/entry/service/service.ts'
@@ -16,7 +15,6 @@ import { accountService } from '../../services/foundation/accounts/account-servi
 import type { Directory } from '../../services/foundation/directory/directory.ts'
 import { directoryService } from '../../services/foundation/directory/directory-service.ts'
 import { ParserThread } from '../../services/foundation/parsing/parser-thread.ts'
-import { indexBackfill } from '../../services/foundation/records/index-backfill.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { Administration } from './administration.ts'
@@ -38,14 +36,13 @@ export function entryServices(
   const team = teamPorts(parts, routes, directory)
   services.push(directoryOf(parts, directory, examine, defaultGroups(team)))
   services.push(() => new SessionStore(routes.records, parts.clock.wallMs).handleExpiry())
-  const { config, clock, secrets, log, keeper } = parts
+  const { config, clock, secrets, log } = parts
   services.push(
     accountService({
       settings: config.entry,
       cluster: config.cluster.name,
       clock,
       log,
-      hasLevel: level => hasLevel(keeper.view().table, level),
       tokenKeys: secrets.tokenKeys
     })
   )
@@ -69,7 +66,6 @@ export function entryServices(
     callService({ ...botPorts(parts, routes, directory), log, metrics: parts.metrics }, moderation)
   )
   services.push(pushService(parts, routes, uid => directory.displayName(uid)))
-  services.push(({ records }) => records.onLayout(indexBackfill(records, directory.reindex)))
   return services
 }
 

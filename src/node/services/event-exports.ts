@@ -1,9 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { RingsetError } from '../../base/errors.ts'
 import { type SinkConfig, sinksOf } from '../../config/schema/events-schema.ts'
-import { setAsideLevel } from '../../protocol/packets/event-kinds.ts'
 import { operatorRecords, webhookOwner } from '../../protocol/records/operator-records.ts'
-import { hasLevel } from '../../protocol/table/feature-level.ts'
 import { isProduction, mustBeProduction } from '../../protocol/table/lineage.ts'
 import { largestEventBytes } from '../../services/adapters/events/event-format.ts'
 import { type Attempt, Exporter, reasonOf } from '../../services/adapters/events/exporter.ts'
@@ -79,7 +77,6 @@ export class EventExports {
       call: this.#routes!.callSet,
       isPaused: () =>
         !isProduction(keeper.view().table) || config.events.paused.includes(sinkConfig.id),
-      canSetAside: () => hasLevel(keeper.view().table, setAsideLevel),
       check: () => this.#check(sink),
       onAttempt: attempt => addAttempt(record, attempt)
     })
@@ -152,13 +149,7 @@ export class EventExports {
         ).ClickHouseSink(config)
       case 'postgres': {
         const { ArchiveSink } = await import('../../services/adapters/events/archive-sink.ts')
-        const table = () => this.#parts.keeper.view().table!
-        const { events } = this.#parts.config
-        return new ArchiveSink(
-          config,
-          table,
-          () => hasLevel(table(), 3) && !events.paused.includes(config.id)
-        )
+        return new ArchiveSink(config, () => this.#parts.keeper.view().table)
       }
     }
   }

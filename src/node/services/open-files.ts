@@ -1,8 +1,7 @@
+import { RingsetError } from '../../base/errors.ts'
 import { entriesOf } from '../../config/node-ports.ts'
 import { decodeValue, keyIn } from '../../protocol/records/declaration.ts'
 import { fileRecords } from '../../protocol/records/file-records.ts'
-import { hasLevel } from '../../protocol/table/feature-level.ts'
-import { lineageLevel } from '../../protocol/table/lineage.ts'
 import type { ApiFiles } from '../../services/api/method.ts'
 import { Files } from '../../services/features/files/files.ts'
 import { reportTakeover } from '../backup/report-takeover.ts'
@@ -50,12 +49,9 @@ export function apiFiles(parts: NodeParts, routes: RouteHandler): ApiFiles {
 }
 
 /** The first files of messages that a scan finds. See `OwnerOptions`. */
-async function someFiles(
-  { keeper }: NodeParts,
-  routes: RouteHandler
-): Promise<string[] | undefined> {
+async function someFiles({ keeper }: NodeParts, routes: RouteHandler): Promise<string[]> {
   const { table } = keeper.view()
-  if (table === undefined || !hasLevel(table, lineageLevel)) return undefined
+  if (table === undefined) throw new RingsetError('NO_TABLE')
   const key = keyIn(fileRecords.file)
   for (const { id: setId } of table.sets) {
     let after = ''

@@ -38,7 +38,7 @@ const groupSchema = z.object({
 const filesSchema = z.object({
   count,
   sizeBytes: count,
-  /** Absent for an unknown reason. Only version 1.0.0 has written such backups. */
+  /** Always 0. Version 1.1.0 requires the field. */
   missing: count,
   /** Absent because the cluster deleted them during the backup. */
   deleted: count.default(0),
@@ -59,7 +59,7 @@ const manifestSchema = z.object({
   groups: z.array(groupSchema),
   /** The files of messages. Undefined if the backup has none. */
   files: filesSchema.optional(),
-  /** The number of files that the operator has excluded. Version 1.0.0 excluded all in S3. */
+  /** The number of files that the operator has excluded. */
   omittedFiles: count.optional(),
   /** The messages that had left the routers. `lost`: those that the archive no longer had. */
   archive: z.object({ rows: count, lost: count, sizeBytes: count }).optional(),

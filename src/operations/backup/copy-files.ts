@@ -1,6 +1,5 @@
 import { counted } from '../../base/counted.ts'
 import { RingsetError } from '../../base/errors.ts'
-import { lineageLevel } from '../../protocol/table/lineage.ts'
 import type { ClusterControl } from '../../services/control/cluster-control.ts'
 import type { ClusterStatus, NodeView } from '../../services/control/cluster-status.ts'
 import type { ControlCalls } from '../../services/control/control-source.ts'
@@ -50,11 +49,8 @@ export async function copyFiles(
   if (withoutFiles) return { omittedFiles: files.size }
   const node = entryNodeOf(cut.status)
   if (node === undefined) throw unreadable('no entry point responds')
-  const isOld = node.knownLevel < lineageLevel
-  if (isOld && cut.snapshots[0]!.filesInBucket) throw unreadable('the nodes are too old to read S3')
   const { calls } = control.node(node.id)
   const stateOf = async (file: NamedFile): Promise<string | undefined> => {
-    if (isOld) return 'missing'
     const check = () => calls.checkFiles({ files: [file], acceptLoss })
     return (await repeated(check, unanswered, signal)).states[0]
   }

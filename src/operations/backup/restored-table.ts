@@ -4,7 +4,7 @@ import { RingsetError } from '../../base/errors.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { arbiterFounders, bootstrapPlan } from '../../node/founders.ts'
 import { clusterTagOf } from '../../protocol/table/compile-table.ts'
-import { familyOf, lineageLevel } from '../../protocol/table/lineage.ts'
+import { familyOf } from '../../protocol/table/lineage.ts'
 import type { RoutingTable } from '../../protocol/table/table.ts'
 import { firstTable } from '../../roles/arbiter/first-table.ts'
 import type { VerifiedBackup } from './verify-backup.ts'
@@ -52,7 +52,6 @@ export function restoredTable(
     clusterId,
     epoch: table.epoch + 1,
     origin: { clusterId: table.clusterId, backupAtMs: reader.manifest.atMs, era: era + 1 },
-    level: Math.max(table.level, lineageLevel),
     lineage: { mode: 'trial', ancestors },
     arbiters: fresh.arbiters,
     sets: fresh.sets.map((set, i) => {

@@ -1,7 +1,6 @@
 import { counted } from '../../base/counted.ts'
 import { RingsetError } from '../../base/errors.ts'
-import { hasLevel } from '../../protocol/table/feature-level.ts'
-import { familyOf, lineageLevel } from '../../protocol/table/lineage.ts'
+import { familyOf } from '../../protocol/table/lineage.ts'
 import type { ClusterMode } from '../../protocol/table/table.ts'
 import { ArbiterCalls, operatorTimeoutMs } from '../../services/control/arbiter-calls.ts'
 import type { ClusterControl } from '../../services/control/cluster-control.ts'
@@ -33,7 +32,7 @@ export interface Takeover {
 
 /**
  * Checks how a cluster can be put into production, and changes nothing. Throws TAKEOVER_REFUSED,
- * FEATURE_DISABLED, NO_LEADER, and the errors of `verifyBackup` and of the stores.
+ * NO_LEADER, and the errors of `verifyBackup` and of the stores.
  */
 export async function planTakeover(
   control: ClusterControl,
@@ -44,7 +43,6 @@ export async function planTakeover(
   // Without a leader, the former owner would be fenced and have no successor.
   await arbiters.ask(({ calls }) => calls.getSettingsHistory({}))
   const { table, status } = await arbiters.look()
-  if (!hasLevel(table, lineageLevel)) throw new RingsetError('FEATURE_DISABLED')
   if (backup !== undefined && !familyOf(backup.table).some(id => familyOf(table).includes(id))) {
     const text = `${backupDirectory} is a backup of the unrelated cluster ${backup.table.clusterId}`
     throw new RingsetError('TAKEOVER_REFUSED', text)

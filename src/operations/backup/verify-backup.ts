@@ -6,7 +6,7 @@ import { decodeTable } from '../../protocol/table/table-codec.ts'
 import { storedTable } from '../../roles/arbiter/arbiter-machine.ts'
 import { decodeEra, isEraKey } from '../../roles/router/state/eras.ts'
 import { readChunk } from '../../storage/rows/snapshot-chunk.ts'
-import { ArchivedRanges, archivedMessages } from './backup-archive.ts'
+import { archivedMessages } from './backup-archive.ts'
 import { type FileSizes, readFileSizes } from './backup-files.ts'
 import { BackupReader, type GroupEntry, groupFileName, type Manifest } from './backup-folder.ts'
 
@@ -19,25 +19,20 @@ export interface VerifiedBackup {
 }
 
 /**
- * Reads every row of a backup. Throws BACKUP_INCOMPLETE, BACKUP_DAMAGED, and FORMAT_TOO_NEW or
- * VERSION_TOO_OLD for a backup of a later version.
+ * Reads every row of a backup. Throws BACKUP_INCOMPLETE, BACKUP_DAMAGED, FORMAT_TOO_OLD, and
+ * FORMAT_TOO_NEW or VERSION_TOO_OLD for a backup of a later version.
  */
 export async function verifyBackup(directory: string): Promise<VerifiedBackup> {
   const reader = new BackupReader(directory)
-  const { groups, archive, omittedArchive } = reader.manifest
-  // Version 1.0.0 omitted the archive without a record.
-  const isUndeclared = archive === undefined && omittedArchive === undefined
+  const { groups } = reader.manifest
   const arbiterRows = new Map<string, Buffer>()
   const eraRows: Buffer[] = []
-  const archived = new ArchivedRanges()
   for (const group of groups) {
     await readRows(reader, group, (key, value) => {
       if (group.set === '') arbiterRows.set(key, value)
       else if (isEraKey(key)) eraRows.push(Buffer.from(value))
-      else if (isUndeclared) archived.addRow(key, value)
     })
   }
-  reader.manifest.omittedArchive ??= archived.list().length || undefined
   for await (const _ of archivedMessages(reader));
   const fileSizes = await readFileSizes(reader)
   const table = tableIn(arbiterRows)
@@ -54,19 +49,11 @@ export async function verifyBackup(directory: string): Promise<VerifiedBackup> {
   }
 }
 
-/** Throws BACKUP_LACKS_FILES for a backup that can be restored, but should not have succeeded. */
-export function mustHaveFiles({ files }: Manifest): void {
-  if (!files?.missing) return
-  const text = `the backup has only ${files.count} of ${files.count + files.missing} files; its other data can be restored`
-  throw new RingsetError('BACKUP_LACKS_FILES', text, { missing: files.missing })
-}
-
 /** What a backup does not have, for operators. Empty for a complete one. */
 export function exclusionsOf({ files, omittedFiles, archive, omittedArchive }: Manifest): string[] {
   const counts = [
     [omittedFiles, 'excluded from this backup; back up their store yourself'],
     [files?.lost, 'lost before the backup'],
-    [files?.missing, 'not found in the store'],
     [files?.deleted, 'deleted during the backup']
   ] as const
   const texts = counts.flatMap(([count, why]) => (count ? `${counted(count, 'file')}: ${why}` : []))

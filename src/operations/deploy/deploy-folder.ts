@@ -51,7 +51,7 @@ const setupSchema = z.strictObject({
 /** What a deployment has besides its nodes. */
 export type Setup = z.infer<typeof setupSchema>
 
-/** Throws CONFIG_INVALID. Deployments of 1.0.0 have no such file. */
+/** Throws CONFIG_INVALID. */
 export function readSetup(directory: string): Setup {
   const path = pathsOf(directory).setup
   const rules = { schema: setupSchema, violations: () => [] }

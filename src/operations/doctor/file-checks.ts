@@ -77,8 +77,8 @@ async function downloadProblem(
 }
 
 function uploadFindings(url: string, { code, message, facts }: RingsetError): Finding[] {
-  // The cluster is being upgraded, or the operator has switched files off.
-  if (code === 'FEATURE_DISABLED' || code === 'FILE_UPLOADS_OFF') return []
+  // The operator has switched files off.
+  if (code === 'FILE_UPLOADS_OFF') return []
   // The check `mode` reports it.
   if (code === 'NOT_IN_PRODUCTION') return []
   if (code === 'FILE_STORE_MISSING') return [warn(check, message, 'see docs/use/files.md')]

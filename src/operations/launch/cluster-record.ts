@@ -8,7 +8,7 @@ import type { NodeProcess } from './node-process.ts'
 export interface ClusterRecord {
   readonly version: 1
   readonly cluster: string
-  /** Random for each start of the cluster. Missing in the records of 0.2.0. */
+  /** Random for each start of the cluster. */
   readonly startId?: string
   /** All nodes that were started and not removed by `down`. */
   readonly nodes: readonly NodeProcess[]

@@ -96,7 +96,7 @@ class FakeCluster implements SlotCluster {
     })
     const moves = [...this.moves]
     const { epoch, pins } = this
-    const rest = { level: 1, tenants: [], arbiters: [] }
+    const rest = { level: 3, tenants: [], arbiters: [] }
     const table = { epoch, clusterId: 'c', slotCount, runs, moves, pins, sets, ...rest }
     return table as unknown as RoutingTable
   }

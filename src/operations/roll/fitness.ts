@@ -105,7 +105,7 @@ export function lacksRedundancy(sample: ClusterSample): boolean {
 const restartOverheadMs = 3_000
 /** After SIGTERM, a gateway waits this long for its clients and their requests. */
 const departureMs = 5_000
-/** For nodes of 1.0.0, which do not report it. */
+/** For a node that does not respond. */
 const usualStartMs = 2_000
 
 /**

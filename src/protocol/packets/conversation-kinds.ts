@@ -161,7 +161,7 @@ export const conversationKinds = {
    * Checks whether `by` may add `uids`, which belong to one set, to a group. The response lists the
    * users whose settings forbid it (`refused`), who have no conversation with `by` (`newPeers`),
    * and who have no profile (`unknown`). The last two are empty if their checks are disabled.
-   * With `isCall`, from level 3 on, it checks instead whether `by` may ring them.
+   * With `isCall`, it checks instead whether `by` may ring them.
    */
   ...request(
     'MAY_ADD',

@@ -33,9 +33,6 @@ export const eventLimits = {
   setAsideEvents: 100
 } as const
 
-/** The feature level from which events are set aside. */
-export const setAsideLevel = 3
-
 /** `lost`: the gateway has failed, or the slot of the user has moved. */
 const disconnectReasons = ['closed', 'replaced', 'kicked', 'banned', 'signed-out', 'lost'] as const
 export type DisconnectReason = (typeof disconnectReasons)[number]

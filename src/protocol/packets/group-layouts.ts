@@ -61,7 +61,7 @@ export type SettingsPatch = { [K in keyof GroupSettings]?: GroupSettings[K] | un
 
 const allowedTo = oneOf(['members', 'admins'])
 
-/** The settings of version 1.0.0. All later ones are written with their names (ADR 163). */
+/** The first settings. All others are written with their names (ADR 163). */
 const positional = {
   title,
   description,
@@ -70,6 +70,8 @@ const positional = {
   posting: allowedTo,
   adding: allowedTo
 }
+
+export const isPositional = (name: string): boolean => Object.hasOwn(positional, name)
 
 const namedList = added(list(struct({ name: text(32), value: text(32) }), 32), [])
 /** An empty list has no bytes, so all versions store the same for a group without such settings. */
@@ -80,9 +82,7 @@ const named: typeof namedList = {
 
 function namedIn(settings: SettingsPatch, defaults: SettingsPatch = {}): ValueOf<typeof named> {
   return Object.entries(settings).flatMap(([name, value]) =>
-    Object.hasOwn(positional, name) ||
-    value === undefined ||
-    value === defaults[name as GroupChoice]
+    isPositional(name) || value === undefined || value === defaults[name as GroupChoice]
       ? []
       : { name, value }
   )
@@ -154,10 +154,7 @@ const changeFields = {
   untilMs: uint()
 }
 
-/**
- * An action with named settings has a `+`. Version 1.0.0 refuses these words. Otherwise it would
- * drop the settings, and report success. The word of a new action must follow them.
- */
+/** Version 1.1.0 adds a `+` to an action with named settings. A new action follows these words. */
 const sentChange = record(
   {
     action: oneOf<string[]>([...groupActions, 'create+', 'update+']),
@@ -172,10 +169,7 @@ export type GroupChange = ValueOf<typeof sentChange> & { action: (typeof groupAc
 
 export const groupChange = converted(
   sentChange,
-  (change: GroupChange) =>
-    ['create', 'update'].includes(change.action) && namedIn(change.settings).length > 0
-      ? { ...change, action: `${change.action}+` }
-      : change,
+  (change: GroupChange) => change,
   sent => ({ ...sent, action: sent.action.replace('+', '') }) as GroupChange
 )
 

@@ -6,7 +6,7 @@ import { roomPublication } from './room-kinds.ts'
 const fromLogics = { clients: false, gateways: false, users: false, waits: true } as const
 
 /**
- * A logic asks these before it runs a hook, from level 2 on. They change nothing. The answer is the
+ * A logic asks these before it runs a hook. They change nothing. The answer is the
  * refusal that the message would get, or else says whether an earlier attempt has `stored` it.
  */
 export const hookKinds = {

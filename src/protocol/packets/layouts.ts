@@ -193,7 +193,7 @@ export const signalPieceBytes = 1_024
 
 /**
  * A part of a streamed message. `offset`: the UTF-16 code units before it. Without `text`, the
- * stream has ended. Only the server API and entry points send it, from level 3 on.
+ * stream has ended. Only the server API and entry points send it.
  */
 export const piece = added(
   optional(
@@ -299,7 +299,6 @@ export type UserChange = (typeof userChanges)[number]
 
 /**
  * `sessions`: the list of sessions with their latest msgids · `messages`: those of `ranges` ·
- * `rows`: all other data, once the slot is sealed · `seal` · `journal`: its full blocks, from
- * level 2 on.
+ * `rows`: all other data, once the slot is sealed · `seal` · `journal`: its full blocks.
  */
 export const slotParts = ['sessions', 'messages', 'rows', 'seal', 'journal'] as const

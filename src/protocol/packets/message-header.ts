@@ -70,28 +70,28 @@ export interface MessageHeader {
   /** Added by routers to a content message that has amendments. */
   readonly status?: MessageStatus | undefined
   /**
-   * A system notice. Only back ends can send, edit and recall it. From level 2 on. In a recall,
-   * from level 3 on: it also erases a message without a sender, or of a dissolved group.
+   * A system notice. Only back ends can send, edit and recall it. In a recall, it also
+   * erases a message without a sender, or of a dissolved group.
    */
   readonly notice?: boolean | undefined
-  /** A hook has changed the body that the user sent. From level 2 on. */
+  /** A hook has changed the body that the user sent. */
   readonly rewritten?: boolean | undefined
-  /** The ids of the files and thumbnails of a content message. From level 2 on. */
+  /** The ids of the files and thumbnails of a content message. */
   readonly files?: readonly string[] | undefined
   /**
    * Added by routers to an amendment of a message that only the archive has. A recall lists the
-   * msgids of the edits that it erases on the routers. From level 3 on.
+   * msgids of the edits that it erases on the routers.
    */
   readonly late?: readonly number[] | undefined
-  /** Of a reply in a thread. Routers add it to the recall of one. From level 3 on. */
+  /** Of a reply in a thread. Routers add it to the recall of one. */
   readonly thread?: ThreadLink | undefined
   /** Added by routers to the root of a thread. */
   readonly replies?: ReplySummary | undefined
-  /** It mentions all members of the group. From level 3 on. */
+  /** It mentions all members of the group. */
   readonly mentionsAll?: boolean | undefined
-  /** Set by routers from level 3 on: copies add the message to the lists of mentions. */
+  /** Set by routers: copies add the message to the lists of mentions. */
   readonly indexed?: boolean | undefined
-  /** When an import has stored the message, whose `atMs` is the original time. From level 3 on. */
+  /** When an import has stored the message, whose `atMs` is the original time. */
   readonly importedAtMs?: number | undefined
   /**
    * Of an edit that only adds the preview of a link: the version of the target that it extends. It

@@ -55,7 +55,7 @@ export function parseRecordKey(stored: string): { collection: string; key: strin
   return { collection: stored.slice(2, at), key }
 }
 
-/** Whether the set of a record also finds it without its owner: see RECORDS_FIND. From level 3. */
+/** Whether the set of a record also finds it without its owner: see RECORDS_FIND. */
 export const isLocalKey = (stored: string): boolean => stored.startsWith('local-', 2)
 
 /** The task that a finished erasure leaves for the entry points. Its owner is the user. */

@@ -25,7 +25,6 @@ it('the stored keys of the collections do not change', () => {
     u/default-group/
     s/local-open-group/
     s/group-name/
-    s/group-backfill/
     u/local-deactivation/
     s/deactivation-change/
     s/deactivation-notice/
@@ -67,7 +66,6 @@ it('the stored keys of the collections do not change', () => {
     u/mqtt-cursors/
     u/local-entry/
     s/index-change/
-    s/index-backfill/
     s/audit/
     s/audit-api/
     s/local-audit/

@@ -4,7 +4,7 @@ import { type RecordScope, recordKey } from '../packets/record-kinds.ts'
 export interface CollectionFormat<T> {
   /**
    * Unique in the cluster: lower-case letters and hyphens. It is part of the stored keys. If it
-   * begins with `local-`, the collection has `find`, and must not be written before level 3.
+   * begins with `local-`, the collection has `find`.
    */
   readonly name: string
   readonly scope: RecordScope
@@ -73,7 +73,7 @@ export const keyIn = ({ scope, name }: CollectionFormat<unknown>, key = ''): str
 
 export const encodeValue = (value: unknown): Buffer => Buffer.from(JSON.stringify(value))
 
-/** Undefined if the value does not match the schema. Back ends of 1.0.0 could write any bytes. */
+/** Undefined if the value does not match the schema. */
 export function decodeValue<T>({ schema }: CollectionFormat<T>, value: Buffer): T | undefined {
   try {
     return schema.parse(JSON.parse(value.toString()))

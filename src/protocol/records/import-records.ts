@@ -14,7 +14,7 @@ const importedConversation = z.object({
 })
 export type ImportedConversation = z.infer<typeof importedConversation>
 
-/** The collections that make an import repeatable (ADR 200). All need feature level 3. */
+/** The collections that make an import repeatable (ADR 200). */
 export const importRecords = {
   /** The uid for an id of the source. It outlives an erasure, which an import must not undo. */
   user: collection({

@@ -17,13 +17,5 @@ export const indexRecords = {
     hasTasks: true,
     erasure: 'service',
     export: 'derived'
-  }),
-  /** One record: how far the entries from before feature level 3 have been copied. */
-  backfill: collection({
-    name: 'index-backfill',
-    schema: z.object({ layout: z.number(), sets: z.array(z.string()), after: z.string() }),
-    hasTasks: true,
-    erasure: 'kept',
-    export: 'operational'
   })
 }

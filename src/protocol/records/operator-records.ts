@@ -35,7 +35,7 @@ export type AuditEntry = z.output<typeof entrySchema>
 export const operatorRecords = {
   /** By id. An entry expires, but an erasure does not remove it. */
   audit: collection({ name: 'audit', schema: entrySchema, erasure: 'kept', export: 'operational' }),
-  /** Apart, so that they cannot hide a running action, and because version 1.0.0 refuses them. */
+  /** Apart, so that they cannot hide a running action. */
   auditOfKeys: collection({
     name: 'audit-api',
     schema: entrySchema,

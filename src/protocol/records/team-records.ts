@@ -18,7 +18,7 @@ const teamLink = z.looseObject({
 
 export type StoredTeamLink = z.output<typeof teamLink>
 
-/** The collections for users who join or leave. All need feature level 3. */
+/** The collections for users who join or leave. */
 export const teamRecords = {
   /** By id. It expires with the link. */
   link: collection({
@@ -48,14 +48,6 @@ export const teamRecords = {
     schema: z.object({ name: z.string() }),
     erasure: 'kept',
     export: 'derived'
-  }),
-  /** One record: how far the groups from before level 3 have got the two records above. */
-  groupBackfill: collection({
-    name: 'group-backfill',
-    schema: z.object({ slot: z.number(), after: z.string() }),
-    hasTasks: true,
-    erasure: 'kept',
-    export: 'operational'
   }),
   /** Owner and key are the uid. `staysBanned`: the user also has a ban for another reason. */
   deactivation: collection({

@@ -66,7 +66,7 @@ test('a structured body costs work also if it has no text and no files', () => {
   expect(query.takeWork()).toBeGreaterThan(body.length)
 })
 
-test('the keys include those that archives of 1.0.0 have', () => {
+test('the keys include those that archives have stored', () => {
   const stored = [
     -2104822050, 77316350, -44045149, 457667603, -2037627246, -1231942630, 1523831527, -1491496553,
     -1255607808, 365892252, -1553888868, -1582536972

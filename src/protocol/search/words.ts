@@ -159,20 +159,11 @@ export class SearchQuery {
 
   /** The `messageKeys` of each matching message include these. Others may have them too. */
   keys(): number[] {
-    const tokens = this.#tokens(word => prefixesOf(word).at(-1) ?? word)
-    return keysOf([...tokens, ...filterTokens(this.#from, this.#hasFiles)])
-  }
-
-  /** The keys of the whole words. An index of version 1.0.0 has no others. */
-  wholeKeys(): number[] {
-    return keysOf(this.#tokens(word => word))
-  }
-
-  #tokens(tokenOf: (word: string) => string): string[] {
-    return this.#terms.flatMap(term => {
+    const tokens = this.#terms.flatMap(term => {
       const pairs = runPattern.test(term) ? pairsOf(term) : []
-      return pairs.length > 0 ? pairs : tokenOf(term)
+      return pairs.length > 0 ? pairs : (prefixesOf(term).at(-1) ?? term)
     })
+    return keysOf([...tokens, ...filterTokens(this.#from, this.#hasFiles)])
   }
 
   /** Whether a message passes the filters, and `matches`. */

@@ -14,7 +14,7 @@ function tableOf(epoch: number, zone = 'default', clusterId = '0a0000000001'): R
     moves: [],
     grey: [],
     tenants: [],
-    level: 1,
+    level: 3,
     pins: [],
     sets: [{ ...set, transfers: [], logics: [], routers: [] }],
     arbiters: []

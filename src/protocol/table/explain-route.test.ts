@@ -25,7 +25,7 @@ const viewWith = ({ pins = [], moves = [], grey = [], logics = [], tenants = [] 
   compileTable({
     clusterId: '0a0000000001',
     epoch: 3,
-    level: 1,
+    level: 3,
     slotCount: 4,
     runs: [{ first: 0, count: 4, setId: 's1', slotEpoch: 2 }],
     moves,

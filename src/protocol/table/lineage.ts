@@ -4,8 +4,6 @@ import type { ClusterMode, RoutingTable } from './table.ts'
 
 /** More restores than the ids of events have eras for. */
 export const ancestorsMax = 1_024
-/** The feature level from which a table can have a lineage. */
-export const lineageLevel = 3
 
 export const lineageField = struct({
   mode: oneOf(['production', 'trial', 'replaced']),
@@ -13,7 +11,6 @@ export const lineageField = struct({
   takeoverEpoch: optional(uint())
 })
 
-/** A cluster that version 1.0.0 has restored is in production, as it was before its upgrade. */
 export function modeOf(table: Pick<RoutingTable, 'lineage'>): ClusterMode {
   return table.lineage?.mode ?? 'production'
 }
@@ -24,8 +21,8 @@ export function isProduction(table: Pick<RoutingTable, 'lineage'> | undefined): 
 }
 
 /** The ids of the clusters from which this one descends by restores, the oldest first. */
-export function ancestorsOf(table: Pick<RoutingTable, 'lineage' | 'origin'>): readonly string[] {
-  return table.lineage?.ancestors ?? (table.origin === undefined ? [] : [table.origin.clusterId])
+export function ancestorsOf(table: Pick<RoutingTable, 'lineage'>): readonly string[] {
+  return table.lineage?.ancestors ?? []
 }
 
 /** What operators are told about a cluster that is not in production. */
@@ -42,7 +39,7 @@ export function mustBeProduction(table: Pick<RoutingTable, 'lineage'> | undefine
 }
 
 /** The ids of a cluster's ancestors, and its own. Clusters that share one of them are related. */
-export function familyOf(table: Pick<RoutingTable, 'lineage' | 'origin' | 'clusterId'>): string[] {
+export function familyOf(table: Pick<RoutingTable, 'lineage' | 'clusterId'>): string[] {
   return [...ancestorsOf(table), table.clusterId]
 }
 

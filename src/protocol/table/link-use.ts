@@ -1,4 +1,3 @@
-import { hasLevel } from './feature-level.ts'
 import type { RoutingTable } from './table.ts'
 import type { TableView } from './table-view.ts'
 
@@ -6,8 +5,6 @@ import type { TableView } from './table-view.ts'
  * An end sends signs of life for this time after the last packet. It expects them for half of it.
  */
 export const idleAfterMs = 10_000
-/** Earlier versions close a link without signs of life. */
-const idleLinksLevel = 3
 
 /** For each table and node: the nodes with which it shares a set. */
 const neighbours = new WeakMap<RoutingTable, Map<string, ReadonlySet<string>>>()
@@ -60,6 +57,6 @@ export class LinkUse {
   }
 
   #isAlwaysWatched({ table }: TableView): boolean {
-    return !hasLevel(table, idleLinksLevel) || neighboursOf(table!, this.#own).has(this.#peer)
+    return table === undefined || neighboursOf(table, this.#own).has(this.#peer)
   }
 }

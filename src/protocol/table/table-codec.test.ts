@@ -18,7 +18,7 @@ const smallTable: RoutingTable = {
   moves: [],
   grey: [],
   tenants: [],
-  level: 1,
+  level: 3,
   pins: [{ match: 'uid', value: 'alice', setId: 's2' }],
   sets: ['s1', 's2'].map(id => ({
     id,

@@ -13,7 +13,7 @@ import {
   uint
 } from '../../base/fields.ts'
 import { apiKeyField, apiKeyLimits } from './api-keys.ts'
-import { highestLevel } from './feature-level.ts'
+import { highestLevel, oldestLevel } from './feature-level.ts'
 import { lineageField } from './lineage.ts'
 import type { RoutingTable, SlotRun } from './table.ts'
 import { tableFault, tableLimits } from './table-rules.ts'
@@ -160,7 +160,7 @@ function layoutOf(pool: StringPool, level: number) {
   const rule = struct({ version, percent: hundredths(), uids: names, prefixes: names })
   const prefix = pool.text(tableLimits.tenantPrefixBytes)
   const tenant = struct({ id, prefix, first: uint(), count: uint() })
-  const firstLevel = {
+  const common = {
     sets: list(pool.part('set', set), tableLimits.sets),
     runs: pool.part(
       'runs',
@@ -174,10 +174,10 @@ function layoutOf(pool: StringPool, level: number) {
     origin: optional(struct({ clusterId: text(12), backupAtMs: uint(), era: uint() })),
     settings: optional(struct({ version: uint(), values: settingsField }))
   }
-  const secondLevel = { apiKeys: optional(list(apiKeyField, apiKeyLimits.keys)) }
-  const thirdLevel = { lineage: optional(lineageField) }
-  const fields = { ...firstLevel, ...(level >= 2 && secondLevel), ...(level >= 3 && thirdLevel) }
-  return struct(fields as typeof firstLevel)
+  // Such a table is read only to name its level in the refusal.
+  if (level < oldestLevel) return struct(common)
+  const apiKeys = optional(list(apiKeyField, apiKeyLimits.keys))
+  return struct({ ...common, apiKeys, lineage: optional(lineageField) } as typeof common)
 }
 
 const settingText = text(tableLimits.settingsBytes)
@@ -229,7 +229,7 @@ export function decodeTable(encoded: Buffer, earlier?: RoutingTable): RoutingTab
   const reader = new ByteReader(encoded, 0, encoded.length - hashBytes)
   const pool = new StringPool(encoded, earlier && partsOf.get(earlier))
   const table = read(reader, pool)
-  if (table.level <= highestLevel) reader.end()
+  if (table.level >= oldestLevel && table.level <= highestLevel) reader.end()
   const fault = tableFault(table, earlier)
   if (fault !== undefined) throw new RingsetError('BAD_PACKET', `a bad routing table: ${fault}`)
   if (!write(table, pool).finish().equals(encoded.subarray(0, reader.position))) {

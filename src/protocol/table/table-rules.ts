@@ -1,5 +1,5 @@
 import { apiKeyLimits, validApiKey } from './api-keys.ts'
-import { ancestorsMax, lineageLevel } from './lineage.ts'
+import { ancestorsMax } from './lineage.ts'
 import { ownersOf } from './runs.ts'
 import type {
   GreyRule,
@@ -237,21 +237,19 @@ function greyFault({ grey }: RoutingTable): string | undefined {
   return grey.every(validGreyRule) ? undefined : 'a rule of a grey release is malformed'
 }
 
-function lineageFault({ lineage, level, clusterId, epoch }: RoutingTable): string | undefined {
+function lineageFault({ lineage, clusterId, epoch }: RoutingTable): string | undefined {
   if (lineage === undefined) return undefined
   const { ancestors, takeoverEpoch = 1 } = lineage
   const isValid =
-    level >= lineageLevel &&
     whole(takeoverEpoch, 1, epoch) &&
     ancestors.length <= ancestorsMax &&
     ancestors.every(id => clusterIdPattern.test(id) && id !== clusterId)
   return isValid ? undefined : 'the lineage is malformed'
 }
 
-function apiKeysFault({ apiKeys, level }: RoutingTable): string | undefined {
+function apiKeysFault({ apiKeys }: RoutingTable): string | undefined {
   if (apiKeys === undefined) return undefined
   const isValid =
-    level >= 2 &&
     whole(apiKeys.length, 1, apiKeyLimits.keys) &&
     ascending(apiKeys, ({ name }) => name) &&
     apiKeys.every(validApiKey)

@@ -36,9 +36,9 @@ export interface RoutingTable {
   readonly origin?: TableOrigin | undefined
   /** Missing until an operator changes a setting. */
   readonly settings?: Settings | undefined
-  /** The keys of the server API, sorted by name. Missing if there are none. From level 2 on. */
+  /** The keys of the server API, sorted by name. Missing if there are none. */
   readonly apiKeys?: readonly ApiKey[] | undefined
-  /** Missing until the cluster is restored or replaced. From level 3 on. */
+  /** Missing until the cluster is restored or replaced. */
   readonly lineage?: Lineage | undefined
 }
 

@@ -72,57 +72,45 @@ const setChange = struct({
 export type SetChange = ValueOf<typeof setChange>
 
 /** Commands in the arbiters' log. A released layout never changes; new commands go to the end. */
-const commands = list(
-  variant(
-    {
-      /** The complete first table, encoded, with epoch 1. Has no effect if a table exists. */
-      bootstrap: struct({ table: blob(tableLimits.encodedBytes) }),
-      announce: struct({ process: announcedProcess }),
-      /** Has no effect unless the process still has that boot id. */
-      down: struct({ endpoint: text(endpointBytes), bootId: id48() }),
-      place: struct({ router: placedReplica }),
-      move: struct({ slot: uint(), to: text(idBytes) }),
-      /** With `done` the new set owns the slot. */
-      endMove: struct({ slot: uint(), epoch: uint(), done: bool() }),
-      set: struct({ change: setChange }),
-      order: struct({ order: orderField }),
-      /** Has no effect unless it raises the feature level. */
-      level: struct({ level: uint() }),
-      /** Continues after a loss of the majority, from the newest known table; see recovery.ts. */
-      recover: struct({ table: blob(tableLimits.encodedBytes), arbiters: replicas }),
-      /** Has no effect unless it is the next version. */
-      settings: struct({ revision: settingsRevision }),
-      addKey: struct({ key: apiKeyField }),
-      revokeKey: struct({ hash: text(64) }),
-      takeOver: struct({}),
-      /** Another cluster has taken over; see `withReplacement`. */
-      replaced: struct({ knownEpoch: uint() }),
-      keyScopes: struct({ hash: text(64), scopes: list(text(64), apiKeyLimits.scopes) })
-    },
-    { settings: 40, addKey: 41, revokeKey: 42, keyScopes: 43, takeOver: 50, replaced: 51 }
-  )
-)
+const layouts = {
+  /** The complete first table, encoded, with epoch 1. Has no effect if a table exists. */
+  bootstrap: struct({ table: blob(tableLimits.encodedBytes) }),
+  announce: struct({ process: announcedProcess }),
+  /** Has no effect unless the process still has that boot id. */
+  down: struct({ endpoint: text(endpointBytes), bootId: id48() }),
+  place: struct({ router: placedReplica }),
+  move: struct({ slot: uint(), to: text(idBytes) }),
+  /** With `done` the new set owns the slot. */
+  endMove: struct({ slot: uint(), epoch: uint(), done: bool() }),
+  set: struct({ change: setChange }),
+  order: struct({ order: orderField }),
+  /** Has no effect unless it raises the feature level. */
+  level: struct({ level: uint() }),
+  /** Continues after a loss of the majority, from the newest known table; see recovery.ts. */
+  recover: struct({ table: blob(tableLimits.encodedBytes), arbiters: replicas }),
+  /** Has no effect unless it is the next version. */
+  settings: struct({ revision: settingsRevision }),
+  addKey: struct({ key: apiKeyField }),
+  revokeKey: struct({ hash: text(64) }),
+  takeOver: struct({}),
+  /** Another cluster has taken over; see `withReplacement`. */
+  replaced: struct({ knownEpoch: uint() }),
+  keyScopes: struct({ hash: text(64), scopes: list(text(64), apiKeyLimits.scopes) })
+}
+const numbers = {
+  settings: 40,
+  addKey: 41,
+  revokeKey: 42,
+  keyScopes: 43,
+  takeOver: 50,
+  replaced: 51
+}
+const commands = list(variant(layouts, numbers))
+export const commandTypes = Object.keys(layouts)
 export type ArbiterCommand = ValueOf<typeof commands>[number]
 
-/** The feature level from which a command may be proposed. */
-export const commandLevels: Readonly<Record<ArbiterCommand['type'], number>> = {
-  bootstrap: 1,
-  announce: 1,
-  down: 1,
-  place: 1,
-  move: 1,
-  endMove: 1,
-  set: 1,
-  order: 1,
-  level: 1,
-  recover: 1,
-  settings: 1,
-  addKey: 2,
-  revokeKey: 2,
-  keyScopes: 3,
-  takeOver: 3,
-  replaced: 3
-}
+/** The feature levels of the commands that version 1.1.0 does not know. */
+export const commandLevels: Partial<Record<ArbiterCommand['type'], number>> = {}
 
 /** First byte of every entry. */
 const formatVersion = 1

@@ -91,7 +91,7 @@ export class ArbiterMachine implements StateMachine {
     return this.#table ?? undefined
   }
 
-  /** Throws VERSION_TOO_OLD: this replica would encode the table without its later fields (I-6). */
+  /** Throws its `levelFault`: this replica would encode such a table with other fields (I-6). */
   #checked(table: RoutingTable): RoutingTable {
     const fault = levelFault(table.level, this.#knownLevel)
     if (fault !== undefined) throw fault

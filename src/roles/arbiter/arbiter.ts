@@ -10,7 +10,7 @@ import {
   priorities
 } from '../../protocol/packets/packet.ts'
 import type { Role, RoleEnv } from '../../protocol/role.ts'
-import { hasLevel, highestLevel } from '../../protocol/table/feature-level.ts'
+import { hasLevel, highestLevel, oldestLevel } from '../../protocol/table/feature-level.ts'
 import type { ReplicaEntry, RoutingTable } from '../../protocol/table/table.ts'
 import { encodeTable } from '../../protocol/table/table-codec.ts'
 import type { TableKeeper } from '../../protocol/table/table-keeper.ts'
@@ -406,7 +406,8 @@ export class Arbiter implements Role {
 
   #enqueue(change: Change): Refused | undefined {
     const { endpoint, command } = change
-    if (!hasLevel(this.#table(), commandLevels[command.type])) return refused('FEATURE_DISABLED')
+    const level = commandLevels[command.type] ?? oldestLevel
+    if (!hasLevel(this.#table(), level)) return refused('FEATURE_DISABLED')
     if (this.#waiting.size >= changesWaiting && !this.#waiting.has(endpoint)) {
       return refused('OVERLOADED', soonMs)
     }

@@ -171,7 +171,7 @@ function addUnlessRefused(
   else if (refused.length > 0) request.finish(addRefused(refused))
   else if (newPeers.length === 0) countGroup()
   else {
-    // A router of 0.2.0 ignores the list, and must then count a conversation instead of a group.
+    // The session makes the router count conversations instead of a group.
     const counted = { uid, session: p2pSession(uid, newPeers[0]!), newPeers }
     request.step(uid, 'QUOTA', counted, countGroup)
   }

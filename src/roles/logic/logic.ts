@@ -10,7 +10,6 @@ import { plainHeader } from '../../protocol/packets/message-header.ts'
 import { answer, type Packet } from '../../protocol/packets/packet.ts'
 import type { Role, RoleEnv } from '../../protocol/role.ts'
 import { parseSession, type SessionParts } from '../../protocol/session.ts'
-import { hasLevel } from '../../protocol/table/feature-level.ts'
 import { findReaders } from '../route/group-readers.ts'
 import { HistoryReads } from '../route/history-reads.ts'
 import { forwardedRefusal } from '../route/message-refusal.ts'
@@ -122,10 +121,10 @@ export class Logic implements Role {
         changeSettings(this.#compound(this.#answering(from, request)), request.payload)
       } else if (request.kind === 'GROUP_CHANGE') {
         const compound = this.#compound<'GROUP_CHANGE'>(this.#answering(from, request))
-        if (this.#usesHook()) this.#hooked!.changeGroup(compound, request.payload)
+        if (this.#hooked !== undefined) this.#hooked.changeGroup(compound, request.payload)
         else changeGroup(compound, request.payload)
-      } else if (request.kind === 'ROOM_PUBLISH' && this.#usesHook()) {
-        this.#hooked!.publish(this.#compound(this.#answering(from, request)), request.payload)
+      } else if (request.kind === 'ROOM_PUBLISH' && this.#hooked !== undefined) {
+        this.#hooked.publish(this.#compound(this.#answering(from, request)), request.payload)
       } else {
         const slot = view.slotOf(this.#checkedKey(request))
         const options = this.#answering<ForwardedKind>(from, request)
@@ -162,17 +161,12 @@ export class Logic implements Role {
     const routingKey = this.#checkedMessage(from, payload)
     const options = this.#answering<'APPEND'>(from, request)
     const deadlineAtMs = this.#env.nowMs() + options.deadlineMs
-    if (!this.#usesHook()) this.#store(routingKey, payload, deadlineAtMs, options.onDone)
+    if (this.#hooked === undefined) this.#store(routingKey, payload, deadlineAtMs, options.onDone)
     else {
-      this.#hooked!.append(this.#compound(options), payload, (message, onDone) =>
+      this.#hooked.append(this.#compound(options), payload, (message, onDone) =>
         this.#store(routingKey, message, deadlineAtMs, onDone)
       )
     }
-  }
-
-  /** Routers of level 1 cannot check a message in advance. */
-  #usesHook(): boolean {
-    return this.#hooked !== undefined && hasLevel(this.#env.table().table, 2)
   }
 
   #store(

@@ -1,6 +1,5 @@
 import { RingsetError } from '../../base/errors.ts'
 import { namesPage } from '../../protocol/packets/user-data-kinds.ts'
-import { hasLevel } from '../../protocol/table/feature-level.ts'
 import type { Call } from './method.ts'
 import { pageTokenOf, positionOf } from './page-token.ts'
 
@@ -10,8 +9,7 @@ const slotsAtOnce = 32
 
 /**
  * A page of the users or groups that the caller owns. It goes by slots, so it is complete also
- * while they move. `isPartial`: it has skipped slots of a set that is down. Rejects with
- * FEATURE_DISABLED.
+ * while they move. `isPartial`: it has skipped slots of a set that is down.
  */
 export async function namePage(
   call: Call,
@@ -20,7 +18,6 @@ export async function namePage(
 ): Promise<{ names: string[]; nextPageToken: string | undefined; isPartial: boolean }> {
   const { table } = call.table()
   if (table === undefined) throw new RingsetError('NO_TABLE')
-  if (!hasLevel(table, 3)) throw new RingsetError('FEATURE_DISABLED')
   const { first, count } = call.caller.tenant ?? { first: 0, count: table.slotCount }
   const end = first + count
   const position = /^(\w+) (\d+) (.*)$/s.exec(positionOf(call, pageToken) || `${of} ${first} `)

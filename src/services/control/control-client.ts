@@ -2,7 +2,7 @@ import type { DescMethod } from '@bufbuild/protobuf'
 import { Client, connectivityState, Metadata, type ServiceError } from '@grpc/grpc-js'
 import { RingsetError } from '../../base/errors.ts'
 import { parseDialed } from '../../net/address.ts'
-import { formerTokenPath, idempotencyHeader } from '../../net/rpc/api-calls.ts'
+import { idempotencyHeader } from '../../net/rpc/api-calls.ts'
 import { NodeControl } from '../../net/rpc/gen/ringset/control/v1/control_pb.ts'
 import { decodePlain, encodePlain, grpcPathOf } from '../../net/rpc/plain.ts'
 import type { RoutingTable } from '../../protocol/table/table.ts'
@@ -206,7 +206,6 @@ export class ControlClient {
     metadata.set(idempotencyHeader, idempotencyKey)
     return await this.#unary(wireOf(method), request, deadline, metadata).catch(error => {
       if (error.code !== 'UNSUPPORTED') throw error
-      if (isToken) return this.#unary(wireOf(method, formerTokenPath), request, deadline)
       const text = `${this.address} runs an older version, whose control port lacks ${method.name}`
       throw new RingsetError('UNSUPPORTED', text, error.facts, error)
     })
@@ -276,8 +275,8 @@ function tableOf({ json }: { readonly json: string }): RoutingTable {
 }
 
 /** The first arguments of a call of grpc-js. */
-function wireOf(method: DescMethod, path = grpcPathOf(method)) {
+function wireOf(method: DescMethod) {
   const write = (request: object): Buffer => encodePlain(method.input, request)
   const read = (bytes: Buffer): unknown => decodePlain(method.output, bytes)
-  return [path, write, read] as const
+  return [grpcPathOf(method), write, read] as const
 }

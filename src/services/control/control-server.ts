@@ -8,12 +8,7 @@ import {
 import { RingsetError } from '../../base/errors.ts'
 import type { Log } from '../../base/ports.ts'
 import type { Current } from '../../net/reloaded.ts'
-import {
-  type ApiOperator,
-  type EncodedCall,
-  formerTokenPath,
-  idempotencyHeader
-} from '../../net/rpc/api-calls.ts'
+import { type ApiOperator, type EncodedCall, idempotencyHeader } from '../../net/rpc/api-calls.ts'
 import { ServerApi } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { NodeControl } from '../../net/rpc/gen/ringset/control/v1/control_pb.ts'
 import { decodePlain, encodePlain, grpcPathOf } from '../../net/rpc/plain.ts'
@@ -161,8 +156,8 @@ function addApi(
 ): void {
   if (serveApi === undefined) return
   const same = (bytes: Buffer): Buffer => bytes
-  const byPath = new Map(ServerApi.methods.map(method => [grpcPathOf(method), method]))
-  for (const [path, method] of byPath.set(formerTokenPath, ServerApi.method.issueToken)) {
+  for (const method of ServerApi.methods) {
+    const path = grpcPathOf(method)
     const handler: handleUnaryCall<Buffer, Buffer> = async (call, callback) => {
       const operator = operators.get(call.getPeer())
       const idempotencyKey = call.metadata.get(idempotencyHeader)[0]?.toString()

@@ -1,7 +1,6 @@
 import { once } from 'node:events'
 import { connect as connectHttp2 } from 'node:http2'
 import { connect, createServer, type Socket } from 'node:net'
-import { Server } from '@grpc/grpc-js'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { sightWith, statusWith } from '../../../test/support/control-messages.ts'
 import { credentialText, testCredential } from '../../../test/support/credentials.ts'
@@ -9,7 +8,6 @@ import { startNetwork } from '../../../test/support/peer-network-harness.ts'
 import { RingsetError } from '../../base/errors.ts'
 import type { Log } from '../../base/ports.ts'
 import { constant } from '../../net/reloaded.ts'
-import { ServerApi } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
 import { ClusterControl } from './cluster-control.ts'
 import { ControlClient, type ControlClientOptions } from './control-client.ts'
 import { type ControlServer, startControlServer } from './control-server.ts'
@@ -107,20 +105,6 @@ describe('control', () => {
       ['transferLeadership', { set: '', to: 2 }],
       ['setGrey', rule]
     ])
-  })
-
-  it('gets a token from a node that has only the call of version 1.0.0', async () => {
-    const { register } = Server.prototype
-    const older = vi.spyOn(Server.prototype, 'register').mockImplementation(function (
-      this: Server,
-      ...call
-    ) {
-      return call[0].startsWith('/ringset.control.') && register.apply(this, call)
-    })
-    const node = client((await started().finally(() => older.mockRestore())).port)
-    const { issueToken, banUser } = ServerApi.method
-    expect(await node.callApi(issueToken, { uid: 'ann' }, 'k')).toMatchObject({ token: 'ann' })
-    await expect(node.callApi(banUser, { uid: 'ann' }, 'k')).rejects.toThrow('an older version')
   })
 
   it('waits for a table', async () => {

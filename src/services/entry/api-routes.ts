@@ -71,8 +71,13 @@ export function addApiRoutes(context: ServiceContext, options: ApiOptions): void
     if (nowMs >= untilMs) throw new RingsetError('TOKEN_EXPIRED')
     const renewal = devices.renewalOf(claim)
     const expiresInMs = Math.min(claim.tokenMs ?? settings.tokenMs, untilMs - nowMs)
-    const origin = options.hasLevel(3) ? settings.signIn : undefined
-    const token = createToken(tokenKeys.value[0]!, uid, nowMs + expiresInMs, signInId, origin)
+    const token = createToken(
+      tokenKeys.value[0]!,
+      uid,
+      nowMs + expiresInMs,
+      signInId,
+      settings.signIn
+    )
     const choice = await choose(uid, body, ip)
     return { uid, token, expiresInMs, renewal, renewableForMs: untilMs - nowMs, ...choice }
   }

@@ -10,7 +10,6 @@ import { readSecrets } from '../../../src/config/secrets.ts'
 import { BackupReader } from '../../../src/operations/backup/backup-folder.ts'
 import { createBackup } from '../../../src/operations/backup/create-backup.ts'
 import { restoreBackup } from '../../../src/operations/backup/restore-backup.ts'
-import { mustHaveFiles } from '../../../src/operations/backup/verify-backup.ts'
 import { diagnose } from '../../../src/operations/doctor/doctor.ts'
 import { stopFault, wholenessFault } from '../../../src/operations/roll/fitness.ts'
 import { p2pSession } from '../../../src/protocol/session.ts'
@@ -257,12 +256,6 @@ it.each([
   const restoring = restoreBackup({ backupDirectory, configFile: spareFile, dataDirectory })
   await expect(restoring).rejects.toMatchObject({ code })
   expect(existsSync(dataDirectory)).toBe(false)
-})
-
-it('verify refuses a backup of 1.0.0 that has not found its files', () => {
-  const files = { count: 0, sizeBytes: 0, missing: 5, deleted: 0, lost: 0 }
-  const { manifest } = new BackupReader(join(folder, 'cut'))
-  expect(() => mustHaveFiles({ ...manifest, files })).toThrow('only 0 of 5 files')
 })
 
 it('never overwrites data', async () => {

@@ -300,7 +300,7 @@ export const operationErrors = {
     212,
     'not-done',
     false,
-    'An earlier version of ringset has written the data, and this one cannot migrate it. It was not changed.',
+    'A version of ringset before 1.1.0 has written the data, and this one cannot read it. It was not changed.',
     'To keep the data, use the version that wrote it. To start without it, move the data folder away, or name another one with `--data`.'
   ),
   ZONE_DECIDES: entry(

@@ -58,7 +58,7 @@ function bench(
     knowNoTable: () => {
       view = emptyTableView
     },
-    knowTable: (level = 1) => {
+    knowTable: (level = highestLevel) => {
       view = compileTable({ ...oneSetTable().table!, level })
     }
   }
@@ -74,7 +74,7 @@ describe('the commands of a turn', () => {
 
   it('are refused below their feature level, without an effect on the others', () => {
     Object.assign(commands.routeEpoch, { level: highestLevel + 1 })
-    onTestFinished(() => void Object.assign(commands.routeEpoch, { level: 1 }))
+    onTestFinished(() => void Object.assign(commands.routeEpoch, { level: undefined }))
     const { proposals, logged, results, propose, knowTable, headers } = bench([], 10)
     propose(1)
     proposals.submit()

@@ -3,7 +3,7 @@ import type { ErrorCode } from '../../../base/error-codes/error-codes.ts'
 import type { EndpointId } from '../../../protocol/endpoint.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
 import type { RoleEnv } from '../../../protocol/role.ts'
-import { hasLevel } from '../../../protocol/table/feature-level.ts'
+import { hasLevel, oldestLevel } from '../../../protocol/table/feature-level.ts'
 import type { SlotRange } from '../../../protocol/table/table.ts'
 import type { Refusal } from '../../../raft/raft-api.ts'
 import type { ProposeOutcome, ReplicaApi } from '../../../raft/replica/replica-api.ts'
@@ -205,7 +205,7 @@ export class Proposals {
 
   #add(caller: EndpointId, request: Packet | undefined, done: Done | undefined): void {
     const open = this.#open!
-    const { level } = handlerOf(this.#writer.target[this.#commandAt]!)
+    const { level = oldestLevel } = handlerOf(this.#writer.target[this.#commandAt]!)
     if (!hasLevel(this.#options.env.table().table, level)) {
       // A replica of an older version would stop at this command.
       this.#writer.truncate(this.#commandAt)

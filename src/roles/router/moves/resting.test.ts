@@ -22,6 +22,7 @@ class Stage {
   readonly ports: ArrivalPorts
   /** Slots with messages that wait in an outbox. */
   waiting = new Set<number>()
+  #isSealed = false
 
   constructor() {
     const env = {
@@ -68,17 +69,31 @@ class Stage {
 
   /** Answers the last request. */
   answer(given: Partial<PayloadOf<'SLOT_READ_OK'>>): void {
-    const { sequence } = this.asked.at(-1)!
+    this.#isSealed = given.sealed ?? false
+    this.#reply(this.asked.at(-1)!, given)
+  }
+
+  #reply({ sequence }: Packet<'SLOT_READ'>, given: Partial<PayloadOf<'SLOT_READ_OK'>>): void {
     const none = { sealed: false, next: '', sessions: [], messages: [], rows: [] }
     this.ports.parts.calls.onAnswer(
       'router/s1/1',
       packet('SLOT_READ_OK', { ...none, ...given }, { bootId: 1, sequence })
     )
+    this.#skipJournal()
+  }
+
+  /** The slot has no events. */
+  #skipJournal(): void {
+    const last = this.asked.at(-1)
+    if (last?.payload.part !== 'journal') return
+    this.asked.pop()
+    this.#reply(last, { sealed: this.#isSealed })
   }
 
   /** Applies all proposals. */
   log(): void {
     for (const done of this.logged.splice(0)) done({ done: true })
+    this.#skipJournal()
   }
 
   get parts(): string[] {

@@ -3,7 +3,6 @@ import { encodeMessage } from '../../../protocol/content/stored-message.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { SessionRange } from '../../../protocol/packets/layouts.ts'
 import { isGroup } from '../../../protocol/session.ts'
-import { hasLevel } from '../../../protocol/table/feature-level.ts'
 import type { RouterParts } from '../leader/admission.ts'
 import type { Proposals } from '../leader/proposals.ts'
 import type { SessionRoutes } from '../leader/session-routes.ts'
@@ -12,7 +11,6 @@ import { isCommandError } from '../state/commands/command.ts'
 import type { ArrivingSlot, MovedSession } from '../state/commands/slot-commands.ts'
 import { writeCommand } from '../state/commands.ts'
 import { decodeEra, encodeEra, eraKey } from '../state/eras.ts'
-import { journalLevel } from '../state/journal/journal-rows.ts'
 import { firstAfter } from '../state/retention/bases.ts'
 import { slotPrefix, slotRowName } from '../state/rows/row-keys.ts'
 import type { BackgroundWork } from './background-work.ts'
@@ -324,10 +322,6 @@ export class SlotArrival {
   /** Copies the blocks that the journal has gained since the last call. */
   #journal(task: Task, done: () => void): void {
     const { parts, background } = this.#ports
-    if (!hasLevel(parts.env.table().table, journalLevel)) {
-      this.#runStep(task, done)
-      return
-    }
     task.step = () => this.#journal(task, done)
     // Most journals are short, so only a long one waits for its turn as background work.
     if (this.#journalAfter !== '' && !this.#mayCopy()) return

@@ -39,16 +39,24 @@ export const commands = {
   ...slotCommands
 } satisfies Record<string, Handler>
 
+/** Only versions before 1.1.0 have written these numbers. */
+const retiredNumbers = [2, 32, 36, 102]
+
 const handlers: (Handler | undefined)[] = []
 for (const handler of Object.values(commands)) {
   const { number } = handler
-  assert(handlers[number] === undefined, 'each command has its own number', { number })
+  const isFree = handlers[number] === undefined && !retiredNumbers.includes(number)
+  assert(isFree, 'each command has its own number', { number })
   handlers[number] = handler
 }
 
 export function handlerOf(number: number): Handler {
   const handler = handlers[number]
   if (handler !== undefined) return handler
+  if (retiredNumbers.includes(number)) {
+    const text = 'the log has a command of a version before 1.1.0'
+    throw new RingsetError('FORMAT_TOO_OLD', text, { kind: number })
+  }
   throw new RingsetError('INTERNAL', 'an entry holds an unknown command', { kind: number })
 }
 

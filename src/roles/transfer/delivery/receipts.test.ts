@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest'
 import { uidIn } from '../../../../test/support/fake-im-table.ts'
 import { page, TransferBench } from '../../../../test/support/transfer-bench.ts'
 import { packet } from '../../../protocol/packets/packet.ts'
-import { compileTable } from '../../../protocol/table/compile-table.ts'
 
 const cursors = [{ session: 'p2p/a/b', msgid: 7 }]
 
@@ -80,7 +79,6 @@ describe('an acknowledged push', () => {
 it('reports a device that acknowledges neither a push nor its repetitions', () => {
   const { bench, connId, acknowledge } = acknowledged()
   const { session } = cursors[0]!
-  bench.view = compileTable({ ...bench.view.table!, level: 2 })
   bench.deliver([connId], [page(session, 7, 7)])
   acknowledge()
   bench.deliver([connId], [page(session, 8, 9)])

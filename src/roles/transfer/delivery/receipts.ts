@@ -5,7 +5,6 @@ import {
   notificationLimits
 } from '../../../protocol/push/notification-kinds.ts'
 import type { RoleEnv } from '../../../protocol/role.ts'
-import { hasLevel } from '../../../protocol/table/feature-level.ts'
 import type { RouteClient } from '../../route/route-client.ts'
 import type { Connection } from '../connections/connection.ts'
 
@@ -81,8 +80,7 @@ export class Receipts {
    * A device has not acknowledged the messages from `msgid` on. It may need a push notification.
    */
   addMissing({ uid, route }: Connection, session: string, msgid: number): void {
-    if (route === undefined || !hasLevel(this.#env.table().table, 2)) return
-    if (this.#missing.length >= receiptsMax) return
+    if (route === undefined || this.#missing.length >= receiptsMax) return
     this.#missing.push({ uid, deviceId: route.deviceId, session, msgid })
   }
 

@@ -47,9 +47,7 @@ export async function searchMessages(
       after
     })
     for (const { session, message } of answer.results) {
-      // Servers of version 1.0.0 ignore the filters.
-      const passes = (!from || message.from === from) && (!hasFiles || message.header?.files)
-      if (passes && message.atMs >= sinceMs) messages.push(new ReceivedMessage(session, message))
+      if (message.atMs >= sinceMs) messages.push(new ReceivedMessage(session, message))
     }
     partial ||= answer.isPartial
     after = Number.parseInt(answer.next, 10) < sinceMs ? '' : answer.next

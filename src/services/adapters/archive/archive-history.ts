@@ -38,12 +38,12 @@ const erasedRows = 256
 
 /** The gaps of the ranges. Throws UnrecordedGaps if any other message is missing. */
 export async function checkRanges(
-  { sql, owner, foreignFrom }: Snapshot,
+  { sql, foreignFrom }: Snapshot,
   ranges: readonly SessionRange[]
 ): Promise<Gap[]> {
   const foreign = ranges.filter(({ to }) => to >= foreignFrom)
   const holes = await findHoles(sql, ranges, foreignFrom)
-  const gaps = holes.length > 0 && owner.isMigrated ? await gapsIn(sql, holes) : []
+  const gaps = holes.length > 0 ? await gapsIn(sql, holes) : []
   const unrecorded = [...foreign, ...holes.filter(hole => explain(hole, gaps) === undefined)]
   if (unrecorded.length > 0) throw new UnrecordedGaps(unrecorded.map(({ session }) => session))
   return holes.flatMap(hole => explain(hole, gaps)!)
@@ -104,8 +104,8 @@ export async function readHistory(snapshot: Snapshot, query: ArchiveQuery): Prom
 }
 
 /** The replies to the first of these messages, and the messages that they cover. */
-async function repliesTo({ sql, owner }: Snapshot, session: string, roots: readonly number[]) {
-  if (!owner.isMigrated || !isGroup(session)) return { replies: [], covered: roots }
+async function repliesTo({ sql }: Snapshot, session: string, roots: readonly number[]) {
+  if (!isGroup(session)) return { replies: [], covered: roots }
   const replies = await sql<{ root: number; msgid: number; from: string }>(
     `SELECT root, msgid, sender AS "from" FROM replies JOIN messages USING (conversation, msgid)
      WHERE conversation = $1 AND root = ANY ($2::bigint[]) AND NOT recalled

@@ -3,7 +3,6 @@ import type { Snapshot } from './archive.ts'
 import { checkRanges, lastArchived, newestRows } from './archive-history.ts'
 import type { Sql } from './database.ts'
 import { gapsIn } from './gaps.ts'
-import { isIndexOutdated } from './reindex.ts'
 
 interface CandidateRow {
   readonly conversation: string
@@ -19,10 +18,10 @@ export async function searchArchive(
   snapshot: Snapshot,
   query: CandidateQuery
 ): Promise<Candidates> {
-  const { sql, isOwn, owner } = snapshot
+  const { sql, isOwn } = snapshot
   const archived = query.ranges.filter(({ from, first }) => from < first)
   await checkRanges(snapshot, archived.map(lastArchived))
-  const gaps = owner.isMigrated ? await gapsIn(sql, archived) : []
+  const gaps = await gapsIn(sql, archived)
   const hasGaps = gaps.some(({ state }) => state !== 'deleted')
   const archivedTo = isOwn
     ? await newestRows(snapshot, [...new Set(query.ranges.map(({ session }) => session))])
@@ -30,9 +29,7 @@ export async function searchArchive(
   const ranges = isOwn
     ? query.ranges
     : archived.map(range => ({ ...range, to: Math.min(range.to, range.first - 1) }))
-  const isOutdated = !owner.isMigrated || (await isIndexOutdated(sql))
-  const wholeKeys = isOutdated ? query.wholeKeys : []
-  const found = await findCandidates(sql, { ...query, wholeKeys, ranges })
+  const found = await findCandidates(sql, { ...query, ranges })
   const rows = found.length === 0 ? [] : await readCandidates(sql, found)
   const candidates = found.slice(0, rows.at(-1)?.n ?? 0).map(row => ({
     session: row.conversation,
@@ -45,19 +42,19 @@ export async function searchArchive(
     candidates[n - 1]![target === 0 ? 'messages' : 'amendments'].push(encoded)
   }
   const isComplete = candidates.length === found.length && found.length < query.limit
-  return { archivedTo, candidates, isComplete, isOutdated, hasGaps }
+  return { archivedTo, candidates, isComplete, hasGaps }
 }
 
 /** Only readable messages count: the position of a page would reveal that another one matches. */
 function findCandidates(sql: Sql, query: CandidateQuery): Promise<CandidateRow[]> {
-  const { uid, keys, wholeKeys, ranges, after, limit } = query
-  const follows = `AND (sent_at < $9 OR sent_at = $9 AND
-    (conversation COLLATE "C" > $10 OR conversation = $10 AND msgid < $11))`
+  const { uid, keys, ranges, after, limit } = query
+  const follows = `AND (sent_at < $8 OR sent_at = $8 AND
+    (conversation COLLATE "C" > $9 OR conversation = $9 AND msgid < $10))`
   return sql<CandidateRow>(
     `WITH hits AS (
        SELECT conversation, msgid, target, sent_at FROM messages
        WHERE conversation = ANY ($1) AND (NOT withheld OR sender = $6)
-         AND (word_keys @> $5::integer[] OR word_keys @> $8::integer[])
+         AND word_keys @> $5::integer[]
      ), versions AS (
        SELECT conversation, msgid, sent_at, msgid AS version FROM hits WHERE target = 0
        UNION ALL
@@ -75,7 +72,6 @@ function findCandidates(sql: Sql, query: CandidateQuery): Promise<CandidateRow[]
       keys,
       uid,
       limit,
-      wholeKeys.length > 0 ? wholeKeys : null,
       ...(after ? [new Date(after.atMs), after.session, after.msgid] : [])
     ]
   )

@@ -43,6 +43,7 @@ const columns: readonly (readonly [string, string, (row: Decoded) => unknown])[]
   ['text', 'text', ({ message }) => textColumn(message)],
   ['word_keys', 'integer[]', ({ message }) => keysColumn(message)],
   ['encoded', 'bytea', ({ encoded }) => encoded],
+  // A takeover by version 1.1.0 adds a constraint that requires this value.
   ['owner_checked', 'boolean', () => true]
 ]
 
@@ -153,7 +154,7 @@ export function reclaimSome(
 }
 
 /** The value of `word_keys`, as the text of an array. */
-export function keysColumn(message: Message): string | null {
+function keysColumn(message: Message): string | null {
   const hasText = isContent(message) || message.header!.kind === messageKinds.edit
   const keys = hasText ? messageKeys(message) : []
   return keys.length === 0 ? null : `{${keys.join()}}`

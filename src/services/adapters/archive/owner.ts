@@ -21,19 +21,15 @@ export interface Owner {
   readonly timeline: readonly Branch[]
   /** Clusters that a takeover has fenced. */
   readonly replaced: readonly string[]
-  /** False for the schema of version 1.0.0, which only its owner migrates. */
-  readonly isMigrated: boolean
 }
 
-/** @param locks a takeover waits for the end of this transaction. */
+/** Throws FORMAT_TOO_OLD. @param locks a takeover waits for the end of this transaction. */
 export async function readOwner(sql: Sql, locks = false): Promise<Owner | undefined> {
-  const [row] = await sql<{ id: string; timeline?: Branch[] | null; replaced?: string[] }>(
-    `SELECT * FROM cluster ${locks ? 'FOR SHARE' : ''}`
-  )
+  const [row] = await sql<Owner>(`SELECT * FROM cluster ${locks ? 'FOR SHARE' : ''}`)
   if (row === undefined) return undefined
   const { id, timeline, replaced } = row
-  const isMigrated = replaced !== undefined
-  return { id, timeline: timeline ?? [{ id, era: 0 }], replaced: replaced ?? [], isMigrated }
+  if (!timeline) throw new RingsetError('FORMAT_TOO_OLD', 'the archive is older than version 1.1.0')
+  return { id, timeline, replaced }
 }
 
 /** The timeline of a cluster, as JSON. Each restore raises the era by at least one. */

@@ -50,7 +50,6 @@ export async function advancePositions(
   )
   const changed: StoredPosition[] = []
   for (const { slot, generation, position, scanAfter, start } of progress) {
-    // Below feature level 3, exporters of the previous release write without positions.
     if (start === undefined) continue
     const known = stored.get(slot)
     if (!covers(known, { slot, generation, ...start })) {

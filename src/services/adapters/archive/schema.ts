@@ -1,6 +1,7 @@
 import pg from 'pg'
 import { RingsetError } from '../../../base/errors.ts'
 import type { Sql } from './database.ts'
+import { readOwner } from './owner.ts'
 
 /**
  * The statements that bring the schema from one version to the next. Add a change at the end, and
@@ -25,16 +26,17 @@ const migrations: readonly (readonly string[])[] = [
       text text,
       word_keys integer[],
       encoded bytea NOT NULL,
+      owner_checked boolean NOT NULL DEFAULT false,
       PRIMARY KEY (conversation, msgid)
     )`,
     'CREATE INDEX IF NOT EXISTS messages_by_target ON messages (conversation, target) WHERE target > 0',
     'CREATE INDEX IF NOT EXISTS messages_by_word ON messages USING gin (word_keys)',
-    'CREATE TABLE IF NOT EXISTS cluster (one boolean PRIMARY KEY CHECK (one), id text NOT NULL)'
-  ],
-  [
-    `ALTER TABLE cluster ADD IF NOT EXISTS timeline jsonb,
-      ADD IF NOT EXISTS replaced text[] NOT NULL DEFAULT '{}'`,
-    'ALTER TABLE messages ADD IF NOT EXISTS owner_checked boolean NOT NULL DEFAULT false',
+    `CREATE TABLE IF NOT EXISTS cluster (
+      one boolean PRIMARY KEY CHECK (one),
+      id text NOT NULL,
+      timeline jsonb,
+      replaced text[] NOT NULL DEFAULT '{}'
+    )`,
     `CREATE TABLE IF NOT EXISTS positions (
       slot integer PRIMARY KEY,
       era bigint NOT NULL,
@@ -64,23 +66,18 @@ const migrations: readonly (readonly string[])[] = [
       PRIMARY KEY (conversation, msgid, former_owner)
     )`,
     'CREATE INDEX IF NOT EXISTS abandoned_by_sender ON abandoned_messages (sender)',
-    // An index on `messages` could not be built in a constant time.
     `CREATE TABLE IF NOT EXISTS replies (
       conversation text NOT NULL,
       root bigint NOT NULL,
       msgid bigint NOT NULL,
       PRIMARY KEY (conversation, root, msgid)
-    )`,
-    `CREATE TABLE IF NOT EXISTS reindex (
-      one boolean PRIMARY KEY CHECK (one),
-      conversation text NOT NULL,
-      msgid bigint NOT NULL
-    )`,
-    "INSERT INTO reindex SELECT true, '', 0 FROM cluster ON CONFLICT DO NOTHING"
+    )`
   ]
 ]
 
-export const schemaVersion = migrations.length
+/** The result of the first migration, and the schema of version 1.1.0. */
+const oldestVersion = 2
+export const schemaVersion = oldestVersion + migrations.length - 1
 const tables = [
   'migrations',
   'messages',
@@ -89,8 +86,7 @@ const tables = [
   'gaps',
   'disappearances',
   'replies',
-  'abandoned_messages',
-  'reindex'
+  'abandoned_messages'
 ]
 
 /** Throws ARCHIVE_UNSUITABLE unless the server can store every message durably. */
@@ -121,6 +117,11 @@ export async function checkServer(sql: Sql): Promise<void> {
 export async function migrate(sql: Sql, schema: string): Promise<void> {
   await sql('SELECT pg_advisory_xact_lock(hashtext($1))', [`ringset ${schema}`])
   if (await isComplete(sql, schema)) return
+  const [{ hasOwner } = {}] = await sql<{ hasOwner?: boolean }>(
+    `SELECT to_regclass('cluster') IS NOT NULL AS "hasOwner"`
+  )
+  // It refuses an archive that is too old.
+  if (hasOwner) await readOwner(sql)
   // A user who may not create schemas is refused also if the schema exists.
   const known = await sql('SELECT 1 FROM pg_namespace WHERE nspname = $1', [schema])
   if (known.length === 0) await sql(`CREATE SCHEMA ${pg.escapeIdentifier(schema)}`)
@@ -128,7 +129,7 @@ export async function migrate(sql: Sql, schema: string): Promise<void> {
   await sql("SET LOCAL lock_timeout = '1s'")
   for (const [i, statements] of migrations.entries()) {
     for (const statement of statements) await sql(statement)
-    await sql('INSERT INTO migrations VALUES ($1) ON CONFLICT DO NOTHING', [i + 1])
+    await sql('INSERT INTO migrations VALUES ($1) ON CONFLICT DO NOTHING', [oldestVersion + i])
   }
 }
 

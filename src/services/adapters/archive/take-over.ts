@@ -39,11 +39,6 @@ export function fence(archive: Archive): Promise<void> {
       JSON.stringify(timeline),
       [...replaced]
     ])
-    const fenced =
-      "SELECT 1 FROM pg_constraint WHERE conrelid = 'messages'::regclass AND conname = $1"
-    if ((await sql(fenced, ['taken_over'])).length > 0) return
-    // Version 1.0.0 checks the owner only once, and does not set this column.
-    await sql('ALTER TABLE messages ADD CONSTRAINT taken_over CHECK (owner_checked) NOT VALID')
   })
 }
 

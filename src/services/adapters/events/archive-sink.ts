@@ -7,7 +7,6 @@ import { recordGaps } from '../archive/gaps.ts'
 import { type Decoded, decoded, putRows, reclaimSome, rowOf } from '../archive/message-rows.ts'
 import type { Identity } from '../archive/owner.ts'
 import { advancePositions } from '../archive/positions.ts'
-import { Reindexer } from '../archive/reindex.ts'
 import { schemaVersion } from '../archive/schema.ts'
 import { storeMessages } from '../archive/store-messages.ts'
 import type { Sink } from './sink.ts'
@@ -16,13 +15,10 @@ import type { Sink } from './sink.ts'
 export class ArchiveSink implements Sink {
   readonly #archive: Archive
   readonly #schema: string
-  readonly #reindexer: Reindexer
 
-  /** @param mayReindex see `Reindexer`. */
-  constructor(config: SinkConfig, cluster: () => Identity | undefined, mayReindex = () => true) {
+  constructor(config: SinkConfig, cluster: () => Identity | undefined) {
     this.#archive = new Archive(config, cluster)
     this.#schema = config.schema
-    this.#reindexer = new Reindexer(this.#archive, mayReindex)
   }
 
   async deliver(
@@ -40,7 +36,6 @@ export class ArchiveSink implements Sink {
       if (archivedFrom !== undefined) archived.push({ session, from: archivedFrom, to: msgid })
     }
     await this.#archive.write(async sql => {
-      await this.#reindexer.check(sql)
       await advancePositions(sql, progress, events)
       await storeMessages(sql, messages)
       while (!(await reclaimSome(sql, archived, this.#archive.cluster.clusterId)));
@@ -59,7 +54,6 @@ export class ArchiveSink implements Sink {
       )
       await putRows(sql, [rowOf('', breakAt(1, 0, Date.now()))], true)
       await sql('ROLLBACK TO test')
-      await this.#reindexer.check(sql)
     })
   }
 
@@ -69,7 +63,6 @@ export class ArchiveSink implements Sink {
   }
 
   close(): Promise<void> {
-    this.#reindexer.stop()
     return this.#archive.close()
   }
 }

@@ -22,7 +22,7 @@ it('filters select by type and by user, and never hide a gap', () => {
   expect(accepts(['message.*'], ['other-'], { type: 'gap', missed: 1 })).toBe(true)
 })
 
-it('structured content is JSON, which a large event loses before a field of version 1.0.0', () => {
+it('structured content is JSON, which a large event loses before its text', () => {
   const encoded = encodeBody(
     { text: 'x'.repeat(200), replyTo: 1, fields: { raw: new Uint8Array([1]) } },
     'body'

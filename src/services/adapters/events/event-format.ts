@@ -242,7 +242,7 @@ export function encodeEvent(event: PublicEvent, limitBytes: number): string {
   const { text, body } = event.data
   const sizeBytes = Buffer.byteLength(whole)
   if (sizeBytes <= limitBytes || typeof text !== 'string') return whole
-  // Receivers of version 1.0.0 get the whole text of the same events as before.
+  // `content` is dropped first, because more receivers read `text`.
   if (event.data.content !== undefined) {
     return encodeEvent({ ...event, data: { ...event.data, content: undefined } }, limitBytes)
   }

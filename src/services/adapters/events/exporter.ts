@@ -33,8 +33,6 @@ export interface ExporterOptions {
   readonly log: Log
   readonly call: CallSet
   isPaused(): boolean
-  /** False until all nodes are upgraded. */
-  canSetAside(): boolean
   /** See `Sink.check`. */
   check(): Promise<void> | undefined
   onAttempt(attempt: Attempt): void
@@ -171,20 +169,19 @@ export class Exporter {
     }
   }
 
-  /** What the leader stores with the confirmation. Throws if it cannot store a refusal. */
+  /** What the leader stores with the confirmation. */
   #outcomesOf({ resent = [] }: Batch, reported: readonly EventOutcome[]): EventOutcome[] {
-    const { config, log, canSetAside } = this.#options
+    const { config, log } = this.#options
     const refused = reported.filter(({ outcome }) => outcome === 'refused')
     if (refused.length > 0) {
       const { reason } = refused[0]!
-      if (!canSetAside()) throw new RingsetError('SINK_FAILED', reason)
       log.warn('sink_refused_events', { sink: config.id, events: refused.length, reason })
     }
     const accepted = resent.map(at => ({ ...at, outcome: 'resent' as const, reason: '' }))
     const last = new Map(
       [...accepted, ...reported].map(one => [`${one.slot} ${one.position}`, one])
     )
-    return canSetAside() ? [...last.values()] : []
+    return [...last.values()]
   }
 
   /** False once the exporter has stopped. */

@@ -48,10 +48,7 @@ export class SessionStore {
     deviceId: string,
     { cleanStart, sessionSeconds }: { cleanStart: boolean; sessionSeconds: number }
   ): Promise<StoredSession | undefined> {
-    const found = await this.sessions.get(uid, deviceId).catch((error: RingsetError) => {
-      // A cluster that does not have records yet has no session to discard.
-      if (error.code !== 'FEATURE_DISABLED' || sessionSeconds > 0) throw error
-    })
+    const found = await this.sessions.get(uid, deviceId)
     const place = { uid, deviceId, seconds: sessionSeconds }
     if (found && !cleanStart && found.value.expiresAtMs > this.wallMs()) {
       const session = new StoredSession(this, place, found)

@@ -1,7 +1,6 @@
 import { RingsetError } from '../../../base/errors.ts'
 import { createToken, operatorOrigin } from '../../../net/clients/token.ts'
 import type { UserChange } from '../../../protocol/packets/layouts.ts'
-import { hasLevel } from '../../../protocol/table/feature-level.ts'
 import { Deactivations } from '../../features/team/deactivations.ts'
 import { isBanned } from '../../features/team/team-ports.ts'
 import { KeyCaller } from '../callers.ts'
@@ -98,8 +97,7 @@ export const userMethods = {
       const wantedMs = nowMs + inRange('ttlSeconds', ttlSeconds, 1, ttlSecondsMax) * 1_000
       const expiresAtMs = Math.min(wantedMs, caller.key?.expiresAtMs || wantedMs)
       // Without a sign-in method, such a token carries the role of its user in the console.
-      const isOfOperator = caller.via === 'control' && hasLevel(call.table().table, 3)
-      const origin = isOfOperator ? operatorOrigin : undefined
+      const origin = caller.via === 'control' ? operatorOrigin : undefined
       const token = createToken(tokenKeys.value[0]!, uid, expiresAtMs, nowMs, origin)
       return { token, expiresAtMs }
     }

@@ -138,10 +138,10 @@ export class Devices {
   /**
    * Rejects with BAD_TOKEN, TOKEN_EXPIRED and TOKEN_REVOKED. Like `signIn`, it continues if the set
    * does not respond.
-   * @param rotates the client stores the next secret. Tabs of version 1.0.0 do not share it.
+   * @param rotates the client stores the next secret.
    */
   async renew(renewal: string, request: DeviceRequest, rotates = false): Promise<SignInClaim> {
-    const { settings, clock, hasLevel } = this.#options
+    const { settings, clock } = this.#options
     const claim = this.claimOf(renewal)
     const { uid, signInId, generation } = claim
     const unchecked = { ...claim, tokenMs: uncheckedTokenMs }
@@ -157,7 +157,7 @@ export class Devices {
     const nowMs = clock.wallMs()
     const isDue = item === undefined || nowMs - before.lastUsedAtMs >= useStepMs
     // Also after a recent use: a thief must not be able to postpone it.
-    const advances = rotates && hasLevel(3) && isSettled(generation, nowMs)
+    const advances = rotates && isSettled(generation, nowMs)
     const next = advances ? newGeneration(generation.step + 1, nowMs) : generation
     const used = advances && generation.step > (before.used?.step ?? 0) ? generation : before.used
     if (!isDue && used === before.used) return { ...claim, generation: next }
@@ -196,10 +196,10 @@ export class Devices {
    */
   async replaceSecret(caller: Caller, proof: string): Promise<string | undefined> {
     const { uid, signInId, isSignedIn } = caller
-    const { clock, hasLevel } = this.#options
+    const { clock } = this.#options
     // The time is above each step that was issued, also before a restore.
     const generation = newGeneration(Math.floor(clock.wallMs()), clock.wallMs())
-    const change = { proof, ...(hasLevel(3) && { used: generation }) }
+    const change = { proof, used: generation }
     await this.#list.update(uid, `${signInId}`, before => before && { ...before, ...change })
     const item = await this.#list.get(uid, `${signInId}`)
     if (!isSignedIn || item?.value.used === undefined) return undefined

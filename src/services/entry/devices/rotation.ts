@@ -22,7 +22,7 @@ export function isReplaced(given: Generation, used = firstGeneration): boolean {
   return given.step <= used.step && given.id !== used.id
 }
 
-/** The first secret has no such text, like those of version 1.0.0. */
+/** The first secret has no such text. */
 export function generationText({ step, id, atMs } = firstGeneration): string | undefined {
   return step === 0 ? undefined : `${step}-${id}-${atMs}`
 }

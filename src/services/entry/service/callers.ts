@@ -37,8 +37,6 @@ export interface CallerOptions {
   /** The accepted cluster secrets. The first one signs connect tokens. */
   readonly tokenKeys: Current<readonly Buffer[]>
   readonly clock: Clock
-  /** Whether the cluster has this feature level. */
-  hasLevel(level: number): boolean
   /** Rejects if the set of the user does not respond. */
   accessOf(uid: string): Promise<UserAccess>
 }
@@ -91,14 +89,13 @@ export class Callers {
    * with BAD_TOKEN, TOKEN_EXPIRED and RATE_LIMITED.
    */
   async authenticate(request: Request, isRecovery = false): Promise<Caller> {
-    const { tokenKeys, clock, settings, hasLevel } = this.#options
+    const { tokenKeys, clock, settings } = this.#options
     let caller: Caller
     try {
       const claim = verifyToken(tokenKeys.value, bearerOf(request), clock.wallMs())
       if (typeof claim === 'string') throw new RingsetError(claim)
       const origin = settings.signIn === 'none' ? operatorOrigin : settings.signIn
-      // Until all nodes are upgraded, only the record of a sign-in tells the origin.
-      const isSignedIn = claim.origin === origin || !hasLevel(3)
+      const isSignedIn = claim.origin === origin
       caller = { uid: claim.uid, signInId: claim.issuedAtMs, isSignedIn }
       await this.check(caller)
     } catch (error) {

@@ -8,7 +8,6 @@ import type { Current } from '../../../net/reloaded.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { FileRecord } from '../../../protocol/records/file-records.ts'
 import { parseSession } from '../../../protocol/session.ts'
-import { hasLevel } from '../../../protocol/table/feature-level.ts'
 import type { ExamineField } from '../../entry/service/examine-field.ts'
 import { FileCatalog, type FileRef } from './file-catalog.ts'
 import {
@@ -194,9 +193,7 @@ export class Files {
     const name = shownName === undefined ? uploadedName : safeName(shownName)
     const { addressMs } = this.settings
     const presentation = presentationOf(name, inlineType, download)
-    // Entry points below level 3 would refuse an address that names its reader.
-    const reader = hasLevel(this.#options.table(), 3) ? uid : undefined
-    const url = await this.requireStore().address(ref.id, presentation, addressMs, reader)
+    const url = await this.requireStore().address(ref.id, presentation, addressMs, uid)
     return { url, expiresInMs: addressMs }
   }
 

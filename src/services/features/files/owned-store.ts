@@ -12,10 +12,8 @@ import { type FileStore, markerName, type Presentation, type RawStore } from './
 export interface OwnerOptions {
   readonly records: Records
   table(): RoutingTable | undefined
-  /**
-   * The ids of some files of messages, if there are any. Undefined during the upgrade from 1.0.0.
-   */
-  someFiles?(): Promise<readonly string[] | undefined>
+  /** The ids of some files of messages, if there are any. */
+  someFiles?(): Promise<readonly string[]>
   /** A related cluster has taken over. @param knownEpoch from before the store was read. */
   onTakenOver(knownEpoch: number): void
 }
@@ -136,7 +134,6 @@ export class OwnedStore implements FileStore {
   async #adopt(): Promise<void> {
     const { someFiles = async () => [] } = this.#options
     const ids = await someFiles()
-    if (ids === undefined) return
     const sizes = await Promise.all(ids.map(id => this.raw.sizeOf(id)))
     if (ids.length > 0 && sizes.every(size => size === undefined)) {
       throw notOwned('lacks the files of this cluster: it is not mounted, or they were not copied')

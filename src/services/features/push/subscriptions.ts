@@ -73,7 +73,6 @@ export class Subscriptions {
       const done = await this.#claims.get(uid, deviceId)
       if (done?.value.address === address) await this.#claims.delete(uid, deviceId, done.version)
     } catch (error) {
-      if (this.#records.sets === undefined) throw error
       // A set that is down notifies no one. The task takes the address from its user later.
       ignoreUnavailable(error)
       for (const { owner } of (await this.#index.copies(ownerOf(address))).items) {
@@ -142,8 +141,8 @@ export class Subscriptions {
           ? this.#lists.putting('', ids, { version, dueAtMs })
           : this.#lists.deleting('', version),
         ...others,
-        ...removed.flatMap(({ address }) => this.#index.copying({ owner: ownerOf(address) })),
-        ...added.flatMap(({ address, expiresAtMs: dueAtMs }) =>
+        ...removed.map(({ address }) => this.#index.copying({ owner: ownerOf(address) })),
+        ...added.map(({ address, expiresAtMs: dueAtMs }) =>
           this.#index.copying({ owner: ownerOf(address), value: { uid, atMs: 0 }, dueAtMs })
         ),
         ...removed

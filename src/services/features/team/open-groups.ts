@@ -1,18 +1,13 @@
 import type { OpenGroup } from '../../../protocol/records/profile.ts'
-import { groupNameOwner, teamRecords } from '../../../protocol/records/team-records.ts'
+import { teamRecords } from '../../../protocol/records/team-records.ts'
 import { nameWords } from '../../../protocol/search/words.ts'
 import { matches } from '../../foundation/directory/people-index.ts'
-import { taskRetryMs } from '../../foundation/records/records.ts'
 import { readAvailable } from '../../foundation/records/sets.ts'
 import { ignoring, requireSets, type TeamPorts } from './team-ports.ts'
 
 /** One request returns this many groups, and examines this many pages of 200. */
 const resultsMax = 50
 const pagesMax = 5
-
-const backfillOwner = '#group-backfill'
-/** The backfill stores its position after this time. */
-const backfillRunMs = 5_000
 
 /**
  * A page of the open groups of the user's tenant that match `text`. It may be empty with `next`.
@@ -56,37 +51,4 @@ export async function findOpenGroups(ports: TeamPorts, uid: string, text: string
     } satisfies OpenGroup
   })
   return { groups: found, isPartial: isPartial || hasGaps, next }
-}
-
-/** Reserves the names of the groups from before level 3 and lists the open ones, once. */
-export function backfillGroups(ports: TeamPorts): void {
-  const { backend, records } = ports
-  const progress = records.collection(teamRecords.groupBackfill)
-  const reserved = records.collection(teamRecords.groupName)
-  records.onDue(progress, async ({ value: at, version }) => {
-    const { slotCount, tenants } = ports.table().table!
-    for (
-      const endMs = records.wallMs() + backfillRunMs;
-      at.slot < slotCount && records.wallMs() < endMs;
-    ) {
-      const { names, next } = await ports.request(at.slot, 'NAMES', { ...at, groups: true })
-      for (const name of names) {
-        await reserved.put(groupNameOwner(name, tenants), '', { name }, { version: 0 })
-        // An update without a change makes no event, but writes the entry.
-        await backend.group(name).update({}).catch(ignoring('GROUP_DISSOLVED', 'GROUP_NOT_FOUND'))
-      }
-      at.after = next
-      if (next === '') at.slot++
-    }
-    await progress.put(backfillOwner, '', at, {
-      version,
-      dueAtMs: at.slot < slotCount ? records.wallMs() : 0
-    })
-  })
-  records.onLayout(async () => {
-    if (await progress.get(backfillOwner)) return
-    // By then all routers know the level.
-    const first = { version: 0, dueAtMs: records.wallMs() + taskRetryMs }
-    await progress.put(backfillOwner, '', { slot: 0, after: '' }, first)
-  })
 }

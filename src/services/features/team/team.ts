@@ -9,7 +9,7 @@ import { accountUid } from '../../foundation/accounts/accounts.ts'
 import { mailAddressOf } from '../../foundation/accounts/link-mail.ts'
 import { checkPassword } from '../../foundation/accounts/passwords.ts'
 import { Deactivations } from './deactivations.ts'
-import { backfillGroups, findOpenGroups } from './open-groups.ts'
+import { findOpenGroups } from './open-groups.ts'
 import { hasConversations, isTaken, TeamLinks } from './team-links.ts'
 import type { TeamPorts } from './team-ports.ts'
 
@@ -36,7 +36,6 @@ const openGroup = z.object({
 export function teamService(options: TeamOptions): EntryService {
   return context => {
     new Deactivations(options).handleTasks()
-    backfillGroups(options)
     addGroupDirectory(context, options)
     if (options.config.entry.signIn !== 'accounts') return
     addJoining(context, options)

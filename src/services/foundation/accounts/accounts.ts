@@ -22,8 +22,6 @@ export interface BuiltInOptions {
   readonly cluster: string
   readonly clock: Clock
   readonly log: Log
-  /** Whether the cluster has this feature level. */
-  hasLevel(level: number): boolean
 }
 
 /** An account as operators see it. */

@@ -233,7 +233,7 @@ async function confirm(
   const { uid, signInId: id, isSignedIn } = caller
   const onUsedUp = () => parts.devices.revoke(caller, 'guesses', request)
   // A back end could issue a token for each guess.
-  const signIn = isSignedIn && parts.hasLevel(3) ? { id, onUsedUp } : undefined
+  const signIn = isSignedIn ? { id, onUsedUp } : undefined
   const account = await parts.verifier.confirm(uid, request.ip, signIn, ({ path }) =>
     verify(parts, uid, given, path)
   )

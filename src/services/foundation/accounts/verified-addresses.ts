@@ -8,13 +8,12 @@ const keyOf = (address: string): string =>
     .update(address.replace(/[A-Z]/g, one => one.toLowerCase()))
     .digest('hex')
 
-/** Replaces the address that an identity provider has verified for a user. From level 3 on. */
+/** Replaces the address that an identity provider has verified for a user. */
 export async function noteAddress(
   records: Records,
   uid: string,
   address: string | undefined
 ): Promise<void> {
-  if (records.sets === undefined) return
   const addresses = records.collection(accountRecords.address)
   const wanted = address && keyOf(address)
   const known = (await addresses.list(uid)).items.map(({ key }) => key)

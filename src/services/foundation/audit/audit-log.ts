@@ -136,7 +136,7 @@ export class AuditLog {
       const batch = [...this.#unstored.values()].slice(0, entriesPerWrite)
       const isSettled = await this.#put(batch).then(
         () => true,
-        error => error instanceof RingsetError && finalErrors.includes(error.code)
+        error => error instanceof RingsetError && error.code === 'INVALID_ARGUMENT'
       )
       if (!isSettled) await sleep(retryMs, undefined, { ref: false })
       else
@@ -192,6 +192,3 @@ export function failureText(error: unknown): string {
   const { message, code = 'INTERNAL' } = error as Partial<RingsetError>
   return `${message} (${code})`
 }
-
-/** A cluster has no records before feature level 2. */
-const finalErrors: readonly string[] = ['FEATURE_DISABLED', 'INVALID_ARGUMENT']

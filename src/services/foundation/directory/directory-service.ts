@@ -280,7 +280,6 @@ class SignInProfiles {
 
   readonly #report = (error: unknown): void => {
     const code = error instanceof RingsetError ? error.code : 'INTERNAL'
-    // The cluster has no records yet.
-    if (code !== 'FEATURE_DISABLED') this.#failures.warn(code, { code, reason: reasonOf(error) })
+    this.#failures.warn(code, { code, reason: reasonOf(error) })
   }
 }

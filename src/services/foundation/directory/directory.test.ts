@@ -4,11 +4,9 @@ import { MemoryRecords } from '../../../../test/support/memory-records.ts'
 import { pngOf } from '../../../../test/support/pictures.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import type { RecordPort } from '../records/collection.ts'
-import { indexBackfill } from '../records/index-backfill.ts'
 import { Records, taskRetryMs } from '../records/records.ts'
 import { Directory } from './directory.ts'
 import { checkedHandle, handlesFor } from './names.ts'
-import { PeopleIndex, termsOf } from './people-index.ts'
 import { checkedPicture } from './pictures.ts'
 
 const tenants = [{ id: 'acme', prefix: 'acme-', first: 1_000, count: 24 }]
@@ -235,43 +233,26 @@ it('other tenants see a handle with its tenant, or nothing if they are isolated'
 })
 
 it.each([
-  ['Søren Holm', ['soren', 'SØREN'], ['søren holm', '* søren holm x']],
-  ['Đức', ['duc'], ['đuc', '* đuc x']],
-  ['陈美玲', ['chen', 'meiling', 'chen mei', 'chenmeiling', '美玲'], ['* 陈 美 玲 x']],
-  ['曾伟', ['zeng'], ['* 曾 伟 x']],
-  ['Иван', ['ivan', 'иван'], ['* иван x']]
-])('%s is found by %j, also from an index of 1.0.0', async (name, queries, formerTerms) => {
-  const { store, directory, runTasks } = setUp()
+  ['Søren Holm', ['soren', 'SØREN']],
+  ['Đức', ['duc']],
+  ['陈美玲', ['chen', 'meiling', 'chen mei', 'chenmeiling', '美玲']],
+  ['曾伟', ['zeng']],
+  ['Иван', ['ivan', 'иван']]
+])('%s is found by %j', async (name, queries) => {
+  const { directory } = setUp()
   const profile = { name, handle: 'x' }
-  const check = async () => {
-    for (const query of queries)
-      expect((await directory.search('', query)).profiles, query).toMatchObject([profile])
-    expect((await directory.list('')).profiles).toHaveLength(1)
-  }
-  store.level = 2
   await directory.update('u1', profile)
-  await check()
-  await new PeopleIndex(store.records).write(
-    '',
-    'u1',
-    new Set([...termsOf(profile), ...formerTerms]),
-    formerTerms
-  )
+  for (const query of queries)
+    expect((await directory.search('', query)).profiles, query).toMatchObject([profile])
   expect((await directory.list('')).profiles).toHaveLength(1)
-  store.level = 3
-  await indexBackfill(store.records, directory.reindex)()
-  await runTasks()
-  await check()
 })
 
 describe('while a set is down', () => {
-  it('the people of the others are found, also those from before level 3', async () => {
+  it('the people of the others are found', async () => {
     const { store, directory, runTasks } = setUp()
     for (let i = 0; i < 90; i++) {
-      store.level = i < 60 ? 2 : 3
       await directory.ensure({ uid: `${i < 30 ? 'down' : 'up'}${i}`, name: `Ann ${100 + i}` })
     }
-    await indexBackfill(store.records, directory.reindex)()
     await runTasks()
     for (const down of [/^down/, /^down|#/]) {
       store.isDown = owner => down.test(owner)

@@ -84,9 +84,6 @@ export class Directory {
     })
   }
 
-  /** See `ProfileStore.reindex`. */
-  readonly reindex = (uid: string, term: string) => this.#store.reindex(uid, term)
-
   /** The prefix of the tenant of a user; empty without a tenant. Throws NO_TABLE. */
   prefixOf(uid: string): string {
     return tenantOf(uid, this.#tenants())?.prefix ?? ''
@@ -158,9 +155,7 @@ export class Directory {
     const { entries, next, isPartial } = await this.#store.index.list(prefix, after, listedPerPage)
     const { found, hasGaps } = await readAvailable(entries, async ({ uid, term }) => {
       const profile = await this.#listed(uid)
-      // Version 1.0.0 folded fewer letters.
-      const present = listTermOf({ name: term, handle: '' })
-      return profile && listTermOf(profile) === present ? profile : undefined
+      return profile && listTermOf(profile) === term ? profile : undefined
     })
     return { profiles: found, isPartial: isPartial || hasGaps, ...(next !== undefined && { next }) }
   }
@@ -195,7 +190,7 @@ export class Directory {
 
   /** A handle whose claim is in a set that is down is skipped, and a task tries it again. */
   async #giveHandle(hints: NameHints): Promise<StoredProfile> {
-    const { records, wallMs } = this.#options
+    const { wallMs } = this.#options
     let wanted: string | undefined
     for (const given of handlesFor(hints)) {
       const profile = await this.#replaceHandle(hints.uid, '', given).catch(error => {
@@ -203,7 +198,7 @@ export class Directory {
         wanted ??= given
       })
       if (!profile) continue
-      if (wanted !== undefined && profile.handle === given && records.sets !== undefined) {
+      if (wanted !== undefined && profile.handle === given) {
         await this.#wanted.put(
           hints.uid,
           '',

@@ -100,7 +100,7 @@ export class PeopleIndex {
 
   /** The changes of the user's copies of the entries. */
   copying(prefix: string, uid: string, before: string[], wanted: string[]): RecordChange[] {
-    return [...new Set([...before, ...wanted])].flatMap(term =>
+    return [...new Set([...before, ...wanted])].map(term =>
       this.#index.copying({
         owner: ownerOf(prefix, term),
         key: term + termSeparator + uid,

@@ -136,8 +136,8 @@ export class ProfileStore {
       this.#handles.copying({ owner: claimOwner(prefix, handle), value })
     return [
       ...this.index.copying(prefix, uid, listedTerms(before), listedTerms(profile)),
-      ...(before?.handle && !holds(profile, before.handle) ? copying(before.handle) : []),
-      ...(profile?.handle ? copying(profile.handle, uid) : [])
+      ...(before?.handle && !holds(profile, before.handle) ? [copying(before.handle)] : []),
+      ...(profile?.handle ? [copying(profile.handle, uid)] : [])
     ]
   }
 
@@ -192,27 +192,14 @@ export class ProfileStore {
     return await this.#profiles.put(profile.owner, '', profile.value, { version: profile.version })
   }
 
-  /** Replaces an entry of the index of version 1.0.0 by those of the present rules. */
-  reindex(uid: string, term: string): Promise<void> {
-    return this.#reconcile(uid, [], term)
-  }
-
   /** Makes the index and the claims agree with the present profile. */
-  async #reconcile(uid: string, names: Names, formerTerm?: string): Promise<void> {
+  async #reconcile(uid: string, names: Names): Promise<void> {
     const prefix = this.#options.prefixOf(uid)
-    const touched = new Set(names.flatMap(termsOf).concat(formerTerm ?? []))
+    const touched = new Set(names.flatMap(termsOf))
     let profile = await this.get(uid)
     return compareAndSet<void>(async () => {
       const wanted = listedTerms(profile)
       for (const term of wanted) touched.add(term)
-      if (formerTerm !== undefined) {
-        // The former entry is deleted last: after a crash, the scan finds it again.
-        await this.#options.records.write(
-          uid,
-          this.index.copying(prefix, uid, [...touched], wanted)
-        )
-        await this.index.write(prefix, uid, wanted, wanted)
-      }
       await this.index.write(prefix, uid, touched, wanted)
       const unused = names.filter(({ handle }) => handle !== '' && !holds(profile, handle))
       const released = await Promise.all(unused.map(({ handle }) => this.#release(uid, handle)))

@@ -20,7 +20,7 @@ export interface RecordPort {
     payload: PayloadOf<K>
   ): Promise<PayloadOf<`${K}_OK`>>
   wallMs(): number
-  /** Only nodes have them, and only from feature level 3. */
+  /** Only nodes have them, and only with a routing table. */
   sets?(): Sets | undefined
 }
 
@@ -112,7 +112,7 @@ export class Collection<T> {
   /** Like `list`, over all owners. It asks each set. Only for collections named `local-…`. */
   async find(options: FindOptions = {}): Promise<FoundPage<T>> {
     const sets = this.#port.sets?.()
-    if (sets === undefined) return { items: [], next: undefined, isPartial: false }
+    if (sets === undefined) throw new RingsetError('NO_TABLE')
     const { records, next, isPartial } = await findInSets(
       sets,
       options.tenant,

@@ -224,3 +224,13 @@ it('tasks complete an index after an outage, also for an erased user', async () 
   expect(await index.list('all')).toMatchObject({ items: [{ key: 'bob' }], isPartial: false })
   expect([...memory.stored.keys()].join()).not.toContain('ann')
 })
+
+it('deletes the tasks that only version 1.1.0 creates', async () => {
+  const store = new MemoryRecords()
+  for (const name of ['index-backfill', 'group-backfill']) {
+    const content = { value: Buffer.from('{}'), dueAtMs: 1, isTask: true }
+    await store.records.write(`#${name}`, [{ key: `s/${name}/`, version: 0, content }])
+  }
+  await store.runDue()
+  expect(store.stored.size).toBe(0)
+})

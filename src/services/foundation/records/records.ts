@@ -36,6 +36,9 @@ const duePerPoll = 10_000
 type Handler<Task> = (task: Task, signal: AbortSignal) => Promise<void>
 type FindDue = (after: string) => Promise<PayloadOf<'RECORDS_DUE_OK'>>
 
+/** Version 1.1.0 creates these tasks in each cluster. They have no work in one that it created. */
+const retiredTasks = ['index-backfill', 'group-backfill']
+
 /** The durable store of the services: see docs/internals/records.md. */
 export class Records {
   readonly #port: RecordPort
@@ -47,9 +50,10 @@ export class Records {
   constructor(port: RecordPort) {
     this.#port = port
     this.#handlers.set(erasureTask, ({ owner }, signal) => this.#erase(owner, signal))
+    for (const name of retiredTasks) this.#handlers.set(name, async () => {})
   }
 
-  /** Undefined before feature level 3. */
+  /** Undefined while the node has no routing table. */
   get sets(): Sets | undefined {
     return this.#port.sets?.()
   }
@@ -90,7 +94,7 @@ export class Records {
     this.#erasers.push(handler)
   }
 
-  /** From feature level 3, `handler` runs after `start` and after slot moves, until it succeeds. */
+  /** `handler` runs after `start` and after slot moves, until it succeeds. */
   onLayout(handler: (sets: Sets) => Promise<unknown>): void {
     this.#layoutHandlers.set(handler, undefined)
   }

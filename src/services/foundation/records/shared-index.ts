@@ -49,22 +49,19 @@ export class SharedIndex<T> {
     const records = this.#records
     const { owner, key = '' } = entry
     const change = { owner, key: keyIn(this.#format, key) }
-    const copy = this.copying(entry)
-    if (copy.length === 0) return await this.#writeEntry(change, entry)
     const [copyKey, version] = [this.#copyKey(owner, key), randomInt(1, 2 ** 48)]
     const task = this.#changes.putting(copyKey, change, { dueAtMs: records.wallMs() + taskRetryMs })
-    await records.write(uid, [...copy, task], version)
+    await records.write(uid, [this.copying(entry), task], version)
     await this.#complete(uid, copyKey, change)
       .then(() => this.#changes.delete(uid, copyKey, version))
       .catch(ignoreUnavailable)
   }
 
-  /** For a write to the user, by a service that writes the entry itself. None before level 3. */
-  copying({ owner, key = '', value, dueAtMs }: IndexEntry<T>, version?: number): RecordChange[] {
-    if (this.#records.sets === undefined) return []
+  /** For a write to the user, by a service that writes the entry itself. */
+  copying({ owner, key = '', value, dueAtMs }: IndexEntry<T>): RecordChange {
     const copyKey = this.#copyKey(owner, key)
-    if (value === undefined) return [this.#copies.deleting(copyKey, version)]
-    return [this.#copies.putting(copyKey, value, { dueAtMs, version })]
+    if (value === undefined) return this.#copies.deleting(copyKey)
+    return this.#copies.putting(copyKey, value, { dueAtMs })
   }
 
   /** The entries of an owner, or their copies if its set does not answer. */
@@ -72,7 +69,6 @@ export class SharedIndex<T> {
     try {
       return { ...(await this.entries.list(owner, options)), isPartial: false }
     } catch (error) {
-      if (this.#records.sets === undefined) throw error
       ignoreUnavailable(error)
       return await this.copies(owner, options)
     }

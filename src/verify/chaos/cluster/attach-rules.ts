@@ -58,8 +58,6 @@ export interface Abilities {
     readonly id: string
     readonly faultControl: boolean
     readonly supervised: boolean
-    /** It runs version 1.0.0. */
-    readonly isOld: boolean
   }[]
 }
 
@@ -144,9 +142,6 @@ function nodeObstacle(
   if (restarts && unsupervised) {
     return unable(scenario, `--data or a supervisor for ${restarts}; ${unsupervised} have none`)
   }
-  const recent = [...remote(stops), ...actionsOf(scenario, one => one === 'isolate')].join(', ')
-  const old = where(node => node.isOld)
-  if (recent && old) return unable(scenario, `an upgrade of ${old} for ${recent}`)
   const injected = [...remote(stops), ...disturbing(scenario)].join(', ')
   const off = where(node => !node.faultControl)
   if (!injected || !off) return undefined

@@ -122,7 +122,7 @@ describe('a deployment on three machines', () => {
   }
   const config = deployed('machine')
   const reason = (scenario: Scenario, ofSome: Partial<Abilities['nodes'][number]> = {}) => {
-    const usual = { faultControl: true, supervised: true, isOld: false }
+    const usual = { faultControl: true, supervised: true }
     const nodes = config.nodes.map(({ id }) => ({ id, ...usual, ...(id !== 'm2' && ofSome) }))
     return obstacle(fitted(scenario, config), { config, hasProcesses: false, nodes })?.message
   }
@@ -142,8 +142,6 @@ describe('a deployment on three machines', () => {
 
   it('refuses faults that could not end by themselves', () => {
     expect(reason(scenarioOf(kill), { supervised: false })).toContain('a supervisor for kill')
-    expect(reason(scenarioOf(kill), { isOld: true })).toContain('an upgrade of m1, m3')
-    expect(reason(scenarioOf(cut), { isOld: true })).toBeUndefined()
     expect(reason(scenarioOf(`${kill}, seconds: 61`))).toContain('at most 60 s')
     expect(reason(scenarioOf('do: wipe, target: zone a'))).toContain('`ringset up` for wipe')
   })

@@ -1,4 +1,3 @@
-import { RingsetError } from '../../../base/errors.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import { readCredential, readSecrets } from '../../../config/secrets.ts'
 import { isLaunched, localNodes, openCluster } from '../../../operations/launch/launch.ts'
@@ -6,7 +5,6 @@ import { reportedConfig } from '../../../operations/launch/reported-config.ts'
 import { secretsFolder } from '../../../operations/launch/supervised.ts'
 import { ClusterControl } from '../../../services/control/cluster-control.ts'
 import type { ControlClient } from '../../../services/control/control-client.ts'
-import { orderOf } from '../faults/disturbances.ts'
 import type { Arena, DrillCluster } from './arena.ts'
 import type { Abilities } from './attach-rules.ts'
 import { RemoteCluster } from './remote-cluster.ts'
@@ -60,8 +58,7 @@ export async function abilitiesOf({ cluster, processes }: Reached): Promise<Abil
   const asked = cluster.config.nodes.map(async ({ id }) => {
     const node = cluster.node(id)
     const [{ supervised }, settings] = await Promise.all([node.status(), settingsOf(node)])
-    const faultControl = settings?.cluster.faultControl ?? (await acceptsFaults(node))
-    return { id, supervised, faultControl, isOld: settings === undefined }
+    return { id, supervised, faultControl: settings.cluster.faultControl }
   })
   return {
     config: cluster.config,
@@ -80,26 +77,12 @@ export async function entryUrls({ config, control }: DrillCluster): Promise<stri
 async function remoteConfig(control: ClusterControl): Promise<ClusterConfig> {
   const config = reportedConfig(await control.sample())
   const all = await Promise.all(config.nodes.map(({ id }) => settingsOf(control.node(id))))
-  const { limits, presence, raft, entry } = all.find(Boolean) ?? config
-  const nodes = config.nodes.map((node, i) => ({ ...node, zone: all[i]?.zone ?? node.zone }))
+  const { limits, presence, raft, entry } = all[0]!
+  const nodes = config.nodes.map((node, i) => ({ ...node, zone: all[i]!.zone }))
   return { ...config, limits, presence, raft, entry: { ...config.entry, ...entry }, nodes }
 }
 
-/** Undefined for a node of version 1.0.0. */
-async function settingsOf(node: ControlClient): Promise<NodeSettings | undefined> {
-  try {
-    const { json, zone } = await node.calls.getDrillSettings({})
-    return { ...JSON.parse(json), zone }
-  } catch (error) {
-    if (error instanceof RingsetError && error.code === 'UNSUPPORTED') return undefined
-    throw error
-  }
-}
-
-/** For version 1.0.0. It refuses a fault without a lease, and first checks its configuration. */
-function acceptsFaults(node: ControlClient): Promise<boolean> {
-  return node.calls.setFaults({ ...orderOf([], 0), clockOffsetMs: 1 }).then(
-    () => true,
-    (error: RingsetError) => error.code !== 'FAULT_CONTROL_OFF'
-  )
+async function settingsOf(node: ControlClient): Promise<NodeSettings> {
+  const { json, zone } = await node.calls.getDrillSettings({})
+  return { ...JSON.parse(json), zone }
 }

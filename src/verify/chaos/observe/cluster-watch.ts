@@ -42,7 +42,7 @@ export interface EpochSight extends EpochChange {
 /** Observations of one process during a drill. */
 export interface NodeSights {
   readonly node: string
-  /** Its boot id, or its process id if it runs version 1.0.0. */
+  /** Its boot id. */
   readonly pid: number
   /** Epochs in ascending order, each with the time when it was first seen. */
   readonly epochs: EpochSight[]

@@ -4,7 +4,6 @@ import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { messageBytes } from '../../../../protocol/packets/message-header.ts'
 import { probePrefix, profileKey } from '../../../../protocol/records/directory-records.ts'
 import { p2pSession } from '../../../../protocol/session.ts'
-import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import type { RouterLimits } from '../../limits.ts'
 import type { MessageView } from '../../state/conversations/message-view.ts'
 import { rulesOf } from '../../state/participants/session-rules.ts'
@@ -67,12 +66,10 @@ export function findAddRefusals(
 ): PayloadOf<'MAY_ADD_OK'> {
   const users = [...new Set(uids)]
   const isNewPeer = (uid: string): boolean => sessionRowOf(parts, p2pSession(by, uid)).latest === 0
-  // Profiles exist from level 2 on.
-  const needsProfiles = limits.refusesUnknownUsers && hasLevel(parts.env.table().table, 2)
   return {
     refused: users.filter(uid => !mayAdd(parts, by, uid, isCall)),
     newPeers: limits.newConversationsPerHour > 0 ? users.filter(isNewPeer) : [],
-    unknown: needsProfiles ? users.filter(uid => !isKnown(parts, uid)) : []
+    unknown: limits.refusesUnknownUsers ? users.filter(uid => !isKnown(parts, uid)) : []
   }
 }
 

@@ -155,7 +155,7 @@ it('a device that starts by a time gets exactly the later messages', () => {
   world.send(owner)
   world.age()
   world.write(1)
-  // A client of version 1.0.0.
+  // A device that has no time to start by.
   expect(world.sync({ share: 1, fromNewest: true }).pages).toHaveLength(41)
   const { pages, startMs } = world.start()
   expect(pages).toEqual([{ session: withPeer(1), first: 3, latest: 2, messages: [] }])

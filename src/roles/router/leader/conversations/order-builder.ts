@@ -1,4 +1,3 @@
-import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import type { RouterLimits } from '../../limits.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
@@ -31,11 +30,11 @@ export class OrderBuilder {
 
   /** Whether the user has a complete stored order. If the user needs one, it will be built. */
   examine(user: UserRef): boolean {
-    const { env, machine, rows } = this.#parts
+    const { machine, rows } = this.#parts
     const { sessionCount, groupCount } = machine.users.counts(rows, user.slot, user.uid)
     if (sessionCount + groupCount <= this.#limits.unorderedSessions) return false
     if (machine.orders.of(rows, user).isComplete) return true
-    if (hasLevel(env.table().table, 3)) this.#wanted.set(user.uid, user.slot)
+    this.#wanted.set(user.uid, user.slot)
     return false
   }
 

@@ -4,7 +4,6 @@ import { transferEndpoint } from '../../../../protocol/endpoint.ts'
 import type { KindName, PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { type Packet, packet } from '../../../../protocol/packets/packet.ts'
 import { checkUid, parseSession, peerOf } from '../../../../protocol/session.ts'
-import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { RouterParts } from '../admission.ts'
 import { privacyOf, readStateFor, sessionRowOf, userOf } from './user-views.ts'
@@ -48,7 +47,7 @@ export function commandOf(
   const homeSlot = sessionRowOf(parts, session).slot
   const command = { ...owned, ...payload, homeSlot, patch: { ...patch, clearedTo } }
   const restricts = patch.blocked !== undefined || patch.clearedTo !== undefined
-  const name = restricts && hasLevel(parts.env.table().table, 3) ? 'settingsWithTask' : 'settings'
+  const name = restricts ? 'settingsWithTask' : 'settings'
   return writer => writeCommand(writer, name, command)
 }
 

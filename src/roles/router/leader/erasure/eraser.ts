@@ -1,6 +1,5 @@
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { p2pSession, parseSession, peerOf } from '../../../../protocol/session.ts'
-import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import { isProduction } from '../../../../protocol/table/lineage.ts'
 import { lacksMajority } from '../../../../protocol/table/table.ts'
 import { isCommandError } from '../../state/commands/command.ts'
@@ -172,9 +171,7 @@ export class Eraser {
   *#eraseRooms(user: UserRef, beginsAtMs: number, all: Iterable<number>): Steps {
     const { env, machine, rows } = this.#parts
     const { erasures } = machine
-    const mayPostpone =
-      hasLevel(env.table().table, 3) &&
-      erasures.postponedIn(rows, user.slot).length < erasuresPerSlot
+    const mayPostpone = erasures.postponedIn(rows, user.slot).length < erasuresPerSlot
     const slots: number[] = []
     const silentSets = new Set<string>()
     const setOf = (slot: number): string => env.table().owner(slot)!.setId

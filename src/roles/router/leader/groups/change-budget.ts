@@ -55,7 +55,7 @@ export class ChangeBudget {
     const group = sessionRowOf(this.#parts, session)
     if (dedup.find(dedup.get(rows, group, changeSender(uid)), firstKeyId + id) > 0)
       return { giveBack }
-    const request = { uid, change, wallMs: env.wallMs(), isStrict: true }
+    const request = { uid, change, wallMs: env.wallMs() }
     if (isSettled && typeof decide({ groups, rows, group }, request) !== 'object')
       return { giveBack }
     const sizeBytes = encodeGroupEvent({ ...change, owner: uid, title: '' }).length

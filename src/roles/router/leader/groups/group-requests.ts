@@ -110,10 +110,7 @@ export class GroupRequests {
       return false
     }
     const routing = { slot, slotEpoch, targetSets, ...this.#placement(slots) }
-    const { table } = env.table()
-    const older = hasLevel(table, 2) ? 'strictGroupChange' : 'groupChange'
-    const name = hasLevel(table, 3) ? 'groupChangeKeepingFiles' : older
-    writeCommand(writer, name, { ...routing, ...payload })
+    writeCommand(writer, 'groupChange', { ...routing, ...payload })
     this.#proposals.own(result => {
       this.#end(session, unapplied)
       const changed = !isCommandError(result) && (result as { changed: boolean }).changed

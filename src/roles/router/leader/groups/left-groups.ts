@@ -1,4 +1,3 @@
-import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { GroupRef } from '../../state/groups/groups.ts'
 import type { RouterParts } from '../admission.ts'
@@ -30,7 +29,7 @@ export class LeftGroups {
   /** A user of this set is not a member of a group. */
   note(uid: string, session: string): void {
     const { env, machine, rows } = this.#parts
-    if (this.#count >= notedMax || !hasLevel(env.table().table, 3)) return
+    if (this.#count >= notedMax) return
     if (machine.users.isMarkedLeft(rows, env.table().slotOf(uid), uid, session)) return
     const left = this.#noted.get(uid) ?? []
     left.push({ slot: this.#routes.homeSlot(session), session })

@@ -5,7 +5,6 @@ import type { Packet } from '../../../../protocol/packets/packet.ts'
 import { recordFields } from '../../../../protocol/records/declaration.ts'
 import { groupNameOwner, teamRecords } from '../../../../protocol/records/team-records.ts'
 import { isBotUid, parseSession } from '../../../../protocol/session.ts'
-import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import type { GroupRows } from '../../state/groups/group-events.ts'
 import { groupNameKey, lastingContent } from '../../state/groups/group-records.ts'
 import { retryLater, successors } from '../../state/groups/group-rules.ts'
@@ -24,9 +23,8 @@ export function* prepareChange(
   parts: RouterParts,
   { slot, payload }: Packet<'GROUP_CHANGE'>
 ): Steps {
-  const { env, machine, rows } = parts
+  const { machine, rows } = parts
   const { uid, session, change } = payload
-  if (!hasLevel(env.table().table, 3)) return change
   const at = { groups: machine.groups, rows, group: { slot, session } }
   const { owner, version } = at.groups.info(rows, at.group)
   if (change.action === 'create' && version === 0) {

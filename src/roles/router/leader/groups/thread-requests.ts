@@ -11,11 +11,9 @@ import {
   messageBytes
 } from '../../../../protocol/packets/message-header.ts'
 import { isGroup } from '../../../../protocol/session.ts'
-import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import type { MessageView } from '../../state/conversations/message-view.ts'
 import { isPresent, placeholderFor, wasMemberAt } from '../../state/groups/member.ts'
 import { readMessage } from '../../state/sessions/timelines.ts'
-import { threadLevel } from '../../state/threads/thread-rules.ts'
 import { allMembers } from '../../state/threads/threads.ts'
 import type { RouterParts } from '../admission.ts'
 import {
@@ -39,8 +37,8 @@ const pageMentions = 30
 /** The list of mentions ends after this number. */
 const listedMentionsMax = 1_000
 
-/** Throws BAD_PACKET and FEATURE_DISABLED for a reply or a mention of all that cannot be stored. */
-export function checkGroupFields({ env }: RouterParts, sent: PayloadOf<'APPEND'>): void {
+/** Throws BAD_PACKET for a reply or a mention of all that cannot be stored. */
+export function checkGroupFields(sent: PayloadOf<'APPEND'>): void {
   const { thread, mentionsAll } = sent.header ?? {}
   if (!thread && !mentionsAll) return
   if (!isGroup(sent.session))
@@ -48,19 +46,13 @@ export function checkGroupFields({ env }: RouterParts, sent: PayloadOf<'APPEND'>
   if (mentionsAll && isThreadOnly(sent)) {
     throw new RingsetError('BAD_PACKET', 'only a message of the main timeline can mention all')
   }
-  if (!hasLevel(env.table().table, threadLevel)) throw new RingsetError('FEATURE_DISABLED')
 }
 
-/** Replicas of 1.0.0 keep no lists of mentions, so the message must say that it belongs there. */
-export function withIndexedMentions(
-  { env }: RouterParts,
-  sent: PayloadOf<'APPEND'>
-): PayloadOf<'APPEND'> {
+/** Replicas add only a marked message to the lists of mentions. */
+export function withIndexedMentions(sent: PayloadOf<'APPEND'>): PayloadOf<'APPEND'> {
   const { header, session } = sent
   if (!header?.mentions.length || !isContent(sent) || !isGroup(session)) return sent
-  return hasLevel(env.table().table, threadLevel)
-    ? { ...sent, header: { ...header, indexed: true } }
-    : sent
+  return { ...sent, header: { ...header, indexed: true } }
 }
 
 /** Answers THREAD. @param done may be called at once. */

@@ -3,9 +3,7 @@ import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import { eventLimits, type SinkProgress } from '../../../../protocol/packets/event-kinds.ts'
 import type { Packet } from '../../../../protocol/packets/packet.ts'
-import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import { writeCommand } from '../../state/commands.ts'
-import { archiveLevel } from '../../state/retention/archive-commands.ts'
 import { slotRowKey, slotRowName } from '../../state/rows/row-keys.ts'
 import { timelineRows } from '../../state/sessions/timelines.ts'
 import type { Admission, RouterParts } from '../admission.ts'
@@ -188,8 +186,7 @@ export class EventSource {
     const progress: SinkProgress[] = []
     const scans: Scan[] = []
     const isHolder = lease?.holder === from && lease.bootId === bootId
-    const hasPositions =
-      journal.isArchive(rows, sink) && hasLevel(parts.env.table().table, archiveLevel)
+    const hasPositions = journal.isArchive(rows, sink)
     for (const slot of isHolder ? due : []) {
       if (slot % lanes !== lane) continue
       if (page.isFull) break

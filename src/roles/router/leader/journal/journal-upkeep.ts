@@ -1,8 +1,7 @@
-import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import type { EventOptions } from '../../router-options.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { type CommandOf, writeCommand } from '../../state/commands.ts'
-import { journalLevel, reportedRows } from '../../state/journal/journal-rows.ts'
+import { reportedRows } from '../../state/journal/journal-rows.ts'
 import { slotRowKey, slotRowName } from '../../state/rows/row-keys.ts'
 import type { RouterParts } from '../admission.ts'
 import type { Proposals } from '../proposals.ts'
@@ -82,7 +81,7 @@ export class JournalUpkeep {
 
   #configure(): void {
     const { env, machine, rows } = this.#parts
-    if (this.#isConfiguring || !hasLevel(env.table().table, journalLevel)) return
+    if (this.#isConfiguring || env.table().table === undefined) return
     const { keepMs, sinks } = this.#options
     const enabled = keepMs > 0 || sinks.length > 0
     const stored = machine.journal.settings.ofGroup(rows)

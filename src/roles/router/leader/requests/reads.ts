@@ -624,7 +624,7 @@ export class Reads {
         changes: machine.access.changes(rows, slot, uid),
         ...(uids.length === 1 && {
           endedSignIns: [...machine.access.endedSignIns(rows, slot, uid)],
-          routeSignIns: routes.map(({ signInId = 0 }) => signInId)
+          routeSignIns: routes.map(({ signInId }) => signInId)
         })
       }
     })

@@ -28,7 +28,6 @@ import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { ArchivedTarget } from '../../state/conversations/amendment-rules.ts'
 import { rulesOf } from '../../state/participants/session-rules.ts'
-import { isLimited } from '../../state/retention/retention.ts'
 import { positionOf } from '../../state/sessions/session-state.ts'
 import type { Registration } from '../../state/users/presence.ts'
 import type { Admission, RouterParts } from '../admission.ts'
@@ -184,10 +183,7 @@ export class Requests {
     if (payload.body.length > limits.bodyBytes) throw new RingsetError('BODY_TOO_LARGE')
     // Logic clients send requests here directly.
     checkMessage(payload)
-    checkGroupFields(this.#with.parts, payload)
-    if (payload.header?.files?.length && !hasLevel(this.#with.parts.env.table().table, 2)) {
-      throw new RingsetError('FEATURE_DISABLED')
-    }
+    checkGroupFields(payload)
     const isOfService = payload.header?.previewOf ?? payload.header?.onBehalfOf
     if (isOfService && !hasLevel(this.#with.parts.env.table().table, serviceFieldsLevel)) {
       throw new RingsetError('FEATURE_DISABLED')
@@ -219,7 +215,6 @@ export class Requests {
     const isAnonymous = uid === '' && needsNoUser && isGroup(session)
     if (!notice && !isAnonymous) return this.#routeOf(session, uid)
     if (!isBackEnd(from)) throw new RingsetError('FORBIDDEN')
-    if (!hasLevel(this.#with.parts.env.table().table, 2)) throw new RingsetError('FEATURE_DISABLED')
     return isAnonymous ? this.#with.routes.route(session) : this.#routeOf(session, uid)
   }
 
@@ -266,10 +261,6 @@ export class Requests {
     // Leadership or the slot may have changed in the meantime.
     if (!this.#admitted(from, request, route.slot)) return
     const payload = withMarkedRecall(this.#with.parts, route.slot, request.payload)
-    if (payload === undefined) {
-      this.#with.replies.error(from, request, 'FEATURE_DISABLED')
-      return
-    }
     const isExempt = isBackEnd(from)
     const isBanned = this.#with.admission.isBanned(from, payload.uid)
     const refusal = isBanned ? 'BANNED' : isExempt ? undefined : this.#quotaRefusal(payload, route)
@@ -300,9 +291,7 @@ export class Requests {
       archived
     }
     const header = withheld ? { ...(payload.header ?? plainHeader), withheld } : payload.header
-    const message = withheld
-      ? { ...payload, header }
-      : withIndexedMentions(this.#with.parts, payload)
+    const message = withheld ? { ...payload, header } : withIndexedMentions(payload)
     if (archived !== undefined) this.#fetched.add(request)
     this.#with.proposer.propose(from, request, writer =>
       writeAppend(writer, route.slot, request.slotEpoch, routing, message, rights)
@@ -407,10 +396,9 @@ export class Requests {
     }
     const { targetSets } = groups.routing(routes, { slot, slotEpoch, session })
     const command = { slot, slotEpoch, targetSets, session, uid, version, ...policy }
-    // Below level 3 a policy would delete earlier messages, so it can only be turned off.
-    const isTimer = isLimited(policy) || hasLevel(this.#with.parts.env.table().table, 3)
-    const name = isTimer ? 'sessionTimer' : 'sessionPolicy'
-    this.#with.proposer.propose(from, request, writer => writeCommand(writer, name, command))
+    this.#with.proposer.propose(from, request, writer =>
+      writeCommand(writer, 'sessionTimer', command)
+    )
   }
 
   #onGroupChange(from: EndpointId, request: Packet<'GROUP_CHANGE'>): void {
@@ -454,9 +442,7 @@ export class Requests {
     this.#with.proposer.propose(from, request, writer => {
       if (request.kind === 'REGISTER') {
         const devicesMax = this.#with.limits.devices[route.class]
-        const hasSignIns = hasLevel(this.#with.parts.env.table().table, 2)
-        const command = hasSignIns ? 'registerSignIn' : 'register'
-        writeCommand(writer, command, { slot, slotEpoch, ...request.payload, devicesMax })
+        writeCommand(writer, 'register', { slot, slotEpoch, ...request.payload, devicesMax })
       } else writeCommand(writer, 'unregister', { slot, slotEpoch, ...payload })
     })
   }
@@ -468,9 +454,7 @@ export class Requests {
     const { slot, slotEpoch } = request
     this.#with.proposer.propose(from, request, writer => {
       if (request.kind === 'USER_CHANGE') {
-        const revokes =
-          ['sign-out', 'ban'].includes(request.payload.change) &&
-          hasLevel(this.#with.parts.env.table().table, 3)
+        const revokes = ['sign-out', 'ban'].includes(request.payload.change)
         writeCommand(writer, revokes ? 'revokeUser' : 'userChange', {
           slot,
           slotEpoch,

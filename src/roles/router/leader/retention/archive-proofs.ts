@@ -1,6 +1,4 @@
-import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import { isProduction } from '../../../../protocol/table/lineage.ts'
-import { archiveLevel } from '../../state/retention/archive-commands.ts'
 import type { RouterParts } from '../admission.ts'
 import type { SessionRange } from './archive.ts'
 import { pauseAfter } from './expiry-plan.ts'
@@ -31,8 +29,7 @@ export class ArchiveProofs {
       this.#failingSinceMs ??= env.nowMs()
       done(new Set(), pauseAfter(env.nowMs() - this.#failingSinceMs))
     }
-    const mayMove = isProduction(table) && hasLevel(table, archiveLevel)
-    if (archive === undefined || !mayMove || env.nowMs() < this.#askAtMs) {
+    if (archive === undefined || !isProduction(table) || env.nowMs() < this.#askAtMs) {
       fail()
       return
     }

@@ -1,7 +1,5 @@
-import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import { isProduction } from '../../../../protocol/table/lineage.ts'
 import { writeCommand } from '../../state/commands.ts'
-import { archiveLevel } from '../../state/retention/archive-commands.ts'
 import type { RouterParts } from '../admission.ts'
 import type { Proposals } from '../proposals.ts'
 import type { Inventory } from './archive.ts'
@@ -61,7 +59,7 @@ export class ArchiveWatch {
     if (archive === undefined || env.nowMs() < term.checkAtMs) return
     const { table } = env.table()
     const sink = this.#sink()
-    if (sink === undefined || !hasLevel(table, archiveLevel)) return
+    if (sink === undefined || table === undefined) return
     const slots = [...machine.ownership.slotsIn(rows, 'owned')]
     // The cursors first: the archive has stored a batch before its cursor moves.
     const cursors = slots.map(slot => {

@@ -39,7 +39,6 @@ export interface CandidateQuery {
   readonly uid: string
   /** See `SearchQuery.keys`. */
   readonly keys: readonly number[]
-  readonly wholeKeys: readonly number[]
   /** What the user may read. `horizon`: the last edit of the session that the user may know. */
   readonly ranges: readonly (SessionRange &
     Pick<ArchiveQuery, 'first'> & { readonly horizon: number })[]
@@ -54,8 +53,6 @@ export interface Candidates {
   readonly candidates: readonly (SearchPosition & Omit<ArchivedPage, 'isComplete'>)[]
   /** No further candidates follow. */
   readonly isComplete: boolean
-  /** The index is being rebuilt. Some messages are found only by whole words. */
-  readonly isOutdated: boolean
   /** The archive has lost some of the messages that were to be searched. */
   readonly hasGaps: boolean
 }

@@ -3,10 +3,8 @@ import { conversationLimits } from '../../../../protocol/packets/conversation-la
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { headerLimits, messageKinds } from '../../../../protocol/packets/message-header.ts'
-import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import { type ArchivedTarget, effectOf } from '../../state/conversations/amendment-rules.ts'
 import { noBody } from '../../state/conversations/amendments.ts'
-import { lateLevel } from '../../state/conversations/late-amendments.ts'
 import { mayRead } from '../../state/groups/member.ts'
 import type { RouterParts } from '../admission.ts'
 import { sessionRowOf } from '../conversations/user-views.ts'
@@ -43,8 +41,8 @@ export class ArchivedTargets {
     const target = targetOf(sent)
     const own = this.#waiting.filter(other => other.sent.uid === uid)
     const isFull = this.#waiting.length >= waitingMax.all || own.length >= waitingMax.user
-    if (isFull || !hasLevel(this.#parts.env.table().table, lateLevel)) {
-      done(isFull ? 'OVERLOADED' : 'FEATURE_DISABLED')
+    if (isFull) {
+      done('OVERLOADED')
       return
     }
     const shares = (other: { sent: Amendment }): boolean =>

@@ -1,6 +1,5 @@
 import { type EndpointId, routerEndpoint } from '../../../../protocol/endpoint.ts'
 import { type Packet, packet } from '../../../../protocol/packets/packet.ts'
-import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import type { RouterLimits } from '../../limits.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { RouterParts } from '../admission.ts'
@@ -68,7 +67,7 @@ export class DeletionClock {
     // A note can only delay deletions, so the first one does not wait for the other replicas.
     const wallMs = notedMs === 0 ? Math.floor(steadyMs) : this.wallMs()
     if (wallMs <= 0 || isRecent(wallMs) || this.#isNoting) return
-    const writer = hasLevel(env.table().table, 3) ? this.#proposals.open() : undefined
+    const writer = env.table().table && this.#proposals.open()
     if (writer === undefined) return
     writeCommand(writer, 'noteTime', { wallMs })
     this.#isNoting = true
@@ -113,7 +112,7 @@ export class DeletionClock {
     const { env } = this.#parts
     const { table } = env.table()
     if (table === undefined) return 0
-    const others = hasLevel(table, 3) ? this.#otherVoters() : []
+    const others = this.#otherVoters()
     const nowMs = env.nowMs()
     const mayAsk = nowMs >= this.#askAtMs
     if (mayAsk) this.#askAtMs = nowMs + askEveryMs

@@ -2,8 +2,7 @@ import { decodeMessage, storedAtMs } from '../../../../protocol/content/stored-m
 import type { Message } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import type { Expiry } from '../../../../protocol/packets/retention-kinds.ts'
-import { isLimited } from '../../state/retention/retention.ts'
-import { isArchived, keptFrom, policyOf, retryMs } from '../../state/retention/schedule.ts'
+import { keptFrom, retryMs } from '../../state/retention/schedule.ts'
 import { expiryStep, hasExpired, spentMessages } from '../../state/retention/timer-steps.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import { firstMessage, readMessage } from '../../state/sessions/timelines.ts'
@@ -29,7 +28,7 @@ function missesArchive(
   { machine: { retention }, rows, lacksArchive }: RouterParts,
   row: SessionRow
 ): boolean {
-  if (!lacksArchive() || isLimited(retention.ofSession(rows, row))) return false
+  if (!lacksArchive()) return false
   return (
     retention.archiveUse(rows, row.slot).isUsed || retention.archivedRange(rows, row) !== undefined
   )
@@ -51,14 +50,13 @@ export function planExpiry(parts: RouterParts, row: SessionRow, wallMs: number):
     return { first: 0, outcome: 'deleted', pauseMs: pauseMaxMs, messages: 0, sizeBytes: 0 }
   }
   const { env, machine, rows, archive } = parts
-  const archives = isArchived(machine, rows, row)
-  const disappears = isLimited(machine.retention.ofSession(rows, row))
+  const archives = machine.journal.hasArchive(rows)
   // The log may not have the archive of the configuration yet.
-  const withoutArchiveMs = archive === undefined || disappears ? Number.POSITIVE_INFINITY : 0
+  const withoutArchiveMs = archive === undefined ? Number.POSITIVE_INFINITY : 0
   const archivedMs = archives ? machine.journal.archivedBeforeMs(rows, row.slot) : withoutArchiveMs
   // Events have no bodies, so a message stays as long as the journal keeps its event for a sink.
   const exportedMs = exportedBeforeMs(parts, row)
-  const beforeMs = disappears ? archivedMs : Math.min(archivedMs, exportedMs)
+  const beforeMs = Math.min(archivedMs, exportedMs)
   const { expired, sizeBytes } = findExpired(parts, row, wallMs, beforeMs)
   const spent = expired.length === 0 ? spentMessages(machine, rows, row) : []
   if (spent.length > 0 && spent.every(one => storedAtMs(one) < exportedMs)) {
@@ -69,7 +67,7 @@ export function planExpiry(parts: RouterParts, row: SessionRow, wallMs: number):
   const lagMs = beforeMs === 0 ? 20 * retryMs : env.wallMs() - beforeMs
   return {
     first: expired.length === 0 ? 0 : expired.at(-1)! + 1,
-    outcome: disappears ? 'disappeared' : archives ? 'archived' : 'deleted',
+    outcome: archives ? 'archived' : 'deleted',
     pauseMs: pauseAfter(lagMs),
     messages: expired.length,
     sizeBytes
@@ -94,7 +92,7 @@ function findExpired(
   const { machine, rows } = parts
   const { slot, session } = row
   const latest = keptFrom(machine, rows, row) - 1
-  const policy = policyOf(machine, rows, row)
+  const policy = machine.retention.ofSlot(rows, slot)
   const expired: number[] = []
   let sizeBytes = 0
   let isWorthIt = false

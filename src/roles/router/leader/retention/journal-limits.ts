@@ -1,5 +1,4 @@
 import { type JournalTimes, stricterJournal } from '../../../../protocol/stricter-limits.ts'
-import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import type { RouterLimits } from '../../limits.ts'
 import type { EventOptions } from '../../router-options.ts'
 import { writeCommand } from '../../state/commands.ts'
@@ -57,7 +56,7 @@ export class JournalLimits implements EventOptions {
     this.grace.hold(held)
     const { keepMs, backlogMs } = held.length > 0 ? this : wanted
     if (this.#isProposing || (keepMs === logged.keepMs && backlogMs === logged.backlogMs)) return
-    const writer = hasLevel(this.#parts.env.table().table, 3) ? this.#proposals.open() : undefined
+    const writer = this.#parts.env.table().table && this.#proposals.open()
     if (writer === undefined) return
     writeCommand(writer, 'journalLimits', { keepMs, backlogMs })
     this.#isProposing = true

@@ -5,7 +5,6 @@ import {
   policyFor,
   stricterPolicy
 } from '../../../../protocol/stricter-limits.ts'
-import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import type { RouterLimits } from '../../limits.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
@@ -71,7 +70,7 @@ export class SlotPolicies {
     if (this.#open > 0 || env.nowMs() < this.#checkAtMs) return
     this.#checkAtMs = env.nowMs() + checkEveryMs
     const { retention, storedBytesPerUser: quotaBytes } = this.#limits
-    if (table === undefined || !hasLevel(table, 2)) return
+    if (table === undefined) return
     if (
       this.grace.want([
         retention.maxAgeMs,

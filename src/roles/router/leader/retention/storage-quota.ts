@@ -1,5 +1,4 @@
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
-import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import type { RouterLimits } from '../../limits.ts'
 import { storedOverheadBytes } from '../../state/retention/stored-bytes.ts'
 import type { RouterParts } from '../admission.ts'
@@ -39,7 +38,7 @@ export class StorageQuota {
   isExceeded(uid: string, bodyBytes: number): boolean {
     const { env, machine, rows } = this.#parts
     const quotaBytes = this.#limits.storedBytesPerUser
-    if (quotaBytes === 0 || !hasLevel(env.table().table, 2)) return false
+    if (quotaBytes === 0) return false
     const sizeBytes = bodyBytes + storedOverheadBytes
     const slot = env.table().slotOf(uid)
     if (machine.ownership.state(rows, slot) === 'owned') {

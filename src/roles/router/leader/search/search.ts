@@ -122,12 +122,11 @@ export function* search(
   const needsArchive = sessions.some(one => one.needsArchive)
   if (
     found !== undefined &&
-    (needsArchive || !found.isOutdated) &&
     countUnarchived(sessions, found) <= unarchivedMax &&
     !isRewound(parts, sessions, found)
   ) {
     const next = yield* verify(sessions, after, found, results)
-    return results.answer(sessions, next, results.isPartial || found.hasGaps || found.isOutdated)
+    return results.answer(sessions, next, results.isPartial || found.hasGaps)
   }
   return results.answer(sessions, yield* scan(sessions, after, results), needsArchive)
 }
@@ -146,13 +145,10 @@ function* askArchive(
   let found: Candidates | undefined
   results.queries++
   yield resume =>
-    archive.search(
-      { uid, keys: results.query.keys(), wholeKeys: results.query.wholeKeys(), ranges, ...page },
-      answer => {
-        found = answer
-        resume()
-      }
-    )
+    archive.search({ uid, keys: results.query.keys(), ranges, ...page }, answer => {
+      found = answer
+      resume()
+    })
   return found
 }
 

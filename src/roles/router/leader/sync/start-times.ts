@@ -1,5 +1,4 @@
 import { decodeMessage, storedAtMs } from '../../../../protocol/content/stored-message.ts'
-import { hasLevel } from '../../../../protocol/table/feature-level.ts'
 import type { Participant } from '../../state/participants/participant.ts'
 import type { RowReader } from '../../state/rows/row-table.ts'
 import { firstMessage, readMessage } from '../../state/sessions/timelines.ts'
@@ -48,8 +47,7 @@ export class StartTimes {
    */
   now(slot: number): StartTime | undefined {
     const { env, machine, rows } = this.#parts
-    // An older gateway or leader would ignore the time, and send all earlier messages.
-    if (!hasLevel(env.table().table, 3) || !this.#isOldEnough(0)) return undefined
+    if (!this.#isOldEnough(0)) return undefined
     const { index, epoch } = this.#samples[0]!
     if (machine.ownership.slotEpoch(rows, slot) > epoch) return undefined
     const wallMs = this.#clock.wallMs()

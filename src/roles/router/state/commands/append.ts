@@ -30,7 +30,6 @@ import {
   type Verdict
 } from '../conversations/amendment-rules.ts'
 import { voided } from '../conversations/amendments.ts'
-import { lateLevel } from '../conversations/late-amendments.ts'
 import { rosterParts } from '../groups/group-events.ts'
 import { postRefusal } from '../groups/group-rules.ts'
 import { MessageFiles, releaseFiles } from '../records/message-files.ts'
@@ -57,7 +56,6 @@ export interface AppendRouting {
 /** A new message for a session whose home is here. Most of the log, so it is not decoded. */
 export const append: Handler = {
   number: 1,
-  level: 1,
   execute: executeAppend,
   listSessions(reader, data, add) {
     const { slot, session } = readAppend(reader, data)
@@ -68,16 +66,14 @@ export const append: Handler = {
 /** An amendment of an archived message: an `archivedTarget`, and then the fields of `append`. */
 export const amendArchived: Handler = {
   number: 170,
-  level: lateLevel,
   execute: (state, reader, entry) =>
     executeAppend(state, reader, entry, archivedTarget.read(reader))
 }
 
-/** `blocksPeer`: the sender has blocked the other member. `isOverQuota`: only from level 2 on. */
+/** `blocksPeer`: the sender has blocked the other member. */
 const unrestricted: SenderRights & {
   readonly blocksPeer: boolean
   readonly isOverQuota?: boolean
-  /** Only from level 3 on. */
   readonly isToDeactivated?: boolean
   readonly archived?: ArchivedTarget | undefined
 } = {

@@ -46,7 +46,6 @@ export interface ImportItem extends Copy {
 /** A batch of a channel. It is as frequent as `append`, so it is read item by item. */
 const importBatch: Handler = {
   number: 5,
-  level: 1,
   execute: executeImport,
   listSessions(reader, _, add) {
     reader.string(hardLimits.nameBytes)
@@ -65,7 +64,6 @@ export const channelCommands = {
   /** Messages that a copy lacks. `slot`: the home of the session. */
   fill: command({
     number: 6,
-    level: 1,
     layout: struct({ slot: u16(), localMembers: uint(), session, messages: list(sizedMessage) }),
     apply(state, { messages, ...copy }, entry) {
       for (const message of messages) extendCopy(state, entry, copy, message)
@@ -75,7 +73,6 @@ export const channelCommands = {
 
   channelAcked: command({
     number: 7,
-    level: 1,
     layout: struct({ targetSet: name, position: uint() }),
     apply({ channels }, { targetSet, position }, { rows }) {
       channels.acknowledge(rows, targetSet, position)
@@ -89,7 +86,6 @@ export const channelCommands = {
    */
   redirect: command({
     number: 16,
-    level: 1,
     layout: struct({ slot: u16(), session, msgid: uint(), ...routing }),
     apply(state, { slot, session, msgid, localMembers, targetSets }, entry) {
       const { rows, space } = entry

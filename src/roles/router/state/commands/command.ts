@@ -20,8 +20,8 @@ export interface AppliedEntry {
 export interface Handler {
   /** The first byte of the command in the log. A number is never used for another command. */
   readonly number: number
-  /** The feature level that introduced it. A leader does not propose it below that level. */
-  readonly level: number
+  /** Of a command that version 1.1.0 lacks. A leader does not propose it below that level. */
+  readonly level?: number
   /** Reads the whole command, also if it has no effect. Returns an object or a `CommandError`. */
   execute(state: RouterState, reader: ByteReader, entry: AppliedEntry): object
   /** Reads the whole command without any effect, and names the sessions that it will use. */

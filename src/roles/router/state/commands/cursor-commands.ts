@@ -22,7 +22,6 @@ export const cursorCommands = {
   /** Moves the read cursor forward, and informs the other member's set. `slot`: of the reader. */
   read: ownerCommand({
     number: 20,
-    level: 1,
     layout,
     apply(state, command, entry) {
       const { rows, space } = entry
@@ -53,7 +52,6 @@ export const cursorCommands = {
   /** A device of the member has all messages up to this one. `slot`: of any member in this set. */
   receipt: ownerCommand({
     number: 22,
-    level: 1,
     layout,
     apply(state, command, { rows, space }) {
       const { homeSlot, session, localMembers, targetSets, position } = command

@@ -17,14 +17,12 @@ import { decide, updateOutsiders } from '../groups/group-rules.ts'
 import { isPresent, mayRead } from '../groups/member.ts'
 import { GroupParticipant } from '../participants/group-participant.ts'
 import { readStateOf } from '../participants/participant.ts'
-import { MessageFiles } from '../records/message-files.ts'
 import type { RouterState } from '../router-state.ts'
 import { keyWindow } from '../sessions/dedup.ts'
 import { emptyState } from '../sessions/session-state.ts'
 import type { SessionRow } from '../sessions/sessions.ts'
 import { getMessage } from '../sessions/timelines.ts'
 import { FollowedThreads } from '../threads/followed-threads.ts'
-import { threadLevel } from '../threads/thread-rules.ts'
 import { appendOwnMessage, beginEra } from './append.ts'
 import { acceptsIntroductions, introduceMember } from './apply-message.ts'
 import { type AppliedEntry, command, commandError, owned, ownerCommand } from './command.ts'
@@ -44,11 +42,11 @@ interface ChangeResult {
 /** For `Dedup`. Neither a device nor the stream of a back end has such a name. */
 export const changeSender = (uid: string): string => `\0g${Buffer.from(uid).toString('latin1')}`
 
-/** `owners`: of the users that may join. `targetSets`: of them and of the members. */
-const changeCommand = (number: number, level: number) =>
-  ownerCommand({
-    number,
-    level,
+/** The commands for groups: see docs/use/groups.md. */
+export const groupCommands = {
+  /** `owners`: of the users that may join. `targetSets`: of them and of the members. */
+  groupChange: ownerCommand({
+    number: 162,
     layout: struct({
       ...owned,
       ...placement,
@@ -67,17 +65,17 @@ const changeCommand = (number: number, level: number) =>
       const before = dedup.find(seen, clientMsgId)
       const at = { groups, rows, group: row }
       if (before > 0) return resultFor(at, uid, repeatedResult(entry, row, before, clientMsgId))
-      const request = { uid, change, wallMs, isStrict: level >= 2, namesSuccessor: level >= 3 }
+      const request = { uid, change, wallMs }
       const event = decide(at, request)
       if (typeof event === 'string') return commandError(event)
-      if (level >= 3 && event?.action === 'create' && !reserveName(state, entry, row)) {
+      if (event?.action === 'create' && !reserveName(state, entry, row)) {
         return commandError('GROUP_EXISTS')
       }
       const joins = event !== undefined && ['create', 'add', 'join'].includes(event.action)
       if (joins && !introduce(state, entry, row, event.uids, owners)) {
         return commandError('SLOT_SEALED')
       }
-      if (request.isStrict) updateOutsiders(at, request, event)
+      updateOutsiders(at, request, event)
       let changed = event !== undefined
       if (event !== undefined) {
         if (event.action === 'create') {
@@ -88,30 +86,19 @@ const changeCommand = (number: number, level: number) =>
         const fields = { from: uid, clientMsgId, type: messageTypes.bytes }
         const message = { ...fields, kind: messageKinds.membership, body: encodeGroupEvent(event) }
         appendOwnMessage(state, entry, row, message, targetSets)
-        if (level < 3 && groups.info(rows, row).dissolved) {
-          new MessageFiles(state, entry, row).releaseBefore(row.latest)
-        }
       } else if (change.action === 'invite') changed = replaceInvitation(state, entry, row, change)
       const setsListing = ['create', 'update'].includes(change.action) || event?.owner === ''
-      if (level >= 3 && setsListing) updateListing(state, entry, row)
+      if (setsListing) updateListing(state, entry, row)
       // Also without a change: a late retry must not undo what has happened since.
       dedup.add(seen, clientMsgId, row.latest, keyWindow)
       dedup.save(seen)
       return resultFor(at, uid, { msgid: row.latest, changed })
     }
-  })
-
-/** The commands for groups: see docs/use/groups.md. */
-export const groupCommands = {
-  groupChange: changeCommand(32, 1),
-  strictGroupChange: changeCommand(36, 2),
-  /** A dissolved group keeps its files. Also with `namesSuccessor`, and with group-records.ts. */
-  groupChangeKeepingFiles: changeCommand(162, 3),
+  }),
 
   /** Introduces the members of slots that have moved: their former set may have been lost. */
   introduceAgain: ownerCommand({
     number: 33,
-    level: 1,
     layout: struct({ ...owned, ...placement, session }),
     apply(state, { slot, epoch, owners, session }, entry) {
       const { groups, sessions } = state
@@ -132,7 +119,6 @@ export const groupCommands = {
   /** Moves the read cursor of a member forward. `slot`: of the member. */
   groupRead: ownerCommand({
     number: 34,
-    level: 1,
     layout: struct({ ...owned, homeSlot: u16(), session, uid, msgid: uint() }),
     apply(state, { slot, homeSlot, session, uid, msgid }, entry): ReadState {
       const { rows } = entry
@@ -154,7 +140,6 @@ export const groupCommands = {
   /** See THREAD_MARK. `slot`: of the member. */
   markThread: ownerCommand({
     number: 45,
-    level: threadLevel,
     layout: struct({
       ...owned,
       homeSlot: u16(),
@@ -178,7 +163,6 @@ export const groupCommands = {
   /** Removes groups from the index of a user who is not their member. `slot`: of the user. */
   markLeftGroups: ownerCommand({
     number: 37,
-    level: 3,
     layout: struct({ ...owned, uid, left: list(struct({ slot: u16(), session })) }),
     apply({ groups, users }, { slot, uid, left }, { rows }) {
       const stillLeft = left.filter(group => !isPresent(groups.member(rows, group, uid)))
@@ -190,7 +174,6 @@ export const groupCommands = {
   /** The home has answered a pull that began after the gap got this `renewal`. */
   gapRenewed: command({
     number: 35,
-    level: 1,
     layout: struct({ slot: u16(), session, renewal: uint(), latest: uint() }),
     apply({ gaps, sessions }, { slot, session, renewal, latest }, { rows }) {
       gaps.renewed(rows, session, renewal, latest)

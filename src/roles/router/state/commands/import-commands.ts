@@ -29,7 +29,6 @@ export const importCommands = {
   /** See IMPORT. Each message takes exactly one msgid, so that later ones can refer to it. */
   appendImported: ownerCommand({
     number: 200,
-    level: 3,
     layout: struct({ ...owned, ...routing, ...importedBatch }),
     apply(state, command, entry) {
       const { slot, session, localMembers, targetSets, messages } = command
@@ -100,8 +99,7 @@ function judged(
     const request = {
       uid: from,
       change: { ...blankChange, action: 'leave' },
-      wallMs,
-      isStrict: true
+      wallMs
     } as const
     const event = from !== state.groups.info(rows, row).owner && decide(at, request)
     return [

@@ -8,7 +8,6 @@ import {
   disappearance,
   expiry,
   expiryOutcome,
-  type RetentionPolicy,
   retentionPolicy
 } from '../../../../protocol/packets/retention-kinds.ts'
 import { isGroup } from '../../../../protocol/session.ts'
@@ -41,7 +40,6 @@ export const retentionCommands = {
   /** The policy of the cluster or the tenant for these slots, by the table of `tableEpoch`. */
   slotPolicies: command({
     number: 98,
-    level: 2,
     layout: struct({
       tableEpoch: uint(),
       countsBytes: bool(),
@@ -61,7 +59,6 @@ export const retentionCommands = {
   /** After a change of the policy, or a move of the slot. `isLast`: the slot has no others. */
   scheduleSessions: ownerCommand({
     number: 99,
-    level: 2,
     layout: struct({ ...owned, sessions: list(session), isLast: bool() }),
     apply(state, { slot, slotEpoch, sessions, isLast }, entry) {
       const { retention } = state
@@ -80,7 +77,6 @@ export const retentionCommands = {
    */
   expire: command({
     number: 100,
-    level: 2,
     layout: struct({
       ...owned,
       ...routing,
@@ -122,7 +118,6 @@ export const retentionCommands = {
   /** Deletes the deduplication rows of those of these senders that have been silent. */
   expireSenders: ownerCommand({
     number: 101,
-    level: 2,
     layout: struct({
       ...owned,
       session,
@@ -144,30 +139,55 @@ export const retentionCommands = {
     }
   }),
 
-  /** A policy for all messages of a conversation, also the earlier ones. */
-  sessionPolicy: policyCommand(102, 2, ({ retention }, { rows }, row, policy, announce) => {
-    Object.assign(retention.ofSession(rows, row), policy)
-    announce()
-  }),
-
-  /** A policy for the later messages of a conversation. The earlier ones keep theirs. */
-  sessionTimer: policyCommand(160, 3, ({ retention }, { rows }, row, policy, announce) => {
-    const own = retention.ofSession(rows, row)
-    const earlier = isLimited(own)
-      ? [newTimer(own, row.first, retention.base(rows, row).state.ordinal)]
-      : retention.timers.of(rows, row)
-    const end = { last: row.latest, lastOrdinal: row.state.ordinal }
-    const timers = earlier.map(timer => (timer.last === 0 ? { ...timer, ...end } : timer))
-    Object.assign(own, { maxAgeMs: 0, maxCount: 0 })
-    announce()
-    if (isLimited(policy)) timers.push(newTimer(policy, row.latest + 1, row.state.ordinal))
-    retention.timers.put(rows, row, timers)
+  /**
+   * A policy for the later messages of a conversation. The earlier ones keep theirs. `uid` is empty
+   * for a back end.
+   */
+  sessionTimer: ownerCommand({
+    number: 160,
+    layout: struct({ ...owned, targetSets: list(name), session, uid, version: uint(), ...limits }),
+    apply(state, { slot, session, uid, version, targetSets, maxAgeMs, maxCount }, entry) {
+      const { retention } = state
+      const { rows } = entry
+      const row = state.sessions.get(rows, slot, session)
+      const refusal = rulesOf(session).policyRefusal(
+        { groups: state.groups, rows, group: row },
+        uid
+      )
+      if (refusal !== undefined) return commandError(refusal)
+      const own = retention.ofSession(rows, row)
+      if (version !== own.version) return done
+      const policy = { maxAgeMs, maxCount }
+      const before = retention.ownPolicy(rows, row)
+      const isSame = before.maxAgeMs === maxAgeMs && before.maxCount === maxCount
+      if (!isSame && isLimited(policy) && retention.runningTimers(rows, row).length >= timersMax) {
+        return commandError('TOO_MANY_TIMERS')
+      }
+      // Callers may know versions that were lost with an earlier era.
+      const next = Math.max(version, state.eras.get(rows, slot) * eraMessages) + 1
+      retention.sessions.touch(Object.assign(own, { version: next }))
+      retention.slots.touch(Object.assign(retention.ofSlot(rows, slot), { hasOwnPolicies: true }))
+      if (isSame) return done
+      const notice = {
+        from: uid,
+        kind: messageKinds.retention,
+        body: encoded(retentionPolicy, policy)
+      }
+      const end = { last: row.latest, lastOrdinal: row.state.ordinal }
+      const timers = retention.timers
+        .of(rows, row)
+        .map(timer => (timer.last === 0 ? { ...timer, ...end } : timer))
+      appendNotice(state, entry, row, notice, targetSets)
+      if (isLimited(policy)) timers.push(newTimer(policy, row.latest + 1, row.state.ordinal))
+      retention.timers.put(rows, row, timers)
+      reschedule(state, entry, row)
+      return done
+    }
   }),
 
   /** One step of a timer, for the messages that have expired at `atMs`. */
   disappear: ownerCommand({
     number: 161,
-    level: 3,
     layout: struct({ ...owned, ...routing, session, atMs: uint() }),
     apply(state, { slot, session, atMs, localMembers, targetSets }, entry) {
       const { timers } = state.retention
@@ -201,7 +221,6 @@ export const retentionCommands = {
 
   noteTime: command({
     number: 163,
-    level: 3,
     layout: struct({ wallMs: uint() }),
     apply({ retention: { clock } }, time, { rows }) {
       clock.touch(Object.assign(clock.ofGroup(rows), time))
@@ -211,7 +230,6 @@ export const retentionCommands = {
 
   journalLimits: command({
     number: 164,
-    level: 3,
     layout: struct({ keepMs: uint(), backlogMs: uint() }),
     apply({ retention: { journalLimits } }, times, { rows }) {
       journalLimits.touch(Object.assign(journalLimits.ofGroup(rows), times))
@@ -222,7 +240,6 @@ export const retentionCommands = {
   /** A copy needs messages that its home has deleted. `slot`: the home. */
   pullBase: command({
     number: 103,
-    level: 2,
     layout: struct({ slot: u16(), session, localMembers: uint(), base }),
     apply(state, { slot, session, localMembers, base }, entry) {
       const { rows, space } = entry
@@ -230,59 +247,6 @@ export const retentionCommands = {
       const isNeeded = isGroup(session) ? state.copies.isNeeded(rows, row) : localMembers !== 0
       if (!isNeeded || state.members.leaving(rows, row, localMembers, space)) return done
       if (takeBase(state, entry, row, base)) state.members.index(rows, row, localMembers, space)
-      return done
-    }
-  })
-}
-
-/** Declares a command that sets the policy of one conversation. `uid` is empty for a back end. */
-function policyCommand(
-  number: number,
-  level: number,
-  change: (
-    state: RouterState,
-    entry: AppliedEntry,
-    row: SessionRow,
-    policy: RetentionPolicy,
-    announce: () => void
-  ) => void
-) {
-  return ownerCommand({
-    number,
-    level,
-    layout: struct({ ...owned, targetSets: list(name), session, uid, version: uint(), ...limits }),
-    apply(state, { slot, session, uid, version, targetSets, maxAgeMs, maxCount }, entry) {
-      const { retention } = state
-      const { rows } = entry
-      const row = state.sessions.get(rows, slot, session)
-      const refusal = rulesOf(session).policyRefusal(
-        { groups: state.groups, rows, group: row },
-        uid
-      )
-      if (refusal !== undefined) return commandError(refusal)
-      const own = retention.ofSession(rows, row)
-      if (version !== own.version) return done
-      // A new leader may not have the table of level 3 yet.
-      if (level < 3 && retention.timers.of(rows, row).length > 0)
-        return commandError('ROUTER_BEHIND')
-      const policy = { maxAgeMs, maxCount }
-      const before = retention.ownPolicy(rows, row)
-      const isSame = before.maxAgeMs === maxAgeMs && before.maxCount === maxCount
-      if (!isSame && isLimited(policy) && retention.runningTimers(rows, row).length >= timersMax) {
-        return commandError('TOO_MANY_TIMERS')
-      }
-      // Callers may know versions that were lost with an earlier era.
-      const next = Math.max(version, state.eras.get(rows, slot) * eraMessages) + 1
-      retention.sessions.touch(Object.assign(own, { version: next }))
-      retention.slots.touch(Object.assign(retention.ofSlot(rows, slot), { hasOwnPolicies: true }))
-      if (isSame) return done
-      const notice = {
-        from: uid,
-        kind: messageKinds.retention,
-        body: encoded(retentionPolicy, policy)
-      }
-      change(state, entry, row, policy, () => appendNotice(state, entry, row, notice, targetSets))
-      reschedule(state, entry, row)
       return done
     }
   })

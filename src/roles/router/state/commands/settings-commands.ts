@@ -10,10 +10,9 @@ import { commandError, owned, ownerCommand } from './command.ts'
 const done = { done: true }
 
 /** `slot`: of the user. The leader has lowered `clearedTo` to a message that exists. */
-function settingsCommand(number: number, level: number, hasTask: boolean) {
+function settingsCommand(number: number, hasTask: boolean) {
   return ownerCommand({
     number,
-    level,
     layout: struct({
       ...owned,
       homeSlot: u16(),
@@ -37,15 +36,14 @@ function settingsCommand(number: number, level: number, hasTask: boolean) {
 
 /** The commands for the settings of users: see docs/use/messages.md. */
 export const settingsCommands = {
-  settings: settingsCommand(56, 1, false),
+  settings: settingsCommand(56, false),
 
   /** A block or a clear, which another slot needs too. */
-  settingsWithTask: settingsCommand(143, 3, true),
+  settingsWithTask: settingsCommand(143, true),
 
   /** The other slot has the settings of this version. */
   endRestrictionTask: ownerCommand({
     number: 144,
-    level: 3,
     layout: struct({ ...owned, uid, session, version: uint() }),
     apply({ settings }, task, { rows }) {
       const version = settings.of(rows, task, task.session)?.version ?? 0
@@ -57,7 +55,6 @@ export const settingsCommands = {
   /** Adds `count` conversations to the stored order of a user. */
   buildOrder: ownerCommand({
     number: 190,
-    level: 3,
     layout: struct({ ...owned, uid, count: uint() }),
     apply({ orders }, { slot, uid, count }, entry) {
       orders.build(entry, { slot, uid }, count)
@@ -67,7 +64,6 @@ export const settingsCommands = {
 
   privacy: ownerCommand({
     number: 57,
-    level: 1,
     layout: struct({
       ...owned,
       uid,
@@ -84,7 +80,6 @@ export const settingsCommands = {
   /** `slot`: of the other member, or the home of the group. */
   restrict: ownerCommand({
     number: 58,
-    level: 1,
     layout: struct({ ...owned, uid, session, version: uint(), blocked: bool(), clearedTo: uint() }),
     apply({ settings }, change, { rows }) {
       settings.restrict(rows, change.slot, change)

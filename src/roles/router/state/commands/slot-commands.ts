@@ -60,7 +60,6 @@ export type MovedSession = ValueOf<typeof movedSession>
 export const slotCommands = {
   own: command({
     number: 9,
-    level: 1,
     layout: struct({ runs: list(struct({ first: uint(), count: uint(), slotEpoch: uint() })) }),
     apply: ({ ownership }, { runs }, { rows, space }) => ({
       taken: ownership.own(rows, space.slotCount, runs)
@@ -69,7 +68,6 @@ export const slotCommands = {
 
   slotStep: command({
     number: 10,
-    level: 1,
     layout: struct({ step: oneOf(slotSteps), slot: u16(), move: uint(), epoch: uint() }),
     apply({ ownership, gaps }, { step, slot, move, epoch }, { rows, space }) {
       const done = ownership.step(rows, space.slotCount, slot, step, move, epoch)
@@ -81,7 +79,6 @@ export const slotCommands = {
 
   routeEpoch: command({
     number: 11,
-    level: 1,
     layout: struct({ epoch: uint() }),
     apply({ ownership }, { epoch }, { rows }) {
       ownership.raiseRouteEpoch(rows, epoch)
@@ -92,7 +89,6 @@ export const slotCommands = {
   /** Messages are imported before their session. Those of two users are invisible until then. */
   importMessages: arrivalCommand({
     number: 12,
-    level: 1,
     layout: struct({
       ...arriving,
       messages: list(struct({ slot: u16(), session, msgid: uint(), message: sizedMessage }))
@@ -117,7 +113,6 @@ export const slotCommands = {
   /** Precedes the messages of sessions whose older ones the old set has deleted. */
   importBases: arrivalCommand({
     number: 104,
-    level: 2,
     layout: struct({ ...arriving, bases: list(struct({ slot: u16(), session, base })) }),
     apply(state, { bases, ...arrival }, entry) {
       for (const { slot, session, base } of bases) {
@@ -132,7 +127,6 @@ export const slotCommands = {
   /** Sessions of the slot, and copies of its users. */
   importSessions: arrivalCommand({
     number: 19,
-    level: 1,
     layout: struct({ ...arriving, sessions: list(movedSession) }),
     apply(state, { sessions, ...arrival }, entry) {
       for (const moved of sessions) importSession(state, entry, arrival, moved)
@@ -142,7 +136,6 @@ export const slotCommands = {
   /** All other rows of the slot, unchanged. A row without a value is deleted. */
   importRows: arrivalCommand({
     number: 14,
-    level: 1,
     layout: struct({
       ...arriving,
       rows: list(struct({ key: rowKey, value: blob(hardLimits.frameBytes) }))
@@ -162,7 +155,6 @@ export const slotCommands = {
    */
   breakSessions: arrivalCommand({
     number: 17,
-    level: 1,
     layout: struct({
       ...arriving,
       era: uint(),
@@ -181,7 +173,6 @@ export const slotCommands = {
   /** Deletes rows of a slot that left, except those that another member here still needs. */
   dropRows: command({
     number: 15,
-    level: 1,
     layout: struct({ slot: u16(), epoch: uint(), keys: list(rowKey) }),
     apply(state, { slot, epoch, keys }, entry) {
       const { ownership } = state

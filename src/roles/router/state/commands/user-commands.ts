@@ -4,33 +4,32 @@ import { name, route, signInIds, uid, userChanges } from '../../../../protocol/p
 import type { RouterState } from '../router-state.ts'
 import { type AppliedEntry, command, commandError, owned, ownerCommand } from './command.ts'
 
-const registration = struct({ ...owned, uid, route, issuedAtMs: uint(), devicesMax: u8() })
 const userChange = struct({ ...owned, uid, change: oneOf(userChanges), after: uint() })
 
 /** The commands for the data of users, and for named sequences. */
 export const userCommands = {
+  /** Stores a connection, and the sign-in to which it belongs. */
   register: ownerCommand({
-    number: 2,
-    level: 1,
-    layout: registration,
-    apply: (state, fields, entry) => register(state, entry, fields)
-  }),
-
-  /** Like `register`, and stores to which sign-in the connection belongs. */
-  registerSignIn: ownerCommand({
     number: 120,
-    level: 2,
-    layout: registration,
+    layout: struct({ ...owned, uid, route, issuedAtMs: uint(), devicesMax: u8() }),
     apply(state, fields, entry) {
-      const route = { ...fields.route, signInId: fields.issuedAtMs }
-      return register(state, entry, { ...fields, route })
+      const { access, presence, listener } = state
+      const { rows } = entry
+      const { slot, uid, issuedAtMs, devicesMax } = fields
+      if (access.bannedSinceMs(rows, slot, uid) > 0) return commandError('BANNED')
+      if (access.isRevoked(rows, slot, uid, issuedAtMs)) return commandError('TOKEN_REVOKED')
+      reportPresence(state, entry, fields, 'lost')
+      const route = { ...fields.route, signInId: issuedAtMs }
+      const result = presence.register(rows, slot, uid, route, devicesMax)
+      reportPresence(state, entry, fields, 'replaced')
+      if ('replaced' in result) listener.registered(route, result.replaced)
+      return result
     }
   }),
 
   /** See END_SIGN_INS. A repetition has no effect. */
   endSignIns: ownerCommand({
     number: 121,
-    level: 2,
     layout: struct({ ...owned, uid, ids: signInIds }),
     apply(state, { slot, uid, ids }, entry) {
       const { access, presence, listener } = state
@@ -49,7 +48,6 @@ export const userCommands = {
 
   unregister: ownerCommand({
     number: 3,
-    level: 1,
     layout: struct({ ...owned, uid, route }),
     apply(state, { slot, uid, route }, entry) {
       state.listener.unregistered(route)
@@ -62,7 +60,6 @@ export const userCommands = {
 
   expireTransfer: command({
     number: 4,
-    level: 1,
     layout: struct({ transferId: name, transferBootId: id48() }),
     apply: ({ transfers }, { transferId, transferBootId }, { rows }) => ({
       expired: transfers.expire(rows, transferId, transferBootId)
@@ -72,7 +69,6 @@ export const userCommands = {
   /** Ends all connections of a user, revokes tokens, or bans and unbans the user. */
   userChange: ownerCommand({
     number: 18,
-    level: 1,
     layout: userChange,
     apply: (state, fields, entry) => changeUser(state, entry, fields)
   }),
@@ -80,12 +76,11 @@ export const userCommands = {
   /** A sign-out or ban. It also revokes connected tokens whose issuer's clock was ahead. */
   revokeUser: ownerCommand({
     number: 180,
-    level: 3,
     layout: userChange,
     apply(state, fields, entry) {
       const { slot, uid } = fields
       const signIns = () =>
-        state.presence.routes(entry.rows, slot, uid).flatMap(({ signInId }) => signInId ?? [])
+        state.presence.routes(entry.rows, slot, uid).map(({ signInId }) => signInId)
       const before = signIns()
       const answer = changeUser(state, entry, fields)
       // A repeated request closes no connection.
@@ -96,7 +91,6 @@ export const userCommands = {
 
   visibility: ownerCommand({
     number: 21,
-    level: 1,
     layout: struct({ ...owned, uid, visible: bool(), changes: uint() }),
     apply: ({ access }, { slot, uid, visible, changes }, { rows }) =>
       access.setVisibility(rows, slot, uid, { visible, changes })
@@ -104,7 +98,6 @@ export const userCommands = {
 
   raiseSequence: ownerCommand({
     number: 8,
-    level: 1,
     layout: struct({ ...owned, name, step: uint() }),
     apply: ({ sequences, eras }, { slot, name, step }, { rows }) =>
       sequences.raise(rows, slot, name, step, eras.get(rows, slot))
@@ -128,23 +121,6 @@ function changeUser(
   }
   const answer = access.change(rows, slot, uid, { change, after, wallMs }, disconnect)
   return answer ?? commandError('USER_CHANGED')
-}
-
-function register(
-  state: RouterState,
-  entry: AppliedEntry,
-  fields: ValueOf<typeof registration>
-): object {
-  const { access, presence, listener } = state
-  const { rows } = entry
-  const { slot, uid, route, issuedAtMs, devicesMax } = fields
-  if (access.bannedSinceMs(rows, slot, uid) > 0) return commandError('BANNED')
-  if (access.isRevoked(rows, slot, uid, issuedAtMs)) return commandError('TOKEN_REVOKED')
-  reportPresence(state, entry, fields, 'lost')
-  const result = presence.register(rows, slot, uid, route, devicesMax)
-  reportPresence(state, entry, fields, 'replaced')
-  if ('replaced' in result) listener.registered(route, result.replaced)
-  return result
 }
 
 /** Adds the changes of a user's connections to the journal. */

@@ -175,7 +175,7 @@ export class Amendments {
   #erase(rows: Rows, at: SessionRef, msgids: readonly number[], recall: Message): void {
     for (const msgid of msgids) {
       const stored = readMessage(rows, at, msgid)
-      // Replicas of 1.0.0 keep such a message, so only a recall of level 3 erases it.
+      // Only a marked recall erases a message without a sender.
       if (stored?.from === '' && isContent(stored) && recall.header!.notice !== true) continue
       const erased = stored && erasedBy(recall, stored)
       if (erased === undefined) continue

@@ -5,9 +5,6 @@ import type { Row, RowCatalog } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 import { readMessage, type SessionRef } from '../sessions/timelines.ts'
 
-/** The feature level from which an archived message can be amended. */
-export const lateLevel = 3
-
 const msgidList = list(uint())
 
 /**

@@ -32,7 +32,6 @@ export const erasureCommands = {
   /** Bans the user. An erasure that is running begins again. `after`: as in `userChange`. */
   beginErasure: ownerCommand({
     number: 111,
-    level: 2,
     layout: struct({ ...owned, uid, after: uint() }),
     apply({ access, erasures, journal, presence, listener }, { slot, uid, after }, entry) {
       const { rows, wallMs } = entry
@@ -56,7 +55,6 @@ export const erasureCommands = {
   /** At the home: withdraws some messages of the user, from a msgid on. See ERASE. */
   eraseMessages: ownerCommand({
     number: 112,
-    level: 2,
     layout: struct({ ...owned, targetSets: list(name), session, uid, from: uint() }),
     apply(state, { slot, targetSets, session, uid, from }, entry) {
       const row = state.sessions.get(entry.rows, slot, session)
@@ -81,7 +79,6 @@ export const erasureCommands = {
   /** In the user's slot: resets the settings of a session, and hides its remaining messages. */
   eraseSettings: ownerCommand({
     number: 113,
-    level: 2,
     layout: struct({ ...ofErasure, homeSlot: u16(), session, clearedTo: uint(), position: uint() }),
     apply(state, { slot, uid, beginsAtMs, homeSlot, session, clearedTo, position }, { rows }) {
       const { erasures, eras, sessions, settings } = state
@@ -99,7 +96,6 @@ export const erasureCommands = {
 
   eraseRoomMessages: ownerCommand({
     number: 114,
-    level: 2,
     layout: struct({ ...owned, rooms: list(name), uid }),
     apply({ rooms, eras }, { slot, rooms: names, uid }, { rows, wallMs }) {
       for (const room of names) {
@@ -116,7 +112,6 @@ export const erasureCommands = {
   /** Stores the slots whose rooms are left. `beginsAtMs` is 0 once the erasure has finished. */
   postponeRooms: ownerCommand({
     number: 191,
-    level: 3,
     layout: struct({ ...ofErasure, slots: list(u16()) }),
     apply({ erasures }, { slot, uid, beginsAtMs, slots }, { rows }) {
       const user = { slot, uid }
@@ -128,7 +123,6 @@ export const erasureCommands = {
 
   finishErasure: ownerCommand({
     number: 115,
-    level: 2,
     layout: struct(ofErasure),
     apply({ access, erasures, journal, records, settings }, { slot, uid, beginsAtMs }, entry) {
       const { rows, wallMs } = entry

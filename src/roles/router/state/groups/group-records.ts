@@ -5,7 +5,7 @@ import type { AppliedEntry } from '../commands/command.ts'
 import type { RouterState } from '../router-state.ts'
 import type { GroupRef } from './groups.ts'
 
-/* The records that the home of a group writes with its changes, from level 3 on (ADR 190). */
+/* The records that the home of a group writes with its changes (ADR 190). */
 
 export const groupNameKey = keyIn(teamRecords.groupName)
 /** JSON may need six bytes for a character, and a record has 4 KiB. */

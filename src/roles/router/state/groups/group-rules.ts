@@ -1,6 +1,6 @@
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import type { GroupSettings } from '../../../../protocol/group-settings.ts'
-import { defaultGroupSettings, levelOfSetting } from '../../../../protocol/group-settings.ts'
+import { defaultGroupSettings } from '../../../../protocol/group-settings.ts'
 import type { SettingsPatch } from '../../../../protocol/packets/group-layouts.ts'
 import {
   blankChange,
@@ -8,7 +8,8 @@ import {
   type GroupEvent,
   type GroupRole,
   groupLimits,
-  groupRoles
+  groupRoles,
+  isPositional
 } from '../../../../protocol/packets/group-layouts.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import { type GroupRows, patched } from './group-events.ts'
@@ -30,7 +31,7 @@ export const retryLater = 'SLOT_SEALED'
 
 /** The event of a new group states these. It must have the same bytes in all versions. */
 const statedDefaults: SettingsPatch = Object.fromEntries(
-  Object.entries(defaultGroupSettings).filter(([name, value]) => levelOfSetting(name, value) === 1)
+  Object.entries(defaultGroupSettings).filter(([name]) => isPositional(name))
 )
 
 const rankOf = (role: GroupRole): number => groupRoles.indexOf(role)
@@ -43,10 +44,6 @@ export interface ChangeRequest {
   readonly uid: string
   readonly change: GroupChange
   readonly wallMs: number
-  /** From feature level 2 on: mutes and removals also hold against users who leave. */
-  readonly isStrict: boolean
-  /** From level 3 on, the leader chooses who follows an owner who leaves: see `withSuccessor`. */
-  readonly namesSuccessor?: boolean
 }
 
 interface Context extends GroupRows, ChangeRequest {
@@ -160,8 +157,7 @@ function draftOf(context: Context): Draft {
   if (action === 'add' || action === 'invite') {
     if (role !== undefined && !mayAdd(info.settings, role)) return 'NOT_ADMIN'
     if (action === 'invite') return undefined
-    const isLimited = context.isStrict && rank < adminRank
-    return (isLimited ? addRefusal(context) : undefined) ?? add(context, context.uids)
+    return (rank < adminRank ? addRefusal(context) : undefined) ?? add(context, context.uids)
   }
   if (action === 'role') return changeRole(context, rank)
   if (action === 'dissolve') return rank < ownerRank ? 'NOT_OWNER' : { owner: '' }
@@ -238,7 +234,7 @@ function leave(context: Context): Draft {
   if (info.requests.includes(uid)) return { action: 'decline', uids: [uid] }
   if (!isPresent(context.member(uid))) return undefined
   if (uid !== info.owner) return { uids: [uid] }
-  if (!context.namesSuccessor) return { uids: [uid], owner: successors(context)[0] ?? '' }
+  // The leader has chosen the successor: see `withSuccessor`.
   const [owner = ''] = context.uids
   const isCurrent =
     owner === '' ? context.change.untilMs === info.version : isPresent(context.member(owner))

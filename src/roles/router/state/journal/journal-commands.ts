@@ -4,13 +4,12 @@ import { name, uid } from '../../../../protocol/packets/layouts.ts'
 import { notificationFields } from '../../../../protocol/push/notification-kinds.ts'
 import { slotOfKey } from '../../../../protocol/table/slot-of.ts'
 import { command, owned, ownerCommand } from '../commands/command.ts'
-import { journalLevel, journalSettings } from './journal-rows.ts'
+import { journalSettings } from './journal-rows.ts'
 
 /** The commands for the journal: see docs/build/events.md. */
 export const journalCommands = {
   configureJournal: command({
     number: 90,
-    level: journalLevel,
     layout: journalSettings,
     apply({ journal, ownership }, settings, { rows, space }) {
       journal.settings.touch(Object.assign(journal.settings.ofGroup(rows), settings))
@@ -28,7 +27,6 @@ export const journalCommands = {
   /** A sink has confirmed a batch. Slots that have left are skipped: their new set repeats it. */
   advanceSink: command({
     number: 91,
-    level: journalLevel,
     layout: struct({ sink: name, delivered: list(record(progressFields)) }),
     apply({ journal, ownership }, { sink, delivered }, { rows }) {
       for (const { slot, slotEpoch, generation, position, scanAfter } of delivered) {
@@ -45,7 +43,6 @@ export const journalCommands = {
   /** Moves the cursors of a sink. An archive that goes back to the oldest event scans the slot. */
   moveSink: command({
     number: 92,
-    level: journalLevel,
     layout: struct({ sink: name, cursors: list(struct({ slot: u16(), position: uint() })) }),
     apply({ journal, ownership }, { sink, cursors }, { rows }) {
       const moved = cursors.filter(({ slot }) => ownership.state(rows, slot) === 'owned')
@@ -70,7 +67,6 @@ export const journalCommands = {
    */
   trimJournal: ownerCommand({
     number: 93,
-    level: journalLevel,
     layout: struct({ ...owned, expiredTo: uint(), forcedTo: uint() }),
     apply({ journal }, { slot, expiredTo, forcedTo }, { rows }) {
       const head = journal.head(rows, slot)
@@ -96,7 +92,6 @@ export const journalCommands = {
   /** Adds the events for a gateway of APNs or FCM. */
   requestPushes: command({
     number: 135,
-    level: journalLevel,
     layout: struct({ notifications: list(struct(notificationFields)) }),
     apply({ journal, ownership }, { notifications }, entry) {
       for (const notification of notifications) {
@@ -111,7 +106,6 @@ export const journalCommands = {
   /** Adds the events of connections that have ended with their gateway, or with a slot move. */
   reportLostConnections: ownerCommand({
     number: 94,
-    level: journalLevel,
     layout: struct({ ...owned, uids: list(uid) }),
     apply({ journal, presence }, { slot, uids }, entry) {
       for (const uid of uids) {

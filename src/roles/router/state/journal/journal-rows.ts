@@ -18,9 +18,6 @@ import { device, hardLimits, name } from '../../../../protocol/packets/layouts.t
 import { slotRowKey, sortable } from '../rows/row-keys.ts'
 import { type CachedRowKind, type Row, type SlotRowKind, storedAs } from '../rows/row-kind.ts'
 
-/** The feature level that has introduced the journal. */
-export const journalLevel = 2
-
 /** Block n has the positions n × 32 + 1 to n × 32 + 32, without those that were deleted. */
 export const blockItems = 32
 export const blockOf = (position: number): number => Math.floor((position - 1) / blockItems)

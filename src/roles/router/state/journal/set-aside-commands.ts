@@ -3,8 +3,7 @@ import {
   type EventOutcome,
   eventLimits,
   eventOutcome,
-  type SlotPosition,
-  setAsideLevel
+  type SlotPosition
 } from '../../../../protocol/packets/event-kinds.ts'
 import { name } from '../../../../protocol/packets/layouts.ts'
 import { command, owned, ownerCommand } from '../commands/command.ts'
@@ -18,7 +17,6 @@ export const setAsideCommands = {
   /** Like `advanceSink`, for a batch in which not all events were simply delivered. */
   settleBatch: command({
     number: 171,
-    level: setAsideLevel,
     layout: struct({
       sink: name,
       delivered: list(struct({ ...owned, generation: uint(), position: uint() })),
@@ -43,7 +41,6 @@ export const setAsideCommands = {
   /** Position 0 stands for all events of a slot. Returns the slots that are not here. */
   changeSetAside: command({
     number: 172,
-    level: setAsideLevel,
     layout: struct({
       sink: name,
       action: oneOf(['resend', 'discard']),
@@ -69,7 +66,6 @@ export const setAsideCommands = {
   /** Deletes the events from before a time, and counts them as missed. */
   trimSetAside: ownerCommand({
     number: 173,
-    level: setAsideLevel,
     layout: struct({ ...owned, beforeMs: uint() }),
     apply({ journal }, { slot, beforeMs }, { rows }) {
       for (const sink of new Set(journal.setAside(rows, slot).map(event => event.sink))) {

@@ -6,7 +6,6 @@ export const recordCommands = {
   /** See RECORDS_WRITE. */
   writeRecords: ownerCommand({
     number: 116,
-    level: 2,
     layout: struct({ ...owned, ...recordWrite }),
     apply: ({ records }, write, entry) => ({ isApplied: records.write(entry, write) })
   })

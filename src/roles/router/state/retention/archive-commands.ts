@@ -10,9 +10,6 @@ import { command, owned, ownerCommand } from '../commands/command.ts'
 import { getMessage } from '../sessions/timelines.ts'
 import { erasesReactions, senderTombstone, tombstoneKey, tombstoneRows } from './tombstones.ts'
 
-/** The feature level from which the archive has positions, and the routers have tombstones. */
-export const archiveLevel = 3
-
 /** An archived message to recall; with an emoji, one from which reactions are removed. */
 const withdrawal = struct({ target: uint(), withheld: bool(), emoji })
 export type Withdrawal = ValueOf<typeof withdrawal>
@@ -24,7 +21,6 @@ export const archiveCommands = {
   /** The archive is new to these slots, or lacks what their cursors of `generation` have passed. */
   refillArchive: command({
     number: 140,
-    level: archiveLevel,
     layout: struct({
       sink: name,
       slots: list(struct({ slot: u16(), generation: uint(), isBehind: bool() }))
@@ -35,7 +31,7 @@ export const archiveCommands = {
         const cursor = journal.cursor(rows, slot, sink)
         if (cursor.generation !== generation) continue
         const use = retention.archiveUse(rows, slot)
-        // An archive of the previous release has no positions.
+        // A new archive is behind too, but has lost nothing.
         const behindAtMs = isBehind && use.isUsed ? wallMs : use.behindAtMs
         retention.archiveUses.touch(Object.assign(use, { isUsed: true, behindAtMs }))
         if (!isBehind) continue
@@ -49,7 +45,6 @@ export const archiveCommands = {
   /** Precedes the expiry of these messages. */
   keepTombstones: ownerCommand({
     number: 141,
-    level: archiveLevel,
     layout: struct({ ...owned, session, msgids: list(uint()) }),
     apply(_, { slot, session, msgids }, { rows }) {
       for (const msgid of msgids) {
@@ -64,7 +59,6 @@ export const archiveCommands = {
   /** Like `eraseMessages`, for messages that the leader has found in the archive. */
   eraseArchived: ownerCommand({
     number: 142,
-    level: archiveLevel,
     layout: struct({
       ...owned,
       targetSets: list(name),

@@ -24,10 +24,7 @@ export interface SlotPolicyRow extends Row, Policy {
   scheduledIn: number
 }
 
-/**
- * The retention of a session in its home. Its policy was set below level 3, and applies to all
- * messages. Later ones are `Timers`.
- */
+/** The retention of a session in its home. Its limits are in `Timers`: those here are always 0. */
 export interface SessionPolicyRow extends Row, Policy {
   version: number
   /** The time of the session in the schedule; 0 = it is not there. */
@@ -199,25 +196,10 @@ export class Retention {
     return row.first > 1 && this.base(rows, row).first > 0
   }
 
-  /**
-   * The policy that applies to a session. Messages that are to disappear stay out of reach of the
-   * inherited policy if that would only move them to the archive.
-   */
-  policy(rows: RowReader, at: SessionRef, hasArchive: boolean): RetentionPolicy {
-    const inherited = this.ofSlot(rows, at.slot)
-    const own = inherited.hasOwnPolicies ? this.ofSession(rows, at) : noPolicy
-    if (!isLimited(own)) return inherited
-    if (hasArchive) return own
-    return {
-      maxAgeMs: lowerLimit(own.maxAgeMs, inherited.maxAgeMs),
-      maxCount: lowerLimit(own.maxCount, inherited.maxCount)
-    }
-  }
-
   /** The policy of the conversation for its next message. */
   ownPolicy(rows: RowReader, at: SessionRef): RetentionPolicy {
     const open = this.timers.of(rows, at).find(({ last }) => last === 0)
-    const { maxAgeMs, maxCount } = open ?? this.ofSession(rows, at)
+    const { maxAgeMs, maxCount } = open ?? noPolicy
     return { maxAgeMs, maxCount }
   }
 

@@ -17,22 +17,13 @@ import type { Timer } from './timers.ts'
 /** A message stays for a tenth of its age longer, but at most for this time. */
 export const expirySlackMaxMs = 3_600_000
 
-export function policyOf(state: RouterState, rows: RowReader, row: SessionRow): RetentionPolicy {
-  return state.retention.policy(rows, row, state.journal.hasArchive(rows))
-}
-
-/** Whether the expired messages of a session stay in the archive. */
-export function isArchived(state: RouterState, rows: RowReader, row: SessionRow): boolean {
-  return state.journal.hasArchive(rows) && !isLimited(state.retention.ofSession(rows, row))
-}
-
 /**
  * The messages from this one on stay. The conversation list does not read the archive, and neither
  * do timers.
  */
 export function keptFrom(state: RouterState, rows: RowReader, row: SessionRow): number {
   const { preview } = row.state
-  if (!isArchived(state, rows, row)) return row.latest + 1
+  if (!state.journal.hasArchive(rows)) return row.latest + 1
   const kept = preview >= row.first ? preview : row.latest + 1
   return Math.min(kept, state.retention.runningTimers(rows, row)[0]?.next ?? kept)
 }
@@ -60,7 +51,7 @@ function setDue(state: RouterState, { rows }: AppliedEntry, row: SessionRow, due
 /** A session has a new message. */
 export function scheduleNewest(state: RouterState, entry: AppliedEntry, row: SessionRow): void {
   const { rows, wallMs } = entry
-  const policy = policyOf(state, rows, row)
+  const policy = state.retention.ofSlot(rows, row.slot)
   const timers = state.retention.runningTimers(rows, row)
   if (!isLimited(policy) && timers.length === 0) return
   if (state.ownership.state(rows, row.slot) !== 'owned') return
@@ -86,7 +77,7 @@ export function reschedule(
 ): void {
   const { rows } = entry
   const { slot, session } = row
-  const policy = policyOf(state, rows, row)
+  const policy = state.retention.ofSlot(rows, row.slot)
   const latest = isLimited(policy) ? keptFrom(state, rows, row) - 1 : 0
   let oldest = firstMessage(rows, slot, session, row.first || 1, latest)
   // The newest message is never deleted. It is of this kind after all others have expired.

@@ -25,7 +25,6 @@ export function senderRefusal(settings: RoomSettings, uid: string): ErrorCode | 
 export const roomCommands = {
   roomPublish: ownerCommand({
     number: 72,
-    level: 1,
     layout: struct({ ...owned, ...roomPublication, isFromUser: bool() }),
     apply({ rooms, eras }, publication, { rows, wallMs }) {
       const { slot, room, uid, type, body, isFromUser } = publication
@@ -42,7 +41,6 @@ export const roomCommands = {
   /** Returns the settings. */
   roomChange: ownerCommand({
     number: 73,
-    level: 1,
     layout: struct({ ...owned, ...roomChange }),
     apply({ rooms, eras }, change, { rows, wallMs }) {
       const { slot, room } = change

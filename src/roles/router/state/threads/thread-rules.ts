@@ -16,9 +16,6 @@ import { isPresent, mayRead } from '../groups/member.ts'
 import { readMessage } from '../sessions/timelines.ts'
 import { allMembers, involvement, type Reply, threadLimits } from './threads.ts'
 
-/** The feature level of threads, of mentions of all members, and of the list of mentions. */
-export const threadLevel = 3
-
 /**
  * Why a member cannot send this content to a group.
  * @param archivedRoot the root of its thread, if the leader has read that from the archive.

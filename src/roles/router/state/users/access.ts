@@ -38,7 +38,7 @@ const stored = struct({
   visibility
 })
 
-/** Follows `stored` unless it is empty, which it is below feature level 2. */
+/** Follows `stored` unless it is empty. */
 const ended = list(uint(), signInLimits.ended)
 const noneEnded: readonly number[] = []
 

@@ -5,8 +5,8 @@ import {
   entryOf,
   expire,
   ownAll,
+  route as plainRoute,
   register,
-  route,
   unregister
 } from '../../../../../test/support/router-entries.ts'
 import { oneSetTable } from '../../../../../test/support/router-table.ts'
@@ -14,6 +14,8 @@ import type { Route } from '../../../../protocol/packets/layouts.ts'
 import { RouterMachine } from '../router-machine.ts'
 
 const table = oneSetTable()
+/** With the sign-in that `register` states. */
+const route = (fields?: Partial<Route>) => ({ ...plainRoute(fields), signInId: 2 ** 48 })
 
 class Bench {
   readonly rows = new MapRows()

@@ -6,8 +6,8 @@ import type { Row, RowCatalog } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
 import type { Transfers } from './transfers.ts'
 
-/** `signInId`: the time of issue of its token; unknown for those from below feature level 2. */
-export type SignedInRoute = Route & { readonly signInId?: number }
+/** `signInId`: the time of issue of its token. */
+export type SignedInRoute = Route & { readonly signInId: number }
 
 interface PresenceRow extends Row {
   routes: SignedInRoute[]
@@ -30,7 +30,7 @@ export type Registration =
 /** Memory of a route with its strings. */
 const routeBytes = 320
 const signInId = uint()
-const noRoutes: readonly Route[] = []
+const noRoutes: readonly SignedInRoute[] = []
 
 /** uid → connections of its devices. */
 export class Presence extends SlotTable<PresenceRow> {
@@ -84,7 +84,7 @@ export class Presence extends SlotTable<PresenceRow> {
     if (!admitted) return { error: 'TRANSFER_EXPIRED' }
     const row = this.ofSlot(rows, slot, uid)
     if (row.lastReplaced.some(other => isNoLater(route, other))) return { error: 'DEVICE_REPLACED' }
-    const kept: Route[] = []
+    const kept: SignedInRoute[] = []
     const replaced: Route[] = []
     for (const other of row.routes) {
       if (!this.#alive(rows, other)) continue
@@ -165,10 +165,9 @@ function isNoLater(route: Route, than: Route): boolean {
 }
 
 function readPresence(row: PresenceRow, reader: ByteReader): void {
-  row.routes = readRoutes(reader)
-  if (reader.remaining > 0) row.lastReplaced = readRoutes(reader)
-  if (reader.remaining === 0) return
-  row.routes = row.routes.map(route => ({ ...route, signInId: signInId.read(reader) }))
+  const routes = readRoutes(reader)
+  row.lastReplaced = readRoutes(reader)
+  row.routes = routes.map(route => ({ ...route, signInId: signInId.read(reader) }))
 }
 
 function readRoutes(reader: ByteReader): Route[] {
@@ -179,9 +178,8 @@ function readRoutes(reader: ByteReader): Route[] {
 function writePresence(row: PresenceRow, writer: ByteWriter): void {
   if (row.routes.length === 0) return
   writeRoutes(writer, row.routes)
-  const hasSignIns = row.routes.some(route => route.signInId !== undefined)
-  if (hasSignIns || row.lastReplaced.length > 0) writeRoutes(writer, row.lastReplaced)
-  if (hasSignIns) for (const route of row.routes) signInId.write(writer, route.signInId ?? 0)
+  writeRoutes(writer, row.lastReplaced)
+  for (const route of row.routes) signInId.write(writer, route.signInId)
 }
 
 function writeRoutes(writer: ByteWriter, routes: readonly Route[]): void {

@@ -130,7 +130,7 @@ it('a proved ticket ends with a change of the factors, and with the other device
   }
 })
 
-it('a first factor needs the feature level, and ends other sign-ins and enrolments', async () => {
+it('a first factor ends other sign-ins and enrolments', async () => {
   const own = await join('eve')
   const other = (await post(`${base}/v1/login`, { user: 'eve', password })).body
   const begin = async () => {
@@ -138,9 +138,6 @@ it('a first factor needs the feature level, and ends other sign-ins and enrolmen
     return new SecondFactor(base, body.ticket)
   }
   const [step, late] = [await begin(), await begin()]
-  test.level = 2
-  expect(await codeOf(addApp(step))).toBe('FEATURE_DISABLED')
-  test.level = 3
   expect((await addApp(step)).recoveryCodes).toHaveLength(10)
   expect(await codeOf(addApp(late))).toBe('TICKET_EXPIRED')
   expect((await get(`${base}/v1/me`, bearer(other))).body.code).toBe('TOKEN_REVOKED')

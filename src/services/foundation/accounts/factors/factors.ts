@@ -131,8 +131,6 @@ export class Factors {
   async add(step: Step, proof: Proof): Promise<string[]> {
     const { uid, ticket, account } = step
     const { epoch, signInId = 0 } = ticket.value
-    // An entry point of an older version would accept the password alone.
-    if (!this.#options.hasLevel(3)) throw new RingsetError('FEATURE_DISABLED')
     requireProof(account, ticket)
     const { factor, totp, passkey } = await this.#newFactor(step, proof)
     withFactor(account, factor)

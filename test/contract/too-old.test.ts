@@ -1,0 +1,86 @@
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { Readable } from 'node:stream'
+import { expect, it, onTestFinished } from 'vitest'
+import { silentLog } from '../../src/base/ports.ts'
+import { parseConfig } from '../../src/config/config.ts'
+import { readSecrets } from '../../src/config/secrets.ts'
+import { constant } from '../../src/net/reloaded.ts'
+import { runNode } from '../../src/node/run-node.ts'
+import { TableCache } from '../../src/node/table-cache.ts'
+import { BackupWriter, backupFormat } from '../../src/operations/backup/backup-folder.ts'
+import { verifyBackup } from '../../src/operations/backup/verify-backup.ts'
+import { createTableKeeper } from '../../src/protocol/table/create-table-keeper.ts'
+import { oldestLevel } from '../../src/protocol/table/feature-level.ts'
+import { encodeTable } from '../../src/protocol/table/table-codec.ts'
+import { storedRow } from '../../src/raft/replica/row-format.ts'
+import { encodeCommands } from '../../src/roles/arbiter/arbiter-commands.ts'
+import { ArbiterMachine, tableFormat, tableRow } from '../../src/roles/arbiter/arbiter-machine.ts'
+import { handlerOf } from '../../src/roles/router/state/commands.ts'
+import { ChunkWriter } from '../../src/storage/rows/snapshot-chunk.ts'
+import { releaseConfig, releaseFolder } from '../releases/release-cluster.ts'
+import { MapRows } from '../support/map-rows.ts'
+import { sampleTable } from '../support/sample-table.ts'
+
+const table = { ...sampleTable(1), epoch: 1, level: oldestLevel - 1 }
+const tooOld = expect.objectContaining({ code: 'FORMAT_TOO_OLD' })
+
+const contentOf = (directory: string): string[] =>
+  readdirSync(directory, { recursive: true, withFileTypes: true })
+    .filter(entry => entry.isFile())
+    .map(({ parentPath, name }) => readFileSync(join(parentPath, name), 'base64'))
+
+it('a node refuses the folder of a cluster below the oldest level, and leaves it unchanged', async () => {
+  const { config } = await releaseConfig()
+  const dataDirectory = await releaseFolder(config, '1.1.0')
+  onTestFinished(() => rmSync(dataDirectory, { recursive: true }))
+  const path = join(dataDirectory, 'nodes/n1/table.bin')
+  rmSync(path, { force: true })
+  const keeper = createTableKeeper()
+  const secrets = constant([readSecrets(dataDirectory).secret])
+  const cache = new TableCache(path, secrets, keeper, silentLog)
+  keeper.adopt(encodeTable(table))
+  await cache.close()
+
+  const before = contentOf(dataDirectory)
+  const starting = runNode({ config: parseConfig(config), nodeId: 'n1', dataDirectory })
+  await expect(starting).rejects.toEqual(tooOld)
+  expect(contentOf(dataDirectory)).toEqual(before)
+})
+
+it('arbiters refuse a log that begins below the oldest level', () => {
+  const rows = new MapRows()
+  const entry = encodeCommands([{ type: 'bootstrap', table: encodeTable(table) }])
+  expect(() => new ArbiterMachine().apply(1, entry, rows)).toThrow(tooOld)
+  expect(rows.map.size).toBe(0)
+})
+
+it.each([2, 32, 36, 102])('routers refuse the retired command %i', number => {
+  expect(() => handlerOf(number)).toThrow(tooOld)
+})
+
+it('a backup below the oldest level is refused', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'ringset-old-backup-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const writer = new BackupWriter(directory)
+  const chunk = new ChunkWriter(1_024)
+  chunk.add(Buffer.from(tableRow), storedRow(tableFormat, encodeTable(table)))
+  const groups = []
+  for (const set of ['', ...table.sets.map(({ id }) => id)]) {
+    const chunks = set === '' ? [chunk.finish()] : []
+    const sizeBytes = await writer.writeGroup(set, Readable.from(chunks))
+    groups.push({ set, index: 1, term: 1, rows: chunks.length, sizeBytes })
+  }
+  writer.finish({
+    format: backupFormat,
+    version: '1.0.0',
+    cluster: 'old',
+    clusterId: table.clusterId,
+    atMs: 1,
+    secretFingerprint: '',
+    namedFiles: [],
+    groups
+  })
+  await expect(verifyBackup(directory)).rejects.toEqual(tooOld)
+})
