@@ -30,7 +30,7 @@ export class MemoryRecords implements RecordPort {
   }) as RecordPort['call']
 
   sets(): Sets {
-    const call = async (setId: string, _: string, { key, after }: PayloadOf<'RECORDS_SCAN'>) => {
+    const call = async (setId: string, _: string, { key, after }: PayloadOf<'RECORDS_FIND'>) => {
       if (setId === 'down') throw new RingsetError('SET_UNAVAILABLE')
       const here = [...this.stored.values()].filter(({ owner }) => !this.isDown?.(owner))
       return { records: here.filter(one => one.key.startsWith(key) && one.key > after), next: '' }

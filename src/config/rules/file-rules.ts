@@ -23,8 +23,8 @@ export const fileRules: Readonly<Record<string, Rule>> = {
 }
 
 /**
- * Why the cluster has no store for files; undefined if it has one. It is not an error, because the
- * configurations of earlier releases remain valid.
+ * Why the cluster has no store for files; undefined if it has one. It is not an error, because all
+ * other features work without a store.
  */
 export function missingFileStore({
   files,

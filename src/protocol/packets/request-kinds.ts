@@ -53,7 +53,7 @@ const users = list(
     bannedSinceMs: uint(),
     notBeforeMs: uint(),
     changes: uint(),
-    /** Both only if the request names one user. `routeSignIns`: of each route; 0 if unknown. */
+    /** Both only if the request names one user. `routeSignIns`: of each route. */
     endedSignIns: added(optional(list(uint(), signInLimits.ended)), undefined),
     routeSignIns: added(optional(list(uint(), 1_000)), undefined)
   }),

@@ -6,7 +6,7 @@ export const eventErrors = {
     430,
     'not-done',
     false,
-    'The cluster keeps no journal of events, or its upgrade is not complete.',
+    'The cluster keeps no journal of events.',
     'Keep events for a day with `ringset config set events.keepMs 1d`.'
   ),
   SINK_UNKNOWN: entry(

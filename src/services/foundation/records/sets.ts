@@ -11,11 +11,11 @@ export interface Sets {
   ids(tenant?: string): string[]
   /** An owner whose records are in this set. */
   ownerIn(setId: string): string
-  call<K extends 'RECORDS_FIND' | 'RECORDS_SCAN'>(
+  call(
     setId: string,
-    kind: K,
-    payload: PayloadOf<K>
-  ): Promise<PayloadOf<`${K}_OK`>>
+    kind: 'RECORDS_FIND',
+    payload: PayloadOf<'RECORDS_FIND'>
+  ): Promise<PayloadOf<'RECORDS_FIND_OK'>>
 }
 
 /** For `catch`: throws the error again, unless it only says that a set cannot answer now. */
