@@ -1,6 +1,13 @@
+import { accessSync, constants } from 'node:fs'
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { RingsetError } from '../src/base/errors.ts'
 import { parseQuantity, timeUnits } from '../src/base/units/units.ts'
-import { dataFolder, defaultDataDirectory } from '../src/config/data-folder.ts'
+import {
+  dataFolder,
+  defaultDataDirectory,
+  foundDataDirectory,
+  installed
+} from '../src/config/data-folder.ts'
 import { textOf } from '../src/config/text-of.ts'
 import { movesAtOnce, slotsAtOnce } from '../src/operations/operators/slot-operator.ts'
 import { withProgram } from './invocation.ts'
@@ -31,6 +38,25 @@ export function withData(command: Command): Command {
   )
 }
 
+/** `--data` for commands that also work on a deployment, which they find without it. */
+export function withFoundData(command: Command): Command {
+  return withData(command).hook('preAction', (_, acting) => {
+    const { connect, to } = acting.opts()
+    // Secrets of this machine's deployment are not meant for another cluster or repository.
+    const isOther = connect !== undefined || to !== undefined
+    if (acting.getOptionValueSource('data') !== 'default') return
+    const found = foundDataDirectory()
+    if (found === installed.data && isOther) return
+    acting.setOptionValueWithSource('data', found, 'implied')
+    try {
+      if (found === installed.data) accessSync(found, constants.R_OK)
+    } catch {
+      const text = `this machine has a deployment, and only root may read ${found}: use sudo`
+      throw new RingsetError('DATA_INACCESSIBLE', text, { path: found })
+    }
+  })
+}
+
 /** `--secrets`: for secrets that are mounted, as in a container. */
 export function withSecrets(command: Command): Command {
   const about = 'folder with `secret` and `pki/` (default: the data folder)'
@@ -42,7 +68,7 @@ export function withSecrets(command: Command): Command {
  * precedence over environment variables.
  */
 export function withTarget(command: Command): Command {
-  return withData(command)
+  return withFoundData(command)
     .hook('preAction', (_, acting) => oneTarget(acting))
     .addOption(
       new Option('--connect <host:port>', 'control addresses of any nodes, separated by commas')

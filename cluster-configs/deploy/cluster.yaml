@@ -16,6 +16,10 @@ entry:
 limits:
   storedBytesPerUser: 268435456
 
+# A backup each night. This folder is lost with its machine: see docs/operate/one-server.md.
+backup:
+  to: /var/lib/ringset/repository
+
 # The journal of events: see docs/build/events.md.
 events:
   keepMs: 86400000

@@ -186,8 +186,8 @@ function headline(status: ClusterStatus): string {
   const { arbiter } = status
   const name = paint(status.cluster || 'cluster', 'bold')
   const leader = arbiter.leader ?? paint('none', 'red')
-  const mode = paint(status.mode, status.mode === 'production' ? 'green' : 'yellow')
-  return `${name} ${status.clusterId}  epoch ${status.epoch}  level ${status.level}  ${mode}\narbiter ${leader} (term ${arbiter.term}; ${replicasText(arbiter)})`
+  const mode = status.mode === 'production' ? '' : `  ${paint(status.mode, 'yellow')}`
+  return `${name} ${status.clusterId}  epoch ${status.epoch}  level ${status.level}${mode}\narbiter ${leader} (term ${arbiter.term}; ${replicasText(arbiter)})`
 }
 
 /** Empty unless some nodes know a higher feature level than the cluster has. */

@@ -1,8 +1,32 @@
-import { realpathSync } from 'node:fs'
+import { existsSync, realpathSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 
 /** The data folder of commands without `--data`. */
 export const defaultDataDirectory = '.ringset'
+
+/** The folder of `deploy init` without an argument. */
+export const defaultDeployDirectory = 'deploy'
+
+/** Paths on each machine of a deployment. */
+export const installed = {
+  config: '/etc/ringset/cluster.yaml',
+  secrets: '/etc/ringset/secrets',
+  proxy: '/etc/ringset/proxy',
+  store: '/etc/ringset/store',
+  /** The progress of an unfinished change of the deployment. */
+  change: '/etc/ringset/change.json',
+  data: '/var/lib/ringset',
+  /** The certificate from ACME, with its key. */
+  issued: '/var/lib/ringset-proxy/public.pem'
+}
+
+/** For commands without `--data`: a cluster of `up`, a deployment's folder, or this machine's. */
+export function foundDataDirectory(): string {
+  const { configFile, nodesFolder } = dataFolder(defaultDataDirectory)
+  if (existsSync(configFile) || existsSync(nodesFolder)) return defaultDataDirectory
+  if (existsSync(dataFolder(defaultDeployDirectory).connectFile)) return defaultDeployDirectory
+  return existsSync(installed.config) ? installed.data : defaultDataDirectory
+}
 
 /** Paths in a data folder. All processes of `up` share one; a node that runs alone has its own. */
 export interface DataFolder {
@@ -42,6 +66,8 @@ export interface DataFolder {
   readonly backupsFolder: string
   /** In the folder of a deployment: the default of `--connect`. */
   readonly connectFile: string
+  /** The progress of an unfinished change of a deployment. */
+  readonly changeFile: string
   /** The folders of the nodes, including those of removed nodes. */
   readonly nodesFolder: string
   /** The folder of one node: database and log. */
@@ -72,6 +98,7 @@ export function dataFolder(directory: string): DataFolder {
     configFile: join(root, 'config.yaml'),
     clusterFile: join(root, 'cluster.json'),
     connectFile: join(root, 'connect'),
+    changeFile: root === realPath(installed.data) ? installed.change : join(root, 'change.json'),
     lockFile: join(root, 'launch.lock'),
     rollLockFile: join(root, 'roll.lock'),
     drillFile: join(root, 'drill.json'),

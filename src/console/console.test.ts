@@ -74,7 +74,9 @@ describe('the verdict', () => {
   it('warns if scheduled backups have stopped', () => {
     const sample = sampleOf(1)
     const { metrics } = sample.nodes[0]!.status!
-    Object.assign(metrics, { backup_scheduled: 1 })
+    Object.assign(metrics, { backup_scheduled: 1, backup_last_success_timestamp_seconds: 0 })
+    expect(verdictOf(sample).warnings).toEqual(['there is no backup yet'])
+    Object.assign(metrics, { backup_last_success_timestamp_seconds: Date.now() / 1_000 })
     expect(verdictOf(sample).warnings).toEqual([])
     Object.assign(metrics, { backup_last_success_timestamp_seconds: 1 })
     expect(verdictOf(sample).warnings).toEqual([expect.stringContaining('no backup')])

@@ -1,7 +1,7 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { generateKeyPairSync } from 'node:crypto'
 import { once } from 'node:events'
-import { appendFileSync, cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { request } from 'node:https'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -10,7 +10,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { checkConfigText, loadConfig } from '../../src/config/config.ts'
 import { relay } from '../../src/config/schema/relay-schema.ts'
-import { initDeployment, updateDeployment } from '../../src/operations/deploy/deploy.ts'
+import { initDeployment } from '../../src/operations/deploy/deploy.ts'
 import { chooseProcesses } from '../../src/operations/deploy/processes.ts'
 import { writeRelayFolder } from '../../src/operations/deploy/relay-folder.ts'
 import { clusterFile } from '../../src/operations/deploy/templates.ts'
@@ -49,8 +49,6 @@ beforeAll(async () => {
     store: { kind: 'seaweedfs' },
     acme: { email: 'a@example.com', server: 'https://acme.example.com' }
   })
-  appendFileSync(join(full, 'cluster.yaml'), 'backup: { to: /mnt/backups }\n')
-  await updateDeployment(full)
   const data = join(folder, 'deploy')
   const config = loadConfig(join(data, 'cluster.yaml'))
   config.cluster.relays.push(relay.parse({ id: 'far', linkPort: 7300 }))

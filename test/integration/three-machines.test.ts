@@ -34,13 +34,25 @@ mqtt() { "mosquitto_$1" -h chat.example.com -p 8883 --cafile public-ca.pem -u "$
 mqtt sub bob -i lamp -c -t 'inbox/#' -E
 mqtt pub cleo -t users/bob/messages -m 'through nginx'
 mqtt sub bob -i lamp -c -t 'inbox/#' -v -C 1 -W 20
-ssh a.example.com ringset doctor --data /var/lib/ringset --json >doctor.json || true
+ssh a.example.com ringset doctor --json >doctor.json || true
 node -p "'failed: ' + require('./doctor.json').findings.filter(f => f.level === 'fail').map(f => f.check)"
 (ringset doctor || true) | grep files
 head -c 20000000 /dev/urandom >large
 ringset send --as ann --to ann --file large
 ringset message download 1 --as ann --with ann -o saved
 cmp large saved/large
+echo '== Failures that only users would notice'
+fails() { ringset "\${@:2}" --json >failed.json && exit 1; grep -o "$1" failed.json; }
+ssh a.example.com systemctl stop ringset-proxy
+fails 'Some users cannot connect' status
+ssh a.example.com 'systemctl start ringset-proxy; chmod 0 /var/lib/ringset/repository
+  systemctl start ringset-backup; chmod 700 /var/lib/ringset/repository'
+fails 'the last backup has failed' status
+ssh a.example.com 'ringset backup run >/dev/null && ringset backup list && ringset status'
+stored=$(find /mnt/files -size +10M)
+mv "$stored" away
+fails 'lacks 1 of 1 sampled files' doctor
+mv away "$stored"
 ssh b.example.com 'setpriv --reuid ringset --regid ringset --clear-groups cat /etc/ringset/secrets/s3-key'
 ssh a.example.com 'find /etc/ringset /var/lib/ringset -name authority.pem; echo no authority'
 ssh a.example.com 'setpriv --reuid ringset-proxy --regid ringset-proxy --clear-groups cat /etc/ringset/secrets/secret || echo no secret'

@@ -18,6 +18,7 @@ import { runBackup } from '../../../src/operations/backup/repository/run-backup.
 import { restoreBackup } from '../../../src/operations/backup/restore-backup.ts'
 import { planTakeover } from '../../../src/operations/backup/takeover.ts'
 import { exclusionsOf, verifyBackup } from '../../../src/operations/backup/verify-backup.ts'
+import { supervisedNodes } from '../../../src/operations/launch/supervised.ts'
 import type { ClusterControl } from '../../../src/services/control/cluster-control.ts'
 import { withProgram } from '../../invocation.ts'
 import {
@@ -29,6 +30,7 @@ import {
   withCluster,
   withData,
   withExample,
+  withFoundData,
   withJson
 } from '../../options.ts'
 import {
@@ -123,15 +125,21 @@ function addRepositoryCommands(command: Command): void {
   const run = add('run', 'add a backup to the repository, verify it, and delete old ones')
     .option('--check <percent>', 'of the files of earlier runs to read', wholeNumber(0, 100), 5)
     .option('--unless-within <time>', 'do nothing if a backup is more recent', durationMs)
-  withCluster(withContent(run), 'ringset backup run --to /mnt/backups').action(runScheduled)
+  withCluster(withContent(run), 'ringset backup run --to /mnt/backups').action(
+    (options: RunOptions) => runScheduled(options).catch(error => reportFailed(options, error))
+  )
   const list = add('list', 'list the backups of the repository')
-  withExample(withJson(withData(list)), 'ringset backup list --to /mnt/backups').action(runList)
+  withExample(withJson(withFoundData(list)), 'ringset backup list --to /mnt/backups').action(
+    runList
+  )
   const fetch = add('fetch', 'copy a backup from the repository into a folder, for a restore')
     .argument('<name>', 'from `backup list`, or `latest`')
     .argument('<dir>', 'a new or empty folder')
     .option('--identity <file>', 'private key, for an encrypted backup')
     .option('--accept-loss', 'omit damaged files of messages')
-  withExample(withJson(withData(fetch)), 'ringset backup fetch latest fetched').action(runFetch)
+  withExample(withJson(withFoundData(fetch)), 'ringset backup fetch latest fetched').action(
+    runFetch
+  )
   const keygen = command
     .command('keygen')
     .argument('<file>', 'a new file for the private key')
@@ -186,7 +194,9 @@ function withBackup<T>(
 
 function openRepository(options: RepositoryOptions) {
   const { data, to, s3Credentials, s3Region } = options
-  const usual = [join(data, 'cluster.yaml'), dataFolder(data).configFile]
+  const folder = dataFolder(data)
+  const supervised = supervisedNodes(folder).map(({ configFile }) => configFile)
+  const usual = [...supervised, join(data, 'cluster.yaml'), folder.configFile]
   const path = options.config ?? usual.find(file => existsSync(file))
   const config = path === undefined ? undefined : loadConfig(path)
   const settings = { ...(config?.backup ?? backupSchema.parse({})) }
@@ -223,6 +233,22 @@ async function runScheduled(options: RunOptions): Promise<void> {
   if (repaired > 0) note(`warning: the repository had ${counted(repaired, 'damaged file')}`)
 }
 
+/** Lets `status` report the failure, unless the run was meant for another repository. */
+async function reportFailed(options: RunOptions, error: unknown): Promise<never> {
+  const { to, connect, config } = options
+  const isOfCluster = to === undefined && (connect === undefined || config !== undefined)
+  const { code } = error as RingsetError
+  if (isOfCluster && !['CANCELLED', 'NOT_IN_PRODUCTION', 'USAGE'].includes(code)) {
+    await withControl(options, async control => {
+      const { nodes } = await control.sample()
+      await Promise.allSettled(
+        nodes.map(({ id }) => control.node(id).calls.recordBackupFailure({}))
+      )
+    }).catch(() => {})
+  }
+  throw error
+}
+
 async function runList(options: RepositoryOptions): Promise<void> {
   const found = await openRepository(options).repository.backups()
   const backups = found.map(({ objects, isComplete, ...one }) => ({ ...one, complete: isComplete }))
@@ -230,6 +256,9 @@ async function runList(options: RepositoryOptions): Promise<void> {
   if (backups.length === 0) return print('The repository has no backup.')
   const rows = backups.map(one => [one.name, one.clusterId, one.complete ? 'yes' : 'no'])
   for (const line of tableLines(['name', 'cluster', 'complete'], rows)) print(line)
+  for (const { name, atMs } of backups) {
+    if (atMs > Date.now() + 60_000) note(`warning: a wrong clock has named ${name}`)
+  }
 }
 
 async function runFetch(name: string, directory: string, options: FetchOptions): Promise<void> {

@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
+import { defaultDeployDirectory } from '../../../src/config/data-folder.ts'
 import { letsEncrypt } from '../../../src/operations/deploy/acme.ts'
 import {
   type Deployment,
@@ -15,13 +16,7 @@ import { setsMax } from '../../../src/operations/deploy/templates.ts'
 import { type JsonOptions, wholeNumber, withExample, withJson } from '../../options.ts'
 import { note, paint, print, printJson, tableLines } from '../../output/terminal.ts'
 import { addInstallCommands } from '../machines/install.ts'
-import {
-  defaultDirectory,
-  hostList,
-  type StoreOptions,
-  storeOf,
-  withStore
-} from '../machines/site-options.ts'
+import { hostList, type StoreOptions, storeOf, withStore } from '../machines/site-options.ts'
 
 interface InitCommandOptions extends JsonOptions, ProcessOptions, StoreOptions {
   readonly hosts: string[]
@@ -44,7 +39,7 @@ export function configureDeploy(command: Command): void {
   const init = command
     .command('init')
     .description('write configuration, secrets, systemd units and nginx files for a new cluster')
-    .argument('[dir]', 'a new folder', defaultDirectory)
+    .argument('[dir]', 'a new folder', defaultDeployDirectory)
     .requiredOption('--hosts <hosts>', 'names or addresses of the machines, with commas', hostList)
     .option(
       '--public-url <url>',
@@ -78,7 +73,7 @@ export function configureDeploy(command: Command): void {
   const update = command
     .command('update')
     .description('write the folders of the machines again, after a change of file or secrets')
-    .argument('[dir]', 'the folder of `deploy init`', defaultDirectory)
+    .argument('[dir]', 'the folder of `deploy init`', defaultDeployDirectory)
   withExample(withJson(update), 'ringset deploy update').action(
     async (directory: string, options: JsonOptions) =>
       report(await updateDeployment(directory), options, directory)

@@ -1,5 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
+import { dataFolder } from '../../../src/config/data-folder.ts'
+import { deploymentChecks } from '../../../src/operations/doctor/deployment-checks.ts'
+import type { Level } from '../../../src/operations/doctor/finding.ts'
+import { publicReach } from '../../../src/operations/doctor/public-checks.ts'
 import type {
   ClusterControl,
   ClusterSample
@@ -22,8 +26,16 @@ export function configureStatus(command: Command): void {
 }
 
 async function status(options: ClusterOptions): Promise<void> {
-  const picture = pictureOf(await withControl(options, settledSample))
-  const { problems, warnings } = picture.attention!
+  const sample = await withControl(options, settledSample)
+  const inside = pictureOf(sample)
+  const reach = await publicReach(sample)
+  const outside = [...reach.findings, ...deploymentChecks(dataFolder(options.data), sample)]
+  const texts = (wanted: Level) =>
+    outside.flatMap(({ level, text }) => (level === wanted ? text : []))
+  const problems = [...inside.attention!.problems, ...texts('fail')]
+  const warnings = [...inside.attention!.warnings, ...texts('warn')]
+  const service = (inside.service!.level !== 'down' && reach.service) || inside.service!
+  const picture = { ...inside, service, attention: { problems, warnings } }
   if (problems.length > 0) process.exitCode = exitCodes.degraded
   if (options.json) printJson({ ...picture.status, service: picture.service, problems, warnings })
   else for (const line of statusLines(picture, false)) print(line)

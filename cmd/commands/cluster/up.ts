@@ -160,7 +160,7 @@ function welcome(
     return `  set ${paint(id, 'bold')}  leader ${router.leader}, clients connect to ${addresses}`
   })
   const { length: processes } = status.nodes
-  const first = cluster.config.nodes[0]!.id
+  const leader = led[0]?.router.leader
   return [
     `${paint('ready', 'green')} in ${durationText(tookMs)}: cluster ${paint(status.cluster, 'bold')}, ${processes === 1 ? 'one process' : `${processes} processes`}, epoch ${status.epoch}, data in ${data}`,
     ...gateways,
@@ -177,7 +177,7 @@ function welcome(
         : ['listen --as bob', 'send --as ann --to bob "hello"']),
       'status',
       // The only process cannot be started again by `node start`.
-      ...(processes > 1 ? [`node kill ${first}`] : []),
+      ...(processes > 1 && leader ? [`node kill ${leader}`] : []),
       'down'
     ].map(words => `  ${program()} ${words}${where}`)
   ]

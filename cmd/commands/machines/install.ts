@@ -1,5 +1,6 @@
 import type { Command } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
+import { defaultDeployDirectory } from '../../../src/config/data-folder.ts'
 import { renewCertificate } from '../../../src/operations/deploy/acme.ts'
 import { readDeployment } from '../../../src/operations/deploy/deploy.ts'
 import { hostsOf } from '../../../src/operations/deploy/deploy-folder.ts'
@@ -7,7 +8,7 @@ import { awaitNodes, installAll } from '../../../src/operations/machines/install
 import { type Site, withNodes } from '../../../src/operations/machines/site.ts'
 import { type JsonOptions, withExample, withJson } from '../../options.ts'
 import { print, printJson } from '../../output/terminal.ts'
-import { atSite, defaultDirectory, hostList, type SiteOptions, withSite } from './site-options.ts'
+import { atSite, hostList, type SiteOptions, withSite } from './site-options.ts'
 
 interface InstallOptions extends SiteOptions {
   readonly admin?: string
@@ -21,7 +22,7 @@ export function addInstallCommands(command: Command): void {
     .description(
       'update the folders of the machines, install them with ssh, and start the services'
     )
-    .argument('[dir]', 'the folder of `deploy init`', defaultDirectory)
+    .argument('[dir]', 'the folder of `deploy init`', defaultDeployDirectory)
     .option('--admin <name>', 'create the account of an administrator, and print its link')
     .option('--without <hosts>', 'machines that are down, with commas', hostList)
   withExample(withSite(install), 'ringset deploy install --admin ann').action(

@@ -1,11 +1,11 @@
 import { type Command, Option } from 'commander'
+import { defaultDeployDirectory } from '../../../src/config/data-folder.ts'
 import { type Change, openChange, runChange } from '../../../src/operations/machines/machines.ts'
 import type { Request } from '../../../src/operations/machines/plan.ts'
 import { withExample } from '../../options.ts'
 import { note, print, printJson } from '../../output/terminal.ts'
 import {
   atSite,
-  defaultDirectory,
   hostList,
   type SiteOptions,
   type StoreOptions,
@@ -54,7 +54,7 @@ export function withChange(command: Command, example: string): Command {
   command
     .option('--yes', 'do it; without this, only show the plan')
     .option('--abandon', 'give up an unfinished change, and plan from the present state')
-    .addOption(data.env('RINGSET_DATA').default(defaultDirectory))
+    .addOption(data.env('RINGSET_DATA').default(defaultDeployDirectory))
   return withExample(withSite(command), example)
 }
 

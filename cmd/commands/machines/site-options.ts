@@ -24,7 +24,6 @@ export interface StoreOptions {
   readonly s3Region?: string
 }
 
-export const defaultDirectory = 'deploy'
 const hostsMax = 100
 /** A wait is reported when it has lasted this long, and then at this interval. */
 const waitNoteMs = 5_000

@@ -1,4 +1,5 @@
 import { randomInt } from 'node:crypto'
+import { existsSync, rmSync } from 'node:fs'
 import { RingsetError } from '../../base/errors.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { textOf } from '../../config/text-of.ts'
@@ -11,7 +12,12 @@ import { type ExportedGroup, SnapshotExport } from './snapshot-export.ts'
 
 type BackupCalls = Pick<
   ControlCalls,
-  'openSnapshot' | 'confirmSnapshot' | 'readSnapshot' | 'closeSnapshot' | 'recordBackup'
+  | 'openSnapshot'
+  | 'confirmSnapshot'
+  | 'readSnapshot'
+  | 'closeSnapshot'
+  | 'recordBackup'
+  | 'recordBackupFailure'
 >
 
 /** For each replica of the node. */
@@ -22,14 +28,16 @@ export class BackupHandler {
   readonly #parts: NodeParts
   readonly #roles: NodeRoles
   readonly #lastBackupFile: string
+  readonly #failureFile: string
   readonly #snapshots = new Map<number, SnapshotExport>()
 
   constructor(parts: NodeParts, roles: NodeRoles, lastBackupFile: string) {
     this.#parts = parts
     this.#roles = roles
     this.#lastBackupFile = lastBackupFile
+    this.#failureFile = `${lastBackupFile}-failed`
     if (parts.config.backup.to !== undefined) parts.metrics.gauge('backup_scheduled', 1)
-    this.#showLastBackup(Number(textOf(lastBackupFile)) || 0)
+    this.#showLastBackup()
   }
 
   readonly calls: BackupCalls = {
@@ -46,9 +54,16 @@ export class BackupHandler {
     recordBackup: async ({ atMs }) => {
       // A copy has the name of its original, whose alert its backups must not end.
       if (!isProduction(this.#parts.keeper.view().table)) return {}
-      this.#showLastBackup(atMs)
       this.#parts.log.info('backup_completed', { atMs })
       replaceFile(this.#lastBackupFile, `${atMs}\n`)
+      rmSync(this.#failureFile, { force: true })
+      this.#showLastBackup()
+      return {}
+    },
+    recordBackupFailure: async () => {
+      // A full disk is a likely cause.
+      this.#parts.metrics.gauge('backup_failed', 1)
+      replaceFile(this.#failureFile, '')
       return {}
     }
   }
@@ -93,8 +108,11 @@ export class BackupHandler {
     throw new RingsetError('BACKUP_INTERRUPTED', `node ${this.#parts.node.id} lost its snapshot`)
   }
 
-  #showLastBackup(atMs: number): void {
-    this.#parts.metrics.gauge('backup_last_success_timestamp_seconds', atMs / 1_000)
+  #showLastBackup(): void {
+    const { metrics } = this.#parts
+    const atMs = Number(textOf(this.#lastBackupFile)) || 0
+    metrics.gauge('backup_last_success_timestamp_seconds', atMs / 1_000)
+    metrics.gauge('backup_failed', Number(existsSync(this.#failureFile)))
   }
 }
 

@@ -9,8 +9,11 @@ import type { NodeParts } from '../node-parts.ts'
 
 type FileCalls = Pick<
   ControlCalls,
-  'readFile' | 'checkFiles' | 'writeFile' | 'getFileStore' | 'takeFileStore'
+  'readFile' | 'checkFiles' | 'sampleFiles' | 'writeFile' | 'getFileStore' | 'takeFileStore'
 >
+
+/** For each set. */
+const sample = { files: 4, pages: 256 }
 
 const hasEntry = ({ roles }: NodeConfig): boolean => roles.some(({ role }) => role === 'entry')
 
@@ -38,6 +41,12 @@ export function fileCalls(parts: NodeParts, routes: RouteHandler): FileCalls {
         })
         return { states: await Promise.all(states) }
       }),
+    sampleFiles: async () => {
+      const { firstFiles } = await import('../services/open-files.ts')
+      const { sets = [] } = parts.keeper.view().table ?? {}
+      const scans = sets.map(({ id }) => firstFiles(routes, id, sample.files, sample.pages))
+      return { files: (await Promise.all(scans)).flatMap(files => files.slice(0, sample.files)) }
+    },
     getFileStore: async () => {
       if (!config.nodes.some(hasEntry) || missingFileStore(config) !== undefined) {
         return { location: '', relation: 'none', owner: '' }

@@ -116,5 +116,6 @@ export const metricHelp: Readonly<Record<string, string>> = {
   public_certificate_expires_ms: 'Expiry of the certificate at `entry.publicUrl`, since 1970.',
   start_duration_ms: 'Time from the start of the process until the node ran.',
   backup_scheduled: '1 if the configuration has a repository for backups.',
+  backup_failed: '1 if a scheduled backup has failed since the last complete one.',
   backup_last_success_timestamp_seconds: 'Time of the newest complete backup, since 1970.'
 }

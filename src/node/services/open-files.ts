@@ -3,6 +3,7 @@ import { entriesOf } from '../../config/node-ports.ts'
 import { decodeValue, keyIn } from '../../protocol/records/declaration.ts'
 import { fileRecords } from '../../protocol/records/file-records.ts'
 import type { ApiFiles } from '../../services/api/method.ts'
+import type { FileRef } from '../../services/features/files/file-catalog.ts'
 import { Files } from '../../services/features/files/files.ts'
 import { reportTakeover } from '../backup/report-takeover.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
@@ -52,18 +53,31 @@ export function apiFiles(parts: NodeParts, routes: RouteHandler): ApiFiles {
 async function someFiles({ keeper }: NodeParts, routes: RouteHandler): Promise<string[]> {
   const { table } = keeper.view()
   if (table === undefined) throw new RingsetError('NO_TABLE')
-  const key = keyIn(fileRecords.file)
   for (const { id: setId } of table.sets) {
-    let after = ''
-    do {
-      const { records, next } = await routes.callSet(setId, 'RECORDS_SCAN', { key, after })
-      const stored = records.filter(({ value }) => {
-        const file = decodeValue(fileRecords.file, value)
-        return file?.state === 'attached' && !file.isLost
-      })
-      if (stored.length > 0) return stored.map(record => record.key.slice(key.length))
-      after = next
-    } while (after !== '')
+    const files = await firstFiles(routes, setId, 1, Infinity)
+    if (files.length > 0) return files.map(({ id }) => id)
   }
   return []
+}
+
+/** Scans a set until it has found `count` files of messages, or has read `pagesMax` pages. */
+export async function firstFiles(
+  routes: RouteHandler,
+  setId: string,
+  count: number,
+  pagesMax: number
+): Promise<FileRef[]> {
+  const key = keyIn(fileRecords.file)
+  const files: FileRef[] = []
+  for (let after = '', pages = 0; files.length < count && pages < pagesMax; pages++) {
+    const { records, next } = await routes.callSet(setId, 'RECORDS_SCAN', { key, after })
+    for (const record of records) {
+      const file = decodeValue(fileRecords.file, record.value)
+      if (file?.state !== 'attached' || file.isLost) continue
+      files.push({ id: record.key.slice(key.length), session: file.session })
+    }
+    if (next === '') break
+    after = next
+  }
+  return files
 }

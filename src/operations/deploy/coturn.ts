@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import { hostPort } from '../../base/host-port.ts'
+import { installed } from '../../config/data-folder.ts'
 import { readKeyFile } from '../../config/secrets.ts'
 import { textOf } from '../../config/text-of.ts'
-import { hostOfUrl, installed, pathsOf, write } from './deploy-folder.ts'
+import { hostOfUrl, pathsOf, write } from './deploy-folder.ts'
 import { render } from './templates.ts'
 
 export const turnPort = 3478

@@ -8,17 +8,6 @@ import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { textOf } from '../../config/text-of.ts'
 import { replaceFile } from '../../config/whole-file.ts'
 
-/** Paths on each machine. */
-export const installed = {
-  config: '/etc/ringset/cluster.yaml',
-  secrets: '/etc/ringset/secrets',
-  proxy: '/etc/ringset/proxy',
-  store: '/etc/ringset/store',
-  data: '/var/lib/ringset',
-  /** The certificate from ACME, with its key. */
-  issued: '/var/lib/ringset-proxy/public.pem'
-}
-
 /** Paths in the folder of `ringset deploy init`. */
 export const pathsOf = (directory: string) => ({
   config: join(directory, 'cluster.yaml'),

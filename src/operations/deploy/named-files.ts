@@ -1,8 +1,9 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join, posix } from 'node:path'
 import { RingsetError } from '../../base/errors.ts'
+import { installed } from '../../config/data-folder.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
-import { installed, pathsOf } from './deploy-folder.ts'
+import { pathsOf } from './deploy-folder.ts'
 
 export interface NamedPath {
   readonly field: string

@@ -1,9 +1,10 @@
 import { isIP } from 'node:net'
 import { RingsetError } from '../../base/errors.ts'
 import { hostPort } from '../../base/host-port.ts'
+import { installed } from '../../config/data-folder.ts'
 import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
 import { nodeServerName } from '../../net/tls/credential.ts'
-import { hostsOf, installed, type Setup } from './deploy-folder.ts'
+import { hostsOf, type Setup } from './deploy-folder.ts'
 import { bucket, storePorts } from './seaweedfs.ts'
 import { gatewayPath, render } from './templates.ts'
 

@@ -1,10 +1,11 @@
 import { isIP } from 'node:net'
 import { join } from 'node:path'
 import { hostPort } from '../../base/host-port.ts'
+import { installed } from '../../config/data-folder.ts'
 import { readKeyFile } from '../../config/secrets.ts'
 import { textOf } from '../../config/text-of.ts'
 import { pemBlocks } from '../../net/tls/credential.ts'
-import { installed, pathsOf, write } from './deploy-folder.ts'
+import { pathsOf, write } from './deploy-folder.ts'
 import { render } from './templates.ts'
 
 /**

@@ -242,8 +242,12 @@ describe('the checks of a cluster', () => {
     ])
     const eventLoopDelayMs = { count: 1, mean: 1, p50: 1, p99: 51, max: 99 }
     const late = statusWith({ process: { eventLoopDelayMs } }).process
-    expect(wrong({ say: onNode(2, { process: late }) })).toMatchObject([
+    expect(wrong({ say: onNode(2, { process: late, uptimeMs: 5_000 }) })).toEqual([])
+    expect(wrong({ say: onNode(2, { process: late, uptimeMs: 90_000 }) })).toMatchObject([
       { check: 'event-loops', text: expect.stringMatching(/: n2 51 ms$/) }
+    ])
+    expect(wrong({ say: onNode(2, { metrics: { backup_failed: 1 } }) })).toMatchObject([
+      { check: 'backups', level: 'fail' }
     ])
     const metrics = { router_misrouted_total: 2, table_conflicts_total: 0 }
     expect(wrong({ say: onNode(2, { metrics }) })).toMatchObject([

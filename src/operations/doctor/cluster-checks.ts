@@ -25,6 +25,8 @@ import { sinkChecks } from './sink-checks.ts'
 const arbiterBehindMax = 20
 const arbitersName = 'the arbiters'
 const loopLateMs = 50
+/** The delays of a younger process include those of loading its code. */
+const startMs = 60_000
 const skewWarnMs = 1_000
 const skewFailMs = 60_000
 
@@ -363,7 +365,9 @@ export function clockSkew(clocks: readonly ClockReading[]): Finding {
 function eventLoops({ nodes: all }: ClusterSample): Finding {
   const late = all.flatMap(({ id, status }) => {
     const lateMs = status?.process?.eventLoopDelayMs?.p99 ?? 0
-    return lateMs > loopLateMs ? [`${id} ${lateMs.toFixed(0)} ms`] : []
+    return lateMs > loopLateMs && status!.uptimeMs > startMs
+      ? [`${id} ${lateMs.toFixed(0)} ms`]
+      : []
   })
   if (late.length === 0) return ok('event-loops', `p99 delay at most ${loopLateMs} ms`)
   const remedy = 'give the processes more processor time, or reduce their load'

@@ -27,7 +27,8 @@ import {
   supervisorRemedy
 } from './cluster-checks.ts'
 import { copiedFolders, refusedCopies, restoredCluster } from './copy-checks.ts'
-import { fileChecks } from './file-checks.ts'
+import { deploymentChecks } from './deployment-checks.ts'
+import { fileChecks, storedFileChecks } from './file-checks.ts'
 import { type Finding, fail, orOk, warn } from './finding.ts'
 import {
   configuration,
@@ -40,6 +41,7 @@ import {
   nodeVersion
 } from './machine-checks.ts'
 import { ports } from './port-checks.ts'
+import { publicReach } from './public-checks.ts'
 import { nodeKeys, secretFiles } from './security-checks.ts'
 
 export interface DoctorOptions {
@@ -75,7 +77,8 @@ export async function diagnose(options: DoctorOptions): Promise<Finding[]> {
     const around = { config, living: new Set<string>(), supervised: true }
     return withCluster(control, async sample => [
       ...(await clusterFindings(control, sample, around)),
-      ...drills(folder)
+      ...drills(folder),
+      ...deploymentChecks(folder, sample)
     ])
   }
   const findings = [nodeVersion()]
@@ -109,7 +112,8 @@ export async function diagnose(options: DoctorOptions): Promise<Finding[]> {
       answering(sample),
       new Set([...living, ...heard(sample)])
     )),
-    ...(await clusterFindings(control, sample, { config, living, supervised }))
+    ...(await clusterFindings(control, sample, { config, living, supervised })),
+    ...(answering(sample).size > 0 ? deploymentChecks(folder, sample) : [])
   ])
 }
 
@@ -191,7 +195,8 @@ async function clusterFindings(
       ...nodeKeys(sample),
       ...clientPorts(sample),
       ...relayChecks(sample),
-      ...(await certificates(encryptedAddresses(sample)))
+      ...(await certificates(encryptedAddresses(sample))),
+      ...(await publicReach(sample)).findings
     ]
   }
   let findings = await look(first)
@@ -203,10 +208,17 @@ async function clusterFindings(
     findings = await look(await control.sample())
   }
   // An upload to a cluster that fails would only wait for its timeout.
-  if (findings.some(({ check, level }) => level === 'fail' && check !== 'archive')) return findings
+  const fails = findings.filter(({ level }) => level === 'fail')
+  if (fails.some(({ check }) => check !== 'archive' && check !== 'backups')) return findings
   return [
     ...findings,
-    ...(await Promise.all([fileChecks(control, first), callChecks(control)])).flat()
+    ...(
+      await Promise.all([
+        fileChecks(control, first),
+        storedFileChecks(control, first),
+        callChecks(control)
+      ])
+    ).flat()
   ]
 }
 

@@ -5,7 +5,7 @@ import type { Attachment } from '../../sdk/client/api.ts'
 import { Files } from '../../sdk/client/files/files.ts'
 import { createClient } from '../../sdk/client/node/node.ts'
 import type { ClusterControl, ClusterSample } from '../../services/control/cluster-control.ts'
-import { type Finding, fail, ok, warn } from './finding.ts'
+import { type Finding, fail, ok, orOk, warn } from './finding.ts'
 
 const check = 'files'
 /** The file never gets a message, so the cluster stores nothing about this user. */
@@ -14,6 +14,8 @@ const session = p2pSession(uid, uid)
 /** More than nginx accepts by default. */
 const probeBytes = 2 * 1024 * 1024
 const timeoutMs = 15_000
+const storeRemedy =
+  'check the section `files` on its machine; `ringset takeover --from BACKUP` restores lost files'
 
 /**
  * Uploads a file through the public address, downloads it as a device would, and deletes it.
@@ -50,6 +52,39 @@ export async function fileChecks(
     if (file !== undefined) await files.discard(session, file).catch(() => {})
     await Promise.all(clients.map(client => client.close()))
   }
+}
+
+/** Reads the beginning of some files of messages through each entry point's node. */
+export async function storedFileChecks(
+  control: ClusterControl,
+  { nodes }: ClusterSample
+): Promise<Finding[]> {
+  const ids = nodes.filter(({ status }) => status?.entries.length).map(({ id }) => id)
+  if (ids.length === 0) return []
+  // Older versions lack the call.
+  const { files = [] } = await control
+    .node(ids[0]!)
+    .calls.sampleFiles({})
+    .catch(() => ({ files: undefined }))
+  if (files.length === 0) return []
+  const read = async (node: string): Promise<Finding[]> => {
+    const { calls } = control.node(node)
+    let unreadable = 0
+    for (const file of files) {
+      const { found } = await calls.readFile({ id: file.id, offset: 0 })
+      const [state] = (await calls.checkFiles({ files: [file], acceptLoss: false })).states
+      if (state === 'missing' || (!found && state !== 'deleted')) unreadable++
+    }
+    if (unreadable === 0) return []
+    const text = `the store of node ${node} lacks ${unreadable} of ${files.length} sampled files`
+    return [fail('stored-files', text, storeRemedy)]
+  }
+  const reads = ids.map(node =>
+    read(node).catch(error => [
+      fail('stored-files', `node ${node} cannot read files: ${reasonOf(error)}`, storeRemedy)
+    ])
+  )
+  return orOk((await Promise.all(reads)).flat(), 'stored-files', `${files.length} were read back`)
 }
 
 async function downloadProblem(

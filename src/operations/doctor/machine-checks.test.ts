@@ -34,9 +34,14 @@ describe('the checks of a machine', () => {
   })
 
   it('include the limit of open files', () => {
-    expect(fileLimit(config, 55_000).level).toBe('ok')
-    expect(fileLimit(config, Number.POSITIVE_INFINITY).level).toBe('ok')
-    expect(fileLimit(config, 50_100)).toMatchObject({
+    expect(fileLimit(config, 1_024).level).toBe('ok')
+    const open = {
+      ...config,
+      nodes: config.nodes.map(node => ({ ...node, listenHost: '0.0.0.0' }))
+    }
+    expect(fileLimit(open, 55_000).level).toBe('ok')
+    expect(fileLimit(open, Number.POSITIVE_INFINITY).level).toBe('ok')
+    expect(fileLimit(open, 50_100)).toMatchObject({
       level: 'warn',
       text: expect.stringMatching(/50100 files, .* 49\d{3} clients/),
       remedy: expect.stringContaining('LimitNOFILE')

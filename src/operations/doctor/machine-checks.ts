@@ -5,6 +5,7 @@ import { describeProblem, readYaml } from '../../config/checked-yaml.ts'
 import { checkConfigText } from '../../config/config.ts'
 import type { DataFolder } from '../../config/data-folder.ts'
 import { descriptorLimit, shareDescriptors } from '../../config/descriptors.ts'
+import { isLocalOnly } from '../../config/node-ports.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { textOf } from '../../config/text-of.ts'
 import { holderLives } from '../launch/launch-lock.ts'
@@ -31,7 +32,8 @@ export function fileLimit(config: ClusterConfig | undefined, limit = descriptorL
   const transfers = nodes.map(({ roles }) => roles.filter(({ role }) => role === 'transfer').length)
   const allowed = Math.max(0, ...transfers) * (config?.limits.connectionsPerTransfer ?? 0)
   const { clients } = shareDescriptors(nodes.length, limit)
-  if (clients >= allowed) return ok('file-limit', `${limit} open files`)
+  // A cluster on loopback has few clients.
+  if (clients >= allowed || nodes.every(isLocalOnly)) return ok('file-limit', `${limit} open files`)
   const text = `a process may open ${limit} files, enough for ${clients} clients, but limits.connectionsPerTransfer allows ${allowed} on one node`
   const remedy = 'raise the limit (ulimit -Hn, LimitNOFILE), or lower limits.connectionsPerTransfer'
   return warn('file-limit', text, remedy)

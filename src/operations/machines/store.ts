@@ -1,7 +1,7 @@
 import { counted } from '../../base/counted.ts'
 import { RingsetError } from '../../base/errors.ts'
 import { hostPort } from '../../base/host-port.ts'
-import { installed } from '../deploy/deploy-folder.ts'
+import { installed } from '../../config/data-folder.ts'
 import { bucket, storePorts } from '../deploy/seaweedfs.ts'
 import { persist, type Site } from './site.ts'
 

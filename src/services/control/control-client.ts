@@ -70,6 +70,7 @@ const changeTimeoutMs = 8_000
 const storeCalls: ReadonlySet<CallName> = new Set([
   'readFile',
   'checkFiles',
+  'sampleFiles',
   'writeFile',
   'getFileStore',
   'takeFileStore'

@@ -22,7 +22,6 @@ ringset profile set bob --name Bob
 ringset send --as ann --to bob 'before the loss'
 start_traffic
 renew a.example.com
-grep -A 1 '^backup:' /mnt/ringset/docs/operate/one-server.md >>deploy/cluster.yaml
 guide one-server 'ringset roll' 2>&1 | tee rolled.txt
 grep 'users will wait about' rolled.txt
 

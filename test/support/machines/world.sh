@@ -61,7 +61,7 @@ for entry in "${machines[@]}"; do
   unshare --net --mount sh -ec "
     mount -t overlay -o lowerdir=/etc,upperdir=$home/etc,workdir=$home/work etc /etc
     mount --bind $home/lib /var/lib
-    for path in /run /tmp /var/log; do mount -t tmpfs machine \$path; done
+    for path in /run /tmp /var/log /var/tmp; do mount -t tmpfs machine \$path; done
     mkdir -p /etc/systemd/system
     ${cgroups:+mkdir $cgroups/$name; echo 0 >$cgroups/$name/cgroup.procs}
     echo >$home/ready

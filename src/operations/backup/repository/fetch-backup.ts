@@ -27,14 +27,7 @@ export async function fetchBackup(
   options: FetchOptions
 ): Promise<Manifest> {
   mustBeEmpty(directory)
-  const complete = (await repository.backups()).filter(({ isComplete }) => isComplete)
-  const backup = complete.find(({ name }) => wanted === name || wanted === 'latest')
-  if (!backup) throw new RingsetError('BACKUP_INCOMPLETE', `the repository has no backup ${wanted}`)
-  // After the loss of a cluster, its empty successor may already have made a backup.
-  if (wanted === 'latest' && complete.some(({ clusterId }) => clusterId !== backup.clusterId)) {
-    const text = 'the repository has backups of several clusters: name one of `ringset backup list`'
-    throw new RingsetError('USAGE', text)
-  }
+  const backup = await findBackup(repository, wanted)
   mkdirSync(directory, { recursive: true, mode: 0o700 })
   try {
     await download(repository, backup, directory, options)
@@ -44,6 +37,21 @@ export async function fetchBackup(
       if (name !== 'lost+found') rmSync(join(directory, name))
     throw error
   }
+}
+
+/** Throws BACKUP_INCOMPLETE and USAGE. @param wanted a name, or `latest`. */
+export async function findBackup(repository: Repository, wanted: string): Promise<StoredBackup> {
+  const complete = (await repository.backups()).filter(({ isComplete }) => isComplete)
+  const backup = complete.find(({ name }) => wanted === name || wanted === 'latest')
+  if (!backup) throw new RingsetError('BACKUP_INCOMPLETE', `the repository has no backup ${wanted}`)
+  // After the loss of a cluster, its empty successor may already have made a backup.
+  const newest = complete.filter(({ clusterId }, i) => clusterId !== complete[i - 1]?.clusterId)
+  if (wanted !== 'latest' || newest.length === 1) return backup
+  const names = newest.map(({ name }) => name).join(', ')
+  throw new RingsetError(
+    'USAGE',
+    `the repository has backups of several clusters: name one of ${names}`
+  )
 }
 
 async function download(

@@ -1,12 +1,4 @@
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmdirSync,
-  rmSync,
-  statSync
-} from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync, statSync } from 'node:fs'
 import { lchown } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -44,9 +36,21 @@ export function openObjectStore(settings: BackupSettings, reserveBytes = 0): Obj
   return new Bucket(new URL(to), region, readKeyFile(credentialsFile))
 }
 
+/** Throws DATA_INACCESSIBLE: a folder that may not be read is not an empty one. */
+function exists(path: string): boolean {
+  try {
+    return statSync(path, { throwIfNoEntry: false }) !== undefined
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error
+    throw new RingsetError('DATA_INACCESSIBLE', `this user may not read ${path}: use sudo`, {
+      path
+    })
+  }
+}
+
 function folderStore(root: string, reserveBytes: number): ObjectStore {
   // Creating it would hide that its disk is not mounted.
-  if (!existsSync(root)) {
+  if (!exists(root)) {
     throw new RingsetError('REPOSITORY_FAILED', `${root} does not exist: create it, or mount it`)
   }
   return {
@@ -59,10 +63,10 @@ function folderStore(root: string, reserveBytes: number): ObjectStore {
       if (made === undefined) return
       for (let at = dirname(name); at !== '.'; at = dirname(at)) syncFolder(join(root, dirname(at)))
     },
-    get: async name => (existsSync(join(root, name)) ? readFileSync(join(root, name)) : undefined),
+    get: async name => (exists(join(root, name)) ? readFileSync(join(root, name)) : undefined),
     async list(prefix) {
       const folder = join(root, prefix)
-      if (!existsSync(folder)) return []
+      if (!exists(folder)) return []
       return readdirSync(folder, { recursive: true }).map(name => prefix + name)
     },
     async remove(name) {

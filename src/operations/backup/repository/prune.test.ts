@@ -1,11 +1,12 @@
-import { chownSync, mkdtempSync, rmSync, statSync } from 'node:fs'
+import { chmodSync, chownSync, mkdtempSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { backup } from '../../../config/schema/backup-schema.ts'
+import { findBackup } from './fetch-backup.ts'
 import { openObjectStore } from './object-store.ts'
 import { keptOf, prune } from './prune.ts'
-import { backupName, Repository } from './repository.ts'
+import { backupName, type Position, Repository } from './repository.ts'
 
 it('keeps the newest backup of each period, also after one with a wrong time', () => {
   const days = Array.from({ length: 60 }, (_, i) => ({ atMs: Date.UTC(2026, 2, 4 - i) }))
@@ -38,6 +39,46 @@ it('spares other clusters, and all files while another run is unfinished', async
   expect([await add(2, 'aa'), await repository.store.get(file)]).toEqual([0, Buffer.alloc(1)])
   expect([await add(9, 'aa'), await repository.store.get(file)]).toEqual([2, undefined])
   expect((await repository.backups()).map(({ clusterId }) => clusterId)).toEqual(['aa', 'bb'])
+})
+
+it('orders and prunes by the position of the cluster, whatever the clock said', async () => {
+  const to = mkdtempSync(join(tmpdir(), 'ringset-repository-'))
+  onTestFinished(() => rmSync(to, { recursive: true }))
+  const settings = backup.parse({ to, keepLast: 2, keepDaily: 0, keepWeekly: 0 })
+  const repository = new Repository(openObjectStore(settings))
+  const add = async (year: number, position?: Position) => {
+    const own = {
+      atMs: Date.UTC(year, 0),
+      clusterId: 'aa',
+      name: backupName(Date.UTC(year, 0), 'aa')
+    }
+    if (position) await repository.writePosition(own.name, position)
+    await repository.writeIndex(own.name, { format: 1, recipients: [], entries: [], files: [] })
+    await prune(repository, own, [], settings)
+    expect((await findBackup(repository, 'latest')).name).toBe(own.name)
+    return (await repository.backups()).map(({ name }) => name.slice(0, 4)).join()
+  }
+  await add(2098)
+  expect(await add(2020)).toBe('2020,2098')
+  expect(await add(2099, { epoch: 5, entries: 90 })).toBe('2099,2020')
+  expect(await add(2021, { epoch: 5, entries: 90 })).toBe('2021,2099')
+  expect(await add(1980, { epoch: 5, entries: 91 })).toBe('1980,2021')
+  // A set was removed.
+  expect(await add(1979, { epoch: 6, entries: 40 })).toBe('1979,1980')
+})
+
+it('does not call a repository missing that this user may not read', () => {
+  const above = mkdtempSync(join(tmpdir(), 'ringset-repository-'))
+  onTestFinished(() => rmSync(above, { recursive: true }))
+  const isRoot = process.getuid!() === 0
+  chmodSync(above, 0)
+  if (isRoot) process.seteuid!(65_534)
+  try {
+    expect(() => openObjectStore(backup.parse({ to: join(above, 'own') }))).toThrow('may not read')
+  } finally {
+    if (isRoot) process.seteuid!(0)
+    chmodSync(above, 0o700)
+  }
 })
 
 it('refuses a mistyped recipient before the first backup', () => {

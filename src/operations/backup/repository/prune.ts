@@ -16,7 +16,7 @@ export function keptOf<T extends Pick<StoredBackup, 'atMs'>>(backups: T[], polic
   const kept = new Set(backups.slice(0, policy.keepLast))
   const keep = (count: number, periodOf: (atMs: number) => number | string): void => {
     const periods = backups.map(({ atMs }) => periodOf(atMs))
-    const newest = backups.filter((_, i) => periods[i] !== periods[i - 1])
+    const newest = backups.filter((_, i) => periods.indexOf(periods[i]!) === i)
     for (const backup of newest.slice(0, count)) kept.add(backup)
   }
   keep(policy.keepDaily, atMs => Math.floor(atMs / dayMs))
@@ -42,7 +42,9 @@ export async function prune(
     all.filter(({ isComplete }) => isComplete),
     policy
   )
-  const running = all.filter(one => !one.isComplete && newest.atMs - one.atMs < abandonedMs)
+  const running = all.filter(
+    one => !one.isComplete && Math.abs(newest.atMs - one.atMs) < abandonedMs
+  )
   for (const backup of all) if (backup.name === newest.name) kept.add(backup)
   const unused = new Set(running.length > 0 ? [] : earlierFiles)
   // A damaged index ends the pruning before anything is deleted.

@@ -11,6 +11,7 @@ import type { ObjectStore } from './object-store.ts'
  *
  *   backups/NAME/started       while the backup is written
  *   backups/NAME/I.PART        file I of its folder, in the order of the index
+ *   backups/NAME/position      of the cluster, which orders its backups (ADR 217)
  *   backups/NAME/index         written last: the backup is complete
  *   files/CLUSTER/KEYS/ID.PART a file of a message, for all backups with the same recipients
  *
@@ -31,6 +32,10 @@ const indexSchema = z.object({
   files: z.array(z.tuple([z.string().refine(isFileId), size]))
 })
 
+/** `entries`: the sum of the log indexes of all groups. The groups change only with the epoch. */
+const positionSchema = z.object({ epoch: size, entries: size })
+
+export type Position = z.infer<typeof positionSchema>
 export type BackupIndex = z.infer<typeof indexSchema>
 
 export interface StoredBackup {
@@ -38,6 +43,8 @@ export interface StoredBackup {
   readonly clusterId: string
   readonly atMs: number
   readonly isComplete: boolean
+  /** Undefined in backups of version 1.1.0, which are older than all others. */
+  readonly position: Position | undefined
   readonly objects: readonly string[]
 }
 
@@ -64,7 +71,7 @@ export class Repository {
     this.store = store
   }
 
-  /** Of all clusters, newest first. */
+  /** Of all clusters. Those of one cluster are together, newest first. */
   async backups(): Promise<StoredBackup[]> {
     const objects = new Map<string, string[]>()
     for (const object of await this.store.list('backups/')) {
@@ -78,7 +85,16 @@ export class Repository {
       atMs: Date.parse(name.slice(0, 11) + name.slice(11, 24).replaceAll('-', ':')),
       isComplete: objects.includes(`backups/${name}/index`)
     }))
-    return all.filter(({ atMs }) => atMs > 0).sort((a, b) => b.atMs - a.atMs)
+    const found: StoredBackup[] = []
+    for (const backup of all.filter(({ atMs }) => atMs > 0)) {
+      const text = await this.#contentOf(`backups/${backup.name}/position`)
+      found.push({ ...backup, position: text && positionSchema.parse(JSON.parse(`${text}`)) })
+    }
+    return newestFirst(found)
+  }
+
+  writePosition(name: string, position: Position): Promise<void> {
+    return this.#write(`backups/${name}/position`, Buffer.from(JSON.stringify(position)))
   }
 
   async index(name: string): Promise<BackupIndex> {
@@ -156,6 +172,20 @@ export class Repository {
     const content = stored.subarray(0, -sumBytes)
     return sumOf(name, content).equals(stored.subarray(-sumBytes)) ? content : undefined
   }
+}
+
+/** Times only order different clusters and equal positions. A time in the future counts least. */
+function newestFirst(backups: readonly StoredBackup[]): StoredBackup[] {
+  const nowMs = Date.now()
+  const timeOf = ({ atMs }: StoredBackup): number => (atMs > nowMs ? -1 / atMs : atMs)
+  const byTime = backups.toSorted((a, b) => timeOf(b) - timeOf(a))
+  const clusters = byTime.map(({ clusterId }) => clusterId)
+  return byTime.sort(
+    (a, b) =>
+      clusters.indexOf(a.clusterId) - clusters.indexOf(b.clusterId) ||
+      (b.position?.epoch ?? -1) - (a.position?.epoch ?? -1) ||
+      (b.position?.entries ?? 0) - (a.position?.entries ?? 0)
+  )
 }
 
 /** @param text a file of identities, as `age-keygen` writes it. */

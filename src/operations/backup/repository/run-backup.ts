@@ -47,11 +47,10 @@ export async function runBackup(
   if (mode !== 'production') throw new RingsetError('NOT_IN_PRODUCTION')
   const { settings, unlessWithinMs = 0 } = options
   const atMs = Date.now()
-  const recent = (await repository.backups()).find(
-    one =>
-      one.isComplete && one.clusterId === clusterId && Math.abs(atMs - one.atMs) < unlessWithinMs
+  const newest = (await repository.backups()).find(
+    backup => backup.isComplete && backup.clusterId === clusterId
   )
-  if (recent !== undefined) return recent.name
+  if (newest && Math.abs(atMs - newest.atMs) < unlessWithinMs) return newest.name
   const upload = new Upload(repository, backupName(atMs, clusterId), clusterId, options)
   // /tmp is often in memory.
   const folder = mkdtempSync(join(process.env.TMPDIR ?? '/var/tmp', 'ringset-backup-'))
@@ -112,7 +111,11 @@ class Upload {
   async finish(folder: string): Promise<void> {
     const { recipients, entries, files } = this.#index
     const { signal } = this.#options
-    await verifyBackup(folder)
+    const { table, reader } = await verifyBackup(folder)
+    await this.#repository.writePosition(this.name, {
+      epoch: table.epoch,
+      entries: reader.manifest.groups.reduce((sum, { index }) => sum + index, 0)
+    })
     for (const entry of readdirSync(folder).filter(name => name !== filesName)) {
       const path = join(folder, entry)
       const name = `backups/${this.name}/${entries.length}`

@@ -1,0 +1,118 @@
+import { lookup } from 'node:dns/promises'
+import { once } from 'node:events'
+import { request as httpRequest } from 'node:http'
+import { request as httpsRequest, type RequestOptions } from 'node:https'
+import type { LookupFunction } from 'node:net'
+import { checkServerIdentity, type TLSSocket } from 'node:tls'
+import { reasonOf } from '../../base/errors.ts'
+import { proxyFor, TunnelAgent } from '../../net/http-proxy.ts'
+import type { ClusterSample } from '../../services/control/cluster-control.ts'
+import { clusterStatus, listedSets } from '../../services/control/cluster-status.ts'
+import { type Finding, fail, ok } from './finding.ts'
+import type { Service } from './service-checks.ts'
+
+const check = 'public-address'
+const timeoutMs = 4_000
+const remedy =
+  'check the DNS, the firewall and the proxy; in a deployment: `systemctl status ringset-proxy` on the machines'
+const upgrade = {
+  connection: 'Upgrade',
+  upgrade: 'websocket',
+  'sec-websocket-version': '13',
+  'sec-websocket-key': Buffer.alloc(16).toString('base64')
+}
+
+export interface PublicReach {
+  /** Empty for a cluster without a public address. */
+  readonly findings: readonly Finding[]
+  /** Undefined unless users are affected. */
+  readonly service?: Service
+}
+
+/**
+ * Does what a client does first, at each address of the public name: it asks the entry point, and
+ * opens a WebSocket to a gateway of each set. It signs no user in.
+ */
+export async function publicReach(sample: ClusterSample): Promise<PublicReach> {
+  const status = clusterStatus(sample)
+  if (status.publicUrl === undefined) return { findings: [] }
+  const url = new URL(`${status.publicUrl.replace(/\/+$/, '')}/v1/sign-in`)
+  const gateways = listedSets(status)
+    .map(({ transfers }) =>
+      transfers
+        .filter(({ state }) => state === 'up')
+        .flatMap(({ addresses }) => addresses.filter(address => /^wss?:/.test(address)))
+        .map(address => new URL(address.replace('ws', 'http')))
+    )
+    .filter(urls => urls.length > 0)
+  const results = await Promise.all(
+    (await addressesOf(url)).map(address => faultAt(url, gateways, address))
+  )
+  // This machine may have no IPv6.
+  const judged = results.filter(fault => !/ENETUNREACH|EADDRNOTAVAIL/.test(fault ?? ''))
+  const faults = (judged.length > 0 ? judged : results).filter(fault => fault !== undefined)
+  if (faults.length === 0) return { findings: [ok(check, `users can connect at ${url.origin}`)] }
+  const service: Service =
+    faults.length < judged.length
+      ? { level: 'impaired', text: 'Some users cannot connect' }
+      : { level: 'down', text: 'Users cannot connect' }
+  return { service, findings: faults.map(fault => fail(check, fault, remedy)) }
+}
+
+/** Undefined stands for the usual way: through an HTTP proxy, or to the error of the DNS. */
+async function addressesOf(url: URL): Promise<(string | undefined)[]> {
+  if (proxyFor(url) !== undefined || url.hostname === 'localhost') return [undefined]
+  const found = await lookup(url.hostname, { all: true }).catch(() => [])
+  return found.length > 0 ? found.map(({ address }) => address) : [undefined]
+}
+
+async function faultAt(
+  entry: URL,
+  gateways: readonly (readonly URL[])[],
+  address: string | undefined
+): Promise<string | undefined> {
+  const open = (url: URL) => ask(url, url.hostname === entry.hostname ? address : undefined, true)
+  let part = 'the entry point'
+  try {
+    await ask(entry, address, false)
+    part = 'a gateway'
+    await Promise.all(gateways.map(urls => Promise.any(urls.map(open))))
+    return undefined
+  } catch (error) {
+    const reason = reasonOf(error instanceof AggregateError ? error.errors[0] : error)
+    return `${part} cannot be reached through ${entry.origin}${address ? ` at ${address}` : ''}: ${reason}`
+  }
+}
+
+/** Accepts an unknown authority: the devices may trust it, and another check reports it. */
+async function ask(url: URL, address: string | undefined, isWebSocket: boolean): Promise<void> {
+  const isTls = url.protocol === 'https:'
+  const proxy = isTls ? proxyFor(url) : undefined
+  const family = address?.includes(':') ? 6 : 4
+  const fixed: LookupFunction = (_, { all }, done) =>
+    setImmediate(() => done(null, all ? [{ address: address!, family }] : address!, family))
+  const options: RequestOptions = {
+    agent: proxy ? new TunnelAgent(proxy) : false,
+    headers: isWebSocket ? upgrade : {},
+    rejectUnauthorized: false,
+    ...(address && { lookup: fixed })
+  }
+  const sent = (isTls ? httpsRequest : httpRequest)(url, options).end()
+  const timer = setTimeout(() => sent.destroy(new Error('no response')), timeoutMs)
+  try {
+    const [response] = await Promise.race([once(sent, 'response'), once(sent, 'upgrade')])
+    const socket: TLSSocket = response.socket
+    const certificate = isTls ? socket.getPeerCertificate() : undefined
+    socket.destroy()
+    if (response.statusCode !== (isWebSocket ? 101 : 200))
+      throw new Error(`status ${response.statusCode}`)
+    if (certificate === undefined) return
+    if (Date.parse(certificate.valid_to) < Date.now())
+      throw new Error('the certificate has expired')
+    if (checkServerIdentity(url.hostname.replace(/^\[|\]$/g, ''), certificate)) {
+      throw new Error('the certificate is for another name')
+    }
+  } finally {
+    clearTimeout(timer)
+  }
+}
