@@ -372,6 +372,7 @@ const homes = {
     'services/features/team',
     'services/features/bots',
     'operations/deploy',
+    'operations/machines',
     'protocol',
     'services/features/push',
     'console',

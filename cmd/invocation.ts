@@ -62,12 +62,13 @@ export const commandNames = [
 
 const call = new RegExp(`(?<![\\w./-]|npx )ringset(?= (${commandNames.join('|')})\\b)`, 'g')
 
-/** How to call this program again. npm does not add it to the PATH of the terminal. */
+/** How to call this program again. Neither npm nor an unpacked archive is on the PATH. */
 export function program(): string {
-  return process.env.npm_command === undefined ? 'ringset' : 'npx ringset'
+  const { npm_command: npm, RINGSET_PROGRAM: path } = process.env
+  return path ?? (npm === undefined ? 'ringset' : 'npx ringset')
 }
 
 /** Changes the commands in a text, such as `ringset up`, so that the reader can copy them. */
 export function withProgram(text: string): string {
-  return text.replaceAll(call, program())
+  return text.replaceAll(call, program)
 }

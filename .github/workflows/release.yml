@@ -11,8 +11,37 @@ jobs:
   ci:
     uses: ./.github/workflows/ci.yml
 
-  publish:
+  archive:
     needs: ci
+    strategy:
+      matrix:
+        os: [ubuntu-latest, ubuntu-24.04-arm, macos-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+          cache: npm
+      - name: Pack the archive, and start a cluster from it
+        run: |
+          npm ci
+          npm run pack:archive -- release
+          cd "$RUNNER_TEMP"
+          tar -xzf "$GITHUB_WORKSPACE"/release/*.tar.gz
+          ./ringset-*/ringset up --detach --config ./ringset-*/cluster-configs/single.yaml
+          ./ringset-*/ringset send --as ann --to ann hello
+          ./ringset-*/ringset down
+      - uses: actions/upload-artifact@v4
+        with:
+          name: archive-${{ matrix.os }}
+          path: release/*.tar.gz
+
+  publish:
+    needs: archive
     runs-on: ubuntu-latest
     timeout-minutes: 20
     permissions:
@@ -56,6 +85,11 @@ jobs:
           docker login "${IMAGE%%/*}" --username "$REGISTRY_USER" --password-stdin <<<"$REGISTRY_PASSWORD"
           docker tag "ringset:$VERSION" "$IMAGE:$VERSION"
           docker push "$IMAGE:$VERSION"
+      - uses: actions/download-artifact@v5
+        with:
+          pattern: archive-*
+          merge-multiple: true
+          path: release
       - name: Publish the release
         env:
           GH_TOKEN: ${{ github.token }}

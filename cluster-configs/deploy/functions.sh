@@ -1,5 +1,11 @@
 fail() { echo "$*" >&2; exit 1; }
 need() { command -v "$1" >/dev/null || fail "install ${2:-$1} first"; }
+add_package() {
+  command -v apt-get >/dev/null || fail "install $1 first"
+  echo "warning: installing the package $1" >&2
+  set -- env DEBIAN_FRONTEND=noninteractive apt-get -qq -o DPkg::Lock::Timeout=300 install --no-install-recommends "$1"
+  "$@" >/dev/null 2>&1 </dev/null || { apt-get -qq update >&2 && "$@" >&2 </dev/null; }
+}
 add_user() {
   id "$1" >/dev/null 2>&1 ||
     useradd --system --user-group --home-dir /nonexistent --shell /usr/sbin/nologin "$1"
@@ -12,7 +18,9 @@ copy() {
 }
 
 is_valid() {
-  [ -f "$1" ] && node -e 'const text = fs.readFileSync(process.argv[1])
+  node=$(dirname "$(readlink -f "$(command -v ringset)")")/node
+  [ -x "$node" ] || node=node
+  [ -f "$1" ] && "$node" -e 'const text = fs.readFileSync(process.argv[1])
     const { validTo } = new (require("node:crypto").X509Certificate)(text)
     process.exitCode = Date.parse(validTo) > Date.now() ? 0 : 1' "$1"
 }
@@ -40,6 +48,7 @@ await() {
         [ "$(date +%s)" -gt $end ]; then
         journalctl --no-pager --output=cat --lines=15 --unit="$unit" >&2 || true
         ss -Hltnp "sport = :$port" >&2
+        [ "$(systemctl show --value --property=NRestarts "$unit")" -le "$restarts" ] || systemctl stop "$unit"
         fail "$unit has not started: it does not listen at port $port"
       fi
       sleep 0.2

@@ -4,13 +4,18 @@
 # configuration has changed; its clients then reconnect.
 set -eu
 cd "$(dirname "$0")"
-PATH=$PATH:/usr/local/bin
+PATH=/usr/local/bin:$PATH
 target=/etc/ringset-relay
 
 {{functions}}
 
+# A credential ends with the certificates of the authorities, and each of those with its signature.
+[ ! -f $target/credential ] ||
+  grep -B 2 'END CERTIFICATE' credential | grep -Ex '.{64}' | grep -qFxf - $target/credential ||
+  fail "this machine has a relay of another cluster: to replace it, first delete $target"
+
 need ringset
-need ss iproute2
+command -v ss >/dev/null || add_package iproute2
 add_user ringset-relay
 
 changed=$(cmp -s relay.yaml $target/relay.yaml || echo yes)
@@ -22,5 +27,5 @@ copy ringset-relay credential
 install -m 644 ringset-relay.service /etc/systemd/system/
 systemctl daemon-reload
 [ -z "$changed" ] || systemctl try-restart ringset-relay.service
-systemctl enable --now ringset-relay.service
+systemctl enable --quiet --now ringset-relay.service
 await ringset-relay.service {{ports}}

@@ -4,15 +4,22 @@
 # `ringset roll`. It fails if a service does not start.
 set -eu
 cd "$(dirname "$0")"
-PATH=$PATH:/usr/local/bin
+PATH=/usr/local/bin:$PATH
 target=/etc/ringset
 units=/etc/systemd/system
 
 {{functions}}
 
+[ ! -f $target/revisions ] || head -n "$(wc -l <$target/revisions)" revisions | cmp -s - $target/revisions ||
+  fail 'this folder is older than the deployment on this machine, or belongs to another one'
+
 need ringset
-need /usr/sbin/nginx nginx
-need ss iproute2
+if [ ! -x /usr/sbin/nginx ]; then
+  add_package nginx
+  # The service of the package would take port 80.
+  systemctl disable --quiet --now nginx.service
+fi
+command -v ss >/dev/null || add_package iproute2
 [ ! -d store ] || need weed SeaweedFS
 if [ -d turn ]; then
   need turnserver coturn
@@ -24,7 +31,7 @@ fi
 if grep -q '^stream' proxy/nginx.conf; then
   { /usr/sbin/nginx -V; ls /etc/nginx/modules-enabled /usr/share/nginx/modules; } 2>&1 |
     grep -Eq -e '--with-stream( |$)|-stream\.conf$' ||
-    fail "MQTT needs the stream module of nginx: install libnginx-mod-stream first"
+    add_package libnginx-mod-stream
 fi
 add_user ringset
 add_user ringset-proxy
@@ -49,6 +56,10 @@ copy_folder() {
   done
 }
 install -d -m 755 $target
+for name in sources.json revisions; do
+  install -m 600 $name $target/$name.new
+  mv $target/$name.new $target/$name
+done
 copy_folder ringset secrets
 copy ringset cluster.yaml
 copy_folder ringset-proxy proxy
@@ -86,6 +97,17 @@ for name in $(cat $target/units 2>/dev/null); do
   rm "$units/$name"
 done
 echo {{units}} >$target/units
+
+# After a failure, the units that this run has started must not restart for ever.
+started=
+for name in {{enabled}}; do systemctl is-active --quiet "$name" || started="$started $name"; done
+added=
+for name in {{enabled}}; do [ -e "$units/$name" ] || added="$added $name"; done
+undo() {
+  [ -z "$started" ] || systemctl stop $started
+  [ -z "$added" ] || systemctl disable --quiet $added
+}
+trap '[ $? = 0 ] || undo' EXIT
 install -m 644 {{units}} $units/
 systemctl daemon-reload
 for name in $outdated; do systemctl try-restart "$name"; done

@@ -1,4 +1,5 @@
-import { chmod } from 'node:fs/promises'
+import { readdirSync, readFileSync } from 'node:fs'
+import { chmod, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Plugin } from 'rolldown'
 
@@ -32,6 +33,20 @@ const plainExports: Plugin = {
   }
 }
 
+/** The bundled libraries are not installed with the program, so it brings their licenses. */
+function licensesOf(modules: readonly string[]): string {
+  const folders = modules.flatMap(id => /^\/.*\/node_modules\/(@[^/]+\/)?[^/]+/.exec(id)?.[0] ?? [])
+  const texts = [...new Set(folders)].sort().map(folder => {
+    const read = (file: string) => readFileSync(join(folder, file), 'utf8')
+    const { name, license } = JSON.parse(read('package.json'))
+    const files = readdirSync(folder).filter(file =>
+      /^(licen[cs]e|notice)(-\w+)?(\.md|\.txt)?$/i.test(file)
+    )
+    return [`==== ${name} (${license})`, ...files.map(read)].join('\n\n')
+  })
+  return texts.join('\n\n')
+}
+
 /**
  * Joins the modules of the program, and those of its libraries, into files that are loaded on
  * demand (ADR 58). They have the CommonJS format, for which Node 20 can cache code (ADR 166).
@@ -45,6 +60,7 @@ export async function buildProgram(dir: string): Promise<void> {
   } as const
   const target = 'node20.19'
   const fileNames = '[name]-[hash].cjs'
+  const modules: string[] = []
   const bundle = async (input: Record<string, string>, define = {}): Promise<string> => {
     const { output } = await build({
       ...shared,
@@ -62,6 +78,7 @@ export async function buildProgram(dir: string): Promise<void> {
         chunkFileNames: fileNames
       }
     })
+    modules.push(...output.flatMap(chunk => (chunk.type === 'chunk' ? chunk.moduleIds : [])))
     return JSON.stringify(output[0].fileName)
   }
   const PARSER_WORKER_FILE = await bundle({ parsers: 'src/services/foundation/parsing/parsers.ts' })
@@ -74,4 +91,5 @@ export async function buildProgram(dir: string): Promise<void> {
     output: { file }
   })
   await chmod(file, 0o755)
+  await writeFile(join(dir, 'licenses.txt'), licensesOf(modules))
 }

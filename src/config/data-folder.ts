@@ -13,6 +13,12 @@ export const installed = {
   secrets: '/etc/ringset/secrets',
   proxy: '/etc/ringset/proxy',
   store: '/etc/ringset/store',
+  revisions: '/etc/ringset/revisions',
+  /** A copy of the folder of the deployment, which only root can read. */
+  sources: '/etc/ringset/sources.json',
+  /** Has a folder for each archive of the program. `command` is a link into the present one. */
+  programs: '/opt/ringset',
+  command: '/usr/local/bin/ringset',
   /** The progress of an unfinished change of the deployment. */
   change: '/etc/ringset/change.json',
   data: '/var/lib/ringset',

@@ -19,7 +19,7 @@ echo 'key of the store' >deploy/secrets/s3-key
 function scriptOf(page: string): string {
   const steps = [...page.matchAll(/^```(sh|yaml)\n([\s\S]*?)^```$/gm)]
   const edit = (yaml: string) =>
-    `cat >edit.yaml <<'END'\n${yaml}END\nsed -i -e '/^  signIn:/{r edit.yaml' -e 'd}' deploy/cluster.yaml${addFiles}`
+    `cp -r deploy stale\ncat >edit.yaml <<'END'\n${yaml}END\nsed -i -e '/^  signIn:/{r edit.yaml' -e 'd}' deploy/cluster.yaml${addFiles}`
   const script = steps
     .map(([, language, text]) => (language === 'sh' ? text : edit(text!)))
     .join('')
@@ -54,7 +54,12 @@ mv "$stored" away
 fails 'lacks 1 of 1 sampled files' doctor
 mv away "$stored"
 ssh b.example.com 'setpriv --reuid ringset --regid ringset --clear-groups cat /etc/ringset/secrets/s3-key'
-ssh a.example.com 'find /etc/ringset /var/lib/ringset -name authority.pem; echo no authority'
+ssh a.example.com 'setpriv --reuid ringset --regid ringset --clear-groups find /etc/ringset /var/lib/ringset \\( -name authority.pem -o -name sources.json \\) -readable || true'
+echo '== A stale folder changes nothing, and is rebuilt'
+ringset deploy install stale 2>refused.txt && exit 1
+grep 'stale is older than the deployment' refused.txt
+ringset deploy pull stale --from b.example.com
+diff -r -x clients deploy stale
 ssh a.example.com 'setpriv --reuid ringset-proxy --regid ringset-proxy --clear-groups cat /etc/ringset/secrets/secret || echo no secret'
 ssh a.example.com 'sed /listenHost/d /etc/ringset/cluster.yaml >/tmp/c.yaml; ringset node run m1 -c /tmp/c.yaml --data /tmp/d --secrets /etc/ringset/secrets 2>&1 || true'
 ssh c.example.com 'echo ${'0'.repeat(64)} >/etc/ringset/secrets/secret'
@@ -79,7 +84,7 @@ it('"Three machines in ten minutes" works as it is written, and a machine may fa
   expect(stdout).toContain('inbox/users/cleo/messages through nginx')
   expect(stdout).toMatch(/^failed: $/m)
   expect(stdout).toMatch(/ok +files +uploaded.*key of the store/s)
-  expect(stdout).not.toContain('authority.pem')
+  expect(stdout).not.toMatch(/authority.pem|sources.json/)
   expect(stdout).toContain('no secret')
   expect(stdout).toMatch(/a\.example\.com\s+means\s+127\.0\.1\.1/)
   expect(stdout).toMatch(/secret differs between nodes: \w+ on m1, m2; \w+ on m3/)

@@ -216,6 +216,12 @@ const programs = {
     variable: 'RINGSET_KUBE_APISERVER',
     condaPackage: 'kubernetes-server'
   },
+  mmdebstrap: {
+    executables: ['mmdebstrap'],
+    variable: 'RINGSET_MMDEBSTRAP',
+    aptPackage: 'mmdebstrap',
+    isForLongTests: true
+  },
   Pebble: { executables: ['pebble'], variable: 'RINGSET_PEBBLE', aptPackage: 'pebble' },
   SeaweedFS: {
     executables: ['weed'],

@@ -72,6 +72,8 @@ describe('what is listed twice agrees', () => {
 /** Explained once, above the table. */
 const sharedOptions = ['--json', '--data', '--connect', '--credential']
 
+const siteOptions = ['--ssh', '--archive', '--downgrade', '--timeout']
+
 async function leaves(): Promise<Command[]> {
   const program = new Command('ringset')
   for (const { name, load } of commandTable) (await load())(program.command(name))
@@ -105,6 +107,7 @@ describe('docs/reference/cli.md', () => {
       for (const option of command.options) {
         const { long, short } = option
         if (sharedOptions.includes(long ?? '')) continue
+        if (row!.includes('[SITE OPTIONS]') && siteOptions.includes(long ?? '')) continue
         if (row!.includes('--SETTING') && option.attributeName() in groupChoices) continue
         expect(row!.includes(`${long}`) || row!.includes(`${short} `), `${name} ${long}`).toBe(true)
       }

@@ -304,6 +304,9 @@ async function runVerify(directory: string, { json }: JsonOptions): Promise<void
 
 async function runRestore(directory: string, options: RestoreOptions): Promise<void> {
   const { config, data, node, json } = options
+  if (existsSync(dataFolder(data).connectFile)) {
+    throw new RingsetError('USAGE', `${data} has a deployment: use \`ringset deploy restore\``)
+  }
   if (node !== undefined && options.clusterId === undefined) {
     const text = '--node needs --cluster-id: 12 random hex digits, the same on each machine'
     throw new RingsetError('USAGE', text)
@@ -329,9 +332,6 @@ async function runRestore(directory: string, options: RestoreOptions): Promise<v
   print('It is a trial, which changes no other system. When it runs, put it into')
   print(`production with: ${withProgram(`ringset takeover --from ${directory} --data ${data}`)}`)
   if (node !== undefined) return print('Restore the other nodes with the same id, then start all.')
-  if (existsSync(join(data, 'machines'))) {
-    return print('Copy the data to the machines before you install: see docs/operate/backup.md.')
-  }
   print(`Start it on this machine with: ${withProgram(`ringset up --data ${data}`)}`)
   print('For several machines, see docs/operate/backup.md.')
 }

@@ -1,24 +1,38 @@
+import { existsSync } from 'node:fs'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
-import { defaultDeployDirectory } from '../../../src/config/data-folder.ts'
+import { defaultDeployDirectory, installed } from '../../../src/config/data-folder.ts'
 import { letsEncrypt } from '../../../src/operations/deploy/acme.ts'
 import {
   type Deployment,
   initDeployment,
   updateDeployment
 } from '../../../src/operations/deploy/deploy.ts'
+import { type Setup, webServers } from '../../../src/operations/deploy/deploy-folder.ts'
+import { webServerBlock } from '../../../src/operations/deploy/nginx.ts'
 import {
   chooseProcesses,
   type ProcessOptions,
   processLayouts
 } from '../../../src/operations/deploy/processes.ts'
 import { setsMax } from '../../../src/operations/deploy/templates.ts'
+import { isThisMachine } from '../../../src/operations/machines/shell.ts'
+import { withProgram } from '../../invocation.ts'
 import { type JsonOptions, wholeNumber, withExample, withJson } from '../../options.ts'
 import { note, paint, print, printJson, tableLines } from '../../output/terminal.ts'
 import { addInstallCommands } from '../machines/install.ts'
-import { hostList, type StoreOptions, storeOf, withStore } from '../machines/site-options.ts'
+import { addLaterCommands } from '../machines/later-steps.ts'
+import {
+  type CertificateOptions,
+  certificateOf,
+  hostList,
+  publicUrl,
+  type StoreOptions,
+  storeOf,
+  withStore
+} from '../machines/site-options.ts'
 
-interface InitCommandOptions extends JsonOptions, ProcessOptions, StoreOptions {
+interface InitCommandOptions extends JsonOptions, ProcessOptions, StoreOptions, CertificateOptions {
   readonly hosts: string[]
   readonly publicUrl?: string
   readonly calls?: boolean
@@ -28,8 +42,7 @@ interface InitCommandOptions extends JsonOptions, ProcessOptions, StoreOptions {
   readonly sets?: number
   readonly proxies?: string[]
   readonly mqtt: boolean
-  readonly certificate?: string
-  readonly key?: string
+  readonly behind?: Setup['behind']
 }
 
 const example = 'ringset deploy init --hosts chat.example.com --acme you@example.com'
@@ -51,6 +64,11 @@ export function configureDeploy(command: Command): void {
       new Option('--acme-server <url>', "directory of that authority (default: Let's Encrypt)")
         .env('RINGSET_ACME_SERVER')
         .argParser(acmeServer)
+    )
+    .addOption(
+      new Option('--behind <server>', 'your web server has port 443 and the certificate').choices(
+        webServers
+      )
     )
     .option('--calls', 'run coturn on each machine, for calls between networks')
     .option('--certificate <file>', 'for the public address (default: one for a trial)')
@@ -79,6 +97,7 @@ export function configureDeploy(command: Command): void {
       report(await updateDeployment(directory), options, directory)
   )
   addInstallCommands(command)
+  addLaterCommands(command)
 }
 
 function list(text: string): string[] {
@@ -95,24 +114,15 @@ function acmeServer(text: string): string {
   throw new InvalidArgumentError('It must be an https URL.')
 }
 
-function publicUrl(text: string): string {
-  const url = URL.canParse(text) ? new URL(text) : undefined
-  const isOrigin = url?.protocol === 'https:' && url.href === `${url.origin}/`
-  if (isOrigin && /^[a-z0-9.-]+$/.test(url.hostname)) return url.origin
-  throw new InvalidArgumentError('It must be like https://chat.example.com, without a path.')
-}
-
 async function create(directory: string, options: InitCommandOptions): Promise<void> {
-  const { certificate, key, sets = Math.min(options.hosts.length, setsMax) } = options
-  if ((certificate === undefined) !== (key === undefined)) {
-    throw new RingsetError('USAGE', '--certificate and --key belong together')
-  }
-  const { hosts, acme, acmeServer: server = letsEncrypt } = options
-  if (acme && certificate) throw new RingsetError('USAGE', 'choose --acme or --certificate')
+  const { hosts, acme, behind, acmeServer: server = letsEncrypt } = options
+  const { sets = Math.min(hosts.length, setsMax) } = options
+  const files = certificateOf(options)
+  if (acme && files) throw new RingsetError('USAGE', 'choose --acme or --certificate')
+  if (acme && behind) throw new RingsetError('USAGE', `omit --acme: ${behind} has the certificate`)
   if (options.publicUrl === undefined && (hosts.length > 1 || hosts[0]!.includes(':'))) {
     throw new RingsetError('USAGE', 'name the address for users with --public-url')
   }
-  const files = certificate === undefined || key === undefined ? undefined : { certificate, key }
   const { processes, reason } = chooseProcesses(options)
   const deployment = await initDeployment({
     ...options,
@@ -121,11 +131,23 @@ async function create(directory: string, options: InitCommandOptions): Promise<v
     acme: acme === undefined ? undefined : { email: acme, server },
     store: storeOf(options),
     sets,
+    mqtt: options.mqtt && (behind === undefined || files !== undefined),
     processes,
     certificate: files
   })
+  if (
+    existsSync(installed.config) &&
+    (await Promise.all(hosts.map(isThisMachine))).includes(true)
+  ) {
+    note(
+      withProgram(
+        'warning: this machine has a deployment already. If its folder is lost, run `ringset deploy pull`.'
+      )
+    )
+  }
+  const block = behind && webServerBlock(behind, deployment.publicUrl)
   if (options.json) {
-    printJson({ ...deployment, processes, reason })
+    printJson({ ...deployment, processes, reason, block })
     return
   }
   print(reason)
@@ -134,6 +156,7 @@ async function create(directory: string, options: InitCommandOptions): Promise<v
     print(`A machine runs up to ${count} processes: plan 1 GiB of memory for each.`)
     print('Also open ports 7401 to 7600 to the machines, this computer and your back ends.')
   }
+  if (block) print(`\nAdd this to the configuration of ${behind}, and reload it:\n\n${block}`)
   print('')
   report(deployment, options, `${directory} --admin NAME`)
   print(`Keep ${directory} safe: it has the keys of the cluster.`)
@@ -147,5 +170,5 @@ function report(deployment: Deployment, { json }: JsonOptions, installWords: str
   const rows = deployment.machines.map(({ nodes, folder }) => [nodes.join(', '), folder])
   for (const line of tableLines(['nodes', 'folder'], rows)) print(line)
   for (const warning of deployment.warnings) note(`${paint('warning', 'yellow')}: ${warning}`)
-  print(`\nNext: ringset deploy install ${installWords}`)
+  print(withProgram(`\nNext: ringset deploy install ${installWords}`))
 }

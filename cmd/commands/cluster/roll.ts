@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
 import { counted, grouped } from '../../../src/base/counted.ts'
-import { dataFolder } from '../../../src/config/data-folder.ts'
+import { RingsetError } from '../../../src/base/errors.ts'
+import { dataFolder, installed } from '../../../src/config/data-folder.ts'
 import { isLaunched, openCluster } from '../../../src/operations/launch/launch.ts'
 import { withRollLock } from '../../../src/operations/launch/launch-lock.ts'
 import type { RunningCluster } from '../../../src/operations/launch/running-cluster.ts'
@@ -16,12 +17,12 @@ import { upgradeLines } from '../../output/status-lines.ts'
 import { clean, note, paint, print, printJson } from '../../output/terminal.ts'
 import { StopSignals } from '../../stop-signals.ts'
 import { sampleOf, withControl } from '../../target.ts'
+import { type SiteOptions, withProgramChoice } from '../machines/site-options.ts'
 
-interface RollCommandOptions extends ClusterOptions {
+interface RollCommandOptions extends ClusterOptions, SiteOptions {
   readonly exec?: string
   readonly rate?: number
   readonly dryRun?: true
-  readonly timeout: number
   readonly sets?: readonly string[]
 }
 
@@ -49,13 +50,29 @@ export function configureRoll(command: Command): void {
   )
   command.option('--dry-run', 'only check the cluster, and say whether users would wait')
   withCluster(
-    withRate(command),
+    withProgramChoice(withRate(command)),
     'ringset roll',
     'ringset roll --sets s1',
     'ringset roll --connect m1:7011,m2:7011 --credential ./credential',
     `ringset roll --exec 'kubectl delete pod \${RINGSET_HOST%%.*}'`
   )
-  command.action((options: RollCommandOptions) => withControl(options, it => run(it, options)))
+  command.action(async (options: RollCommandOptions) => {
+    const isDeployment = command.getOptionValueSource('connect') === 'implied'
+    if (isDeployment && !options.exec && !options.dryRun) {
+      const { bringArchive } = await import('../machines/install.ts')
+      await bringArchive(options.data, options)
+    } else if (options.archive !== undefined) {
+      throw new RingsetError(
+        'USAGE',
+        '--archive needs the folder of a deployment, and neither --exec nor --dry-run'
+      )
+    } else if (options.data === installed.data && process.env.RINGSET_PROGRAM !== undefined) {
+      note(
+        'the machines keep their program: an upgrade needs the folder of the deployment (--data)'
+      )
+    }
+    await withControl(options, control => run(control, options))
+  })
 }
 
 async function run(control: ClusterControl, options: RollCommandOptions): Promise<void> {

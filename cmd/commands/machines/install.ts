@@ -4,8 +4,10 @@ import { defaultDeployDirectory } from '../../../src/config/data-folder.ts'
 import { renewCertificate } from '../../../src/operations/deploy/acme.ts'
 import { readDeployment } from '../../../src/operations/deploy/deploy.ts'
 import { hostsOf } from '../../../src/operations/deploy/deploy-folder.ts'
-import { awaitNodes, installAll } from '../../../src/operations/machines/install.ts'
+import { publicReach } from '../../../src/operations/doctor/public-checks.ts'
+import { awaitNodes, installAll, prepareInstall } from '../../../src/operations/machines/install.ts'
 import { type Site, withNodes } from '../../../src/operations/machines/site.ts'
+import { archiveFor, changeLines, survey } from '../../../src/operations/machines/survey.ts'
 import { type JsonOptions, withExample, withJson } from '../../options.ts'
 import { print, printJson } from '../../output/terminal.ts'
 import { atSite, hostList, type SiteOptions, withSite } from './site-options.ts'
@@ -13,6 +15,7 @@ import { atSite, hostList, type SiteOptions, withSite } from './site-options.ts'
 interface InstallOptions extends SiteOptions {
   readonly admin?: string
   readonly without?: string[]
+  readonly dryRun?: true
 }
 
 /** The subcommands of `ringset deploy` that change machines. */
@@ -25,6 +28,7 @@ export function addInstallCommands(command: Command): void {
     .argument('[dir]', 'the folder of `deploy init`', defaultDeployDirectory)
     .option('--admin <name>', 'create the account of an administrator, and print its link')
     .option('--without <hosts>', 'machines that are down, with commas', hostList)
+    .option('--dry-run', 'only check the machines, and show what would change')
   withExample(withSite(install), 'ringset deploy install --admin ann').action(
     (directory: string, options: InstallOptions) =>
       atSite(directory, options, site => run(site, options))
@@ -42,12 +46,26 @@ export function addInstallCommands(command: Command): void {
   )
 }
 
-async function run(site: Site, { admin, without = [], json }: InstallOptions): Promise<void> {
+async function run(
+  site: Site,
+  { admin, without = [], dryRun, json }: InstallOptions
+): Promise<void> {
   if (hostsOf(readDeployment(site.directory).config).every(host => without.includes(host))) {
     throw new RingsetError('USAGE', '--without leaves no machine')
   }
-  const deployment = await installAll(site, without, true)
+  const prepared = await prepareInstall(site, without)
+  if (dryRun) {
+    return json
+      ? printJson({ changes: changeLines(site, prepared.surveys) })
+      : print('No machine was changed.')
+  }
+  const deployment = await installAll(site, prepared, true)
   await awaitNodes(site, without)
+  const { findings } = await withNodes(site, without, async control =>
+    publicReach(await control.sample())
+  )
+  for (const { level, text, remedy } of findings)
+    if (level !== 'ok') site.onWarning(`${text}; ${remedy}`)
   const invitation =
     admin &&
     (await withNodes(site, without, ({ api }) =>
@@ -59,5 +77,23 @@ async function run(site: Site, { admin, without = [], json }: InstallOptions): P
   deployment.warnings.forEach(site.onWarning)
   print(`The cluster runs at ${deployment.publicUrl}.`)
   if (link) print(`Open this link to choose the password of ${admin}:\n${link}`)
-  else print('Nodes that ran before use a changed configuration after `ringset roll`.')
+  else print('Nodes that ran before use a changed configuration or program after `ringset roll`.')
+}
+
+/** For `ringset roll`: installs the archive if the machines of the deployment have another one. */
+export function bringArchive(directory: string, options: SiteOptions): Promise<void> {
+  return atSite(directory, options, async site => {
+    if (site.archive === undefined) return
+    const [host] = hostsOf(readDeployment(directory).config)
+    // Containers and other tools use the folder without ssh.
+    const first = await survey(site.shell, host!).catch(error => {
+      if (options.archive !== undefined) throw error
+      site.onWarning(`the machines keep their program: ${error.message}`)
+    })
+    if (!first?.config) return
+    const prepared = await prepareInstall({ ...site, onProgress: () => {} }, [])
+    if (!prepared.surveys.some(found => archiveFor(site, found))) return
+    changeLines(site, prepared.surveys).forEach(site.onProgress)
+    await installAll(site, prepared, false)
+  })
 }

@@ -1,6 +1,11 @@
 import { type Command, Option } from 'commander'
 import { defaultDeployDirectory } from '../../../src/config/data-folder.ts'
-import { type Change, openChange, runChange } from '../../../src/operations/machines/machines.ts'
+import {
+  type Change,
+  mustBeCurrent,
+  openChange,
+  runChange
+} from '../../../src/operations/machines/machines.ts'
 import type { Request } from '../../../src/operations/machines/plan.ts'
 import { withExample } from '../../options.ts'
 import { note, print, printJson } from '../../output/terminal.ts'
@@ -50,10 +55,14 @@ export function configureMachine(command: Command): void {
 }
 
 export function withChange(command: Command, example: string): Command {
+  command.option('--abandon', 'give up an unfinished change, and plan from the present state')
+  return withPlan(command, example)
+}
+
+export function withPlan(command: Command, example: string): Command {
   const data = new Option('--data <dir>', 'the folder of `deploy init`')
   command
     .option('--yes', 'do it; without this, only show the plan')
-    .option('--abandon', 'give up an unfinished change, and plan from the present state')
     .addOption(data.env('RINGSET_DATA').default(defaultDeployDirectory))
   return withExample(withSite(command), example)
 }
@@ -62,8 +71,10 @@ export function withChange(command: Command, example: string): Command {
 export function change(words: string, hosts: Request, options: ChangeOptions): Promise<void> {
   const { data, yes = false, abandon = false, json } = options
   const request = { ...hosts, store: storeOf(options) }
+  const place = data === defaultDeployDirectory ? '' : ` --data ${data}`
   return atSite(data, options, async site => {
-    const open = await openChange(data, request, `ringset ${words}`, abandon)
+    await mustBeCurrent(site, request)
+    const open = await openChange(data, request, `ringset ${words}${place}`, abandon)
     const steps = open.steps.map(({ text }) => text)
     if (!json) planLines(open).forEach(print)
     if (yes) {
@@ -78,7 +89,13 @@ export function change(words: string, hosts: Request, options: ChangeOptions): P
         done: yes ? steps.length : open.done,
         notes: open.notes
       })
-    else if (yes) [`Done. The machines are ${open.hosts.join(', ')}.`, ...open.notes].forEach(print)
+    else if (yes)
+      [
+        request.domain
+          ? `The cluster runs at ${request.domain.url}.`
+          : `Done. The machines are ${open.hosts.join(', ')}.`,
+        ...open.notes.filter(text => !text.startsWith('First'))
+      ].forEach(print)
     else print('Nothing was changed. Add --yes to do it.')
   })
 }

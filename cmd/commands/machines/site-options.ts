@@ -1,11 +1,13 @@
+import { existsSync } from 'node:fs'
 import { posix, resolve } from 'node:path'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
 import { dataFolder } from '../../../src/config/data-folder.ts'
 import { readDeployment } from '../../../src/operations/deploy/deploy.ts'
-import { isHost } from '../../../src/operations/deploy/deploy-folder.ts'
+import { isHost, pathsOf } from '../../../src/operations/deploy/deploy-folder.ts'
 import type { StoreChoice } from '../../../src/operations/deploy/store-choice.ts'
 import { withRollLock } from '../../../src/operations/launch/launch-lock.ts'
+import { withArchive } from '../../../src/operations/machines/archive.ts'
 import { defaultSsh, openShell } from '../../../src/operations/machines/shell.ts'
 import type { Site } from '../../../src/operations/machines/site.ts'
 import { type JsonOptions, seconds, withJson } from '../../options.ts'
@@ -13,6 +15,8 @@ import { clean, note, noteJson, paint } from '../../output/terminal.ts'
 
 export interface SiteOptions extends JsonOptions {
   readonly ssh?: string
+  readonly archive?: string
+  readonly downgrade?: true
   readonly timeout: number
 }
 
@@ -34,6 +38,26 @@ export function hostList(text: string): string[] {
   if (wrong !== undefined) throw new InvalidArgumentError(`"${wrong}" is not a name or an address.`)
   if (new Set(all).size === all.length && all.length <= hostsMax) return all
   throw new InvalidArgumentError(`It must be at most ${hostsMax} different hosts.`)
+}
+
+export function publicUrl(text: string): string {
+  const whole = text.includes('://') ? text : `https://${text}`
+  const url = URL.canParse(whole) ? new URL(whole) : undefined
+  const isOrigin = url?.protocol === 'https:' && url.href === `${url.origin}/`
+  if (isOrigin && /^[a-z0-9.-]+$/.test(url.hostname)) return url.origin
+  throw new InvalidArgumentError('It must be like https://chat.example.com, without a path.')
+}
+
+export interface CertificateOptions {
+  readonly certificate?: string
+  readonly key?: string
+}
+
+/** Throws USAGE. */
+export function certificateOf({ certificate, key }: CertificateOptions) {
+  if (certificate && key) return { certificate: resolve(certificate), key: resolve(key) }
+  if (certificate || key) throw new RingsetError('USAGE', '--certificate and --key belong together')
+  return undefined
 }
 
 export function withStore(command: Command): Command {
@@ -62,20 +86,51 @@ export function storeOf({
   return seaweedfs && { kind: 'seaweedfs' }
 }
 
-export function withSite(command: Command): Command {
+export function withSsh(command: Command): Command {
   const ssh = new Option('--ssh <command>', 'reaches a machine, such as "ssh -l root"')
-  return withJson(command)
-    .addOption(ssh.env('RINGSET_SSH'))
-    .option('--timeout <seconds>', 'limit of each wait', seconds, 600)
+  return command.addOption(ssh.env('RINGSET_SSH'))
+}
+
+export function withProgramChoice(command: Command): Command {
+  return withSsh(command)
+    .option('--archive <file>', 'the program for the machines (default: the archive that runs)')
+    .option('--downgrade', 'also replace a newer version')
+}
+
+export function withSite(command: Command): Command {
+  return withProgramChoice(withJson(command)).option(
+    '--timeout <seconds>',
+    'limit of each wait',
+    seconds,
+    600
+  )
 }
 
 /** Runs `work` while no other command changes the deployment. */
 export function atSite<T>(
   directory: string,
-  { ssh = defaultSsh, timeout, json }: SiteOptions,
+  options: SiteOptions,
   work: (site: Site) => Promise<T>
 ): Promise<T> {
+  if (!existsSync(pathsOf(directory).config)) {
+    const text = `${directory} has no deployment: name its folder, rebuild it with \`ringset deploy pull\`, or begin with \`ringset deploy init\``
+    throw new RingsetError('USAGE', text)
+  }
   readDeployment(directory)
+  const site = {
+    ...accessTo(directory, options),
+    mayDowngrade: options.downgrade ?? false,
+    timeoutMs: options.timeout * 1_000
+  }
+  return withRollLock(dataFolder(directory), () =>
+    withArchive(options.archive, archive => work({ ...site, archive }))
+  )
+}
+
+export function accessTo(
+  directory: string,
+  { ssh = defaultSsh, json }: Omit<SiteOptions, 'timeout'>
+) {
   let last = { text: '', atMs: 0 }
   const onProgress = (text: string): void => {
     const atMs = performance.now()
@@ -86,12 +141,5 @@ export function atSite<T>(
   }
   const onWarning = (warning: string): void =>
     json ? noteJson({ warning }) : note(`${paint('warning', 'yellow')}: ${clean(warning)}`)
-  const site = {
-    directory,
-    shell: openShell(ssh, onWarning),
-    timeoutMs: timeout * 1_000,
-    onProgress,
-    onWarning
-  }
-  return withRollLock(dataFolder(directory), () => work(site))
+  return { directory, shell: openShell(ssh, onWarning), onProgress, onWarning }
 }

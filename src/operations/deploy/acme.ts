@@ -13,12 +13,16 @@ import { readCredential } from '../../config/secrets.ts'
 import { textOf } from '../../config/text-of.ts'
 import { outboundFetch } from '../../net/http-client.ts'
 import { proxyFor, TunnelAgent } from '../../net/http-proxy.ts'
-import { pathsOf, type Setup, write } from './deploy-folder.ts'
+import { hostOfUrl, pathsOf, type Setup, write } from './deploy-folder.ts'
 import { isTrial } from './public-certificate.ts'
 
 export const letsEncrypt = 'https://acme-v02.api.letsencrypt.org/directory'
 
-type Account = NonNullable<Setup['acme']> & { readonly name: string; readonly key: string }
+type Account = NonNullable<Setup['acme']> & {
+  readonly name: string
+  readonly formerName?: string | undefined
+  readonly key: string
+}
 
 function newKey(): string {
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
@@ -26,14 +30,15 @@ function newKey(): string {
 }
 
 /** The account that all machines share (ADR 182). Creates its key at the first call. */
-export async function acmeAccount(
-  directory: string,
-  acme: NonNullable<Setup['acme']>,
-  name: string
-) {
+export async function acmeAccount(directory: string, { acme, formerUrl }: Setup, name: string) {
   const path = pathsOf(directory).acmeKey
   if (!existsSync(path)) write(path, newKey())
-  const account: Account = { ...acme, name, key: readCredential(path) }
+  const account: Account = {
+    ...acme!,
+    name,
+    formerName: formerUrl && hostOfUrl(formerUrl),
+    key: readCredential(path)
+  }
   return {
     thumbprint: await calculateJwkThumbprint(createPublicKey(account.key)),
     files: { 'proxy/acme.json': JSON.stringify(account) }
@@ -56,7 +61,13 @@ export async function renewCertificate(
   const account: Account = JSON.parse(readCredential(join(installed.proxy, 'acme.json')))
   const renewed = force || isDue(textOf(installed.issued), account.name, Date.now())
   if (renewed) {
-    const pem = await order(account).catch(cause => {
+    const { name, formerName = name } = account
+    // The former name may no longer lead here.
+    const ordered = order(account, [name, formerName]).catch(error => {
+      if (formerName === name) throw error
+      return order(account, [name])
+    })
+    const pem = await ordered.catch(cause => {
       const text = `no certificate for ${account.name} from ${account.server}: ${reasonOf(cause)}`
       throw new RingsetError('ACME_FAILED', text, {}, cause)
     })
@@ -68,7 +79,10 @@ export async function renewCertificate(
   return { renewed, expires: new Date(validTo).toISOString() }
 }
 
-async function order({ server, email, name, key: accountKey }: Account): Promise<string> {
+async function order(
+  { server, email, name, key: accountKey }: Account,
+  names: string[]
+): Promise<string> {
   // The library hides the reason of a request without an answer.
   await outboundFetch(server, {}).catch(cause => {
     throw new Error(`this machine cannot reach that server: ${reasonOf(cause)}`)
@@ -77,7 +91,7 @@ async function order({ server, email, name, key: accountKey }: Account): Promise
   const proxy = proxyFor(new URL(server))
   Object.assign(axios.defaults, { proxy: false, httpsAgent: proxy && new TunnelAgent(proxy) })
   const key = newKey()
-  const [, csr] = await crypto.createCsr({ altNames: [name] }, key)
+  const [, csr] = await crypto.createCsr({ altNames: [...new Set(names)] }, key)
   const nothing = async () => {}
   const chain = await new Client({ directoryUrl: server, accountKey, backoffMin: 1_000 }).auto({
     csr,

@@ -12,6 +12,7 @@ import { replaceFile } from '../../config/whole-file.ts'
 export const pathsOf = (directory: string) => ({
   config: join(directory, 'cluster.yaml'),
   setup: join(directory, 'setup.yaml'),
+  revisions: join(directory, 'revisions'),
   change: join(directory, 'change.json'),
   certificate: join(directory, 'public', 'certificate.pem'),
   key: join(directory, 'public', 'key.pem'),
@@ -27,12 +28,18 @@ export function isHost(text: string): boolean {
   return isIP(text) !== 0 || /^[a-z0-9][\w.-]{0,239}$/i.test(text)
 }
 
+export const webServers = ['nginx', 'caddy'] as const
+
 const setupSchema = z.strictObject({
   acme: z.strictObject({ email: z.string().min(3), server: z.url() }).optional(),
   /** The machines with SeaweedFS. The newest one is last. */
   seaweedfs: z.array(z.string().refine(isHost)).length(3).optional(),
   /** Each machine runs coturn. */
   coturn: z.boolean().optional(),
+  /** The operator's web server, which has the public port and the certificate. */
+  behind: z.enum(webServers).optional(),
+  /** The public address before the last change of domain. It works while its name leads here. */
+  formerUrl: z.url().optional(),
   /** The highest number that a machine or a replica has had. */
   lastNumber: z.int().min(0).optional()
 })

@@ -1,6 +1,7 @@
-import { lookup, resolve4 } from 'node:dns/promises'
+import { lookup, Resolver } from 'node:dns/promises'
 import { chmodSync, existsSync, readdirSync, rmSync } from 'node:fs'
 import { isIP } from 'node:net'
+import { networkInterfaces } from 'node:os'
 import { join, relative } from 'node:path'
 import { RingsetError } from '../../base/errors.ts'
 import { hostPort, isLoopback } from '../../base/host-port.ts'
@@ -32,6 +33,7 @@ import {
   keepValidCertificate,
   writeTrialCertificate
 } from './public-certificate.ts'
+import { recordRevision } from './revisions.ts'
 import { storeFiles } from './seaweedfs.ts'
 import { addStore, type StoreChoice, storeFields } from './store-choice.ts'
 import { clusterFile, type Layout, render } from './templates.ts'
@@ -44,6 +46,7 @@ export interface InitOptions extends Omit<Layout, 'proxies'> {
   /** For the public address. Default: a certificate for a trial, which browsers do not trust. */
   readonly certificate?: CertificateFiles | undefined
   readonly acme?: Setup['acme']
+  readonly behind?: Setup['behind']
   /** Adds coturn. */
   readonly calls?: boolean | undefined
   /** Default: the data folder, which only a single machine can use. */
@@ -79,7 +82,12 @@ export async function initDeployment(options: InitOptions): Promise<Deployment> 
   if (certificate !== undefined) new Certificate(certificate, silentLog).close()
 
   write(paths.config, text)
-  changeSetup(directory, { acme, coturn: options.calls, lastNumber: hosts.length })
+  changeSetup(directory, {
+    acme,
+    behind: options.behind,
+    coturn: options.calls,
+    lastNumber: hosts.length
+  })
   if (turn) createTurnSecret(directory)
   if (store) addStore(directory, store, hosts)
   if (certificate === undefined) await writeTrialCertificate(directory, options.publicUrl)
@@ -106,7 +114,7 @@ export async function updateDeployment(directory: string): Promise<Deployment> {
   const paths = pathsOf(directory)
   const { config, text, setup } = readDeployment(directory)
   const publicUrl = config.entry.publicUrl!
-  const acme = setup.acme && (await acmeAccount(directory, setup.acme, hostOfUrl(publicUrl)))
+  const acme = setup.acme && (await acmeAccount(directory, setup, hostOfUrl(publicUrl)))
   const shared = { ...sharedFiles(directory, config), ...acme?.files, 'cluster.yaml': text }
   const pki = new Pki(directory)
   const folders = new Map<string, Files>()
@@ -128,9 +136,11 @@ export async function updateDeployment(directory: string): Promise<Deployment> {
     })
     machines.push({ host, nodes: nodes.map(({ id }) => id), folder })
   }
+  const revision = recordRevision(directory)
   rmSync(paths.machines, { recursive: true, force: true })
   for (const [folder, files] of folders) {
-    for (const [name, text] of Object.entries(files)) write(join(folder, name), text)
+    for (const [name, text] of Object.entries({ ...files, ...revision }))
+      write(join(folder, name), text)
     chmodSync(join(folder, 'install.sh'), 0o700)
     // The user of a container reads it.
     chmodSync(join(folder, 'cluster.yaml'), 0o644)
@@ -138,7 +148,7 @@ export async function updateDeployment(directory: string): Promise<Deployment> {
   const firsts = hostsOf(config).map(host => config.nodes.find(node => node.host === host)!)
   write(pki.folder.connectFile, `${firsts.map(node => hostPort(node.host, node.controlPort))}\n`)
   const warnings = [
-    ...(acme ? [] : certificateWarnings(directory, config)),
+    ...(acme || setup.behind ? [] : certificateWarnings(directory, config)),
     ...fileWarnings(config).map(({ text }) => text),
     ...foreignFiles(config).map(
       ({ field, path }) =>
@@ -169,7 +179,7 @@ export function readDeployment(directory: string): {
   return { config, text, setup: readSetup(directory) }
 }
 
-/** By their paths in the folder of a machine. The key of the authority is not among them. */
+/** By their paths in the folder of a machine. The services do not get the key of the authority. */
 function sharedFiles(directory: string, config: ClusterConfig): Files {
   const paths = pathsOf(directory)
   const { secretFile, credentialFile, trustFile } = new Pki(directory).folder
@@ -208,18 +218,25 @@ async function publicHostOf({ hosts, publicUrl, acme }: InitOptions): Promise<st
   if (acme && isIP(name) !== 0)
     throw new RingsetError('USAGE', '--acme needs a name in --public-url')
   if (!hosts.includes(name) || isIP(name) !== 0) return undefined
-  const found = await addressesOf(name)
-  // On the server itself, its name may mean loopback.
-  const all = found.length > 0 || !acme ? found : await resolve4(name).catch(() => [])
+  const all = await addressesOf(name)
   if (acme && all.length === 0) {
     throw new RingsetError('USAGE', `${name} has no address: add it to the DNS first`)
   }
   return all.find(address => isIP(address) === 4) ?? all[0]
 }
 
-/** Empty if the name is unknown, or means loopback on this machine. */
+/** Empty if the name is unknown. Debian maps the name of this machine to loopback. */
 export async function addressesOf(host: string): Promise<string[]> {
   if (isIP(host) !== 0) return [host]
-  const found = await lookup(host, { all: true }).catch(() => [])
-  return found.map(({ address }) => address).filter(address => !isLoopback(address))
+  const found = (await lookup(host, { all: true }).catch(() => [])).map(({ address }) => address)
+  if (found.length === 0 || host === 'localhost' || !found.every(isLoopback)) {
+    return found.filter(address => !isLoopback(address))
+  }
+  const own = Object.values(networkInterfaces())
+    .flatMap(list => list ?? [])
+    .filter(({ internal, family }) => !internal && family === 'IPv4')
+    .map(({ address }) => address)
+  const published = await new Resolver({ timeout: 2_000, tries: 1 }).resolve4(host).catch(() => [])
+  const both = published.filter(address => own.includes(address))
+  return both.length > 0 ? both : own.slice(0, 1)
 }

@@ -2,6 +2,7 @@ import { type Document, isMap, isSeq, parseDocument, type YAMLMap, type YAMLSeq 
 import { RingsetError } from '../../base/errors.ts'
 import { checkConfigText } from '../../config/config.ts'
 import type { ClusterConfigInput } from '../../config/schema/schema.ts'
+import { bucket, storePorts } from './seaweedfs.ts'
 import { publicAddresses } from './templates.ts'
 
 /** A change of the configuration. Applying it twice has the same result as once. */
@@ -10,6 +11,8 @@ export interface ConfigEdit {
   readonly files?: Pick<NonNullable<ClusterConfigInput['files']>, 'folder' | 's3'> | undefined
   /** Replaces `calls.turn`. */
   readonly turn?: object | undefined
+  /** Moves the public address, and the addresses that `deploy init` has derived from it. */
+  readonly domain?: { readonly url: string; readonly origins: readonly string[] }
   /** A YAML list. */
   readonly addNodes?: string
   readonly removeHosts?: readonly string[]
@@ -25,6 +28,7 @@ export function edited(text: string, edit: ConfigEdit): string {
   const document: Document = parseDocument(text)
   const nodes = document.get('nodes') as YAMLSeq<YAMLMap>
   if (edit.turn) document.setIn(['calls', 'turn'], document.createNode(edit.turn))
+  if (edit.domain) moveDomain(document, edit.domain)
   if (files !== undefined) {
     if (document.has('files')) document.deleteIn(['files', 'folder'])
     for (const [key, value] of Object.entries(files))
@@ -48,6 +52,21 @@ export function edited(text: string, edit: ConfigEdit): string {
   const [problem] = checkConfigText(withPublicAddresses(result)).problems
   if (problem) throw new RingsetError('CONFIG_INVALID', `${problem.field} ${problem.text}`)
   return result
+}
+
+function moveDomain(document: Document, { url, origins }: NonNullable<ConfigEdit['domain']>): void {
+  document.setIn(['entry', 'publicUrl'], url)
+  document.setIn(['cluster', 'origins'], document.createNode(origins, { flow: true }))
+  if (String(document.getIn(['files', 's3', 'url'])).includes(`//127.0.0.1:${storePorts.proxy}/`)) {
+    document.setIn(['files', 's3', 'publicUrl'], `${url}/${bucket}`)
+  }
+  for (const role of rolesOf(document).filter(role => role.has('wsAddress'))) {
+    const former = `//${new URL(String(role.get('wsAddress'))).hostname}:`
+    role.set('wsAddress', publicAddresses(url, String(role.get('id'))).wsAddress)
+    const mqtt = role.get('mqttAddress')
+    if (typeof mqtt === 'string')
+      role.set('mqttAddress', mqtt.replace(former, `//${new URL(url).hostname}:`))
+  }
 }
 
 /** Gives the address of the proxies to each gateway without one: clients cannot reach its ports. */

@@ -18,6 +18,19 @@ export interface ProxyOptions extends Setup {
 /** The highest value that nginx accepts. */
 const connectionsPerAddressMax = 65_535
 
+/** On loopback, for the operator's web server. */
+const innerPort = 7070
+
+/** What the operator adds to the configuration of their web server. */
+export function webServerBlock(behind: NonNullable<Setup['behind']>, publicUrl: string): string {
+  const { host, hostname, port } = new URL(publicUrl)
+  return render(`behind/${behind}.conf`, { host, hostname, port: port || 443, innerPort }).trimEnd()
+}
+
+export function listenPorts(nginx: string): number[] {
+  return nginx.match(/(?<=^ +listen (127\.0\.0\.1:)?)\d+(?=[ ;])/gm)!.map(Number)
+}
+
 /** The files of one machine. Throws CONFIG_INVALID if a gateway has another public address. */
 export function proxyFiles(config: ClusterConfig, options: ProxyOptions) {
   // A machine may not reach its own public address.
@@ -84,7 +97,9 @@ function nginxFile(
     // An upstream needs a server.
     apis: apis.join('\n') || '    server 127.0.0.1:7090 down;',
     gateways: gateways.join('\n'),
-    listen: listenLines(url.port || 443, ' ssl'),
+    listen: options.behind
+      ? render('behind/listen.conf', { innerPort }).trimEnd()
+      : listenLines(url.port || 443, ' ssl'),
     serverName: url.hostname,
     idleSeconds: Math.ceil((2 * presence.heartbeatMaxMs) / 1_000) + 60
   })

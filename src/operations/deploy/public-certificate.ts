@@ -11,6 +11,9 @@ const trialDays = 30
 export const isTrial = ({ subject = '' }: X509Certificate): boolean =>
   subject.includes('CN=ringset-trial')
 
+export const isValidFor = (certificate: X509Certificate, host: string): boolean =>
+  (isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)) !== undefined
+
 const hasExpired = ({ validTo }: X509Certificate): boolean => Date.parse(validTo) < Date.now()
 
 /** Throws CONFIG_INVALID if the file `next` has expired, and would replace one that has not. */
@@ -29,7 +32,7 @@ export function certificateWarnings(directory: string, { entry }: ClusterConfig)
   const certificate = new X509Certificate(readCredential(paths.certificate))
   const host = hostOfUrl(entry.publicUrl!)
   const warnings: string[] = []
-  if (!(isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host))) {
+  if (!isValidFor(certificate, host)) {
     warnings.push(`${paths.certificate} is not valid for ${host}`)
   }
   if (hasExpired(certificate)) warnings.push(`${paths.certificate} has expired`)

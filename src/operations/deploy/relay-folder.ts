@@ -1,6 +1,5 @@
 import { X509Certificate } from 'node:crypto'
 import { chmodSync, existsSync, mkdirSync } from 'node:fs'
-import { isIP } from 'node:net'
 import { join } from 'node:path'
 import { RingsetError } from '../../base/errors.ts'
 import { silentLog } from '../../base/ports.ts'
@@ -12,7 +11,7 @@ import { replaceFile } from '../../config/whole-file.ts'
 import { Certificate, type CertificateFiles } from '../../net/certificate.ts'
 import { Pki } from '../../services/pki/pki.ts'
 import { hostOfUrl } from './deploy-folder.ts'
-import { keepValidCertificate } from './public-certificate.ts'
+import { isValidFor, keepValidCertificate } from './public-certificate.ts'
 import { render } from './templates.ts'
 
 export interface RelayFolderOptions {
@@ -54,7 +53,7 @@ export async function writeRelayFolder(options: RelayFolderOptions): Promise<str
     Object.assign(files, { [relayFiles.certificate]: certificate, [relayFiles.key]: key })
     const parsed = new X509Certificate(certificate)
     for (const host of new Set(addresses.map(hostOfUrl))) {
-      if (isIP(host) === 0 ? parsed.checkHost(host) : parsed.checkIP(host)) continue
+      if (isValidFor(parsed, host)) continue
       warnings.push(`the certificate is not valid for ${host}`)
     }
   }

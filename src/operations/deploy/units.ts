@@ -4,6 +4,7 @@ import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
 import { turnPort } from './coturn.ts'
 import type { Setup } from './deploy-folder.ts'
 import { foreignFiles, writtenFolders } from './named-files.ts'
+import { listenPorts } from './nginx.ts'
 import { storeParts, storePorts } from './seaweedfs.ts'
 import { quoted, render } from './templates.ts'
 
@@ -47,7 +48,7 @@ export function serviceFiles(
     ...folders.map(({ path, field }) => `writable ${quoted(path)} ${quoted(field)}`)
   ]
   const awaits = [
-    `await ringset-proxy.service ${nginx.match(/(?<=^ +listen (127\.0\.0\.1:)?)\d+(?=[ ;])/gm)!.join(' ')}`,
+    `await ringset-proxy.service ${listenPorts(nginx).join(' ')}`,
     ...(setup.coturn ? [`await ringset-turn.service ${turnPort}`] : []),
     // A node opens its control port last.
     ...nodes.map((node, i) => `await ${unitOf(node, i)} ${node.controlPort}`)

@@ -1,15 +1,23 @@
-import { execFileSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
 import { RingsetError } from '../../base/errors.ts'
-import { version } from '../../base/version.ts'
 import { installed } from '../../config/data-folder.ts'
 import { withoutRolesOf } from '../../config/schema/schema.ts'
-import { type Deployment, readDeployment, updateDeployment } from '../deploy/deploy.ts'
-import { hostsOf, readSetup } from '../deploy/deploy-folder.ts'
+import { addressesOf, type Deployment, readDeployment, updateDeployment } from '../deploy/deploy.ts'
+import { hostOfUrl, hostsOf, pathsOf } from '../deploy/deploy-folder.ts'
 import { readiness, unlistedSets } from '../launch/readiness.ts'
+import { installArchive } from './archive.ts'
+import { send } from './shell.ts'
 import { persist, type Site, withNodes } from './site.ts'
 import { awaitStore } from './store.ts'
+import {
+  archiveFor,
+  changeLines,
+  mustBeFit,
+  mustKeepDomain,
+  type Survey,
+  surveyOwn
+} from './survey.ts'
 
-const unpack = `d=$(mktemp -d); trap 'rm -r "$d"' EXIT; mkdir "$d/files"; tar -x -o -C "$d/files"; sh "$d/files/install.sh"`
 const renew = `systemctl start ringset-certificate.service ||
   { journalctl --no-pager --output=cat --lines=15 --unit=ringset-certificate.service >&2; exit 1; }`
 /** Takes a certificate from its input, unless the machine has got one from the authority. */
@@ -18,30 +26,57 @@ const adopt = `cat ${installed.proxy}/certificate.pem ${installed.proxy}/key.pem
     'umask 077; cat >$0.new; grep -q "END PRIVATE KEY" $0.new; : >\${0%/*}/changed; mv $0.new $0' ${installed.issued}`
 
 /**
- * Updates the folders of the machines and installs them, one machine at a time. It stops at the
- * first failure, so a mistake does not reach all machines. Throws MACHINE_FAILED.
+ * Reads the machines, updates their folders, and shows the difference. Changes no machine. Throws
+ * DEPLOYMENT_DIFFERS, MACHINE_UNFIT and MACHINE_FAILED.
+ */
+export async function prepareInstall(site: Site, without: readonly string[]): Promise<Prepared> {
+  const { config, setup } = readDeployment(site.directory)
+  const surveys = await surveyOwn(
+    site,
+    hostsOf(config, setup).filter(host => !without.includes(host))
+  )
+  mustKeepDomain(site, surveys)
+  mustBeFit(site, surveys)
+  const name = hostOfUrl(config.entry.publicUrl!)
+  if (
+    setup.acme &&
+    surveys.every(({ data }) => data === '') &&
+    (await addressesOf(name)).length === 0
+  ) {
+    throw new RingsetError('MACHINE_UNFIT', `${name} has no address: add it to the DNS first`)
+  }
+  const deployment = await updateDeployment(site.directory)
+  for (const line of changeLines(site, surveys)) site.onProgress(line)
+  return { surveys, deployment }
+}
+
+export interface Prepared {
+  readonly surveys: readonly Survey[]
+  readonly deployment: Deployment
+}
+
+/**
+ * Installs one machine at a time. It stops at the first failure, so a mistake does not reach all
+ * machines. Throws MACHINE_FAILED.
  * @param needsCertificate throw ACME_FAILED. Otherwise the authority cannot delay a repair.
  */
 export async function installAll(
   site: Site,
-  without: readonly string[],
+  { surveys, deployment }: Prepared,
   needsCertificate: boolean
 ): Promise<Deployment> {
-  const deployment = await updateDeployment(site.directory)
-  const { acme, seaweedfs = [] } = readSetup(site.directory)
-  const machines = deployment.machines.filter(({ host }) => !without.includes(host))
+  const { acme, seaweedfs = [] } = readDeployment(site.directory).setup
+  const forget = existsSync(pathsOf(site.directory).change) ? '' : `rm -f ${installed.change}`
+  const surveyOf = (name: string) => surveys.find(({ host }) => host === name)
+  const machines = deployment.machines.filter(({ host }) => surveyOf(host))
   // A new member of the store copies the names of the files from those that run.
   const rank = (host: string) =>
     seaweedfs.includes(host) ? seaweedfs.indexOf(host) : seaweedfs.length
   for (const { host, folder } of machines.toSorted((a, b) => rank(a.host) - rank(b.host))) {
     site.onProgress(`installing on ${host}`)
-    // The variable keeps the attributes of macOS out of the archive.
-    const options = { maxBuffer: Infinity, env: { ...process.env, COPYFILE_DISABLE: '1' } }
-    await site.shell(
-      host,
-      unpack,
-      execFileSync('tar', ['-c', '-f', '-', '-C', folder, '.'], options)
-    )
+    const archive = archiveFor(site, surveyOf(host)!)
+    if (archive) await installArchive(site.shell, host, archive)
+    await send(site.shell, host, { folder }, `sh "$d/install.sh"; ${forget}`)
   }
   const hosts = machines.map(({ host }) => host)
   if (acme) await certify(site, hosts, needsCertificate)
@@ -89,37 +124,33 @@ export function awaitNodes(site: Site, without: readonly string[]): Promise<void
   )
 }
 
-/** Throws MACHINE_FAILED unless each machine has the programs, and a new one has no data. */
-export async function checkMachines(
-  site: Site,
-  hosts: readonly string[],
-  storeHosts: readonly string[]
-): Promise<void> {
-  const { config, setup } = readDeployment(site.directory)
-  for (const host of hosts) {
-    site.onProgress(`checking ${host}`)
-    const programs = ['ringset', '/usr/sbin/nginx', ...(storeHosts.includes(host) ? ['weed'] : [])]
-    const folders = hostsOf(config, setup).includes(host)
-      ? []
-      : [`${installed.data}/nodes`, '/var/lib/ringset-store']
-    const checks = [
-      ...programs.map(name => [`command -v ${name}`, `install ${name} first`]),
-      [`ringset --version | grep -Fw ${version}`, `install version ${version} of ringset first`],
-      ...folders.map(path => [`[ ! -e ${path} ]`, `a new machine must have no data in ${path}`])
-    ]
-    await site.shell(
-      host,
-      checks.map(([test, text]) => `${test} || { echo ${text} >&2; exit 1; }`).join('\n')
-    )
-  }
+/** What `uninstall` deletes besides the units. */
+export const leftovers = {
+  keys: [
+    installed.secrets,
+    installed.proxy,
+    installed.store,
+    installed.issued,
+    installed.sources,
+    installed.change,
+    '/etc/ringset/turn'
+  ],
+  program: [installed.programs, '/var/cache/ringset'],
+  data: ['/etc/ringset', installed.data, '/var/lib/ringset-store', '/var/lib/ringset-proxy']
 }
 
-/** Stops and disables the services of a machine, and deletes its keys. Its data stays. */
-export async function uninstall(site: Site, host: string): Promise<void> {
+/** Stops and removes the units of a machine, and deletes these paths. May be repeated. */
+export async function uninstall(site: Site, host: string, paths: readonly string[]): Promise<void> {
   const script = `cd /etc/systemd/system
-    for unit in ringset-*.timer ringset.target ringset.service ringset-node-*.service ringset-store-*.service ringset-proxy.service; do
-      [ ! -e $unit ] || systemctl disable --now $unit
+    for unit in $(cat /etc/ringset/units 2>/dev/null); do
+      [ ! -e $unit ] || { systemctl disable --quiet --now $unit; rm $unit; }
     done
-    rm -rf ${installed.secrets} ${installed.proxy} ${installed.store} ${installed.issued}`
+    systemctl daemon-reload
+    /usr/sbin/nft delete table inet ringset-turn 2>/dev/null || true
+    for path in ${paths.join(' ')}; do
+      # A folder may be a mount point.
+      rm -rf $path 2>/dev/null || find $path -mindepth 1 -delete
+    done
+    [ -e ${installed.command} ] || rm -f ${installed.command}`
   await site.shell(host, script)
 }

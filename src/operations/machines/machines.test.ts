@@ -66,6 +66,22 @@ it('groups and the store keep three machines, and no number is used twice', asyn
   expect((await open(9, true)).done).toBe(0)
 })
 
+it('a new domain replaces each address with the former one, also after an edit by hand', async () => {
+  const { directory, paths, read } = await testDeployment(3, { store, calls: true })
+  write(
+    paths.config,
+    read('cluster.yaml').replace(/(?<=publicUrl: "https:..)chat.example.com/, '10.0.0.9')
+  )
+  const request = { add: [], remove: [], domain: { url: 'https://10.0.0.9' } }
+  const { steps, notes } = await openChange(directory, request, 'domain', false)
+  const { edit } = steps.find(step => step.do === 'configure')!
+  const text = edited(edited(read('cluster.yaml'), edit), edit)
+  expect(text.split('\n').filter(line => line.includes('chat.example.com'))).toEqual([
+    expect.stringContaining('origins:')
+  ])
+  expect(notes[0]).toContain('Passkeys')
+})
+
 it('a copy on a lost machine does not count, although SeaweedFS still lists it', () => {
   const server = (host: string, ...ids: number[]) =>
     `  DataNode ${host}:7062 hdd\n${ids.map(id => `    volume Id:${id}, Size:8\n`).join('')}`

@@ -4,19 +4,22 @@ import { readYaml } from '../../config/checked-yaml.ts'
 import { installed } from '../../config/data-folder.ts'
 import { textOf } from '../../config/text-of.ts'
 import { clusterStatus, listedSets } from '../../services/control/cluster-status.ts'
-import { changeSetup, pathsOf, readSetup, write } from '../deploy/deploy-folder.ts'
+import { readDeployment } from '../deploy/deploy.ts'
+import { changeSetup, hostsOf, pathsOf, readSetup, write } from '../deploy/deploy-folder.ts'
 import { edited } from '../deploy/edits.ts'
 import { addStore } from '../deploy/store-choice.ts'
 import { quoted } from '../deploy/templates.ts'
 import { ReplicaOperator } from '../operators/replica-operator.ts'
 import { TransferOperator } from '../operators/transfer-operator.ts'
 import { Roll } from '../roll/roll.ts'
-import { awaitNodes, checkMachines, installAll, uninstall } from './install.ts'
+import { applyCertificate, planDomain } from './domain.ts'
+import { awaitNodes, installAll, leftovers, prepareInstall, uninstall } from './install.ts'
 import { checkAllFiles } from './move-files.ts'
 import { replicasOf } from './placement.ts'
 import { type Plan, planChange, type Request, type Step } from './plan.ts'
 import { persist, type Site, withNodes } from './site.ts'
 import { replicate } from './store.ts'
+import { mustBeFit, mustKeepDomain, surveyOwn } from './survey.ts'
 
 /** A plan and its progress. It is in change.json from the first step to the last (ADR 183). */
 export interface Change extends Plan {
@@ -38,8 +41,10 @@ export async function openChange(
   abandons: boolean
 ): Promise<Change> {
   const text = abandons ? undefined : textOf(pathsOf(directory).change)
-  if (text === undefined)
-    return { ...(await planChange(directory, request)), command, done: 0, hasBegun: false }
+  if (text === undefined) {
+    const plan = await (request.domain ? planDomain : planChange)(directory, request)
+    return { ...plan, command, done: 0, hasBegun: false }
+  }
   const open: Change = JSON.parse(text)
   // The store may be omitted in a repetition.
   const repeated = { ...request, store: request.store ?? open.request.store }
@@ -58,13 +63,47 @@ export async function runChange(
 ): Promise<void> {
   const path = pathsOf(site.directory).change
   const lost = await lostMachines(site, change)
-  if (!change.hasBegun) await checkMachines(site, change.hosts, change.storeHosts)
+  if (!change.hasBegun) await checkMachines(site, change)
+  // With these copies, `status` on a machine and `deploy pull` know of the change.
+  const share = async (script: string, text?: string): Promise<void> => {
+    for (const host of change.hosts)
+      await site.shell(host, `[ ! -d /etc/ringset ] || { ${script}; }`, text)
+  }
   for (let done = change.done; done < change.steps.length; done++) {
-    write(path, `${JSON.stringify({ ...change, done, hasBegun: true }, null, 2)}\n`)
+    const text = `${JSON.stringify({ ...change, done, hasBegun: true }, null, 2)}\n`
+    write(path, text)
+    await share(
+      `umask 022; cat >${installed.change}.new; mv ${installed.change}.new ${installed.change}`,
+      text
+    )
     onStep(done)
     await runStep({ ...site, ...change, lost }, change.steps[done]!)
   }
+  await share(`rm -f ${installed.change}`)
   rmSync(path)
+}
+
+/** Throws DEPLOYMENT_DIFFERS unless the folder is as new as the machines that stay. */
+export async function mustBeCurrent(site: Site, { remove, domain }: Request): Promise<void> {
+  const { config, setup } = readDeployment(site.directory)
+  const surveys = await surveyOwn(
+    site,
+    hostsOf(config, setup).filter(host => !remove.includes(host))
+  )
+  if (domain === undefined) mustKeepDomain(site, surveys)
+}
+
+async function checkMachines(site: Site, { hosts, storeHosts }: Change): Promise<void> {
+  const { config, setup } = readDeployment(site.directory)
+  const surveys = await surveyOwn(site, hosts)
+  const used = surveys.find(
+    ({ host, data }) => data !== '' && !hostsOf(config, setup).includes(host)
+  )
+  if (used !== undefined) {
+    const text = `${used.host} is new, so it must have no data in ${used.data.trim().replace('\n', ' and ')}`
+    throw new RingsetError('MACHINE_UNFIT', text)
+  }
+  mustBeFit(site, surveys, storeHosts)
 }
 
 /** The leaving machines that do not respond. A change begins only while all others work. */
@@ -109,9 +148,10 @@ async function runStep(run: Run, step: Step): Promise<void> {
     case 'configure': {
       const path = pathsOf(directory).config
       if (step.edit.files) addStore(directory, request.store!, run.hosts)
+      if (request.domain) await applyCertificate(directory, request.domain)
       changeSetup(directory, step.setup)
       write(path, edited(readYaml(path), step.edit))
-      await installAll(run, lost, false)
+      await installAll(run, await prepareInstall(run, lost), request.domain !== undefined)
       return awaitNodes(run, lost)
     }
     case 'copy':
@@ -177,11 +217,14 @@ function stop(run: Run): Promise<void> {
     const operator = new TransferOperator(control)
     for (const host of run.request.remove) {
       if (run.lost.includes(host)) {
-        await uninstall(run, host).catch(() =>
-          run.onWarning(
-            `${host} cannot be reached. It has the keys of the cluster, and must not start again`
+        // Its name may lead to a machine of another deployment by now.
+        await surveyOwn(run, [host])
+          .then(() => uninstall(run, host, leftovers.keys))
+          .catch(() =>
+            run.onWarning(
+              `${host} cannot be reached. It has the keys of the cluster, and must not start again`
+            )
           )
-        )
         continue
       }
       // The machine may have the only copy of a file.
@@ -191,7 +234,7 @@ function stop(run: Run): Promise<void> {
       await Promise.allSettled(
         roles.map(role => role.role === 'transfer' && operator.drain(role.id))
       )
-      await uninstall(run, host)
+      await uninstall(run, host, leftovers.keys)
     }
   })
 }

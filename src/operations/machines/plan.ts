@@ -3,17 +3,19 @@ import { checkConfigText } from '../../config/config.ts'
 import { installed } from '../../config/data-folder.ts'
 import { missingFileStore } from '../../config/rules/file-rules.ts'
 import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
+import type { CertificateFiles } from '../../net/certificate.ts'
 import { addressesOf, readDeployment } from '../deploy/deploy.ts'
 import { hostOfUrl, hostsOf, type Setup } from '../deploy/deploy-folder.ts'
 import { type ConfigEdit, edited } from '../deploy/edits.ts'
 import { type StoreChoice, storeFields } from '../deploy/store-choice.ts'
 import { placeNodes, replicasOf } from './placement.ts'
 
-/** Machines that come and go, and a new store for the files. */
+/** Machines that come and go, a new store for the files, or a new public address. */
 export interface Request {
   readonly add: readonly string[]
   readonly remove: readonly string[]
   readonly store?: StoreChoice | undefined
+  readonly domain?: { readonly url: string; readonly certificate?: CertificateFiles | undefined }
 }
 
 /** Each step may be repeated. */
@@ -160,7 +162,7 @@ function leaveSteps(
   return steps
 }
 
-function rollStep(hosts: readonly string[]): Step {
+export function rollStep(hosts: readonly string[]): Step {
   const effect = hosts.length < 3 ? 'users wait some seconds for each' : 'users do not wait'
   return { do: 'roll', text: `restart the nodes one at a time; ${effect}` }
 }

@@ -1,12 +1,23 @@
 import { spawn } from 'node:child_process'
+import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
+import type { Readable, Writable } from 'node:stream'
 import { text as readAll } from 'node:stream/consumers'
 import { RingsetError } from '../../base/errors.ts'
+import { isLoopback } from '../../base/host-port.ts'
 import { quoted } from '../deploy/templates.ts'
 import { isHere } from '../doctor/port-checks.ts'
 
-/** Runs a script as root on a machine, and returns its output. Throws MACHINE_FAILED. */
-export type Shell = (host: string, script: string, input?: string | Buffer) => Promise<string>
+/**
+ * Runs a script as root on a machine. Returns its output, unless that goes to `output`. Throws
+ * MACHINE_FAILED.
+ */
+export type Shell = (
+  host: string,
+  script: string,
+  input?: string | Readable,
+  output?: Writable
+) => Promise<string>
 
 export const defaultSsh = 'ssh -o ConnectTimeout=10 -o ServerAliveInterval=10'
 const errorLinesMax = 25
@@ -16,14 +27,17 @@ const errorLinesMax = 25
  * @param onWarning gets the warnings of scripts that succeed.
  */
 export function openShell(ssh: string, onWarning: (text: string) => void): Shell {
-  return async (host, script, input = '') => {
-    const whole = quoted(`PATH=$PATH:/usr/local/bin; cd /; ${script}`)
+  return async (host, script, input = '', sink) => {
+    const whole = quoted(`PATH=/usr/local/bin:$PATH; cd /; ${script}`)
     const command = `$([ "$(id -u)" = 0 ] || echo sudo) sh -ec ${whole}`
-    const line = isHere(host) ? command : `${ssh} ${quoted(host)} ${quoted(command)}`
+    const line = (await isThisMachine(host)) ? command : `${ssh} ${quoted(host)} ${quoted(command)}`
     const child = spawn(line, { shell: true })
-    child.stdin.on('error', () => {}).end(input)
+    child.stdin.on('error', () => {})
+    if (typeof input === 'string') child.stdin.end(input)
+    else input.pipe(child.stdin)
+    if (sink) child.stdout.pipe(sink).on('error', () => child.stdout.destroy())
     const [output, errors, [code]] = await Promise.all([
-      readAll(child.stdout),
+      sink ? '' : readAll(child.stdout),
       readAll(child.stderr),
       once(child, 'close')
     ])
@@ -37,4 +51,41 @@ export function openShell(ssh: string, onWarning: (text: string) => void): Shell
       onWarning(`${host}: ${warning}`)
     return output
   }
+}
+
+export async function isThisMachine(host: string): Promise<boolean> {
+  const found = await lookup(host, { all: true }).catch(() => [])
+  return found.length > 0 && found.every(({ address }) => isLoopback(address) || isHere(address))
+}
+
+/** Runs the `tar` of this computer, whose streams `use` connects. Throws MACHINE_FAILED. */
+export async function withTar(
+  words: readonly string[],
+  use: (tar: { readonly stdin: Writable; readonly stdout: Readable }) => Promise<unknown>
+): Promise<void> {
+  // The variable keeps the attributes of macOS out of an archive.
+  const child = spawn('tar', words, { env: { ...process.env, COPYFILE_DISABLE: '1' } })
+  const ended = Promise.all([readAll(child.stderr), once(child, 'close')])
+  await use(child).catch(async error => {
+    child.kill()
+    child.stdout.destroy()
+    await ended
+    throw error
+  })
+  const [errors, [code]] = await ended
+  if (code !== 0) throw new RingsetError('MACHINE_FAILED', `this computer: ${errors.trim()}`)
+}
+
+/** Unpacks these paths of a folder into the folder `$d` of a machine, and runs a script there. */
+export function send(
+  shell: Shell,
+  host: string,
+  { folder, paths = ['.'], below = '/tmp' }: { folder: string; paths?: string[]; below?: string },
+  script: string
+): Promise<void> {
+  const unpack = `mkdir -p ${below}; private=$(mktemp -d -p ${below})
+    trap 'rm -rf "$private"' EXIT; d=$private/new; mkdir "$d"; tar -x -z -o -C "$d"`
+  return withTar(['-c', '-z', '-f', '-', '-C', folder, ...paths], ({ stdout }) =>
+    shell(host, `${unpack}\n${script}`, stdout)
+  )
 }

@@ -6,12 +6,16 @@ import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { readCredential } from '../../config/secrets.ts'
 import { ClusterControl } from '../../services/control/cluster-control.ts'
 import { readDeployment } from '../deploy/deploy.ts'
+import type { Archive } from './archive.ts'
 import type { Shell } from './shell.ts'
 
 /** A deployment, and the way to its machines. */
 export interface Site {
   readonly directory: string
   readonly shell: Shell
+  /** Undefined: the machines must have this version of ringset. */
+  readonly archive: Archive | undefined
+  readonly mayDowngrade: boolean
   /** Limit of each wait. */
   readonly timeoutMs: number
   /** What is done or awaited now. */

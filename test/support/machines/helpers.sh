@@ -1,12 +1,17 @@
-# Functions for the scripts of test/long/production.test.ts.
+# Functions for the scripts of the long tests of deployments.
 PS4='+ $SECONDS s: '
 healthy() { until ringset status >status.txt; do sleep 1; done; cat status.txt; }
 
-# guide PAGE WORDS: runs the first shell block of a page in docs/operate that has these words.
-guide() {
+# block PAGE WORDS: writes the first shell block of a page in docs/operate that has these words.
+block() {
   node -p 'const [, page, words] = process.argv
     fs.readFileSync(`/mnt/ringset/docs/operate/${page}.md`, "utf8")
       .match(/(?<=^```sh\n)[^`]*/gm).find(block => block.includes(words)).trim()' "$@" >block.sh
+}
+# Runs such a block. The operator of world.sh has ringset already.
+guide() {
+  block "$@"
+  sed -i '/^tar -xzf ringset-/d; s#^\./ringset-\*/##' block.sh
   source block.sh
 }
 

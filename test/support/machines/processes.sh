@@ -11,7 +11,8 @@ echo 'hook: { module: /opt/absent.mjs }' >>deploy/cluster.yaml
 refused 'cannot read /opt/absent.mjs' ringset deploy install
 cp good.yaml deploy/cluster.yaml
 ssh a.example.com "node -e 'net.createServer(() => process.exit()).listen(7090)'" &
-refused 'ringset.service has not started' ringset deploy install
+until ssh a.example.com ss -Hltn | grep :7090; do sleep 0.2; done
+refused 'another program uses port 7090' ringset deploy install
 curl --silent a.example.com:7090 || true
 ringset deploy install
 

@@ -62,7 +62,6 @@ echo '== Restore on x, y and z'
 for name in a b d; do lose $name; done
 printf '10.99.0.%s spare.example.com\n' 7 6 5 >>/mnt/hosts
 guide backup 'deploy init spare'
-guide backup 'data spare --yes'
 export RINGSET_DATA=spare
 ringset send --as ann --to bob 'on the spare machines'
 ringset history --as bob --with ann | tee restored.txt

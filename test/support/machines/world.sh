@@ -6,6 +6,7 @@
 # A machine has its own network, /etc, /run, /tmp and /var/lib. `ssh`, `sudo`, `systemctl` and
 # `journalctl` are the stand-ins in this folder. The operator trusts FOLDER/public-ca.pem.
 # If the file FOLDER/systemd exists, each machine runs the real systemd instead of the last two.
+# If FOLDER/debian links to a Debian root, each machine boots its own copy of that.
 set -eu
 repository=$1 node=$2 folder=$3 script=$4 seconds=$5
 machines=()
@@ -23,6 +24,7 @@ for name in ssh sudo systemctl journalctl; do
   install -m 755 "/mnt/ringset/test/support/machines/$name.sh" "/mnt/bin/$name"
 done
 init='sleep infinity'
+[[ ! -e $folder/debian ]] || touch "$folder/systemd"
 if [[ -e $folder/systemd ]]; then
   rm /mnt/bin/{systemctl,journalctl}
   init='unshare --pid --ipc --uts --cgroup --kill-child --mount-proc sh /mnt/ringset/test/support/machines/boot.sh'
@@ -58,25 +60,30 @@ for entry in "${machines[@]}"; do
   hosts "$name" >"$home/etc/hosts"
   ln -s "$home" "/mnt/machines/10.99.0.${entry%:*}"
   mkfifo "$home/ready"
-  unshare --net --mount sh -ec "
-    mount -t overlay -o lowerdir=/etc,upperdir=$home/etc,workdir=$home/work etc /etc
+  mounts="mount -t overlay -o lowerdir=/etc,upperdir=$home/etc,workdir=$home/work etc /etc
     mount --bind $home/lib /var/lib
     for path in /run /tmp /var/log /var/tmp; do mount -t tmpfs machine \$path; done
-    mkdir -p /etc/systemd/system
+    mkdir -p /etc/systemd/system"
+  if [[ -e $folder/debian ]]; then
+    mounts=
+    init="unshare --pid --ipc --uts --cgroup --kill-child sh /mnt/ringset/test/support/machines/boot-debian.sh $home"
+  fi
+  unshare --net --mount sh -ec "
+    $mounts
     ${cgroups:+mkdir $cgroups/$name; echo 0 >$cgroups/$name/cgroup.procs}
     echo >$home/ready
     exec $init" &
   echo $! >"$home/pid"
   read -r -t 20 <>"$home/ready"
   if [[ -e $folder/systemd ]]; then
-    until pgrep --parent $! >"$home/pid" && ssh "$name.example.com" systemctl --quiet is-active multi-user.target 2>/dev/null; do
+    until pgrep --parent $! --exact systemd >"$home/pid" && ssh "$name.example.com" systemctl --quiet is-active multi-user.target 2>/dev/null; do
       kill -0 $!
       sleep 0.1
     done
   fi
   ip link add "port-$name" type veth peer name eth0 netns "$(<"$home/pid")"
   ip link set "port-$name" master switch up
-  ssh "$name.example.com" "ip link set lo up; ip address add 10.99.0.${entry%:*}/24 dev eth0; ip link set eth0 up"
+  nsenter --net --target "$(<"$home/pid")" sh -c "ip link set lo up; ip address add 10.99.0.${entry%:*}/24 dev eth0; ip link set eth0 up"
 done
 hosts none >/mnt/hosts
 mount --bind /mnt/hosts /etc/hosts

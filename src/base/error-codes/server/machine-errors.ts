@@ -51,6 +51,20 @@ export const machineErrors = {
     'A command has failed on a machine of the deployment.',
     'The machine must accept `ssh`, as root or with `sudo` without a password; `--ssh` names another command. Correct the cause, then repeat the command: it continues.'
   ),
+  DEPLOYMENT_DIFFERS: entry(
+    398,
+    'not-done',
+    false,
+    'The folder is older than the deployment on a machine, or belongs to another one.',
+    'Use the folder that has made the last change, or rebuild it with `ringset deploy pull --from HOST`. To begin again on these machines, then run `ringset deploy uninstall --purge`.'
+  ),
+  MACHINE_UNFIT: entry(
+    399,
+    'not-done',
+    false,
+    'A machine lacks something that the installation needs.',
+    'Correct this, then repeat the command.'
+  ),
   ACME_FAILED: entry(
     397,
     'not-done',

@@ -1,0 +1,154 @@
+import type { Command } from 'commander'
+import { defaultDeployDirectory } from '../../../src/config/data-folder.ts'
+import { readKeyFile } from '../../../src/config/secrets.ts'
+import { readDeployment } from '../../../src/operations/deploy/deploy.ts'
+import { hostsOf } from '../../../src/operations/deploy/deploy-folder.ts'
+import { leftovers, uninstall } from '../../../src/operations/machines/install.ts'
+import { pullDeployment } from '../../../src/operations/machines/pull.ts'
+import { type RestorePlan, restoreDeployment } from '../../../src/operations/machines/restore.ts'
+import { isThisMachine } from '../../../src/operations/machines/shell.ts'
+import type { Site } from '../../../src/operations/machines/site.ts'
+import { surveyOwn } from '../../../src/operations/machines/survey.ts'
+import { withExample, withJson } from '../../options.ts'
+import { clean, print, printJson, printText } from '../../output/terminal.ts'
+import { type ChangeOptions, change, withChange, withPlan } from './machine.ts'
+import {
+  accessTo,
+  atSite,
+  type CertificateOptions,
+  certificateOf,
+  hostList,
+  publicUrl,
+  type SiteOptions,
+  withSsh
+} from './site-options.ts'
+
+interface RestoreOptions extends ChangeOptions {
+  readonly from?: string
+  readonly identity?: string
+  readonly secrets?: string
+  readonly acceptLoss?: true
+  readonly trial?: true
+}
+
+interface UninstallOptions extends ChangeOptions {
+  readonly purge?: true
+  readonly without?: string[]
+}
+
+const unchanged = 'Nothing was changed. Add --yes to do it.'
+
+/** The subcommands of `ringset deploy` for a deployment that is installed. */
+export function addLaterCommands(command: Command): void {
+  const pulling = command
+    .command('pull')
+    .description('rebuild a lost or outdated folder from the machines')
+    .argument('[dir]', 'the folder; one that exists is renamed', defaultDeployDirectory)
+    .option('--from <host>', 'any of the machines (default: this one)', hostList)
+  withExample(withSsh(withJson(pulling)), 'ringset deploy pull --from a.example.com').action(pull)
+  const moving = command
+    .command('domain')
+    .description('change the public address')
+    .argument('<url>', 'https://HOST[:PORT]', publicUrl)
+    .option('--certificate <file>', 'for the new name, unless the deployment uses ACME')
+    .option('--key <file>', 'private key of that certificate')
+  withChange(moving, 'ringset deploy domain talk.example.com').action(domain)
+  const restoring = command
+    .command('restore')
+    .description('replace the data of the machines by a backup')
+    .argument('<backup>', 'its folder, its name in the repository, or `latest`')
+    .option('--from <dir>', 'a repository on this computer, instead of `backup.to`')
+    .option('--identity <file>', 'private key, for an encrypted backup')
+    .option('--secrets <dir>', 'folder of the original deployment, if this is another one')
+    .option('--accept-loss', 'continue although files or archived messages are missing')
+    .option('--trial', 'do not take over the stores and sinks of the original')
+  withPlan(restoring, 'ringset deploy restore latest').action(
+    (backup: string, options: RestoreOptions) =>
+      atSite(options.data, options, site => restore(site, backup, options))
+  )
+  const removing = command
+    .command('uninstall')
+    .description('stop the cluster, and remove its services and the program from the machines')
+    .option('--purge', 'also delete the data, the keys and the backups on the machines')
+    .option('--without <hosts>', 'machines that are down, with commas', hostList)
+  withPlan(removing, 'ringset deploy uninstall').action((options: UninstallOptions) =>
+    atSite(options.data, options, site => remove(site, options))
+  )
+}
+
+async function pull(directory: string, options: SiteOptions & { from?: string[] }): Promise<void> {
+  const pulled = await pullDeployment(
+    accessTo(directory, options),
+    options.from?.[0] ?? 'localhost'
+  )
+  if (options.json) return printJson(pulled)
+  const hosts = pulled.machines.map(({ host }) => host).join(', ')
+  print(`${directory} has the deployment of ${pulled.publicUrl} on ${hosts}.`)
+  if (pulled.formerFolder) print(`The former folder is ${pulled.formerFolder}.`)
+}
+
+function domain(url: string, options: ChangeOptions & CertificateOptions): Promise<void> {
+  const certificate = certificateOf(options)
+  const files = certificate
+    ? ` --certificate ${certificate.certificate} --key ${certificate.key}`
+    : ''
+  return change(
+    `deploy domain ${url}${files}`,
+    { add: [], remove: [], domain: { url, certificate } },
+    options
+  )
+}
+
+async function restore(site: Site, backup: string, options: RestoreOptions): Promise<void> {
+  const { yes = false, json, identity, trial: isTrial } = options
+  const request = {
+    backup,
+    isTrial,
+    repository: options.from,
+    identities: identity && readKeyFile(identity),
+    secretsDirectory: options.secrets,
+    acceptsLoss: options.acceptLoss
+  }
+  let plan: RestorePlan | undefined
+  await restoreDeployment(site, request, found => {
+    plan = found
+    if (json) return yes
+    const { manifest, hosts, aside, warnings } = found
+    const time = new Date(manifest.atMs).toISOString()
+    printText(
+      `${hosts.join(', ')} will return to cluster ${clean(manifest.clusterId)} at ${time}. Users lose all later messages and changes.`
+    )
+    printText(`The present data will stay in ${aside}.`)
+    warnings.forEach(site.onWarning)
+    return yes
+  })
+  if (json) printJson({ ...plan, done: yes })
+  else if (yes) print(`The restored cluster runs${isTrial ? ' as a trial' : ''}.`)
+  else print(unchanged)
+}
+
+async function remove(site: Site, options: UninstallOptions): Promise<void> {
+  const { yes = false, purge, without = [], json } = options
+  const { config, setup } = readDeployment(site.directory)
+  const hosts: string[] = []
+  // This program may be one of the files to delete, so its machine is the last.
+  for (const host of hostsOf(config, setup).filter(name => !without.includes(name))) {
+    if (await isThisMachine(host)) hosts.push(host)
+    else hosts.unshift(host)
+  }
+  await surveyOwn(site, hosts)
+  const deleted = [...leftovers.program, ...(purge ? leftovers.data : [])]
+  if (!json) {
+    printText(
+      `This stops the cluster on ${hosts.join(', ')}, and deletes its units and ${deleted.join(', ')}.`
+    )
+    printText(
+      purge
+        ? 'All messages, files and backups in these folders are lost permanently.'
+        : 'The data and the keys stay, so `ringset deploy install` brings the cluster back.'
+    )
+  }
+  for (const host of yes ? hosts : []) await uninstall(site, host, deleted)
+  if (json) printJson({ hosts, deleted, done: yes })
+  else print(yes ? 'Done.' : unchanged)
+}

@@ -1,0 +1,79 @@
+import { createHash } from 'node:crypto'
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { z } from 'zod'
+import { textOf } from '../../config/text-of.ts'
+import { pathsOf, write } from './deploy-folder.ts'
+
+/*
+ * The file `revisions` has a line for each state that the folder has had: a hash of its sources.
+ * Each machine keeps that file and the sources. A folder may change a machine only if the
+ * machine's revisions are the first ones of its own (ADR 215).
+ */
+
+/** All other files of a folder are derived from these, or are only of use on this computer. */
+const sourceNames = 'cluster.yaml setup.yaml secret credential pki public secrets store turn'.split(
+  ' '
+)
+
+const isSource = (path: string): boolean =>
+  sourceNames.includes(path.split('/')[0]!) && !path.split('/').includes('..')
+
+const sourcesSchema = z.record(z.string().refine(isSource), z.base64())
+
+/** By path, the content of each file in base64. */
+export type Sources = z.infer<typeof sourcesSchema>
+
+export function readSources(directory: string): Sources {
+  const filesAt = (name: string): [string, string][] => {
+    const path = join(directory, name)
+    if (!existsSync(path)) return []
+    if (!statSync(path).isDirectory()) return [[name, readFileSync(path, 'base64')]]
+    return readdirSync(path)
+      .sort()
+      .flatMap(inner => filesAt(`${name}/${inner}`))
+  }
+  return Object.fromEntries(sourceNames.flatMap(filesAt))
+}
+
+/** Undefined if the text is empty or damaged. */
+export function parseSources(text: string): Sources | undefined {
+  try {
+    return sourcesSchema.parse(JSON.parse(text))
+  } catch {
+    return undefined
+  }
+}
+
+export const readRevisions = (directory: string): string =>
+  textOf(pathsOf(directory).revisions) ?? ''
+
+/** Adds a revision if the sources have changed. Returns the files for each machine. */
+export function recordRevision(directory: string): Record<string, string> {
+  const sources = JSON.stringify(readSources(directory))
+  const line = `${createHash('sha256').update(sources).digest('hex').slice(0, 16)}\n`
+  const before = readRevisions(directory)
+  const revisions = before.endsWith(line) ? before : before + line
+  write(pathsOf(directory).revisions, revisions)
+  return { revisions, 'sources.json': sources }
+}
+
+/** The changed lines of the two configuration files, and only the names of other files. */
+export function differences(before: Sources, after: Sources): string[] {
+  const linesOf = (content: string) => `${Buffer.from(content, 'base64')}`.split('\n')
+  return Object.keys({ ...before, ...after }).flatMap(name => {
+    const old = before[name]
+    const next = after[name]
+    if (old === next) return []
+    if (old === undefined || next === undefined)
+      return `${name} is ${next === undefined ? 'removed' : 'new'}`
+    if (name !== 'cluster.yaml' && name !== 'setup.yaml') return `${name} is replaced`
+    const removed = linesOf(old)
+    const added = linesOf(next).filter(line => {
+      const at = removed.indexOf(line)
+      if (at >= 0) removed.splice(at, 1)
+      return at < 0
+    })
+    return [`${name}:`, ...removed.map(line => `- ${line}`), ...added.map(line => `+ ${line}`)]
+  })
+}

@@ -1,0 +1,73 @@
+import { execFileSync } from 'node:child_process'
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { z } from 'zod'
+import { RingsetError } from '../../base/errors.ts'
+import { installed } from '../../config/data-folder.ts'
+import { packagePath } from '../../config/package-path.ts'
+import { type Shell, send } from './shell.ts'
+
+/** The file `archive.json`, which `npm run pack:archive` writes (ADR 216). */
+const manifestSchema = z.object({
+  version: z.string(),
+  /** As `uname -sm` prints it. */
+  platform: z.string(),
+  /** The version, and a hash of the content. */
+  id: z.string().regex(/^\w[\w.-]*$/)
+})
+
+/** An unpacked archive of the program. */
+export type Archive = z.infer<typeof manifestSchema> & { readonly folder: string }
+
+function archiveIn(folder: string): Archive | undefined {
+  const path = join(folder, 'archive.json')
+  if (!existsSync(path)) return undefined
+  return { ...manifestSchema.parse(JSON.parse(readFileSync(path, 'utf8'))), folder }
+}
+
+/** Runs `work` with the archive in this file, or else with the one that is running, if any. */
+export async function withArchive<T>(
+  file: string | undefined,
+  work: (archive: Archive | undefined) => Promise<T>
+): Promise<T> {
+  if (file === undefined) return work(archiveIn(packagePath()))
+  const folder = mkdtempSync(join(tmpdir(), 'ringset-archive-'))
+  try {
+    return await work(unpack(file, folder))
+  } finally {
+    rmSync(folder, { recursive: true, force: true })
+  }
+}
+
+function unpack(file: string, folder: string): Archive {
+  const text = `${file} is not a complete archive of \`npm run pack:archive\``
+  try {
+    execFileSync('tar', ['-x', '-z', '-f', file, '-C', folder], { stdio: 'ignore' })
+  } catch (cause) {
+    throw new RingsetError('USAGE', text, {}, cause)
+  }
+  const archive = archiveIn(join(folder, readdirSync(folder)[0] ?? ''))
+  if (archive === undefined) throw new RingsetError('USAGE', text)
+  return archive
+}
+
+export const commandOf = ({ id }: Archive): string => `${installed.programs}/${id}/ringset`
+
+/**
+ * Makes the archive the program of a machine. Running nodes load files from their own archive, so
+ * only those that no process uses are deleted, and never the previous one.
+ */
+export function installArchive(shell: Shell, host: string, archive: Archive): Promise<void> {
+  const { programs, command } = installed
+  const script = `chmod -R u=rwX,go=rX "$d"; chmod 755 ${programs}
+    "$d/ringset" --version >/dev/null
+    [ -d ${programs}/${archive.id} ] || { sync -f "$d"; mv "$d" ${programs}/${archive.id}; }
+    used=$(readlink ${command} /proc/[0-9]*/exe || true)
+    ln -sfT ${commandOf(archive)} ${command}.new; mv -T ${command}.new ${command}
+    for old in ${programs}/*; do
+      case "$used ${commandOf(archive)}" in *"$old/"*) ;; *) rm -rf "$old" ;; esac
+    done`
+  const paths = ['--exclude', './dist/bin/cache', '.']
+  return send(shell, host, { folder: archive.folder, paths, below: programs }, script)
+}

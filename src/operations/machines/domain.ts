@@ -1,0 +1,84 @@
+import { X509Certificate } from 'node:crypto'
+import { isIP } from 'node:net'
+import { RingsetError } from '../../base/errors.ts'
+import { silentLog } from '../../base/ports.ts'
+import { readCredential } from '../../config/secrets.ts'
+import { Certificate } from '../../net/certificate.ts'
+import { turnFields } from '../deploy/coturn.ts'
+import { addressesOf, readDeployment } from '../deploy/deploy.ts'
+import { hostOfUrl, hostsOf, pathsOf, write } from '../deploy/deploy-folder.ts'
+import { edited } from '../deploy/edits.ts'
+import { webServerBlock } from '../deploy/nginx.ts'
+import { isTrial, isValidFor, writeTrialCertificate } from '../deploy/public-certificate.ts'
+import { type Plan, type Request, rollStep } from './plan.ts'
+
+type Domain = NonNullable<Request['domain']>
+
+const certificateAt = (path: string) => new X509Certificate(readCredential(path))
+
+/** Reads only the folder of the deployment and the DNS. Throws USAGE and CONFIG_INVALID. */
+export async function planDomain(directory: string, request: Request): Promise<Plan> {
+  const { config, text, setup } = readDeployment(directory)
+  const { url, certificate: files } = request.domain!
+  const name = hostOfUrl(url)
+  const refusal = (reason: string) => new RingsetError('USAGE', reason)
+  if ((await addressesOf(name)).length === 0)
+    throw refusal(`${name} has no address: add it to the DNS first`)
+  if (setup.acme && (files || isIP(name) !== 0)) {
+    throw refusal('this deployment uses ACME, which needs a name and no --certificate')
+  }
+  if (files) new Certificate(files, silentLog).close()
+  const certificate = certificateAt(files?.certificate ?? pathsOf(directory).certificate)
+  if (!setup.acme && !isTrial(certificate) && !isValidFor(certificate, name)) {
+    throw refusal(`name a certificate that is valid for ${name} with --certificate and --key`)
+  }
+  // The operator may have changed `entry.publicUrl` already.
+  const { origins: before, relays } = config.cluster
+  const present = new URL(config.entry.publicUrl!).origin
+  const formerUrl = [present, setup.formerUrl, ...before].find(
+    other => other?.startsWith('https:') && other !== url
+  )
+  const others = before.filter(origin => origin !== setup.formerUrl)
+  const origins = [...new Set([url, ...(formerUrl ? [formerUrl] : []), ...others])]
+  const edit = { domain: { url, origins }, turn: setup.coturn ? turnFields(url) : undefined }
+  edited(text, edit)
+  const hosts = hostsOf(config)
+  const notes = [
+    `Passkeys belong to the former name, and will not work at ${name}. Their users then need their authenticator app or a recovery code.`,
+    'At the new address, users sign in again, and allow notifications again. Change it in apps, bots and the senders of webhooks.'
+  ]
+  if (config.entry.signIn === 'oidc')
+    notes.push(`First allow redirects to ${url} at your identity provider.`)
+  if (hosts.includes(hostOfUrl(present)))
+    notes.push(`${hostOfUrl(present)} names a machine, so it must stay in the DNS.`)
+  if (relays.length > 0) notes.push('At the end, update each relay with `ringset relay init`.')
+  if (setup.behind)
+    notes.push(`First add this to ${setup.behind}:\n${webServerBlock(setup.behind, url)}`)
+  const steps = [
+    {
+      do: 'configure',
+      text: `install the configuration and the certificate for ${url}`,
+      edit,
+      setup: { formerUrl }
+    } as const,
+    rollStep(hosts)
+  ]
+  return { request, hosts, storeHosts: setup.seaweedfs ?? [], steps, notes }
+}
+
+/** Puts the certificate for the new name into the folder. May be repeated. */
+export async function applyCertificate(
+  directory: string,
+  { url, certificate }: Domain
+): Promise<void> {
+  const paths = pathsOf(directory)
+  if (certificate) {
+    write(paths.certificate, readCredential(certificate.certificate))
+    write(paths.key, readCredential(certificate.key))
+    return
+  }
+  const present = certificateAt(paths.certificate)
+  // With ACME, machines keep the certificate that they have until they get the new one.
+  if (readDeployment(directory).setup.acme || isValidFor(present, hostOfUrl(url))) return
+  await writeTrialCertificate(directory, url)
+}

@@ -1,0 +1,105 @@
+import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { testDeployment } from '../../../test/support/deployment.ts'
+import { version } from '../../base/version.ts'
+import { updateDeployment } from '../deploy/deploy.ts'
+import { write } from '../deploy/deploy-folder.ts'
+import { changeLines, conflictOf, mustBeFit, type Survey } from './survey.ts'
+
+const host = '10.0.0.1'
+const fresh: Survey = {
+  ...{
+    revisions: '',
+    sources: '',
+    change: '',
+    config: '',
+    trust: '',
+    data: '',
+    command: '',
+    weed: ''
+  },
+  host,
+  version,
+  platform: 'Linux x86_64\n',
+  memory: 'MemTotal:  985000 kB\n',
+  disk: 'Filesystem 1024-blocks Used Available Capacity Mounted on\n/dev/vda 30000000 1000 20000000 1% /\n',
+  sockets: '',
+  users: 'ringset:x:999:999::/nonexistent:/usr/sbin/nologin\n',
+  unknownHosts: ''
+}
+
+/** The first machine after an installation from this folder. */
+async function installedFrom(directory: string): Promise<Survey> {
+  const { folder } = (await updateDeployment(directory)).machines[0]!
+  const read = (name: string) => readFileSync(join(folder, name), 'utf8')
+  return {
+    ...fresh,
+    revisions: read('revisions'),
+    sources: read('sources.json'),
+    config: read('cluster.yaml'),
+    trust: read('proxy/ca.pem')
+  }
+}
+
+const siteOf = (directory: string) => ({
+  directory,
+  shell: async () => '',
+  archive: undefined,
+  mayDowngrade: false,
+  timeoutMs: 0,
+  onProgress() {},
+  onWarning() {}
+})
+
+it('refuses a copy that is older, also after more edits, and a folder of another deployment', async () => {
+  const { directory, paths, read } = await testDeployment(1)
+  const copy = mkdtempSync(join(tmpdir(), 'ringset-deploy-'))
+  onTestFinished(() => rmSync(copy, { recursive: true }))
+  cpSync(directory, copy, { recursive: true })
+  const text = read('cluster.yaml')
+  const first = await installedFrom(directory)
+  write(paths.config, `${text}files: { folder: /mnt/files }\n`)
+  write(join(paths.otherSecrets, 'key'), 'not to be shown')
+  expect(changeLines(siteOf(directory), [first])).toEqual([
+    `changes on ${host}:`,
+    '  cluster.yaml:',
+    '  + files: { folder: /mnt/files }',
+    '  secrets/key is new'
+  ])
+  const second = await installedFrom(directory)
+  for (const found of [fresh, first, second]) expect(conflictOf(directory, found)).toBeUndefined()
+  for (const comment of ['', '# one\n', '# two\n']) {
+    write(join(copy, 'cluster.yaml'), text + comment)
+    await updateDeployment(copy)
+    expect(conflictOf(copy, second)).toContain('is older')
+  }
+  const other = await testDeployment(1)
+  expect(conflictOf(other.directory, second)).toContain('another deployment')
+
+  const ofFormerVersion = { ...second, revisions: '', sources: '' }
+  expect(conflictOf(directory, ofFormerVersion)).toBeUndefined()
+  expect(conflictOf(copy, ofFormerVersion)).toContain('is older')
+  expect(conflictOf(other.directory, ofFormerVersion)).toContain('another deployment')
+})
+
+it('checks the ports, the DNS, the disk, the memory and the version of a machine', async () => {
+  const [direct, behind] = [await testDeployment(1), await testDeployment(1, { behind: 'caddy' })]
+  const check =
+    (found: Partial<Survey>, { directory } = direct) =>
+    () =>
+      mustBeFit(siteOf(directory), [{ ...fresh, ...found }])
+  const https = (uid: number) => ({
+    sockets: ` 0: 00000000:01BB 00000000:0000 0A 00000000:00000000 00:00000000 00000000 ${uid} 0 1\n`
+  })
+  expect(check(https(0))).toThrow('port 443')
+  expect(check(https(999))).not.toThrow()
+  expect(check(https(0), behind)).not.toThrow()
+  expect(check({ unknownHosts: 'b.example.com\n' })).toThrow('name b.example.com')
+  expect(check({ memory: 'MemTotal: 480000 kB' })).toThrow('needs 1 GiB')
+  const full = { disk: '/dev/vda 30000000 29900000 100000 99% /' }
+  expect(check(full)).toThrow('98 MiB free')
+  expect(check({ ...full, data: '/var/lib/ringset/nodes' })).not.toThrow()
+  expect(check({ version: '' })).toThrow('archive for Linux x86_64')
+})

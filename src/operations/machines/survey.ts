@@ -1,0 +1,231 @@
+import { existsSync } from 'node:fs'
+import { RingsetError } from '../../base/errors.ts'
+import { version } from '../../base/version.ts'
+import { checkConfigText } from '../../config/config.ts'
+import { dataFolder, installed } from '../../config/data-folder.ts'
+import { portsOf } from '../../config/node-ports.ts'
+import type { ClusterConfig } from '../../config/schema/schema.ts'
+import { textOf } from '../../config/text-of.ts'
+import { pemBlocks } from '../../net/tls/credential.ts'
+import { readDeployment } from '../deploy/deploy.ts'
+import { hostsOf, pathsOf, type Setup } from '../deploy/deploy-folder.ts'
+import { listenPorts, proxyFiles } from '../deploy/nginx.ts'
+import { differences, parseSources, readRevisions, readSources } from '../deploy/revisions.ts'
+import { storePorts } from '../deploy/seaweedfs.ts'
+import { type Archive, commandOf } from './archive.ts'
+import type { Shell } from './shell.ts'
+import type { Site } from './site.ts'
+
+const questions = {
+  revisions: `cat ${installed.revisions}`,
+  sources: `cat ${installed.sources}`,
+  change: `cat ${installed.change}`,
+  config: `cat ${installed.config}`,
+  trust: `cat ${installed.proxy}/ca.pem`,
+  data: `find ${installed.data}/nodes /var/lib/ringset-store -maxdepth 0`,
+  version: 'ringset --version',
+  command: `readlink ${installed.command}`,
+  weed: 'command -v weed',
+  platform: 'uname -sm',
+  memory: 'grep MemTotal /proc/meminfo',
+  disk: `df -Pk ${installed.data} || df -Pk /var/lib`,
+  sockets: 'grep -h " 0A " /proc/net/tcp /proc/net/tcp6',
+  users: 'getent passwd ringset ringset-proxy ringset-store',
+  unknownHosts: 'for name in $peers; do getent ahosts $name >/dev/null || echo $name; done'
+}
+
+/** What a machine has. An answer is empty if its command has failed. */
+export type Survey = Record<keyof typeof questions | 'host', string>
+
+const mebibyte = 2 ** 20
+/** A machine that is sold with 1 GiB reports less. */
+const memoryBytesMin = 850 * mebibyte
+/** For the program and the packages. */
+const installBytes = 400 * mebibyte
+
+/** Changes nothing. Throws MACHINE_FAILED. @param peers names that the machine must know. */
+export async function survey(
+  shell: Shell,
+  host: string,
+  peers: readonly string[] = []
+): Promise<Survey> {
+  const lines = Object.entries(questions).map(
+    ([name, command]) => `echo "=${name} $({ ${command}; } 2>/dev/null | base64 | tr -d '\\n')"`
+  )
+  const output = await shell(host, [`set +e; peers='${peers.join(' ')}'`, ...lines].join('\n'))
+  const answers = Object.keys(questions).map(name => {
+    const answer = new RegExp(`^=${name} (.*)$`, 'm').exec(output)?.[1]
+    // An answer that is missing must not look like an empty machine.
+    if (answer === undefined)
+      throw new RingsetError('MACHINE_FAILED', `${host} runs no commands`, { host })
+    return [name, `${Buffer.from(answer, 'base64')}`]
+  })
+  return { ...Object.fromEntries(answers), host }
+}
+
+/** Reads the machines, and throws DEPLOYMENT_DIFFERS unless the folder may change all of them. */
+export async function surveyOwn(site: Site, hosts: readonly string[]): Promise<Survey[]> {
+  const surveys: Survey[] = []
+  // One at a time, because ssh and sudo may ask questions.
+  for (const host of hosts) {
+    const found = await survey(site.shell, host, hosts)
+    const text = conflictOf(site.directory, found)
+    if (text !== undefined) throw new RingsetError('DEPLOYMENT_DIFFERS', text, { host })
+    surveys.push(found)
+  }
+  return surveys
+}
+
+/** Why the folder must not change the machine. */
+export function conflictOf(directory: string, found: Survey): string | undefined {
+  const { host, revisions } = found
+  if (revisions !== '' && readRevisions(directory).startsWith(revisions)) return undefined
+  if (revisions === '' && found.config === '') return undefined
+  const own = textOf(dataFolder(directory).trustFile) ?? ''
+  const isRelated = pemBlocks(found.trust, 'CERTIFICATE').some(block => own.includes(block))
+  if (found.trust === '') {
+    return `${host} has left a deployment that is unknown or newer: to use it again, delete its data and /etc/ringset`
+  }
+  if (!isRelated) return `${host} belongs to another deployment than ${directory}`
+  const older = `${directory} is older than the deployment on ${host}`
+  const present = checkConfigText(found.config).config
+  const { config, setup } = readDeployment(directory)
+  const lacking = present
+    ? hostsOf(present).filter(name => !hostsOf(config, setup).includes(name))
+    : []
+  if (lacking.length > 0) return `${older}, which also has ${lacking.join(', ')}`
+  // Version 1.1.0 has left no revisions, so only the machines and the store can be compared.
+  const storeOf = ({ files }: ClusterConfig) => files.s3.url ?? files.folder
+  if (revisions !== '' || (present && storeOf(present) !== storeOf(config))) return older
+  return undefined
+}
+
+/** Other fields and the certificate depend on the public address. Throws USAGE. */
+export function mustKeepDomain({ directory }: Site, surveys: readonly Survey[]): void {
+  if (existsSync(pathsOf(directory).change)) return
+  const wanted = readDeployment(directory).config.entry.publicUrl
+  const inUse = surveys.filter(({ data }) => data !== '')
+  const urls = inUse.flatMap(({ config }) => checkConfigText(config).config?.entry.publicUrl ?? [])
+  if (urls.length === 0 || urls.includes(wanted!)) return
+  throw new RingsetError(
+    'USAGE',
+    `\`entry.publicUrl\` was ${urls[0]}: change it with \`ringset deploy domain ${wanted}\``
+  )
+}
+
+/** The archive that the machine lacks. */
+export function archiveFor({ archive }: Site, found: Survey): Archive | undefined {
+  const isNeeded =
+    archive?.platform === found.platform.trim() && found.command.trim() !== commandOf(archive)
+  return isNeeded ? archive : undefined
+}
+
+/** What an installation would change. Machines with the same changes are named together. */
+export function changeLines(site: Site, surveys: readonly Survey[]): string[] {
+  const next = readSources(site.directory)
+  const hostsByText = new Map<string, string[]>()
+  for (const found of surveys) {
+    const before = parseSources(found.sources) ?? {
+      ...next,
+      'cluster.yaml': Buffer.from(found.config).toString('base64')
+    }
+    const archive = archiveFor(site, found)
+    const lines = [
+      ...(archive ? [`the program: ${found.version.trim() || 'none'} → ${archive.id}`] : []),
+      ...(found.config === '' ? ['a new installation'] : differences(before, next))
+    ]
+    const text = lines.join('\n') || 'none'
+    hostsByText.set(text, [...(hostsByText.get(text) ?? []), found.host])
+  }
+  return [...hostsByText].flatMap(([text, hosts]) => [
+    `changes on ${hosts.join(', ')}:`,
+    ...text.split('\n').map(line => `  ${line}`)
+  ])
+}
+
+/** The TCP ports of a machine. One that is not in the configuration yet is like the first. */
+function portsOn(config: ClusterConfig, setup: Setup, name: string): number[] {
+  const host = hostsOf(config).includes(name) ? name : hostsOf(config)[0]!
+  const proxy = proxyFiles(config, { ...setup, host, thumbprint: setup.acme && '-' })
+  return [
+    ...listenPorts(proxy['proxy/nginx.conf']),
+    ...config.nodes.flatMap(node =>
+      node.host === host ? portsOf(node).map(({ port }) => port) : []
+    ),
+    ...(setup.seaweedfs?.includes(name) ? Object.values(storePorts) : [])
+  ]
+}
+
+/** Throws MACHINE_UNFIT with all problems. @param storeHosts the machines with SeaweedFS. */
+export function mustBeFit(
+  site: Site,
+  surveys: readonly Survey[],
+  storeHosts?: readonly string[]
+): void {
+  const { config, setup: present } = readDeployment(site.directory)
+  const setup = storeHosts?.length ? { ...present, seaweedfs: [...storeHosts] } : present
+  const problems = surveys.flatMap(found =>
+    [
+      ...programProblems(site, found),
+      ...portProblems(found, portsOn(config, setup, found.host)),
+      ...(setup.seaweedfs?.includes(found.host) && found.weed === ''
+        ? ['install `weed` of SeaweedFS first']
+        : []),
+      // These must not prevent the repair of a machine in use.
+      ...(found.data === '' ? newMachineProblems(found, config) : [])
+    ].map(text => `${found.host}: ${text}`)
+  )
+  if (problems.length > 0) throw new RingsetError('MACHINE_UNFIT', problems.join('\n'))
+}
+
+function programProblems(site: Site, found: Survey): string[] {
+  const platform = found.platform.trim()
+  const present = found.version.trim()
+  const wanted = site.archive?.version ?? version
+  if (wanted !== version) {
+    return [
+      `the archive has version ${wanted}: unpack it, and run this command with its \`ringset\``
+    ]
+  }
+  if (site.archive?.platform !== platform && present !== wanted) {
+    return [`it needs ringset ${wanted}: name the archive for ${platform} with --archive`]
+  }
+  const isNewer = present.localeCompare(wanted, 'en', { numeric: true }) > 0
+  if (!isNewer || site.mayDowngrade) return []
+  return [`it has the newer version ${present}: use that one, or add --downgrade`]
+}
+
+function portProblems({ sockets, users }: Survey, ports: readonly number[]): string[] {
+  const own = users.split('\n').map(line => line.split(':')[2])
+  const taken = sockets.split('\n').flatMap(line => {
+    const [, address, , , , , , uid] = line.trim().split(/\s+/)
+    return address && !own.includes(uid) ? Number.parseInt(address.split(':')[1]!, 16) : []
+  })
+  return [...new Set(ports)]
+    .filter(port => taken.includes(port))
+    .map(port => {
+      const remedy =
+        port === 80 || port === 443
+          ? 'stop that web server, or keep it with `deploy init --behind`'
+          : 'stop it'
+      return `another program uses port ${port} (see \`ss -ltnp\`): ${remedy}`
+    })
+}
+
+function newMachineProblems(found: Survey, { storage }: ClusterConfig): string[] {
+  const mebibytes = (bytes: number) => `${Math.round(bytes / mebibyte)} MiB`
+  const memoryBytes = 1024 * Number(/\d+/.exec(found.memory)?.[0])
+  const freeBytes = 1024 * Number(/(\d+) +\d+%/.exec(found.disk)?.[1])
+  const neededBytes = 2 * storage.reserveBytes + installBytes
+  const problems = found.unknownHosts
+    .split('\n')
+    .flatMap(name => (name ? `it does not know the name ${name}: add it to the DNS` : []))
+  if (memoryBytes < memoryBytesMin)
+    problems.push(`it has ${mebibytes(memoryBytes)} of memory, and needs 1 GiB`)
+  if (freeBytes < neededBytes) {
+    problems.push(
+      `it has ${mebibytes(freeBytes)} free for ${installed.data}, and needs ${mebibytes(neededBytes)}`
+    )
+  }
+  return problems
+}
