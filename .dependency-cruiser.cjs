@@ -1,3 +1,21 @@
+const { readdirSync } = require('node:fs')
+
+const foldersIn = parent =>
+  readdirSync(`${__dirname}/src/${parent}`).map(name => `${parent}/${name}`)
+const foundation = foldersIn('services/foundation')
+const features = foldersIn('services/features')
+/** A feature does not import another one. */
+const forFeatures = [
+  'base',
+  'protocol/table',
+  'protocol',
+  'net',
+  'config',
+  'services/entry',
+  'services/adapters/events',
+  ...foundation
+]
+
 /**
  * The layers of src/: the folders that each folder may import. All other imports are errors,
  * including type imports.
@@ -16,6 +34,26 @@ const layers = {
   'roles/logic': ['base', 'protocol/table', 'protocol', 'roles/route'],
   'roles/router': ['base', 'protocol/table', 'protocol', 'raft'],
   'roles/arbiter': ['base', 'protocol/table', 'protocol', 'raft'],
+  ...Object.fromEntries(features.map(feature => [feature, forFeatures])),
+  'services/foundation/context': [
+    'base',
+    'protocol/table',
+    'protocol',
+    'config',
+    'roles/route',
+    'roles/transfer',
+    'sdk/client',
+    'sdk/backend',
+    'services/foundation/accounts',
+    'services/foundation/directory',
+    'services/foundation/records'
+  ],
+  'services/foundation/users': [
+    'base',
+    'protocol',
+    'services/foundation/context',
+    'services/foundation/records'
+  ],
   'services/foundation/records': ['base', 'protocol', 'net'],
   'services/foundation/audit': ['base', 'protocol', 'services/foundation/records'],
   'services/entry': [
@@ -43,44 +81,9 @@ const layers = {
     'services/foundation/records',
     'services/entry'
   ],
-  'services/features/files': [
-    'base',
-    'protocol/table',
-    'protocol',
-    'net',
-    'config',
-    'services/foundation/records',
-    'services/entry'
-  ],
-  'services/features/team': [
-    'base',
-    'protocol/table',
-    'protocol',
-    'net',
-    'config',
-    'sdk/backend',
-    'services/foundation/accounts',
-    'services/foundation/directory',
-    'services/entry',
-    'services/foundation/records'
-  ],
-  'services/features/calls': [
-    'base',
-    'protocol/table',
-    'protocol',
-    'net',
-    'config',
-    'services/foundation/records',
-    'services/entry',
-    'services/features/team',
-    'services/features/bots'
-  ],
   'services/adapters/sms': ['base', 'protocol', 'net', 'config', 'services/foundation/records'],
   'services/api': [
-    'services/features/calls',
     'services/adapters/sms',
-    'services/features/team',
-    'services/foundation/records',
     'base',
     'protocol/table',
     'protocol',
@@ -88,32 +91,11 @@ const layers = {
     'config',
     'sdk/client',
     'sdk/backend',
-    'services/foundation/accounts',
-    'services/foundation/audit',
-    'services/features/bots',
-    'services/features/import',
-    'services/foundation/directory'
+    ...foundation,
+    ...features
   ],
   'services/adapters/archive': ['base', 'protocol/table', 'protocol', 'config', 'roles/router'],
   'services/foundation/parsing': ['base', 'services/adapters/slack'],
-  'services/features/personal': [
-    'base',
-    'protocol/table',
-    'protocol',
-    'net',
-    'config',
-    'services/features/bots',
-    'services/entry',
-    'services/foundation/parsing'
-  ],
-  'services/features/push': [
-    'base',
-    'protocol',
-    'net',
-    'config',
-    'services/foundation/records',
-    'services/entry'
-  ],
   'services/adapters/events': [
     'roles/router',
     'base',
@@ -125,30 +107,7 @@ const layers = {
     'services/features/push'
   ],
   'services/adapters/slack': [],
-  'services/features/import': [
-    'base',
-    'protocol',
-    'net',
-    'services/foundation/records',
-    'services/foundation/accounts',
-    'services/foundation/directory',
-    'services/features/team'
-  ],
   'operations/import': ['base', 'protocol', 'net', 'services/adapters/slack'],
-  'services/features/bots': [
-    'base',
-    'protocol/table',
-    'protocol',
-    'net',
-    'config',
-    'sdk/backend',
-    'services/foundation/records',
-    'services/entry',
-    'services/foundation/directory',
-    'services/adapters/events',
-    'services/features/team',
-    'services/foundation/parsing'
-  ],
   'services/adapters/hooks': ['base', 'protocol', 'net', 'config'],
   'services/adapters/mqtt': [
     'base',
@@ -177,25 +136,16 @@ const layers = {
     'config',
     'services/control',
     'services/pki',
-    'services/foundation/accounts',
-    'services/features/team',
-    'services/features/calls',
     'services/adapters/sms',
     'services/api',
-    'services/foundation/audit',
     'services/adapters/archive',
-    'services/foundation/directory',
-    'services/features/bots',
     'services/adapters/hooks',
-    'services/foundation/parsing',
-    'services/features/personal',
-    'services/features/push',
     'services/adapters/mqtt',
     'services/relay',
-    'services/foundation/records',
     'services/entry',
-    'services/features/files',
-    'services/adapters/events'
+    'services/adapters/events',
+    ...foundation,
+    ...features
   ],
   'services/control': ['base', 'protocol/table', 'net'],
   'services/pki': ['base', 'config', 'net', 'services/control'],
@@ -367,25 +317,20 @@ const homes = {
   '@exodus/bytes': ['services/foundation/parsing'],
   'web-push': ['services/features/push'],
   zod: [
-    'services/features/calls',
-    'services/features/personal',
-    'services/features/team',
-    'services/features/bots',
     'operations/deploy',
     'operations/machines',
     'protocol',
-    'services/features/push',
     'console',
     'services/foundation/audit',
     'config',
     'services/foundation/accounts',
     'operations/backup',
     'services/foundation/directory',
-    'services/features/files',
     'services/adapters/mqtt',
     'services/entry',
     'verify/check',
-    'verify/chaos'
+    'verify/chaos',
+    ...features
   ],
   fastify: ['console', 'services/features/files', 'services/entry'],
   '@fastify': ['console', 'services/features/files', 'services/entry'],

@@ -57,3 +57,10 @@ export function assert(
 ): asserts condition {
   if (!condition) throw new RingsetError('INTERNAL', `invariant broken: ${text}`, facts)
 }
+
+/** For `catch`: throws the error again, unless it has one of these codes. */
+export const ignoring =
+  (...codes: ErrorCode[]) =>
+  (error: RingsetError): undefined => {
+    if (!codes.includes(error.code)) throw error
+  }

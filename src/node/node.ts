@@ -343,7 +343,8 @@ export class Node implements RunningNode {
       this.#runner.start()
       const routes = new RouteHandler(this.#parts)
       await this.#roles.listen(routes.records)
-      this.#administration = new Administration(this.#parts, routes)
+      const roles = this.#roles
+      this.#administration = new Administration(this.#parts, routes, () => roles.hookService())
       await this.#entryPoints.start(this.#parts, this.#roles, routes, this.#administration)
       this.#exports = new EventExports(this.#parts)
       await this.#exports.start(routes)

@@ -16,17 +16,19 @@ export interface HookedMessage {
   readonly type: number
   readonly body: Buffer
   /** Set if the body is not a message, but another text of the user. */
-  readonly field?: HookedField
+  readonly field?: HookedField | undefined
 }
 
 export type HookedField =
   | `group.${'title' | 'description'}`
   | `profile.${'name' | 'handle' | 'status'}`
   | 'file.name'
+  | 'bot.commands'
 
 /** A text that other users see outside the text of a message. */
 export interface FieldText {
-  readonly field: HookedField
+  /** Undefined for a text that stands for a message, such as that of a call. */
+  readonly field: HookedField | undefined
   readonly uid: string
   /** The session. For a profile it is that of the user with the same user. */
   readonly place: string

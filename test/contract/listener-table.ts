@@ -342,13 +342,14 @@ function apiPort(protocol: 'http' | 'grpc' | 'grpc with TLS'): Listener {
       const used = {
         clock,
         config: loadConfig('cluster-configs/single.yaml'),
+        log: silentLog,
+        metrics: noMetrics,
+        asBackend: () => undefined,
         table: () => ({ table })
       }
       const dispatcher = new Dispatcher(used as never, {
         nodeId: 'n1',
         audit: undefined as never,
-        log: silentLog,
-        metrics: noMetrics,
         confirmKeys: async () => {}
       })
       const { ports, close } = await startApiServer({

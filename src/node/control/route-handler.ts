@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError } from '../../base/errors.ts'
 import { Prng } from '../../base/prng.ts'
-import { arbiterEndpoint, type EndpointId } from '../../protocol/endpoint.ts'
+import { arbiterEndpoint, type EndpointId, isFrom } from '../../protocol/endpoint.ts'
 import type { AnswerKind, PayloadOf, RequestKind } from '../../protocol/packets/kinds.ts'
 import { type Packet, packet } from '../../protocol/packets/packet.ts'
 import type { RouteClient } from '../../roles/route/route-client.ts'
@@ -14,10 +14,12 @@ import type {
 } from '../../roles/route/route-types.ts'
 import { keyInSet, setsOfPrefix } from '../../roles/route/set-keys.ts'
 import { outageError } from '../../roles/route/set-outages.ts'
+import type { LogicRequest } from '../../roles/transfer/requests/logic-caller.ts'
 import type { CallSet } from '../../services/adapters/events/exporter.ts'
 import { Records } from '../../services/foundation/records/records.ts'
 import type { Sets } from '../../services/foundation/records/sets.ts'
 import type { NodeParts } from '../node-parts.ts'
+import { LogicCallers } from './logic-callers.ts'
 
 const lookupMs = 2_000
 const changeMs = 4_000
@@ -34,6 +36,7 @@ export class RouteHandler extends RouteRole {
   readonly link: { readonly env: RouteEnv; readonly route: RouteClient }
   readonly records: Records
   readonly #parts: NodeParts
+  readonly #logics: LogicCallers
   /** An epoch that the leading arbiter had after the start of this process. */
   #newestEpoch = Number.POSITIVE_INFINITY
   #confirmation: Promise<void> | undefined
@@ -57,13 +60,45 @@ export class RouteHandler extends RouteRole {
       sets: () => this.#sets()
     })
     this.#parts = parts
+    this.#logics = new LogicCallers(env, node.id)
     network.addLocal(self)
     runner.add(self, this)
   }
 
   override onPacket(from: EndpointId, received: Packet): void {
     if (received.kind === 'NEWEST_EPOCH_OK') this.#newestEpoch = received.payload.epoch
+    else if (isFrom(from, 'logic')) this.#logics.onPacket(from, received)
     else super.onPacket(from, received)
+  }
+
+  override onPeer(peer: EndpointId, up: boolean): void {
+    super.onPeer(peer, up)
+    this.#logics.onPeer(peer, up)
+  }
+
+  override onTable(): void {
+    super.onTable()
+    this.#logics.onTable()
+  }
+
+  override tick(): void {
+    super.tick()
+    this.#logics.tick()
+  }
+
+  /** Through a logic of the user's set, like a gateway; while that is down, of the slot's set. */
+  callLogic<K extends LogicRequest>(
+    slot: number,
+    kind: K,
+    payload: PayloadOf<K>,
+    options: RequestOptions<K>
+  ): void {
+    const view = this.#parts.keeper.view()
+    const { uid } = payload as PayloadOf<LogicRequest>
+    const setIds = [view.slotOf(uid), slot].map(slot => view.owner(slot)?.setId ?? '')
+    const setId = setIds.find(id => !this.route.isDown(id))
+    if (setId === undefined) options.onDone(outageError(setIds[1]!))
+    else this.#logics.request(setId, kind, payload, options)
   }
 
   /**

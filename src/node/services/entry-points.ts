@@ -98,9 +98,10 @@ export class EntryPoints {
     // The HTTP libraries take several megabytes, which other nodes do not need.
     const { startEntryServer } = await import('../../services/entry/entry-server.ts')
     const { entryServices } = await import('./entry-services.ts')
-    const directory = await administration.directory()
-    const hook = await shared.hookService()
-    const webConsole = await this.#startConsole?.(parts, routes, directory, administration)
+    const context = await administration.context()
+    // A wrong hook must stop the start, and not fail the first request.
+    await shared.hookService()
+    const webConsole = await this.#startConsole?.(parts, routes, context.directory, administration)
     if (webConsole !== undefined) this.#servers.push(webConsole)
     for (const { httpPort } of roles) {
       const server = await startEntryServer({
@@ -121,7 +122,7 @@ export class EntryPoints {
         clock,
         log,
         metrics,
-        services: entryServices(parts, routes, directory, administration, hook),
+        services: entryServices(parts, routes, context, administration),
         accessOf: uid => routes.lookup(uid, lookupMs),
         endSignIns: async (uid, ids) => {
           await routes.call(uid, 'END_SIGN_INS', { uid, ids: [...ids] })

@@ -4,7 +4,6 @@ import type { ExamineField } from '../../services/entry/service/examine-field.ts
 import type { EntryService } from '../../services/entry/service/service.ts'
 import { botService } from '../../services/features/bots/bot-service.ts'
 import { Bots } from '../../services/features/bots/bots.ts'
-import type { Moderation } from '../../services/features/bots/incoming-webhooks.ts'
 import { callService } from '../../services/features/calls/call-service.ts'
 import { fileService } from '../../services/features/files/file-routes.ts'
 import { LinkPreviews } from '../../services/features/personal/link-previews.ts'
@@ -12,69 +11,46 @@ import { personalService } from '../../services/features/personal/personal.ts'
 import { defaultGroups } from '../../services/features/team/default-groups.ts'
 import { teamService } from '../../services/features/team/team.ts'
 import { accountService } from '../../services/foundation/accounts/account-service.ts'
-import type { Directory } from '../../services/foundation/directory/directory.ts'
+import type { ServiceContext } from '../../services/foundation/context/context.ts'
 import { directoryService } from '../../services/foundation/directory/directory-service.ts'
 import { ParserThread } from '../../services/foundation/parsing/parser-thread.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
 import type { Administration } from './administration.ts'
-import { botPorts } from './bot-ports.ts'
 import { openFiles } from './open-files.ts'
 import { pushService } from './push-senders.ts'
-import { teamPorts } from './team-ports.ts'
 
 /** The services of an entry point. Only nodes with an entry point load this module. */
 export function entryServices(
   parts: NodeParts,
   routes: RouteHandler,
-  directory: Directory,
-  administration: Administration,
-  moderation?: Moderation
+  context: ServiceContext,
+  administration: Administration
 ): EntryService[] {
-  const examine: ExamineField = moderation?.examine ?? (async ({ text }) => text)
-  const services: EntryService[] = []
-  const team = teamPorts(parts, routes, directory)
-  services.push(directoryOf(parts, directory, examine, defaultGroups(team)))
-  services.push(() => new SessionStore(routes.records, parts.clock.wallMs).handleExpiry())
-  const { config, clock, secrets, log } = parts
-  services.push(
+  const { config, clock, directory, log, records } = context
+  const examine: ExamineField = given => context.asUser(given.uid).examine(given)
+  const http = new PublicHttpClient(config.outbound)
+  const welcome = defaultGroups(context)
+  const parser = new ParserThread()
+  return [
+    directoryService({ directory, config, http, log, clock, examine, welcome }),
+    () => new SessionStore(records, clock.wallMs).handleExpiry(),
     accountService({
       settings: config.entry,
       cluster: config.cluster.name,
       clock,
       log,
-      tokenKeys: secrets.tokenKeys
-    })
-  )
-  services.push(
+      tokenKeys: parts.secrets.tokenKeys
+    }),
     teamService({
-      ...team,
-      log,
-      nowMs: clock.nowMs,
+      ...context,
       api: async operator => (await administration.dispatcher()).callsOf(operator)
-    })
-  )
-  const parser = new ParserThread()
-  services.push(({ routes }) => void routes.app.addHook('onClose', () => parser.close()))
-  const previews = new LinkPreviews(botPorts(parts, routes, directory), parser, moderation)
-  services.push(personalService(previews, clock.wallMs))
-  services.push(
-    fileService(openFiles(parts, routes), examine, new Bots(botPorts(parts, routes, directory)))
-  )
-  services.push(botService(botPorts(parts, routes, directory), parser, moderation))
-  services.push(
-    callService({ ...botPorts(parts, routes, directory), log, metrics: parts.metrics }, moderation)
-  )
-  services.push(pushService(parts, routes, uid => directory.displayName(uid)))
-  return services
-}
-
-function directoryOf(
-  { config, clock, log }: NodeParts,
-  directory: Directory,
-  examine: ExamineField,
-  welcome: (uid: string) => Promise<void>
-): EntryService {
-  const http = new PublicHttpClient(config.outbound)
-  return directoryService({ directory, config, http, log, clock, examine, welcome })
+    }),
+    ({ routes }) => void routes.app.addHook('onClose', () => parser.close()),
+    personalService(new LinkPreviews(context, parser), clock.wallMs),
+    fileService(openFiles(parts, routes), examine, new Bots(context)),
+    botService(context, parser),
+    callService(context),
+    pushService(parts, routes, uid => directory.displayName(uid)),
+  ]
 }

@@ -5,6 +5,7 @@ import { fileRecords } from '../../protocol/records/file-records.ts'
 import type { ApiFiles } from '../../services/api/method.ts'
 import type { FileRef } from '../../services/features/files/file-catalog.ts'
 import { Files } from '../../services/features/files/files.ts'
+import type { ServiceContext } from '../../services/foundation/context/context.ts'
 import { reportTakeover } from '../backup/report-takeover.ts'
 import type { RouteHandler } from '../control/route-handler.ts'
 import type { NodeParts } from '../node-parts.ts'
@@ -23,7 +24,11 @@ export function openFiles(parts: NodeParts, routes: RouteHandler): Files {
 }
 
 /** For the server API, whose callers do not know the address of an entry point. */
-export function apiFiles(parts: NodeParts, routes: RouteHandler): ApiFiles {
+export function apiFiles(
+  parts: NodeParts,
+  routes: RouteHandler,
+  { asUser }: ServiceContext
+): ApiFiles {
   const { config, node } = parts
   const files = openFiles(parts, routes)
   const absolute = (url: string): string => {
@@ -37,7 +42,9 @@ export function apiFiles(parts: NodeParts, routes: RouteHandler): ApiFiles {
       return { url: absolute(url), expiresInMs }
     },
     async beginUpload(uid, file, botKeyHash) {
-      const id = await files.reserveForAnyone(uid, file)
+      const bot = botKeyHash === undefined ? undefined : asUser(uid)
+      await bot?.check(file.session)
+      const id = await files.reserveForAnyone(uid, file, bot && (shown => bot.examine(shown)))
       const query = new URLSearchParams({
         session: file.session,
         uid,

@@ -11,6 +11,7 @@ export const zipLimits = {
   entries: 500_000,
   nameBytes: 1_024,
   jsonBytes: 64 * 1024 * 1024,
+  jsonObjects: 2_000_000,
   /** Real exports expand to about 20 times their size. */
   expansion: 200
 } as const
@@ -78,7 +79,10 @@ export class ZipArchive {
     if (sizeBytes === undefined) return []
     if (sizeBytes > zipLimits.jsonBytes)
       throw invalidExport(`${JSON.stringify(name)} has more than 64 MiB`)
-    const text = (await this.read(name)).toString()
+    const bytes = await this.read(name)
+    if (countObjects(bytes) > zipLimits.jsonObjects)
+      throw invalidExport(`${JSON.stringify(name)} has more than 2,000,000 objects and lists`)
+    const text = bytes.toString()
     try {
       const items: unknown = JSON.parse(text)
       if (Array.isArray(items)) return items
@@ -116,4 +120,11 @@ export class ZipArchive {
       if (!name.endsWith('/') && !name.startsWith('__MACOSX/')) this.#entries.set(name, entry)
     }
   }
+}
+
+/** Also counts the brackets in strings. */
+function countObjects(json: Buffer): number {
+  let count = 0
+  for (const byte of json) if (byte === 0x7b || byte === 0x5b) count++
+  return count
 }

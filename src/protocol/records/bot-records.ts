@@ -65,7 +65,9 @@ const streamEnd = z.object({
   id: z.string().optional(),
   pieces: z.number(),
   digests: pieceDigests.optional(),
-  sent: z.object({ session: z.string(), msgid: z.number(), atMs: z.number() }).optional()
+  sent: z.object({ session: z.string(), msgid: z.number(), atMs: z.number() }).optional(),
+  /** The number of the error with which the complete message was refused. */
+  refusal: z.number().optional()
 })
 export type StreamEnd = z.output<typeof streamEnd>
 

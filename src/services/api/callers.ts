@@ -10,7 +10,8 @@ import type { StoredBot } from '../../protocol/records/bot-records.ts'
 import { type ApiKey, rolesScope } from '../../protocol/table/api-keys.ts'
 import type { RoutingTable, Tenant } from '../../protocol/table/table.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
-import { type BotPorts, Bots, botLimits, uidOfBotKey } from '../features/bots/bots.ts'
+import { Bots, botLimits, uidOfBotKey } from '../features/bots/bots.ts'
+import type { ServiceContext } from '../foundation/context/context.ts'
 
 /** Limit of the calls of one key that are in progress at one server. */
 export const callsPerKey = 256
@@ -100,17 +101,17 @@ export class KeyCaller implements Caller {
 /** It has no scopes: see bot-rules.ts. Like a user, it is confined only by isolated tenants. */
 class BotCaller extends KeyCaller {
   readonly bot = this.name
-  readonly #ports: BotPorts
+  readonly #context: ServiceContext
 
-  constructor(name: string, { keyHash: hash, createdAtMs }: StoredBot, ports: BotPorts) {
+  constructor(name: string, { keyHash: hash, createdAtMs }: StoredBot, context: ServiceContext) {
     const { callsPerSecond } = botLimits
     const key = { name, hash, createdAtMs, callsPerSecond, scopes: [], tenant: '', expiresAtMs: 0 }
-    super(key, ports.table().table!, ports.config, ports.clock)
-    this.#ports = ports
+    super(key, context.table().table!, context.config, context.clock)
+    this.#context = context
   }
 
   override owns(name: string): boolean {
-    const { config, directory } = this.#ports
+    const { config, directory } = this.#context
     return (
       !config.cluster.isolateTenants || directory.prefixOf(name) === directory.prefixOf(this.bot)
     )
@@ -119,14 +120,14 @@ class BotCaller extends KeyCaller {
 
 /** Finds the keys of bots in their records. A replaced key or a ban counts after a second. */
 export class BotCallers {
-  readonly #ports: BotPorts
+  readonly #context: ServiceContext
   readonly #bots = new LRUCache<string, Promise<StoredBot | undefined>>({ max: 10_000, ttl: 1_000 })
   readonly #byHash = new LRUCache<string, BotCaller>({ max: 10_000 })
   readonly #newKeys: RateLimit
 
-  constructor(ports: BotPorts) {
-    this.#ports = ports
-    this.#newKeys = new RateLimit(60_000, ports.clock.nowMs, 1_000)
+  constructor(context: ServiceContext) {
+    this.#context = context
+    this.#newKeys = new RateLimit(60_000, context.clock.nowMs, 1_000)
   }
 
   /** Rejects with API_KEY_INVALID, RATE_LIMITED, and the errors of the bot's set. */
@@ -135,10 +136,10 @@ export class BotCallers {
     if (uid === undefined) throw new RingsetError('API_KEY_INVALID')
     // Guessed keys must not overload the routers.
     if (!this.#byHash.has(hash)) this.#newKeys.take('')
-    if (!this.#bots.has(hash)) this.#bots.set(hash, new Bots(this.#ports).active(uid))
+    if (!this.#bots.has(hash)) this.#bots.set(hash, new Bots(this.#context).active(uid))
     const bot = await this.#bots.get(hash, { allowStale: true })
     if (bot?.keyHash !== hash) throw new RingsetError('API_KEY_INVALID')
-    const caller = this.#byHash.get(hash) ?? new BotCaller(uid, bot, this.#ports)
+    const caller = this.#byHash.get(hash) ?? new BotCaller(uid, bot, this.#context)
     this.#byHash.set(hash, caller)
     return caller
   }

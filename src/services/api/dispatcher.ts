@@ -19,7 +19,7 @@ import { decodePlain, encodePlain } from '../../net/rpc/plain.ts'
 import { probePrefix } from '../../protocol/records/directory-records.ts'
 import { botKeyPrefix } from '../features/bots/bots.ts'
 import type { AuditLog } from '../foundation/audit/audit-log.ts'
-import { actingAs, botRuleOf } from './bot-rules.ts'
+import { actingAs, isBotMethod } from './bot-rules.ts'
 import {
   BotCallers,
   type Caller,
@@ -62,8 +62,6 @@ export const pathOf = ({ localName }: DescMethod): string =>
 export interface DispatcherOptions {
   readonly nodeId: string
   readonly audit: AuditLog
-  readonly log: Log
-  readonly metrics: Metrics
   /** Resolves when the table has no key that was revoked before the start of this process. */
   confirmKeys(): Promise<void>
 }
@@ -86,7 +84,7 @@ export class Dispatcher {
   readonly #bugs: FailureLog
 
   constructor(ports: ApiPorts, options: DispatcherOptions) {
-    const { log, metrics } = options
+    const { log, metrics } = ports
     this.#options = options
     this.#ports = ports
     this.#log = log
@@ -151,12 +149,15 @@ export class Dispatcher {
   async #authorize(incoming: Incoming, caller: Caller): Promise<Outcome> {
     const { method: described } = incoming
     const needed = getOption(described, scope)
-    const botRule = caller.bot === undefined ? undefined : botRuleOf(described)
-    if (botRule === undefined && needed !== '' && !caller.hasScope(needed)) {
+    const { bot } = caller
+    if (bot !== undefined && !isBotMethod(described)) {
+      throw new RingsetError('SCOPE_MISSING', `a bot cannot call ${described.name}`)
+    }
+    if (bot === undefined && needed !== '' && !caller.hasScope(needed)) {
       throw new RingsetError('SCOPE_MISSING', `${described.name} needs the scope ${needed}`)
     }
     const given = await incoming.read(described.input)
-    const request = botRule ? actingAs(caller.bot!, botRule, given) : given
+    const request = bot === undefined ? given : actingAs(bot, described, given)
     // The key may have been revoked while a slow request arrived.
     await this.authenticate(incoming.header('authorization'))
     return await this.#execute(caller, described, request, incoming.header(idempotencyHeader))
@@ -177,9 +178,10 @@ export class Dispatcher {
       throw new RingsetError('OUTSIDE_TENANT', text)
     }
     const idempotency = idempotencyOf(described, request, idempotencyKey)
-    const call: Call = { ...this.#ports, caller, idempotency, isPartial: false }
+    const { asUser, asBackend } = this.#ports
+    const actor = caller.bot === undefined ? asBackend() : asUser(caller.bot)
+    const call: Call = { ...this.#ports, caller, actor, idempotency, isPartial: false }
     const run = async (): Promise<JsonObject> => {
-      if (caller.bot) await botRuleOf(described).check?.(request, call, caller.bot)
       const isExact = 'exact' in request && request.exact === true
       if (method.targets && !isExact) await refuseMistakenUids(call, method.targets(request))
       return jsonOf(described.output, await method.run(request, call))

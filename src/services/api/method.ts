@@ -3,11 +3,10 @@ import type { Current } from '../../net/reloaded.ts'
 import type { ApiRequest, ApiResponse, MethodName } from '../../net/rpc/api-calls.ts'
 import type { FileRecord } from '../../protocol/records/file-records.ts'
 import { groupSession, namesOfSession, p2pSession } from '../../protocol/session.ts'
-import { BackendCalls } from '../../sdk/backend/logic-client.ts'
-import type { BackendLink } from '../../sdk/backend/node-links.ts'
+import type { BackendCalls } from '../../sdk/backend/logic-client.ts'
 import type { SmsGateway } from '../adapters/sms/sms-gateway.ts'
-import type { BotPorts } from '../features/bots/bots.ts'
 import type { CallStore } from '../features/calls/call-store.ts'
+import type { ServiceContext } from '../foundation/context/context.ts'
 import type { Caller } from './callers.ts'
 
 export interface ApiFiles {
@@ -26,7 +25,7 @@ export interface ApiFiles {
 }
 
 /** What methods use of their node. */
-export interface ApiPorts extends BotPorts {
+export interface ApiPorts extends ServiceContext {
   /** The accepted cluster secrets. The first one signs. */
   readonly tokenKeys: Current<readonly Buffer[]>
   files(): Promise<ApiFiles>
@@ -34,17 +33,11 @@ export interface ApiPorts extends BotPorts {
   readonly sms: SmsGateway
 }
 
-/** Time limit of a request to the routers, with all its retries. */
-const deadlineMs = 10_000
-
-/** `ApiPorts.backend`, on the links of a node. */
-export function backendOf(link: Pick<BackendLink, 'env' | 'route'>): BackendCalls {
-  return new BackendCalls({ ...link, deadlineMs, ready: async () => {}, isClosed: () => false })
-}
-
 /** One authorized call. */
 export interface Call extends ApiPorts {
   readonly caller: Caller
+  /** Makes the changes of the call: as the bot for a bot's key, otherwise as a back end. */
+  readonly actor: Pick<BackendCalls, 'append' | 'edit' | 'recall' | 'react' | 'unreact' | 'group'>
   /** Defined if the call has an `Idempotency-Key`. */
   readonly idempotency: Idempotency | undefined
   /** Set by a method whose answer must not be returned to a retry. */

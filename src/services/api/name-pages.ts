@@ -36,6 +36,7 @@ export async function namePage(
     const length = after === '' ? Math.min(requests + 1, slotsAtOnce, end - slot) : 1
     const reads = Array.from({ length }, (_, i) =>
       call
+        .asBackend()
         .request(slot + i, 'NAMES', { slot: slot + i, groups: of === 'groups', after })
         .catch(skip)
     )

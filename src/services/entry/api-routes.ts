@@ -17,7 +17,7 @@ import type { DeviceOptions, SignInClaim } from './devices/devices.ts'
 import { chooseGateways, type RankedGateway } from './gateway-choice.ts'
 import type { GatewayLoads } from './gateway-loads.ts'
 import { bearerOf } from './service/callers.ts'
-import type { ServiceContext } from './service/service.ts'
+import type { EntryContext } from './service/service.ts'
 import type { SignInOptions } from './sign-in.ts'
 import { demoGroup } from './user-verifier.ts'
 
@@ -44,7 +44,7 @@ const methods = {
 } as const
 
 /** The calls of clients, described in docs/build/entry-point.md. */
-export function addApiRoutes(context: ServiceContext, options: ApiOptions): void {
+export function addApiRoutes(context: EntryContext, options: ApiOptions): void {
   const { routes, devices, verifier } = context
   const { app } = routes
   app.addHook('onRequest', async request => context.callers.limitAddress(request))
@@ -119,7 +119,7 @@ export function addApiRoutes(context: ServiceContext, options: ApiOptions): void
 
 /** Unless second factors are required, a renewal continues if the set does not respond. */
 async function requireCondition(
-  { callers }: ServiceContext,
+  { callers }: EntryContext,
   { settings }: ApiOptions,
   claim: SignInClaim
 ): Promise<void> {

@@ -16,7 +16,7 @@ import { codedError, failureOf } from './http-errors.ts'
 import { refuseForeignHosts, refuseForeignPages } from './known-hosts.ts'
 import { addPage } from './page-files.ts'
 import { Callers } from './service/callers.ts'
-import type { EntryService, ServiceContext } from './service/service.ts'
+import type { EntryContext, EntryService } from './service/service.ts'
 import { ServiceRoutes } from './service/service-routes.ts'
 import { SignInHooks } from './service/sign-in-hooks.ts'
 import { SignIn } from './sign-in.ts'
@@ -135,7 +135,7 @@ async function addServices(
   api: FastifyInstance,
   http: HttpServer,
   options: EntryServerOptions,
-  users: Pick<ServiceContext, 'callers' | 'signIns' | 'devices'>
+  users: Pick<EntryContext, 'callers' | 'signIns' | 'devices'>
 ): Promise<void> {
   await refuseForeignPages(api, options)
   if (options.settings.signIn === 'demo') refuseForeignHosts(api)

@@ -1,6 +1,7 @@
 import type { FastifyError } from 'fastify'
 import { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.ts'
-import { RingsetError } from '../../base/errors.ts'
+import { isFinalRefusal, RingsetError } from '../../base/errors.ts'
+import { clientErrorCodes } from '../../protocol/packets/client-errors.ts'
 
 /** The codes of the answers, and their HTTP status. */
 const statuses = {
@@ -29,6 +30,7 @@ const statuses = {
   FILE_NOT_FOUND: 404,
   TRANSFER_TOO_SLOW: 408,
   FILE_ALREADY_USED: 409,
+  BODY_TOO_LARGE: 413,
   FILE_TOO_LARGE: 413,
   FILE_TYPE_REFUSED: 415,
   NOT_IN_PRODUCTION: 409,
@@ -72,7 +74,10 @@ const statuses = {
 
 type HttpCode = keyof typeof statuses
 
-export const httpCodes = Object.keys(statuses) as HttpCode[]
+/** The refusals that a gateway sends to users, such as NOT_AUTHOR. Their default status is 403. */
+const refusals = [...clientErrorCodes].filter(code => isFinalRefusal(new RingsetError(code)))
+
+export const httpCodes = [...new Set([...(Object.keys(statuses) as HttpCode[]), ...refusals])]
 
 /** The coded error of anything that a handler or Fastify has thrown, and its HTTP status. */
 export function codedError(thrown: unknown): { error: RingsetError; status: number } {
@@ -82,6 +87,9 @@ export function codedError(thrown: unknown): { error: RingsetError; status: numb
   // The store refuses a value of the request that the schema has allowed, such as a long key.
   if (thrown instanceof RingsetError && thrown.code === 'INVALID_ARGUMENT') {
     return { error: new RingsetError('BAD_REQUEST', thrown.message), status: 400 }
+  }
+  if (thrown instanceof RingsetError && refusals.includes(thrown.code)) {
+    return { error: thrown, status: 403 }
   }
   // Errors between the servers, such as NO_LEADER, which clients need not tell apart.
   if (thrown instanceof RingsetError && errorCodes[thrown.code].retry) {

@@ -233,25 +233,24 @@ it('an incoming webhook needs its secret, and ends with the rights of its creato
   expect((await api.getGroup({ group })).owner).toBe('heir')
 })
 
-it('an admin takes over the webhooks of a person who is deactivated, erased or removed', async () => {
+it('an admin takes over the webhooks of a deactivated person, but not of a former member', async () => {
   const group = 'handover'
-  const creators = ['gone', 'erased', 'removed']
-  await api.createGroup({ group, owner: 'gone', members: ['ann', 'erased', 'removed'] })
-  await api.setGroupRole({ group, uids: ['ann', 'erased', 'removed'], role: 'admin' })
+  const others = ['erased', 'removed', 'leaver']
+  await api.createGroup({ group, owner: 'gone', members: ['ann', ...others] })
+  await api.setGroupRole({ group, uids: ['ann', ...others], role: 'admin' })
   const urls: string[] = []
-  for (const uid of creators)
+  for (const uid of ['gone', ...others])
     urls.push((await new Bots(await connected(uid)).createWebhook(group, uid)).url)
   const postAll = () => Promise.all(urls.map(url => post(url)))
-  await api.removeGroupMembers({ group, uids: ['removed'] })
   await api.eraseUser({ uid: 'erased' })
-  expect(await postAll()).toEqual(['ok', 'ok', 'ok'])
+  await api.removeGroupMembers({ group, uids: ['removed'] })
+  await api.leaveGroup({ group, uid: 'leaver' })
   await api.deactivateUser({ uid: 'gone' })
-  expect(await postAll()).toEqual(['ok', 'ok', 'ok'])
-  expect(await new Bots(await connected('ann')).webhooks(group)).toMatchObject(
-    creators.map(createdBy => ({ createdBy, managedBy: 'ann', isActive: true }))
-  )
-  await Promise.all(['gone', 'removed'].map(uid => api.banUser({ uid })))
-  expect(await postAll()).toEqual([403, 'ok', 403])
+  expect(await postAll()).toEqual(['ok', 403, 403, 403])
+  expect(await new Bots(await connected('ann')).webhooks(group)).toMatchObject([
+    { createdBy: 'gone', managedBy: 'ann', isActive: true },
+    ...others.map(createdBy => ({ createdBy, isActive: false }))
+  ])
 })
 
 it('a piece or the id of a stream that is reused with other content is refused', async () => {

@@ -120,7 +120,7 @@ export function createLeaderParts(ports: LeaderPorts) {
     // Fails the unlogged commands of a term before later parts propose those of the next one.
     proposals,
     ...indexes,
-    reads: new Reads({ ...shared, ...indexes, receipts }, limits),
+    reads: new Reads({ ...shared, ...indexes, receipts, storage }, limits),
     // Messages are sent before the notices that refer to them.
     delivery: new Delivery(parts, routes, limits),
     notices,

@@ -23,6 +23,8 @@ import { type Sender, SetLoad } from './set-load.ts'
 export type LogicRequest = RequestWith<'gateways'>
 export type LogicResult<K extends LogicRequest> = Packet<`${K}_OK`> | RingsetError
 
+type CallerEnv = Pick<RoleEnv, 'bootId' | 'metrics' | 'nowMs' | 'random' | 'send' | 'table'>
+
 export interface LogicCallerOptions {
   readonly setId: string
   readonly nodeId: string
@@ -99,7 +101,7 @@ class Call implements PendingEntry {
 export class LogicCaller {
   /** How long requests waited in the queues of the slowest set, as of the last tick. */
   queueDelayMs = 0
-  readonly #env: RoleEnv
+  readonly #env: CallerEnv
   readonly #options: LogicCallerOptions
   readonly #picker: LogicPicker
   readonly #meter: ServiceMeter
@@ -110,7 +112,7 @@ export class LogicCaller {
   #heldBytes = 0
   #sequence = 0
 
-  constructor(env: RoleEnv, options: LogicCallerOptions) {
+  constructor(env: CallerEnv, options: LogicCallerOptions) {
     this.#env = env
     this.#options = options
     this.#meter = new ServiceMeter(env.metrics)

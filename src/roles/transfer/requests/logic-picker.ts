@@ -8,6 +8,8 @@ import type { TableView } from '../../../protocol/table/table-view.ts'
 /** After a failed or unanswered attempt, a logic is avoided for this time. */
 const suspectMs = 2_000
 
+type PickerEnv = Pick<Clock, 'nowMs'> & { table(): TableView }
+
 interface Candidate {
   readonly endpoint: EndpointId
   readonly local: boolean
@@ -32,14 +34,14 @@ const penalties = { remote: 1, avoid: 2, version: 4, suspect: 8, down: 16 } as c
  * because messages could overtake each other on two paths. Suspected logics come last.
  */
 export class LogicPicker {
-  readonly #env: Clock & { table(): TableView }
+  readonly #env: PickerEnv
   readonly #setId: string
   readonly #nodeId: string
   #candidates: Candidate[] = []
   #ruled = noRules
   #rules = new GreyRules(noRules)
 
-  constructor(env: Clock & { table(): TableView }, setId: string, nodeId: string) {
+  constructor(env: PickerEnv, setId: string, nodeId: string) {
     this.#env = env
     this.#setId = setId
     this.#nodeId = nodeId

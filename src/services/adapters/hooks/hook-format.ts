@@ -34,7 +34,8 @@ const fieldBytes: Readonly<Record<HookedField, number>> = {
   'profile.name': 1_024,
   'profile.status': 1_024,
   'profile.handle': 0,
-  'file.name': fileLimits.nameBytes
+  'file.name': fileLimits.nameBytes,
+  'bot.commands': 4_096
 }
 
 export function requestOf(message: HookedMessage): HookRequest {

@@ -4,7 +4,6 @@ import type { Log, Metrics } from '../../../base/ports.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import { FailureLog } from '../../../net/failure-log.ts'
 import { readableText } from '../../../protocol/content/content.ts'
-import { messageTypes } from '../../../protocol/content/message-check.ts'
 import {
   type FieldText,
   HookCalls,
@@ -64,27 +63,10 @@ export class HookService {
     return withFileNames(verdict, message, new Map(ofNames))
   }
 
-  /** The `ExamineField` of the entry points. */
-  readonly examine = async (given: FieldText): Promise<string> => {
-    if (!this.#config.fields || given.text === '') return given.text
-    return await this.#examine(messageOfField(given))
-  }
-
-  /** Like `examine`, for the text of a message that an incoming webhook posts. */
-  async examineMessage(uid: string, place: string, text: string): Promise<string> {
-    const content = { type: messageTypes.text, body: Buffer.from(text) }
-    return await this.#examine({
-      kind: 'message',
-      uid,
-      place,
-      deviceId: '',
-      clientMsgId: randomInt(2 ** 47),
-      target: 0,
-      ...content
-    })
-  }
-
-  async #examine(message: HookedMessage): Promise<string> {
+  /** See `UserCalls.examine`. */
+  async examine(given: FieldText): Promise<string> {
+    // The id of the call must differ for each message.
+    const message = { ...messageOfField(given), clientMsgId: given.field ? 0 : randomInt(2 ** 47) }
     const refusal = this.#fieldCalls.enter(message.uid, this.#config.concurrency)
     if (refusal !== undefined) throw refusal
     const verdict = await this.#call(message).finally(() => this.#fieldCalls.leave(message.uid))

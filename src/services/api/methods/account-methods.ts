@@ -2,11 +2,11 @@ import { RingsetError, reasonOf } from '../../../base/errors.ts'
 import type { Account } from '../../../protocol/records/account-records.ts'
 import { rolesScope } from '../../../protocol/table/api-keys.ts'
 import { mustBeProduction } from '../../../protocol/table/lineage.ts'
-import { Deactivations } from '../../features/team/deactivations.ts'
 import { TeamLinks } from '../../features/team/team-links.ts'
 import { type AccountGuard, accountUid } from '../../foundation/accounts/accounts.ts'
 import { checkRecipient, type MailedLink, mailLink } from '../../foundation/accounts/link-mail.ts'
 import { readAvailable } from '../../foundation/records/sets.ts'
+import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { type Call, inRange, type Methods, pageCost, requireIsolation } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
 import { invitationTexter, maskedNumber } from './sms-methods.ts'
@@ -118,16 +118,16 @@ export const accountMethods = {
     resolve,
     names,
     async run({ uid, secondFactors, ttlSeconds, email }, call) {
-      const { accounts, backend } = call
+      const { accounts, asBackend } = call
       const guard = linkGuard(call, uid)
       const lifetimeMs = lifetimeOf(call, ttlSeconds, true)
       const mail = mailerOf(call, email, true)
       const before = await accounts.get(uid)
       guard?.(before?.role)
       // Also before, so that a crash cannot leave the old sign-ins.
-      if (before?.passwordHash) await backend.signOut(uid)
+      if (before?.passwordHash) await asBackend().signOut(uid)
       const link = await accounts.reset(uid, lifetimeMs, secondFactors, guard)
-      await backend.signOut(uid)
+      await asBackend().signOut(uid)
       return mail({ uid, ...link })
     }
   },

@@ -70,7 +70,14 @@ export const botMethods = {
     audit: { of: 'people', title: ({ uid }) => `Set the commands of ${uid}` },
     resolve,
     names,
-    run: ({ uid, commands }, call) => new Bots(call).setCommands(uid, commands).then(() => ({}))
+    async run({ uid, commands }, call) {
+      await new Bots(call).setCommands(
+        uid,
+        commands,
+        call.caller.bot ? call.asUser(uid) : undefined
+      )
+      return {}
+    }
   },
   streamMessage: {
     audit: {

@@ -19,8 +19,8 @@ const usersPerCall = 200
 const costOf = (uids: readonly string[]): number => Math.ceil(uids.length / usersPerCall) || 1
 const cost = ({ uids }: OfUsers): number => costOf(uids)
 
-function groupOf({ group }: OfGroup, { backend, idempotency }: Call, uid?: string): Group {
-  return backend.group(group, { uid, key: idempotency?.contentId })
+function groupOf({ group }: OfGroup, { actor, idempotency }: Call, uid?: string): Group {
+  return actor.group(group, { uid, key: idempotency?.contentId })
 }
 
 async function shownGroup(request: OfGroup, call: Call) {
@@ -129,7 +129,7 @@ export const groupMethods = {
     audit: { of: 'people', title: ({ group }) => `Create an invitation to group ${group}` },
     names: groupName,
     // Without the key: a retry has another random code, which must be stored.
-    run: ({ group, expiresAtMs }, { backend }) => backend.group(group).invite({ expiresAtMs })
+    run: ({ group, expiresAtMs }, { asBackend }) => asBackend().group(group).invite({ expiresAtMs })
   },
   revokeGroupInvitation: {
     audit: { of: 'people', title: ({ group }) => `Revoke the invitation to group ${group}` },

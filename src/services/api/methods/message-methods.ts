@@ -67,10 +67,10 @@ export function shownMessage(message: Message): Plain<api.Message> {
   }
 }
 
-async function send(request: SendRequest, { backend }: Call, key: string | undefined) {
+async function send(request: SendRequest, { actor }: Call, key: string | undefined) {
   const { from: uid, notice } = request
   const message = { uid, session: sessionAt(uid, request), body: bodyOf(request), notice }
-  return await backend.append(key === undefined ? message : { ...message, key })
+  return await actor.append(key === undefined ? message : { ...message, key })
 }
 
 /**
@@ -109,10 +109,10 @@ function reacting(kind: 'react' | 'unreact'): Methods['addReaction'] {
   return {
     audit: { of: 'people', title: ({ uid }) => `Change a reaction of ${uid}` },
     names: request => namesAt(request.uid, request),
-    async run(request, { backend, idempotency }) {
+    async run(request, { actor, idempotency }) {
       const { uid, msgid, emoji } = request
       const session = sessionAt(uid, request)
-      await backend[kind]({ uid, session, msgid, emoji, key: idempotency?.id })
+      await actor[kind]({ uid, session, msgid, emoji, key: idempotency?.id })
       return {}
     }
   }
@@ -152,10 +152,10 @@ export const messageMethods = {
       title: request => `Edit a message in ${sessionAt(request.from, request)}`
     },
     names,
-    async run(request, { backend, idempotency }) {
+    async run(request, { actor, idempotency }) {
       const { from: uid, msgid } = request
       const session = sessionAt(uid, request)
-      await backend.edit({ uid, session, msgid, body: bodyOf(request), key: idempotency?.id })
+      await actor.edit({ uid, session, msgid, body: bodyOf(request), key: idempotency?.id })
       return {}
     }
   },
@@ -165,9 +165,9 @@ export const messageMethods = {
       title: request => `Recall a message in ${sessionAt(request.from, request)}`
     },
     names,
-    async run(request, { backend, idempotency }) {
+    async run(request, { actor, idempotency }) {
       const { from: uid, msgid } = request
-      await backend.recall({ uid, session: sessionAt(uid, request), msgid, key: idempotency?.id })
+      await actor.recall({ uid, session: sessionAt(uid, request), msgid, key: idempotency?.id })
       return {}
     }
   },
@@ -179,7 +179,7 @@ export const messageMethods = {
       const { uid, msgid } = request
       checkUid(uid)
       const emoji = emojiRule(request.emoji, 'emoji')
-      return await call.request(uid, 'REACTIONS', {
+      return await call.asBackend().request(uid, 'REACTIONS', {
         uid,
         session: sessionAt(uid, request),
         msgid,
@@ -190,7 +190,7 @@ export const messageMethods = {
   listMessages: {
     names: request => namesAt(request.uid, request),
     async run(request, call) {
-      const { backend } = call
+      const { asBackend } = call
       const { uid, afterMsgid, beforeMsgid, thread: root } = request
       if (afterMsgid !== undefined) oneOf({ afterMsgid, beforeMsgid })
       const [session, limit] = [sessionAt(uid, request), limitOf(request.limit)]
@@ -198,7 +198,7 @@ export const messageMethods = {
         checkUid(uid)
         const backward = afterMsgid === undefined
         const msgid = backward ? (beforeMsgid ?? Number.MAX_SAFE_INTEGER) : afterMsgid + 1
-        const { page } = await call.request(uid, 'THREAD', {
+        const { page } = await call.asBackend().request(uid, 'THREAD', {
           uid,
           session,
           root,
@@ -212,8 +212,8 @@ export const messageMethods = {
         return { messages, latestMsgid: page.latest, stale: page.stale }
       }
       const { messages, latest, stale } = await (afterMsgid === undefined
-        ? backend.historyBefore(uid, session, beforeMsgid ?? Number.MAX_SAFE_INTEGER, limit)
-        : backend.history(uid, session, afterMsgid + 1, limit))
+        ? asBackend().historyBefore(uid, session, beforeMsgid ?? Number.MAX_SAFE_INTEGER, limit)
+        : asBackend().history(uid, session, afterMsgid + 1, limit))
       return { messages: messages.map(shownMessage), latestMsgid: latest, stale }
     }
   },
@@ -221,7 +221,7 @@ export const messageMethods = {
     names: ({ uid }) => [uid],
     async run({ uid }, call) {
       checkUid(uid)
-      const { threads } = await call.request(uid, 'THREADS', { uid, session: '' })
+      const { threads } = await call.asBackend().request(uid, 'THREADS', { uid, session: '' })
       return {
         threads: threads
           .filter(({ session }) => ownsSession(call, session))
@@ -275,7 +275,7 @@ export const messageMethods = {
       }
       // The router skips other tenants: a page that was filtered here would reveal their matches.
       const prefix = call.caller.tenant?.prefix
-      const { messages, next, partial } = await call.backend.search(uid, words, range, prefix)
+      const { messages, next, partial } = await call.asBackend().search(uid, words, range, prefix)
       return {
         messages: messages.map(shownMessage),
         nextPageToken: next && pageTokenOf(call, next),
@@ -288,7 +288,7 @@ export const messageMethods = {
     async run({ uid, limit, pageToken }, call) {
       checkUid(uid)
       const page = { uid, limit: limitOf(limit), after: positionOf(call, pageToken) }
-      const { conversations, next } = await call.request(uid, 'CONVERSATIONS', page)
+      const { conversations, next } = await call.asBackend().request(uid, 'CONVERSATIONS', page)
       const visible = conversations.filter(({ state }) => ownsSession(call, state.session))
       return {
         conversations: visible.map(({ state: { session, unread, readTo }, message, group }) => {

@@ -5,15 +5,15 @@ export const roomMethods = {
   sendRoomMessage: {
     audit: { of: 'people', title: ({ from, room }) => `Send to room ${room} as ${from}` },
     names: ({ room, from }) => [room, from],
-    async run({ room, from, text, data }, { backend, idempotency }) {
+    async run({ room, from, text, data }, { asBackend, idempotency }) {
       const body = oneOf<string | Uint8Array>({ text, data })
-      return await backend.publish({ room, uid: from, body, key: idempotency?.contentId })
+      return await asBackend().publish({ room, uid: from, body, key: idempotency?.contentId })
     }
   },
   getRoom: {
     names: ({ room }) => [room],
-    async run({ room }, { backend }) {
-      const info = await backend.roomInfo(room)
+    async run({ room }, { asBackend }) {
+      const info = await asBackend().roomInfo(room)
       const messages = info.messages.map(({ id, from, atMs, type, text, body }) => {
         const isText = type === 'text' || type === 'url'
         return {
@@ -34,6 +34,6 @@ export const roomMethods = {
     // A longer list is refused anyway.
     targets: ({ ban }) => (ban.length > roomLimits.bannedUsers ? [] : ban),
     cost: ({ ban }) => Math.min(ban.length, roomLimits.bannedUsers) || 1,
-    run: ({ room, exact: _, ...change }, { backend }) => backend.configureRoom(room, change)
+    run: ({ room, exact: _, ...change }, { asBackend }) => asBackend().configureRoom(room, change)
   }
 } satisfies Partial<Methods>

@@ -1,8 +1,7 @@
 import { RingsetError } from '../../../base/errors.ts'
 import { createToken, operatorOrigin } from '../../../net/clients/token.ts'
 import type { UserChange } from '../../../protocol/packets/layouts.ts'
-import { Deactivations } from '../../features/team/deactivations.ts'
-import { isBanned } from '../../features/team/team-ports.ts'
+import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { KeyCaller } from '../callers.ts'
 import {
   batchCost,
@@ -39,7 +38,7 @@ function changing(change: UserChange, verb: string): Methods['banUser'] {
         if (change === 'unban') throw new RingsetError('USER_DEACTIVATED')
         await deactivations.keepBanned(uid)
       }
-      return await call.backend.changeUser(uid, change)
+      return await call.asBackend().changeUser(uid, change)
     }
   }
 }
@@ -55,14 +54,14 @@ function activating(change: 'deactivate' | 'reactivate', verb: string): Methods[
       return {
         ...outcome,
         groups: groups.filter(({ group }) => call.caller.owns(group)),
-        banned: await isBanned(call, uid)
+        banned: await call.asBackend().isBanned(uid)
       }
     }
   }
 }
 
-async function usersOf({ backend }: Call, uids: readonly string[]) {
-  return (await backend.lookup(uids)).map(({ uid, routes, bannedSinceMs }) => ({
+async function usersOf({ asBackend }: Call, uids: readonly string[]) {
+  return (await asBackend().lookup(uids)).map(({ uid, routes, bannedSinceMs }) => ({
     uid,
     online: routes.length > 0,
     devices: routes.map(route => ({ ...route, deviceClass: route.class })),
@@ -134,11 +133,9 @@ export const userMethods = {
       const inTenant = ({ session }: { session: string }): boolean => ownsSession(call, session)
       // Only the first page is audited, so the token must not fit the export of another user.
       const list = `export ${uid}`
-      const page = await call.backend.exportUser(
-        uid,
-        positionOf(call, pageToken, list),
-        call.caller.tenant
-      )
+      const page = await call
+        .asBackend()
+        .exportUser(uid, positionOf(call, pageToken, list), call.caller.tenant)
       return {
         user: page.user && { ...page.user, blocked: page.user.blocked.filter(owns) },
         conversations: page.conversations.filter(inTenant),
@@ -155,8 +152,8 @@ export const userMethods = {
     targets: names,
     async run({ uid }, call) {
       await protectOperator(call, uid)
-      return await call.backend.eraseUser(uid)
+      return await call.asBackend().eraseUser(uid)
     }
   },
-  getErasure: { names, run: ({ uid }, { backend }) => backend.erasure(uid) }
+  getErasure: { names, run: ({ uid }, { asBackend }) => asBackend().erasure(uid) }
 } satisfies Partial<Methods>

@@ -1,14 +1,14 @@
 import { z } from 'zod'
 import { userRoles } from '../../../protocol/records/account-records.ts'
 import { refusalOf, type UserAccess } from '../service/callers.ts'
-import type { ServiceContext } from '../service/service.ts'
+import type { EntryContext } from '../service/service.ts'
 import { deviceSchema } from './devices.ts'
 
 const signedOut = z.object({ devices: z.int().describe('Number of devices that were signed out.') })
 
 /** The calls with which users see and end their sign-ins. */
 export function addDeviceRoutes(
-  { routes, callers, devices, signIns }: ServiceContext,
+  { routes, callers, devices, signIns }: EntryContext,
   accessOf: (uid: string) => Promise<UserAccess>
 ): void {
   routes.add(

@@ -7,7 +7,7 @@ import type { ServiceRoutes } from './service-routes.ts'
 import type { SignInHooks } from './sign-in-hooks.ts'
 
 /** What an entry point gives to each of its services. */
-export interface ServiceContext {
+export interface EntryContext {
   readonly routes: ServiceRoutes
   readonly records: Records
   readonly callers: Callers
@@ -20,4 +20,4 @@ export interface ServiceContext {
 }
 
 /** Adds routes below `/v1` to an entry point. Called once for each entry point, at its start. */
-export type EntryService = (context: ServiceContext) => void | Promise<void>
+export type EntryService = (context: EntryContext) => void | Promise<void>

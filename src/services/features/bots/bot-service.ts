@@ -1,17 +1,17 @@
 import { z } from 'zod'
-import { isFinalRefusal, RingsetError } from '../../../base/errors.ts'
+import { RingsetError } from '../../../base/errors.ts'
 import { RateLimit } from '../../../base/rate-limit.ts'
 import { hardLimits } from '../../../protocol/packets/layouts.ts'
 import { botCommand, botRecords } from '../../../protocol/records/bot-records.ts'
 import { isBotUid, isUid, parseSession, readSession } from '../../../protocol/session.ts'
-import { httpCodes } from '../../entry/http-errors.ts'
-import type { EntryService, ServiceContext } from '../../entry/service/service.ts'
+import type { EntryContext, EntryService } from '../../entry/service/service.ts'
 import { ServiceRoutes } from '../../entry/service/service-routes.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { ParserThread } from '../../foundation/parsing/parser-thread.ts'
 import { readAvailable } from '../../foundation/records/sets.ts'
 import { BotWebhook } from './bot-webhook.ts'
-import { type BotPorts, Bots } from './bots.ts'
-import { IncomingWebhooks, type Moderation, webhookLimits } from './incoming-webhooks.ts'
+import { Bots } from './bots.ts'
+import { IncomingWebhooks, webhookLimits } from './incoming-webhooks.ts'
 import { Streams } from './streams.ts'
 
 const ofSession = z.object({
@@ -35,33 +35,27 @@ const webhook = z.object({
 const botsMax = 50
 
 /** The routes of docs/build/bots.md. The entry point also calls the webhooks of bots. */
-export function botService(
-  ports: BotPorts,
-  parser: ParserThread,
-  moderation: Moderation | undefined
-): EntryService {
-  return context => {
-    const { records, routes, signIns } = context
+export function botService(context: ServiceContext, parser: ParserThread): EntryService {
+  return entry => {
+    const { records, routes, signIns } = entry
     const closing = new AbortController()
     routes.app.addHook('onClose', async () => closing.abort())
     records.onDue(records.collection(botRecords.delivery), lease =>
-      new BotWebhook(ports, lease.owner, closing.signal).start(lease)
+      new BotWebhook(context, lease.owner, closing.signal).start(lease)
     )
     signIns.onBegin(async ({ uid }) => {
-      if (isBotUid(uid) && (await ports.directory.fullProfile(uid))?.isBot)
+      if (isBotUid(uid) && (await context.directory.fullProfile(uid))?.isBot)
         throw new RingsetError('SIGN_IN_REFUSED')
     })
-    const webhooks = new IncomingWebhooks(ports, parser, moderation)
-    addReads(context, ports)
-    addManagement(context, webhooks, ports)
-    routes.app.register(async scope =>
-      addPosts(new ServiceRoutes(scope, context.callers), webhooks)
-    )
+    const webhooks = new IncomingWebhooks(context, parser)
+    addReads(entry, context)
+    addManagement(entry, webhooks, context)
+    routes.app.register(async scope => addPosts(new ServiceRoutes(scope, entry.callers), webhooks))
   }
 }
 
-function addReads({ routes }: ServiceContext, ports: BotPorts): void {
-  const [bots, streams] = [new Bots(ports), new Streams(ports)]
+function addReads({ routes }: EntryContext, context: ServiceContext): void {
+  const [bots, streams] = [new Bots(context), new Streams(context)]
   streams.handleTasks()
   routes.add(
     {
@@ -82,7 +76,7 @@ function addReads({ routes }: ServiceContext, ports: BotPorts): void {
     ({ caller, body }) => streams.of(caller.uid, body.session)
   )
   // Each request may read all members of a large group.
-  const commandReads = new RateLimit(60, ports.clock.nowMs)
+  const commandReads = new RateLimit(60, context.clock.nowMs)
   routes.add(
     {
       method: 'POST',
@@ -98,13 +92,11 @@ function addReads({ routes }: ServiceContext, ports: BotPorts): void {
       const members =
         parts.type === 'p2p'
           ? parts.members
-          : (await ports.backend.group(parts.routingKey, { uid }).members().catch(refuse)).map(
-              one => one.uid
-            )
+          : (await context.asUser(uid).group(parts.routingKey).members()).map(one => one.uid)
       const { found } = await readAvailable(
         members.filter(isBotUid).slice(0, botsMax),
         async bot =>
-          (await ports.directory.profile(bot, uid)) &&
+          (await context.directory.profile(bot, uid)) &&
           (await bots.commands(bot)).map(one => ({ ...one, bot }))
       )
       return found.flat()
@@ -113,9 +105,9 @@ function addReads({ routes }: ServiceContext, ports: BotPorts): void {
 }
 
 function addManagement(
-  { routes }: ServiceContext,
+  { routes }: EntryContext,
   webhooks: IncomingWebhooks,
-  { config }: BotPorts
+  { config }: ServiceContext
 ): void {
   const common = { method: 'POST', access: 'user' } as const
   routes.add(
@@ -140,7 +132,7 @@ function addManagement(
       })
     },
     async ({ caller, body, request }) => {
-      const { id, path } = await webhooks.create(caller.uid, body.group, body.name).catch(refuse)
+      const { id, path } = await webhooks.create(caller.uid, body.group, body.name)
       const base = config.entry.publicUrl ?? `${request.protocol}://${request.host}`
       return { id, url: base.replace(/(?<!\/)\/+$/, '') + path }
     }
@@ -153,7 +145,7 @@ function addManagement(
       body: ofGroup.extend({ id: z.string().max(64) }),
       answer: z.object({})
     },
-    ({ caller, body }) => webhooks.remove(caller.uid, body.group, body.id).then(() => ({}), refuse)
+    ({ caller, body }) => webhooks.remove(caller.uid, body.group, body.id).then(() => ({}))
   )
 }
 
@@ -173,14 +165,8 @@ function addPosts(routes: ServiceRoutes, webhooks: IncomingWebhooks): void {
     },
     async ({ params, request, reply }) => {
       const body = (request.body as Buffer | undefined) ?? Buffer.alloc(0)
-      await webhooks.post(params.group, params.secret, body).catch(refuse)
+      await webhooks.post(params.group, params.secret, body)
       return reply.type('text/plain').send('ok')
     }
   )
-}
-
-/** The refusals of routers, such as MEMBER_MUTED, have no HTTP status of their own. */
-function refuse(error: unknown): never {
-  const needsStatus = isFinalRefusal(error) && !httpCodes.some(code => code === error.code)
-  throw needsStatus ? new RingsetError('FORBIDDEN', error.message) : error
 }

@@ -15,8 +15,10 @@ import {
 import { hasLevel } from '../../../protocol/table/feature-level.ts'
 import { isProduction } from '../../../protocol/table/lineage.ts'
 import { encodeEvent, messageEvent, type PublicEvent } from '../../adapters/events/event-format.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Collection, Item } from '../../foundation/records/collection.ts'
-import { type BotPorts, Bots, conversationsOf } from './bots.ts'
+import { conversationsOf } from '../../foundation/users/known-users.ts'
+import { Bots } from './bots.ts'
 import { type Batch, type ReadReceived, readMissed, withoutOutdated } from './missed-messages.ts'
 
 const pollMs = 250
@@ -45,7 +47,7 @@ interface Backlog {
  * the bot does, so the routers decide what the bot may see (ADR 197).
  */
 export class BotWebhook {
-  readonly #ports: BotPorts
+  readonly #context: ServiceContext
   readonly #uid: string
   readonly #bots: Bots
   readonly #leases: Collection<BotDelivery>
@@ -61,18 +63,18 @@ export class BotWebhook {
   #leasedUntilMs = 0
   #activeCount = 0
 
-  constructor(ports: BotPorts, uid: string, closing: AbortSignal) {
-    this.#ports = ports
+  constructor(context: ServiceContext, uid: string, closing: AbortSignal) {
+    this.#context = context
     this.#uid = uid
     this.#closing = closing
-    this.#bots = new Bots(ports)
-    this.#leases = ports.records.collection(botRecords.delivery)
-    this.#cursors = ports.records.collection(botRecords.cursor)
+    this.#bots = new Bots(context)
+    this.#leases = context.records.collection(botRecords.delivery)
+    this.#cursors = context.records.collection(botRecords.cursor)
   }
 
   /** Takes a lease that is due, and continues in the background. */
   async start({ value, version }: Item<BotDelivery>): Promise<void> {
-    const { clock } = this.#ports
+    const { clock } = this.#context
     this.#position = value.position
     this.#leasedUntilMs = clock.nowMs() + leaseMs
     const lease = { ...value, holder: this.#holder }
@@ -88,7 +90,7 @@ export class BotWebhook {
   }
 
   get #hasLease(): boolean {
-    return !this.#closing.aborted && this.#ports.clock.nowMs() < this.#leasedUntilMs
+    return !this.#closing.aborted && this.#context.clock.nowMs() < this.#leasedUntilMs
   }
 
   async #repeat(pauseMs: number, step: () => Promise<void>): Promise<void> {
@@ -100,7 +102,7 @@ export class BotWebhook {
   }
 
   async #renew(): Promise<void> {
-    const { clock, config, table } = this.#ports
+    const { clock, config, table } = this.#context
     const startMs = clock.nowMs()
     // Before the lease: a change of the address ends the lease in the same write.
     const webhook = (await this.#bots.active(this.#uid))?.webhook
@@ -125,10 +127,13 @@ export class BotWebhook {
     if (this.#webhook === undefined) return
     const uid = this.#uid
     const position = this.#position ?? { slotEpoch: 0, index: 0 }
-    const changes = await this.#ports.request(uid, 'SYNC', { ...blankSync, uid, position })
+    const changes = await this.#context
+      .asBackend()
+      .request(uid, 'SYNC', { ...blankSync, uid, position })
     for (const { session } of changes.heads) this.#note(session)
     for (const groups of changes.compare || !this.#position ? [true, false] : []) {
-      for await (const { session } of conversationsOf(this.#ports, uid, groups)) this.#note(session)
+      for await (const { session } of conversationsOf(this.#context, uid, groups))
+        this.#note(session)
     }
     this.#position = changes.position
     this.#serveDue()
@@ -141,7 +146,7 @@ export class BotWebhook {
   }
 
   #serveDue(): void {
-    const nowMs = this.#ports.clock.nowMs()
+    const nowMs = this.#context.clock.nowMs()
     for (const [session, backlog] of this.#backlogs) {
       if (this.#activeCount === concurrency || !this.#hasLease || !this.#webhook) return
       if (!backlog.isActive && backlog.dueAtMs <= nowMs) void this.#serve(session, backlog)
@@ -159,7 +164,7 @@ export class BotWebhook {
       this.#error = reasonOf(error).slice(0, 200)
       backlog.isChanged = true
       backlog.dueAtMs =
-        this.#ports.clock.nowMs() + backoffMs(backlog.failures++, retryMs.min, retryMs.max)
+        this.#context.clock.nowMs() + backoffMs(backlog.failures++, retryMs.min, retryMs.max)
     }
     backlog.isActive = false
     this.#activeCount--
@@ -181,7 +186,7 @@ export class BotWebhook {
     )
     let msgid = stored
     try {
-      for (const message of withoutOutdated(wanted, this.#ports.clock.wallMs())) {
+      for (const message of withoutOutdated(wanted, this.#context.clock.wallMs())) {
         const event = eventFor(session, message, commands)
         if (event) await this.#post(event)
         msgid = message.msgid
@@ -194,16 +199,23 @@ export class BotWebhook {
   }
 
   async #read(session: string, cursor: number, sinceMs: number): Promise<Batch | undefined> {
-    const { clock, request, table } = this.#ports
+    const { clock, asBackend, table } = this.#context
     const uid = this.#uid
     const sync = { ...blankSync, uid, cursors: [{ session, msgid: cursor }], startMs: sinceMs - 1 }
-    const [page] = (await request(uid, 'SYNC', sync)).pages
+    const [page] = (await asBackend().request(uid, 'SYNC', sync)).pages
     if (page === undefined) return undefined
     const { first, messages } = page
     if (first <= cursor + 1 || !hasLevel(table().table, receivedHistoryLevel))
       return { messages, to: messages.at(-1)?.msgid ?? first - 1 }
     const read: ReadReceived = (from, limit) =>
-      request(uid, 'HISTORY_READ', { uid, session, from, limit, copy: true, received: true })
+      asBackend().request(uid, 'HISTORY_READ', {
+        uid,
+        session,
+        from,
+        limit,
+        copy: true,
+        received: true
+      })
     return await readMissed(read, cursor, first, sinceMs, clock.wallMs())
   }
 

@@ -1,22 +1,21 @@
 import { randomBytes } from 'node:crypto'
 import { RingsetError } from '../../../base/errors.ts'
-import type { Clock } from '../../../base/ports.ts'
 import { hashOfApiKey } from '../../../net/clients/token.ts'
 import { PublicHttpClient } from '../../../net/http-client.ts'
-import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { RecordChange } from '../../../protocol/packets/record-kinds.ts'
-import { userDataPage } from '../../../protocol/packets/user-data-kinds.ts'
 import {
   type BotCommand,
   type BotDelivery,
   botRecords,
   type StoredBot
 } from '../../../protocol/records/bot-records.ts'
-import { botSuffix, isBotUid, isUid, parseSession } from '../../../protocol/session.ts'
+import { botSuffix, isBotUid, isUid, p2pSession, parseSession } from '../../../protocol/session.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
+import type { UserCalls } from '../../foundation/context/user-calls.ts'
 import { checkedName, checkedStatus } from '../../foundation/directory/names.ts'
 import type { Collection, Item } from '../../foundation/records/collection.ts'
 import { compareAndSet, conflict } from '../../foundation/records/compare-and-set.ts'
-import { isBanned, requireSets, type TeamPorts } from '../team/team-ports.ts'
+import { conversationsOf } from '../../foundation/users/known-users.ts'
 
 /** See docs/reference/limits.md. */
 export const botLimits = {
@@ -28,13 +27,6 @@ export const botLimits = {
 
 export const botKeyPrefix = 'rsb_'
 
-/** What the services for bots use of their node. */
-export interface BotPorts extends TeamPorts {
-  readonly clock: Clock
-  /** Without an answer, and without retries. */
-  signal(payload: PayloadOf<'SIGNAL'>): void
-}
-
 export interface BotChange {
   readonly newKey: boolean
   /** Empty removes the webhook. */
@@ -44,32 +36,33 @@ export interface BotChange {
 
 /** The accounts of bots: see docs/build/bots.md. Methods also reject with the errors of routers. */
 export class Bots {
-  readonly #ports: BotPorts
+  readonly #context: ServiceContext
   readonly #bots: Collection<StoredBot>
   readonly #commands: Collection<readonly BotCommand[]>
   readonly #deliveries: Collection<BotDelivery>
 
-  constructor(ports: BotPorts) {
-    this.#ports = ports
-    this.#bots = ports.records.collection(botRecords.bot)
-    this.#commands = ports.records.collection(botRecords.commands)
-    this.#deliveries = ports.records.collection(botRecords.delivery)
+  constructor(context: ServiceContext) {
+    this.#context = context
+    this.#bots = context.records.collection(botRecords.bot)
+    this.#commands = context.records.collection(botRecords.commands)
+    this.#deliveries = context.records.collection(botRecords.delivery)
   }
 
   /** Undefined also for a bot that is banned or deactivated. */
   async active(uid: string): Promise<StoredBot | undefined> {
     const bot = await this.#bots.get(uid, uid)
-    return bot === undefined || (await isBanned(this.#ports, uid)) ? undefined : bot.value
+    return bot === undefined || (await this.#context.asBackend().isBanned(uid))
+      ? undefined
+      : bot.value
   }
 
   /** Returns the secrets. Rejects with ACCOUNT_EXISTS, BANNED, BAD_PROFILE and FEATURE_DISABLED. */
   async create(uid: string, name: string | undefined, change: Omit<BotChange, 'newKey'>) {
-    const { directory } = this.#ports
-    requireSets(this.#ports)
+    const { directory } = this.#context
     this.#checkUrl(change)
     const exists = new RingsetError('ACCOUNT_EXISTS', `${uid} exists already`)
     if (await this.#bots.get(uid, uid)) throw exists
-    if (await isBanned(this.#ports, uid)) throw new RingsetError('BANNED')
+    if (await this.#context.asBackend().isBanned(uid)) throw new RingsetError('BANNED')
     const userName = uid.slice(directory.prefixOf(uid).length, -botSuffix.length)
     await directory.ensureBot({ uid, userName, name: name && checkedName(name) }, true)
     const secrets = await this.#write(uid, undefined, { ...change, newKey: true })
@@ -85,10 +78,10 @@ export class Bots {
 
   /** The record is deleted last, so that a failed call can be repeated. */
   async delete(uid: string): Promise<void> {
-    const { backend, directory, records } = this.#ports
+    const { asBackend, directory, records } = this.#context
     await this.update(uid, { newKey: true, webhookUrl: '', isTrusted: false })
-    for await (const { session, role } of conversationsOf(this.#ports, uid, true)) {
-      if (role) await backend.group(parseSession(session).routingKey, { uid }).leave()
+    for await (const { session, role } of conversationsOf(this.#context, uid, true)) {
+      if (role) await asBackend().group(parseSession(session).routingKey, { uid }).leave()
     }
     await directory.update(uid, { isListed: false })
     await records.write(uid, [this.#bots.deleting(uid), this.#commands.deleting('')])
@@ -117,8 +110,12 @@ export class Bots {
     return (await this.#commands.get(uid))?.value ?? []
   }
 
-  /** Rejects with BAD_REQUEST and ACCOUNT_NOT_FOUND. */
-  async setCommands(uid: string, commands: readonly BotCommand[]): Promise<void> {
+  /** Rejects with BAD_REQUEST and ACCOUNT_NOT_FOUND. @param author the bot, unless a back end. */
+  async setCommands(
+    uid: string,
+    commands: readonly BotCommand[],
+    author?: UserCalls
+  ): Promise<void> {
     const { commands: count, descriptionBytes } = botLimits
     const isValid = ({ name, description }: BotCommand): boolean =>
       /^[a-z][a-z0-9_-]{0,31}$/.test(name) && Buffer.byteLength(description) <= descriptionBytes
@@ -132,6 +129,14 @@ export class Bots {
       name,
       description: checkedStatus(description)
     }))
+    const text = cleaned.map(({ name, description }) => `/${name} ${description}`).join('\n')
+    const allowed = await author?.examine({
+      field: 'bot.commands',
+      place: p2pSession(uid, uid),
+      text
+    })
+    // A rewritten text cannot be divided into commands again.
+    if ((allowed ?? text) !== text) throw new RingsetError('MESSAGE_REFUSED')
     await this.#commands.put(uid, '', cleaned)
   }
 
@@ -146,12 +151,12 @@ export class Bots {
     if (!/^https?:\/\/[!-~]+$/.test(url) || !URL.canParse(url) || url.length > botLimits.urlBytes) {
       throw new RingsetError('BAD_REQUEST', 'the address of a webhook must be an HTTP or HTTPS URL')
     }
-    if (!isTrusted) new PublicHttpClient(this.#ports.config.outbound).check(url)
+    if (!isTrusted) new PublicHttpClient(this.#context.config.outbound).check(url)
   }
 
   async #write(uid: string, before: Item<StoredBot> | undefined, change: BotChange) {
     const { newKey, webhookUrl: url, isTrusted } = change
-    const nowMs = Math.floor(this.#ports.clock.wallMs())
+    const nowMs = Math.floor(this.#context.clock.wallMs())
     const bot: StoredBot = { keyHash: '', createdAtMs: nowMs, ...before?.value }
     const keyParts = [Buffer.from(uid), randomBytes(32)].map(part => part.toString('base64url'))
     const key = newKey ? botKeyPrefix + keyParts.join('.') : undefined
@@ -166,7 +171,7 @@ export class Bots {
       changes.push(this.#deliveries.deleting(''))
     }
     changes.push(this.#bots.putting(uid, bot, { version: before?.version ?? 0 }))
-    if (!(await this.#ports.records.write(uid, changes))) return conflict
+    if (!(await this.#context.records.write(uid, changes))) return conflict
     return { uid, key, webhookSecret: url ? secret : undefined }
   }
 }
@@ -175,18 +180,4 @@ export class Bots {
 export function uidOfBotKey(key: string): string | undefined {
   const uid = Buffer.from(key.slice(botKeyPrefix.length).split('.')[0]!, 'base64url').toString()
   return isUid(uid) && isBotUid(uid) ? uid : undefined
-}
-
-/** All groups of a user, or all conversations of two. */
-export async function* conversationsOf({ request }: BotPorts, uid: string, groups: boolean) {
-  for (let skip = 0; ; skip += userDataPage) {
-    const { conversations } = await request(uid, 'USER_DATA', {
-      uid,
-      groups,
-      skip,
-      limit: userDataPage
-    })
-    yield* conversations
-    if (conversations.length < userDataPage) return
-  }
 }

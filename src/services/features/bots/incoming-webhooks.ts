@@ -1,18 +1,17 @@
 import { randomBytes } from 'node:crypto'
-import { RingsetError } from '../../../base/errors.ts'
+import { ignoring, RingsetError } from '../../../base/errors.ts'
 import { RateLimit } from '../../../base/rate-limit.ts'
 import { hashOfApiKey } from '../../../net/clients/token.ts'
+import { serviceFieldsLevel } from '../../../protocol/packets/message-header.ts'
 import { botRecords, type StoredWebhook } from '../../../protocol/records/bot-records.ts'
 import { teamRecords } from '../../../protocol/records/team-records.ts'
 import { botSuffix, groupSession, isBotUid, isUid } from '../../../protocol/session.ts'
-import type { ExamineField } from '../../entry/service/examine-field.ts'
+import { hasLevel } from '../../../protocol/table/feature-level.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
 import { checkedName } from '../../foundation/directory/names.ts'
 import type { ParserThread } from '../../foundation/parsing/parser-thread.ts'
 import type { Collection, Item } from '../../foundation/records/collection.ts'
 import { placedId } from '../../foundation/records/placed-id.ts'
-import { ignoring, isBanned, requireSets } from '../team/team-ports.ts'
-import type { BotPorts } from './bots.ts'
-import { checkAsUser, checkQuotas, roleIn } from './user-rights.ts'
 
 /** See docs/reference/limits.md. The rates apply at each entry point. */
 export const webhookLimits = {
@@ -24,32 +23,24 @@ export const webhookLimits = {
   requestBytes: 256 * 1024
 } as const
 
-/** Asks the hook of the cluster. Each resolves with the text to store. */
-export interface Moderation {
-  readonly examine: ExamineField
-  examineMessage(uid: string, session: string, text: string): Promise<string>
-}
-
 const idOf = (secretHash: string): string => secretHash.slice(0, 12)
 
 /**
  * Secret addresses that post to one group. Each has its own member, a bot without a key (ADR 198).
  */
 export class IncomingWebhooks {
-  readonly #ports: BotPorts
+  readonly #context: ServiceContext
   readonly #parser: ParserThread
-  readonly #moderation: Moderation | undefined
   readonly #webhooks: Collection<StoredWebhook>
   readonly #creations: RateLimit
   readonly #posts: RateLimit
   readonly #postsOfUser: RateLimit
 
-  constructor(ports: BotPorts, parser: ParserThread, moderation: Moderation | undefined) {
-    const { nowMs } = ports.clock
-    this.#ports = ports
+  constructor(context: ServiceContext, parser: ParserThread) {
+    const { nowMs } = context.clock
+    this.#context = context
     this.#parser = parser
-    this.#moderation = moderation
-    this.#webhooks = ports.records.collection(botRecords.incoming)
+    this.#webhooks = context.records.collection(botRecords.incoming)
     this.#creations = new RateLimit(webhookLimits.creationsPerMinute, nowMs)
     this.#posts = new RateLimit(webhookLimits.postsPerMinute, nowMs)
     this.#postsOfUser = new RateLimit(webhookLimits.postsPerMinutePerUser, nowMs)
@@ -72,21 +63,19 @@ export class IncomingWebhooks {
 
   /** The record comes first, so that an admin can remove what a failure leaves. */
   async create(admin: string, group: string, given: string): Promise<{ id: string; path: string }> {
-    const { backend, clock, directory } = this.#ports
-    requireSets(this.#ports)
+    const { asBackend, asUser, clock, directory } = this.#context
     await this.#requireAdmin(admin, group)
-    await checkAsUser(this.#ports, admin, groupSession(group))
+    await asUser(admin).check(groupSession(group))
     this.#creations.take(admin)
     if ((await this.#webhooks.list(group)).items.length >= webhookLimits.perGroup) {
       throw new RingsetError('FORBIDDEN', `a group has at most ${webhookLimits.perGroup} webhooks`)
     }
-    const field = {
+    const shown = {
       field: 'profile.name',
-      uid: admin,
       place: groupSession(group),
       text: checkedName(given)
     } as const
-    const name = checkedName((await this.#moderation?.examine(field)) ?? given)
+    const name = checkedName(await asUser(admin).examine(shown))
     const secret = randomBytes(24).toString('base64url')
     const secretHash = hashOfApiKey(secret)
     const id = idOf(secretHash)
@@ -99,9 +88,9 @@ export class IncomingWebhooks {
       createdAtMs: Math.floor(clock.wallMs())
     })
     await directory.ensureBot({ uid, name, userName: `hook-${id.slice(0, 4)}` }, false)
-    await backend.group(group, { uid: admin }).add([uid])
-    if ((await backend.group(group).info()).posting === 'admins')
-      await backend.group(group).setRole([uid], 'admin')
+    await asBackend().group(group, { uid: admin }).add([uid])
+    if ((await asBackend().group(group).info()).posting === 'admins')
+      await asBackend().group(group).setRole([uid], 'admin')
     return { id, path: `/v1/hooks/${Buffer.from(group).toString('base64url')}/${secret}` }
   }
 
@@ -109,13 +98,13 @@ export class IncomingWebhooks {
     await this.#requireAdmin(admin, group)
     const webhook = await this.#webhooks.get(group, id)
     if (webhook === undefined) return
-    await this.#ports.backend.group(group, { uid: webhook.value.uid }).leave()
+    await this.#context.asBackend().group(group, { uid: webhook.value.uid }).leave()
     await this.#webhooks.delete(group, id)
   }
 
   /** @param request is parsed only for a valid address. */
   async post(encodedGroup: string, secret: string, request: Buffer): Promise<void> {
-    const { backend, config } = this.#ports
+    const { asUser, config, table } = this.#context
     const group = Buffer.from(encodedGroup, 'base64url').toString()
     const secretHash = hashOfApiKey(secret)
     const webhook = isUid(group) ? await this.#webhooks.get(group, idOf(secretHash)) : undefined
@@ -128,7 +117,7 @@ export class IncomingWebhooks {
     if (manager === undefined) {
       throw new RingsetError(
         'FORBIDDEN',
-        'this webhook is suspended: it or its creator is banned, it is not a member, or the group has no active admin'
+        'this webhook is suspended: it or its creator is banned or has left the group, or no admin can take it over'
       )
     }
     const session = groupSession(group)
@@ -138,16 +127,15 @@ export class IncomingWebhooks {
       request,
       config.limits.bodyBytes
     )
-    await checkAsUser(this.#ports, manager, session)
-    await checkQuotas(this.#ports, uid, session).catch(ignoring('SET_UNAVAILABLE'))
-    const body = (await this.#moderation?.examineMessage(uid, session, text)) ?? text
-    await backend.append({ uid, session, body })
+    const isKnown = hasLevel(table().table, serviceFieldsLevel)
+    if (!isKnown) await asUser(manager).check(session, text)
+    await asUser(uid).append({ session, body: text }, isKnown ? { onBehalfOf: manager } : undefined)
   }
 
   /** In the slot of the group, so that the two stay in one set (ADR 207). */
   #newUid(admin: string, group: string): string {
-    const { directory } = this.#ports
-    const view = this.#ports.table()
+    const { directory } = this.#context
+    const view = this.#context.table()
     const prefix = directory.prefixOf(admin)
     // No bot with a key can have a uid with two colons.
     const uidOf = (id: string): string => `${prefix}hook:${id}${botSuffix}`
@@ -162,16 +150,22 @@ export class IncomingWebhooks {
   async #managerOf({ owner: group, key, value, version }: Item<StoredWebhook>) {
     const { uid, createdBy, managedBy = createdBy, isBanned: wasBanned = false } = value
     const [role, ...states] = await Promise.all([
-      roleIn(this.#ports, group, uid),
+      this.#context.asUser(uid).roleIn(group),
       this.#stateOf(uid),
-      this.#stateOf(createdBy)
+      this.#stateOf(managedBy)
     ])
-    const [ofWebhook, ofCreator] = states
+    const [ofWebhook, ofManager] = states
     const hasBan =
       (ofWebhook !== 'active' && ofWebhook !== 'unknown') ||
-      ofCreator === 'banned' ||
+      (ofManager === 'banned' && managedBy === createdBy) ||
       (wasBanned && states.includes('unknown'))
-    const manager = role && !hasBan ? await this.#activeManager(group, managedBy) : undefined
+    let manager: string | undefined
+    if (role && !hasBan) {
+      const isActive = ofManager === 'active' || ofManager === 'unknown'
+      if (isActive && (await this.#context.asUser(managedBy).roleIn(group))) manager = managedBy
+      // The creator knows the address. It must not outlast a ban, or the creator's membership.
+      else if (!isActive || managedBy !== createdBy) manager = await this.#activeAdmin(group)
+    }
     if (hasBan !== wasBanned || (manager ?? managedBy) !== managedBy) {
       const changed = { ...value, isBanned: hasBan, managedBy: manager ?? managedBy }
       await this.#webhooks.put(group, key, changed, { version })
@@ -179,36 +173,32 @@ export class IncomingWebhooks {
     return manager
   }
 
-  /** `present` if that user is still an active member; otherwise an admin, the owner first. */
-  async #activeManager(group: string, present: string): Promise<string | undefined> {
-    const { backend } = this.#ports
-    const isActive = async (uid: string): Promise<boolean> =>
-      !(await isBanned(this.#ports, uid).catch(ignoring('SET_UNAVAILABLE')))
-    if ((await roleIn(this.#ports, group, present)) && (await isActive(present))) return present
-    const admins = (await backend.group(group).members())
+  /** The owner first. */
+  async #activeAdmin(group: string): Promise<string | undefined> {
+    const { asBackend } = this.#context
+    const admins = (await asBackend().group(group).members())
       .filter(({ uid, role }) => role !== 'member' && !isBotUid(uid))
       .sort((a, b) => Number(b.role === 'owner') - Number(a.role === 'owner'))
-    for (const { uid } of admins) if (await isActive(uid)) return uid
+    for (const { uid } of admins) {
+      if (!(await asBackend().isBanned(uid).catch(ignoring('SET_UNAVAILABLE')))) return uid
+    }
     return undefined
   }
 
-  /** A deactivation and an erasure also ban the user, but not for abuse. */
-  async #stateOf(uid: string): Promise<'active' | 'banned' | 'departed' | 'unknown'> {
-    const { backend, records } = this.#ports
+  /** A deactivation also bans the user, but not for abuse. */
+  async #stateOf(uid: string): Promise<'active' | 'banned' | 'deactivated' | 'unknown'> {
+    const { asBackend, records } = this.#context
     try {
-      const { bannedSinceMs } = (await backend.lookup([uid]))[0]!
-      if (bannedSinceMs === 0) return 'active'
+      if (!(await asBackend().isBanned(uid))) return 'active'
       const deactivation = await records.collection(teamRecords.deactivation).get(uid, uid)
-      if (deactivation?.value.staysBanned === false) return 'departed'
-      const { state, finishedAtMs = 0 } = await backend.erasure(uid)
-      return state === 'running' || finishedAtMs >= bannedSinceMs ? 'departed' : 'banned'
+      return deactivation?.value.staysBanned === false ? 'deactivated' : 'banned'
     } catch (error) {
       return ignoring('SET_UNAVAILABLE')(error as RingsetError) ?? 'unknown'
     }
   }
 
   async #requireAdmin(uid: string, group: string): Promise<void> {
-    const role = (await roleIn(this.#ports, group, uid)) ?? 'member'
+    const role = (await this.#context.asUser(uid).roleIn(group)) ?? 'member'
     if (role === 'member')
       throw new RingsetError('FORBIDDEN', 'only an admin of the group manages its webhooks')
   }

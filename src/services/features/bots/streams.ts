@@ -1,6 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto'
+import { errorCodeOf, errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { isFinalRefusal, RingsetError } from '../../../base/errors.ts'
-import { contentHeader, encodeBody } from '../../../protocol/content/content.ts'
+import { hookWants } from '../../../config/schema/hook-schema.ts'
 import { signalPieceBytes } from '../../../protocol/packets/layouts.ts'
 import { type RecordChange, recordLimits } from '../../../protocol/packets/record-kinds.ts'
 import {
@@ -10,11 +11,9 @@ import {
   type StreamEnd
 } from '../../../protocol/records/bot-records.ts'
 import { isGroup, parseSession } from '../../../protocol/session.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Collection, Item } from '../../foundation/records/collection.ts'
 import { compareAndSet, conflict } from '../../foundation/records/compare-and-set.ts'
-import { isBanned, requireSets } from '../team/team-ports.ts'
-import type { BotPorts } from './bots.ts'
-import { checkAsUser, checkQuotas, roleIn } from './user-rights.ts'
 
 /** See docs/reference/limits.md. */
 export const streamLimits = {
@@ -63,23 +62,23 @@ function digestOf(streamId: string, { index, text, last, replyTo, thread }: Piec
  * signals carry the pieces to connected readers. No process has state of its own.
  */
 export class Streams {
-  readonly #ports: BotPorts
+  readonly #context: ServiceContext
   readonly #streams: Collection<StoredStream>
   readonly #chunks: Collection<string>
   readonly #digests: Collection<PieceDigests>
   readonly #ends: Collection<StreamEnd>
 
-  constructor(ports: BotPorts) {
-    this.#ports = ports
-    this.#streams = ports.records.collection(botRecords.stream)
-    this.#chunks = ports.records.collection(botRecords.streamChunk)
-    this.#digests = ports.records.collection(botRecords.streamDigests)
-    this.#ends = ports.records.collection(botRecords.streamEnd)
+  constructor(context: ServiceContext) {
+    this.#context = context
+    this.#streams = context.records.collection(botRecords.stream)
+    this.#chunks = context.records.collection(botRecords.streamChunk)
+    this.#digests = context.records.collection(botRecords.streamDigests)
+    this.#ends = context.records.collection(botRecords.streamEnd)
   }
 
   /** Makes this process end the streams whose sender has stopped. */
   handleTasks(): void {
-    this.#ports.records.onDue(this.#streams, async ({ owner, key, value, version, dueAtMs }) => {
+    this.#context.records.onDue(this.#streams, async ({ owner, key, value, version, dueAtMs }) => {
       const ended = {
         ...value,
         state: value.state === 'open' ? 'interrupted' : value.state
@@ -97,8 +96,7 @@ export class Streams {
    */
   async add(piece: Piece, onSignal: (memberCount: number) => void): Promise<StreamEnd['sent']> {
     const { session, from, id, index } = piece
-    requireSets(this.#ports)
-    await checkAsUser(this.#ports, from, session)
+    await this.#context.asUser(from).check(session)
     const [owner, key] = [parseSession(session).routingKey, `${session}\n${from}\n${id}`]
     const end = await compareAndSet<StreamEnd | undefined>(async () => {
       const stored = await this.#streams.get(owner, key)
@@ -117,7 +115,7 @@ export class Streams {
     })
     if (end === undefined) return undefined
     if (end.sent && piece.last && index === end.pieces - 1) return end.sent
-    throw new RingsetError('STREAM_ENDED')
+    throw new RingsetError(end.refusal === undefined ? 'STREAM_ENDED' : errorCodeOf(end.refusal))
   }
 
   /** The open streams of a conversation that a user may see, the oldest first. */
@@ -132,15 +130,21 @@ export class Streams {
     if (open.length === 0) return []
     const mayRead =
       parts.type === 'group'
-        ? await roleIn(this.#ports, owner, uid)
-        : await checkAsUser(this.#ports, uid, session).then(
-            () => true,
-            () => false
-          )
+        ? await this.#context.asUser(uid).roleIn(owner)
+        : await this.#context
+            .asUser(uid)
+            .check(session)
+            .then(
+              () => true,
+              () => false
+            )
     if (!mayRead) return []
     open.sort((a, b) => a.beganAtMs - b.beganAtMs)
     return await Promise.all(
-      open.map(async one => ({ ...one, text: await this.#textOf(owner, one) }))
+      open.map(async stream => ({
+        ...stream,
+        text: this.#isWithheld(stream) ? '' : await this.#textOf(owner, stream)
+      }))
     )
   }
 
@@ -165,12 +169,12 @@ export class Streams {
     const block = blockOf(Number(Object.keys(digests)[0] ?? piece.index))
     const isSameBlock = block === blockOf(piece.index)
     stream.digests = { ...(isSameBlock && digests), [piece.index]: digestOf(id, piece) }
-    const dueAtMs = this.#ports.clock.wallMs() + streamLimits.lifeMs + streamLimits.endedMs
+    const dueAtMs = this.#context.clock.wallMs() + streamLimits.lifeMs + streamLimits.endedMs
     return isSameBlock ? [] : [this.#digests.putting(chunkKey(id, block), digests, { dueAtMs })]
   }
 
   async #begin(owner: string, { session, from, replyTo, thread }: Piece): Promise<StoredStream> {
-    const { backend, clock } = this.#ports
+    const { asBackend, clock } = this.#context
     const { items } = await this.#streams.list(owner, {
       prefix: `${session}\n${from}\n`,
       limit: streamLimits.open
@@ -181,9 +185,7 @@ export class Streams {
         `the bot has ${items.length} open streams in this conversation`
       )
     }
-    const header = contentHeader(session, encodeBody({ text: '', replyTo, thread }, 'stream'))
-    if (header) await checkAsUser(this.#ports, from, session, header)
-    await checkQuotas(this.#ports, from, session)
+    await this.#context.asUser(from).check(session, { text: ' ', replyTo, thread })
     return {
       session,
       from,
@@ -191,7 +193,7 @@ export class Streams {
       thread,
       id: randomBytes(9).toString('base64url'),
       beganAtMs: clock.wallMs(),
-      memberCount: isGroup(session) ? (await backend.group(owner).info()).memberCount : 2,
+      memberCount: isGroup(session) ? (await asBackend().group(owner).info()).memberCount : 2,
       pieces: 0,
       sizeBytes: 0,
       chunks: 0,
@@ -201,7 +203,7 @@ export class Streams {
   }
 
   async #extend({ owner, key }: Place, version: number, before: StoredStream, piece: Piece) {
-    const { clock, config, records } = this.#ports
+    const { clock, config, records } = this.#context
     if (piece.index !== before.pieces) {
       throw new RingsetError('BAD_REQUEST', `the next piece has the index ${before.pieces}`)
     }
@@ -230,22 +232,23 @@ export class Streams {
       this.#streams.putting(key, stream, { version, dueAtMs: clock.wallMs() + piece.idleMs })
     )
     if (!(await records.write(owner, changes))) return conflict
+    if (this.#isWithheld(stream)) this.#signal(stream, 0, '')
     // After a larger piece, readers find a gap and request the text.
-    if (addedBytes > signalPieceBytes) this.#signal(stream, lengthOf(stream), '')
+    else if (addedBytes > signalPieceBytes) this.#signal(stream, lengthOf(stream), '')
     else this.#signal(stream, lengthOf(before), piece.text)
     return stream
   }
 
   /** Each step can be repeated. The record of the stream is a task until the last one. */
   async #end({ owner, key }: Place, stream: StoredStream): Promise<StreamEnd> {
-    const { clock, records } = this.#ports
+    const { clock, records } = this.#context
     // Chunks are deleted only after the end is stored, so without it this text is complete.
     const text = await this.#textOf(owner, stream)
     const { id, pieces, digests } = stream
     const end = await this.#ends.update(
       owner,
       key,
-      async known => known ?? { id, pieces, digests, sent: await this.#store(stream, text) },
+      async known => known ?? { id, pieces, digests, ...(await this.#store(stream, text)) },
       clock.wallMs() + streamLimits.endedMs
     )
     this.#signal(stream, 0, undefined)
@@ -257,26 +260,29 @@ export class Streams {
     return end
   }
 
-  async #store(stream: StoredStream, text: string): Promise<StreamEnd['sent']> {
+  async #store(stream: StoredStream, text: string): Promise<Pick<StreamEnd, 'sent' | 'refusal'>> {
     const { session, from: uid, id, replyTo, thread } = stream
-    if (await isBanned(this.#ports, uid)) return undefined
     const isComplete = stream.state === 'complete'
     const content = isComplete
       ? { text }
       : { text: `${text} […]`.trimStart(), customType: 'ringset.interrupted' }
     try {
       const body = { ...content, replyTo, thread }
-      const { msgid, atMs } = await this.#ports.backend.append({
-        uid,
+      const { msgid, atMs } = await this.#context.asUser(uid).append({
         session,
         body,
         key: `stream ${id}`
       })
-      return isComplete ? { session, msgid, atMs } : undefined
+      return isComplete ? { sent: { session, msgid, atMs } } : {}
     } catch (error) {
-      if (isFinalRefusal(error)) return undefined
-      throw error
+      if (!isFinalRefusal(error)) throw error
+      return isComplete ? { refusal: errorCodes[error.code].number } : {}
     }
+  }
+
+  /** The hook examines a whole message. Until then, readers see only that the bot is writing. */
+  #isWithheld({ from }: StoredStream): boolean {
+    return hookWants(this.#context.config.hook, 'message', from)
   }
 
   async #textOf(owner: string, { id, chunks, tail }: StoredStream): Promise<string> {
@@ -290,6 +296,11 @@ export class Streams {
     offset: number,
     text: string | undefined
   ): void {
-    this.#ports.signal({ uid: from, session, name: 'stream', piece: { id, offset, text, thread } })
+    this.#context.signal({
+      uid: from,
+      session,
+      name: 'stream',
+      piece: { id, offset, text, thread }
+    })
   }
 }

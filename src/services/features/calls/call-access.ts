@@ -4,8 +4,7 @@ import { checkRoom } from '../../../protocol/room.ts'
 import { isBotUid, parseSession } from '../../../protocol/session.ts'
 import { isProduction } from '../../../protocol/table/lineage.ts'
 import { sameTenant } from '../../../protocol/table/tenants.ts'
-import type { BotPorts } from '../bots/bots.ts'
-import { checkAsUser, checkQuotas } from '../bots/user-rights.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
 
 /** Where a call can be. */
 export interface Place {
@@ -33,14 +32,14 @@ export function placeOf(id: string): Place {
 
 /** Checks the permissions for calls. Taking part requires permission to send messages. */
 export class CallAccess {
-  readonly #ports: BotPorts
+  readonly #context: ServiceContext
 
-  constructor(ports: BotPorts) {
-    this.#ports = ports
+  constructor(context: ServiceContext) {
+    this.#context = context
   }
 
   isOffered(uid: string, { kind, names }: Place): boolean {
-    const { config, records, table } = this.#ports
+    const { config, records, table } = this.#context
     const { enabled, mediaServers, streamers, phone } = config.calls
     if (!enabled || records.sets === undefined) return false
     if (kind === 'stream')
@@ -52,12 +51,12 @@ export class CallAccess {
 
   /** Rejects with FORBIDDEN or NOT_MEMBER. Resolves with the version of a group. */
   async checkReader(uid: string, { id, kind, owner, names }: Place): Promise<number | undefined> {
-    const { config, table, request, backend } = this.#ports
+    const { config, table, asBackend } = this.#context
     const isForeign =
       config.cluster.isolateTenants && !names.every(name => sameTenant(table().table!, uid, name))
     if (isForeign) throw new RingsetError('FORBIDDEN')
     if (kind === 'conference') {
-      const { state, dissolved, version } = await request(owner, 'GROUP_INFO', {
+      const { state, dissolved, version } = await asBackend().request(owner, 'GROUP_INFO', {
         uid,
         session: id,
         invite: ''
@@ -67,7 +66,7 @@ export class CallAccess {
     }
     const isAllowed =
       kind === 'stream'
-        ? !(await backend.roomInfo(owner)).banned.includes(uid)
+        ? !(await asBackend().roomInfo(owner)).banned.includes(uid)
         : names.includes(uid)
     if (!isAllowed) throw new RingsetError('FORBIDDEN')
     return undefined
@@ -75,21 +74,21 @@ export class CallAccess {
 
   /** Rejects with the refusal that a message would get. */
   async checkMember(uid: string, place: Place): Promise<void> {
-    const { config, backend } = this.#ports
+    const { config, asBackend } = this.#context
     await this.checkReader(uid, place)
     if (place.kind !== 'stream') {
-      await checkAsUser(this.#ports, uid, place.id)
+      await this.#context.asUser(uid).check(place.id)
     } else if (
       !config.calls.streamers.includes(uid) &&
-      (await backend.roomInfo(place.owner)).readOnly
+      (await asBackend().roomInfo(place.owner)).readOnly
     ) {
       throw new RingsetError('CALL_NOT_ALLOWED', 'the room is read-only')
     }
   }
 
-  /** Also applies the quotas of the user. Resolves with false if the callee must not be rung. */
+  /** Also applies the quotas and the hook. Resolves with false if the callee must not be rung. */
   async checkStart(uid: string, place: Place, number: string | undefined): Promise<boolean> {
-    const { config } = this.#ports
+    const { config } = this.#context
     if (!this.isOffered(uid, place)) throw new RingsetError('CALL_NOT_ALLOWED')
     if (
       place.kind === 'phone' &&
@@ -98,16 +97,19 @@ export class CallAccess {
       throw new RingsetError('CALL_NOT_ALLOWED', 'this number may not be called')
     }
     await this.checkMember(uid, place)
-    if (place.kind !== 'pair') return true
-    const mayRing = await this.mayRing(uid, place)
-    await checkQuotas(this.#ports, uid, place.id)
+    if (place.kind !== 'pair' && place.kind !== 'conference') return true
+    const caller = this.#context.asUser(uid)
+    const mayRing = place.kind !== 'pair' || (await this.mayRing(uid, place))
+    await caller.check(place.id, 'Call')
+    // A hook that decides who may write to whom also decides about calls.
+    await caller.examine({ place: place.id, text: 'Call' })
     return mayRing
   }
 
   /** Applies the blocks and privacy settings of the callee. Rejects with USER_UNKNOWN. */
   async mayRing(uid: string, { names }: Place): Promise<boolean> {
     const callee = names.find(one => one !== uid)!
-    const { refused, unknown } = await this.#ports.request(callee, 'MAY_ADD', {
+    const { refused, unknown } = await this.#context.asBackend().request(callee, 'MAY_ADD', {
       by: uid,
       uids: [callee],
       isCall: true

@@ -1,9 +1,9 @@
 import { z } from 'zod'
 import type { Caller } from '../../entry/service/callers.ts'
 import type { EntryService } from '../../entry/service/service.ts'
-import type { Moderation } from '../bots/incoming-webhooks.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
 import { callRequests } from './call-requests.ts'
-import { type CallPorts, CallStore } from './call-store.ts'
+import { CallStore } from './call-store.ts'
 import { MediaRequests } from './media-requests.ts'
 import { Signalling } from './signalling.ts'
 
@@ -11,11 +11,11 @@ const answer = z.looseObject({}).describe('See docs/internals/calls.md.')
 const options = { bodyLimit: 32 * 1024 }
 
 /** The routes and tasks of calls: see docs/internals/calls.md. */
-export function callService(ports: CallPorts, moderation: Moderation | undefined): EntryService {
+export function callService(context: ServiceContext): EntryService {
   return ({ routes, callers }) => {
-    const store = new CallStore(ports)
-    const signalling = new Signalling(ports, store, moderation)
-    const media = new MediaRequests(ports, store)
+    const store = new CallStore(context)
+    const signalling = new Signalling(context, store)
+    const media = new MediaRequests(context, store)
     const access = 'user'
     const post = <Body>(
       name: string,
@@ -29,7 +29,7 @@ export function callService(ports: CallPorts, moderation: Moderation | undefined
       )
     store.runTasks(caller => callers.hasEnded(caller))
     for (const name of ['started', 'ended', 'failed', 'moved'])
-      ports.metrics.count(`calls_${name}_total`, 0)
+      context.metrics.count(`calls_${name}_total`, 0)
     routes.app.addHook('onClose', async () => store.servers.close())
     routes.add(
       {

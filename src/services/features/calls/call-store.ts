@@ -1,5 +1,4 @@
-import { isFinalRefusal, RingsetError } from '../../../base/errors.ts'
-import type { Log, Metrics } from '../../../base/ports.ts'
+import { ignoring, isFinalRefusal, RingsetError } from '../../../base/errors.ts'
 import { callLimits, streamAnnouncement } from '../../../protocol/calls/call-types.ts'
 import {
   callRecords,
@@ -7,21 +6,15 @@ import {
   type StoredMember
 } from '../../../protocol/records/call-records.ts'
 import type { Caller } from '../../entry/service/callers.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Collection } from '../../foundation/records/collection.ts'
 import { compareAndSet, conflict } from '../../foundation/records/compare-and-set.ts'
 import { ignoreUnavailable } from '../../foundation/records/sets.ts'
-import type { BotPorts } from '../bots/bots.ts'
-import { ignoring } from '../team/team-ports.ts'
 import { CallAccess, type Place, placeOf } from './call-access.ts'
 import { noticesOf } from './call-notices.ts'
 import { applyEvent, asOf, type CallEvent, checkMs, infoOf } from './call-rules.ts'
 import type { MediaLink } from './media-server.ts'
 import { MediaServers } from './media-servers.ts'
-
-export interface CallPorts extends BotPorts {
-  readonly log: Log
-  readonly metrics: Metrics
-}
 
 /** Whether a sign-in has ended, or its user is banned. */
 type HasEnded = (caller: Caller) => Promise<boolean>
@@ -39,23 +32,23 @@ const isSettled = (call: StoredCall): boolean =>
 export class CallStore {
   readonly access: CallAccess
   readonly servers: MediaServers
-  readonly #ports: CallPorts
+  readonly #context: ServiceContext
   readonly #calls: Collection<StoredCall>
 
-  constructor(ports: CallPorts) {
-    this.#ports = ports
-    this.#calls = ports.records.collection(callRecords.call)
-    this.access = new CallAccess(ports)
-    this.servers = new MediaServers(ports.config, ports.clock.nowMs, ports.log)
+  constructor(context: ServiceContext) {
+    this.#context = context
+    this.#calls = context.records.collection(callRecords.call)
+    this.access = new CallAccess(context)
+    this.servers = new MediaServers(context.config, context.clock.nowMs, context.log)
   }
 
   nowMs(): number {
-    return Math.floor(this.#ports.clock.wallMs())
+    return Math.floor(this.#context.clock.wallMs())
   }
 
   /** For entry points. */
   runTasks(hasEnded: HasEnded): void {
-    this.#ports.records.onDue(this.#calls, ({ value }) =>
+    this.#context.records.onDue(this.#calls, ({ value }) =>
       this.#check(value, hasEnded).catch(ignoring('CALL_OVER'))
     )
   }
@@ -117,7 +110,7 @@ export class CallStore {
    * The link on which a device sends, or receives another leg. A restored cluster has other names.
    */
   linkOf({ id, generation }: StoredCall, leg: string, source = leg): MediaLink {
-    const room = `${this.#ports.table().table!.clusterId}/${id}/${generation}`
+    const room = `${this.#context.table().table!.clusterId}/${id}/${generation}`
     return { room, name: `${room}/${source}/${leg}` }
   }
 
@@ -125,7 +118,7 @@ export class CallStore {
     { owner, id }: Place,
     change: (call: StoredCall | undefined) => StoredCall
   ): Promise<StoredCall> {
-    const { metrics } = this.#ports
+    const { metrics } = this.#context
     return compareAndSet<StoredCall>(async () => {
       const { value: before, version = 0 } = (await this.#calls.get(owner, id)) ?? {}
       const call = change(before)
@@ -160,11 +153,11 @@ export class CallStore {
     { kind, id, owner }: Place,
     notice: ReturnType<typeof noticesOf>[number]
   ): Promise<void> {
-    const { backend } = this.#ports
+    const { asBackend } = this.#context
     try {
       if (kind === 'stream')
-        await backend.publish({ ...notice, room: owner, body: streamAnnouncement })
-      else await backend.append({ ...notice, session: id, notice: true })
+        await asBackend().publish({ ...notice, room: owner, body: streamAnnouncement })
+      else await asBackend().append({ ...notice, session: id, notice: true })
     } catch (error) {
       // The conversation may accept no more messages, for example after a block.
       if (!isFinalRefusal(error)) throw error
@@ -191,7 +184,7 @@ export class CallStore {
     const call = await this.removeExcluded(await this.apply(place, { type: 'check', id }))
     const isTooLong =
       call.kind === 'phone' &&
-      this.nowMs() - call.startedAtMs > this.#ports.config.calls.phone.maxDurationMs
+      this.nowMs() - call.startedAtMs > this.#context.config.calls.phone.maxDurationMs
     if (isTooLong) await this.apply(place, { type: 'end', id, reason: 'stopped' })
     // These may wait for a server that is down. The next run repeats them.
     void Promise.allSettled([

@@ -2,12 +2,13 @@ import { RingsetError } from '../../../base/errors.ts'
 import { callLimits } from '../../../protocol/calls/call-types.ts'
 import { callRecords } from '../../../protocol/records/call-records.ts'
 import type { ValueOfCollection } from '../../../protocol/records/declaration.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Collection } from '../../foundation/records/collection.ts'
 import { compareAndSet, conflict } from '../../foundation/records/compare-and-set.ts'
 import { readAvailable } from '../../foundation/records/sets.ts'
 import { type Place, placeOf } from './call-access.ts'
 import { type Device, isBusyIn } from './call-rules.ts'
-import type { CallPorts, CallStore } from './call-store.ts'
+import type { CallStore } from './call-store.ts'
 
 type Line = ValueOfCollection<typeof callRecords.line>[number]
 
@@ -20,7 +21,7 @@ export class Lines {
   readonly #lines: Collection<Line[]>
   readonly #store: CallStore
 
-  constructor(records: CallPorts['records'], store: CallStore) {
+  constructor(records: ServiceContext['records'], store: CallStore) {
     this.#lines = records.collection(callRecords.line)
     this.#store = store
   }

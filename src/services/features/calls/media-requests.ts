@@ -3,10 +3,11 @@ import { RateLimit } from '../../../base/rate-limit.ts'
 import { readKeyFile } from '../../../config/secrets.ts'
 import type { StoredCall } from '../../../protocol/records/call-records.ts'
 import type { Caller } from '../../entry/service/callers.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
 import { placeOf } from './call-access.ts'
 import type { CallRequest } from './call-requests.ts'
 import { memberOf } from './call-rules.ts'
-import type { CallPorts, CallStore } from './call-store.ts'
+import type { CallStore } from './call-store.ts'
 import type { MediaLink } from './media-server.ts'
 
 type Request = CallRequest<'media'>
@@ -16,11 +17,11 @@ export const linksPerMinute = 120
 
 /** Passes the requests of devices to the media server of their call, if they are allowed. */
 export class MediaRequests {
-  readonly #config: CallPorts['config']
+  readonly #config: ServiceContext['config']
   readonly #store: CallStore
   readonly #links: RateLimit
 
-  constructor({ config, clock }: CallPorts, store: CallStore) {
+  constructor({ config, clock }: ServiceContext, store: CallStore) {
     this.#config = config
     this.#store = store
     this.#links = new RateLimit(linksPerMinute, clock.nowMs)

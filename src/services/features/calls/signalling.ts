@@ -4,11 +4,11 @@ import { RateLimit } from '../../../base/rate-limit.ts'
 import type { CallStatus, CallUpdate, Piece } from '../../../protocol/calls/call-types.ts'
 import type { StoredCall } from '../../../protocol/records/call-records.ts'
 import type { Caller } from '../../entry/service/callers.ts'
-import type { Moderation } from '../bots/incoming-webhooks.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
 import { placeOf } from './call-access.ts'
 import type { CallRequest } from './call-requests.ts'
 import { type Device, infoOf, memberOf } from './call-rules.ts'
-import type { CallPorts, CallStore } from './call-store.ts'
+import type { CallStore } from './call-store.ts'
 import { Lines } from './lines.ts'
 import { Mailboxes } from './mailboxes.ts'
 import { turnCredentials } from './turn-credentials.ts'
@@ -19,17 +19,15 @@ export const signallingLimits = { startsPerMinute: 12, piecesPerMinute: 600 } as
 /** The requests of devices about calls. All can be repeated. */
 export class Signalling {
   readonly #store: CallStore
-  readonly #moderation: Moderation | undefined
   readonly #lines: Lines
-  readonly #config: CallPorts['config']
+  readonly #config: ServiceContext['config']
   readonly #mailboxes: Mailboxes
   readonly #starts: RateLimit
   readonly #pieces: RateLimit
   readonly #credentials: ReturnType<typeof turnCredentials>
 
-  constructor({ records, clock, config }: CallPorts, store: CallStore, moderation?: Moderation) {
+  constructor({ records, clock, config }: ServiceContext, store: CallStore) {
     this.#store = store
-    this.#moderation = moderation
     this.#lines = new Lines(records, store)
     this.#config = config
     this.#mailboxes = new Mailboxes(records)
@@ -57,9 +55,6 @@ export class Signalling {
     const { leg, hasVideo } = request
     this.#starts.take(uid)
     const mayRing = await store.access.checkStart(uid, place, request.number)
-    // A hook that decides who may write to whom also decides about calls.
-    if (kind === 'pair' || kind === 'conference')
-      await this.#moderation?.examineMessage(uid, place.id, 'Call')
     const wanted = {
       id: randomBytes(8).toString('hex'),
       place: place.id,

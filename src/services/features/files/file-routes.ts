@@ -9,7 +9,7 @@ import { fileIdPattern, fileLimits } from '../../../protocol/files.ts'
 import { hardLimits } from '../../../protocol/packets/layouts.ts'
 import { readSession } from '../../../protocol/session.ts'
 import type { ExamineField } from '../../entry/service/examine-field.ts'
-import type { EntryService, ServiceContext } from '../../entry/service/service.ts'
+import type { EntryContext, EntryService } from '../../entry/service/service.ts'
 import { DownloadBudget } from './download-budget.ts'
 import type { FileRef } from './file-catalog.ts'
 import type { Files } from './files.ts'
@@ -80,13 +80,13 @@ export function fileService(files: Files, examine?: ExamineField, bots?: BotKeys
   }
 }
 
-function watchOwner({ routes }: ServiceContext, store: OwnedStore): void {
+function watchOwner({ routes }: EntryContext, store: OwnedStore): void {
   // Uploads, tasks and the doctor report a failure.
   const timer = setInterval(() => store.check().catch(() => {}), ownerPollMs).unref()
   routes.app.addHook('onClose', async () => clearInterval(timer))
 }
 
-function addUploads({ routes }: ServiceContext, files: Files, examine?: ExamineField): void {
+function addUploads({ routes }: EntryContext, files: Files, examine?: ExamineField): void {
   const access = 'user'
   routes.add(
     {
@@ -138,7 +138,7 @@ function addUploads({ routes }: ServiceContext, files: Files, examine?: ExamineF
 }
 
 function addContents(
-  { routes, callers, extendDeadline }: ServiceContext,
+  { routes, callers, extendDeadline }: EntryContext,
   files: Files,
   bots?: BotKeys
 ): void {
@@ -197,7 +197,7 @@ function addContents(
   )
 }
 
-function addDownloads(context: ServiceContext, files: Files): void {
+function addDownloads(context: EntryContext, files: Files): void {
   const { routes, extendDeadline } = context
   routes.add(
     {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import type { TeamPorts } from '../team/team-ports.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
 import { ErasedUsers } from './erased-users.ts'
 
 it('repeats only an erasure that began during the write, also if the write fails', async () => {
@@ -9,7 +9,7 @@ it('repeats only an erasure that began during the write, also if the write fails
     erasure: async (uid: string) => ({ state: states.get(uid) ?? 'none' }),
     eraseUser: async (uid: string) => repeated.push(uid)
   }
-  const erased = new ErasedUsers({ backend } as unknown as TeamPorts, ['ann', 'bob', 'cy'])
+  const erased = new ErasedUsers({ backend } as unknown as ServiceContext, ['ann', 'bob', 'cy'])
   const write = erased.around(async () => {
     expect(['ann', 'bob'].map(uid => erased.has(uid))).toEqual([true, false])
     states.set('bob', 'finished')

@@ -1,14 +1,14 @@
-import type { TeamPorts } from '../team/team-ports.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
 import { inBatches } from './origin.ts'
 
 /** Knows which of some users are erased, also if an erasure begins while the import writes. */
 export class ErasedUsers {
-  readonly #ports: TeamPorts
+  readonly #context: ServiceContext
   readonly #uids: readonly string[]
   readonly #erased = new Set<string>()
 
-  constructor(ports: TeamPorts, uids: Iterable<string>) {
-    this.#ports = ports
+  constructor(context: ServiceContext, uids: Iterable<string>) {
+    this.#context = context
     this.#uids = [...new Set(uids)]
   }
 
@@ -26,13 +26,13 @@ export class ErasedUsers {
     try {
       return await write()
     } finally {
-      await this.#findErased(uid => this.#ports.backend.eraseUser(uid))
+      await this.#findErased(uid => this.#context.asBackend().eraseUser(uid))
     }
   }
 
   #findErased(onFound: (uid: string) => Promise<unknown>): Promise<void> {
     return inBatches(this.#uids, async uid => {
-      if (this.has(uid) || (await this.#ports.backend.erasure(uid)).state === 'none') return
+      if (this.has(uid) || (await this.#context.asBackend().erasure(uid)).state === 'none') return
       this.#erased.add(uid)
       await onFound(uid)
     })

@@ -1,4 +1,4 @@
-import { RingsetError } from '../../../base/errors.ts'
+import { ignoring, RingsetError } from '../../../base/errors.ts'
 import type { ApiRequest, ApiResponse } from '../../../net/rpc/api-calls.ts'
 import { groupLimits } from '../../../protocol/packets/group-layouts.ts'
 import type { RetentionPolicy } from '../../../protocol/packets/retention-kinds.ts'
@@ -7,7 +7,7 @@ import {
   type ImportedConversation as Stored
 } from '../../../protocol/records/import-records.ts'
 import { isGroup, isUid, p2pSession, parseSession } from '../../../protocol/session.ts'
-import { ignoring, type TeamPorts } from '../team/team-ports.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
 import { ErasedUsers } from './erased-users.ts'
 import { ImportPart, partKey } from './import-part.ts'
 import { originKey, uniqueName } from './origin.ts'
@@ -19,21 +19,25 @@ type Answer = ApiResponse<'importConversation'>
 const gapsMax = 50
 
 /** Chooses the session for the next messages, and prepares it. See `ImportConversation`. */
-export function importConversation(ports: TeamPorts, request: Request): Promise<Answer> {
-  const erased = new ErasedUsers(ports, request.members)
+export function importConversation(context: ServiceContext, request: Request): Promise<Answer> {
+  const erased = new ErasedUsers(context, request.members)
   return erased.around(() => {
     const members = [...new Set(request.members)].filter(uid => !erased.has(uid))
-    return new Preparation(ports, request, members).run()
+    return new Preparation(context, request, members).run()
   })
 }
 
 /** Ends the import of the current part. Rejects with ROUTER_BEHIND while a copy lacks messages. */
-export async function finishPart(ports: TeamPorts, origin: string, stored: Stored): Promise<void> {
-  const part = new ImportPart(ports, origin, stored)
+export async function finishPart(
+  context: ServiceContext,
+  origin: string,
+  stored: Stored
+): Promise<void> {
+  const part = new ImportPart(context, origin, stored)
   await part.markRead()
   if (stored.releaseAs === undefined) return
   await part.release(stored.releaseAs === 'archived')
-  await ports.records
+  await context.records
     .collection(importRecords.conversation)
     .update(origin, '', now =>
       now?.session === stored.session ? { ...now, releaseAs: undefined } : now
@@ -41,24 +45,24 @@ export async function finishPart(ports: TeamPorts, origin: string, stored: Store
 }
 
 class Preparation {
-  readonly #ports: TeamPorts
+  readonly #context: ServiceContext
   readonly #request: Request
   readonly #origin: string
   /** Without erased users. */
   readonly #members: readonly string[]
   readonly #former: readonly string[]
 
-  constructor(ports: TeamPorts, request: Request, members: readonly string[]) {
-    this.#ports = ports
+  constructor(context: ServiceContext, request: Request, members: readonly string[]) {
+    this.#context = context
     this.#request = request
-    this.#origin = originKey(ports, request)
+    this.#origin = originKey(context, request)
     this.#members = members
     const former = new Set(request.former)
     this.#former = members.filter(uid => former.has(uid))
   }
 
   async run(): Promise<Answer> {
-    const { config, records } = this.#ports
+    const { config, records } = this.#context
     const { dryRun, firstPosition = 0, lastPosition = Infinity } = this.#request
     const conversations = records.collection(importRecords.conversation)
     const known = (await conversations.get(this.#origin))?.value
@@ -68,7 +72,7 @@ class Preparation {
     const hasNews = lastPosition > position
     if (hasNews && !isNewGroup && !(await this.#takesHistory(stored))) {
       if (!dryRun) {
-        await finishPart(this.#ports, this.#origin, stored)
+        await finishPart(this.#context, this.#origin, stored)
         position = await this.#partOf(stored).close()
       }
       stored = { ...(await this.#newGroup((stored.part ?? 0) + 1)), gaps: stored.gaps }
@@ -94,7 +98,7 @@ class Preparation {
   }
 
   #partOf(stored: Stored): ImportPart {
-    return new ImportPart(this.#ports, this.#origin, stored)
+    return new ImportPart(this.#context, this.#origin, stored)
   }
 
   async #firstPart(): Promise<Stored> {
@@ -106,11 +110,11 @@ class Preparation {
   }
 
   async #takesHistory(stored: Stored): Promise<boolean> {
-    const { backend } = this.#ports
+    const { asBackend } = this.#context
     const { session, isComplete, releaseAs } = stored
     const part = this.#partOf(stored)
     const { isOpen, isRead, msgid } = await part.progress()
-    const latest = (await backend.latest([session]))[0]!.msgid
+    const latest = (await asBackend().latest([session]))[0]!.msgid
     if (!isOpen || (await part.isUsedBetween(msgid, latest))) return false
     if (isRead && msgid > 0) {
       // New messages must not displace those of a finished import.
@@ -120,19 +124,19 @@ class Preparation {
     const present = await part.present()
     if (!isGroup(session)) return this.#members.every(uid => present.includes(uid))
     if (!isComplete) return true
-    const { status, joining } = await backend.group(part.owner).info()
+    const { status, joining } = await asBackend().group(part.owner).info()
     const added = await part.added()
     if (status === 'archived' && !this.#members.every(uid => added.has(uid))) return false
     if (releaseAs !== undefined) return true
     // People may write at any moment, and the import removes no one from a released group.
     const members = new Set(this.#members)
-    const mayRead = joining === 'open' || present.every(uid => members.has(uid))
+    const mayRead = joining === 'open' ? this.#request.open : present.every(uid => members.has(uid))
     return mayRead && this.#former.length === 0
   }
 
   /** Never uses an existing group: any user could have created it to receive a private history. */
   async #newGroup(part: number): Promise<Stored> {
-    const { backend, directory } = this.#ports
+    const { asBackend, directory } = this.#context
     const request = this.#request
     const { prefix, source, description, open, dryRun } = request
     const { name = `${source}-${request.id.toLowerCase()}`, title = name } = request
@@ -144,7 +148,7 @@ class Preparation {
     for (const chosen of names) {
       if (!isUid(prefix + chosen) || directory.prefixOf(prefix + chosen) !== prefix) continue
       // With the key, the repetition of a creation also reports a change.
-      const group = backend.group(prefix + chosen, { key: partKey(this.#origin, part) })
+      const group = asBackend().group(prefix + chosen, { key: partKey(this.#origin, part) })
       const settings = {
         title: chosen === request.name ? title : `${title} (${source})`,
         description,
@@ -166,7 +170,7 @@ class Preparation {
   /** Adds each user once, so a user who has left since an earlier run stays outside. */
   async #addMembers(stored: Stored): Promise<void> {
     const part = this.#partOf(stored)
-    const group = this.#ports.backend.group(part.owner)
+    const group = this.#context.asBackend().group(part.owner)
     const added = await part.added()
     const missing = this.#members.filter(uid => !added.has(uid))
     if (stored.releaseAs !== undefined) await part.noteAdded('former', this.#former)
@@ -181,10 +185,10 @@ class Preparation {
   }
 
   async #deletingLimits(session: string, isMissing: boolean) {
-    const { config, request } = this.#ports
+    const { config, asBackend } = this.#context
     const owner = parseSession(session).routingKey
     // Any session of the same slot has the policy that a new group will inherit.
-    const retention = await request(owner, 'RETENTION', {
+    const retention = await asBackend().request(owner, 'RETENTION', {
       uid: '',
       session: isMissing ? p2pSession(owner, owner) : session,
       version: 0,

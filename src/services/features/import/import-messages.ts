@@ -15,8 +15,8 @@ import {
 import { recordLimits } from '../../../protocol/packets/record-kinds.ts'
 import { importRecords } from '../../../protocol/records/import-records.ts'
 import { isGroup } from '../../../protocol/session.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
 import { compareAndSet, conflict } from '../../foundation/records/compare-and-set.ts'
-import type { TeamPorts } from '../team/team-ports.ts'
 import { ErasedUsers } from './erased-users.ts'
 import { finishPart } from './import-conversation.ts'
 import { ImportPart } from './import-part.ts'
@@ -62,12 +62,12 @@ export const uidsOf = ({ from, reactions, leaving }: Given): string[] => [
 
 /** Stores the messages after the conversation's position. See `ImportMessages`. */
 export async function importMessages(
-  ports: TeamPorts,
+  context: ServiceContext,
   request: Request
 ): Promise<ApiResponse<'importMessages'>> {
   const { messages } = request
-  const key = originKey(ports, request)
-  const stored = (await ports.records.collection(importRecords.conversation).get(key))?.value
+  const key = originKey(context, request)
+  const stored = (await context.records.collection(importRecords.conversation).get(key))?.value
   if (stored?.session !== request.session || !stored.isComplete)
     throw new RingsetError(
       'BAD_REQUEST',
@@ -83,24 +83,24 @@ export async function importMessages(
   }
   // The members of a released group are no longer the concern of the import.
   const mayRemove = stored.releaseAs !== undefined
-  const batch = new Batch(ports, new ImportPart(ports, key, stored), mayRemove)
+  const batch = new Batch(context, new ImportPart(context, key, stored), mayRemove)
   while (await compareAndSet(() => batch.step(messages)));
-  if (request.last) await finishPart(ports, key, stored)
+  if (request.last) await finishPart(context, key, stored)
   return { losses: batch.losses }
 }
 
 /** Predicts the msgids, because replies and reactions contain those of their targets (ADR 200). */
 class Batch {
   readonly losses: Loss[] = []
-  readonly #ports: TeamPorts
+  readonly #context: ServiceContext
   readonly #part: ImportPart
   readonly #mayRemove: boolean
   /** By position, for the roots of earlier steps. */
   readonly #msgids = new Map<number, number>()
   #latest = 0
 
-  constructor(ports: TeamPorts, part: ImportPart, mayRemove: boolean) {
-    this.#ports = ports
+  constructor(context: ServiceContext, part: ImportPart, mayRemove: boolean) {
+    this.#context = context
     this.#part = part
     this.#mayRemove = mayRemove
   }
@@ -112,16 +112,16 @@ class Batch {
     const left = all.filter(given => given.position > position).slice(0, importLimits.stepMessages)
     if (left.length === 0) return false
     await this.#loadRoots(left, position)
-    this.#latest ||= (await this.#ports.backend.latest([part.session]))[0]!.msgid
+    this.#latest ||= (await this.#context.asBackend().latest([part.session]))[0]!.msgid
     // The router applies the step only if no further message has arrived.
     if (!isOpen || (await part.isUsedBetween(msgid, this.#latest)))
       throw new RingsetError('CONVERSATION_IN_USE')
-    const erased = new ErasedUsers(this.#ports, left.flatMap(uidsOf))
+    const erased = new ErasedUsers(this.#context, left.flatMap(uidsOf))
     return await erased.around(() => this.#write(left, version, erased))
   }
 
   async #write(left: readonly Given[], version: number, erased: ErasedUsers) {
-    const { records, request } = this.#ports
+    const { records, asBackend } = this.#context
     const { key, session, owner } = this.#part
     const step: Step = {
       messages: [],
@@ -154,7 +154,13 @@ class Batch {
       const index = records.collection(importRecords.index)
       changes.push(index.putting(this.#indexKey(entries.at(-1)![0]), entries))
     }
-    const answer = await request(owner, 'IMPORT', { session, latest, messages, id, changes })
+    const answer = await asBackend().request(owner, 'IMPORT', {
+      session,
+      latest,
+      messages,
+      id,
+      changes
+    })
     this.#latest = answer.latest
     // The answer may be that of a repeated packet.
     if (!answer.isApplied && (await this.#part.progress()).version !== id) return conflict
@@ -176,7 +182,7 @@ class Batch {
   }
 
   async #loadRoots(messages: readonly Given[], upTo: number): Promise<void> {
-    const { records } = this.#ports
+    const { records } = this.#context
     const { key, owner } = this.#part
     const wanted = messages.flatMap(({ thread }) =>
       thread && thread <= upTo && !this.#msgids.has(thread) ? thread : []
@@ -193,7 +199,7 @@ class Batch {
 
   #add(step: Step, given: Given): void {
     const { position, from, text, files, mentions, thread } = given
-    const atMs = Math.min(given.atMs, Math.floor(this.#ports.records.wallMs()))
+    const atMs = Math.min(given.atMs, Math.floor(this.#context.records.wallMs()))
     const push = (
       part: Loss['part'],
       from: string,
@@ -258,7 +264,7 @@ class Batch {
       const encoded = encodeBody(body, 'message')
       const limitBytes = isEmoji
         ? conversationLimits.emojiBytes
-        : this.#ports.config.limits.bodyBytes
+        : this.#context.config.limits.bodyBytes
       return encoded.body.length > limitBytes ? 'BODY_TOO_LARGE' : encoded
     } catch (error) {
       if (error instanceof RingsetError) return error.code

@@ -1,12 +1,12 @@
-import { RingsetError } from '../../../base/errors.ts'
+import { ignoring, RingsetError } from '../../../base/errors.ts'
 import { decodeGroupEvent } from '../../../protocol/packets/group-layouts.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
 import { messageKinds, plainHeader } from '../../../protocol/packets/message-header.ts'
 import { recordLimits } from '../../../protocol/packets/record-kinds.ts'
 import { importRecords } from '../../../protocol/records/import-records.ts'
 import { isGroup, parseSession } from '../../../protocol/session.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
 import { compareAndSet, conflict } from '../../foundation/records/compare-and-set.ts'
-import { ignoring, type TeamPorts } from '../team/team-ports.ts'
 import { inBatches } from './origin.ts'
 
 const pageMessages = 500
@@ -21,14 +21,14 @@ export class ImportPart {
   readonly session: string
   /** The owner of its records, and the name of a group. */
   readonly owner: string
-  readonly #ports: TeamPorts
+  readonly #context: ServiceContext
 
   constructor(
-    ports: TeamPorts,
+    context: ServiceContext,
     origin: string,
     { session, part }: { readonly session: string; readonly part?: number | undefined }
   ) {
-    this.#ports = ports
+    this.#context = context
     this.key = partKey(origin, part ?? 0)
     this.session = session
     this.owner = parseSession(session).routingKey
@@ -45,12 +45,12 @@ export class ImportPart {
   async isUsedBetween(after: number, latest: number): Promise<boolean> {
     if (latest <= after) return false
     const { owner, session } = this
-    const { backend, request } = this.#ports
-    const uid = isGroup(session) ? (await backend.group(owner).info()).owner : owner
+    const { asBackend } = this.#context
+    const uid = isGroup(session) ? (await asBackend().group(owner).info()).owner : owner
     if (!uid) return true
     for (let from = after + 1; from <= latest; ) {
       const range = { uid, session, from, limit: pageMessages, copy: false }
-      const { messages } = await request(owner, 'HISTORY_READ', range)
+      const { messages } = await asBackend().request(owner, 'HISTORY_READ', range)
       if (messages.length === 0) return true
       for (const message of messages) if (message.msgid !== from++ || isUse(message)) return true
     }
@@ -61,13 +61,13 @@ export class ImportPart {
   async added(which: 'all' | 'former' = 'all'): Promise<Set<string>> {
     const prefix = this.#prefixOf(which)
     const uids = new Set<string>()
-    const members = this.#ports.records.collection(importRecords.member)
+    const members = this.#context.records.collection(importRecords.member)
     for await (const { key } of members.all(this.owner, prefix)) uids.add(key.slice(prefix.length))
     return uids
   }
 
   async noteAdded(which: 'all' | 'former', uids: readonly string[]): Promise<void> {
-    const { records } = this.#ports
+    const { records } = this.#context
     const members = records.collection(importRecords.member)
     const changes = uids.map(uid => members.putting(this.#prefixOf(which) + uid, 0))
     while (changes.length > 0)
@@ -77,31 +77,31 @@ export class ImportPart {
   async present(): Promise<readonly string[]> {
     const parts = parseSession(this.session)
     if (parts.type === 'p2p') return parts.members
-    const members = this.#ports.backend.group(this.owner).members()
+    const members = this.#context.asBackend().group(this.owner).members()
     return ((await members.catch(ignoring('GROUP_DISSOLVED'))) ?? []).map(({ uid }) => uid)
   }
 
   /** Ends the first import of a group: former members leave, and then people may write. */
   async release(staysArchived: boolean): Promise<void> {
-    const { backend } = this.#ports
-    const { owner } = await backend.group(this.owner).info()
+    const { asBackend } = this.#context
+    const { owner } = await asBackend().group(this.owner).info()
     if (!owner) return
     const former = await this.added('former')
     for (const uid of await this.present()) {
-      if (former.has(uid) && uid !== owner) await backend.group(this.owner, { uid }).leave()
+      if (former.has(uid) && uid !== owner) await asBackend().group(this.owner, { uid }).leave()
     }
-    if (!staysArchived) await backend.group(this.owner).update({ status: 'active' })
+    if (!staysArchived) await asBackend().group(this.owner).update({ status: 'active' })
   }
 
   /** Marks the imported messages as read. Rejects with ROUTER_BEHIND while a copy lacks some. */
   async markRead(): Promise<void> {
     const { owner, session } = this
-    const { request } = this.#ports
+    const { asBackend } = this.#context
     const { version, ...progress } = await this.progress()
     if (progress.isRead || !progress.isOpen) return
     const { msgid } = progress
     const read = async (uid: string, to: number): Promise<void> => {
-      const { latest } = await request(uid, 'READ', { uid, session, msgid: to })
+      const { latest } = await asBackend().request(uid, 'READ', { uid, session, msgid: to })
       if (latest < to) throw new RingsetError('ROUTER_BEHIND')
     }
     const former = await this.added()
@@ -111,7 +111,9 @@ export class ImportPart {
     })
     await inBatches([...former], async uid => {
       const range = { uid, session, from: msgid, limit: 1, copy: false }
-      const atHome = await request(owner, 'HISTORY_READ', range).catch(ignoring('NOT_MEMBER'))
+      const atHome = await asBackend()
+        .request(owner, 'HISTORY_READ', range)
+        .catch(ignoring('NOT_MEMBER'))
       await read(uid, Math.min(atHome?.latest ?? 0, msgid))
     })
     await this.#progresses.put(owner, this.key, { ...progress, isRead: true }, { version })
@@ -134,7 +136,7 @@ export class ImportPart {
   }
 
   get #progresses() {
-    return this.#ports.records.collection(importRecords.progress)
+    return this.#context.records.collection(importRecords.progress)
   }
 
   #prefixOf(which: 'all' | 'former'): string {

@@ -4,10 +4,10 @@ import { importRecords } from '../../../protocol/records/import-records.ts'
 import { botSuffix, isBotUid } from '../../../protocol/session.ts'
 import { accountUid } from '../../foundation/accounts/accounts.ts'
 import { userOfAddress } from '../../foundation/accounts/verified-addresses.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
 import { nameFrom } from '../../foundation/directory/names.ts'
-import { Deactivations } from '../team/deactivations.ts'
-import { isTaken } from '../team/team-links.ts'
-import type { TeamPorts } from '../team/team-ports.ts'
+import { Deactivations } from '../../foundation/users/deactivations.ts'
+import { isTaken } from '../../foundation/users/known-users.ts'
 import { ErasedUsers } from './erased-users.ts'
 import { type Origin, originKey, uniqueName } from './origin.ts'
 
@@ -16,55 +16,55 @@ type Outcome = ApiResponse<'importUsers'>['users'][number]
 
 /** Finds or creates the user for a person. It never changes a user that it has not created. */
 export async function importUser(
-  ports: TeamPorts,
+  context: ServiceContext,
   person: Person,
   dryRun: boolean
 ): Promise<Outcome> {
-  const users = ports.records.collection(importRecords.user)
-  const owner = originKey(ports, person)
+  const users = context.records.collection(importRecords.user)
+  const owner = originKey(context, person)
   const known = (await users.get(owner))?.value
-  const chosen = known ?? (await chooseUser(ports, person))
+  const chosen = known ?? (await chooseUser(context, person))
   const { uid, isComplete } = dryRun
     ? chosen
     : await users.update(owner, '', first => first ?? chosen)
   if (person.uid !== undefined && person.uid !== uid) {
     throw new RingsetError('BAD_REQUEST', `${person.id} was already imported as ${uid}`)
   }
-  const erased = new ErasedUsers(ports, [uid])
+  const erased = new ErasedUsers(context, [uid])
   await erased.around(async () => {
     if (isComplete || dryRun || erased.has(uid)) return
-    await createUser(ports, uid, person)
+    await createUser(context, uid, person)
     await users.put(owner, '', { uid, isComplete: true })
   })
   if (erased.has(uid)) return { uid, handle: '', state: 'erased', role: 'none' }
-  const handle = (await ports.directory.fullProfile(uid))?.handle ?? ''
-  const role = (await ports.accounts.get(uid))?.role ?? 'none'
+  const handle = (await context.directory.fullProfile(uid))?.handle ?? ''
+  const role = (await context.accounts.get(uid))?.role ?? 'none'
   return { uid, handle, role, state: !isComplete ? 'new' : known ? 'known' : 'matched' }
 }
 
 /** Only an administrator can create an account whose name has an `@`, so that name is verified. */
-async function chooseUser(ports: TeamPorts, person: Person) {
-  const { config, directory, records } = ports
+async function chooseUser(context: ServiceContext, person: Person) {
+  const { config, directory, records } = context
   const { prefix, source, email, handle } = person
   const isUsable = (uid: string | undefined): uid is string =>
     uid !== undefined && directory.prefixOf(uid) === prefix
   if (person.uid !== undefined)
-    return { uid: person.uid, isComplete: await isTaken(ports, person.uid) }
+    return { uid: person.uid, isComplete: await isTaken(context, person.uid) }
   if (person.bot) return { uid: `${prefix}:${uniqueName(person)}${botSuffix}`, isComplete: false }
   if (email !== undefined && /^(?=[!-~]{5,254}$).+@.+\..+$/.test(email)) {
     const uid =
       config.entry.signIn === 'oidc'
         ? await userOfAddress(records, email)
         : accountUid(prefix + email)
-    if (isUsable(uid)) return { uid, isComplete: await isTaken(ports, uid) }
+    if (isUsable(uid)) return { uid, isComplete: await isTaken(context, uid) }
   }
   const named = accountUid(`${prefix}${handle}@${source}`)
-  const isFree = isUsable(named) && !(await isTaken(ports, named))
+  const isFree = isUsable(named) && !(await isTaken(context, named))
   return { uid: isFree ? named : `${prefix}${uniqueName(person)}@${source}`, isComplete: false }
 }
 
-async function createUser(ports: TeamPorts, uid: string, person: Person): Promise<void> {
-  const { accounts, config, directory } = ports
+async function createUser(context: ServiceContext, uid: string, person: Person): Promise<void> {
+  const { accounts, config, directory } = context
   const hints = { uid, name: nameFrom(person.name), userName: person.handle }
   if (isBotUid(uid)) {
     await directory.ensureBot(hints, false)
@@ -75,5 +75,5 @@ async function createUser(ports: TeamPorts, uid: string, person: Person): Promis
     await accounts.invite(uid, { name: hints.name }, config.entry.accounts.linkMs)
   }
   await directory.ensure(hints, true)
-  if (person.deactivated) await new Deactivations(ports).deactivate(uid)
+  if (person.deactivated) await new Deactivations(context).deactivate(uid)
 }

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { RingsetError } from '../../../base/errors.ts'
-import { requireSets, type TeamPorts } from '../team/team-ports.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
 
 /** Names a person or a conversation of another system. */
 export interface Origin {
@@ -11,9 +11,8 @@ export interface Origin {
 }
 
 /** Names the records of an origin. Throws BAD_REQUEST and FEATURE_DISABLED. */
-export function originKey(ports: TeamPorts, { prefix, source, id }: Origin): string {
-  requireSets(ports)
-  if (ports.directory.prefixOf(prefix) !== prefix)
+export function originKey(context: ServiceContext, { prefix, source, id }: Origin): string {
+  if (context.directory.prefixOf(prefix) !== prefix)
     throw new RingsetError('BAD_REQUEST', 'prefix must be that of a tenant')
   if (/^[a-z][a-z0-9]{0,15}$/.test(source) && /^[\w-]{1,40}$/.test(id))
     return `${prefix}#import/${source}/${id}`

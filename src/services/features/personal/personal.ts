@@ -6,7 +6,7 @@ import {
   savedMessage
 } from '../../../protocol/records/personal-records.ts'
 import { readSession } from '../../../protocol/session.ts'
-import type { EntryService, ServiceContext } from '../../entry/service/service.ts'
+import type { EntryContext, EntryService } from '../../entry/service/service.ts'
 import type { LinkPreviews } from './link-previews.ts'
 
 export const savedMessagesMax = 500
@@ -20,7 +20,7 @@ export function personalService(previews: LinkPreviews, wallMs: () => number): E
   }
 }
 
-function addPreviewRoutes({ routes }: ServiceContext, previews: LinkPreviews): void {
+function addPreviewRoutes({ routes }: EntryContext, previews: LinkPreviews): void {
   routes.app.addHook('onClose', async () => previews.close())
   routes.add(
     {
@@ -54,7 +54,7 @@ function addPreviewRoutes({ routes }: ServiceContext, previews: LinkPreviews): v
   )
 }
 
-function addSavedRoutes({ routes, records }: ServiceContext, wallMs: () => number): void {
+function addSavedRoutes({ routes, records }: EntryContext, wallMs: () => number): void {
   const saved = records.collection(personalRecords.saved)
   const listOf = async (uid: string) => {
     const messages: z.output<typeof savedMessage>[] = []
@@ -96,7 +96,7 @@ function addSavedRoutes({ routes, records }: ServiceContext, wallMs: () => numbe
   )
 }
 
-function addQuietRoutes({ routes, records }: ServiceContext): void {
+function addQuietRoutes({ routes, records }: EntryContext): void {
   const stored = records.collection(personalRecords.quietHours)
   const answer = z.object({ hours: quietHours.optional() })
   routes.add(

@@ -11,7 +11,7 @@ import { encodeBody } from '../../../protocol/content/content.ts'
 import type { Notification } from '../../../protocol/push/notification-kinds.ts'
 import { createClient } from '../../../sdk/client/node/node.ts'
 import { Push, readPush } from '../../../sdk/client/push/push.ts'
-import type { ServiceContext } from '../../entry/service/service.ts'
+import type { EntryContext } from '../../entry/service/service.ts'
 import { payloadOf } from './payload.ts'
 import { PushService } from './push.ts'
 import { subscriptionsPerUser } from './subscriptions.ts'
@@ -59,7 +59,7 @@ describe('the push service', () => {
   let harness: EntryHarness
   let endpoint: PushEndpoint
   let service: PushService
-  let context: ServiceContext
+  let context: EntryContext
   let entry: string
   let reread: Notification | undefined
 

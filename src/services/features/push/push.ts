@@ -9,7 +9,7 @@ import { hardLimits } from '../../../protocol/packets/layouts.ts'
 import type { Notification } from '../../../protocol/push/notification-kinds.ts'
 import type { Subscription } from '../../../protocol/records/device-records.ts'
 import type { Caller } from '../../entry/service/callers.ts'
-import type { ServiceContext } from '../../entry/service/service.ts'
+import type { EntryContext } from '../../entry/service/service.ts'
 import { ApnsClient } from './apns-client.ts'
 import { FcmClient } from './fcm-client.ts'
 import type { PushClients } from './push-client.ts'
@@ -90,7 +90,7 @@ export interface PushOptions
  */
 export class PushService {
   readonly #options: PushOptions
-  readonly #callers: ServiceContext['callers']
+  readonly #callers: EntryContext['callers']
   readonly #http: PublicHttpClient
   readonly #subscriptions: Subscriptions
   readonly #client: WebPushClient
@@ -98,7 +98,7 @@ export class PushService {
   readonly #sender: PushSender
   readonly #tests: RateLimit
 
-  constructor(options: PushOptions, { records, callers }: ServiceContext) {
+  constructor(options: PushOptions, { records, callers }: EntryContext) {
     const { config, clock } = options
     const http = new PublicHttpClient(config.outbound)
     const subscriptions = new Subscriptions(records, () => options.clock.wallMs())
@@ -123,7 +123,7 @@ export class PushService {
   }
 
   /** Adds the routes to an entry point. */
-  serve({ routes, signIns }: ServiceContext): void {
+  serve({ routes, signIns }: EntryContext): void {
     const subscriptions = this.#subscriptions
     const access = 'user'
     const ofOne = { path: '/push/subscriptions/:deviceId', access, params: ofDevice } as const

@@ -1,24 +1,25 @@
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { ignoring } from '../../../base/errors.ts'
 import { teamRecords } from '../../../protocol/records/team-records.ts'
 import { isUid } from '../../../protocol/session.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
 import { taskRetryMs } from '../../foundation/records/records.ts'
-import { ignoring, type TeamPorts } from './team-ports.ts'
 
 /** A sign-in waits this long for the groups, whose sets may be down. */
 const waitMs = 300
 
 /** Returns the function that adds a new user to `directory.defaultGroups`. */
 export function defaultGroups({
-  backend,
+  asBackend,
   config,
   directory,
   records
-}: TeamPorts): (uid: string) => Promise<void> {
+}: ServiceContext): (uid: string) => Promise<void> {
   const tasks = records.collection(teamRecords.defaultGroup)
   // With the key, a repetition does not add a user who has left.
   const add = async (uid: string, name: string, key: string): Promise<void> => {
-    await backend
+    await asBackend()
       .group(name, { key })
       .add([uid])
       .catch(ignoring('GROUP_NOT_FOUND', 'GROUP_DISSOLVED', 'GROUP_ARCHIVED', 'GROUP_FULL'))

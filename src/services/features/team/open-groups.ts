@@ -1,9 +1,10 @@
+import { ignoring } from '../../../base/errors.ts'
 import type { OpenGroup } from '../../../protocol/records/profile.ts'
 import { teamRecords } from '../../../protocol/records/team-records.ts'
 import { nameWords } from '../../../protocol/search/words.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
 import { matches } from '../../foundation/directory/people-index.ts'
 import { readAvailable } from '../../foundation/records/sets.ts'
-import { ignoring, requireSets, type TeamPorts } from './team-ports.ts'
 
 /** One request returns this many groups, and examines this many pages of 200. */
 const resultsMax = 50
@@ -12,9 +13,13 @@ const pagesMax = 5
 /**
  * A page of the open groups of the user's tenant that match `text`. It may be empty with `next`.
  */
-export async function findOpenGroups(ports: TeamPorts, uid: string, text: string, after?: string) {
-  const { backend, config, directory, records } = ports
-  requireSets(ports)
+export async function findOpenGroups(
+  context: ServiceContext,
+  uid: string,
+  text: string,
+  after?: string
+) {
+  const { asBackend, config, directory, records } = context
   const own = directory.prefixOf(uid)
   // Without isolation, the groups of a tenant's users need not have its prefix.
   const range = config.cluster.isolateTenants ? { prefix: own, tenant: own } : {}
@@ -36,7 +41,7 @@ export async function findOpenGroups(ports: TeamPorts, uid: string, text: string
   }
   if (names.length > resultsMax) next = names[resultsMax - 1]
   const { found, hasGaps } = await readAvailable(names.slice(0, resultsMax), async name => {
-    const info = await backend
+    const info = await asBackend()
       .group(name, { uid })
       .info()
       .catch(ignoring('NOT_MEMBER', 'GROUP_NOT_FOUND'))

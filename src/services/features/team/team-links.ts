@@ -1,13 +1,13 @@
 import { randomBytes } from 'node:crypto'
-import { RingsetError } from '../../../base/errors.ts'
-import { probePrefix } from '../../../protocol/records/directory-records.ts'
+import { ignoring, RingsetError } from '../../../base/errors.ts'
 import { type StoredTeamLink, teamRecords } from '../../../protocol/records/team-records.ts'
 import { hasLevel } from '../../../protocol/table/feature-level.ts'
 import { hashOf } from '../../entry/guesses/known-sources.ts'
 import { accountUid } from '../../foundation/accounts/accounts.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Collection } from '../../foundation/records/collection.ts'
 import { placedId } from '../../foundation/records/placed-id.ts'
-import { ignoring, isBanned, requireSets, type TeamPorts } from './team-ports.ts'
+import { isTaken } from '../../foundation/users/known-users.ts'
 
 /** The page uses the personal link of a new account at once. */
 const personalLinkMs = 600_000
@@ -20,12 +20,12 @@ const isId = (text: string): boolean => /^[0-9a-f]{12}([0-9a-f]{4})?$/.test(text
 
 /** Links with which a limited number of people create their own accounts (ADR 191). */
 export class TeamLinks {
-  readonly #ports: TeamPorts
+  readonly #context: ServiceContext
   readonly #links: Collection<StoredTeamLink>
 
-  constructor(ports: TeamPorts) {
-    this.#ports = ports
-    this.#links = ports.records.collection(teamRecords.link)
+  constructor(context: ServiceContext) {
+    this.#context = context
+    this.#links = context.records.collection(teamRecords.link)
   }
 
   /** Only the hash of the code is stored. */
@@ -36,7 +36,7 @@ export class TeamLinks {
     >,
     lifetimeMs: number
   ) {
-    const expiresAtMs = Math.ceil(this.#ports.records.wallMs() + lifetimeMs)
+    const expiresAtMs = Math.ceil(this.#context.records.wallMs() + lifetimeMs)
     for (const id of this.#newIds(facts.prefix, facts.creatorUid)) {
       const code = `${id}.${randomBytes(24).toString('base64url')}`
       const link = { ...facts, hash: hashOf(code), used: 0 }
@@ -50,13 +50,14 @@ export class TeamLinks {
 
   /** One for each set that can store the link. The creator's set is first: each use needs it. */
   *#newIds(prefix: string, creatorUid: string | undefined): Generator<string> {
-    const view = this.#ports.table()
+    const view = this.#context.table()
     const setOf = (slot: number) => view.owner(slot)?.setId
     const tenants = hasLevel(view.table, tenantLinksLevel) ? view.table!.tenants : []
     const tenant = tenants.find(tenant => tenant.prefix === prefix)
     const suffix = tenant?.first.toString(16).padStart(4, '0') ?? ''
     const preferred = creatorUid && setOf(view.slotOf(creatorUid))
-    const setIds = requireSets(this.#ports)
+    const setIds = this.#context.records
+      .requireSets()
       .ids(tenant?.prefix ?? '')
       .toSorted((a, b) => Number(b === preferred) - Number(a === preferred))
     const nameOf = (id: string) => this.#ownerOf(id + suffix)
@@ -66,7 +67,7 @@ export class TeamLinks {
 
   #ownerOf(id: string): string {
     const firstSlot = Number.parseInt(id.slice(12), 16)
-    const tenant = this.#ports.table().table?.tenants.find(({ first }) => first === firstSlot)
+    const tenant = this.#context.table().table?.tenants.find(({ first }) => first === firstSlot)
     return `${tenant?.prefix ?? ''}#team-link/${id}`
   }
 
@@ -91,7 +92,7 @@ export class TeamLinks {
       isId(id) ? (await this.#links.get(this.#ownerOf(id), id))?.value : undefined,
       code
     )
-    const { apiKeys = [] } = this.#ports.table().table ?? {}
+    const { apiKeys = [] } = this.#context.table().table ?? {}
     const isRevoked =
       (link.keyHash !== undefined &&
         !apiKeys.some(key => key.hash === link.keyHash && key.scopes.includes('accounts:write'))) ||
@@ -101,11 +102,11 @@ export class TeamLinks {
   }
 
   async #isAdministrator(uid: string): Promise<boolean> {
-    const { accounts, config } = this.#ports
+    const { accounts, config } = this.#context
     const hasRole =
       config.entry.administrators.includes(uid) ||
       (await accounts.get(uid))?.role === 'administrator'
-    return hasRole && !(await isBanned(this.#ports, uid))
+    return hasRole && !(await this.#context.asBackend().isBanned(uid))
   }
 
   /** The uid that a user name would get. Throws BAD_UID. */
@@ -114,7 +115,7 @@ export class TeamLinks {
     const uid = name.startsWith(prefix) ? name : prefix + name
     // Nothing proves that an e-mail address belongs to this person.
     const isValid = uid !== prefix && uid === accountUid(uid) && !name.includes('@')
-    if (isValid && this.#ports.directory.prefixOf(uid) === prefix) return uid
+    if (isValid && this.#context.directory.prefixOf(uid) === prefix) return uid
     throw new RingsetError('BAD_UID', "a user name has up to 64 of a-z, 0-9 and . _ + ' = -")
   }
 
@@ -127,17 +128,23 @@ export class TeamLinks {
     const { id, link } = await this.open(code)
     const uid = this.#uidFor(link, userName)
     await check(uid)
-    if (reservedNames.includes(uid.slice(this.#ports.directory.prefixOf(uid).length))) throw taken()
-    if (await isTaken(this.#ports, uid)) throw taken()
+    if (reservedNames.includes(uid.slice(this.#context.directory.prefixOf(uid).length)))
+      throw taken()
+    if (await isTaken(this.#context, uid)) throw taken()
     await this.#links.update(this.#ownerOf(id), id, now => ({
       ...usable(now, code),
       used: now!.used + 1
     }))
     try {
       const invitation = { name, isOfNarrowKey: link.isOfNarrowKey }
-      const personal = await this.#ports.accounts.invite(uid, invitation, personalLinkMs, role => {
-        if (role !== undefined) throw taken()
-      })
+      const personal = await this.#context.accounts.invite(
+        uid,
+        invitation,
+        personalLinkMs,
+        role => {
+          if (role !== undefined) throw taken()
+        }
+      )
       return { id, uid, code: personal.code }
     } catch (error) {
       if (error instanceof RingsetError && error.code === 'ACCOUNT_EXISTS') {
@@ -150,27 +157,6 @@ export class TeamLinks {
       throw error
     }
   }
-}
-
-/** A uid without an account may still have a role, a ban, or conversations, as a bot does. */
-export async function isTaken(ports: TeamPorts, uid: string): Promise<boolean> {
-  const { accounts, config, directory } = ports
-  const { administrators, viewers } = config.entry
-  if ([...administrators, ...viewers].includes(uid) || uid.startsWith(probePrefix)) return true
-  const traces = await Promise.all([
-    accounts.get(uid),
-    directory.fullProfile(uid),
-    isBanned(ports, uid),
-    hasConversations(ports, uid)
-  ])
-  return traces.some(Boolean)
-}
-
-export async function hasConversations({ request }: TeamPorts, uid: string): Promise<boolean> {
-  const reads = [true, false].map(groups =>
-    request(uid, 'USER_DATA', { uid, groups, skip: 0, limit: 1 })
-  )
-  return (await Promise.all(reads)).some(({ conversations }) => conversations.length > 0)
 }
 
 /** Reserved to prevent impersonation of the service and conflicts with the `@all` mention. */

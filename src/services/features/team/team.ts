@@ -1,21 +1,19 @@
 import { z } from 'zod'
 import { RingsetError } from '../../../base/errors.ts'
-import type { Log } from '../../../base/ports.ts'
 import { RateLimit } from '../../../base/rate-limit.ts'
 import { type ApiCalls, type ApiOperator, pagesOf } from '../../../net/rpc/api-calls.ts'
 import type { Caller } from '../../entry/service/callers.ts'
-import type { EntryService, ServiceContext } from '../../entry/service/service.ts'
+import type { EntryContext, EntryService } from '../../entry/service/service.ts'
 import { accountUid } from '../../foundation/accounts/accounts.ts'
 import { mailAddressOf } from '../../foundation/accounts/link-mail.ts'
 import { checkPassword } from '../../foundation/accounts/passwords.ts'
-import { Deactivations } from './deactivations.ts'
+import type { ServiceContext } from '../../foundation/context/context.ts'
+import { Deactivations } from '../../foundation/users/deactivations.ts'
+import { hasConversations, isTaken } from '../../foundation/users/known-users.ts'
 import { findOpenGroups } from './open-groups.ts'
-import { hasConversations, isTaken, TeamLinks } from './team-links.ts'
-import type { TeamPorts } from './team-ports.ts'
+import { TeamLinks } from './team-links.ts'
 
-interface TeamOptions extends TeamPorts {
-  readonly log: Log
-  nowMs(): number
+interface TeamOptions extends ServiceContext {
   api(operator: ApiOperator): Promise<ApiCalls>
 }
 
@@ -44,8 +42,8 @@ export function teamService(options: TeamOptions): EntryService {
   }
 }
 
-function addGroupDirectory({ routes }: ServiceContext, options: TeamOptions): void {
-  const searches = new RateLimit(groupSearchesPerMinute, options.nowMs)
+function addGroupDirectory({ routes }: EntryContext, options: TeamOptions): void {
+  const searches = new RateLimit(groupSearchesPerMinute, options.clock.nowMs)
   routes.add(
     {
       method: 'POST',
@@ -67,7 +65,7 @@ function addGroupDirectory({ routes }: ServiceContext, options: TeamOptions): vo
   )
 }
 
-function addJoining({ routes }: ServiceContext, options: TeamOptions): void {
+function addJoining({ routes }: EntryContext, options: TeamOptions): void {
   const links = new TeamLinks(options)
   const code = text.describe('What follows `#team=` in the link.')
   routes.add(
@@ -113,7 +111,7 @@ function apiOf({ config, api }: TeamOptions, { uid }: Caller): Promise<ApiCalls>
   return api({ name: uid, uid, via: 'console', isPerson: true, isOnChatPage: true })
 }
 
-function addInvitations({ routes }: ServiceContext, options: TeamOptions): void {
+function addInvitations({ routes }: EntryContext, options: TeamOptions): void {
   const { config, directory } = options
   routes.add(
     {
@@ -148,7 +146,7 @@ function addInvitations({ routes }: ServiceContext, options: TeamOptions): void 
   )
 }
 
-function addTeamLinks({ routes }: ServiceContext, options: TeamOptions): void {
+function addTeamLinks({ routes }: EntryContext, options: TeamOptions): void {
   const route = { access: 'administrator', path: '/admin/team-links' } as const
   const prefixOf = ({ uid }: Caller): string => options.directory.prefixOf(uid)
   routes.add(

@@ -7,7 +7,7 @@ import { reservedPath } from '../../entry/guesses/guess-limits.ts'
 import { hashOf } from '../../entry/guesses/known-sources.ts'
 import type { QueuePath } from '../../entry/guesses/prefix-queue.ts'
 import type { Caller } from '../../entry/service/callers.ts'
-import type { ServiceContext } from '../../entry/service/service.ts'
+import type { EntryContext } from '../../entry/service/service.ts'
 import type { VerifiedUser } from '../../entry/user-verifier.ts'
 import { type Accounts, accountUid, type BuiltInOptions } from './accounts.ts'
 import { addFactorRoutes, withTicket } from './factors/factor-routes.ts'
@@ -26,7 +26,7 @@ export const begunSignIn = z.object({
   renewal: z.string().describe('Secret that gets tokens from `POST /v1/token`.')
 })
 
-interface Parts extends ServiceContext, BuiltInOptions {
+interface Parts extends EntryContext, BuiltInOptions {
   readonly accounts: Accounts
   readonly factors: Factors
   readonly passwords: Passwords
@@ -34,7 +34,7 @@ interface Parts extends ServiceContext, BuiltInOptions {
 
 /** Sign-in with the passwords of built-in accounts, and the calls that set them. */
 export function addBuiltInAccounts(
-  context: ServiceContext,
+  context: EntryContext,
   accounts: Accounts,
   options: BuiltInOptions
 ): void {

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import type { Log } from '../../../base/ports.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import type { Current } from '../../../net/reloaded.ts'
-import type { ServiceContext } from '../../entry/service/service.ts'
+import type { EntryContext } from '../../entry/service/service.ts'
 import type { Accounts } from './accounts.ts'
 import { begunSignIn } from './built-in.ts'
 import { callbackPath, consoleState, OidcProvider } from './oidc-provider.ts'
@@ -27,7 +27,7 @@ export function redirectUriOf({ publicUrl }: ClusterConfig['entry']): string {
 
 /** Sign-in with OpenID Connect. Throws CONFIG_INVALID. */
 export function addOidcRoutes(
-  context: ServiceContext,
+  context: EntryContext,
   accounts: Accounts,
   { settings, tokenKeys, log }: OidcOptions
 ): void {

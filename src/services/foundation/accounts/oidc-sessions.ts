@@ -7,7 +7,7 @@ import { FailureLog } from '../../../net/failure-log.ts'
 import type { Current } from '../../../net/reloaded.ts'
 import { accountRecords } from '../../../protocol/records/account-records.ts'
 import type { DeviceRequest, SignInClaim } from '../../entry/devices/devices.ts'
-import type { ServiceContext } from '../../entry/service/service.ts'
+import type { EntryContext } from '../../entry/service/service.ts'
 import { firstValue, SharedIndex } from '../records/shared-index.ts'
 import type { OidcProvider, ProviderUser } from './oidc-provider.ts'
 
@@ -18,7 +18,7 @@ const clockLagMs = 5_000
 
 /** Ends sign-ins when the identity provider reports a logout, or no longer confirms their user. */
 export class OidcSessions {
-  readonly #context: ServiceContext
+  readonly #context: EntryContext
   readonly #provider: OidcProvider
   readonly #keys: Current<readonly Buffer[]>
   readonly #failures: FailureLog
@@ -26,7 +26,7 @@ export class OidcSessions {
   readonly #users: SharedIndex<string>
 
   constructor(
-    context: ServiceContext,
+    context: EntryContext,
     provider: OidcProvider,
     keys: Current<readonly Buffer[]>,
     log: Log

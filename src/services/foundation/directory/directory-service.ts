@@ -13,7 +13,7 @@ import type { OwnProfile, ProfileChange } from '../../../protocol/records/profil
 import { p2pSession } from '../../../protocol/session.ts'
 import type { Caller } from '../../entry/service/callers.ts'
 import type { ExamineField } from '../../entry/service/examine-field.ts'
-import type { EntryService, ServiceContext } from '../../entry/service/service.ts'
+import type { EntryContext, EntryService } from '../../entry/service/service.ts'
 import type { SigningIn } from '../../entry/service/sign-in-hooks.ts'
 import { type Directory, directoryLimits, type FullProfile } from './directory.ts'
 import { checkedHandle, checkedName, checkedStatus, nameFrom } from './names.ts'
@@ -81,10 +81,7 @@ export function directoryService(options: DirectoryServiceOptions): EntryService
   }
 }
 
-function addOwnProfile(
-  { routes, callers }: ServiceContext,
-  options: DirectoryServiceOptions
-): void {
+function addOwnProfile({ routes, callers }: EntryContext, options: DirectoryServiceOptions): void {
   const { directory, config } = options
   const changes = new RateLimit(() => serviceLimits.changesPerMinute, options.clock.nowMs)
   const mayInvite = async (caller: Caller): Promise<boolean> =>
@@ -144,10 +141,7 @@ async function examined(
 }
 
 /** They use POST, so that the logs of proxies have no names. */
-function addReads(
-  { routes }: ServiceContext,
-  { directory, config }: DirectoryServiceOptions
-): void {
+function addReads({ routes }: EntryContext, { directory, config }: DirectoryServiceOptions): void {
   const read = { method: 'POST', access: 'user' } as const
   routes.add(
     {
@@ -225,12 +219,12 @@ function addReads(
 
 /** Creates and updates profiles at sign-ins. A failure does not keep the user out. */
 class SignInProfiles {
-  readonly #context: ServiceContext
+  readonly #context: EntryContext
   readonly #options: DirectoryServiceOptions
   readonly #failures: FailureLog
   #fetches = 0
 
-  constructor(context: ServiceContext, options: DirectoryServiceOptions) {
+  constructor(context: EntryContext, options: DirectoryServiceOptions) {
     this.#context = context
     this.#options = options
     this.#failures = new FailureLog(options.log, 'profile_failed')

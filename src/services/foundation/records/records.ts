@@ -58,6 +58,13 @@ export class Records {
     return this.#port.sets?.()
   }
 
+  /** Throws NO_TABLE. */
+  requireSets(): Sets {
+    const { sets } = this
+    if (sets === undefined) throw new RingsetError('NO_TABLE')
+    return sets
+  }
+
   wallMs(): number {
     return this.#port.wallMs()
   }

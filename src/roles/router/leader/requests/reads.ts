@@ -28,6 +28,7 @@ import type { Replies } from '../replies.ts'
 import { extentOf, withArchive } from '../retention/archived-history.ts'
 import { ArchivedTargets } from '../retention/archived-targets.ts'
 import { checkRetention, retentionOf } from '../retention/policy-requests.ts'
+import type { StorageQuota } from '../retention/storage-quota.ts'
 import { storageOf } from '../retention/storage-quota.ts'
 import { checkSearch, search } from '../search/search.ts'
 import type { Wait } from '../search/searched-session.ts'
@@ -85,6 +86,7 @@ interface ReadHandlers extends SyncPorts {
   readonly admission: Admission
   readonly replies: Replies
   readonly proposals: Proposals
+  readonly storage: StorageQuota
   readonly orders: OrderCache
   readonly orderBuilder: OrderBuilder
 }
@@ -124,6 +126,7 @@ export class Reads {
   readonly #limits: RouterLimits
   readonly #proposals: Proposals
   readonly #receipts: Receipts
+  readonly #storage: StorageQuota
   readonly #pages: MessagePages
   readonly #sync: DeviceSync
   readonly #conversations: ConversationList
@@ -151,6 +154,7 @@ export class Reads {
     this.#limits = limits
     this.#proposals = proposals
     this.#receipts = receipts
+    this.#storage = handlers.storage
     this.#pages = new MessagePages(parts, limits)
     this.#sync = new DeviceSync(handlers, limits, this.#pages)
     this.#conversations = new ConversationList(
@@ -552,6 +556,15 @@ export class Reads {
       checkAppend(this.#parts, route, payload, this.#limits.editWindowMs, archived)
     const answer = this.#answerLater(from, request)
     const result = check()
+    const { uid, header, body } = payload
+    const isNew = typeof result !== 'string' && result.stored === undefined && body.length > 0
+    if (
+      isNew &&
+      this.#storage.isExceeded(header?.onBehalfOf ?? uid, body.length, { counts: false })
+    ) {
+      answer('STORAGE_QUOTA_EXCEEDED')
+      return
+    }
     if (result !== 'MESSAGE_NOT_FOUND' || !this.#targets.isNeededFor(payload)) answer(result)
     else
       this.#targets.fetch(payload, found =>

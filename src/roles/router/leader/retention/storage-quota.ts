@@ -35,7 +35,7 @@ export class StorageQuota {
   }
 
   /** Whether a message of this size exceeds the quota of its sender. Counts it otherwise. */
-  isExceeded(uid: string, bodyBytes: number): boolean {
+  isExceeded(uid: string, bodyBytes: number, { counts } = { counts: true }): boolean {
     const { env, machine, rows } = this.#parts
     const quotaBytes = this.#limits.storedBytesPerUser
     if (quotaBytes === 0) return false
@@ -46,7 +46,7 @@ export class StorageQuota {
     }
     const estimate = this.#estimateOf(uid)
     const isExceeded = estimate.usedBytes + estimate.addedBytes + sizeBytes > quotaBytes
-    if (!isExceeded) estimate.addedBytes += sizeBytes
+    if (counts && !isExceeded) estimate.addedBytes += sizeBytes
     // A user who is far from the quota causes few requests.
     const isUncertain = 16 * estimate.addedBytes > quotaBytes - estimate.usedBytes
     const waitedMs = env.nowMs() - estimate.askedAtMs

@@ -9,7 +9,7 @@ import { deviceNameOf } from '../../../entry/devices/device-name.ts'
 import type { DeviceRequest } from '../../../entry/devices/devices.ts'
 import { hashOf } from '../../../entry/guesses/known-sources.ts'
 import type { Caller } from '../../../entry/service/callers.ts'
-import type { ServiceContext } from '../../../entry/service/service.ts'
+import type { EntryContext } from '../../../entry/service/service.ts'
 import type { Collection } from '../../records/collection.ts'
 import type { Accounts, BuiltInOptions } from '../accounts.ts'
 import {
@@ -41,13 +41,13 @@ export interface Step {
 /** The second factors of built-in accounts (ADR 151). */
 export class Factors {
   readonly tickets: Tickets
-  readonly #context: ServiceContext
+  readonly #context: EntryContext
   readonly #accounts: Accounts
   readonly #options: BuiltInOptions
   /** The epoch of the factors that each sign-in has proved. */
   readonly #proofs: Collection<string>
 
-  constructor(context: ServiceContext, accounts: Accounts, options: BuiltInOptions) {
+  constructor(context: EntryContext, accounts: Accounts, options: BuiltInOptions) {
     const { records, signIns, callers } = context
     this.#context = context
     this.#accounts = accounts

@@ -2,13 +2,13 @@ import { randomInt } from 'node:crypto'
 import { RingsetError } from '../../../base/errors.ts'
 import { groupRoles } from '../../../protocol/packets/group-layouts.ts'
 import type { RecordChange } from '../../../protocol/packets/record-kinds.ts'
-import { userDataPage } from '../../../protocol/packets/user-data-kinds.ts'
 import { teamRecords } from '../../../protocol/records/team-records.ts'
 import { checkUid, isBotUid, parseSession } from '../../../protocol/session.ts'
-import { compareAndSet, conflict } from '../../foundation/records/compare-and-set.ts'
-import { taskRetryMs } from '../../foundation/records/records.ts'
-import { ignoreUnavailable, readAvailable, type Sets } from '../../foundation/records/sets.ts'
-import { isBanned, requireSets, type TeamPorts } from './team-ports.ts'
+import type { ServiceContext } from '../context/context.ts'
+import { compareAndSet, conflict } from '../records/compare-and-set.ts'
+import { taskRetryMs } from '../records/records.ts'
+import { ignoreUnavailable, readAvailable, type Sets } from '../records/sets.ts'
+import { conversationsOf } from './known-users.ts'
 
 const informedOwner = '#deactivations'
 /** Members whose state is read at once. */
@@ -26,19 +26,19 @@ interface Outcome {
  * the sets and the owners of groups follow from it (ADR 189).
  */
 export class Deactivations {
-  readonly #ports: TeamPorts
+  readonly #context: ServiceContext
   readonly #states
   readonly #tasks
 
-  constructor(ports: TeamPorts) {
-    this.#ports = ports
-    this.#states = ports.records.collection(teamRecords.deactivation)
-    this.#tasks = ports.records.collection(teamRecords.deactivationChange)
+  constructor(context: ServiceContext) {
+    this.#context = context
+    this.#states = context.records.collection(teamRecords.deactivation)
+    this.#tasks = context.records.collection(teamRecords.deactivationChange)
   }
 
   /** For entry points. */
   handleTasks(): void {
-    const { records } = this.#ports
+    const { records } = this.#context
     records.onDue(this.#tasks, async ({ owner }) => {
       if (!(await this.#reconcile(owner)).isComplete) throw new RingsetError('SET_UNAVAILABLE')
     })
@@ -51,17 +51,16 @@ export class Deactivations {
   async has(uid: string): Promise<boolean> {
     checkUid(uid)
     return (
-      this.#ports.records.sets !== undefined && (await this.#states.get(uid, uid)) !== undefined
+      this.#context.records.sets !== undefined && (await this.#states.get(uid, uid)) !== undefined
     )
   }
 
   /** A repetition also transfers the groups that have got an active member since. */
   async deactivate(uid: string): Promise<Outcome & { changed: boolean }> {
-    requireSets(this.#ports)
     return await compareAndSet(async () => {
       const changed = !(await this.has(uid))
-      const staysBanned = await isBanned(this.#ports, uid)
-      const state = { sinceMs: this.#ports.records.wallMs(), staysBanned }
+      const staysBanned = await this.#context.asBackend().isBanned(uid)
+      const state = { sinceMs: this.#context.records.wallMs(), staysBanned }
       const outcome = await this.#change(
         uid,
         changed ? [this.#states.putting(uid, state, { version: 0 })] : []
@@ -72,14 +71,14 @@ export class Deactivations {
 
   /** Only this call ends the ban. A late task could end a later ban. */
   async reactivate(uid: string): Promise<Outcome & { changed: boolean }> {
-    const { backend } = this.#ports
+    const { asBackend } = this.#context
     checkUid(uid)
     return await compareAndSet(async () => {
       const stored = await this.#states.get(uid, uid)
       if (stored === undefined) return { changed: false, groups: [], isComplete: true }
-      const { state, finishedAtMs = 0 } = await backend.erasure(uid)
+      const { state, finishedAtMs = 0 } = await asBackend().erasure(uid)
       const isErased = state === 'running' || finishedAtMs > stored.value.sinceMs
-      if (!stored.value.staysBanned && !isErased) await backend.unban(uid)
+      if (!stored.value.staysBanned && !isErased) await asBackend().unban(uid)
       const outcome = await this.#change(uid, [this.#states.deleting(uid, stored.version)])
       return outcome ? { ...outcome, changed: true } : conflict
     })
@@ -92,7 +91,7 @@ export class Deactivations {
 
   /** Undefined after a concurrent change. */
   async #change(uid: string, changes: RecordChange[]): Promise<Outcome | undefined> {
-    const { records } = this.#ports
+    const { records } = this.#context
     const version = randomInt(1, 2 ** 48)
     const task = this.#tasks.putting('', {}, { dueAtMs: records.wallMs() + taskRetryMs })
     if (!(await records.write(uid, [...changes, task], version))) return undefined
@@ -102,12 +101,13 @@ export class Deactivations {
   }
 
   #reconcile(uid: string): Promise<Outcome> {
-    const { backend, directory, records } = this.#ports
+    const { asBackend, directory, records } = this.#context
     const notices = records.collection(teamRecords.deactivationNotice)
     return compareAndSet(async () => {
-      const sets = requireSets(this.#ports)
+      const sets = this.#context.records.requireSets()
       const isDeactivated = await this.has(uid)
-      if (isDeactivated && !(await isBanned(this.#ports, uid))) await backend.ban(uid)
+      if (isDeactivated && !(await this.#context.asBackend().isBanned(uid)))
+        await asBackend().ban(uid)
       await directory.label(uid, 'isDeactivated', isDeactivated)
       const { hasGaps } = await readAvailable(sets.ids(), setId =>
         notices.put(sets.ownerIn(setId), uid, { isDeactivated }, { dueAtMs: records.wallMs() })
@@ -126,23 +126,20 @@ export class Deactivations {
   async #transferGroups(uid: string): Promise<Outcome> {
     const groups: Outcome['groups'] = []
     let isComplete = true
-    for (let skip = 0; ; skip += userDataPage) {
-      const request = { uid, groups: true, skip, limit: userDataPage }
-      const { conversations } = await this.#ports.request(uid, 'USER_DATA', request)
-      for (const { session } of conversations.filter(({ role }) => role === 'owner')) {
-        const group = parseSession(session).routingKey
-        const owner = await this.#transfer(group, uid).catch(ignoreUnavailable)
-        if (owner === undefined) isComplete = false
-        else groups.push({ group, owner })
-      }
-      if (conversations.length < userDataPage) return { groups, isComplete }
+    for await (const { session, role } of conversationsOf(this.#context, uid, true)) {
+      if (role !== 'owner') continue
+      const group = parseSession(session).routingKey
+      const owner = await this.#transfer(group, uid).catch(ignoreUnavailable)
+      if (owner === undefined) isComplete = false
+      else groups.push({ group, owner })
     }
+    return { groups, isComplete }
   }
 
   /** Resolves with the owner; with undefined if only members of a set that is down remain. */
   async #transfer(name: string, former: string): Promise<string | undefined> {
-    const { backend, directory } = this.#ports
-    const group = backend.group(name)
+    const { asBackend, directory } = this.#context
+    const group = asBackend().group(name)
     const [owner, ...others] = (await group.members())
       .sort(
         (a, b) => groupRoles.indexOf(b.role) - groupRoles.indexOf(a.role) || a.sinceMs - b.sinceMs
@@ -155,7 +152,7 @@ export class Deactivations {
         others.splice(0, candidatesAtOnce),
         async uid =>
           isBotUid(uid) ||
-          (await isBanned(this.#ports, uid)) ||
+          (await this.#context.asBackend().isBanned(uid)) ||
           (await directory.fullProfile(uid))?.state
             ? undefined
             : uid
@@ -168,7 +165,7 @@ export class Deactivations {
 
   /** A set gets notices only while it has slots, so it may have missed some. */
   async #informNewSets(sets: Sets): Promise<void> {
-    const { records } = this.#ports
+    const { records } = this.#context
     const informed = records.collection(teamRecords.informedSet)
     const added = new Set(sets.ids())
     for await (const { key } of informed.all(informedOwner)) {

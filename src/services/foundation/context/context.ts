@@ -1,0 +1,28 @@
+import type { Clock, Log, Metrics } from '../../../base/ports.ts'
+import type { ClusterConfig } from '../../../config/schema/schema.ts'
+import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
+import type { TableView } from '../../../protocol/table/table-view.ts'
+import type { Accounts } from '../accounts/accounts.ts'
+import type { Directory } from '../directory/directory.ts'
+import type { Records } from '../records/records.ts'
+import type { NodeBackend } from './node-backend.ts'
+import type { UserCalls } from './user-calls.ts'
+
+/** All that a feature uses of its node: see docs/internals/extending.md and ADR 209. */
+export interface ServiceContext {
+  /** Changes in place. */
+  readonly config: ClusterConfig
+  readonly clock: Clock
+  readonly log: Log
+  readonly metrics: Metrics
+  readonly records: Records
+  readonly directory: Directory
+  readonly accounts: Accounts
+  table(): TableView
+  /** Calls with the rights of a user. Bans, blocks, quotas, tenants and the hook apply. */
+  asUser(uid: string): UserCalls
+  /** Calls with all rights. Use them only for what an operator or the cluster itself does. */
+  asBackend(): NodeBackend
+  /** Without an answer, and without retries. */
+  signal(payload: PayloadOf<'SIGNAL'>): void
+}

@@ -1,0 +1,29 @@
+import type { AnswerKind, PayloadOf, RequestKind } from '../../../protocol/packets/kinds.ts'
+import { BackendCalls } from '../../../sdk/backend/logic-client.ts'
+import type { BackendLink } from '../../../sdk/backend/node-links.ts'
+
+/** Sends a request to the set of a uid, group, room or slot. */
+export type SendRequest = <K extends RequestKind>(
+  name: string | number,
+  kind: K,
+  payload: PayloadOf<K>
+) => Promise<PayloadOf<AnswerKind<K>>>
+
+/** Time limit of a call of a service, with all its retries. */
+export const callDeadlineMs = 10_000
+
+/** The calls of `LogicClient`, on the links of a node. */
+export class NodeBackend extends BackendCalls {
+  readonly request: SendRequest
+
+  constructor(link: Pick<BackendLink, 'env' | 'route'>, request: SendRequest) {
+    super({ ...link, deadlineMs: callDeadlineMs, ready: async () => {}, isClosed: () => false })
+    this.request = request
+  }
+
+  /** Deactivated and erased users are banned too. */
+  async isBanned(uid: string): Promise<boolean> {
+    const { users } = await this.request(uid, 'LOOKUP', { uids: [uid] })
+    return users[0]!.bannedSinceMs > 0
+  }
+}

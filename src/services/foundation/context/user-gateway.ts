@@ -1,0 +1,78 @@
+import { ignoring, RingsetError } from '../../../base/errors.ts'
+import type { ClusterConfig } from '../../../config/schema/schema.ts'
+import type { HookedField } from '../../../protocol/hook.ts'
+import type { PayloadOf, RequestWith } from '../../../protocol/packets/kinds.ts'
+import { type Packet, packet } from '../../../protocol/packets/packet.ts'
+import { OrderedAppends } from '../../../roles/route/ordered-appends.ts'
+import type { RequestOptions, RouteEnv } from '../../../roles/route/route-types.ts'
+import { withinTenant } from '../../../roles/transfer/requests/tenant-isolation.ts'
+import { AppendIdentity } from '../../../sdk/backend/append.ts'
+import type { NodeBackend } from './node-backend.ts'
+
+/** The requests that a user can make. */
+export type UserRequest = RequestWith<'gateways'>
+
+/** A text that readers see. Without `field`, it is that of a message. */
+export interface ShownText {
+  readonly field?: HookedField | undefined
+  /** The session. */
+  readonly place: string
+  readonly text: string
+}
+
+export interface UserGatewayPorts {
+  readonly env: RouteEnv
+  readonly config: Pick<ClusterConfig, 'cluster'>
+  readonly backend: NodeBackend
+  /** Sends a request for this slot to a logic. */
+  callLogic<K extends UserRequest>(
+    slot: number,
+    kind: K,
+    payload: PayloadOf<K>,
+    options: RequestOptions<K>
+  ): void
+  /** Asks the hook, if the cluster has one. Resolves with the text to store. */
+  examine(uid: string, shown: ShownText): Promise<string>
+}
+
+/**
+ * Does for services what a gateway does for devices: it refuses banned users and other tenants, and
+ * passes requests to a logic. From there they take the path of a person's requests.
+ */
+export class UserGateway {
+  readonly ports: UserGatewayPorts
+  readonly identity = new AppendIdentity()
+  readonly appends: OrderedAppends
+
+  constructor(ports: UserGatewayPorts) {
+    this.ports = ports
+    this.appends = new OrderedAppends(ports.env, {
+      request: ({ slot }, kind, payload, options) => this.forward(slot, kind, payload, options)
+    })
+  }
+
+  forward<K extends UserRequest>(
+    slot: number,
+    kind: K,
+    payload: PayloadOf<K>,
+    options: RequestOptions<K>
+  ): void {
+    const request = packet(kind, payload) as Packet<UserRequest>
+    this.admit(request.payload.uid, request).then(
+      () => this.ports.callLogic(slot, kind, payload, options),
+      options.onDone
+    )
+  }
+
+  /** Rejects with FORBIDDEN and BANNED. Like a router, it knows no bans of a set that is down. */
+  async admit(uid: string, request: Packet): Promise<void> {
+    const { backend, config, env } = this.ports
+    const { table } = env.table()
+    if (table && config.cluster.isolateTenants && !withinTenant(table, uid, request)) {
+      throw new RingsetError('FORBIDDEN', 'the name belongs to another tenant')
+    }
+    if (await backend.isBanned(uid).catch(ignoring('SET_UNAVAILABLE'))) {
+      throw new RingsetError('BANNED')
+    }
+  }
+}
