@@ -19,6 +19,7 @@ import { Push } from '../../../src/sdk/client/push/push.ts'
 import { providerUser } from '../../../src/services/foundation/accounts/oidc-provider.ts'
 import { launchBrowser } from '../../support/browser.ts'
 import { CommandLine } from '../../support/command-line.ts'
+import { isolationCalls, type Json } from '../../support/isolation-calls.ts'
 import { TestProvider } from '../../support/oidc-provider.ts'
 import { visit } from '../../support/page-person.ts'
 import { allowLoopback, PushEndpoint } from '../../support/push-endpoint.ts'
@@ -35,6 +36,9 @@ const ports = await freePorts(17)
 const [entryPort, apiPort, hookPort] = [ports.pop()!, ports.pop()!, ports.pop()!]
 const mqttPorts = Object.fromEntries(sets.map(set => [set, ports.pop()!]))
 const entry = `http://127.0.0.1:${entryPort}`
+const apiOrigin = `http://127.0.0.1:${apiPort}`
+/** The operations in the OpenAPI descriptions, such as `GET http://…/v1/files/{id}`. */
+const declared = new Set<string>()
 const webhook = createServer(async (request, response) => {
   const { user } = (await json(request)) as { user: string }
   response.end(JSON.stringify({ uid: user }))
@@ -47,26 +51,29 @@ let cli: CommandLine
 let provider: TestProvider
 let endpoint: PushEndpoint
 
-// biome-ignore lint/suspicious/noExplicitAny: the tests examine JSON.
-async function request(url: string, body?: object, token = ''): Promise<any> {
+async function request(
+  url: string,
+  body?: object,
+  token = '',
+  method = body ? 'POST' : 'GET'
+): Promise<Json> {
   const headers = {
     authorization: `Bearer ${token}`,
-    'content-type': 'application/json',
-    'x-ringset-console': '1'
+    'x-ringset-console': '1',
+    ...(body && { 'content-type': 'application/json' })
   }
-  const response = await fetch(url, {
-    headers,
-    ...(body && { method: 'POST', body: JSON.stringify(body) })
-  })
-  const answer = await response.json()
+  const response = await fetch(url, { method, headers, body: body ? JSON.stringify(body) : null })
+  const answer = JSON.parse((await response.text()) || '{}')
   if (response.ok) return answer
   throw Object.assign(new Error(`${url}: ${JSON.stringify(answer)}`), answer)
 }
 
-const atEntry = (path: string, body?: object, token?: string) =>
-  request(`${entry}/v1/${path}`, body, token)
+function atEntry(operation: string, body?: object, token?: string) {
+  const [path, method] = operation.split(' ').reverse()
+  return request(`${entry}/v1/${path}`, body, token, method)
+}
 const api = (name: string, body = {}, tenant = '') =>
-  request(`http://127.0.0.1:${apiPort}/v1/${name}`, body, keys[tenant])
+  request(`${apiOrigin}/v1/${name}`, body, keys[tenant])
 const codeOf = (call: Promise<unknown>) =>
   call.then(
     () => 'OK',
@@ -87,6 +94,26 @@ async function restartEntry(settings: ClusterConfigInput['entry']): Promise<void
   await test.cluster.killNode('front')
   writeFileSync(file, stringify({ ...parse(readFileSync(file, 'utf8')), entry: settings }))
   await test.cluster.startNode('front')
+  for (const url of [`${entry}/v1/openapi.json`, `${apiOrigin}/openapi.json`]) {
+    const { paths } = await request(url)
+    const { origin } = new URL(url)
+    for (const [path, methods] of Object.entries<object>(paths)) {
+      for (const method of Object.keys(methods))
+        declared.add(`${method.toUpperCase()} ${origin}${path}`)
+    }
+  }
+}
+
+/** Collects the requests of the tests and of the SDK that are answered, unless with an outage. */
+function recordRequests(requests: string[]): () => void {
+  const { fetch } = globalThis
+  const spy = vi.spyOn(globalThis, 'fetch').mockImplementation(async (url, options) => {
+    const response = await fetch(url, options)
+    const operation = `${options?.method ?? 'GET'} ${`${url}`.replace(/\?.*/, '')}`
+    if (response.status < 500) requests.push(operation)
+    return response
+  })
+  return () => spy.mockRestore()
 }
 
 beforeAll(async () => {
@@ -153,6 +180,7 @@ describe.each([sets, sets.toReversed()])('while %s is down, users of %s', (down,
   const clientOf = (uid: string) => test.client(uid, { entry, addresses: test.gateways(up) })
   const hasProfile = async ({ token }: { token: string }) =>
     expect((await atEntry('profile', undefined, token)).handle).not.toBe('')
+  const requests: string[] = []
   let [ann, bob, absent, pushKey] = ['', '', '', '']
 
   beforeAll(async () => {
@@ -173,6 +201,7 @@ describe.each([sets, sets.toReversed()])('while %s is down, users of %s', (down,
     await restartEntry({ signIn: 'accounts' })
     const ban = () => codeOf(api('ban-user', { uid: absent }))
     await vi.waitUntil(async () => (await ban()) === unavailable.code, soon)
+    return recordRequests(requests)
   })
 
   it('are invited, sign in and are administered, with an audit', async () => {
@@ -264,6 +293,10 @@ describe.each([sets, sets.toReversed()])('while %s is down, users of %s', (down,
     await expect.poll(() => api('list-accounts', {}, tenant), soon).toMatchObject({ accounts: [] })
   })
 
+  it.each(Object.entries(isolationCalls))('use the operations of %s', (_, call) =>
+    call({ api, atEntry, invited, password, nameOf: userOf })
+  )
+
   it('sign in for the first time with a JWT and with a webhook', async () => {
     const secretFile = join(test.directory, 'sign-in-secret')
     writeFileSync(secretFile, secret, { mode: 0o600 })
@@ -302,6 +335,15 @@ describe.each([sets, sets.toReversed()])('while %s is down, users of %s', (down,
       expect(await codeOf(atEntry('token', { renewal }))).toBe('TOKEN_REVOKED')
       signedIn++
     }
+  })
+
+  it('have tried every declared operation', () => {
+    const isTried = (operation: string) => {
+      const pattern = new RegExp(`^${operation.replaceAll(/{\w+}/g, '[^/]+')}$`)
+      return requests.some(request => pattern.test(request))
+    }
+    expect(declared.size).toBeGreaterThan(100)
+    expect([...declared].filter(operation => !isTried(operation))).toEqual([])
   })
 
   it('read a group of the other set, and their messages wait for it', async () => {

@@ -1,0 +1,199 @@
+import { randomBytes } from 'node:crypto'
+import { TOTP } from 'otpauth'
+import { expect } from 'vitest'
+import { p2pSession } from '../../src/protocol/session.ts'
+
+// biome-ignore lint/suspicious/noExplicitAny: the tests examine JSON.
+export type Json = any
+
+/** A cluster with one set down. All names are those of the other set. */
+export interface Survivors {
+  /** A uid or the name of a group or room. */
+  nameOf(stem: string): string
+  /** Invites a user, and returns a token of that user. */
+  invited(uid: string, fields?: object): Promise<string>
+  readonly password: string
+  api(method: string, body?: object): Promise<Json>
+  /** @param operation such as `PUT quiet-hours`. Without a method, it is POST if it has a body. */
+  atEntry(operation: string, body?: object, token?: string): Promise<Json>
+}
+
+/** A random id falls into each of two sets. With this many, the chance to miss one is small. */
+const randomIds = 8
+
+const refused = (call: Promise<unknown>, code: string) =>
+  expect(call).rejects.toMatchObject({ code })
+
+/**
+ * What the users of the healthy set can do. Each call must succeed, or be refused for a reason
+ * other than the outage.
+ */
+export const isolationCalls: Record<string, (survivors: Survivors) => Promise<void>> = {
+  async messages({ api, atEntry, invited, nameOf }) {
+    const uid = nameOf('mia')
+    const to = nameOf('noa')
+    const [token] = await Promise.all([invited(uid), invited(to)])
+    const session = p2pSession(uid, to)
+    const { msgid } = await api('send-message', { from: uid, to, text: 'cranes' })
+    await api('send-messages', { messages: [{ from: to, to: uid, text: 'storks' }] })
+    await api('edit-message', { from: uid, to, msgid, text: 'ibises' })
+    for (const method of ['add-reaction', 'list-reactors', 'remove-reaction']) {
+      await api(method, { uid, to, msgid, emoji: '👍' })
+    }
+    await api('list-messages', { uid, to })
+    await api('search-messages', { uid, words: 'ibises' })
+    for (const method of ['list-threads', 'list-conversations']) await api(method, { uid })
+    await atEntry('saved', { session, msgid, isSaved: true }, token)
+    await atEntry('saved', undefined, token)
+    for (const route of ['streams', 'commands']) await atEntry(route, { session }, token)
+    await api('recall-message', { from: uid, to, msgid })
+    await api('get-room', { room: uid })
+    await api('update-room', { room: uid, keep: 1 })
+    await api('send-room-message', { room: uid, from: uid, text: 'a' })
+
+    const file = { name: 'a.txt', type: 'text/plain', sizeBytes: 1 }
+    const { id, url } = await api('create-upload', { from: uid, to, ...file })
+    await fetch(url, { method: 'PUT', body: 'a' })
+    await api('send-message', { from: uid, to, content: { files: [{ id, ...file }] } })
+    await api('get-file-address', { session, id })
+    const copy = await atEntry(`files/${id}/copies`, { session, to: session }, token)
+    await atEntry(`DELETE files/${copy.id}?session=${session}`, undefined, token)
+    await atEntry('files/limits', undefined, token)
+  },
+
+  async accounts({ api, atEntry, invited, nameOf, password }) {
+    const uid = nameOf('ola')
+    const token = await invited(uid, { role: 'administrator' })
+    const get = (route: string) => atEntry(route, undefined, token)
+    for (const route of ['sign-in', 'gateways', 'me', 'second-factor', 'quiet-hours'])
+      await get(route)
+    await atEntry('PUT quiet-hours', {}, token)
+    await atEntry('push/test', {}, token)
+    await get('push/subscriptions')
+    await api('get-key')
+    await api('get-users', { uids: [uid] })
+    await api('get-profiles', { uids: [uid] })
+    await api('find-profiles', { text: 'ola' })
+    await api('update-profile', { uid, name: 'Ola' })
+    await atEntry('profiles', { uids: [uid] }, token)
+    await atEntry('profile-picture', { uid }, token)
+    for (const method of ['issue-token', 'check-user', 'get-erasure']) await api(method, { uid })
+
+    const { code } = await atEntry('admin/invite', { user: nameOf('pam') }, token)
+    await atEntry('invitation', { code })
+    for (const verb of ['deactivate', 'reactivate'])
+      await api(`${verb}-user`, { uid: nameOf('pam') })
+    for (let i = 0; i < randomIds; i++) {
+      const link = await atEntry('admin/team-links', { limit: 1, ttlSeconds: 600 }, token)
+      const other = await api('create-team-link', { limit: 1 })
+      await atEntry('team-link', { code: link.code })
+      const user = nameOf(`new${i}`)
+      if (i < 2) await atEntry('team-link/join', { code: other.code, user, name: user, password })
+      await atEntry('admin/team-links/revoke', { id: link.id }, token)
+      await api('revoke-team-link', { id: other.id })
+    }
+    await get('admin/team-links')
+    await api('list-team-links')
+
+    const first = await atEntry('login', { user: uid, password })
+    await atEntry('logout', { renewal: first.renewal })
+    await atEntry('login', { user: uid, password })
+    const { devices } = await get('devices')
+    const other = devices.find(({ isCurrent }: Json) => !isCurrent)
+    await atEntry(`DELETE devices/${other.id}`, undefined, token)
+
+    const { ticket } = await atEntry('second-factor/begin', { password }, token)
+    const { totp } = await atEntry('second-factor/state', { ticket })
+    await atEntry('second-factor/add', {
+      ticket,
+      code: new TOTP({ secret: totp.secret }).generate()
+    })
+    const { recoveryCodes } = await atEntry('second-factor/recovery-codes', { ticket })
+    const asked = await atEntry('login', { user: uid, password }).catch(error => error)
+    await atEntry('second-factor/prove', { ticket: asked.ticket, code: recoveryCodes[0] })
+    await atEntry('second-factor/finish', { ticket: asked.ticket })
+    await atEntry('second-factor/remove', { ticket, id: 'totp' })
+    await atEntry('password', { current: password, password: `${password} again` }, token)
+  },
+
+  async groups({ api, atEntry, invited, nameOf }) {
+    const group = nameOf('club')
+    const owner = nameOf('quin')
+    const uid = nameOf('ray')
+    const [token] = await Promise.all([invited(owner), invited(uid)])
+    await api('create-group', { group, owner })
+    await api('update-group', { group, settings: { title: 'Club' } })
+    const { code } = await api('create-group-invitation', { group })
+    await api('join-group', { group, uid, invitation: code })
+    await api('leave-group', { group, uid })
+    for (const change of ['add-group-members', 'mute-group-members', 'unmute-group-members']) {
+      await api(change, { group, uids: [uid] })
+    }
+    await api('set-group-role', { group, uids: [uid], role: 'admin' })
+    for (const change of ['remove-group-members', 'decline-group-requests']) {
+      await api(change, { group, uids: [uid] })
+    }
+    for (const method of ['revoke-group-invitation', 'get-group', 'list-group-members']) {
+      await api(method, { group })
+    }
+    await api('list-group-readers', { group, msgid: 1 })
+    await api('list-groups')
+    await atEntry('find-groups', { text: 'club' }, token)
+    for (let i = 0; i < randomIds; i++) {
+      const { id, url } = await atEntry('webhooks/create', { group, name: 'alerts' }, token)
+      expect((await fetch(url, { method: 'POST', body: '{"text":"a"}' })).status).toBe(200)
+      expect(await atEntry('webhooks/list', { group }, token)).toMatchObject([{ id }])
+      await atEntry('webhooks/remove', { group, id }, token)
+    }
+    await api('dissolve-group', { group })
+  },
+
+  async bots({ api, nameOf }) {
+    const uid = nameOf('robot')
+    await api('create-bot', { uid })
+    await api('update-bot', { uid, newKey: true })
+    await api('set-bot-commands', { uid, commands: [{ name: 'help' }] })
+    const to = nameOf('wes')
+    await api('invite-account', { uid: to })
+    await api('stream-message', { from: uid, to, id: 'a', index: 0, text: 'a', last: true })
+    await api('list-bots')
+    await api('delete-bot', { uid })
+  },
+
+  async imports({ api, nameOf }) {
+    const users = ['sam', 'tom'].map(id => ({ id, uid: nameOf(id) }))
+    const source = nameOf('slack').replace('-', '')
+    for (const { uid } of users) await api('invite-account', { uid })
+    await api('import-users', { source, users })
+    const place = { source, id: 'C1' }
+    const members = users.map(({ id }) => id)
+    const { session } = await api('import-conversation', { ...place, members, name: nameOf('old') })
+    const messages = [{ position: 1, from: 'sam', atMs: 1_000, text: 'a' }]
+    await api('import-messages', { ...place, session, messages, last: true })
+  },
+
+  async calls({ api, atEntry, invited, nameOf }) {
+    const uids = [nameOf('uma'), nameOf('val')] as const
+    const place = p2pSession(...uids)
+    const [caller, callee] = await Promise.all(
+      uids.map(async uid => ({ token: await invited(uid), leg: '' }))
+    )
+    const post = ({ token, leg }: Json, route: string, fields = {}) =>
+      atEntry(`calls/${route}`, { place, leg, ...fields }, token)
+    const start = async () => {
+      for (const device of [caller!, callee!]) device.leg = randomBytes(6).toString('hex')
+      return { id: (await post(caller, 'start', { hasVideo: false })).call.id }
+    }
+    await post(callee, 'decline', await start())
+    const call = await start()
+    await atEntry(`calls?place=${place}`, undefined, callee!.token)
+    await post(callee, 'answer', call)
+    await post(caller, 'sync', { ...call, media: { isMuted: false, video: 'off', feed: 0 } })
+    await refused(post(caller, 'media', { ...call, action: 'publish', generation: 0 }), 'CALL_OVER')
+    await api('list-calls')
+    await post(caller, 'leave', call)
+    await api('end-call', { place, ...(await start()) })
+    await api('get-call-servers')
+    await refused(api('send-sms', { to: '+4930123456', text: 'a' }), 'UNSUPPORTED')
+  }
+}
