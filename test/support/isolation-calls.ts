@@ -45,6 +45,8 @@ export const isolationCalls: Record<string, (survivors: Survivors) => Promise<vo
     for (const method of ['list-threads', 'list-conversations']) await api(method, { uid })
     await atEntry('saved', { session, msgid, isSaved: true }, token)
     await atEntry('saved', undefined, token)
+    await atEntry('add-preview', { session, msgid, link: 'https://example.org' }, token)
+    await atEntry('link-preview', { url: 'https://example.org' }, token)
     for (const route of ['streams', 'commands']) await atEntry(route, { session }, token)
     await api('recall-message', { from: uid, to, msgid })
     await api('get-room', { room: uid })
