@@ -1,3 +1,4 @@
+import { errorCodes } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
 import { groupLimits } from '../../protocol/packets/group-layouts.ts'
 import type { AnswerKind, PayloadOf, RequestKind } from '../../protocol/packets/kinds.ts'
@@ -210,7 +211,7 @@ function addDespiteObjections(
   })
 }
 
-/** Those of the users who are members of the group, by the copies in their sets. */
+/** Those of the users who are members of the group. */
 function findMembers(
   request: CompoundRequest<'GROUP_CHANGE'>,
   session: string,
@@ -223,13 +224,28 @@ function findMembers(
   }
   const members: string[] = []
   let open = parts.length
+  // A copy may not know yet that a member has left.
+  const confirm = (uid: string): void =>
+    request.send(
+      parseSession(session).routingKey,
+      'GROUP_INFO',
+      { uid, session, invite: '' },
+      info => {
+        if (!(info instanceof RingsetError)) {
+          if (info.payload.state === 'member') members.push(uid)
+        } else if (info.code === 'BANNED') members.push(uid)
+        else if (errorCodes[info.code].retry) return request.finish(info)
+        if (--open === 0) next(members)
+      }
+    )
   if (open === 0) next(members)
   for (const uids of parts) {
     // Only the membership of a present member includes every future message.
     const query = { session, msgid: Number.MAX_SAFE_INTEGER, uids }
     request.step(uids[0]!, 'GROUP_READERS', query, ({ unread }) => {
-      members.push(...unread)
-      if (--open === 0) next(members)
+      open += unread.length - 1
+      if (open === 0) next(members)
+      for (const uid of unread) confirm(uid)
     })
   }
 }
