@@ -25,7 +25,7 @@ const pollMs = 250
 const renewMs = 2_000
 const leaseMs = 10_000
 const timeoutMs = 10_000
-const retryMs = { min: 500, max: 60_000 } as const
+const retryMs = { min: 500, max: 10_000 } as const
 /** Conversations of one bot whose events are being sent. */
 const concurrency = 8
 const eventBytes = 96 * 1024
