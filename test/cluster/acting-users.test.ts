@@ -6,7 +6,7 @@ import { Bots } from '../../src/sdk/client/bots/bots.ts'
 import { startWithFront } from '../support/bot-cluster.ts'
 
 const quotaBytes = 1024 * 1024
-const large = 'a '.repeat(30_000)
+const large = 'a '.repeat(19_000)
 let site: Awaited<ReturnType<typeof startWithFront>>
 let api: ApiCalls
 
@@ -43,10 +43,17 @@ it('the posts of webhooks count for the quota of their creator, also after their
   const group = 'alerts'
   await api.createGroup({ group, owner: 'cid' })
   const bots = botsOf('cid')
+  // The sets begin to count shortly after their start.
+  await expect
+    .poll(async () => {
+      await api.sendMessage({ from: 'cid', group, text: 'a' })
+      return (await site.test.logicClient().storage('cid')).usedBytes
+    })
+    .toBeGreaterThan(0)
   const codes: string[] = []
   for (let round = 0; round < 3; round++) {
     const { id, url } = await bots.createWebhook(group, 'Alerts')
-    for (let i = 0; i < 12; i++) codes.push(await post(url, { text: large }))
+    for (let i = 0; i < 18; i++) codes.push(await post(url, { text: large }))
     await bots.removeWebhook(group, id)
   }
   expect(new Set(codes)).toEqual(new Set(['OK', 'STORAGE_QUOTA_EXCEEDED']))
@@ -56,16 +63,19 @@ it('the posts of webhooks count for the quota of their creator, also after their
 it('a bot above its quota adds no reaction, and none for a deactivated user', async () => {
   const call = await botIn('eager')
   const { msgid } = await api.sendMessage({ from: 'dan', to: 'eager:bot', text: 'hello' })
-  const react = (emoji: string) => call('add-reaction', { to: 'dan', msgid, emoji })
+  const react = (emoji: string) =>
+    call('add-reaction', { uid: 'eager:bot', to: 'dan', msgid, emoji })
   expect(await react('👍')).toBe('OK')
   await api.deactivateUser({ uid: 'dan' })
   await expect.poll(() => react('👎')).toBe('USER_DEACTIVATED')
 
   const place = { group: 'eager' }
-  for (let i = 0; i < 18; i++) await api.sendMessage({ ...place, from: 'eager:bot', text: large })
+  for (let i = 0; i < 30; i++) await api.sendMessage({ ...place, from: 'eager:bot', text: large })
   const target = await api.sendMessage({ ...place, from: 'ann', text: 'hello' })
   await expect
-    .poll(() => call('add-reaction', { ...place, msgid: target.msgid, emoji: '👍' }))
+    .poll(() =>
+      call('add-reaction', { ...place, uid: 'eager:bot', msgid: target.msgid, emoji: '👍' })
+    )
     .toBe('STORAGE_QUOTA_EXCEEDED')
   expect(await call('stream-message', { ...place, id: 'a', text: 'a' })).toBe(
     'STORAGE_QUOTA_EXCEEDED'

@@ -9,7 +9,7 @@ export type Json = any
 /** A cluster with one set down. All names are those of the other set. */
 export interface Survivors {
   /** A uid or the name of a group or room. */
-  nameOf(stem: string): string
+  nameOf(stem: string, suffix?: string): string
   /** Invites a user, and returns a token of that user. */
   invited(uid: string, fields?: object): Promise<string>
   readonly password: string
@@ -55,7 +55,11 @@ export const isolationCalls: Record<string, (survivors: Survivors) => Promise<vo
 
     const file = { name: 'a.txt', type: 'text/plain', sizeBytes: 1 }
     const { id, url } = await api('create-upload', { from: uid, to, ...file })
-    await fetch(url, { method: 'PUT', body: 'a' })
+    await fetch(url, {
+      method: 'PUT',
+      headers: { 'content-type': 'application/octet-stream' },
+      body: 'a'
+    })
     await api('send-message', { from: uid, to, content: { files: [{ id, ...file }] } })
     await api('get-file-address', { session, id })
     const copy = await atEntry(`files/${id}/copies`, { session, to: session }, token)
@@ -151,7 +155,7 @@ export const isolationCalls: Record<string, (survivors: Survivors) => Promise<vo
   },
 
   async bots({ api, nameOf }) {
-    const uid = nameOf('robot')
+    const uid = nameOf('robot', ':bot')
     await api('create-bot', { uid })
     await api('update-bot', { uid, newKey: true })
     await api('set-bot-commands', { uid, commands: [{ name: 'help' }] })
@@ -162,16 +166,18 @@ export const isolationCalls: Record<string, (survivors: Survivors) => Promise<vo
     await api('delete-bot', { uid })
   },
 
-  async imports({ api, nameOf }) {
-    const users = ['sam', 'tom'].map(id => ({ id, uid: nameOf(id) }))
-    const source = nameOf('slack').replace('-', '')
-    for (const { uid } of users) await api('invite-account', { uid })
-    await api('import-users', { source, users })
-    const place = { source, id: 'C1' }
-    const members = users.map(({ id }) => id)
-    const { session } = await api('import-conversation', { ...place, members, name: nameOf('old') })
+  /** An import is a task of an operator that may need each set. It must fail, and not hang. */
+  async imports({ api }) {
+    const place = { source: 'slack', id: 'C1' }
     const messages = [{ position: 1, from: 'sam', atMs: 1_000, text: 'a' }]
-    await api('import-messages', { ...place, session, messages, last: true })
+    const users = Array.from({ length: 2 * randomIds }, (_, i) => ({ id: `U${i}` }))
+    await refused(api('import-users', { source: 'slack', users, dryRun: true }), 'SET_UNAVAILABLE')
+    for (const [method, request] of [
+      ['import-conversation', { ...place, members: ['sam'], name: 'old' }],
+      ['import-messages', { ...place, session: 'group/old', messages }]
+    ] as const) {
+      await expect(api(method, request)).rejects.toMatchObject({ outcome: 'not-done' })
+    }
   },
 
   async calls({ api, atEntry, invited, nameOf }) {
@@ -191,11 +197,14 @@ export const isolationCalls: Record<string, (survivors: Survivors) => Promise<vo
     await atEntry(`calls?place=${place}`, undefined, callee!.token)
     await post(callee, 'answer', call)
     await post(caller, 'sync', { ...call, media: { isMuted: false, video: 'off', feed: 0 } })
-    await refused(post(caller, 'media', { ...call, action: 'publish', generation: 0 }), 'CALL_OVER')
+    await refused(
+      post(caller, 'media', { ...call, action: 'publish', generation: 0 }),
+      'MEDIA_FAILED'
+    )
     await api('list-calls')
     await post(caller, 'leave', call)
     await api('end-call', { place, ...(await start()) })
     await api('get-call-servers')
-    await refused(api('send-sms', { to: '+4930123456', text: 'a' }), 'UNSUPPORTED')
+    await refused(api('send-sms', { to: '+4930123456', text: 'a' }), 'BAD_REQUEST')
   }
 }

@@ -98,8 +98,9 @@ export class ConversationImport {
   }
 
   async run(): Promise<void> {
-    const { source, counts, onDone } = this.#run
+    const { source, onDone } = this.#run
     const { gaps } = this.#target
+    const skipped: number[] = []
     let previous: SlackMessage | undefined
     for await (const messages of source.messages(this.#conversation)) {
       for (const message of messages) {
@@ -113,18 +114,31 @@ export class ConversationImport {
         if (position > this.#target.position) await this.#add(await this.#convert(message))
         else if (gaps.some(({ after, before }) => after < position && position < before))
           this.#drop('messages that are older than those of an earlier run', position)
-        else counts.skipped++
+        else skipped.push(position)
       }
+      while (skipped.length >= batchLimits.messages) await this.#confirm(skipped)
       onDone(messages.length)
     }
+    if (skipped.length > 0) await this.#confirm(skipped)
     await this.#flush()
     // Alone, because the answer to a repetition would lack the losses.
     await this.#run.send({
       id: this.#conversation.id,
       session: this.#target.session,
       messages: [],
-      last: true
+      last: true,
+      skipped: []
     })
+  }
+
+  /** Removes the first of these positions, and reports those that the cluster does not have. */
+  async #confirm(positions: number[]): Promise<void> {
+    const skipped = positions.splice(0, batchLimits.messages)
+    const place = { id: this.#conversation.id, session: this.#target.session }
+    const { losses } = await this.#run.send({ ...place, messages: [], last: false, skipped })
+    this.#run.counts.skipped += skipped.length - losses.length
+    for (const { position } of losses)
+      this.#drop('messages that are older than those of an earlier run', position)
   }
 
   #lose(what: string, position: number, detail = '', isDropped = false): void {
@@ -158,7 +172,8 @@ export class ConversationImport {
       id: this.#conversation.id,
       session: this.#target.session,
       messages,
-      last: false
+      last: false,
+      skipped: []
     })
     const lost = new Set(losses.filter(({ part }) => part === 'message').map(one => one.position))
     for (const { position, part, code } of losses) {

@@ -8,6 +8,8 @@ const importedConversation = z.object({
   isComplete: z.boolean(),
   /** The number of earlier sessions (ADR 205). */
   part: z.number().optional(),
+  /** Those sessions. */
+  earlier: z.array(z.string()).optional(),
   /** The status that a new group gets at the end of its import. It is archived until then. */
   releaseAs: z.enum(['active', 'archived']).optional(),
   gaps: z.array(z.object({ after: z.number(), before: z.number() })).optional()
@@ -45,7 +47,7 @@ export const importRecords = {
   member: collection({ ...kept, name: 'import-member', schema: z.literal(0) }),
   /**
    * By conversation and last position: pairs of a position and its msgid, because a later export
-   * may reply to any message.
+   * may reply to any message. The msgid of a refused message is 0.
    */
   index: collection({
     ...kept,

@@ -104,14 +104,12 @@ async function restartEntry(settings: ClusterConfigInput['entry']): Promise<void
   }
 }
 
-/** Collects the requests of the tests and of the SDK that are answered, unless with an outage. */
+/** Collects the requests of the tests and of the SDK whose results they check. */
 function recordRequests(requests: string[]): () => void {
   const { fetch } = globalThis
-  const spy = vi.spyOn(globalThis, 'fetch').mockImplementation(async (url, options) => {
-    const response = await fetch(url, options)
-    const operation = `${options?.method ?? 'GET'} ${`${url}`.replace(/\?.*/, '')}`
-    if (response.status < 500) requests.push(operation)
-    return response
+  const spy = vi.spyOn(globalThis, 'fetch').mockImplementation((url, options) => {
+    requests.push(`${options?.method ?? 'GET'} ${`${url}`.replace(/\?.*/, '')}`)
+    return fetch(url, options)
   })
   return () => spy.mockRestore()
 }
@@ -175,8 +173,8 @@ afterAll(async () => {
 
 describe.each([sets, sets.toReversed()])('while %s is down, users of %s', (down, up) => {
   const group = `club-${down}`
-  const userOf = (name: string, set = up): string =>
-    Array.from({ length: 99 }, (_, i) => `${name}-${i}`).find(uid => setOf(uid) === set)!
+  const userOf = (name: string, set = up, suffix = ''): string =>
+    Array.from({ length: 99 }, (_, i) => `${name}-${i}${suffix}`).find(uid => setOf(uid) === set)!
   const clientOf = (uid: string) => test.client(uid, { entry, addresses: test.gateways(up) })
   const hasProfile = async ({ token }: { token: string }) =>
     expect((await atEntry('profile', undefined, token)).handle).not.toBe('')
@@ -294,7 +292,7 @@ describe.each([sets, sets.toReversed()])('while %s is down, users of %s', (down,
   })
 
   it.each(Object.entries(isolationCalls))('use the operations of %s', (_, call) =>
-    call({ api, atEntry, invited, password, nameOf: userOf })
+    call({ api, atEntry, invited, password, nameOf: (stem, suffix) => userOf(stem, up, suffix) })
   )
 
   it('sign in for the first time with a JWT and with a webhook', async () => {
@@ -327,6 +325,8 @@ describe.each([sets, sets.toReversed()])('while %s is down, users of %s', (down,
       provider.users[subject] = {}
       const { url } = await atEntry('oidc/start', { secret })
       const response = (await provider.signIn(url, subject)).search.slice(1)
+      const callback = await fetch(`${entry}/v1/oidc/callback?${response}`, { redirect: 'manual' })
+      expect(callback.status).toBeLessThan(400)
       const { renewal } = await atEntry('oidc/finish', { secret, response })
       await hasProfile(await atEntry('token', { renewal }))
       await atEntry('oidc/logout', {

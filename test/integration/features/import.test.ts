@@ -375,6 +375,31 @@ it('names accounts with a role, deactivates guests, and keeps a third sender', a
   ])
 })
 
+it('a later export with a day that an earlier one lacked fails, and so does not hide the loss', async () => {
+  const channel = { 'channels.json': [{ id: 'C90', name: 'holes', members: ['Uann'] }] }
+  const day = (number: number) => ({
+    [`holes/2017-07-1${number}.json`]: [say(number * 86_400, 'Uann', `day ${number}`)]
+  })
+  await run({ ...channel, ...day(1), ...day(3) })
+  expect(await run({ ...channel, ...day(1), ...day(2), ...day(3) })).toMatchObject({
+    counts: { skipped: 2 },
+    dropped: 1
+  })
+})
+
+it('the history of a channel that has become private does not go into its open group', async () => {
+  const channel = [{ id: 'C91', name: 'turned', members: ['Uann'] }]
+  const first = { 'turned/2017-07-14.json': [say(1, 'Uann', 'public')] }
+  await run({ 'channels.json': channel, ...first })
+  await run({
+    'groups.json': channel,
+    ...first,
+    'turned/2017-07-15.json': [say(9, 'Uann', 'private')]
+  })
+  const { owner } = await api.getGroup({ group: 'turned' })
+  expect(await textsOf(owner, 'turned')).toEqual(['public'])
+})
+
 it('the command fails if it drops history', async () => {
   await run({ 'lost/2017-07-14.json': old(1, 'Uann') }, { confirm: async () => false })
   const cli = new CommandLine(cluster.directory, cluster.directory, patient.timeout)

@@ -40,8 +40,9 @@ export const importMethods = {
       ...namesOfSession(session),
       ...messages.flatMap(uidsOf)
     ],
-    cost: ({ messages }) =>
-      1 + inRange('the number of messages', messages.length, 0, importLimits.messages),
+    cost: ({ messages, skipped }) =>
+      1 +
+      inRange('the number of messages', messages.length + skipped.length, 0, importLimits.messages),
     run: (request, call) => importMessages(call, request)
   }
 } satisfies Partial<Methods>

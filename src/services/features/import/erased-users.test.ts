@@ -9,7 +9,11 @@ it('repeats only an erasure that began during the write, also if the write fails
     erasure: async (uid: string) => ({ state: states.get(uid) ?? 'none' }),
     eraseUser: async (uid: string) => repeated.push(uid)
   }
-  const erased = new ErasedUsers({ backend } as unknown as ServiceContext, ['ann', 'bob', 'cy'])
+  const erased = new ErasedUsers({ asBackend: () => backend } as unknown as ServiceContext, [
+    'ann',
+    'bob',
+    'cy'
+  ])
   const write = erased.around(async () => {
     expect(['ann', 'bob'].map(uid => erased.has(uid))).toEqual([true, false])
     states.set('bob', 'finished')

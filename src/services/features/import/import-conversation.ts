@@ -75,7 +75,8 @@ class Preparation {
         await finishPart(this.#context, this.#origin, stored)
         position = await this.#partOf(stored).close()
       }
-      stored = { ...(await this.#newGroup((stored.part ?? 0) + 1)), gaps: stored.gaps }
+      const earlier = [...(stored.earlier ?? []), stored.session]
+      stored = { ...(await this.#newGroup(earlier.length)), earlier, gaps: stored.gaps }
       isNewGroup = true
       if (!dryRun) await this.#partOf(stored).begin(position)
     }

@@ -86,7 +86,13 @@ export async function importMessages(
   const batch = new Batch(context, new ImportPart(context, key, stored), mayRemove)
   while (await compareAndSet(() => batch.step(messages)));
   if (request.last) await finishPart(context, key, stored)
-  return { losses: batch.losses }
+  let missing = request.skipped
+  for (const [part, session] of [...(stored.earlier ?? []), stored.session].entries()) {
+    missing = await new ImportPart(context, key, { session, part }).lacking(missing)
+  }
+  const code = 'MESSAGE_NOT_FOUND'
+  const unsent = missing.map(position => ({ position, part: 'message', code }) as const)
+  return { losses: [...batch.losses, ...unsent] }
 }
 
 /** Predicts the msgids, because replies and reactions contain those of their targets (ADR 200). */
@@ -152,7 +158,7 @@ class Batch {
     for (const rest = [...step.index]; rest.length > 0; ) {
       const entries = rest.splice(0, indexEntries)
       const index = records.collection(importRecords.index)
-      changes.push(index.putting(this.#indexKey(entries.at(-1)![0]), entries))
+      changes.push(index.putting(this.#part.indexKey(entries.at(-1)![0]), entries))
     }
     const answer = await asBackend().request(owner, 'IMPORT', {
       session,
@@ -177,10 +183,6 @@ class Batch {
     return true
   }
 
-  #indexKey(position: number): string {
-    return `${this.#part.key}/${`${position}`.padStart(16, '0')}`
-  }
-
   async #loadRoots(messages: readonly Given[], upTo: number): Promise<void> {
     const { records } = this.#context
     const { key, owner } = this.#part
@@ -188,10 +190,10 @@ class Batch {
       thread && thread <= upTo && !this.#msgids.has(thread) ? thread : []
     )
     await inBatches([...new Set(wanted)], async position => {
-      const range = { prefix: `${key}/`, after: this.#indexKey(position - 1), limit: 1 }
+      const range = { prefix: `${key}/`, after: this.#part.indexKey(position - 1), limit: 1 }
       const { items } = await records.collection(importRecords.index).list(owner, range)
       const msgid =
-        items[0]?.value.find(([at]) => at === position)?.[1] ??
+        items[0]?.value.find(([at]) => at === position)?.[1] ||
         (await records.collection(importRecords.root).get(owner, `${key}/${position}`))?.value
       if (msgid) this.#msgids.set(position, msgid)
     })
@@ -225,7 +227,7 @@ class Batch {
       return msgid
     }
     const root = thread
-      ? (step.index.get(thread) ?? step.roots.get(thread) ?? this.#msgids.get(thread))
+      ? step.index.get(thread) || step.roots.get(thread) || this.#msgids.get(thread)
       : undefined
     const link =
       root && isGroup(this.#part.session)
@@ -241,7 +243,8 @@ class Batch {
     }
     // Mentions are only in the body, so they are shown but not counted.
     const target = push('message', from, content, { thread: link, files: fileIdsOf(files) })
-    if (target !== undefined) {
+    if (target === undefined) step.index.set(position, 0)
+    else {
       // Without its root, a thread continues at its first reply.
       if (thread && !root) {
         step.losses.push({ position, part: 'thread', code: 'MESSAGE_NOT_FOUND' })

@@ -41,6 +41,30 @@ export class ImportPart {
     return { ...value, version: stored?.version ?? 0 }
   }
 
+  indexKey(position: number): string {
+    return `${this.key}/${`${position}`.padStart(16, '0')}`
+  }
+
+  /** Those of these ascending positions that no run has sent to this part. */
+  async lacking(positions: readonly number[]): Promise<readonly number[]> {
+    const index = this.#context.records.collection(importRecords.index)
+    const prefix = `${this.key}/`
+    if (positions.length === 0) return positions
+    if ((await index.list(this.owner, { prefix, limit: 1 })).items.length === 0) {
+      // An import of 1.1.0 has no index.
+      const { position: last } = await this.progress()
+      return positions.filter(position => position > last)
+    }
+    const lacking = new Set(positions)
+    let after: string | undefined = this.indexKey(positions[0]! - 1)
+    while (after !== undefined && after < this.indexKey(positions.at(-1)!)) {
+      const { items, next } = await index.list(this.owner, { prefix, after, limit: 20 })
+      for (const { value } of items) for (const [position] of value) lacking.delete(position)
+      after = next
+    }
+    return [...lacking]
+  }
+
   /** Whether a message in this range is from the use of the session, or cannot be examined. */
   async isUsedBetween(after: number, latest: number): Promise<boolean> {
     if (latest <= after) return false
