@@ -51,6 +51,6 @@ export function entryServices(
     fileService(openFiles(parts, routes), examine, new Bots(context)),
     botService(context, parser),
     callService(context),
-    pushService(parts, routes, uid => directory.displayName(uid)),
+    pushService(parts, routes, uid => directory.displayName(uid))
   ]
 }
