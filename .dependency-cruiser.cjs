@@ -405,6 +405,12 @@ module.exports = {
       to: { dependencyTypes: ['core'], pathNot: '^(node:)?buffer$' }
     },
     {
+      name: 'pure-folders-do-not-wait',
+      severity: 'error',
+      from: { path: filesOf(pure), pathNot: tests },
+      to: { path: '^src/base/wait|^node_modules/p-(retry|map)/' }
+    },
+    {
       name: 'clients-run-in-browsers',
       severity: 'error',
       from: { path: '^src/sdk/client/(?!node/)', pathNot: tests },

@@ -1,27 +1,15 @@
-import { setTimeout as sleep } from 'node:timers/promises'
+import pRetry from 'p-retry'
 import { errorCodes } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
-import { backoffMs } from '../../base/retry/backoff.ts'
 
-const attemptsMax = 20
+const backoff = { retries: 20, minTimeout: 50, maxTimeout: 5_000 } as const
 
 /** Repeats a step that is safe to repeat, for about a minute: longer than a failover takes. */
-export async function retried<T>(step: () => Promise<T>, signal?: AbortSignal): Promise<T> {
-  for (let failures = 0; ; failures++) {
-    if (signal?.aborted) throw new RingsetError('IMPORT_STOPPED')
-    try {
-      return await step()
-    } catch (error) {
-      if (!isTemporary(error) || failures === attemptsMax) throw error
-      await sleep(backoffMs(failures, 50, 5_000))
-    }
-  }
+export function retried<T>(step: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+  const attempt = (): Promise<T> =>
+    signal?.aborted ? Promise.reject(new RingsetError('IMPORT_STOPPED')) : step()
+  return pRetry(attempt, { ...backoff, shouldRetry: ({ error }) => isTemporary(error) })
 }
 
-function isTemporary(error: unknown): boolean {
-  if (!(error instanceof RingsetError)) return false
-  return (
-    errorCodes[error.code].retry ||
-    ['TIMEOUT', 'SET_UNAVAILABLE', 'HTTP_FAILED'].includes(error.code)
-  )
-}
+const isTemporary = (error: Error): boolean =>
+  error instanceof RingsetError && (errorCodes[error.code].retry || error.code === 'HTTP_FAILED')

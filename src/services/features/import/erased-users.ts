@@ -1,5 +1,6 @@
+import pMap from 'p-map'
 import type { ServiceContext } from '../../foundation/context/context.ts'
-import { inBatches } from './origin.ts'
+import { requestsAtOnce } from './origin.ts'
 
 /** Knows which of some users are erased, also if an erasure begins while the import writes. */
 export class ErasedUsers {
@@ -30,11 +31,15 @@ export class ErasedUsers {
     }
   }
 
-  #findErased(onFound: (uid: string) => Promise<unknown>): Promise<void> {
-    return inBatches(this.#uids, async uid => {
-      if (this.has(uid) || (await this.#context.asBackend().erasure(uid)).state === 'none') return
-      this.#erased.add(uid)
-      await onFound(uid)
-    })
+  async #findErased(onFound: (uid: string) => Promise<unknown>): Promise<void> {
+    await pMap(
+      this.#uids,
+      async uid => {
+        if (this.has(uid) || (await this.#context.asBackend().erasure(uid)).state === 'none') return
+        this.#erased.add(uid)
+        await onFound(uid)
+      },
+      requestsAtOnce
+    )
   }
 }

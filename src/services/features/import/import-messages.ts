@@ -1,4 +1,5 @@
 import { randomInt } from 'node:crypto'
+import pMap from 'p-map'
 import type { ErrorCode } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import type { ApiRequest, ApiResponse } from '../../../net/rpc/api-calls.ts'
@@ -20,7 +21,7 @@ import { compareAndSet, conflict } from '../../foundation/records/compare-and-se
 import { ErasedUsers } from './erased-users.ts'
 import { finishPart } from './import-conversation.ts'
 import { ImportPart } from './import-part.ts'
-import { inBatches, originKey } from './origin.ts'
+import { originKey, requestsAtOnce } from './origin.ts'
 
 type Request = ApiRequest<'importMessages'>
 type Given = Request['messages'][number]
@@ -189,14 +190,18 @@ class Batch {
     const wanted = messages.flatMap(({ thread }) =>
       thread && thread <= upTo && !this.#msgids.has(thread) ? thread : []
     )
-    await inBatches([...new Set(wanted)], async position => {
-      const range = { prefix: `${key}/`, after: this.#part.indexKey(position - 1), limit: 1 }
-      const { items } = await records.collection(importRecords.index).list(owner, range)
-      const msgid =
-        items[0]?.value.find(([at]) => at === position)?.[1] ||
-        (await records.collection(importRecords.root).get(owner, `${key}/${position}`))?.value
-      if (msgid) this.#msgids.set(position, msgid)
-    })
+    await pMap(
+      [...new Set(wanted)],
+      async position => {
+        const range = { prefix: `${key}/`, after: this.#part.indexKey(position - 1), limit: 1 }
+        const { items } = await records.collection(importRecords.index).list(owner, range)
+        const msgid =
+          items[0]?.value.find(([at]) => at === position)?.[1] ||
+          (await records.collection(importRecords.root).get(owner, `${key}/${position}`))?.value
+        if (msgid) this.#msgids.set(position, msgid)
+      },
+      requestsAtOnce
+    )
   }
 
   #add(step: Step, given: Given): void {

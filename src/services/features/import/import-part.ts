@@ -1,3 +1,4 @@
+import pMap from 'p-map'
 import { ignoring, RingsetError } from '../../../base/errors.ts'
 import { decodeGroupEvent } from '../../../protocol/packets/group-layouts.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
@@ -7,7 +8,7 @@ import { importRecords } from '../../../protocol/records/import-records.ts'
 import { isGroup, parseSession } from '../../../protocol/session.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 import { compareAndSet, conflict } from '../../foundation/records/compare-and-set.ts'
-import { inBatches } from './origin.ts'
+import { requestsAtOnce } from './origin.ts'
 
 const pageMessages = 500
 
@@ -129,17 +130,25 @@ export class ImportPart {
       if (latest < to) throw new RingsetError('ROUTER_BEHIND')
     }
     const former = await this.added()
-    await inBatches(await this.present(), uid => {
-      former.delete(uid)
-      return read(uid, msgid)
-    })
-    await inBatches([...former], async uid => {
-      const range = { uid, session, from: msgid, limit: 1, copy: false }
-      const atHome = await asBackend()
-        .request(owner, 'HISTORY_READ', range)
-        .catch(ignoring('NOT_MEMBER'))
-      await read(uid, Math.min(atHome?.latest ?? 0, msgid))
-    })
+    await pMap(
+      await this.present(),
+      uid => {
+        former.delete(uid)
+        return read(uid, msgid)
+      },
+      requestsAtOnce
+    )
+    await pMap(
+      [...former],
+      async uid => {
+        const range = { uid, session, from: msgid, limit: 1, copy: false }
+        const atHome = await asBackend()
+          .request(owner, 'HISTORY_READ', range)
+          .catch(ignoring('NOT_MEMBER'))
+        await read(uid, Math.min(atHome?.latest ?? 0, msgid))
+      },
+      requestsAtOnce
+    )
     await this.#progresses.put(owner, this.key, { ...progress, isRead: true }, { version })
   }
 

@@ -27,12 +27,5 @@ export function uniqueName({ source, id }: Origin): string {
   return `${source}-${createHash('sha256').update(id).digest('hex').slice(0, 12)}`
 }
 
-const requestsAtOnce = 200
-
-export async function inBatches<T>(
-  items: readonly T[],
-  work: (item: T) => Promise<void>
-): Promise<void> {
-  for (let at = 0; at < items.length; at += requestsAtOnce)
-    await Promise.all(items.slice(at, at + requestsAtOnce).map(work))
-}
+/** For `pMap`. */
+export const requestsAtOnce = { concurrency: 200 } as const

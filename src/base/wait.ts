@@ -1,0 +1,53 @@
+/* Waiting in real time. For retries use `p-retry`, and for batches `p-map`. Roles have ticks. */
+
+export interface WaitOptions {
+  /** Default: no limit. */
+  readonly timeoutMs?: number | undefined
+  /** The pause after each look. */
+  readonly intervalMs: number
+  /** Ends the wait like the timeout. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** Resolves after the delay, or as soon as the signal aborts. */
+export function pause(delayMs: number, signal?: AbortSignal): Promise<void> {
+  if (signal?.aborted) return Promise.resolve()
+  return new Promise(resolve => {
+    const end = (): void => {
+      clearTimeout(timer)
+      signal?.removeEventListener('abort', end)
+      resolve()
+    }
+    const timer = setTimeout(end, Math.max(delayMs, 0))
+    signal?.addEventListener('abort', end)
+  })
+}
+
+/** The result of `work`, or undefined if that takes longer. The work itself continues. */
+export async function within<T>(timeoutMs: number, work: Promise<T> | T): Promise<T | undefined> {
+  const done = new AbortController()
+  try {
+    return await Promise.race([work, pause(timeoutMs, done.signal).then(() => undefined)])
+  } finally {
+    done.abort()
+  }
+}
+
+/**
+ * Calls `look` until it returns something other than false or undefined, and resolves with that.
+ * Resolves with undefined after the timeout. Rejects with the errors of `look`.
+ * @param look `isLast`: no further look follows. It may throw an error, or return what it has.
+ */
+export async function waitUntil<T>(
+  look: (isLast: boolean) => Promise<T | false | undefined> | T | false | undefined,
+  { timeoutMs = Number.POSITIVE_INFINITY, intervalMs, signal }: WaitOptions
+): Promise<T | undefined> {
+  const endMs = performance.now() + timeoutMs
+  for (;;) {
+    const isLast = performance.now() >= endMs || signal?.aborted === true
+    const found = await look(isLast)
+    if (found !== false && found !== undefined) return found
+    if (isLast) return undefined
+    await pause(intervalMs, signal)
+  }
+}
