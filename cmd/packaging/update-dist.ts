@@ -11,7 +11,7 @@ import {
   writeFileSync
 } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
+import pRetry from 'p-retry'
 
 export interface BuildOptions {
   /** The folder that contains `dist`. */
@@ -124,14 +124,12 @@ function remove(path: string): void {
  */
 async function lock(folder: string): Promise<AsyncDisposable> {
   const { Level } = await import('level')
-  for (;;) {
-    const database = new Level(folder)
-    try {
-      await database.open()
-      return { [Symbol.asyncDispose]: () => database.close() }
-    } catch (error) {
-      if ((error as { cause?: { code?: string } }).cause?.code !== 'LEVEL_LOCKED') throw error
-      await delay(lockRetryMs)
-    }
-  }
+  const database = new Level(folder)
+  await pRetry(() => database.open(), {
+    retries: Number.POSITIVE_INFINITY,
+    minTimeout: lockRetryMs,
+    factor: 1,
+    shouldRetry: ({ error }) => (error.cause as { code?: string })?.code === 'LEVEL_LOCKED'
+  })
+  return { [Symbol.asyncDispose]: () => database.close() }
 }

@@ -1,9 +1,9 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import cors from '@fastify/cors'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { LRUCache } from 'lru-cache'
 import { RingsetError } from '../base/errors.ts'
 import { hostPort } from '../base/host-port.ts'
+import { within } from '../base/wait.ts'
 import { isEncrypted } from '../config/node-ports.ts'
 import type { ClusterConfig } from '../config/schema/schema.ts'
 import { isAllowedPage, originRefusal } from '../net/clients/allowed-pages.ts'
@@ -109,7 +109,7 @@ export class Operators {
     const checked = this.#check(request)
     if (request.method !== 'POST') {
       // The page must stay live when it matters most: while that set has no majority.
-      return known === undefined ? checked : Promise.race([checked, sleep(recheckMs, known)])
+      return known === undefined ? checked : ((await within(recheckMs, checked)) ?? known)
     }
     const operator = await checked
     if (operator.role === 'administrator') return operator

@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
+import { within } from '../base/wait.ts'
 import { descriptionOf } from '../config/settings.ts'
 import { SettingsOperator } from '../operations/operators/settings-operator.ts'
 import { checkUid, groupSession, parseSession, peerOf } from '../protocol/session.ts'
@@ -33,7 +33,7 @@ export async function personOf(
   const profile = (isFresh ? directory.fullProfile(uid) : directory.profile(uid)).catch(
     () => undefined
   )
-  const { name = '', handle = '', state } = (await Promise.race([profile, sleep(nameWaitMs)])) ?? {}
+  const { name = '', handle = '', state } = (await within(nameWaitMs, profile)) ?? {}
   return { uid, name, handle, state }
 }
 

@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError } from '../base/errors.ts'
+import { within } from '../base/wait.ts'
 import type { ApiCalls } from '../net/rpc/api-calls.ts'
 import { type AuditEntry, operatorRecords } from '../protocol/records/operator-records.ts'
 import { AuditLog, failureText, operatorsOwner } from '../services/foundation/audit/audit-log.ts'
@@ -74,11 +74,11 @@ export class Tasks {
     const old = [...this.#own.values()].slice(0, -recentCount)
     for (const { entry } of old) if (entry.state !== 'running') this.#own.delete(entry.id)
     // Another entry point can continue the action only if it finds the entry.
-    if (isLong) await Promise.race([this.#audit.write(entry), sleep(storeWaitMs)])
+    if (isLong) await within(storeWaitMs, this.#audit.write(entry))
     if ('run' in prepared) void this.#run(own, prepared.run)
     else {
       own.entry = { ...entry, state: 'done' }
-      await Promise.race([this.#audit.write(own.entry), sleep(storeWaitMs)])
+      await within(storeWaitMs, this.#audit.write(own.entry))
       try {
         prepared.send()
       } catch (error) {
@@ -106,7 +106,7 @@ export class Tasks {
     const ageMs = performance.now() - this.#refreshedAtMs
     if (ageMs > heartbeatMs / 2 && this.#refreshing === undefined) {
       this.#refreshing = this.#refresh()
-      if (ageMs > silenceMs / 2) await Promise.race([this.#refreshing, sleep(storeWaitMs)])
+      if (ageMs > silenceMs / 2) await within(storeWaitMs, this.#refreshing)
     }
     const tasks = this.#withOwn(this.#stored?.entries ?? [])
     // Other entries must not displace an action that can be continued.

@@ -1,4 +1,5 @@
 import type { Log, Metrics } from '../base/ports.ts'
+import { pause } from '../base/wait.ts'
 import type { EndpointId } from '../protocol/endpoint.ts'
 import type { Packet } from '../protocol/packets/packet.ts'
 import type { Role } from '../protocol/role.ts'
@@ -134,7 +135,7 @@ export class RoleRunner {
         })
       }
       if (!busy || performance.now() > deadlineMs || this.#stopped) return
-      await new Promise(resolve => setTimeout(resolve, this.#options.tickMs))
+      await pause(this.#options.tickMs)
     }
   }
 

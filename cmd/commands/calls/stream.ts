@@ -1,10 +1,10 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { setTimeout as delay } from 'node:timers/promises'
 import type { Command } from 'commander'
 import { errorCodes } from '../../../src/base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../src/base/errors.ts'
 import { hostPort } from '../../../src/base/host-port.ts'
+import { pause } from '../../../src/base/wait.ts'
 import {
   type CallUpdate,
   type Ingest,
@@ -59,7 +59,7 @@ class Encoder {
     for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(name, () => this.#end.abort())
     while (!signal.aborted) {
       await this.#step().catch(error => this.#onError(error))
-      await delay(syncMs, undefined, { signal }).catch(() => {})
+      await pause(syncMs, signal)
     }
     this.#stopChild()
     if (signal.reason instanceof RingsetError) throw signal.reason

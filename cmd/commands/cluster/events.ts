@@ -1,8 +1,8 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { type Command, InvalidArgumentError } from 'commander'
 import { counted } from '../../../src/base/counted.ts'
 import { RingsetError } from '../../../src/base/errors.ts'
 import { parseQuantity, timeUnits } from '../../../src/base/units/units.ts'
+import { pause } from '../../../src/base/wait.ts'
 import { eventTypes, matchesType } from '../../../src/config/schema/events-schema.ts'
 import { SettingsOperator } from '../../../src/operations/operators/settings-operator.ts'
 import type { PublicEvent } from '../../../src/services/adapters/events/event-format.ts'
@@ -107,14 +107,14 @@ async function listEvents(options: ListOptions): Promise<void> {
       else print(eventLine(event))
       if (--left === 0) break
     }
-    if (page.events.length === 0 && (page.more || follow)) await sleep(followMs)
+    if (page.events.length === 0 && (page.more || follow)) await pause(followMs)
     return page.more
   }
   const retry = (error: unknown): Promise<boolean> => {
     const passes = error instanceof RingsetError && passingErrors.test(error.code)
     if (!follow || !hasBegun || !passes) throw error
     note(`${error.message}; trying again`)
-    return sleep(5 * followMs, true)
+    return pause(5 * followMs).then(() => true)
   }
   await withControl(options, async control => {
     for (let more = true; (more || follow) && left > 0 && !signals.stop.aborted; ) {

@@ -1,9 +1,9 @@
 import { X509Certificate } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { relative } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { Argument, type Command, InvalidArgumentError } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
+import { pause } from '../../../src/base/wait.ts'
 import { loadConfig } from '../../../src/config/config.ts'
 import { entry } from '../../../src/config/schema/entry-schema.ts'
 import { acceptedKeys, readSecret } from '../../../src/config/secrets.ts'
@@ -219,7 +219,7 @@ async function awaitNodes(pki: Pki, key: RotatedKey, options: RotateOptions): Pr
       const { nodes } = await control.sample()
       const late = nodes.filter(({ status }) => status === undefined || !hasKeys(status, key, ids))
       if (late.length === 0 || performance.now() > deadlineMs) return late
-      await sleep(250)
+      await pause(250)
     }
   }).catch(error => {
     if (!(error instanceof RingsetError) || error.code !== 'NOT_RUNNING') throw error

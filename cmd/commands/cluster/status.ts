@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
+import { pause } from '../../../src/base/wait.ts'
 import { dataFolder } from '../../../src/config/data-folder.ts'
 import { deploymentChecks } from '../../../src/operations/doctor/deployment-checks.ts'
 import type { Level } from '../../../src/operations/doctor/finding.ts'
@@ -46,6 +46,6 @@ async function settledSample(control: ClusterControl): Promise<ClusterSample> {
   const sample = await sampleOf(control)
   const silent = sample.nodes.some(({ status }) => status === undefined)
   if (silent || problemsOf(clusterStatus(sample)).length === 0) return sample
-  await sleep(settleMs)
+  await pause(settleMs)
   return sampleOf(control)
 }

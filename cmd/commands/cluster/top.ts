@@ -1,6 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
+import { pause } from '../../../src/base/wait.ts'
 import type {
   ClusterControl,
   ClusterSample
@@ -40,7 +40,7 @@ async function top(control: ClusterControl, options: TopOptions): Promise<void> 
     let picture = pictureOf(await firstLook(control))
     for (let looks = 0; looks < count; looks++) {
       const waitMs = picture.atMs + interval * 1_000 - performance.now()
-      await sleep(Math.max(0, waitMs), undefined, { signal: signals.stop }).catch(() => {})
+      await pause(waitMs, signals.stop)
       if (signals.stop.aborted) return
       picture = pictureOf(await look(control), picture)
       if (json) printJsonLine(topJson(picture))

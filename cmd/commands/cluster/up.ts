@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs'
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
 import { hostPort } from '../../../src/base/host-port.ts'
+import { pause } from '../../../src/base/wait.ts'
 import { readYaml } from '../../../src/config/checked-yaml.ts'
 import { checkConfigText } from '../../../src/config/config.ts'
 import { dataFolder, defaultDataDirectory } from '../../../src/config/data-folder.ts'
@@ -122,7 +122,7 @@ async function watch(cluster: RunningCluster, stop: AbortSignal, json: boolean):
         print(`${new Date().toISOString()} ${event}`)
       }
     }
-    await sleep(refreshMs, undefined, { signal: stop }).catch(() => {})
+    await pause(refreshMs, stop)
   }
 }
 

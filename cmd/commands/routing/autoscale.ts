@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
+import { pause } from '../../../src/base/wait.ts'
 import { autoscale, watermarks } from '../../../src/config/schema/tuning-schema.ts'
 import type { Advice, ScaleSettings } from '../../../src/operations/autoscale/advice.ts'
 import { applyStep, needsCommand } from '../../../src/operations/autoscale/apply-step.ts'
@@ -63,7 +63,7 @@ class Autoscaler {
         this.#show({ text: failureText(error) }, 'failed')
       })
       const pauseMs = Math.max(historyStepMs, this.#restsUntilMs - performance.now())
-      await sleep(pauseMs, undefined, { signal }).catch(() => {})
+      await pause(pauseMs, signal)
     }
   }
 

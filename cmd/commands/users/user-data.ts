@@ -1,11 +1,11 @@
 import { once } from 'node:events'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
 import type { Command } from 'commander'
 import { counted } from '../../../src/base/counted.ts'
 import { RingsetError } from '../../../src/base/errors.ts'
 import { visibleJson } from '../../../src/base/visible-json.ts'
+import { pause } from '../../../src/base/wait.ts'
 import type { ApiCalls } from '../../../src/net/rpc/api-calls.ts'
 import { isFileId } from '../../../src/protocol/files.ts'
 import { checkUid } from '../../../src/protocol/session.ts'
@@ -124,7 +124,7 @@ async function fetchFile(
     await answer?.body?.cancel()
     if (answer?.status !== 429)
       throw new RingsetError('UNREACHABLE', `the download of the file ${id} has failed`)
-    await delay(progressMs)
+    await pause(progressMs)
   }
 }
 
@@ -138,7 +138,7 @@ async function erase(uid: string, options: EraseOptions): Promise<void> {
     let erasure = await api.eraseUser({ uid, exact: options.exact })
     if (!options.json) note(`${clean(uid)} is banned; the erasure continues if this command ends`)
     for (let polls = 1; options.wait && erasure.state === 'running'; polls++) {
-      await delay(pollMs)
+      await pause(pollMs)
       erasure = await api.getErasure({ uid })
       if (options.json || erasure.state !== 'running' || polls % (progressMs / pollMs) > 0) continue
       note(`${counted(erasure.conversations, 'conversation')} done`)

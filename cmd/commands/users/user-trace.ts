@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
+import { pause } from '../../../src/base/wait.ts'
 import { TraceOperator, type UserTrace } from '../../../src/operations/operators/trace-operator.ts'
 import { type ClusterOptions, wholeTime, withCluster } from '../../options.ts'
 import { clean, note, print } from '../../output/terminal.ts'
@@ -25,7 +25,7 @@ export function addTraceCommand(parent: Command): void {
       const signals = new StopSignals()
       const endMs = performance.now() + options.seconds * 1_000
       while (!signals.stop.aborted && performance.now() < endMs) {
-        await sleep(pollMs, undefined, { signal: signals.stop }).catch(() => {})
+        await pause(pollMs, signals.stop)
         const trace = await (await operator()).read(uid)
         const keys = keysOf(trace)
         for (const event of trace.events.filter((_, i) => !printed.has(keys[i]!))) {

@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { reasonOf } from '../../base/errors.ts'
+import { within } from '../../base/wait.ts'
 import type { RunningCluster } from '../../operations/launch/running-cluster.ts'
 import type { ClusterStatus } from '../../services/control/cluster-status.ts'
 import type { NodeSight } from '../../services/control/control-source.ts'
@@ -112,7 +112,7 @@ export class LabFaults {
       ...this.#watchGroup(injected, '', arbiter),
       ...sets.flatMap(({ id, router }) => this.#watchGroup(injected, id, router))
     ]
-    await Promise.race([Promise.all(firstSights), sleep(watchersReadyMs)])
+    await within(watchersReadyMs, Promise.all(firstSights))
   }
 
   /**

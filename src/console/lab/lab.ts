@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises'
+import { pause } from '../../base/wait.ts'
 import { dataFolder } from '../../config/data-folder.ts'
 import { readSecrets } from '../../config/secrets.ts'
 import { isLaunched, openCluster } from '../../operations/launch/launch.ts'
@@ -84,7 +84,7 @@ class Lab {
           this.#files.publish(this.#state())
         }
         for (const order of this.#files.takeOrders()) this.#carryOut(order)
-        await sleep(orderPollMs)
+        await pause(orderPollMs)
       }
       await this.#faults.end()
       this.#files.publish({ ...this.#state(), traffic: 'off' })

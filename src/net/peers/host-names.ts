@@ -1,7 +1,7 @@
 import type { LookupAddress, LookupOptions } from 'node:dns'
 import { lookup } from 'node:dns/promises'
 import type { LookupFunction } from 'node:net'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { within } from '../../base/wait.ts'
 
 type Ask = (name: string, options: LookupOptions) => Promise<LookupAddress[]>
 
@@ -45,8 +45,10 @@ export class HostNames {
     const answer = this.#answer(name, options)
     const known = this.#known.get(name)
     if (known === undefined) return answer
-    const late = sleep(queryTimeoutMs, undefined, { ref: false })
-    const fresh = await Promise.race([answer.catch(() => undefined), late])
+    const fresh = await within(
+      queryTimeoutMs,
+      answer.catch(() => undefined)
+    )
     if (fresh === undefined) onOld()
     return fresh ?? known
   }

@@ -1,4 +1,5 @@
 import { RingsetError } from '../../base/errors.ts'
+import { pause } from '../../base/wait.ts'
 import { checkUid } from '../../protocol/session.ts'
 import { explainRoute } from '../../protocol/table/explain-route.ts'
 import {
@@ -105,7 +106,7 @@ function operatorOf({ clock, runner }: NodeParts, roles: NodeRoles, set: string)
   }
   return new GroupOperator(group.replica, {
     nowMs: clock.nowMs,
-    pause: () => new Promise(resolve => setTimeout(resolve, pauseMs)),
+    pause: () => pause(pauseMs),
     wake: () => runner.wake(group.role)
   })
 }

@@ -1,6 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError } from '../../base/errors.ts'
 import { Prng } from '../../base/prng.ts'
+import { waitUntil } from '../../base/wait.ts'
 import { arbiterEndpoint, type EndpointId, isFrom } from '../../protocol/endpoint.ts'
 import type { AnswerKind, PayloadOf, RequestKind } from '../../protocol/packets/kinds.ts'
 import { type Packet, packet } from '../../protocol/packets/packet.ts'
@@ -115,14 +115,15 @@ export class RouteHandler extends RouteRole {
 
   async #askArbiters(): Promise<void> {
     const { env } = this.link
-    for (const untilMs = env.nowMs() + changeMs; env.nowMs() < untilMs; ) {
+    const isConfirmed = (): boolean => {
       const { table, epoch } = env.table()
-      if (epoch >= this.#newestEpoch) return
+      if (epoch >= this.#newestEpoch) return true
       for (const { replicaId } of table?.arbiters ?? []) {
         env.send(arbiterEndpoint(replicaId), packet('NEWEST_EPOCH', {}))
       }
-      await sleep(epochPollMs, undefined, { ref: false })
+      return false
     }
+    if (await waitUntil(isConfirmed, { timeoutMs: changeMs, intervalMs: epochPollMs })) return
     throw new RingsetError('NO_TABLE', 'no arbiter has confirmed the routing table of this node')
   }
 

@@ -2,6 +2,7 @@ import { constants } from 'node:zlib'
 import { counted } from '../../base/counted.ts'
 import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
+import { pause } from '../../base/wait.ts'
 import { decodeMessage } from '../../protocol/content/stored-message.ts'
 import { messagesIn } from '../../protocol/eras.ts'
 import { ancestorsOf } from '../../protocol/table/lineage.ts'
@@ -25,7 +26,7 @@ import {
   archiveName
 } from './backup-archive.ts'
 import type { BackupWriter, Manifest } from './backup-folder.ts'
-import { pause, repeated, unanswered } from './cut.ts'
+import { pauseOrStop, repeated, unanswered } from './cut.ts'
 import { rowsOf, type VerifiedBackup } from './verify-backup.ts'
 
 export type ArchiveState = ResponseOf<'getArchive'>
@@ -98,7 +99,7 @@ export class ArchiveOperator {
    */
   async awaitRefill(onProgress: (slots: number) => void = () => {}): Promise<void> {
     const startMs = performance.now()
-    for (let stuckSinceMs = startMs; ; await pause(pollMs, undefined)) {
+    for (let stuckSinceMs = startMs; ; await pause(pollMs)) {
       const elapsedMs = performance.now() - startMs
       const status = clusterStatus(await this.#control.sample())
       const { archive } = status
@@ -187,7 +188,7 @@ export class ArchiveOperator {
       counts.lost += sizeOf(gaps.filter(({ state }) => state !== 'deleted'))
       const chunk = archiveChunk(messages)
       yield chunk
-      if (bytesPerSecond) await pause((1_000 * chunk.length) / bytesPerSecond, signal)
+      if (bytesPerSecond) await pauseOrStop((1_000 * chunk.length) / bytesPerSecond, signal)
     }
   }
 }

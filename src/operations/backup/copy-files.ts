@@ -5,7 +5,7 @@ import type { ClusterStatus, NodeView } from '../../services/control/cluster-sta
 import type { ControlCalls } from '../../services/control/control-source.ts'
 import { filesName, type NamedFile, type NamedFiles } from './backup-files.ts'
 import type { BackupWriter, FilesEntry, Manifest } from './backup-folder.ts'
-import { type Cut, pause, repeated, unanswered } from './cut.ts'
+import { type Cut, pauseOrStop, repeated, unanswered } from './cut.ts'
 
 export interface FileOptions {
   /** Limit of the bytes read from each set, and of the files. Default: none. */
@@ -104,7 +104,7 @@ async function* piecesOf(
     signal?.throwIfAborted()
     const read = () => calls.readFile({ id, offset })
     const { data, found, last } = await repeated(read, unanswered, signal)
-    if (bytesPerSecond) await pause((1_000 * data.length) / bytesPerSecond, signal)
+    if (bytesPerSecond) await pauseOrStop((1_000 * data.length) / bytesPerSecond, signal)
     if (offset === 0 || data.length > 0) yield data.subarray(0, Math.max(1, sizeBytes - offset))
     offset += data.length
     if (last && found && offset === sizeBytes) return

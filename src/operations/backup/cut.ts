@@ -1,6 +1,7 @@
-import { setTimeout as sleep } from 'node:timers/promises'
+import pRetry from 'p-retry'
 import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
+import { pause } from '../../base/wait.ts'
 import type { ClusterControl } from '../../services/control/cluster-control.ts'
 import {
   type ClusterStatus,
@@ -94,7 +95,7 @@ export async function* download(
     if (last) return
     if (bytesPerSecond === undefined) continue
     const dueMs = startMs + (1_000 * data.length) / bytesPerSecond
-    await pause(dueMs - performance.now(), signal)
+    await pauseOrStop(dueMs - performance.now(), signal)
   }
 }
 
@@ -110,20 +111,19 @@ export async function repeated<T>(
   codes: readonly ErrorCode[],
   signal: AbortSignal | undefined
 ): Promise<T> {
-  for (let attempts = 1; ; attempts++) {
-    try {
-      return await attempt()
-    } catch (error) {
-      const isTemporary = error instanceof RingsetError && codes.includes(error.code)
-      if (!isTemporary || attempts === attemptsMax) throw error
-    }
-    // Random, so that two backups that have interrupted each other do not meet again.
-    await pause(pauseMs * (0.5 + Math.random()), signal)
-  }
+  return await pRetry(() => (signal?.aborted ? Promise.reject(signal.reason) : attempt()), {
+    retries: attemptsMax - 1,
+    minTimeout: pauseMs / 2,
+    factor: 1,
+    // Two backups that have interrupted each other must not meet again.
+    randomize: true,
+    shouldRetry: ({ error }) => error instanceof RingsetError && codes.includes(error.code)
+  })
 }
 
-export async function pause(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
-  await sleep(Math.max(delayMs, 0), undefined, { signal }).catch(() => signal?.throwIfAborted())
+export async function pauseOrStop(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
+  await pause(delayMs, signal)
+  signal?.throwIfAborted()
 }
 
 /** Like `Promise.all`, but rejects only after all have ended. */

@@ -1,12 +1,13 @@
 import { counted } from '../../base/counted.ts'
 import { RingsetError } from '../../base/errors.ts'
+import { pause } from '../../base/wait.ts'
 import { checkedFilesMax } from '../../protocol/files.ts'
 import type { ClusterControl } from '../../services/control/cluster-control.ts'
 import type { ControlCalls } from '../../services/control/control-source.ts'
 import { readChunk } from '../../storage/rows/snapshot-chunk.ts'
 import { type NamedFile, NamedFiles, readFiles } from './backup-files.ts'
 import { entryNodeOf, filesText } from './copy-files.ts'
-import { allEnded, close, download, openCut, pause, repeated, unanswered } from './cut.ts'
+import { allEnded, close, download, openCut, repeated, unanswered } from './cut.ts'
 import type { StorePlan, TakeoverContext } from './takeover-store.ts'
 import type { VerifiedBackup } from './verify-backup.ts'
 
@@ -43,7 +44,7 @@ export async function planFiles(context: TakeoverContext): Promise<StorePlan> {
     take: async () => void (await calls.takeFileStore({})),
     refill: async () => {
       // The former owner may have deleted more files since the plan.
-      if (relation === 'related' && files.length > 0) await pause(settleMs, undefined)
+      if (relation === 'related' && files.length > 0) await pause(settleMs)
       const now = divide(await missingOf(calls, files), location, context)
       if (now.restorable.length > 0) await putBack(calls, now.restorable, backup!)
       await missingOf(calls, now.lost, true)

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { linkSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError } from '../../base/errors.ts'
+import { waitUntil } from '../../base/wait.ts'
 import type { DataFolder } from '../../config/data-folder.ts'
 import { textOf } from '../../config/text-of.ts'
 
@@ -13,13 +13,11 @@ const pollMs = 50
  * dead process. Throws ALREADY_RUNNING when the lock is not free within 30 s.
  */
 export async function withLaunchLock<T>(folder: DataFolder, work: () => Promise<T>): Promise<T> {
-  const endMs = performance.now() + waitMs
-  while (!tryLock(folder.lockFile)) {
-    if (performance.now() > endMs) {
-      const text = `another process is working on ${folder.root} (${folder.lockFile})`
-      throw new RingsetError('ALREADY_RUNNING', text, { folder: folder.root })
-    }
-    await sleep(pollMs)
+  if (
+    !(await waitUntil(() => tryLock(folder.lockFile), { timeoutMs: waitMs, intervalMs: pollMs }))
+  ) {
+    const text = `another process is working on ${folder.root} (${folder.lockFile})`
+    throw new RingsetError('ALREADY_RUNNING', text, { folder: folder.root })
   }
   try {
     return await work()

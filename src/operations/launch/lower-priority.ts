@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import { getPriority, setPriority } from 'node:os'
-import { setTimeout as sleep } from 'node:timers/promises'
+import pRetry from 'p-retry'
 
 /** Linux accepts one change of a user per 100 ms. */
 const againMs = 110
@@ -24,12 +24,11 @@ export async function lowerPriority(pid: number, niceness: number): Promise<void
   }
   // Linux may first divide processor time between sessions (autogroup). Then only the niceness of
   // the session counts.
-  for (let attempt = 0; attempt < attemptsMax; attempt++) {
-    const code = await writeFile(`/proc/${pid}/autogroup`, `${niceness}\n`).then(
-      () => undefined,
-      (error: NodeJS.ErrnoException) => error.code
-    )
-    if (code !== 'EAGAIN') return
-    await sleep(againMs, undefined, { ref: false })
-  }
+  await pRetry(() => writeFile(`/proc/${pid}/autogroup`, `${niceness}\n`), {
+    retries: attemptsMax,
+    minTimeout: againMs,
+    factor: 1,
+    unref: true,
+    shouldRetry: ({ error }) => (error as NodeJS.ErrnoException).code === 'EAGAIN'
+  }).catch(() => {})
 }

@@ -8,7 +8,7 @@ import {
   readSync,
   statSync
 } from 'node:fs'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { waitUntil } from '../../base/wait.ts'
 import { type DataFolder, dataFolder } from '../../config/data-folder.ts'
 import { launchedVariable } from './supervised.ts'
 
@@ -92,12 +92,8 @@ export async function waitGone(
   timeoutMs: number,
   hurry?: AbortSignal
 ): Promise<boolean> {
-  const endMs = performance.now() + timeoutMs
-  while (isRunning(node, folder)) {
-    if (performance.now() > endMs || hurry?.aborted) return false
-    await sleep(pollMs)
-  }
-  return true
+  const hasEnded = () => !isRunning(node, folder)
+  return (await waitUntil(hasEnded, { timeoutMs, intervalMs: pollMs, signal: hurry })) ?? false
 }
 
 /** The last lines of a node's log, at most `maxBytes`; empty when there is no log. */

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError } from '../../base/errors.ts'
 import { hostPort } from '../../base/host-port.ts'
+import { waitUntil, within } from '../../base/wait.ts'
 import { readYaml } from '../../config/checked-yaml.ts'
 import { checkConfigText, loadConfig } from '../../config/config.ts'
 import { type DataFolder, dataFolder } from '../../config/data-folder.ts'
@@ -155,7 +155,7 @@ export class RunningCluster {
   /** How a process ended: `SIGKILL`, `exit code 1`. Undefined unless this instance started it. */
   async endingOf({ pid }: NodeProcess): Promise<string | undefined> {
     // The process can disappear shortly before its exit event arrives.
-    const ending = await Promise.race([this.#endings.get(pid), sleep(endingMs)])
+    const ending = await within(endingMs, this.#endings.get(pid))
     return ending === undefined ? undefined : (ending.signal ?? `exit code ${ending.code}`)
   }
 
@@ -179,8 +179,7 @@ export class RunningCluster {
    */
   async waitReady(options: WaitOptions = {}): Promise<Readiness> {
     const { timeoutMs = readyTimeoutMs, onProgress, signal } = options
-    const endMs = performance.now() + timeoutMs
-    for (;;) {
+    const look = async (isLast: boolean) => {
       const sample = await this.control.sample()
       const unlisted = unlistedSets(this.config, sample)
       const progress = readiness(withoutRolesOf(this.config, unlisted), sample)
@@ -189,13 +188,14 @@ export class RunningCluster {
       for (const { id } of this.config.nodes) await this.#mustLive(id)
       if (signal?.aborted) throw new RingsetError('CANCELLED', 'stopped while starting')
       await this.#mustAgree(sample)
-      if (performance.now() > endMs) {
+      if (isLast) {
         const missing = progress.waitingFor.slice(0, 3).join('; ')
         const text = `not ready after ${timeoutMs} ms, missing ${progress.waitingFor.length}: ${missing}`
         throw new RingsetError('TIMEOUT', text)
       }
-      await sleep(pollMs)
+      return undefined
     }
+    return (await waitUntil(look, { timeoutMs, intervalMs: pollMs }))!
   }
 
   /**
@@ -229,18 +229,18 @@ export class RunningCluster {
         throw new RingsetError('ALREADY_RUNNING', `node ${id} is already running`)
       return this.#spawn(id)
     })
-    const endMs = performance.now() + timeoutMs
-    for (;;) {
+    const look = async (isLast: boolean) => {
       const status = await this.node(id)
         .status()
         .catch(() => undefined)
-      if (nodeRuns(status, started.pid)) return
+      if (nodeRuns(status, started.pid)) return true
       await this.#mustLive(id)
-      if (performance.now() > endMs) {
+      if (isLast) {
         throw new RingsetError('TIMEOUT', `node ${id} is not running after ${timeoutMs} ms`)
       }
-      await sleep(pollMs)
+      return false
     }
+    await waitUntil(look, { timeoutMs, intervalMs: pollMs })
   }
 
   /** Stops nodes permanently and removes them from the record. */

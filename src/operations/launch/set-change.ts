@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError } from '../../base/errors.ts'
 import { hostPort } from '../../base/host-port.ts'
+import { waitUntil } from '../../base/wait.ts'
 import { readYaml } from '../../config/checked-yaml.ts'
 import { type DataFolder, dataFolder } from '../../config/data-folder.ts'
 import { withNode, withoutNode, withoutSet, withSet } from '../../config/edit-config.ts'
@@ -146,21 +146,21 @@ async function waitServing(
     sets: config.sets.filter(({ id }) => id === setId),
     nodes: nodesOf(config, setId)
   }
-  const endMs = performance.now() + timeoutMs
-  for (;;) {
+  const look = async (isLast: boolean) => {
     const missing = readiness(part, await control.sample()).waitingFor.filter(
       text => listed || / runs$/.test(text)
     )
-    if (missing.length === 0) return
+    if (missing.length === 0) return true
     if (signal?.aborted)
       throw new RingsetError('CANCELLED', `stopped; set ${setId} is not ready yet`)
-    if (performance.now() > endMs) {
+    if (isLast) {
       const text = `set ${setId} is not ready after ${timeoutMs / 1_000} s, missing: ${missing.slice(0, 3).join('; ')}`
       throw new RingsetError('TIMEOUT', text)
     }
     onWait?.(`waiting until ${missing[0]}`)
-    await sleep(pollMs, undefined, { signal }).catch(() => {})
+    return false
   }
+  await waitUntil(look, { timeoutMs, intervalMs: pollMs, signal })
 }
 
 /**

@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError } from '../../base/errors.ts'
+import { waitUntil } from '../../base/wait.ts'
 import type { RoutingTable } from '../../protocol/table/table.ts'
 import type { ClusterSample } from '../../services/control/cluster-control.ts'
 import type { Callable, NodeStatus, ReplicaStatus } from '../../services/control/control-source.ts'
@@ -101,8 +101,7 @@ export async function recoverArbiters(
   const { epoch } = await cluster.node(first.node).calls.recoverArbiters(order)
   const operator = new ReplicaOperator(cluster)
   const voters = [first.replica]
-  const endMs = performance.now() + catchUpMs
-  for (;;) {
+  const look = async (isLast: boolean) => {
     for (const replica of kept.filter(one => !voters.includes(one))) {
       await operator.promote(arbiterGroup, replica, true).then(
         () => voters.push(replica),
@@ -112,11 +111,12 @@ export async function recoverArbiters(
       )
     }
     const learners = kept.filter(one => !voters.includes(one))
-    if (learners.length === 0 || performance.now() > endMs) {
+    if (learners.length === 0 || isLast) {
       return { epoch, voters: voters.sort((a, b) => a - b), learners }
     }
-    await sleep(pollMs)
+    return undefined
   }
+  return (await waitUntil(look, { timeoutMs: catchUpMs, intervalMs: pollMs }))!
 }
 
 function mustBeOneCluster(answered: readonly NodeStatus[], table: RoutingTable): void {

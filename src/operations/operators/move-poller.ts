@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises'
+import { pause } from '../../base/wait.ts'
 import type { RoutingTable } from '../../protocol/table/table.ts'
 import { type ArbiterCalls, pollMs } from '../../services/control/arbiter-calls.ts'
 import { moveWaits } from './move-waits.ts'
@@ -97,6 +97,6 @@ export class MovePoller {
   }
 
   async #rest(restMs: number): Promise<void> {
-    if (restMs > 0) await sleep(restMs, undefined, { signal: this.#signal }).catch(() => {})
+    if (restMs > 0) await pause(restMs, this.#signal)
   }
 }

@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError } from '../../base/errors.ts'
+import { pause, waitUntil } from '../../base/wait.ts'
 import { pinName } from '../../protocol/table/pins.ts'
 import { ownersOf } from '../../protocol/table/runs.ts'
 import type { RoutingTable } from '../../protocol/table/table.ts'
@@ -146,12 +146,8 @@ export class SetOperator {
     mustLeave(table, id)
     const set = table.sets.find(one => one.id === id)!
     const reports = new ReplicaReports(set)
-    const endMs = performance.now() + this.#timeoutMs
-    for (;;) {
-      reports.add(await this.#cluster.sample())
-      if (performance.now() >= endMs) break
-      await sleep(pollMs)
-    }
+    const collect = async () => void reports.add(await this.#cluster.sample())
+    await waitUntil(collect, { timeoutMs: this.#timeoutMs, intervalMs: pollMs })
     const moves = drainOf(table, id)
     return { set: id, lost: set.state === 'lost', ...reports.choose(from), moves }
   }
@@ -171,9 +167,9 @@ export class SetOperator {
    * with a timeout.
    */
   async drainGateways(id: string, { signal, onWait }: SetWork = {}): Promise<void> {
-    const endMs = performance.now() + gatewaysMs
     const asked = new Set<string>()
-    while (!signal?.aborted) {
+    const look = async (isLast: boolean) => {
+      if (signal?.aborted) return true
       const { status } = await this.#arbiters.look()
       const live = (status.sets.find(set => set.id === id)?.transfers ?? []).filter(
         ({ state }) => state !== 'unreachable'
@@ -188,10 +184,11 @@ export class SetOperator {
           .catch(() => {})
       }
       const left = live.reduce((sum, { connections }) => sum + connections, 0)
-      if (left === 0 || performance.now() > endMs) return
+      if (left === 0 || isLast) return true
       onWait?.(`${id} has ${left} connections left`)
-      await sleep(pollMs, undefined, { signal }).catch(() => {})
+      return false
     }
+    await waitUntil(look, { timeoutMs: gatewaysMs, intervalMs: pollMs, signal })
   }
 
   /**
@@ -210,7 +207,7 @@ export class SetOperator {
       const { status } = await this.#arbiters.look()
       const view = status.sets.find(set => set.id === id)
       onWait?.(view === undefined ? `${id} does not respond` : whatIsLeft(view))
-      await sleep(pollMs, undefined, { signal }).catch(() => {})
+      await pause(pollMs, signal)
     }
     return false
   }

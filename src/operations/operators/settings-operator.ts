@@ -1,7 +1,7 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { counted } from '../../base/counted.ts'
 import { RingsetError } from '../../base/errors.ts'
 import { exactDuration } from '../../base/units/units.ts'
+import { waitUntil } from '../../base/wait.ts'
 import { ArbiterCalls, operatorTimeoutMs } from '../../services/control/arbiter-calls.ts'
 import type { ClusterControl, NodeSample } from '../../services/control/cluster-control.ts'
 import type { ControlClient } from '../../services/control/control-client.ts'
@@ -172,14 +172,19 @@ export class SettingsOperator {
       if (status !== undefined && settings_version >= version) return 'applied'
       return settings_refused_version >= Math.max(1, version) ? 'refused' : 'pending'
     }
-    const endMs = performance.now() + spreadMs
-    for (; ; await sleep(pollMs)) {
-      const { nodes } = await this.#cluster.sample()
-      const isSpreading = nodes.some(node => node.status && stateOf(node) === 'pending')
-      if (isSpreading && performance.now() < endMs) continue
-      const ids = (state: string) => nodes.filter(one => stateOf(one) === state).map(({ id }) => id)
-      const [applied, pending, refused] = [ids('applied'), ids('pending'), ids('refused')]
-      return { version, changed, applied, pending, refused }
+    let nodes: readonly NodeSample[] = []
+    const hasSpread = async (): Promise<boolean> => {
+      nodes = (await this.#cluster.sample()).nodes
+      return !nodes.some(node => node.status && stateOf(node) === 'pending')
+    }
+    await waitUntil(hasSpread, { timeoutMs: spreadMs, intervalMs: pollMs })
+    const ids = (state: string) => nodes.filter(node => stateOf(node) === state).map(({ id }) => id)
+    return {
+      version,
+      changed,
+      applied: ids('applied'),
+      pending: ids('pending'),
+      refused: ids('refused')
     }
   }
 }

@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError } from '../../base/errors.ts'
+import { pause } from '../../base/wait.ts'
 import type { ClusterSample } from '../../services/control/cluster-control.ts'
 import { clusterStatus } from '../../services/control/cluster-status.ts'
 import type { ControlClient } from '../../services/control/control-client.ts'
@@ -104,7 +104,7 @@ export class TransferOperator {
           { left }
         )
       }
-      await sleep(pollMs)
+      await pause(pollMs)
     }
   }
 

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError } from '../../base/errors.ts'
+import { waitUntil } from '../../base/wait.ts'
 import type { ClusterControl } from '../../services/control/cluster-control.ts'
 import type { NodeStatus } from '../../services/control/control-source.ts'
 import type { RunningCluster } from '../launch/running-cluster.ts'
@@ -86,17 +86,17 @@ export class Restarts {
   /** Samples the whole cluster, because the node may come back at another address. */
   async #replaced({ nodeId, bootId }: NodeStatus): Promise<NodeStatus> {
     const { timeoutMs } = this.#options
-    const endMs = performance.now() + timeoutMs
-    for (;;) {
+    const look = async (isLast: boolean) => {
       const { nodes } = await this.#control.sample()
       const status = nodes.find(({ id }) => id === nodeId)?.status
       if (status?.state === 'running' && status.bootId !== bootId) return status
-      if (performance.now() > endMs) {
+      if (isLast) {
         const state = status?.bootId === bootId ? 'has not stopped' : 'is not running again'
         const text = `node ${nodeId} ${state} after ${timeoutMs / 1_000} s`
         throw new RingsetError('RESTART_FAILED', text, { node: nodeId })
       }
-      await sleep(pollMs)
+      return undefined
     }
+    return (await waitUntil(look, { timeoutMs, intervalMs: pollMs }))!
   }
 }

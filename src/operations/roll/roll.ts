@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError } from '../../base/errors.ts'
+import { waitUntil } from '../../base/wait.ts'
 import { type ClusterConfig, type NodeConfig, setOfRole } from '../../config/schema/schema.ts'
 import type { ClusterControl, ClusterSample } from '../../services/control/cluster-control.ts'
 import type { NodeStatus } from '../../services/control/control-source.ts'
@@ -169,15 +169,15 @@ export class Roll {
     onFault: (fault: RingsetError) => void = () => {}
   ): Promise<ClusterSample> {
     const { config, control } = this.#cluster
-    const endMs = performance.now() + withinMs
-    for (;;) {
+    const look = async (isLast: boolean) => {
       const sample = await control.sample()
       const fault = wholenessFault(config, sample) ?? more(sample, config)
       if (fault === undefined) return sample
-      if (performance.now() > endMs) throw fault
+      if (isLast) throw fault
       onFault(fault)
-      await sleep(pollMs)
+      return undefined
     }
+    return (await waitUntil(look, { timeoutMs: withinMs, intervalMs: pollMs }))!
   }
 
   /** Resolves with the status of the new process. */

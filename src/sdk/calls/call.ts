@@ -1,3 +1,4 @@
+import { pause } from '../../base/wait.ts'
 import {
   type CallInfo,
   type CallMember,
@@ -64,8 +65,6 @@ const temporary =
 
 export const newLeg = (): string =>
   Array.from(crypto.getRandomValues(new Uint8Array(12)), byte => (byte % 16).toString(16)).join('')
-
-const pause = (delayMs: number) => new Promise(resolve => setTimeout(resolve, delayMs))
 
 /** The part of this device in a call. It dispatches `change`, and reports failures by `problem`. */
 export class Call extends EventTarget {

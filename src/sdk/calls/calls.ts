@@ -1,3 +1,4 @@
+import { pause } from '../../base/wait.ts'
 /** `ringset/calls`: voice and video in browsers. See docs/build/calls.md. */
 import type { CallInfo, CallStatus } from '../../protocol/calls/call-types.ts'
 import { Call, type CallClient, type CallTarget, newLeg, type StartOptions } from './call.ts'
@@ -112,7 +113,7 @@ export class Calls extends EventTarget {
       if (!isUnknown) this.#set(session, rings ? call : undefined)
       if (!rings && !isUnknown) continue
       this.#checked.set(session, true)
-      await new Promise(resolve => setTimeout(resolve, ringPollMs))
+      await pause(ringPollMs)
     }
     this.#checked.delete(session)
   }

@@ -1,6 +1,7 @@
-import { setTimeout as sleep } from 'node:timers/promises'
+import type { NodeSample } from './cluster-control.ts'
 import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
+import { waitUntil } from '../../base/wait.ts'
 import type { RoutingTable } from '../../protocol/table/table.ts'
 import type { ClusterSample } from './cluster-control.ts'
 import { type ClusterStatus, clusterStatus } from './cluster-status.ts'
@@ -101,31 +102,36 @@ export class ArbiterCalls<N> {
 
   /** Waits until the responding nodes have a table. Returns the nodes that may lack it. */
   async spread(epoch: number): Promise<string[]> {
-    const endMs = performance.now() + spreadMs
-    for (; ; await sleep(spreadPollMs)) {
+    let behind: readonly NodeSample[] = []
+    const hasSpread = async (): Promise<boolean> => {
       const { nodes } = await this.#cluster.sample()
-      const behind = nodes.filter(({ status }) => (status?.epoch ?? 0) < epoch)
-      const isSpreading = behind.some(({ status }) => status !== undefined)
-      if (!isSpreading || performance.now() > endMs) return behind.map(({ id }) => id)
+      behind = nodes.filter(({ status }) => (status?.epoch ?? 0) < epoch)
+      return behind.every(({ status }) => status === undefined)
     }
+    await waitUntil(hasSpread, { timeoutMs: spreadMs, intervalMs: spreadPollMs })
+    return behind.map(({ id }) => id)
   }
 
   /** Like `table`, with the status of all nodes at the same time. */
   async look(epoch = 1): Promise<{ table: RoutingTable; status: ClusterStatus }> {
-    const endMs = performance.now() + this.#timeoutMs
-    for (;;) {
+    const look = async (isLast: boolean) => {
       const sample = await this.#cluster.sample()
       const { nodes, table } = sample
       const silent = nodes.every(({ status }) => status === undefined)
       if (!silent && table !== undefined && table.epoch >= epoch) {
         return { table, status: clusterStatus(sample) }
       }
-      if (this.#over?.aborted || performance.now() > endMs) {
+      if (isLast) {
         if (!silent) throw new RingsetError('NO_TABLE', `no node has the table of epoch ${epoch}`)
         const code = nodes[0]?.error ?? 'UNREACHABLE'
         throw new RingsetError(code, 'no node of the cluster responds')
       }
-      await sleep(pollMs, undefined, { signal: this.#over }).catch(() => {})
+      return undefined
     }
+    return (await waitUntil(look, {
+      timeoutMs: this.#timeoutMs,
+      intervalMs: pollMs,
+      signal: this.#over
+    }))!
   }
 }

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
+import { within } from '../../base/wait.ts'
 import { apiCalls } from '../../net/rpc/api-calls.ts'
 import { nodesInUse, type RoutingTable } from '../../protocol/table/table.ts'
 import { ControlClient } from './control-client.ts'
@@ -130,8 +130,14 @@ export class ClusterControl {
         const text = `no node responds at ${firsts.map(({ address }) => address).join(', ')}`
         throw new RingsetError('UNREACHABLE', text, { peer: addresses })
       })
-      const late = sleep(discoverMs, undefined, { ref: false })
-      const answers = await Promise.all(asked.map(one => Promise.race([one.catch(() => {}), late])))
+      const answers = await Promise.all(
+        asked.map(status =>
+          within(
+            discoverMs,
+            status.catch(() => {})
+          )
+        )
+      )
       const control = new ClusterControl({ nodes: [], credential, follow: true, ...bound })
       control.#learn(answers.flatMap(status => status ?? []))
       return control
@@ -193,7 +199,7 @@ export class ClusterControl {
         due.map(id => {
           const absent = this.#absent.get(id)
           const asked = this.#sampleOrPrevious(id)
-          return absent === undefined ? asked : Promise.race([asked, sleep(absentMs, absent)])
+          return absent === undefined ? asked : within(absentMs, asked).then(node => node ?? absent)
         })
       )
       for (const node of nodes) found.set(node.id, node)
@@ -216,7 +222,7 @@ export class ClusterControl {
     this.#asking.set(id, asked)
     return previous === undefined
       ? asked
-      : Promise.race([asked, sleep(this.#staleAfterMs, previous)])
+      : within(this.#staleAfterMs, asked).then(sample => sample ?? previous)
   }
 
   /** Asks all known addresses of a node at once. */

@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises'
+import pRetry from 'p-retry'
 import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
 import type { GroupView } from './cluster-status.ts'
@@ -18,7 +18,7 @@ interface LedGroup<V extends Led> {
 /** Node id of the leader, or null. */
 type Led = Pick<GroupView, 'leader'>
 
-const pauseMs = 100
+const steadily = { retries: Number.POSITIVE_INFINITY, minTimeout: 100, factor: 1 } as const
 
 /**
  * Calls the leader of a group, and the next leader if the leadership has changed. Throws NO_LEADER
@@ -28,18 +28,15 @@ export async function atLeader<T, V extends Led>(
   { look, group, passing, timeoutMs, over }: LedGroup<V>,
   ask: (leader: string, view: V) => Promise<T>
 ): Promise<T> {
-  const endMs = performance.now() + timeoutMs
-  for (;;) {
-    try {
-      const view = await look()
-      if (view.leader === null) {
-        throw new RingsetError('NO_LEADER', `${group} has no leader`)
-      }
-      return await ask(view.leader, view)
-    } catch (error) {
-      const passes = error instanceof RingsetError && passing.includes(error.code)
-      if (!passes || over?.aborted || performance.now() > endMs) throw error
-    }
-    await sleep(pauseMs, undefined, { signal: over }).catch(() => {})
+  const attempt = async (): Promise<T> => {
+    const view = await look()
+    if (view.leader === null) throw new RingsetError('NO_LEADER', `${group} has no leader`)
+    return await ask(view.leader, view)
   }
+  return await pRetry(attempt, {
+    ...steadily,
+    maxRetryTime: timeoutMs,
+    shouldRetry: ({ error }) =>
+      error instanceof RingsetError && passing.includes(error.code) && !over?.aborted
+  })
 }

@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises'
+import { within } from '../../base/wait.ts'
 import type { EndpointId } from '../../protocol/endpoint.ts'
 import { transferEndpoint } from '../../protocol/endpoint.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
@@ -56,9 +56,7 @@ export class GatewayLoads implements Role {
     const { transfers = [] } = view.set(view.owner(view.slotOf(uid))?.setId ?? '') ?? {}
     const running = transfers.filter(({ state }) => state === 'up')
     const answers = running.map(({ id }) => this.#ask(transferEndpoint(id)))
-    const late = new AbortController()
-    await Promise.race([Promise.all(answers), sleep(waitMs, undefined, late).catch(() => {})])
-    late.abort()
+    await within(waitMs, Promise.all(answers))
   }
 
   #ask(gateway: EndpointId): Promise<void> {

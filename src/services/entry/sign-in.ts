@@ -1,6 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError, reasonOf } from '../../base/errors.ts'
 import type { Clock, Log, Metrics } from '../../base/ports.ts'
+import { pause, within } from '../../base/wait.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { FailureLog } from '../../net/failure-log.ts'
 import type { Records } from '../foundation/records/records.ts'
@@ -147,7 +147,7 @@ export class SignIn {
     const reason = reasonOf(cause)
     // Without the name: some users type their password there.
     this.#options.log.info('sign_in_refused', { address, ...(reason === '' ? {} : { reason }) })
-    await sleep(refusalStepMs - (tookMs % refusalStepMs))
+    await pause(refusalStepMs - (tookMs % refusalStepMs))
   }
 }
 
@@ -188,6 +188,8 @@ function keyOf(user: string): string {
 }
 
 function ifAvailable<T>(call: Promise<T>): Promise<T | undefined> {
-  const late = sleep(sourcesTimeoutMs, undefined, { ref: false })
-  return Promise.race([call.catch(() => undefined), late])
+  return within(
+    sourcesTimeoutMs,
+    call.catch(() => undefined)
+  )
 }

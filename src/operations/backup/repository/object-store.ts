@@ -1,10 +1,10 @@
 import { mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync, statSync } from 'node:fs'
 import { lchown } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { AwsV4Signer } from 'aws4fetch'
 import { RingsetError, reasonOf } from '../../../base/errors.ts'
 import { backoffMs } from '../../../base/retry/backoff.ts'
+import { pause } from '../../../base/wait.ts'
 import type { BackupSettings } from '../../../config/schema/backup-schema.ts'
 import { readKeyFile } from '../../../config/secrets.ts'
 import { replaceFile, syncFolder } from '../../../config/whole-file.ts'
@@ -151,7 +151,7 @@ class Bucket implements ObjectStore {
       }
       if (attempt === attempts)
         throw new RingsetError('REPOSITORY_FAILED', `${this.#url}: ${reason}`)
-      await sleep(backoffMs(attempt, 200, 5_000))
+      await pause(backoffMs(attempt, 200, 5_000))
     }
   }
 }

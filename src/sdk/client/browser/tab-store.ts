@@ -1,3 +1,4 @@
+import { pause } from '../../../base/wait.ts'
 import { signInKey } from '../connection/sign-in.ts'
 import { readPrefix } from '../conversations/read-marks.ts'
 import { unsentPrefix } from '../sending/unsent.ts'
@@ -116,7 +117,7 @@ export class TabStore implements ClientStore {
     if (isStarted() || !(await this.#isWritable())) return values
     // This tab becomes the first one if the other is closed meanwhile.
     while (!isStarted() && !this.#tabs.primary && performance.now() < untilMs) {
-      await new Promise(resolve => setTimeout(resolve, startPollMs))
+      await pause(startPollMs)
       values = await this.#store.load()
     }
     return values

@@ -1,5 +1,6 @@
 import { RingsetError } from '../../../base/errors.ts'
 import { platformBytes } from '../../../base/platform-bytes.ts'
+import { pause } from '../../../base/wait.ts'
 import * as rules from '../../../protocol/arguments.ts'
 import {
   attachment,
@@ -258,17 +259,4 @@ function shortened(name: string): string {
   const characters = [...name.toWellFormed()].slice(-fileLimits.nameBytes)
   while (platformBytes.encodedLength(characters.join('')) > fileLimits.nameBytes) characters.shift()
   return characters.join('')
-}
-
-function pause(delayMs: number, signal: AbortSignal): Promise<void> {
-  return new Promise(resolve => {
-    if (signal.aborted) return resolve()
-    const end = (): void => {
-      clearTimeout(timer)
-      signal.removeEventListener('abort', end)
-      resolve()
-    }
-    const timer = setTimeout(end, delayMs)
-    signal.addEventListener('abort', end)
-  })
 }

@@ -1,4 +1,5 @@
 import { RingsetError } from '../../../base/errors.ts'
+import { pause } from '../../../base/wait.ts'
 import type {
   JournalEvent,
   SetAsideAction,
@@ -90,7 +91,7 @@ export class JournalReader {
       const done = new Set(answers.flatMap(answer => answer.slots))
       open = open.filter(({ slot }) => !done.has(slot))
       if (open.length === 0) return answers
-      await new Promise(resolve => setTimeout(resolve, replayPauseMs))
+      await pause(replayPauseMs)
     }
     throw new RingsetError('TIMEOUT', `${open.length} slots are moving; repeat the command`)
   }

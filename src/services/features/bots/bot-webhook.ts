@@ -1,7 +1,7 @@
 import { createHash, randomUUID } from 'node:crypto'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError, reasonOf } from '../../../base/errors.ts'
 import { backoffMs } from '../../../base/retry/backoff.ts'
+import { pause } from '../../../base/wait.ts'
 import { parseWebhookSecrets, webhookHeaders } from '../../../config/secrets.ts'
 import { HttpClient, PublicHttpClient } from '../../../net/http-client.ts'
 import type { Message } from '../../../protocol/packets/layouts.ts'
@@ -97,7 +97,7 @@ export class BotWebhook {
     while (this.#hasLease) {
       // The health checks report a set that does not answer.
       await step().catch(() => {})
-      await sleep(pauseMs, undefined, { ref: false })
+      await pause(pauseMs, this.#closing)
     }
   }
 

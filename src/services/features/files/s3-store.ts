@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import type { Readable } from 'node:stream'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { AwsV4Signer } from 'aws4fetch'
+import pRetry from 'p-retry'
 import { RingsetError } from '../../../base/errors.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import { readKeyFile } from '../../../config/secrets.ts'
@@ -29,7 +29,7 @@ const silenceMs = 60_000
 /** More than a piece of a file for a backup. */
 const answerBytesMax = 2 * 1024 * 1024
 /** Pauses before the repetitions of a request without content. */
-const retryDelaysMs = [100, 400, 1_600]
+const backoff = { retries: 3, minTimeout: 70, factor: 4, randomize: true } as const
 /** Healthy stores also fail in these ways at times, and expect a repetition. */
 const temporaryStatuses = [408, 429, 500, 502, 503, 504]
 const temporaryCodes = [
@@ -135,15 +135,10 @@ export class S3Store implements RawStore {
   }
 
   async #requestWithRetries(id: string, request: Omit<StoreRequest, 'content'>): Promise<Answer> {
-    for (const delayMs of retryDelaysMs) {
-      try {
-        return await this.#request(id, request)
-      } catch (error) {
-        if ((error as RingsetError).facts.retryAfterMs === undefined) throw error
-      }
-      await sleep(delayMs * (0.5 + Math.random()))
-    }
-    return await this.#request(id, request)
+    return await pRetry(() => this.#request(id, request), {
+      ...backoff,
+      shouldRetry: ({ error }) => (error as RingsetError).facts?.retryAfterMs !== undefined
+    })
   }
 
   async #request(

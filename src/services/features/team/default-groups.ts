@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { ignoring } from '../../../base/errors.ts'
+import { within } from '../../../base/wait.ts'
 import { teamRecords } from '../../../protocol/records/team-records.ts'
 import { isUid } from '../../../protocol/session.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
@@ -36,6 +36,6 @@ export function defaultGroups({
       names.map(name => tasks.putting(name, { id }, { dueAtMs }))
     )
     const adds = names.map(name => add(uid, name, id).then(() => tasks.delete(uid, name)))
-    await Promise.race([Promise.allSettled(adds), sleep(waitMs, undefined, { ref: false })])
+    await within(waitMs, Promise.allSettled(adds))
   }
 }

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError } from '../../../base/errors.ts'
 import type { Log } from '../../../base/ports.ts'
+import { within } from '../../../base/wait.ts'
 import { type AuditEntry, operatorRecords } from '../../../protocol/records/operator-records.ts'
 import { type Collection, type FoundPage, newestFirst } from '../records/collection.ts'
 import type { Records } from '../records/records.ts'
@@ -82,7 +83,7 @@ export class AuditLog {
       // With a backlog, the set of the log may be down.
       const isIdle = this.#storing === undefined
       const stored = this.write(entry)
-      if (isIdle) await Promise.race([stored, sleep(storeWaitMs, undefined, { ref: false })])
+      if (isIdle) await within(storeWaitMs, stored)
     }
   }
 

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { z } from 'zod'
 import { RingsetError, reasonOf } from '../../../base/errors.ts'
 import type { Clock, Log } from '../../../base/ports.ts'
 import { RateLimit } from '../../../base/rate-limit.ts'
+import { within } from '../../../base/wait.ts'
 import { refusesUnknownUsers } from '../../../config/schema/directory-schema.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import { FailureLog } from '../../../net/failure-log.ts'
@@ -232,7 +232,7 @@ class SignInProfiles {
 
   async begin(user: SigningIn): Promise<void> {
     const done = this.#ensure(user).catch(this.#report)
-    await Promise.race([done, sleep(serviceLimits.signInWaitMs, undefined, { ref: false })])
+    await within(serviceLimits.signInWaitMs, done)
   }
 
   async #ensure({ uid, name, userName, pictureUrl }: SigningIn): Promise<void> {

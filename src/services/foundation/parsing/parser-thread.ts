@@ -1,9 +1,9 @@
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { Worker } from 'node:worker_threads'
 import { RingsetError } from '../../../base/errors.ts'
 import { FairQueue } from '../../../base/fair-queue.ts'
+import { pause } from '../../../base/wait.ts'
 import type { parsers } from './parsers.ts'
 import type { ParseAnswer, ParserTable } from './serve-parsers.ts'
 
@@ -108,7 +108,7 @@ export class ParserThread<P extends ParserTable = typeof parsers> {
       const busyMs = await this.#run(worker, job)
       const restMs = busyMs * (100 / this.#limits.busyPercent - 1)
       if (restMs > this.#limits.pauseMs) this.#charge(job.uid, restMs)
-      await this.#pause(Math.min(restMs, this.#limits.pauseMs))
+      await pause(Math.min(restMs, this.#limits.pauseMs), this.#closing.signal)
     }
     this.#isDraining = false
     this.#idleTimer = setTimeout(() => void this.#stop(), this.#limits.idleMs).unref()
@@ -172,10 +172,6 @@ export class ParserThread<P extends ParserTable = typeof parsers> {
     } finally {
       clearTimeout(deadline)
     }
-  }
-
-  async #pause(durationMs: number): Promise<void> {
-    await sleep(durationMs, undefined, { signal: this.#closing.signal }).catch(() => undefined)
   }
 
   async #stop(): Promise<void> {

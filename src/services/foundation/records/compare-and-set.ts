@@ -1,6 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { RingsetError } from '../../../base/errors.ts'
 import { backoffMs } from '../../../base/retry/backoff.ts'
+import { pause } from '../../../base/wait.ts'
 
 /** The result of an attempt whose conditional write has found another version. */
 export const conflict = Symbol('conflict')
@@ -15,7 +15,7 @@ export async function compareAndSet<R>(attempt: () => Promise<R | typeof conflic
   for (let failures = 0; failures < attemptsMax; failures++) {
     const result = await attempt()
     if (result !== conflict) return result
-    await sleep(Math.random() * backoffMs(failures, 2, 200))
+    await pause(Math.random() * backoffMs(failures, 2, 200))
   }
   throw new RingsetError('OVERLOADED', 'too many concurrent changes of a record')
 }
