@@ -218,6 +218,7 @@ const layers = {
   ],
   'console/api': [],
   console: [
+    'services/api',
     'services/foundation/accounts',
     'base',
     'protocol/table',

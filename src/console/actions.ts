@@ -31,7 +31,6 @@ import type { Action, Plan } from './api/console-api.ts'
 import type { ConsoleHost } from './console-host.ts'
 import { prepareLabOrder } from './lab/lab-orders.ts'
 import { prepareSettingsAction } from './manage/settings-actions.ts'
-import { prepareTeamAction } from './manage/team-actions.ts'
 import type { Of, Preparation, Scene } from './scene.ts'
 import type { Prepared, Progress } from './tasks.ts'
 
@@ -64,21 +63,12 @@ function prepareOne(scene: Scene, action: Action): Preparation {
       return drain(scene, action)
     case 'backup':
       return backUp(scene)
-    case 'ban':
-    case 'unban':
-    case 'sign-out':
-      return changeUser(scene, action)
+    case 'call':
+      return scene.place.planCall(scene, action)
     case 'trace':
       return trace(scene, action)
     case 'revoke-key':
       return revokeKey(scene, action)
-    case 'deactivate':
-    case 'reactivate':
-    case 'role':
-    case 'revoke-link':
-    case 'archive':
-    case 'transfer':
-      return prepareTeamAction(scene, action)
     case 'setting':
     case 'default-group':
     case 'pause-sink':
@@ -307,41 +297,6 @@ async function backUp({ place }: Scene): Preparation {
 
 const sizeText = (bytes: number): string =>
   bytes < 2 ** 20 ? `${Math.ceil(bytes / 1_024)} KiB` : `${(bytes / 2 ** 20).toFixed(1)} MiB`
-
-const userChanges = {
-  ban: [
-    'banUser',
-    'Ban',
-    'Closes all connections of the user, revokes their tokens, and refuses new ones.'
-  ],
-  unban: ['unbanUser', 'Unban', 'The user may sign in again.'],
-  'sign-out': [
-    'signOutUser',
-    'Sign out',
-    'Closes all connections of the user, who must sign in again.'
-  ]
-} as const
-
-async function changeUser(
-  { place, actor }: Scene,
-  action: Of<keyof typeof userChanges>
-): Preparation {
-  const { uid, do: change } = action
-  checkUid(uid)
-  const [method, verb, effect] = userChanges[change]
-  const found = await (await place.api(actor)).checkUser({ uid }).catch(() => undefined)
-  const advice = found?.similarUid ? ` Did you mean ${found.similarUid}?` : ''
-  const warnings = found?.unknown ? [`${uid} has no account and no profile.${advice}`] : []
-  return {
-    title: `${verb} ${uid}`,
-    effects: [...warnings, effect],
-    run: async ({ api }) => {
-      // The user has confirmed the plan with its warning.
-      const { connections } = await api[method]({ uid, exact: found !== undefined })
-      return change === 'unban' ? effect : `${counted(connections, 'connection')} closed.`
-    }
-  }
-}
 
 async function trace({ observer }: Scene, { uid, minutes }: Of<'trace'>): Preparation {
   checkUid(uid)

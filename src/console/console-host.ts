@@ -8,8 +8,10 @@ import type { RouteHandler } from '../node/control/route-handler.ts'
 import type { NodeParts } from '../node/node-parts.ts'
 import type { Administration } from '../node/services/administration.ts'
 import { placesOf } from '../operations/launch/running-cluster.ts'
+import type { PlannedCall } from '../services/api/dispatcher.ts'
 import { ClusterControl } from '../services/control/cluster-control.ts'
 import type { Directory } from '../services/foundation/directory/directory.ts'
+import type { ApiAction } from './api/console-api.ts'
 
 export interface PlaceOptions {
   readonly parts: NodeParts
@@ -52,12 +54,17 @@ export class ConsoleHost {
   }
 
   /** The server API, for a user whose role the console has checked. */
-  async api(
-    name: string,
-    facts: Pick<ApiOperator, 'hasAuditEntry' | 'uid'> = {}
-  ): Promise<ApiCalls> {
+  async api(name: string, facts: Pick<ApiOperator, 'uid'> = {}): Promise<ApiCalls> {
     const dispatcher = await this.#administration.dispatcher()
     return dispatcher.callsOf({ name, via: 'console', isPerson: true, ...facts })
+  }
+
+  async planCall(
+    { actor: name, uid }: { readonly actor: string; readonly uid: string | undefined },
+    { method, request }: ApiAction
+  ): Promise<PlannedCall> {
+    const dispatcher = await this.#administration.dispatcher()
+    return await dispatcher.plan({ name, uid, via: 'console', isPerson: true }, method, request)
   }
 
   /** For a change that is neither an action nor a call of the server API. */

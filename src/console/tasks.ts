@@ -1,6 +1,5 @@
 import { RingsetError } from '../base/errors.ts'
 import { within } from '../base/wait.ts'
-import type { ApiCalls } from '../net/rpc/api-calls.ts'
 import { type AuditEntry, operatorRecords } from '../protocol/records/operator-records.ts'
 import { AuditLog, failureText, operatorsOwner } from '../services/foundation/audit/audit-log.ts'
 import type { Collection } from '../services/foundation/records/collection.ts'
@@ -9,8 +8,6 @@ import type { ConsoleHost } from './console-host.ts'
 
 export interface Progress {
   readonly signal: AbortSignal
-  /** The server API, as the user who has started the action. */
-  readonly api: ApiCalls
   /** @param share from 0 to 1, if it is known. */
   show(text: string, share?: number): void
 }
@@ -158,8 +155,7 @@ export class Tasks {
     }, heartbeatMs)
     void this.#audit.write(own.entry)
     try {
-      const api = await this.#place.api(own.entry.actor, { hasAuditEntry: true })
-      const text = await run({ signal, api, show: (text, share) => change({ text, share }) })
+      const text = await run({ signal, show: (text, share) => change({ text, share }) })
       change({ state: 'done', text, share: undefined })
     } catch (error) {
       change(signal.aborted ? { state: 'stopped' } : { state: 'failed', text: failureText(error) })

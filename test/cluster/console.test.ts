@@ -122,6 +122,18 @@ describe('the console with sign-in', () => {
     expect((await audited('Drain gateway s1-t1')).text).toContain('LAST_TRANSFER')
   })
 
+  it('lets no administrator lock the own account, and calls only confirmed methods', async () => {
+    const refusalOf = async (method: string, request: object) => {
+      const { text } = await guarded.call('ann', 'run', { do: 'call', method, request })
+      return JSON.parse(text).code
+    }
+    for (const method of ['banUser', 'deactivateUser']) {
+      expect(await refusalOf(method, { uid: 'ann' })).toBe('FORBIDDEN')
+    }
+    expect(await refusalOf('issueToken', { uid: 'bob' })).toBe('BAD_REQUEST')
+    expect(await refusalOf('banUser', { uid: 7 })).toBe('BAD_REQUEST')
+  })
+
   it('refuses the tokens of back ends, and destructive actions after an old sign-in', async () => {
     const { test, send } = guarded
     expect((await send('/console/api/keys', withToken(test.token('ann')))).status).toBe(403)
@@ -129,7 +141,11 @@ describe('the console with sign-in', () => {
       createToken(test.secret, 'ann', Date.now() + 1e6, Date.now() - 1e6, operatorOrigin)
     )
     expect((await send('/console/api/keys', old)).status).toBe(200)
-    const { text } = await send('/console/api/run', old, { do: 'ban', uid: 'bob' })
+    const { text } = await send('/console/api/run', old, {
+      do: 'call',
+      method: 'banUser',
+      request: { uid: 'bob' }
+    })
     expect(text).toContain('SIGN_IN_TOO_OLD')
   })
 

@@ -145,21 +145,26 @@ export type Action =
   | { readonly do: 'lead'; readonly set: string; readonly replica: number }
   | { readonly do: 'drain' | 'undrain'; readonly gateway: string }
   | { readonly do: 'backup' }
-  | { readonly do: 'ban' | 'unban' | 'sign-out'; readonly uid: string }
   | { readonly do: 'trace'; readonly uid: string; readonly minutes: number }
   | { readonly do: 'revoke-key'; readonly name: string }
-  | TeamAction
+  | ApiAction
   | SettingsAction
   | LabOrder
 
 export type Role = 'none' | 'viewer' | 'administrator'
 
-export type TeamAction =
-  | { readonly do: 'deactivate' | 'reactivate'; readonly uid: string }
-  | { readonly do: 'role'; readonly uid: string; readonly role: Role }
-  | { readonly do: 'revoke-link'; readonly id: string }
-  | { readonly do: 'archive'; readonly group: string; readonly on: boolean }
-  | { readonly do: 'transfer'; readonly group: string; readonly uid: string }
+/** A method of the server API that has a `confirmation`, such as `banUser`. */
+export interface ApiAction {
+  readonly do: 'call'
+  readonly method: string
+  readonly request: object
+}
+
+export const apiAction = (method: string, request: object): ApiAction => ({
+  do: 'call',
+  method,
+  request
+})
 
 /** `value`: YAML; absent: the file applies again. `deletes`: the plan has shown a deletion. */
 export type SettingsAction =

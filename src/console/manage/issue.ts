@@ -9,7 +9,6 @@ import { mailAddressOf } from '../../services/foundation/accounts/link-mail.ts'
 import type { Issue, Issued } from '../api/console-api.ts'
 import type { Scene } from '../scene.ts'
 import { pendingText, replaceWebhook, webhookOf } from './settings-actions.ts'
-import { refuseOwn } from './team-actions.ts'
 
 const daySeconds = 86_400
 
@@ -33,7 +32,6 @@ export async function issue(scene: Scene, asked: Issue): Promise<Issued> {
       )
     }
     case 'reset':
-      refuseOwn(scene, asked.uid)
       return personal(await api.resetAccount(asked))
     case 'team-link': {
       const { code } = await api.createTeamLink({ ...asked, ttlSeconds: asked.days * daySeconds })

@@ -13,7 +13,7 @@ import {
   idempotencyHeader,
   type MethodName
 } from '../../net/rpc/api-calls.ts'
-import { type Problem, scope } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
+import { type Problem, ServerApi, scope } from '../../net/rpc/gen/ringset/api/v1/api_pb.ts'
 import type { Plain } from '../../net/rpc/plain.ts'
 import { decodePlain, encodePlain } from '../../net/rpc/plain.ts'
 import { probePrefix } from '../../protocol/records/directory-records.ts'
@@ -33,7 +33,7 @@ import { methods } from './methods/methods.ts'
 import { refuseMistakenUids } from './mistaken-uids.ts'
 import { problemOf } from './problem.ts'
 import { RememberedAnswers } from './remembered-answers.ts'
-import { binaryOf, jsonOf, requestOfBinary } from './wire.ts'
+import { binaryOf, jsonOf, requestOfBinary, requestOfJson } from './wire.ts'
 
 export const requestBytes = 1024 * 1024
 
@@ -48,6 +48,13 @@ export interface Incoming {
 interface Answered {
   readonly answer: JsonObject
   readonly isReplayed?: boolean
+}
+
+export interface PlannedCall {
+  readonly title: string
+  readonly effects: readonly string[]
+  /** Resolves with a sentence about the result. The caller writes the entry of the audit log. */
+  run(): Promise<string>
 }
 
 export type Outcome = Answered | { readonly problem: Plain<Problem> }
@@ -101,6 +108,33 @@ export class Dispatcher {
       const request = encodePlain(method.input, given)
       return decodePlain(method.output, await this.serve(operator, { method, request }))
     })
+  }
+
+  /**
+   * Checks and describes a call of the console, without an effect. Rejects with BAD_REQUEST.
+   * @param json the request, as in the HTTP API.
+   */
+  async plan(operator: ApiOperator, name: string, json: object): Promise<PlannedCall> {
+    const described = ServerApi.methods.find(({ localName }) => localName === name)
+    const method = described && (methods[name as MethodName] as Method<object, object>)
+    if (!described || !method?.confirmation) throw new RingsetError('BAD_REQUEST', 'no such action')
+    const { audit, confirmation } = method
+    const given = requestOfJson(described.input, Buffer.from(JSON.stringify(json)))
+    const request = method.resolve?.(given) ?? given
+    refuseOwn(operator, method, request)
+    const api = this.callsOf({ ...operator, hasAuditEntry: true })
+    const [uid] = method.targets?.(request) ?? []
+    const found = uid === undefined ? undefined : await api.checkUser({ uid }).catch(() => {})
+    const advice = found?.similarUid ? ` Did you mean ${found.similarUid}?` : ''
+    const warnings = found?.unknown ? [`${uid} has no account and no profile.${advice}`] : []
+    // The operator has confirmed the plan with its warning.
+    const confirmed = found ? { ...request, exact: true } : request
+    return {
+      title: audit!.title(request)!,
+      effects: [...warnings, ...confirmation.effects(request)],
+      run: async () =>
+        confirmation.result(await api[name as MethodName](confirmed as never), request)
+    }
   }
 
   /** A call of an authenticated operator. Rejects with the errors of the cluster as they are. */
@@ -171,6 +205,7 @@ export class Dispatcher {
   ): Promise<Answered> {
     const method = methods[described.localName as MethodName] as Method<object, object>
     const request = method.resolve?.(given) ?? given
+    refuseOwn(caller, method, request)
     caller.charge((method.cost?.(request) ?? 1) - 1)
     if (!method.names(request).every(name => caller.owns(name))) {
       const text =
@@ -223,6 +258,17 @@ export class Dispatcher {
     } finally {
       this.#answers.end(owner, id, call.isPartial ? undefined : answer && JSON.stringify(answer))
     }
+  }
+}
+
+/** The last administrator could otherwise lose access. */
+function refuseOwn(
+  { uid }: Pick<Caller, 'uid'>,
+  method: Method<object, object>,
+  request: object
+): void {
+  if (method.locksOut && uid !== undefined && method.names(request).includes(uid)) {
+    throw new RingsetError('FORBIDDEN', 'only another administrator can do this to your account')
   }
 }
 

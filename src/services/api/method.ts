@@ -63,6 +63,12 @@ export interface Audit<Request> {
   title(request: Request): string | undefined
 }
 
+/** What the console shows before and after a call. It offers only methods that have this. */
+export interface Confirmation<Request, Response> {
+  effects(request: Request): readonly string[]
+  result(response: Response, request: Request): string
+}
+
 export interface Method<Request, Response> {
   /**
    * Every uid, group and room whose data the call reads or changes. A key with a tenant must own
@@ -71,6 +77,9 @@ export interface Method<Request, Response> {
   names(request: Request): readonly string[]
   /** Required for a method with effects. */
   readonly audit?: Audit<Request>
+  readonly confirmation?: Confirmation<Request, Response>
+  /** It can end the access of the users that it names. An operator cannot name the own account. */
+  readonly locksOut?: boolean
   /** Converts the names in a request to their stored form, before anything else sees them. */
   resolve?(request: Request): Request
   /** The uids for which a mistake would look like a success: see `refuseMistakenUids`. */

@@ -1,9 +1,8 @@
-import type { NodeSample } from './cluster-control.ts'
 import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
 import { waitUntil } from '../../base/wait.ts'
 import type { RoutingTable } from '../../protocol/table/table.ts'
-import type { ClusterSample } from './cluster-control.ts'
+import type { ClusterSample, NodeSample } from './cluster-control.ts'
 import { type ClusterStatus, clusterStatus } from './cluster-status.ts'
 import { atLeader } from './leader-calls.ts'
 

@@ -79,6 +79,12 @@ function mailerOf(call: Call, email: string | undefined, isReset: boolean) {
 
 const mailText = (email?: string): string => (email ? `, by mail to ${email}` : '')
 
+const roleEffects = {
+  administrator: 'The user can change the whole cluster, and can obtain access to all messages.',
+  viewer: 'The user can see the console, and change nothing.',
+  none: 'The user can no longer use the console.'
+}
+
 export const accountMethods = {
   inviteAccount: {
     audit: {
@@ -115,6 +121,7 @@ export const accountMethods = {
       title: ({ uid, secondFactors, email }) =>
         `Reset ${secondFactors ? 'the second factors of ' : ''}${uid}${mailText(email)}`
     },
+    locksOut: true,
     resolve,
     names,
     async run({ uid, secondFactors, ttlSeconds, email }, call) {
@@ -133,6 +140,11 @@ export const accountMethods = {
   },
   setAccountRole: {
     audit: { of: 'all', title: ({ uid, role }) => `Give ${uid} the role ${role}` },
+    confirmation: {
+      effects: ({ role }) => [roleEffects[role as Account['role']]],
+      result: () => 'The role applies within seconds.'
+    },
+    locksOut: true,
     resolve,
     names,
     async run({ uid, role }, call) {
@@ -205,6 +217,10 @@ export const accountMethods = {
   },
   revokeTeamLink: {
     audit: { of: 'all', title: ({ id }) => `Revoke the team link ${id}` },
+    confirmation: {
+      effects: () => ['It creates no further accounts. The existing ones stay.'],
+      result: () => 'The link has ended.'
+    },
     names: () => [],
     async run({ id }, call) {
       await new TeamLinks(call).revoke(id, prefix => call.caller.owns(prefix))

@@ -19,6 +19,14 @@ const usersPerCall = 200
 const costOf = (uids: readonly string[]): number => Math.ceil(uids.length / usersPerCall) || 1
 const cost = ({ uids }: OfUsers): number => costOf(uids)
 
+const statusChanges: Record<string, { verb: string; effect: string } | undefined> = {
+  archived: {
+    verb: 'Archive',
+    effect: 'Its members can read it, but not write. You can restore it later.'
+  },
+  active: { verb: 'Restore', effect: 'Its members can write again.' }
+}
+
 function groupOf({ group }: OfGroup, { actor, idempotency }: Call, uid?: string): Group {
   return actor.group(group, { uid, key: idempotency?.contentId })
 }
@@ -64,7 +72,17 @@ export const groupMethods = {
     run: (request, call) => groupOf(request, call).readBy(request.msgid)
   },
   updateGroup: {
-    audit: { of: 'people', title: ({ group }) => `Change group ${group}` },
+    audit: {
+      of: 'people',
+      title: ({ group, settings }) =>
+        `${statusChanges[settings?.status ?? '']?.verb ?? 'Change'} group ${group}`
+    },
+    confirmation: {
+      effects: ({ settings }) => [
+        statusChanges[settings?.status ?? '']?.effect ?? 'Changes its settings.'
+      ],
+      result: () => 'The group is changed.'
+    },
     names: groupName,
     run: (request, call) => groupOf(request, call).update(request.settings as GroupSettings)
   },
@@ -102,6 +120,11 @@ export const groupMethods = {
     audit: {
       of: 'people',
       title: ({ uids, group, role }) => `Make ${some(uids)} ${role} of group ${group}`
+    },
+    confirmation: {
+      effects: ({ role }) =>
+        role === 'owner' ? ['The present owner becomes an admin of the group.'] : [],
+      result: () => 'The role is changed.'
     },
     names: withUsers,
     cost,

@@ -1,5 +1,7 @@
+import { counted } from '../../../base/counted.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { createToken, operatorOrigin } from '../../../net/clients/token.ts'
+import type { ApiResponse } from '../../../net/rpc/api-calls.ts'
 import type { UserChange } from '../../../protocol/packets/layouts.ts'
 import { Deactivations } from '../../foundation/users/deactivations.ts'
 import { KeyCaller } from '../callers.ts'
@@ -26,9 +28,15 @@ async function protectOperator(call: Call, uid: string): Promise<void> {
   if (call.caller.key?.tenant) roleGuard(call, uid)((await call.accounts.get(uid))?.role)
 }
 
-function changing(change: UserChange, verb: string): Methods['banUser'] {
+function changing(change: UserChange, verb: string, effect: string): Methods['banUser'] {
   return {
     audit: { of: 'all', title: ({ uid }) => `${verb} ${uid}` },
+    confirmation: {
+      effects: () => [effect],
+      result: ({ connections }) =>
+        change === 'unban' ? effect : `${counted(connections, 'connection')} closed.`
+    },
+    locksOut: change === 'ban',
     names,
     targets: names,
     async run({ uid }, call) {
@@ -43,9 +51,44 @@ function changing(change: UserChange, verb: string): Methods['banUser'] {
   }
 }
 
+const activationEffects = {
+  deactivate: [
+    'Signs all devices out, and refuses new sign-ins and new messages to the user.',
+    'Groups that the user owns pass to an active member.',
+    'Messages and files stay. You can reactivate the user later.'
+  ],
+  reactivate: ['The user can sign in and get messages again. Groups keep their new owners.']
+}
+
+/** Groups that the result of a deactivation names. */
+const namedGroups = 5
+
+function activationText(
+  state: string,
+  { groups, isComplete }: ApiResponse<'deactivateUser'>,
+  uid: string
+) {
+  const owners = groups
+    .slice(0, namedGroups)
+    .map(({ group, owner }) =>
+      owner === uid ? `${group} has no other active member.` : `${owner} now owns ${group}.`
+    )
+  if (groups.length > namedGroups) owners.push(`The user owned ${groups.length} groups.`)
+  if (!isComplete) owners.push('A set is down. The rest follows when it is back.')
+  return [`The user ${state}.`, ...owners].join(' ')
+}
+
 function activating(change: 'deactivate' | 'reactivate', verb: string): Methods['deactivateUser'] {
   return {
     audit: { of: 'all', title: ({ uid }) => `${verb} ${uid}` },
+    confirmation: {
+      effects: () => activationEffects[change],
+      result(response, { uid }) {
+        const state = response.banned ? 'still has a ban' : 'is active'
+        return activationText(change === 'deactivate' ? 'is deactivated' : state, response, uid)
+      }
+    },
+    locksOut: change === 'deactivate',
     names,
     targets: names,
     async run({ uid }, call) {
@@ -115,10 +158,18 @@ export const userMethods = {
     }
   },
   checkUser: { names, run: ({ uid }, call) => checkUser(call, uid) },
-  kickUser: changing('kick', 'Kick'),
-  signOutUser: changing('sign-out', 'Sign out'),
-  banUser: changing('ban', 'Ban'),
-  unbanUser: changing('unban', 'Unban'),
+  kickUser: changing('kick', 'Kick', 'Closes all connections of the user, who may reconnect.'),
+  signOutUser: changing(
+    'sign-out',
+    'Sign out',
+    'Closes all connections of the user, who must sign in again.'
+  ),
+  banUser: changing(
+    'ban',
+    'Ban',
+    'Closes all connections of the user, revokes their tokens, and refuses new ones.'
+  ),
+  unbanUser: changing('unban', 'Unban', 'The user may sign in again.'),
   deactivateUser: activating('deactivate', 'Deactivate'),
   reactivateUser: activating('reactivate', 'Reactivate'),
   exportUser: {
@@ -148,6 +199,7 @@ export const userMethods = {
   },
   eraseUser: {
     audit: { of: 'all', title: ({ uid }) => `Erase ${uid}` },
+    locksOut: true,
     names,
     targets: names,
     async run({ uid }, call) {

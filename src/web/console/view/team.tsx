@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import type { ListedPerson, Person, Reads, Role } from '../../../console/api/console-api.ts'
+import { apiAction } from '../../../console/api/console-api.ts'
 import { inviteesMax, inviteesOf } from '../../chat/text/invitees.ts'
 import { greeting, mayAct, overview } from '../model/cluster.ts'
 import { moment, number, sentence } from '../model/format.ts'
@@ -154,7 +155,7 @@ export function ActivationButton({ uid, name, state }: Person) {
       : (['deactivate', 'Deactivate'] as const)
   if (isOwn(uid)) return null
   return (
-    <ActionButton action={{ do: change, uid }} label={`${verb} ${name || uid}`}>
+    <ActionButton action={apiAction(`${change}User`, { uid })} label={`${verb} ${name || uid}`}>
       {verb}
     </ActionButton>
   )
@@ -174,7 +175,7 @@ function RoleChoice({ uid, name, role, canChangeRole }: ListedPerson) {
       aria-label={`Role of ${name || uid}`}
       value={role}
       onChange={({ currentTarget }) => {
-        ask({ do: 'role', uid, role: currentTarget.value as Role })
+        ask(apiAction('setAccountRole', { uid, role: currentTarget.value }))
         currentTarget.value = role
       }}
     >
@@ -287,7 +288,7 @@ export function TeamLinks() {
             createdBy,
             `${used} of ${limit}`,
             moment(expiresAtMs),
-            <ActionButton key="revoke" action={{ do: 'revoke-link', id }}>
+            <ActionButton key="revoke" action={apiAction('revokeTeamLink', { id })}>
               Revoke
             </ActionButton>
           ])

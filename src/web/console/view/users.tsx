@@ -1,5 +1,6 @@
 import { useEffect } from 'preact/hooks'
 import type { Overview, Person, Trace, UserFacts } from '../../../console/api/console-api.ts'
+import { apiAction } from '../../../console/api/console-api.ts'
 import { bytes, clock, duration, moment, number } from '../model/format.ts'
 import { ActionButton, act } from './actions.tsx'
 import { Badge, Card, Facts, Loaded, Table, useRead } from './parts.tsx'
@@ -120,10 +121,10 @@ function User({ uid }: { readonly uid: string }) {
   const isDeactivated = answer.value?.state === 'deactivated'
   const tools = answer.value && (
     <>
-      <ActionButton action={{ do: 'sign-out', uid }}>Sign out everywhere</ActionButton>
+      <ActionButton action={apiAction('signOutUser', { uid })}>Sign out everywhere</ActionButton>
       <ResetButton {...answer.value} />
       {!isDeactivated && (
-        <ActionButton action={{ do: isBanned ? 'unban' : 'ban', uid }}>
+        <ActionButton action={apiAction(isBanned ? 'unbanUser' : 'banUser', { uid })}>
           {isBanned ? 'Unban' : 'Ban'}
         </ActionButton>
       )}
@@ -258,7 +259,12 @@ function Group({ name }: { readonly name: string }) {
       <ActionButton action={{ do: 'default-group', name, on: !isDefault }}>
         {isDefault ? 'Stop adding new users' : 'Add new users'}
       </ActionButton>
-      <ActionButton action={{ do: 'archive', group: name, on: !isArchived }}>
+      <ActionButton
+        action={apiAction('updateGroup', {
+          group: name,
+          settings: { status: isArchived ? 'active' : 'archived' }
+        })}
+      >
         {isArchived ? 'Restore' : 'Archive'}
       </ActionButton>
     </>
@@ -299,7 +305,11 @@ function Group({ name }: { readonly name: string }) {
                 role !== 'owner' && !dissolved && person.state !== 'deactivated' && (
                   <ActionButton
                     key="transfer"
-                    action={{ do: 'transfer', group: name, uid: person.uid }}
+                    action={apiAction('setGroupRole', {
+                      group: name,
+                      uids: [person.uid],
+                      role: 'owner'
+                    })}
                     label={`Make owner: ${person.name || person.uid}`}
                   >
                     Make owner
