@@ -1,10 +1,12 @@
 // Brings the parts of docs/ that are made from code up to date: `npm run docs`.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { protocolVectors } from '../support/protocol-vectors.ts'
+import { limitsPage } from './limits-page.ts'
 import { withKinds, withLayers } from './pages.ts'
 
 for (const [name, update] of [
   ['reference/protocol.md', withKinds],
+  ['reference/limits.md', limitsPage],
   ['architecture.md', withLayers]
 ] as const) {
   const url = new URL(`../../docs/${name}`, import.meta.url)
