@@ -9,7 +9,7 @@ cluster:
 entry:
   publicUrl: {{publicUrl}}
   trustedProxies: *proxies
-  # `accounts`: see `ringset user invite`. `oidc`: your identity provider. See docs/use/sign-in.md.
+  # `accounts`: see `ringset user invite`. `oidc`: your identity provider. See docs/operate/sign-in.md.
   signIn: accounts
 
 # One account must not fill the disks: 256 MiB are about two million short messages.

@@ -67,12 +67,18 @@ const layouts = {
 
 /**
  * docs/reference/protocol.md with the numbers and fields of the code in the rows of its kind
- * tables; directions and remarks stay. Throws when a kind has no row or a row no kind.
+ * tables; directions and remarks stay. Throws when a row has no kind, or when a kind has no row and
+ * is not in the list of internal kinds.
  */
 export function withKinds(protocolPage: string): string {
   const missing = new Set<string>([...Object.keys(kinds), ...Object.keys(layouts)])
   const take = (name: string): void => {
     if (!missing.delete(name)) throw new Error(`${name} is no kind or layout, or has two rows`)
+  }
+  const [internalKinds = ''] = /^Kinds: [^.]+/m.exec(protocolPage) ?? []
+  for (const name of internalKinds.match(/[A-Z_]{2,}/g) ?? []) {
+    take(name)
+    missing.delete(`${name}_OK`)
   }
   const lines = protocolPage.split('\n').map(line => {
     const row = /^\| (?:-|\d+) \| `([A-Z_]+)` \| ([^|]*) \| [^|]* \| ([^|]*) \|$/.exec(line)

@@ -48,7 +48,7 @@ export const fileErrors = {
     556,
     'not-done',
     true,
-    'The transfer of the file was too slow.',
+    'The upload or download was too slow.',
     'Try again with a faster connection.'
   ),
   FILE_UPLOADS_OFF: entry(

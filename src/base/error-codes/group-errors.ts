@@ -34,7 +34,7 @@ export const groupErrors = {
   TARGET_IS_OWNER: refusal(
     306,
     'The owner of a group cannot be removed, muted or given another role.',
-    'Transfer the group to another member first.'
+    'Make another member the owner first.'
   ),
   TARGET_NOT_MEMBER: refusal(
     307,

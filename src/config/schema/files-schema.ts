@@ -44,7 +44,7 @@ const typePattern = z.string().regex(/^[a-z0-9.+-]{1,63}\/(\*|[a-z0-9.+_-]{1,127
 export const files = z.strictObject({
   enabled: settable(
     yesOrNo(true, {
-      about: 'Whether users may upload [files](../use/files.md).',
+      about: 'Whether users may upload [files](../operate/files.md).',
       tradeOff: 'The files that exist can still be downloaded.'
     })
   ),
@@ -108,7 +108,7 @@ export const files = z.strictObject({
     bytes(
       { initial: 4 * kib, min: 1, max: 100 * mib },
       {
-        about: 'An entry point ends a transfer that is slower than this for 30 s.',
+        about: 'An entry point ends an upload or download that is slower than this for 30 s.',
         tradeOff: 'Lower serves slower networks, and lets clients hold connections at less cost.'
       }
     )

@@ -30,7 +30,7 @@ export const linkPreviews = z.strictObject({
   enabled: settable(
     yesOrNo(true, {
       about:
-        'Whether entry points fetch [previews of links](../use/messages.md#link-previews) for senders.',
+        'Whether entry points fetch [previews of links](../reference/rules.md#link-previews) for senders.',
       tradeOff: 'The linked site learns the address of the node, and when the link was sent.'
     })
   ),

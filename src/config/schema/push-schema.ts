@@ -8,7 +8,7 @@ const keepPrivate = 'Only the user of the node should be able to read it.'
 const apns = z.strictObject({
   keyFile: file({
     about:
-      'The `.p8` signing key for [APNs](../use/push.md#apns-and-fcm), on each node with an entry point.',
+      'The `.p8` signing key for [APNs](../operate/push.md#apns-and-fcm), on each node with an entry point.',
     tradeOff: keepPrivate
   }),
   keyId: line(64, { about: 'The id of that key.', tradeOff: 'Change it together with the file.' }),
@@ -26,7 +26,7 @@ const apns = z.strictObject({
 const fcm = z.strictObject({
   keyFile: file({
     about:
-      'The JSON key of a service account for [FCM](../use/push.md#apns-and-fcm), on each node with an entry point.',
+      'The JSON key of a service account for [FCM](../operate/push.md#apns-and-fcm), on each node with an entry point.',
     tradeOff: keepPrivate
   }),
   url: webAddress({
@@ -35,11 +35,12 @@ const fcm = z.strictObject({
   })
 })
 
-/** Push notifications: see docs/use/push.md. */
+/** Push notifications: see docs/operate/push.md. */
 export const push = z.strictObject({
   enabled: settable(
     yesOrNo(true, {
-      about: 'Whether devices can subscribe to [push notifications](../use/push.md), and get them.',
+      about:
+        'Whether devices can subscribe to [push notifications](../operate/push.md), and get them.',
       tradeOff:
         'The push service of a browser learns when a user gets messages, but not their content.'
     })

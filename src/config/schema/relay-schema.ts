@@ -36,7 +36,7 @@ export const relay = z.strictObject({
   }),
   plaintext: yesOrNo(false, {
     about: 'The ports for clients have no TLS. The links to the gateways are always encrypted.',
-    tradeOff: 'Anyone between client and relay can read messages and tokens. Use it for trials.'
+    tradeOff: 'Anyone between client and relay can read messages and tokens. Use it for tests.'
   }),
   linkPort: optionalPort({
     about: 'Port for the links of other relays, which name this one in `via`.',

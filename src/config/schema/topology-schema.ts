@@ -95,7 +95,7 @@ export const cluster = z.strictObject({
   isolateTenants: settable(
     yesOrNo(false, {
       about:
-        'Whether users can reach only the users, groups and rooms of [their own tenant](../use/directory.md#tenants). Users without a tenant count as one more tenant.',
+        'Whether users can reach only the users, groups and rooms of [their own tenant](../operate/sign-in.md#tenants). Users without a tenant count as one more tenant.',
       tradeOff: 'The names of groups and rooms must then begin with the prefix of the tenant.'
     })
   ),

@@ -116,7 +116,7 @@ function uploadFindings(url: string, { code, message, facts }: RingsetError): Fi
   if (code === 'FILE_UPLOADS_OFF') return []
   // The check `mode` reports it.
   if (code === 'NOT_IN_PRODUCTION') return []
-  if (code === 'FILE_STORE_MISSING') return [warn(check, message, 'see docs/use/files.md')]
+  if (code === 'FILE_STORE_MISSING') return [warn(check, message, 'see docs/operate/files.md')]
   const text = `an upload through ${url} has failed: ${message}`
   if (code === 'FILE_STORE_FAILED') {
     return [fail(check, text, 'check the section files; `entry_failed` in the log has the reason')]
@@ -126,7 +126,7 @@ function uploadFindings(url: string, { code, message, facts }: RingsetError): Fi
   }
   if (facts.status === 413) {
     return [
-      fail(check, text, 'let the proxy pass large requests to /v1/files: see docs/use/files.md')
+      fail(check, text, 'let the proxy pass large requests to /v1/files: see docs/operate/files.md')
     ]
   }
   const remedy =

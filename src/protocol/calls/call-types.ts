@@ -1,4 +1,4 @@
-/* What entry points and clients exchange about calls: see docs/use/calls.md. */
+/* What entry points and clients exchange about calls: see docs/reference/rules.md. */
 
 export const callLimits = {
   /** A call that is not answered ends after this time. */

@@ -6,7 +6,7 @@ import type { Message } from '../packets/layouts.ts'
 import { isAmendment, messageKinds } from '../packets/message-header.ts'
 import { checkUid } from '../session.ts'
 
-/** Message types that users may send. 3 is the break. Structured: see docs/use/messages.md. */
+/** Message types that users may send. 3 is the break. Structured: see docs/reference/rules.md. */
 export const messageTypes = { text: 0, bytes: 1, url: 2, structured: 4 } as const
 
 /**

@@ -47,7 +47,7 @@ export const threadState = record(
 )
 export type ThreadState = ValueOf<typeof threadState>
 
-/** Requests about amendments, settings and privacy: see docs/use/messages.md. */
+/** Requests about amendments, settings and privacy: see docs/reference/rules.md. */
 export const conversationKinds = {
   /**
    * Changes the user's own settings of a conversation. Without effect if `version` is not the

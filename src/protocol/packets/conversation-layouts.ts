@@ -59,7 +59,7 @@ export const messageStatus = record(
 export type MessageStatus = ValueOf<typeof messageStatus>
 
 /**
- * The thread of a reply: see docs/use/threads.md.
+ * The thread of a reply: see docs/reference/rules.md.
  * - `broadcast`: the main timeline shows the reply too.
  * - `author`: of the root, if only the archive has that. Set by the home set; otherwise empty.
  */

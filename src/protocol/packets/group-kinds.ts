@@ -9,8 +9,8 @@ const fromUsers = { ...fromClients, gateways: true, users: true } as const
 const fewUsers = list(uid, groupLimits.readByMembers)
 
 /**
- * Requests about groups: see docs/use/groups.md. `uid` is the user who asks. A back end may leave
- * it empty, and then has all permissions.
+ * Requests about groups: see docs/reference/rules.md. `uid` is the user who asks. A back end may
+ * leave it empty, and then has all permissions.
  */
 export const groupKinds = {
   /**

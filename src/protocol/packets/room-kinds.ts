@@ -65,7 +65,7 @@ const accepted = struct({ id: uint(), atMs: uint() })
 const update = struct({ room: roomName, listeners: uint(), readOnly: bool(), messages })
 const fromBackends = { clients: true, gateways: false, users: false, waits: true } as const
 
-/** The packets of rooms; see docs/use/rooms.md. */
+/** The packets of rooms; see docs/reference/rules.md. */
 export const roomKinds = {
   // Client and gateway
   /** The answer has the kept messages with an id above `after`. */

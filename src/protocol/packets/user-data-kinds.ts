@@ -50,7 +50,8 @@ const erasure = record({
 })
 
 /**
- * Requests that find, export and erase the data of a user: see docs/use/search.md and user-data.md.
+ * Requests that find, export and erase the data of a user: see docs/reference/rules.md and
+ * user-data.md.
  */
 export const userDataKinds = {
   /**

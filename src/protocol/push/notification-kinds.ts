@@ -56,7 +56,7 @@ export const notification = record(
 )
 export type Notification = ValueOf<typeof notification>
 
-/** See docs/use/push.md. */
+/** See docs/reference/rules.md. */
 export const notificationKinds = {
   /** From a leader to a sender of push notifications, which answers when it has queued them. */
   WEB_PUSH: kind(202, struct({ items: list(notification, notificationLimits.items) })),

@@ -34,7 +34,7 @@ const holder = z.object({ uid: z.string(), atMs: z.number().default(0) })
 
 const claim = z.object({ address: z.string(), atMs: z.number() })
 
-/** Where the notifications of one signed-in device go: see docs/use/push.md. */
+/** Where the notifications of one signed-in device go: see docs/reference/rules.md. */
 const subscription = z.object({
   deviceId: z.string(),
   /** `web`: Web Push or UnifiedPush. */

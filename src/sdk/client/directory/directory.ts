@@ -33,7 +33,7 @@ interface Batch {
 }
 
 /**
- * Profiles, and the search for people: see docs/use/directory.md. The client needs an entry point.
+ * Profiles, and the search for people: see docs/build/features.md. The client needs an entry point.
  * Each call can also reject with NO_ENTRY_POINT, RATE_LIMITED, SET_UNAVAILABLE, UNREACHABLE and
  * TIMEOUT.
  */

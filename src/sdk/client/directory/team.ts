@@ -22,8 +22,8 @@ export interface PersonalLink {
 const inviteMs = 60_000
 
 /**
- * Open groups and invitations: see docs/use/team.md. Calls reject as `request`. All except `groups`
- * need `OwnProfile.mayInvite`, and otherwise reject with FORBIDDEN.
+ * Open groups and invitations: see docs/build/features.md. Calls reject as `request`. All except
+ * `groups` need `OwnProfile.mayInvite`, and otherwise reject with FORBIDDEN.
  */
 export class Team {
   readonly #client: Pick<EntryClient, 'request'>

@@ -59,9 +59,9 @@ interface Part {
 }
 
 /**
- * Uploads and downloads the files of messages: see docs/use/files.md. The client needs an entry
- * point. Calls reject with the codes that begin with FILE, and with NO_ENTRY_POINT, CANCELLED and
- * TIMEOUT.
+ * Uploads and downloads the files of messages: see docs/build/features.md. The client needs an
+ * entry point. Calls reject with the codes that begin with FILE, and with NO_ENTRY_POINT, CANCELLED
+ * and TIMEOUT.
  */
 export class Files {
   readonly #client: Pick<BasicClient, 'uid' | 'request' | 'entry'>

@@ -17,8 +17,8 @@ import type {
 const testTimeoutMs = 15_000
 
 /**
- * The push subscriptions of a user: see docs/use/push.md. The client needs an entry point. Calls
- * reject as `client.request` does, and with PUSH_DISABLED.
+ * The push subscriptions of a user: see docs/build/features.md. The client needs an entry point.
+ * Calls reject as `client.request` does, and with PUSH_DISABLED.
  */
 export class Push {
   readonly #client: Pick<BasicClient, 'request' | 'deviceId'>

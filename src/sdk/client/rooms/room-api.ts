@@ -62,7 +62,7 @@ export interface RoomSent {
 
 /**
  * A room: a name under which any signed-in user can listen and send. A listener can miss messages,
- * for example while it reconnects. See docs/use/rooms.md.
+ * for example while it reconnects. See docs/build/features.md.
  */
 export interface Room {
   readonly name: string

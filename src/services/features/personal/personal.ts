@@ -11,7 +11,7 @@ import type { LinkPreviews } from './link-previews.ts'
 
 export const savedMessagesMax = 500
 
-/** Saved messages, quiet hours and link previews: see docs/use/messages.md. */
+/** Saved messages, quiet hours and link previews: see docs/reference/rules.md. */
 export function personalService(previews: LinkPreviews, wallMs: () => number): EntryService {
   return context => {
     addSavedRoutes(context, wallMs)

@@ -86,7 +86,7 @@ export interface PushOptions
 
 /**
  * The subscriptions of devices and their sender, once for each node: see
- * docs/use/push.md.
+ * docs/reference/rules.md.
  */
 export class PushService {
   readonly #options: PushOptions

@@ -30,7 +30,7 @@ const openGroup = z.object({
   isMember: z.boolean()
 })
 
-/** The routes and tasks of docs/use/team.md. */
+/** The routes and tasks of docs/reference/rules.md. */
 export function teamService(options: TeamOptions): EntryService {
   return context => {
     new Deactivations(options).handleTasks()

@@ -3,7 +3,7 @@ import { Accounts, type BuiltInOptions } from './accounts.ts'
 import { addBuiltInAccounts } from './built-in.ts'
 import type { OidcOptions } from './oidc-routes.ts'
 
-/** The sign-in methods `accounts` and `oidc`: see docs/use/sign-in.md. */
+/** The sign-in methods `accounts` and `oidc`: see docs/operate/sign-in.md. */
 export function accountService(options: BuiltInOptions & OidcOptions): EntryService {
   return async context => {
     const accounts = new Accounts(context.records, options.clock.wallMs)

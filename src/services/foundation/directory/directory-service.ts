@@ -70,7 +70,7 @@ const profileChange = z.strictObject({
   picture: z.base64().meta({ description: 'PNG, JPEG or WebP. Empty removes it.' }).optional()
 })
 
-/** The routes of docs/use/directory.md, and the profile at a sign-in. */
+/** The routes of docs/reference/rules.md, and the profile at a sign-in. */
 export function directoryService(options: DirectoryServiceOptions): EntryService {
   return context => {
     addOwnProfile(context, options)

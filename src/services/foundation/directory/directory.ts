@@ -62,8 +62,8 @@ export interface People {
 type Viewer = string | undefined
 
 /**
- * Profiles, handles and the search for people: see docs/use/directory.md. Unless stated otherwise,
- * methods reject with the errors of the routers.
+ * Profiles, handles and the search for people: see docs/reference/rules.md. Unless stated
+ * otherwise, methods reject with the errors of the routers.
  */
 export class Directory {
   readonly #options: DirectoryOptions

@@ -16,7 +16,7 @@ class Observed {
   readonly states: (GroupValue<'group.state'> & { readonly line: number })[] = []
 }
 
-/** Counted mentions of a member: see docs/use/groups.md. */
+/** Counted mentions of a member: see docs/reference/rules.md. */
 const mentionsMax = 256
 
 /**

@@ -42,7 +42,7 @@ interface ChangeResult {
 /** For `Dedup`. Neither a device nor the stream of a back end has such a name. */
 export const changeSender = (uid: string): string => `\0g${Buffer.from(uid).toString('latin1')}`
 
-/** The commands for groups: see docs/use/groups.md. */
+/** The commands for groups: see docs/reference/rules.md. */
 export const groupCommands = {
   /** `owners`: of the users that may join. `targetSets`: of them and of the members. */
   groupChange: ownerCommand({

@@ -34,7 +34,7 @@ function settingsCommand(number: number, hasTask: boolean) {
   })
 }
 
-/** The commands for the settings of users: see docs/use/messages.md. */
+/** The commands for the settings of users: see docs/reference/rules.md. */
 export const settingsCommands = {
   settings: settingsCommand(56, false),
 

@@ -1,7 +1,6 @@
 /**
- * Makes the picture of the README from a real cluster, with a desktop and a phone. It needs a
- * font with emoji.
- * `npm run build && node --import tsx test/page/readme-picture.ts`
+ * Makes the pictures of the README and of `docs/use/` from a real cluster: `npm run docs:pictures`.
+ * It needs Chromium and a font with emoji.
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -12,7 +11,7 @@ import { launchBrowser } from '../support/browser.ts'
 import { type Person, visit } from '../support/page-person.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
-const target = join(import.meta.dirname, '../../docs/chat-page.webp')
+const docs = join(import.meta.dirname, '../../docs')
 const names = {
   ann: 'Ann Lee',
   bob: 'Bob Okafor',
@@ -79,8 +78,8 @@ async function converse(cluster: TestCluster, entry: string, photo: Buffer): Pro
   const files = [await new Files(as('mei')).upload(release, notes)]
   const { msgid: draft } = await as('mei').send(release, { text: 'The notes are ready', files })
   await as('bob').react(release, draft, '🙏')
-  for (const uid of ['bob', 'carla'] as const)
-    await as(uid).send(release, { text: 'Approved', thread: draft })
+  await as('ann').send(release, { text: 'Do they mention the new search?', thread: draft })
+  await as('mei').send(release, { text: 'Yes, on the first page', thread: draft })
   await as('carla').send(release, 'When can I tell our customers?')
   await as('noah').send(release, 'I start at **14:00** 🚀\n`deploy --canary`')
 
@@ -123,6 +122,49 @@ async function screenshot(person: Person, title: RegExp): Promise<string> {
   return `data:image/png;base64,${(await page.screenshot()).toString('base64')}`
 }
 
+/** Each function brings the page into the state that a guide shows. */
+const guides: Record<string, (person: Person) => Promise<void>> = {
+  async messages(person) {
+    await person.go('group/release')
+    await person.act('Can we ship today?')
+  },
+  async threads(person) {
+    await person.go('group/release')
+    await person.act('The notes are ready', 'Reply in thread')
+    await person.sees('Yes, on the first page')
+  },
+  async groups(person) {
+    await person.go('group/trip')
+    await person.choose('Members and settings')
+    await person.dialog.getByText(names.noah).waitFor()
+  },
+  async search(person) {
+    await person.choose('Search messages')
+    await person.page.getByLabel('Words to find').fill('boat')
+    await person.page.keyboard.press('Enter')
+  },
+  async settings(person) {
+    await person.choose('Settings')
+    await person.dialog.getByText('Notifications').first().click()
+  }
+}
+
+async function pictureGuides(person: Person): Promise<void> {
+  const { page } = person
+  const size = { width: 900, height: 600 }
+  await page.setViewportSize(size)
+  for (const [name, prepare] of Object.entries(guides)) {
+    await page.reload()
+    await person.listed(/general/).waitFor()
+    await prepare(person)
+    await page.waitForTimeout(1_500)
+    const source = `data:image/png;base64,${(await page.screenshot()).toString('base64')}`
+    const style = 'display: block; box-sizing: border-box; border: 1px solid #c5cad5'
+    const html = `<img src="${source}" width="900" height="600" style="${style}">`
+    writeFileSync(join(docs, `use/pictures/${name}.webp`), await render(browser, html, size))
+  }
+}
+
 const [browser, cluster] = await Promise.all([launchBrowser(), TestCluster.start()])
 try {
   const { url } = (await cluster.status()).entries[0]!
@@ -135,7 +177,11 @@ try {
     <img src="${desktop}" height="1086" style="border: 2px solid #c5cad5; border-radius: 18px">
     <img src="${phone}" height="1070" style="border: 10px solid #3a4050; border-radius: 48px">
   </div>`
-  writeFileSync(target, await render(browser, both, { width: 2_056, height: 1_090 }))
+  writeFileSync(
+    join(docs, 'chat-page.webp'),
+    await render(browser, both, { width: 2_056, height: 1_090 })
+  )
+  await pictureGuides(ann)
 } finally {
   await Promise.all([browser.close(), cluster.close()])
 }
