@@ -39,8 +39,7 @@ const fcm = z.strictObject({
 export const push = z.strictObject({
   enabled: settable(
     yesOrNo(true, {
-      about:
-        'Whether devices can subscribe to [push notifications](../operate/push.md), and get them.',
+      about: 'Whether devices can get [push notifications](../operate/push.md).',
       tradeOff:
         'The push service of a browser learns when a user gets messages, but not their content.'
     })

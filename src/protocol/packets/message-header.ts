@@ -218,7 +218,7 @@ const amendmentKinds: ReadonlySet<number> = new Set([
   messageKinds.unpin
 ])
 
-/** Whether messages of this kind change the content message `target`: see docs/reference/rules.md. */
+/** Whether messages of this kind change the content message `target`. */
 export function isAmendment(kind: number): boolean {
   return amendmentKinds.has(kind)
 }

@@ -50,8 +50,7 @@ const erasure = record({
 })
 
 /**
- * Requests that find, export and erase the data of a user: see docs/reference/rules.md and
- * user-data.md.
+ * Requests that find, export and erase the data of a user: see docs/operate/user-data.md.
  */
 export const userDataKinds = {
   /**

@@ -69,7 +69,7 @@ interface BotKeys {
 /** A cluster without uploads and deletions notices a takeover of its store within this time. */
 const ownerPollMs = 10_000
 
-/** The routes of docs/build/features.md. The entry point also deletes the files whose time has come. */
+/** The routes of files. The entry point also deletes the files whose time has come. */
 export function fileService(files: Files, examine?: ExamineField, bots?: BotKeys): EntryService {
   return context => {
     files.catalog.handleTasks()

@@ -59,8 +59,7 @@ const reservationMs = 120_000
 const transferMarginMs = 120_000
 
 /**
- * The files of messages: see docs/reference/rules.md. All calls also reject with the errors of
- * routers.
+ * The files of messages: see docs/reference/rules.md. Calls also reject with errors of routers.
  */
 export class Files {
   readonly catalog: FileCatalog
