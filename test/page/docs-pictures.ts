@@ -83,7 +83,7 @@ async function converse(cluster: TestCluster, entry: string, photo: Buffer): Pro
   await as('carla').send(release, 'When can I tell our customers?')
   await as('noah').send(release, 'I start at **14:00** 🚀\n`deploy --canary`')
 
-  const trip = await createGroup('carla', 'trip', 'Team trip')
+  const trip = await createGroup('ann', 'trip', 'Team trip')
   const blob = new File([new Uint8Array(photo)], 'lake.webp', { type: 'image/webp' })
   const picture = await new Files(as('carla')).upload(trip, blob, lakeSize)
   const text = 'How about this lake for Friday?'
@@ -151,8 +151,9 @@ const guides: Record<string, (person: Person) => Promise<void>> = {
 
 async function pictureGuides(person: Person): Promise<void> {
   const { page } = person
-  const size = { width: 900, height: 600 }
+  const size = { width: 900, height: 640 }
   await page.setViewportSize(size)
+  await page.context().grantPermissions(['notifications'])
   for (const [name, prepare] of Object.entries(guides)) {
     await page.reload()
     await person.listed(/general/).waitFor()
@@ -160,7 +161,7 @@ async function pictureGuides(person: Person): Promise<void> {
     await page.waitForTimeout(1_500)
     const source = `data:image/png;base64,${(await page.screenshot()).toString('base64')}`
     const style = 'display: block; box-sizing: border-box; border: 1px solid #c5cad5'
-    const html = `<img src="${source}" width="900" height="600" style="${style}">`
+    const html = `<img src="${source}" width="900" height="640" style="${style}">`
     writeFileSync(join(docs, `use/pictures/${name}.webp`), await render(browser, html, size))
   }
 }
