@@ -7,6 +7,7 @@ admin() {
 }
 # operate PAGE WORDS: runs a block of a guide as the operator.
 operate() { block "$@"; admin 'bash -e' <block.sh; }
+healthy() { until admin ringset status >status.txt; do sleep 1; done; cat status.txt; }
 everywhere() { for name in a b c; do ssh $name.example.com "$1"; done; }
 state() { everywhere 'cat /etc/ringset/secrets/secret /etc/ringset/cluster.yaml /etc/ringset/units | cksum'; }
 
@@ -31,7 +32,7 @@ echo '== Install with three commands'
 operate one-server 'deploy init' | tee installed.txt
 [[ $(wc -l <block.sh) == 3 ]]
 grep 'https://chat.example.com/#invitation=' installed.txt
-admin ringset status | grep -e 'no backup yet' -e 'Users are served' | wc -l | grep 2
+healthy | grep -e 'no backup yet' -e 'Users are served' | wc -l | grep 2
 refused 'use sudo' admin 'cd /; ringset status'
 admin 'cd /; sudo ringset doctor'
 admin cp -a deploy stale
@@ -50,7 +51,7 @@ refused 'ringset machine add b.example.com,c.example.com --yes' admin ringset st
 refused 'a change is unfinished' admin 'cd /; sudo ringset doctor'
 admin ringset machine add b.example.com,c.example.com --yes
 publish 1 2 3
-admin ringset status
+healthy
 
 echo '== A stale folder, a new folder, and the rebuilt one'
 state >before.txt
@@ -70,7 +71,7 @@ printf '10.99.0.%s talk.example.com\n' 1 2 3 >>/mnt/hosts
 admin ringset deploy domain talk.example.com | grep Passkeys
 admin ringset deploy domain talk.example.com --yes
 curl --fail --silent https://talk.example.com/v1/sign-in
-admin ringset status | grep 'web https://talk.example.com'
+healthy | grep 'web https://talk.example.com'
 
 echo '== Upgrade'
 version=$(ringset --version)
@@ -89,6 +90,7 @@ ringset send --as ann --to bob 'after the backup'
 admin ringset deploy restore latest --yes
 ringset history --as bob --with ann | tee restored.txt
 check_files files.txt
+healthy
 admin ringset doctor
 
 echo '== Uninstall'
