@@ -35,7 +35,7 @@ export function operatorGroup(api: ApiCalls, group: string): Group {
     remove: uids => api.removeGroupMembers({ group, uids }),
     decline: uids => api.declineGroupRequests({ group, uids }),
     setRole: (uids, role) => api.setGroupRole({ group, uids, role }),
-    transfer: uid => api.setGroupRole({ group, uids: [uid], role: 'owner' }),
+    setOwner: uid => api.setGroupRole({ group, uids: [uid], role: 'owner' }),
     mute: (uids, { untilMs } = {}) => api.muteGroupMembers({ group, uids, untilMs }),
     unmute: uids => api.unmuteGroupMembers({ group, uids }),
     async invite({ expiresAtMs } = {}) {

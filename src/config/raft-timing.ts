@@ -23,7 +23,7 @@ export function raftSettings({ raft }: Pick<ClusterConfig, 'raft'>) {
     heartbeatTicks: ticks(raft.heartbeatMs),
     recampaignTicks: ticks(recampaignMinMs),
     checkQuorumTicks: ticks(raft.checkQuorumMs),
-    transferTicks: ticks(transferMs),
+    handOverTicks: ticks(transferMs),
     maxInflightMessages,
     maxInflightBytes,
     maxMessageBytes,

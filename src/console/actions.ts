@@ -224,7 +224,7 @@ async function changeLeader({ place, observer }: Scene, { set, replica }: Of<'le
     effects: ['The present leader hands over. Requests wait for a few milliseconds.'],
     run: async () => {
       const { to, gapMs } = await place.withControl(control =>
-        new ReplicaOperator(control).transfer(set, replica)
+        new ReplicaOperator(control).handOver(set, replica)
       )
       return `${to.node} leads, after ${gapMs.toFixed(0)} ms without a leader.`
     }

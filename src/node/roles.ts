@@ -176,7 +176,7 @@ class RoleBuilder implements NodeRoles {
     return [...routers, ...arbiters].flatMap(({ name, replica, role }) => {
       const best = replica.leading() ? fittest(replica.status()) : undefined
       if (best === undefined || (toWilling && !best.willing)) return []
-      if (replica.transferLeadership(best.id) !== undefined) return []
+      if (replica.handOverLeadership(best.id) !== undefined) return []
       this.#parts.runner.wake(role)
       return [name]
     })

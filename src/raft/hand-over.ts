@@ -10,15 +10,15 @@ import type { ReplicaId } from './types.ts'
 export function startHandOver(state: RaftState, to: ReplicaId): Refusal | undefined {
   if (state.role !== 'leader') return 'notLeader'
   if (to === state.id) {
-    state.transferTo = 0
+    state.handOverTo = 0
     return undefined
   }
   const target = state.progress.get(to)
   if (target === undefined) return 'notMember'
   if (!state.isVoter(to) || target.quarantined) return 'unsafe'
-  if (state.transferTo === to) return undefined
-  state.transferTo = to
-  state.transferElapsed = 0
+  if (state.handOverTo === to) return undefined
+  state.handOverTo = to
+  state.handOverElapsed = 0
   state.pumpDue = true
   continueHandOver(state, target)
   return undefined
@@ -26,7 +26,7 @@ export function startHandOver(state: RaftState, to: ReplicaId): Refusal | undefi
 
 /** Requests the target to campaign as soon as it has the whole log. */
 export function continueHandOver(state: RaftState, target: Progress): void {
-  if (state.transferTo !== target.id || target.match !== state.log.lastIndex) return
+  if (state.handOverTo !== target.id || target.match !== state.log.lastIndex) return
   sendTimeoutNow(state, target.id)
 }
 
@@ -79,7 +79,7 @@ export function sendTimeoutNow(state: RaftState, to: ReplicaId): void {
 }
 
 export function tickHandOver(state: RaftState): void {
-  if (state.transferTo === 0) return
-  state.transferElapsed++
-  if (state.transferElapsed >= state.config.transferTicks) state.transferTo = 0
+  if (state.handOverTo === 0) return
+  state.handOverElapsed++
+  if (state.handOverElapsed >= state.config.handOverTicks) state.handOverTo = 0
 }

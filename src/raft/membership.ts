@@ -17,7 +17,7 @@ const noVoters: readonly ReplicaId[] = []
  */
 export function proposeMembership(state: RaftState, target: MembershipTarget): Refusal | undefined {
   if (state.role !== 'leader') return 'notLeader'
-  if (state.transferTo !== 0) return 'transferring'
+  if (state.handOverTo !== 0) return 'handingOver'
   if (!isSound(target)) return 'unsafe'
   if (!state.committedInTerm()) return 'notReady'
   const { voters, outgoing, learners } = state.membership
@@ -58,7 +58,7 @@ function isSound({ voters, learners }: MembershipTarget): boolean {
  */
 export function leaveJoint(state: RaftState): void {
   const { voters, outgoing, learners } = state.membership
-  if (state.role !== 'leader' || outgoing.length === 0 || state.transferTo !== 0) return
+  if (state.role !== 'leader' || outgoing.length === 0 || state.handOverTo !== 0) return
   if (state.pendingChange > state.log.applied) return
   appendMembership(state, { voters, outgoing: noVoters, learners })
 }
@@ -71,7 +71,7 @@ export function membershipApplied(state: RaftState, membership: Membership): voi
     handOver(state)
     return
   }
-  if (state.transferTo !== 0 && !state.isVoter(state.transferTo)) state.transferTo = 0
+  if (state.handOverTo !== 0 && !state.isVoter(state.handOverTo)) state.handOverTo = 0
   state.pumpDue = true
   advanceCommit(state)
   confirmReads(state)

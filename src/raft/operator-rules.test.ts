@@ -39,7 +39,7 @@ function leader(more: Partial<RaftStatus> = {}): RaftStatus {
     stableIndex: 1_000,
     membership: { voters: [1, 2, 3], outgoing: [], learners: [4] },
     quarantined: false,
-    transferringTo: 0,
+    handingOverTo: 0,
     changing: false,
     progress: [peer(1), peer(2), peer(3), peer(4)],
     ...more
@@ -63,7 +63,7 @@ const joint = leader({
   changing: true,
   membership: { voters: [1, 2], outgoing: [1, 2, 3], learners: [] }
 })
-const transferring = leader({ transferringTo: 3 })
+const transferring = leader({ handingOverTo: 3 })
 const alone = leader({
   membership: { voters: [1], outgoing: [], learners: [4] },
   progress: [peer(1), peer(4)]

@@ -29,9 +29,9 @@ export function successorOf(status: RaftStatus, to: ReplicaId | undefined): Repl
     throw refusal('NOT_VOTER', `replica ${target} is a learner`, target)
   }
   mustKeepUp(status, target)
-  if (status.transferringTo !== 0 && status.transferringTo !== target) {
-    const text = `leadership is being handed to replica ${status.transferringTo}`
-    throw refusal('CHANGE_PENDING', text, status.transferringTo)
+  if (status.handingOverTo !== 0 && status.handingOverTo !== target) {
+    const text = `leadership is being handed to replica ${status.handingOverTo}`
+    throw refusal('CHANGE_PENDING', text, status.handingOverTo)
   }
   return target
 }
@@ -110,9 +110,9 @@ function mustNotChange(status: RaftStatus): void {
   if (status.changing) {
     throw new RingsetError('CHANGE_PENDING', 'the previous membership change is not complete yet')
   }
-  if (status.transferringTo === 0) return
-  const text = `leadership is being handed to replica ${status.transferringTo}`
-  throw refusal('CHANGE_PENDING', text, status.transferringTo)
+  if (status.handingOverTo === 0) return
+  const text = `leadership is being handed to replica ${status.handingOverTo}`
+  throw refusal('CHANGE_PENDING', text, status.handingOverTo)
 }
 
 /** Throws unless the replica is reachable, undamaged, and close enough to the end of the log. */
@@ -161,7 +161,7 @@ export interface Successor {
  * replica now looks better: two replicas must not campaign at once.
  */
 export function handOverTarget(status: RaftStatus): ReplicaId | undefined {
-  return status.transferringTo || fittest(status)?.id
+  return status.handingOverTo || fittest(status)?.id
 }
 
 /** Another voter that is reachable and undamaged, preferably one that accepts leadership. */
@@ -181,7 +181,7 @@ export function fittest(status: RaftStatus): Successor | undefined {
  */
 export function canTakeOver(status: RaftStatus, id: ReplicaId): boolean {
   const peer = status.progress.find(other => other.id === id)
-  if (peer === undefined || status.changing || status.transferringTo !== 0) return false
+  if (peer === undefined || status.changing || status.handingOverTo !== 0) return false
   const isCurrent = peer.state === 'replicate' && status.lastIndex - peer.match <= behindEntriesMax
   return isVoter(status, id) && isFit(status, id) && peer.willing && isCurrent
 }

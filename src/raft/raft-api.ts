@@ -11,7 +11,7 @@ import type {
 /** Why a proposal, a read or an operator request was refused; it had no effect. */
 export type Refusal =
   | 'notLeader'
-  | 'transferring'
+  | 'handingOver'
   | 'overloaded'
   | 'notMember'
   | 'changePending'
@@ -86,7 +86,7 @@ export interface RaftStatus {
   readonly damaged?: boolean
   /** The leader permits this replica to replace its damaged files. */
   readonly mayRepair?: boolean
-  readonly transferringTo: ReplicaId
+  readonly handingOverTo: ReplicaId
   /** A membership change is in the log and not applied yet, or the group is in the joint state. */
   readonly changing: boolean
   /** Leader only. */
@@ -118,7 +118,7 @@ export interface RaftConfig {
    */
   readonly recampaignTicks: number
   readonly checkQuorumTicks: number
-  readonly transferTicks: number
+  readonly handOverTicks: number
   readonly maxInflightMessages: number
   readonly maxInflightBytes: number
   readonly maxMessageBytes: number
@@ -165,7 +165,7 @@ export interface RaftCore {
    * caller chooses the token, which has no influence on freshness.
    */
   readIndex(token: number): Refusal | undefined
-  transferLeadership(to: ReplicaId): Refusal | undefined
+  handOverLeadership(to: ReplicaId): Refusal | undefined
   /** Whether this replica should avoid leadership, so that others are preferred in a hand-over. */
   set reluctant(reluctant: boolean)
   /**

@@ -58,7 +58,7 @@ const heartbeatsMissed = 2
  */
 function ticksToNext(state: RaftState): number {
   const { config, membership, progress } = state
-  const changing = membership.outgoing.length > 0 || state.transferTo !== 0
+  const changing = membership.outgoing.length > 0 || state.handOverTo !== 0
   if (state.quarantine !== undefined || changing) return 1
   const silentTicks = heartbeatsMissed * config.heartbeatTicks
   if (state.role === 'follower') {
@@ -236,7 +236,7 @@ export class Raft implements RaftCore {
   propose(data: readonly Buffer[]): { readonly index: number; readonly term: number } | Refusal {
     const state = this.#state
     if (state.role !== 'leader') return 'notLeader'
-    if (state.transferTo !== 0) return 'transferring'
+    if (state.handOverTo !== 0) return 'handingOver'
     let bytes = 0
     for (let i = 0; i < data.length; i++) bytes += data[i]!.length
     // One proposal of any size is always allowed, otherwise a large one could never pass.
@@ -257,7 +257,7 @@ export class Raft implements RaftCore {
     return this.#state.reads.add(token, 0) ? undefined : 'overloaded'
   }
 
-  transferLeadership(to: ReplicaId): Refusal | undefined {
+  handOverLeadership(to: ReplicaId): Refusal | undefined {
     return startHandOver(this.#state, to)
   }
 
@@ -396,7 +396,7 @@ export class Raft implements RaftCore {
       membership: state.membership,
       quarantined: state.quarantine !== undefined,
       mayRepair: state.mayRepair,
-      transferringTo: state.transferTo,
+      handingOverTo: state.handOverTo,
       changing:
         state.membership.outgoing.length > 0 ||
         (state.role === 'leader' && state.pendingChange > state.log.applied),

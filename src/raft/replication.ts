@@ -53,7 +53,7 @@ function pumpTo(state: RaftState, member: Progress): void {
 function isRoutine(state: RaftState, member: Progress): boolean {
   return (
     state.config.thrifty === true &&
-    state.transferTo === 0 &&
+    state.handOverTo === 0 &&
     member.sentCommit >= Math.max(state.termStart, state.pendingChange) &&
     !member.quarantined &&
     state.isVoter(member.id)

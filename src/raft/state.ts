@@ -118,8 +118,8 @@ export class RaftState {
   uncommittedBytes = 0
   /** The repair turn that this leader gives its followers. */
   repairTurn: RepairTurn = { replica: 0, ticks: 0 }
-  transferTo: ReplicaId = 0
-  transferElapsed = 0
+  handOverTo: ReplicaId = 0
+  handOverElapsed = 0
   /** `stableIndex` at the last check if the others had committed beyond it, else −1. */
   stableAtCheck = -1
   /** Spare followers get the entries up to this index now. */
@@ -276,7 +276,7 @@ export class RaftState {
     this.campaignWhenApplied = false
     this.mayRepair = false
     this.repairTurn = { replica: 0, ticks: 0 }
-    this.transferTo = 0
+    this.handOverTo = 0
     this.stableAtCheck = -1
     this.pumpDue = false
     this.batchIndex = 0

@@ -62,7 +62,7 @@ describe('a set with traffic', () => {
     expect(await refusalOf('router', 'promote', 's1', String(newcomer))).toBe('REPLICA_UNKNOWN')
     const added = await set.ringset.json<ChangeReport>('router', 'add', 's1', '--node', 's1-new')
     expect(added).toMatchObject({ replica: newcomer, changed: true, learners: [newcomer] })
-    expect(await refusalOf('router', 'transfer', 's1', '--to', String(newcomer))).toBe('NOT_VOTER')
+    expect(await refusalOf('router', 'hand-over', 's1', '--to', String(newcomer))).toBe('NOT_VOTER')
     await eventually('the learner has caught up', 30_000, async () => {
       const { code } = await set.ringset.run('router', 'promote', 's1', String(newcomer))
       return code === 0
@@ -71,7 +71,7 @@ describe('a set with traffic', () => {
     await more('with four voters')
 
     const handOver = await set.ringset.json<TransferReport>(
-      ...['router', 'transfer', 's1', '--to', String(newcomer)]
+      ...['router', 'hand-over', 's1', '--to', String(newcomer)]
     )
     expect(handOver).toMatchObject({ from: { replica: first }, to: { node: 's1-new' } })
     console.log(`  hand-over: ${handOver.gapMs.toFixed(1)} ms`)

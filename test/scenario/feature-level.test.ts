@@ -26,7 +26,7 @@ describe('the feature level', () => {
           })
         }
         kernel.schedule(5_500, () => {
-          if (leaderOf(world, 'arbiter') === last) last.replicas[0]!.api.transferLeadership()
+          if (leaderOf(world, 'arbiter') === last) last.replicas[0]!.api.handOverLeadership()
         })
         kernel.schedule(7_500, () => last.crash('killed', 0))
         kernel.schedule(11_500, () => {

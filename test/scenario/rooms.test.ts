@@ -39,7 +39,7 @@ describe('the listeners of a room', () => {
         world.kernel.schedule(30, () => send(onAccepted))
         rooms.send = send
         const { api, replicaId } = world.leadersOf('s1')[0]!
-        leaderOf(world, 's1').enqueue(() => api.transferLeadership((replicaId % 3) + 1))
+        leaderOf(world, 's1').enqueue(() => api.handOverLeadership((replicaId % 3) + 1))
       }
     })
     expect(verdict.text).toBeUndefined()

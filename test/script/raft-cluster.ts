@@ -20,7 +20,7 @@ export const defaultConfig: Omit<RaftConfig, 'id'> = {
   heartbeatTicks: 1,
   recampaignTicks: 3,
   checkQuorumTicks: 10,
-  transferTicks: 10,
+  handOverTicks: 10,
   maxInflightMessages: 16,
   maxInflightBytes: 1 << 20,
   maxMessageBytes: 64 << 10,

@@ -108,7 +108,7 @@ class Walk {
       this.#cluster.invariants.readAsked(token)
       node.raft.readIndex(token)
     } else if (dice < 976) this.#crash(node)
-    else if (dice < 980) node.raft.transferLeadership(1 + this.#random.below(this.#plan.replicas))
+    else if (dice < 980) node.raft.handOverLeadership(1 + this.#random.below(this.#plan.replicas))
     else if (dice < 984) node.raft.forgetLeader(1 + this.#random.below(5))
     else if (dice < 988) this.#compact(node)
     else if (dice < 992) node.raft.reportUnreachable(1 + this.#random.below(this.#plan.replicas))

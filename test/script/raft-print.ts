@@ -115,7 +115,7 @@ export function printReady(ready: Ready): string[] {
 export function printStatus(status: RaftStatus): string[] {
   const { id, role, term, vote, leader, commit, applied, lastIndex, stableIndex } = status
   const flags = status.quarantined ? ' quarantined' : ''
-  const transfer = status.transferringTo === 0 ? '' : ` transferringTo=${status.transferringTo}`
+  const transfer = status.handingOverTo === 0 ? '' : ` handingOverTo=${status.handingOverTo}`
   return [
     `${id} ${role} term=${term} vote=${vote} leader=${leader} commit=${commit} applied=${applied}` +
       ` last=${lastIndex} stable=${stableIndex}` +

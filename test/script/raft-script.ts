@@ -77,7 +77,7 @@ export class RaftScript {
     },
     transfer: command => {
       const node = this.#node(command)
-      this.#try(node, () => node.core.transferLeadership(Number(command.words[1])))
+      this.#try(node, () => node.core.handOverLeadership(Number(command.words[1])))
     },
     forget: command => this.#node(command).core.forgetLeader(Number(command.words[1])),
     unreachable: command => this.#node(command).core.reportUnreachable(Number(command.words[1])),

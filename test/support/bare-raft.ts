@@ -9,7 +9,7 @@ const config: RaftConfig = {
   heartbeatTicks: 2,
   recampaignTicks: 3,
   checkQuorumTicks: 10,
-  transferTicks: 10,
+  handOverTicks: 10,
   maxInflightMessages: 16,
   maxInflightBytes: 1 << 20,
   maxMessageBytes: 1 << 16,

@@ -139,7 +139,7 @@ export class FakeReplica implements ReplicaApi {
     return undefined
   }
 
-  transferLeadership(): Refusal | undefined {
+  handOverLeadership(): Refusal | undefined {
     this.transfersAsked++
     return this.leading() ? undefined : 'notLeader'
   }

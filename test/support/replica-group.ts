@@ -15,7 +15,7 @@ export const groupRaftConfig: Omit<RaftConfig, 'id'> = {
   heartbeatTicks: 5,
   recampaignTicks: 5,
   checkQuorumTicks: 35,
-  transferTicks: 50,
+  handOverTicks: 50,
   maxInflightMessages: 8,
   maxInflightBytes: 1 << 20,
   maxMessageBytes: 64 * 1024,

@@ -13,8 +13,8 @@ import {
 } from '../../replica-changes.ts'
 
 export function configureRouter(command: Command): void {
-  withExample(command, 'ringset router transfer s1', 'ringset router add s1 --node s1-d')
-  configureTransfer(command)
+  withExample(command, 'ringset router hand-over s1', 'ringset router add s1 --node s1-d')
+  configureHandOver(command)
   const add = command
     .command('add <set>')
     .description('add the waiting replica of a node as a learner (without a vote)')
@@ -49,9 +49,10 @@ export function configureRouter(command: Command): void {
   )
 }
 
-function configureTransfer(command: Command): void {
-  const transfer = command
-    .command('transfer [set]')
+function configureHandOver(command: Command): void {
+  const handOver = command
+    .command('hand-over [set]')
+    .alias('transfer')
     .description('hand leadership of a router group, or of the arbiter group, to another replica')
     .option(
       '--to <replica>',
@@ -59,16 +60,16 @@ function configureTransfer(command: Command): void {
       replicaNumber
     )
     .option('--arbiters', 'use the arbiter group instead of a set')
-  withCluster(transfer, 'ringset router transfer s1 --to 2', 'ringset router transfer --arbiters')
-  transfer.action(
+  withCluster(handOver, 'ringset router hand-over s1 --to 2', 'ringset router hand-over --arbiters')
+  handOver.action(
     (set: string | undefined, options: ClusterOptions & { to?: number; arbiters?: true }) => {
       if ((set === undefined) === (options.arbiters === undefined)) {
-        transfer.error('name a set or use --arbiters')
+        handOver.error('name a set or use --arbiters')
       }
       const group = set ?? arbiterGroup
       return changeReplicas(
         options,
-        operator => operator.transfer(group, options.to),
+        operator => operator.handOver(group, options.to),
         reportTransfer
       )
     }

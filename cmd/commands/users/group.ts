@@ -110,8 +110,13 @@ function configureMembers(command: Command): void {
   const role = subcommand(command, 'role <name> <uid>', "change a member's role", 'team bob admin')
   role.addArgument(new Argument('<role>').choices(['member', 'admin']))
   onChange(role, (group, [uid, to]) => group.setRole([uid!], to as 'member' | 'admin'))
-  const owner = subcommand(command, 'transfer <name> <uid>', 'make a member the owner', 'team bob')
-  onChange(owner, (group, [uid]) => group.transfer(uid!))
+  const owner = subcommand(
+    command,
+    'set-owner <name> <uid>',
+    'make a member the owner',
+    'team bob'
+  ).alias('transfer')
+  onChange(owner, (group, [uid]) => group.setOwner(uid!))
 }
 
 function configureJoining(command: Command): void {

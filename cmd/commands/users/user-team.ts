@@ -14,7 +14,7 @@ interface LinkOptions extends ClusterOptions {
 }
 
 const changes = {
-  deactivate: 'for a person who has left: ban, label, and transfer the groups',
+  deactivate: 'for a person who has left: ban, label, and pass the groups on',
   reactivate: 'undo a deactivation'
 }
 

@@ -41,7 +41,7 @@ interface Connection {
   waiting: number
   deadline: NodeJS.Timeout | undefined
   /** See `extend`. */
-  isTransfer: boolean
+  isExtended: boolean
 }
 
 /** A listener for `data` would start the flow before the handler reads. */
@@ -97,19 +97,19 @@ export class HttpServer {
 
   /**
    * Gives the request in progress on this socket the time of a response again, also for its body.
-   * The handler of a long transfer calls it while the transfer is fast enough.
+   * The handler of a long upload or download calls it while that is fast enough.
    */
   extend(socket: Socket): void {
     const connection = this.#connections.get(socket)
     if (connection === undefined) return
-    connection.isTransfer = true
+    connection.isExtended = true
     this.#closeAfter(socket, connection, this.#timeouts.responseMs)
   }
 
   /** Whether a `clientError` is only the request timeout of Node, which `extend` has replaced. */
   ignores(error: { readonly code?: string }, socket: Socket): boolean {
-    const isTransfer = this.#connections.get(socket)?.isTransfer === true
-    return isTransfer && error.code === 'ERR_HTTP_REQUEST_TIMEOUT'
+    const isExtended = this.#connections.get(socket)?.isExtended === true
+    return isExtended && error.code === 'ERR_HTTP_REQUEST_TIMEOUT'
   }
 
   /** Returns the socket that carries HTTP, or undefined if the connection was refused. */
@@ -122,7 +122,7 @@ export class HttpServer {
     }
     if (this.#connections.size >= limits.connections) this.#evict()
     const socket = certificate?.secure(plain) ?? plain
-    const connection: Connection = { origin, waiting: 0, deadline: undefined, isTransfer: false }
+    const connection: Connection = { origin, waiting: 0, deadline: undefined, isExtended: false }
     this.#connections.set(socket, connection)
     this.#awaitRequest(socket, connection)
     socket.on('error', ignoreError).once('close', () => this.#forget(socket))
@@ -168,7 +168,7 @@ export class HttpServer {
       if (connection === undefined) return
       const start = (): void => {
         connection.waiting--
-        connection.isTransfer = false
+        connection.isExtended = false
         if (socket.destroyed) return
         this.#connections.delete(socket)
         this.#connections.set(socket, connection)

@@ -38,7 +38,7 @@ describe('handing leadership over', () => {
     group.write(['a'])
     const before = group.leader()
     const to = group.follower().id
-    const report = await at(before.id).transfer(to)
+    const report = await at(before.id).handOver(to)
     expect(report).toMatchObject({ from: before.id, to, term: group.replica(to).term() })
     expect(report.gapMs).toBeGreaterThan(0)
     expect(report.gapMs).toBeLessThan(100)
@@ -52,7 +52,7 @@ describe('handing leadership over', () => {
     const { id } = group.leader()
     const to = group.follower().id
     group.lose = message => message.type === 'appendAnswer' && message.to === to
-    expect(await codeOf(at(id).transfer(to))).toBe('HAND_OVER_FAILED')
+    expect(await codeOf(at(id).handOver(to))).toBe('HAND_OVER_FAILED')
     expect(group.replica(id).leader()).toBe(to)
   })
 
@@ -60,7 +60,7 @@ describe('handing leadership over', () => {
     const { group, at } = operated()
     const { id, replica } = group.leader()
     const term = replica!.term()
-    expect(await at(id).transfer(id)).toEqual({ from: id, to: id, term, gapMs: 0 })
+    expect(await at(id).handOver(id)).toEqual({ from: id, to: id, term, gapMs: 0 })
     expect(group.leader().id).toBe(id)
   })
 
@@ -69,7 +69,7 @@ describe('handing leadership over', () => {
     group.write(['a'])
     const { id } = group.leader()
     group.lose = ({ type }) => type === 'timeoutNow'
-    expect(await codeOf(at(id).transfer(undefined))).toBe('HAND_OVER_FAILED')
+    expect(await codeOf(at(id).handOver(undefined))).toBe('HAND_OVER_FAILED')
     group.heal()
     expect(group.leader().id).toBe(id)
     group.write(['b'])
@@ -90,7 +90,7 @@ describe('a fourth replica', () => {
     expect(await at(old).change('add', id)).toMatchObject({ changed: false, learners: [id] })
     group.pass(500)
     expect(await at(old).change('promote', id)).toMatchObject({ voters: [1, 2, 3, id] })
-    expect(await at(old).transfer(id)).toMatchObject({ to: id })
+    expect(await at(old).handOver(id)).toMatchObject({ to: id })
     group.write(words(50, 'b'))
     expect(await at(id).change('remove', old)).toMatchObject({ changed: true, learners: [] })
     expect(group.replica(id).status().membership.voters).not.toContain(old)
@@ -152,6 +152,6 @@ describe('a change', () => {
     const { group, at } = operated()
     group.leader()
     expect(await codeOf(at(group.follower().id).change('remove', 1))).toBe('NOT_LEADER')
-    expect(await codeOf(at(group.follower().id).transfer(undefined))).toBe('NOT_LEADER')
+    expect(await codeOf(at(group.follower().id).handOver(undefined))).toBe('NOT_LEADER')
   })
 })

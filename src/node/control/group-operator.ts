@@ -45,13 +45,13 @@ export class GroupOperator {
   }
 
   /** Throws the errors of `successorOf`, and HAND_OVER_FAILED. */
-  async transfer(to: ReplicaId | undefined): Promise<HandOver> {
+  async handOver(to: ReplicaId | undefined): Promise<HandOver> {
     const before = this.#replica.status()
     const target = successorOf(before, to)
     const { id: from, term } = before
     if (target === from) return { from, to: from, term, gapMs: 0 }
     const startMs = this.#ports.nowMs()
-    this.#started(this.#replica.transferLeadership(target))
+    this.#started(this.#replica.handOverLeadership(target))
     for (;;) {
       const now = this.#replica.status()
       const gapMs = this.#ports.nowMs() - startMs
@@ -60,7 +60,7 @@ export class GroupOperator {
       if (now.role !== 'leader' && now.leader !== 0 && now.commit > before.lastIndex) {
         return { from, to: now.leader, term: now.term, gapMs }
       }
-      const givenUp = now.role === 'leader' && now.transferringTo !== target
+      const givenUp = now.role === 'leader' && now.handingOverTo !== target
       if (givenUp || gapMs > handOverMs) {
         const text = `replica ${target} did not take over within ${Math.round(gapMs)} ms`
         throw new RingsetError('HAND_OVER_FAILED', text, { from, to: target })
@@ -105,7 +105,7 @@ export class GroupOperator {
 
 const codeOf: Record<Refusal, ErrorCode> = {
   notLeader: 'NOT_LEADER',
-  transferring: 'CHANGE_PENDING',
+  handingOver: 'CHANGE_PENDING',
   changePending: 'CHANGE_PENDING',
   notReady: 'CHANGE_PENDING',
   notMember: 'REPLICA_UNKNOWN',

@@ -69,7 +69,7 @@ export function nodeControlSource(
       steering.stop(graceful, restart)
       return {}
     },
-    transferLeadership: async ({ set, to }) => operatorOf(parts, roles, set).transfer(to),
+    transferLeadership: async ({ set, to }) => operatorOf(parts, roles, set).handOver(to),
     changeReplica: async ({ set, replica, change }) =>
       operatorOf(parts, roles, set).change(changeOf(memberChanges, change), replica),
     drainTransfer: async order => ({ changed: drains.drain(order) }),

@@ -257,11 +257,11 @@ export class ConversationImport {
       const copy =
         files.length < fileLimits.filesPerMessage
           ? await this.#run.files.copy(file, from, this.#target)
-          : 'too many in one message'
-      if (typeof copy !== 'string') files.push(copy)
+          : { refusal: 'too many in one message' }
+      if (!('refusal' in copy)) files.push(copy)
       else {
         const name = asText(file.name).slice(0, 200).toWellFormed() || 'file'
-        this.#lose(`files that have become links (${copy})`, position, name)
+        this.#lose(`files that have become links (${copy.refusal})`, position, name)
         // The address for downloads contains a token for all files of the export.
         links.push(`📎 ${name} ${asText(file.external_url ?? file.permalink)}`.trim())
       }

@@ -7,6 +7,11 @@ import { asText, cutToBytes, type JsonFields } from '../../services/adapters/sla
 import { retried } from './retried.ts'
 import type { SlackExport } from './slack-export.ts'
 
+/** Why a file is not copied, for the report. */
+interface Refusal {
+  readonly refusal: string
+}
+
 export interface FileOptions {
   readonly api: ApiCalls
   /** False: all files become links. */
@@ -39,9 +44,9 @@ export class SlackFiles {
     file: JsonFields,
     from: string,
     target: ApiResponse<'importConversation'>
-  ): Promise<Attachment | string> {
+  ): Promise<Attachment | Refusal> {
     const { files, signal } = this.#options
-    if (!files) return '--no-files'
+    if (!files) return { refusal: '--no-files' }
     const name = cutToBytes(asText(file.name) || 'file', fileLimits.nameBytes)
     const type =
       /^[\w.+-]{1,30}\/[\w.+-]{1,90}$/.exec(asText(file.mimetype))?.[0] ??
@@ -51,7 +56,7 @@ export class SlackFiles {
     )
     try {
       const body = await retried(() => this.#read(file, target.fileBytes), signal)
-      if (typeof body === 'string') return body
+      if (typeof body === 'string') return { refusal: body }
       const about = { name, type, sizeBytes: body.length }
       const id = await retried(
         () => this.#upload({ ...about, from, session: target.session }, body),
@@ -59,7 +64,8 @@ export class SlackFiles {
       )
       return { id, ...about, width, height }
     } catch (error) {
-      if ((error as RingsetError).code === 'FILE_TYPE_REFUSED') return 'refused by files.types'
+      if ((error as RingsetError).code === 'FILE_TYPE_REFUSED')
+        return { refusal: 'refused by files.types' }
       if (signal?.aborted) throw error
       throw new RingsetError(
         'IMPORT_STOPPED',

@@ -160,11 +160,11 @@ describe('operating replicas', () => {
   it('follows the leader, and waits for a change in progress', async () => {
     const { cluster, operator } = made()
     cluster.refusals.push(new RingsetError('NOT_LEADER'), new RingsetError('CHANGE_PENDING'))
-    expect(await operator.transfer('s1', 3)).toMatchObject({ to: { replica: 3, node: 'n3' } })
+    expect(await operator.handOver('s1', 3)).toMatchObject({ to: { replica: 3, node: 'n3' } })
     expect(cluster.calls).toHaveLength(3)
     cluster.leader = 0
-    expect(await refusalOf(operator.transfer('s1', 1))).toBe('NO_LEADER: set s1 has no leader')
-    expect(await operator.transfer(arbiterGroup, 2)).toMatchObject({ set: 'arbiter' })
+    expect(await refusalOf(operator.handOver('s1', 1))).toBe('NO_LEADER: set s1 has no leader')
+    expect(await operator.handOver(arbiterGroup, 2)).toMatchObject({ set: 'arbiter' })
   })
 
   it('stops waiting for a leader after an abort', async () => {
@@ -172,7 +172,7 @@ describe('operating replicas', () => {
     cluster.leader = 0
     const over = new AbortController()
     const patient = new ReplicaOperator(cluster, 3_600_000, over.signal)
-    const refused = refusalOf(patient.transfer('s1', undefined))
+    const refused = refusalOf(patient.handOver('s1', undefined))
     over.abort()
     expect(await refused).toMatch(/^NO_LEADER/)
   })
@@ -184,7 +184,7 @@ describe('operating replicas', () => {
       expect(await refusalOf(operator.promote('s1', 4))).toMatch(new RegExp(`^${code}`))
     }
     expect(cluster.calls).toHaveLength(4)
-    expect(await refusalOf(operator.transfer('s7', 1))).toBe(
+    expect(await refusalOf(operator.handOver('s7', 1))).toBe(
       'SET_UNKNOWN: there is no set s7; the sets are s1'
     )
     expect(await refusalOf(operator.add('s1', 'n9'))).toMatch(/^NODE_UNKNOWN/)

@@ -78,7 +78,7 @@ export class ReplicaOperator {
    * @param set or `arbiterGroup`.
    * @param to undefined: the leader chooses. Throws the errors of the leader.
    */
-  transfer(set: string, to: number | undefined): Promise<TransferReport> {
+  handOver(set: string, to: number | undefined): Promise<TransferReport> {
     return this.#atLeader(set, async (node, view) => {
       const done = await node.calls.transferLeadership({ set, to })
       return {
@@ -131,7 +131,7 @@ export class ReplicaOperator {
       members = await this.#change(set, replica, 'remove')
     } catch (error) {
       if (!isCode(error, 'REPLICA_LEADS')) throw error
-      handOver = await this.transfer(set, undefined)
+      handOver = await this.handOver(set, undefined)
       members = await this.#change(set, replica, 'remove')
     }
     if (!members.changed && !listed.includes(replica)) {

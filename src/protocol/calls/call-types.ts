@@ -11,11 +11,11 @@ export const callLimits = {
   /** Calls in which one user takes part at once. Encoders of `calls.streamers` do not count. */
   perUser: 4,
   /**
-   * Characters of one piece of signalling, and the pieces that may wait for one device from
+   * Characters of one chunk of signalling, and the chunks that may wait for one device from
    * another.
    */
   pieceLength: 3_000,
-  waitingPieces: 16
+  waitingChunks: 16
 } as const
 
 /** `pair`: two users. `conference`: in a group. `stream`: in a room. `phone`: to a telephone. */
@@ -74,7 +74,7 @@ export interface CallInfo {
 }
 
 /** A part of the text that one device sends to another. `leg`: the other one. Numbered from 1. */
-export interface Piece {
+export interface SignallingChunk {
   readonly leg: string
   readonly number: number
   readonly text: string
@@ -91,8 +91,8 @@ export interface CallUpdate {
   readonly call: CallInfo
   readonly iceServers: IceServer[]
   /** Those for this device that it has not acknowledged. */
-  readonly pieces: readonly Piece[]
-  /** For each piece of the request: whether it is stored. */
+  readonly pieces: readonly SignallingChunk[]
+  /** For each chunk of the request: whether it is stored. */
   readonly stored: readonly boolean[]
 }
 

@@ -57,13 +57,13 @@ export const callRecords = {
   /** By place, at the home of the place: its newest call. */
   call: collection({ name: 'local-call', schema: call, hasTasks: true, ...passing }),
   /** At the same owner, until the receiver acknowledges it. */
-  piece: collection({
+  chunk: collection({
     name: 'call-piece',
     schema: z.object({ leg: z.string(), number: z.number(), text: z.string() }),
     ...passing
   }),
   /** One record: the calls that a user has joined. Each counts only while the call confirms it. */
-  line: collection({
+  active: collection({
     name: 'call-line',
     schema: z.array(z.object({ place: z.string(), leg: z.string(), atMs: z.number() })),
     erasure: 'owner',

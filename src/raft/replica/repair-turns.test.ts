@@ -51,7 +51,7 @@ describe('permission to give up a damaged copy', () => {
     const other = (leader.id % 3) + 1
     group.damaged.add(leader.id).add(other)
     group.pass(100)
-    expect(leader.replica!.transferLeadership()).toBeUndefined()
+    expect(leader.replica!.handOverLeadership()).toBeUndefined()
     expect(group.leader(leader.id).id).toBe(6 - leader.id - other)
     group.damaged.delete(other)
     group.passUntil(() => allowed(group).includes(leader.id), 3 * turnMs)

@@ -70,7 +70,7 @@ export interface ReplicaApi {
    * @param to undefined: the voter that lacks the fewest entries, preferably one that accepts
    * leadership.
    */
-  transferLeadership(to?: ReplicaId): Refusal | undefined
+  handOverLeadership(to?: ReplicaId): Refusal | undefined
   /**
    * Starts a membership change; `status().changing` is true until it is complete. After a refusal
    * there was no effect.

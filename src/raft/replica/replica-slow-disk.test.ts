@@ -54,7 +54,7 @@ describe('an election', () => {
       group.crash(id)
       for (const { replica } of group.nodes) replica?.peer(id, false, true)
     },
-    'hand-over': (group: ReplicaGroup, id: number) => group.replica(id).transferLeadership()
+    'hand-over': (group: ReplicaGroup, id: number) => group.replica(id).handOverLeadership()
   }
   const speeds = [
     { writeMs: 0, readMs: 80 },

@@ -127,7 +127,7 @@ describe('leadership', () => {
     const group = new ReplicaGroup()
     const old = group.leader()
     expect(group.nodes.filter(({ replica }) => replica!.leading())).toHaveLength(1)
-    expect(old.replica!.transferLeadership()).toBeUndefined()
+    expect(old.replica!.handOverLeadership()).toBeUndefined()
     group.passUntil(() => !old.replica!.leading(), 200)
     const next = group.leader()
     expect(next.id).not.toBe(old.id)
@@ -149,7 +149,7 @@ describe('leadership', () => {
       const willingNow = () =>
         old.replica!.status().progress.map(({ id, willing: does }) => does && id !== old.id && id)
       expect(willingNow().filter(Boolean)).toEqual([willing])
-      expect(old.replica!.transferLeadership()).toBeUndefined()
+      expect(old.replica!.handOverLeadership()).toBeUndefined()
       group.heal()
       expect(group.leader(old.id).id).toBe(willing)
       group.reluctant.delete(reluctant!)
@@ -166,7 +166,7 @@ describe('leadership', () => {
     // The message never arrives, so the request is repeated.
     group.lose = ({ type, to }) => type === 'timeoutNow' && reported.add(to) !== undefined
     for (let tick = 0; tick < 10; tick++) {
-      expect(old.replica!.transferLeadership()).toBeUndefined()
+      expect(old.replica!.handOverLeadership()).toBeUndefined()
       group.pass(20)
     }
     expect([...reported]).toEqual([second])

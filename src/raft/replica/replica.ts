@@ -298,9 +298,9 @@ class Replica implements ReplicaApi {
     return this.#appending > 0
   }
 
-  transferLeadership(to?: ReplicaId): Refusal | undefined {
+  handOverLeadership(to?: ReplicaId): Refusal | undefined {
     const target = to ?? handOverTarget(this.#raft.status())
-    return target === undefined ? 'unsafe' : this.#raft.transferLeadership(target)
+    return target === undefined ? 'unsafe' : this.#raft.handOverLeadership(target)
   }
 
   changeMembers(target: MembershipTarget): Refusal | undefined {

@@ -62,7 +62,7 @@ describe.each([1, 2, 3])('a thrifty leader, seed %i', seed => {
 
   it('hands over to the spare follower without a tick', () => {
     const { group, leader, spare } = steadyGroup(seed)
-    group.replica(leader).transferLeadership(spare)
+    group.replica(leader).handOverLeadership(spare)
     group.settle()
     expect(group.replica(spare).leading()).toBe(true)
   })

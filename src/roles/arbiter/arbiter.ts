@@ -258,7 +258,7 @@ export class Arbiter implements Role {
   stopping(): boolean {
     if (!this.#replica.leading() || this.#arbiters().length === 1) return true
     this.#stoppingSinceMs ??= this.#env.nowMs()
-    if (this.#replica.transferLeadership() === 'unsafe') return true
+    if (this.#replica.handOverLeadership() === 'unsafe') return true
     return this.#env.nowMs() - this.#stoppingSinceMs >= handOverMs
   }
 

@@ -211,7 +211,7 @@ describe('batching', () => {
     const { replica } = world.leader('s1')
     replica.refuseWith = 'overloaded'
     expect(codeOf(world.append(leader, 'ann', 'bob', 1))).toBe('OVERLOADED')
-    replica.refuseWith = 'transferring'
+    replica.refuseWith = 'handingOver'
     expect(codeOf(world.append(leader, 'ann', 'bob', 1))).toBe('NO_LEADER')
     replica.refuseWith = undefined
     expect(codeOf(world.append(leader, 'ann', 'bob', 1))).toBe('OK')

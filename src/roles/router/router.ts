@@ -245,7 +245,7 @@ export class Router implements Role {
       this.#announcer.announceNow()
     }
     if (!this.#isLeader() || nowMs - this.#stoppingSinceMs > handOverMs) return true
-    const refusal = this.#replica.transferLeadership()
+    const refusal = this.#replica.handOverLeadership()
     return refusal === 'unsafe' || refusal === 'notMember'
   }
 

@@ -59,7 +59,7 @@ export interface Participant extends CallMember {
 const pausesMs = { least: 50, connecting: 250, usual: 1_000, viewing: 5_000 }
 const connectTimeoutMs = 30_000
 const requestTimeoutMs = 5_000
-const piecesPerRequest = 8
+const chunksPerRequest = 8
 const temporary =
   /^(TIMEOUT|UNREACHABLE|NO_ENTRY_POINT|OVERLOADED|SET_UNAVAILABLE|NO_TABLE|DISK_NEARLY_FULL|INTERNAL|TOKEN_EXPIRED)$/
 
@@ -195,7 +195,7 @@ export class Call extends EventTarget {
     const { channels } = this.#links
     // Each channel has a share, so that a device that does not read cannot delay the others.
     const pieces = channels.flatMap(({ channel }) =>
-      channel.pending().slice(0, piecesPerRequest / channels.length)
+      channel.pending().slice(0, chunksPerRequest / channels.length)
     )
     const received = Object.fromEntries(channels.map(({ leg, channel }) => [leg, channel.received]))
     const update = await this.#request<CallUpdate>('sync', {
@@ -218,7 +218,7 @@ export class Call extends EventTarget {
     if (this.state === 'ended') return
     this.#iceServers = iceServers
     this.#links.follow(call)
-    for (const { channel } of this.#links.channels) channel.onPieces(pieces)
+    for (const { channel } of this.#links.channels) channel.onChunks(pieces)
     // Other members of a conference leave by their own timeouts, if they are the cause.
     const timeoutMs =
       connectTimeoutMs * (call.kind === 'conference' && call.generation === 0 ? 2 : 1)

@@ -1,4 +1,4 @@
-import { callLimits, type Piece } from '../../protocol/calls/call-types.ts'
+import { callLimits, type SignallingChunk } from '../../protocol/calls/call-types.ts'
 
 /** Of a value that is not complete yet. */
 const bufferedMax = 256 * 1024
@@ -8,11 +8,11 @@ const bufferedMax = 256 * 1024
  * and followed by a space.
  */
 export class Channel<T> {
-  /** The last piece that has arrived without a gap. */
+  /** The last chunk that has arrived without a gap. */
   received = 0
   readonly #leg: string
   readonly #onValue: (value: T) => void
-  #unstored: Piece[] = []
+  #unstored: SignallingChunk[] = []
   #sent = 0
   #outgoing = ''
   #incoming = ''
@@ -28,9 +28,9 @@ export class Channel<T> {
   }
 
   /** The pieces for the next request. They stay within the ring of the oldest one. */
-  pending(): readonly Piece[] {
+  pending(): readonly SignallingChunk[] {
     const first = this.#unstored[0]?.number ?? this.#sent + 1
-    while (this.#outgoing !== '' && this.#sent + 1 < first + callLimits.waitingPieces) {
+    while (this.#outgoing !== '' && this.#sent + 1 < first + callLimits.waitingChunks) {
       const text = this.#outgoing.slice(0, callLimits.pieceLength)
       this.#outgoing = this.#outgoing.slice(text.length)
       this.#unstored.push({ leg: this.#leg, number: ++this.#sent, text })
@@ -38,12 +38,12 @@ export class Channel<T> {
     return this.#unstored
   }
 
-  onStored(pieces: readonly Piece[]): void {
-    this.#unstored = this.#unstored.filter(piece => !pieces.includes(piece))
+  onStored(pieces: readonly SignallingChunk[]): void {
+    this.#unstored = this.#unstored.filter(chunk => !pieces.includes(chunk))
   }
 
   /** @param pieces ascending. Those of other senders are ignored. */
-  onPieces(pieces: readonly Piece[]): void {
+  onChunks(pieces: readonly SignallingChunk[]): void {
     for (const { leg, number, text } of pieces) {
       if (leg !== this.#leg || number !== this.received + 1) continue
       this.received++

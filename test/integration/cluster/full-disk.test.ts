@@ -42,7 +42,7 @@ describe('a set with two nearly full disks', () => {
     const got: number[] = []
     for (const full of [first, second]) {
       // The leadership may return before the command has seen it leave. The logs show that it did.
-      await set.ringset.run('router', 'transfer', 's1', '--to', replicaOf(full))
+      await set.ringset.run('router', 'hand-over', 's1', '--to', replicaOf(full))
       await eventually('the one with room leads again', 20_000, leads)
       got.push((await client.send({ to: bob }, `after ${full}`)).msgid)
     }

@@ -78,7 +78,7 @@ it('all devices ring, one wins, and only its pieces pass, in a bounded ring', as
   const bob = bobs[codes.indexOf('OK')]!
   const store = async (number: number) =>
     (await bob.post('sync', { id, pieces: [piece(number)] })).stored[0]
-  const later = 1 + callLimits.waitingPieces
+  const later = 1 + callLimits.waitingChunks
   expect([await store(1), await store(1), await store(later)]).toEqual([true, true, false])
   expect((await bob.post('sync', { id, leg: ann.leg })).pieces).toEqual([])
   expect(await codeOf(device('eve', '', 'p2p/ann/bob').post('sync', { id, leg: ann.leg }))).toBe(

@@ -266,7 +266,7 @@ export const operationErrors = {
     'not-done',
     true,
     'The replica is the leader of its group.',
-    'First hand leadership over (`ringset router transfer SET`).'
+    'First hand leadership over (`ringset router hand-over SET`).'
   ),
   CHANGE_PENDING: entry(
     138,

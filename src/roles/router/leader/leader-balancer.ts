@@ -56,7 +56,7 @@ export class LeaderBalancer {
     this.#target = undefined
     this.#backoff = Math.min(2 * this.#backoff, backoffMax)
     this.#handedOverAtMs = nowMs
-    const refusal = replica.transferLeadership(target)
+    const refusal = replica.handOverLeadership(target)
     if (refusal === undefined) env.log.info('leader_balanced', { setId, to: target })
   }
 

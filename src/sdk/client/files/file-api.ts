@@ -28,7 +28,7 @@ export interface AddressOptions extends CallOptions {
 /** It needs no further proof and supports ranges, so it suits `<img>`, `<video>` and links. */
 export interface FileAddress {
   readonly url: string
-  /** By the clock of this device. A transfer that has begun continues afterwards. */
+  /** By the clock of this device. A download that has begun continues afterwards. */
   readonly expiresAtMs: number
 }
 

@@ -170,6 +170,8 @@ export interface Group {
    * Makes a member the owner. The former owner becomes an admin.
    * @throws NOT_OWNER, TARGET_NOT_MEMBER, FORBIDDEN for a bot
    */
+  setOwner(uid: string, options?: CallOptions): Promise<GroupResult>
+  /** @deprecated Use `setOwner`. */
   transfer(uid: string, options?: CallOptions): Promise<GroupResult>
   /**
    * The members cannot write until `untilMs` (since 1970; default: until `unmute`). To mute all but

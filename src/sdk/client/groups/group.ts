@@ -124,6 +124,10 @@ export class GroupHandle implements Group {
   }
 
   transfer(uid: string, options?: CallOptions): Promise<GroupResult> {
+    return this.setOwner(uid, options)
+  }
+
+  setOwner(uid: string, options?: CallOptions): Promise<GroupResult> {
     return this.#changeUsers({ action: 'role', role: 'owner' }, [uid], options)
   }
 

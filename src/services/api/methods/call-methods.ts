@@ -1,5 +1,5 @@
 import { RingsetError } from '../../../base/errors.ts'
-import { placeOf } from '../../features/calls/call-access.ts'
+import { callTargetOf } from '../../features/calls/call-access.ts'
 import { turnCredentials } from '../../features/calls/turn-credentials.ts'
 import { type Methods, pageCost } from '../method.ts'
 import { pageTokenOf, positionOf } from '../page-token.ts'
@@ -13,7 +13,7 @@ export const callMethods = {
       const { calls, next, isPartial } = await call.calls.list(after, call.caller.tenant?.prefix)
       return {
         calls: calls
-          .filter(({ place }) => placeOf(place).names.every(name => call.caller.owns(name)))
+          .filter(({ place }) => callTargetOf(place).names.every(name => call.caller.owns(name)))
           .map(({ id, place, kind, from, state, startedAtMs, members, server }) => {
             return {
               id,
@@ -45,9 +45,9 @@ export const callMethods = {
   },
   endCall: {
     audit: { of: 'all', title: ({ place }) => `End the call in ${place}` },
-    names: ({ place }) => placeOf(place).names,
+    names: ({ place }) => callTargetOf(place).names,
     async run(request, { calls }) {
-      const place = placeOf(request.place)
+      const place = callTargetOf(request.place)
       const found = await calls.get(place)
       if (!found || found.end || (request.id ?? found.id) !== found.id) return { changed: false }
       await calls.apply(place, { type: 'end', id: found.id, reason: 'stopped' })

@@ -133,7 +133,7 @@ export const groupMethods = {
       const group = groupOf(request, call)
       if (role !== 'owner') return await group.setRole(uids, role as 'member' | 'admin')
       if (uids.length > 1) throw new RingsetError('BAD_REQUEST', 'a group has one owner')
-      return await group.transfer(uids[0]!)
+      return await group.setOwner(uids[0]!)
     }
   },
   muteGroupMembers: {

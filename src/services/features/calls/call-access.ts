@@ -7,7 +7,7 @@ import { sameTenant } from '../../../protocol/table/tenants.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
 
 /** Where a call can be. */
-export interface Place {
+export interface CallTarget {
   readonly id: string
   readonly kind: CallKind
   /** The routing key of the conversation or the room. */
@@ -17,7 +17,7 @@ export interface Place {
 }
 
 /** Throws BAD_SESSION and BAD_ROOM. */
-export function placeOf(id: string): Place {
+export function callTargetOf(id: string): CallTarget {
   if (id.startsWith(roomPlacePrefix)) {
     const owner = id.slice(roomPlacePrefix.length)
     checkRoom(owner)
@@ -38,7 +38,7 @@ export class CallAccess {
     this.#context = context
   }
 
-  isOffered(uid: string, { kind, names }: Place): boolean {
+  isOffered(uid: string, { kind, names }: CallTarget): boolean {
     const { config, records, table } = this.#context
     const { enabled, mediaServers, streamers, phone } = config.calls
     if (!enabled || records.sets === undefined) return false
@@ -50,7 +50,10 @@ export class CallAccess {
   }
 
   /** Rejects with FORBIDDEN or NOT_MEMBER. Resolves with the version of a group. */
-  async checkReader(uid: string, { id, kind, owner, names }: Place): Promise<number | undefined> {
+  async checkReader(
+    uid: string,
+    { id, kind, owner, names }: CallTarget
+  ): Promise<number | undefined> {
     const { config, table, asBackend } = this.#context
     const isForeign =
       config.cluster.isolateTenants && !names.every(name => sameTenant(table().table!, uid, name))
@@ -73,7 +76,7 @@ export class CallAccess {
   }
 
   /** Rejects with the refusal that a message would get. */
-  async checkMember(uid: string, place: Place): Promise<void> {
+  async checkMember(uid: string, place: CallTarget): Promise<void> {
     const { config, asBackend } = this.#context
     await this.checkReader(uid, place)
     if (place.kind !== 'stream') {
@@ -87,7 +90,7 @@ export class CallAccess {
   }
 
   /** Also applies the quotas and the hook. Resolves with false if the callee must not be rung. */
-  async checkStart(uid: string, place: Place, number: string | undefined): Promise<boolean> {
+  async checkStart(uid: string, place: CallTarget, number: string | undefined): Promise<boolean> {
     const { config } = this.#context
     if (!this.isOffered(uid, place)) throw new RingsetError('CALL_NOT_ALLOWED')
     if (
@@ -107,7 +110,7 @@ export class CallAccess {
   }
 
   /** Applies the blocks and privacy settings of the callee. Rejects with USER_UNKNOWN. */
-  async mayRing(uid: string, { names }: Place): Promise<boolean> {
+  async mayRing(uid: string, { names }: CallTarget): Promise<boolean> {
     const callee = names.find(one => one !== uid)!
     const { refused, unknown } = await this.#context.asBackend().request(callee, 'MAY_ADD', {
       by: uid,
@@ -119,7 +122,7 @@ export class CallAccess {
   }
 
   /** Those of these members who have lost their right. Rejects if the home does not answer. */
-  async findExcluded(uids: readonly string[], place: Place): Promise<string[]> {
+  async findExcluded(uids: readonly string[], place: CallTarget): Promise<string[]> {
     const isRefused = (error: unknown): true => {
       if (isFinalRefusal(error)) return true
       throw error

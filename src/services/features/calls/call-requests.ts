@@ -10,7 +10,7 @@ const leg = z
   .describe('Random for each time that a device joins.')
 const inCall = z.object({ place, leg, id: z.string().max(32) })
 const number = z.int().min(0)
-const piece = z.object({
+const chunk = z.object({
   leg,
   number: number.min(1),
   text: z
@@ -38,11 +38,11 @@ export const callRequests = {
   leave: inCall.extend({ hasFailed: z.boolean().default(false) }),
   sync: inCall.extend({
     media: mediaState,
-    pieces: z.array(piece).max(8).default([]),
+    pieces: z.array(chunk).max(8).default([]),
     received: z
       .record(z.string().max(12), number)
       .default({})
-      .describe('By sender: the last piece without a gap.')
+      .describe('By sender: the last chunk without a gap.')
   }),
   media: inCall.extend({
     action: z.enum([

@@ -10,7 +10,7 @@ const types = ['start', 'answer', 'decline', 'leave', 'report', 'remove', 'check
 const media = { isMuted: false, video: 'camera', feed: 9_999 } as const
 
 /** One place. A device is named `UID:N`. */
-class Place {
+class CallTarget {
   call: StoredCall | undefined
   nowMs = 1_800_000_000_000
   readonly #template
@@ -70,7 +70,7 @@ it.each([
     isLate: fc.constantFrom(false, false, true)
   })
   const property = fc.property(fc.array(step, { maxLength: 40, size: 'max' }), steps => {
-    const place = new Place(kind)
+    const place = new CallTarget(kind)
     const winners = new Map<string, string>()
     const gone = new Set<string>()
     let earlierId = ''
@@ -107,8 +107,8 @@ it.each([
   fc.assert(property, { numRuns: 300 })
 })
 
-function talking(): Place {
-  const place = new Place('pair')
+function talking(): CallTarget {
+  const place = new CallTarget('pair')
   for (const device of ['u0:0', 'u1:0']) place.act('start', device)
   return place
 }
@@ -136,7 +136,7 @@ it('a dead device keeps no one busy, and does not count for the duration', () =>
 })
 
 it('an outage of the cluster ends no call, but its ringing', () => {
-  const [answered, ringing] = [talking(), new Place('pair')]
+  const [answered, ringing] = [talking(), new CallTarget('pair')]
   ringing.act('start', 'u0:0')
   for (const place of [answered, ringing]) {
     place.nowMs += 600_000
@@ -146,7 +146,7 @@ it('an outage of the cluster ends no call, but its ringing', () => {
 })
 
 it('the largest conference fits its record', () => {
-  const place = new Place('conference', 's'.repeat(63), `group/${'%25'.repeat(64)}`)
+  const place = new CallTarget('conference', 's'.repeat(63), `group/${'%25'.repeat(64)}`)
   for (let i = 0; i < 4 * callLimits.members; i++) {
     const device = `${`${i % callLimits.members}`.padStart(64, 'u')}:${i}`
     for (const type of ['start', 'report'] as const) place.act(type, device)

@@ -69,24 +69,24 @@ export function applyEvent(
 ): StoredCall {
   if (event.type === 'start') return start(before, event, nowMs)
   if (before?.id !== event.id) throw new RingsetError('CALL_OVER')
-  const call = asOf(before, nowMs)
+  const call = applyTimeouts(before, nowMs)
   if (event.type === 'answer') return answer(call, event, nowMs)
   if (call.end) return call
   const isRinging = call.answeredAtMs === undefined
   switch (event.type) {
     case 'decline':
-      return isRinging && event.uid !== call.from ? ended(call, 'declined', nowMs) : call
+      return isRinging && event.uid !== call.from ? endCall(call, 'declined', nowMs) : call
     case 'leave': {
       const isConnecting = nowMs - (call.answeredAtMs ?? nowMs) < connectingMs
       const reason = event.hasFailed ? (isConnecting ? 'failed' : 'lost') : 'completed'
-      return without(call, one => one === memberOf(call, event), reason, nowMs)
+      return removeOrEnd(call, one => one === memberOf(call, event), reason, nowMs)
     }
     case 'report':
       return report(call, event, nowMs)
     case 'remove':
-      return without(call, ({ uid }) => event.uids.includes(uid), 'stopped', nowMs)
+      return removeOrEnd(call, ({ uid }) => event.uids.includes(uid), 'stopped', nowMs)
     case 'end':
-      return ended(call, event.reason, nowMs)
+      return endCall(call, event.reason, nowMs)
     case 'picked-up':
       return { ...call, answeredAtMs: call.answeredAtMs ?? nowMs }
     case 'check':
@@ -95,16 +95,16 @@ export function applyEvent(
 }
 
 /** Applies the timeouts. */
-export function asOf(stored: StoredCall, nowMs: number): StoredCall {
+export function applyTimeouts(stored: StoredCall, nowMs: number): StoredCall {
   if (stored.end) return stored
   const isResumed = nowMs - stored.checkedAtMs > outageMs
   const call = isResumed ? { ...stored, checkedAtMs: nowMs, resumedAtMs: nowMs } : stored
   if (call.answeredAtMs === undefined && nowMs - call.startedAtMs >= callLimits.ringMs)
-    return ended(call, 'missed', nowMs)
+    return endCall(call, 'missed', nowMs)
   const lost = call.members.filter(
     ({ seenAtMs }) => nowMs - Math.max(seenAtMs, call.resumedAtMs) >= callLimits.silenceMs
   )
-  return without(
+  return removeOrEnd(
     call,
     one => lost.includes(one),
     'lost',
@@ -122,16 +122,16 @@ function start(
     if (before.end) return before
     throw new RingsetError('CALL_OVER')
   }
-  if (before === undefined || before.end) return created(before, event, nowMs)
-  const call = asOf(before, nowMs)
+  if (before === undefined || before.end) return createCall(before, event, nowMs)
+  const call = applyTimeouts(before, nowMs)
   if (call.end || memberOf(call, event)) return call
   const others = call.members.filter(({ uid }) => uid !== event.uid)
   if (call.kind === 'conference' || others.some(({ uid }) => isBusyIn(call, uid, nowMs)))
-    return joined(call, event, nowMs)
-  return without(call, () => true, 'lost', Math.min(...call.members.map(one => one.seenAtMs)))
+    return addMember(call, event, nowMs)
+  return removeOrEnd(call, () => true, 'lost', Math.min(...call.members.map(one => one.seenAtMs)))
 }
 
-function created(
+function createCall(
   before: StoredCall | undefined,
   event: CallEvent & { type: 'start' },
   nowMs: number
@@ -150,24 +150,24 @@ function created(
     resumedAtMs: 0,
     generation: server === undefined ? 0 : 1
   }
-  return event.isPeerBusy ? ended(call, 'busy', nowMs) : call
+  return event.isPeerBusy ? endCall(call, 'busy', nowMs) : call
 }
 
 function answer(call: StoredCall, device: SignedInDevice, nowMs: number): StoredCall {
   if (memberOf(call, device)) return call
   if (call.end || call.answeredAtMs !== undefined || device.uid === call.from)
     throw new RingsetError('CALL_OVER')
-  return joined(call, device, nowMs)
+  return addMember(call, device, nowMs)
 }
 
 /** The device replaces another one of its user. */
-function joined(call: StoredCall, device: SignedInDevice, nowMs: number): StoredCall {
+function addMember(call: StoredCall, device: SignedInDevice, nowMs: number): StoredCall {
   const legs = [...call.members.map(({ leg }) => leg), ...call.formerLegs, ...call.unrevoked]
   if (legs.includes(device.leg)) throw new RingsetError('CALL_OVER')
-  const rest = dropped(call, ({ uid }) => uid === device.uid)
+  const rest = removeMembers(call, ({ uid }) => uid === device.uid)
   const ofConference = call.server ? callLimits.members : callLimits.directMembers
-  const places = { pair: 2, conference: ofConference, stream: 1, phone: 1 }[call.kind]
-  if (rest.members.length >= places || rest.unrevoked.length > formerLegsMax)
+  const membersMax = { pair: 2, conference: ofConference, stream: 1, phone: 1 }[call.kind]
+  if (rest.members.length >= membersMax || rest.unrevoked.length > formerLegsMax)
     throw new RingsetError('CALL_FULL')
   const members = [...rest.members, newMember(device, nowMs)]
   return { ...rest, members, answeredAtMs: call.answeredAtMs ?? nowMs, isSilent: undefined }
@@ -196,15 +196,20 @@ function report(
 type Filter = (member: StoredMember) => boolean
 
 /** Only a conference continues without a member. */
-function without(call: StoredCall, leaves: Filter, reason: EndReason, atMs: number): StoredCall {
+function removeOrEnd(
+  call: StoredCall,
+  leaves: Filter,
+  reason: EndReason,
+  atMs: number
+): StoredCall {
   if (!call.members.some(leaves)) return call
-  if (call.kind === 'conference' && !call.members.every(leaves)) return dropped(call, leaves)
+  if (call.kind === 'conference' && !call.members.every(leaves)) return removeMembers(call, leaves)
   const isMissed =
     call.answeredAtMs === undefined && (call.kind === 'pair' || reason === 'completed')
-  return ended(call, isMissed ? 'missed' : reason, atMs)
+  return endCall(call, isMissed ? 'missed' : reason, atMs)
 }
 
-function dropped(call: StoredCall, leaves: Filter): StoredCall {
+function removeMembers(call: StoredCall, leaves: Filter): StoredCall {
   const legs = call.members.filter(leaves).map(({ leg }) => leg)
   return {
     ...call,
@@ -214,8 +219,8 @@ function dropped(call: StoredCall, leaves: Filter): StoredCall {
   }
 }
 
-function ended(call: StoredCall, reason: EndReason, atMs: number): StoredCall {
-  return { ...dropped(call, () => true), end: { reason, atMs } }
+function endCall(call: StoredCall, reason: EndReason, atMs: number): StoredCall {
+  return { ...removeMembers(call, () => true), end: { reason, atMs } }
 }
 
 /** What clients see of a call. */

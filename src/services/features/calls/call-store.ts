@@ -10,9 +10,9 @@ import type { ServiceContext } from '../../foundation/context/context.ts'
 import type { Collection } from '../../foundation/records/collection.ts'
 import { compareAndSet, conflict } from '../../foundation/records/compare-and-set.ts'
 import { ignoreUnavailable } from '../../foundation/records/sets.ts'
-import { CallAccess, type Place, placeOf } from './call-access.ts'
+import { CallAccess, type CallTarget, callTargetOf } from './call-access.ts'
 import { noticesOf } from './call-notices.ts'
-import { applyEvent, asOf, type CallEvent, checkMs, infoOf } from './call-rules.ts'
+import { applyEvent, applyTimeouts, type CallEvent, checkMs, infoOf } from './call-rules.ts'
 import type { MediaLink } from './media-server.ts'
 import { MediaServers } from './media-servers.ts'
 
@@ -53,15 +53,17 @@ export class CallStore {
     )
   }
 
-  async get({ owner, id }: Place): Promise<StoredCall | undefined> {
+  async get({ owner, id }: CallTarget): Promise<StoredCall | undefined> {
     const stored = await this.#calls.get(owner, id)
-    return stored && asOf(stored.value, this.nowMs())
+    return stored && applyTimeouts(stored.value, this.nowMs())
   }
 
   /** A page of the running calls. It may be short although more follow. */
   async list(after: string | undefined, tenant: string | undefined) {
     const { items, ...rest } = await this.#calls.find({ after, tenant })
-    const running = items.map(({ value }) => asOf(value, this.nowMs())).filter(({ end }) => !end)
+    const running = items
+      .map(({ value }) => applyTimeouts(value, this.nowMs()))
+      .filter(({ end }) => !end)
     return {
       calls: running.map(call => ({ ...infoOf(call, this.nowMs()), server: call.server })),
       ...rest
@@ -69,7 +71,7 @@ export class CallStore {
   }
 
   /** Rejects as `applyEvent` throws. */
-  async apply(place: Place, event: CallEvent): Promise<StoredCall> {
+  async apply(place: CallTarget, event: CallEvent): Promise<StoredCall> {
     let hasEffects = false
     const call = await this.#change(place, before => {
       // A new call would replace what is left to do for the previous one.
@@ -90,7 +92,7 @@ export class CallStore {
     { place, id }: StoredCall,
     change: (call: StoredCall) => Partial<StoredCall>
   ): Promise<StoredCall> {
-    return this.#change(placeOf(place), call => {
+    return this.#change(callTargetOf(place), call => {
       if (call?.id !== id) throw new RingsetError('CALL_OVER')
       return { ...call, ...change(call) }
     })
@@ -98,7 +100,7 @@ export class CallStore {
 
   /** Removes the members who may no longer be in the call. */
   async removeExcluded(call: StoredCall): Promise<StoredCall> {
-    const place = placeOf(call.place)
+    const place = callTargetOf(call.place)
     const uids = await this.access.findExcluded(
       call.members.map(({ uid }) => uid),
       place
@@ -115,7 +117,7 @@ export class CallStore {
   }
 
   #change(
-    { owner, id }: Place,
+    { owner, id }: CallTarget,
     change: (call: StoredCall | undefined) => StoredCall
   ): Promise<StoredCall> {
     const { metrics } = this.#context
@@ -137,7 +139,7 @@ export class CallStore {
     })
   }
 
-  async #settle(place: Place, call: StoredCall): Promise<void> {
+  async #settle(place: CallTarget, call: StoredCall): Promise<void> {
     const notices = noticesOf(call)
     const announce = async (): Promise<void> => {
       for (const notice of notices.slice(call.announced)) await this.#announce(place, notice)
@@ -150,7 +152,7 @@ export class CallStore {
   }
 
   async #announce(
-    { kind, id, owner }: Place,
+    { kind, id, owner }: CallTarget,
     notice: ReturnType<typeof noticesOf>[number]
   ): Promise<void> {
     const { asBackend } = this.#context
@@ -179,7 +181,7 @@ export class CallStore {
   /** The record is deleted afterwards, unless this writes it. */
   async #check(due: StoredCall, hasEnded: HasEnded): Promise<void> {
     const { id } = due
-    const place = placeOf(due.place)
+    const place = callTargetOf(due.place)
     if (due.end) return await this.#settle(place, due)
     const call = await this.removeExcluded(await this.apply(place, { type: 'check', id }))
     const isTooLong =
@@ -195,7 +197,7 @@ export class CallStore {
   }
 
   async #removeSignedOut(
-    place: Place,
+    place: CallTarget,
     { id, members }: StoredCall,
     hasEnded: HasEnded
   ): Promise<void> {
@@ -207,14 +209,14 @@ export class CallStore {
   }
 
   /** The callee may block the caller while it rings. */
-  async #silenceIfRefused(place: Place, call: StoredCall): Promise<void> {
+  async #silenceIfRefused(place: CallTarget, call: StoredCall): Promise<void> {
     const rings = (one: StoredCall) => !one.end && !one.isSilent && one.answeredAtMs === undefined
     if (call.kind !== 'pair' || !rings(call) || (await this.access.mayRing(call.from, place)))
       return
     await this.patch(call, now => (rings(now) ? { isSilent: true } : {}))
   }
 
-  async #replaceServer(place: Place, call: StoredCall): Promise<void> {
+  async #replaceServer(place: CallTarget, call: StoredCall): Promise<void> {
     if (call.end || !call.server || !(await this.servers.problemOf(call.server))) return
     // Another server would have to dial again.
     if (call.kind === 'phone')

@@ -4,7 +4,7 @@ import { readKeyFile } from '../../../config/secrets.ts'
 import type { StoredCall } from '../../../protocol/records/call-records.ts'
 import type { Caller } from '../../entry/service/callers.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
-import { placeOf } from './call-access.ts'
+import { callTargetOf } from './call-access.ts'
 import type { CallRequest } from './call-requests.ts'
 import { memberOf } from './call-rules.ts'
 import type { CallStore } from './call-store.ts'
@@ -52,7 +52,7 @@ export class MediaRequests {
   async #undo(call: StoredCall, link: MediaLink, error: unknown): Promise<never> {
     const server = this.#store.servers.get(call.server)
     await server.close(link)
-    const now = await this.#store.get(placeOf(call.place))
+    const now = await this.#store.get(callTargetOf(call.place))
     const isOver = now?.id !== call.id || now.end || now.generation !== call.generation
     if (isOver && call.kind !== 'phone') await server.closeRoom(link.room)
     throw error
@@ -62,7 +62,7 @@ export class MediaRequests {
     uid: string,
     { id, leg, source, generation, ...request }: Request
   ): Promise<StoredCall> {
-    const place = placeOf(request.place)
+    const place = callTargetOf(request.place)
     await this.#store.access.checkReader(uid, place)
     const call = await this.#store.get(place)
     const isViewer = place.kind === 'stream' && source !== undefined
@@ -113,7 +113,7 @@ export class MediaRequests {
     }
     if (action !== 'progress') throw unsuitable()
     const { isPickedUp, end, sdp: answer } = await server.progress(link, handle)
-    const [place, { id }] = [placeOf(call.place), call]
+    const [place, { id }] = [callTargetOf(call.place), call]
     if (isPickedUp) await store.apply(place, { type: 'picked-up', id })
     if (end) await store.apply(place, { type: 'end', id, reason: end })
     return { sdp: answer }

@@ -1,44 +1,44 @@
 import { randomBytes } from 'node:crypto'
 import { RingsetError } from '../../../base/errors.ts'
 import { RateLimit } from '../../../base/rate-limit.ts'
-import type { CallStatus, CallUpdate, Piece } from '../../../protocol/calls/call-types.ts'
+import type { CallStatus, CallUpdate, SignallingChunk } from '../../../protocol/calls/call-types.ts'
 import type { StoredCall } from '../../../protocol/records/call-records.ts'
 import type { Caller } from '../../entry/service/callers.ts'
 import type { ServiceContext } from '../../foundation/context/context.ts'
-import { placeOf } from './call-access.ts'
+import { ActiveCalls } from './active-calls.ts'
+import { callTargetOf } from './call-access.ts'
 import type { CallRequest } from './call-requests.ts'
 import { type Device, infoOf, memberOf } from './call-rules.ts'
 import type { CallStore } from './call-store.ts'
-import { Lines } from './lines.ts'
-import { Mailboxes } from './mailboxes.ts'
+import { SignallingChannel } from './signalling-channel.ts'
 import { turnCredentials } from './turn-credentials.ts'
 
 /** For each user, at each entry point. */
-export const signallingLimits = { startsPerMinute: 12, piecesPerMinute: 600 } as const
+export const signallingLimits = { startsPerMinute: 12, chunksPerMinute: 600 } as const
 
 /** The requests of devices about calls. All can be repeated. */
 export class Signalling {
   readonly #store: CallStore
-  readonly #lines: Lines
+  readonly #activeCalls: ActiveCalls
   readonly #config: ServiceContext['config']
-  readonly #mailboxes: Mailboxes
+  readonly #channel: SignallingChannel
   readonly #starts: RateLimit
   readonly #pieces: RateLimit
   readonly #credentials: ReturnType<typeof turnCredentials>
 
   constructor({ records, clock, config }: ServiceContext, store: CallStore) {
     this.#store = store
-    this.#lines = new Lines(records, store)
+    this.#activeCalls = new ActiveCalls(records, store)
     this.#config = config
-    this.#mailboxes = new Mailboxes(records)
+    this.#channel = new SignallingChannel(records)
     this.#starts = new RateLimit(signallingLimits.startsPerMinute, clock.nowMs)
-    this.#pieces = new RateLimit(signallingLimits.piecesPerMinute, clock.nowMs)
+    this.#pieces = new RateLimit(signallingLimits.chunksPerMinute, clock.nowMs)
     this.#credentials = turnCredentials(config.calls.turn)
   }
 
   async status(uid: string, request: CallRequest<'status'>): Promise<CallStatus> {
     const store = this.#store
-    const place = placeOf(request.place)
+    const place = callTargetOf(request.place)
     await store.access.checkReader(uid, place)
     const call = await store.get(place)
     const isShown = call && !call.end && (!call.isSilent || call.from === uid)
@@ -50,7 +50,7 @@ export class Signalling {
 
   async start({ uid, signInId }: Caller, request: CallRequest<'start'>): Promise<CallUpdate> {
     const store = this.#store
-    const place = placeOf(request.place)
+    const place = callTargetOf(request.place)
     const { kind } = place
     const { leg, hasVideo } = request
     this.#starts.take(uid)
@@ -74,9 +74,9 @@ export class Signalling {
     const isPeerBusy =
       kind === 'pair' &&
       mayRing &&
-      (await this.#lines.isBusy(place.names.find(one => one !== uid)!, place))
+      (await this.#activeCalls.isBusy(place.names.find(one => one !== uid)!, place))
     const isUnlimited = wanted.hasEncoder && this.#config.calls.streamers.includes(uid)
-    if (!isUnlimited) await this.#lines.take({ uid, leg }, place)
+    if (!isUnlimited) await this.#activeCalls.take({ uid, leg }, place)
     // The first attempts may only end the previous call, and announce that.
     for (let attempt = 0; attempt < 3; attempt++) {
       const call = await store.apply(place, {
@@ -93,9 +93,9 @@ export class Signalling {
   }
 
   async answer({ uid, signInId }: Caller, request: CallRequest<'answer'>): Promise<CallUpdate> {
-    const place = placeOf(request.place)
+    const place = callTargetOf(request.place)
     await this.#store.access.checkMember(uid, place)
-    await this.#lines.take({ uid, leg: request.leg }, place)
+    await this.#activeCalls.take({ uid, leg: request.leg }, place)
     const event = { ...request, type: 'answer', uid, signInId } as const
     return this.#updateOf(await this.#store.apply(place, event), event)
   }
@@ -105,7 +105,7 @@ export class Signalling {
     request: CallRequest<'leave'>,
     type: 'leave' | 'decline'
   ): Promise<void> {
-    const place = placeOf(request.place)
+    const place = callTargetOf(request.place)
     await this.#store.access.checkReader(uid, place)
     await this.#store.apply(place, { ...request, type, uid })
   }
@@ -113,7 +113,7 @@ export class Signalling {
   /** The heartbeat of a device. It also sends, receives and acknowledges pieces. */
   async sync({ uid, signInId }: Caller, request: CallRequest<'sync'>): Promise<CallUpdate> {
     const store = this.#store
-    const place = placeOf(request.place)
+    const place = callTargetOf(request.place)
     const { leg, received } = request
     const groupVersion = await store.access.checkReader(uid, place)
     let call = await store.apply(place, { ...request, type: 'report', uid, signInId })
@@ -123,19 +123,17 @@ export class Signalling {
     const update = this.#updateOf(call, { uid, leg })
     if (call.server || !memberOf(call, { uid, leg })) return update
     // A callee is a member only after the answer, so no address is exchanged before it.
-    const isOfPeer = (piece: Piece): boolean =>
-      piece.leg !== leg && call.members.some(one => one.leg === piece.leg)
+    const isOfPeer = (chunk: SignallingChunk): boolean =>
+      chunk.leg !== leg && call.members.some(one => one.leg === chunk.leg)
     const stored = await Promise.all(
       request.pieces.map(
-        piece =>
-          isOfPeer(piece) &&
-          this.#pieces.tryTake(uid) === 0 &&
-          this.#mailboxes.put(call, leg, piece)
+        chunk =>
+          isOfPeer(chunk) && this.#pieces.tryTake(uid) === 0 && this.#channel.put(call, leg, chunk)
       )
     )
-    const isDone = (piece: Piece): boolean =>
-      piece.number <= (received[piece.leg] ?? 0) || call.formerLegs.includes(piece.leg)
-    return { ...update, stored, pieces: await this.#mailboxes.take(call, leg, isDone) }
+    const isDone = (chunk: SignallingChunk): boolean =>
+      chunk.number <= (received[chunk.leg] ?? 0) || call.formerLegs.includes(chunk.leg)
+    return { ...update, stored, pieces: await this.#channel.take(call, leg, isDone) }
   }
 
   #updateOf(call: StoredCall, device: Device): CallUpdate {

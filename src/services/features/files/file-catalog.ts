@@ -105,8 +105,8 @@ export class FileCatalog {
   }
 
   /**
-   * Deletes a file, if it exists. A transfer in progress would write its bytes again, so its record
-   * is only marked: the transfer deletes the file when it ends, or else the due time does.
+   * Deletes a file, if it exists. An upload in progress would write its bytes again, so its record
+   * is only marked: the upload deletes the file when it ends, or else the due time does.
    * @param check throws if the file must stay.
    */
   delete(ref: FileRef, check?: (file: FileRecord) => void): Promise<void> {
@@ -141,7 +141,7 @@ export class FileCatalog {
     }
   }
 
-  /** The transfer of this process has failed. */
+  /** The upload of this process has failed. */
   async abandon(ref: FileRef): Promise<void> {
     const file = await this.get(ref)
     if (file === undefined) await this.#options.store().remove(ref.id)

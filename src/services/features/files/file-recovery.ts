@@ -11,7 +11,7 @@ export interface Piece extends FileRef {
   readonly data: Buffer
 }
 
-interface Transfer {
+interface Upload {
   readonly id: string
   readonly sizeBytes: number
   readonly content: PassThrough
@@ -21,13 +21,13 @@ interface Transfer {
 }
 
 const pieceBytes = 1024 * 1024
-const transferIdleMs = 60_000
+const uploadIdleMs = 60_000
 
 /** What backups and takeovers do with the files. Calls reject with the errors of the store. */
 export class FileRecovery {
   readonly files: Files
-  /** A new transfer ends the one before, which an interrupted takeover may have left. */
-  #transfer: Transfer | undefined
+  /** A new upload ends the one before, which an interrupted takeover may have left. */
+  #upload: Upload | undefined
 
   constructor(files: Files) {
     this.files = files
@@ -56,19 +56,19 @@ export class FileRecovery {
 
   /**
    * Takes the pieces of a missing file in their order. Returns whether it needs more of them.
-   * Throws FILE_STORE_NOT_OWNED, and CANCELLED if the transfer has ended.
+   * Throws FILE_STORE_NOT_OWNED, and CANCELLED if the upload has ended.
    */
   async write(piece: Piece): Promise<boolean> {
     const { id, offset, data } = piece
     if (offset === 0 && !(await this.#begin(piece))) return false
-    const transfer = this.#transfer
-    if (transfer?.id !== id || transfer.offset !== offset) throw interrupted()
-    const { content, stored, sizeBytes, idle } = transfer
+    const upload = this.#upload
+    if (upload?.id !== id || upload.offset !== offset) throw interrupted()
+    const { content, stored, sizeBytes, idle } = upload
     if (offset + data.length > sizeBytes) throw new RingsetError('FILE_TOO_LARGE')
-    transfer.offset += data.length
+    upload.offset += data.length
     idle.refresh()
     await Promise.race([stored, new Promise(done => content.write(data, done))])
-    if (transfer.offset < sizeBytes) return true
+    if (upload.offset < sizeBytes) return true
     content.end()
     await stored
     if ((await this.stateOf(piece)) === 'deleted') await this.files.requireStore().raw.remove(id)
@@ -79,23 +79,23 @@ export class FileRecovery {
   async #begin(ref: FileRef): Promise<boolean> {
     const { id } = ref
     const store = this.files.requireStore()
-    this.#transfer?.content.destroy(interrupted())
-    await this.#transfer?.stored.catch(() => {})
+    this.#upload?.content.destroy(interrupted())
+    await this.#upload?.stored.catch(() => {})
     if ((await store.ownership()).relation !== 'own') throw new RingsetError('FILE_STORE_NOT_OWNED')
     const sizeBytes = (await this.files.catalog.get(ref))?.value.sizeBytes
     if (sizeBytes === undefined || (await this.stateOf(ref)) !== 'missing') return false
     await store.raw.remove(id)
     const content = new PassThrough().on('error', () => {})
-    const idle = setTimeout(() => content.destroy(interrupted()), transferIdleMs).unref()
+    const idle = setTimeout(() => content.destroy(interrupted()), uploadIdleMs).unref()
     const stored = store.raw.put(id, content, sizeBytes).finally(() => clearTimeout(idle))
     stored.catch(() => {})
-    this.#transfer = { id, sizeBytes, content, stored, idle, offset: 0 }
+    this.#upload = { id, sizeBytes, content, stored, idle, offset: 0 }
     return true
   }
 }
 
 const interrupted = (): RingsetError =>
-  new RingsetError('CANCELLED', 'the transfer of a file was interrupted')
+  new RingsetError('CANCELLED', 'the upload of a file was interrupted')
 
 function checkedId(id: string): string {
   if (isFileId(id)) return id

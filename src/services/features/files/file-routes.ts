@@ -15,7 +15,7 @@ import type { FileRef } from './file-catalog.ts'
 import type { Files } from './files.ts'
 import type { FolderStore } from './folder-store.ts'
 import type { OwnedStore } from './owned-store.ts'
-import { paced } from './transfers.ts'
+import { paced } from './paced-stream.ts'
 
 const session = z
   .string()

@@ -21,7 +21,7 @@ import { Records, taskRetryMs } from '../../foundation/records/records.ts'
 import { fileService } from './file-routes.ts'
 import { markerName } from './file-store.ts'
 import { Files, type FilesOptions } from './files.ts'
-import { paced } from './transfers.ts'
+import { paced } from './paced-stream.ts'
 
 const hourMs = 3_600_000
 const closers: (() => unknown)[] = []

@@ -20,8 +20,8 @@ import {
 } from './file-types.ts'
 import { FolderStore } from './folder-store.ts'
 import { OwnedStore, type OwnerOptions } from './owned-store.ts'
+import { paced, peek } from './paced-stream.ts'
 import { S3Store } from './s3-store.ts'
-import { paced, peek } from './transfers.ts'
 
 export interface FilesOptions extends OwnerOptions {
   /** Changes in place. */
@@ -52,11 +52,11 @@ export interface Upload {
 }
 
 /** Limits of the uploads and copies that one node has in progress. */
-const transferLimits = { uploads: 256, uploadsPerUser: 8 } as const
-/** The transfer of a file must begin within this time. */
+const uploadLimits = { uploads: 256, uploadsPerUser: 8 } as const
+/** The upload of a file must begin within this time. */
 const reservationMs = 120_000
-/** A transfer has certainly ended this long after its time limit. */
-const transferMarginMs = 120_000
+/** An upload has certainly ended this long after its time limit. */
+const uploadMarginMs = 120_000
 
 /**
  * The files of messages: see docs/reference/rules.md. Calls also reject with errors of routers.
@@ -70,8 +70,8 @@ export class Files {
   readonly store: OwnedStore | undefined
   readonly #options: FilesOptions
   /** By uid. */
-  readonly #transfers = new Map<string, number>()
-  #transferCount = 0
+  readonly #uploads = new Map<string, number>()
+  #uploadCount = 0
 
   constructor(options: FilesOptions) {
     const { config, filesFolder: directory } = options
@@ -95,7 +95,7 @@ export class Files {
   }
 
   /**
-   * Checks an upload before its transfer, takes its size from the quota, and returns its id. Throws
+   * Checks an upload in advance, takes its size from the quota, and returns its id. Throws
    * FILE_UPLOADS_OFF, FILE_TOO_LARGE, FILE_TYPE_REFUSED, FILE_QUOTA_EXCEEDED and FORBIDDEN.
    */
   async reserve(uid: string, file: NewFile, examine?: ExamineField): Promise<string> {
@@ -140,7 +140,7 @@ export class Files {
   }
 
   /**
-   * Stores the content of a reserved file. After a failure of the transfer the file does not exist.
+   * Stores the content of a reserved file. After a failure the file does not exist.
    * Throws FILE_NOT_FOUND, FILE_ALREADY_USED, FILE_TOO_LARGE, FILE_TYPE_REFUSED, TRANSFER_TOO_SLOW.
    */
   async receive(uid: string, ref: FileRef, upload: Upload): Promise<void> {
@@ -221,7 +221,7 @@ export class Files {
     return answer?.messages[0]?.header?.files?.includes(id) === true
   }
 
-  /** Only to spare a useless transfer: the home checks the right to post with the message. */
+  /** Only to spare a useless upload: the home checks the right to post with the message. */
   async #checkMember(uid: string, session: string): Promise<void> {
     const parts = parseSession(session)
     if (parts.type === 'p2p' && parts.members.includes(uid)) return
@@ -248,11 +248,7 @@ export class Files {
       if (reserved?.value.uid !== uid) throw new RingsetError('FILE_NOT_FOUND')
       const isClaimed =
         reserved.value.state === 'reserved' &&
-        (await catalog.change(
-          reserved,
-          { state: 'uploading' },
-          settings.uploadMs + transferMarginMs
-        ))
+        (await catalog.change(reserved, { state: 'uploading' }, settings.uploadMs + uploadMarginMs))
       if (!isClaimed) throw new RingsetError('FILE_ALREADY_USED')
       await write(reserved.value)
         .then(inlineType => this.#complete(ref, inlineType))
@@ -274,22 +270,22 @@ export class Files {
     if (!isReady) throw new RingsetError('FILE_NOT_FOUND', 'the upload was cancelled')
   }
 
-  /** Counts a transfer until the returned function is called. */
+  /** Counts an upload until the returned function is called. */
   #enter(uid: string): () => void {
-    const own = this.#transfers.get(uid) ?? 0
+    const own = this.#uploads.get(uid) ?? 0
     const facts = { retryAfterMs: 1_000 }
-    if (own >= transferLimits.uploadsPerUser) {
+    if (own >= uploadLimits.uploadsPerUser) {
       throw new RingsetError('RATE_LIMITED', 'too many uploads at once', facts)
     }
-    if (this.#transferCount >= transferLimits.uploads)
+    if (this.#uploadCount >= uploadLimits.uploads)
       throw new RingsetError('OVERLOADED', undefined, facts)
-    this.#transfers.set(uid, own + 1)
-    this.#transferCount++
+    this.#uploads.set(uid, own + 1)
+    this.#uploadCount++
     return () => {
-      const left = this.#transfers.get(uid)! - 1
-      if (left === 0) this.#transfers.delete(uid)
-      else this.#transfers.set(uid, left)
-      this.#transferCount--
+      const left = this.#uploads.get(uid)! - 1
+      if (left === 0) this.#uploads.delete(uid)
+      else this.#uploads.set(uid, left)
+      this.#uploadCount--
     }
   }
 

@@ -58,7 +58,7 @@ export class OwnedStore implements FileStore {
     await this.raw.checkRoom(sizeBytes)
   }
 
-  /** A transfer can be long, so it succeeds only if the store has the same owner at its end. */
+  /** An upload can be long, so it succeeds only if the store has the same owner at its end. */
   async put(id: string, content: Readable, sizeBytes: number): Promise<void> {
     await this.check()
     await this.raw.put(id, content, sizeBytes)

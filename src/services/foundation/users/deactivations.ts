@@ -55,7 +55,7 @@ export class Deactivations {
     )
   }
 
-  /** A repetition also transfers the groups that have got an active member since. */
+  /** A repetition also passes on the groups that have got an active member since. */
   async deactivate(uid: string): Promise<Outcome & { changed: boolean }> {
     return await compareAndSet(async () => {
       const changed = !(await this.has(uid))
@@ -115,7 +115,7 @@ export class Deactivations {
       // After a slot move, a notice may have reached another set.
       const isInformed = !hasGaps && sets.layout === records.sets?.layout
       const outcome = isDeactivated
-        ? await this.#transferGroups(uid)
+        ? await this.#passGroupsOn(uid)
         : { groups: [], isComplete: true }
       // These writes may have undone those of a later change.
       if (isDeactivated !== (await this.has(uid))) return conflict
@@ -123,13 +123,13 @@ export class Deactivations {
     })
   }
 
-  async #transferGroups(uid: string): Promise<Outcome> {
+  async #passGroupsOn(uid: string): Promise<Outcome> {
     const groups: Outcome['groups'] = []
     let isComplete = true
     for await (const { session, role } of conversationsOf(this.#context, uid, true)) {
       if (role !== 'owner') continue
       const group = parseSession(session).routingKey
-      const owner = await this.#transfer(group, uid).catch(ignoreUnavailable)
+      const owner = await this.#passOn(group, uid).catch(ignoreUnavailable)
       if (owner === undefined) isComplete = false
       else groups.push({ group, owner })
     }
@@ -137,7 +137,7 @@ export class Deactivations {
   }
 
   /** Resolves with the owner; with undefined if only members of a set that is down remain. */
-  async #transfer(name: string, former: string): Promise<string | undefined> {
+  async #passOn(name: string, former: string): Promise<string | undefined> {
     const { asBackend, directory } = this.#context
     const group = asBackend().group(name)
     const [owner, ...others] = (await group.members())
@@ -157,7 +157,7 @@ export class Deactivations {
             ? undefined
             : uid
       )
-      if (found[0] !== undefined) return await group.transfer(found[0]).then(() => found[0])
+      if (found[0] !== undefined) return await group.setOwner(found[0]).then(() => found[0])
       isCertain &&= !hasGaps
     }
     return isCertain ? former : undefined

@@ -101,7 +101,7 @@ export class OperatorActions {
     const done: string[] = []
     for (const group of groups) {
       const set = group === 'arbiter' ? arbiterGroup : group
-      const { from, to, gapMs } = await operator.transfer(set, undefined)
+      const { from, to, gapMs } = await operator.handOver(set, undefined)
       done.push(`${group} handed over from ${from.node} to ${to.node} in ${gapMs.toFixed(1)} ms`)
     }
     if (done.length === 0) throw new RingsetError('DRILL_UNABLE', 'the nodes do not lead a group')

@@ -58,7 +58,7 @@ async function handOver(
   const untilMs = performance.now() + withinMs
   for (;;) {
     try {
-      await new ReplicaOperator(control).transfer(set, replica)
+      await new ReplicaOperator(control).handOver(set, replica)
       return []
     } catch (error) {
       if (performance.now() > untilMs) {

@@ -52,7 +52,7 @@ const raftTimesMs = {
   heartbeatTicks: 80,
   recampaignTicks: 50,
   checkQuorumTicks: 350,
-  transferTicks: 500
+  handOverTicks: 500
 }
 const raftBounds = {
   maxInflightMessages: 256,
@@ -96,7 +96,7 @@ function raftConfig(tickMs: number): Omit<RaftConfig, 'id'> {
     heartbeatTicks: ticks(raftTimesMs.heartbeatTicks),
     recampaignTicks: ticks(raftTimesMs.recampaignTicks),
     checkQuorumTicks: ticks(raftTimesMs.checkQuorumTicks),
-    transferTicks: ticks(raftTimesMs.transferTicks)
+    handOverTicks: ticks(raftTimesMs.handOverTicks)
   }
 }
 

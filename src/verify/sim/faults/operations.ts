@@ -60,7 +60,7 @@ export function handOver(world: World, random: Random): void {
   const { process, replica } = leader
   const status = replica.api.status()
   const to = allowed(world, () => successorOf(status, pick(random, status.membership.voters)))
-  if (to === undefined || replica.api.transferLeadership(to) !== undefined) return
+  if (to === undefined || replica.api.handOverLeadership(to) !== undefined) return
   process.wake(replica.endpoint)
 }
 

@@ -371,7 +371,7 @@ export const chinese: Texts = {
     makeMember: '设为普通成员',
     makeAdmin: '设为管理员',
     makeOwner: '转让群主',
-    transferQuestion: name => ({
+    newOwnerQuestion: name => ({
       title: `将群主转让给 ${name}？`,
       text: '你将成为管理员。只有新群主可以撤销此操作。',
       action: '转让'

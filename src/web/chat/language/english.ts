@@ -393,7 +393,7 @@ export const english = {
     makeMember: 'Make a member',
     makeAdmin: 'Make an admin',
     makeOwner: 'Make the owner',
-    transferQuestion: (name: string) => ({
+    newOwnerQuestion: (name: string) => ({
       title: `Make ${name} the owner?`,
       text: 'You become an admin. Only the new owner can undo this.',
       action: 'Transfer'

@@ -61,7 +61,7 @@ export class Chat {
     people.value = this.people
     this.finder = new Finder(this.conversations, this.people, uid)
     this.joinRequests = new JoinRequests(client, this.conversations)
-    this.uploads = new Uploads(client, () => import('./files/transfer.ts'))
+    this.uploads = new Uploads(client, () => import('./files/uploader.ts'))
     this.bodyLimitBytes = computed(() => {
       // Each connection states the limit.
       void this.connection.status.value

@@ -38,7 +38,7 @@ export interface WaitingMessage {
 }
 
 /** Loads what only an upload needs. */
-export type LoadTransfer = () => Promise<{
+export type LoadUploader = () => Promise<{
   upload(client: BasicClient, upload: Upload): Promise<Attachment>
   discard(client: BasicClient, session: string, file: Attachment): Promise<void>
 }>
@@ -51,11 +51,11 @@ export class Uploads {
   readonly attached = signal<readonly Upload[]>([])
   readonly waiting = signal<readonly WaitingMessage[]>([])
   readonly #client: BasicClient
-  readonly #loadTransfer: LoadTransfer
+  readonly #loadUploader: LoadUploader
 
-  constructor(client: BasicClient, loadTransfer: LoadTransfer) {
+  constructor(client: BasicClient, loadUploader: LoadUploader) {
     this.#client = client
-    this.#loadTransfer = loadTransfer
+    this.#loadUploader = loadUploader
   }
 
   /** After a failure the page offers uploads, and the cluster decides about each. */
@@ -98,10 +98,10 @@ export class Uploads {
     upload.failure.value = undefined
     upload.sentBytes.value = 0
     try {
-      const transfer = await this.#loadTransfer().catch(() => {
+      const uploader = await this.#loadUploader().catch(() => {
         throw new PageError(t.common.notLoaded)
       })
-      upload.result.value = await transfer.upload(this.#client, upload)
+      upload.result.value = await uploader.upload(this.#client, upload)
     } catch (error) {
       upload.failure.value = explanation(error)
       const mayPass = isOutage(error) || upload.failure.peek() === t.common.notLoaded
@@ -137,8 +137,8 @@ export class Uploads {
     const stored = upload.result.peek()
     // If this fails, the cluster deletes the file later.
     if (stored) {
-      this.#loadTransfer()
-        .then(transfer => transfer.discard(this.#client, upload.session, stored))
+      this.#loadUploader()
+        .then(uploader => uploader.discard(this.#client, upload.session, stored))
         .catch(() => {})
     }
     this.#sendComplete()

@@ -1,6 +1,6 @@
 import type { Attachment, FileRef } from 'ringset/client'
 import type { Chat } from '../../model/chat.ts'
-import { filesOf } from '../../model/files/transfer.ts'
+import { filesOf } from '../../model/files/uploader.ts'
 
 export interface FileProps {
   readonly chat: Chat

@@ -219,7 +219,7 @@ function actionsFor(member: GroupMember, { chat, group, info }: PartProps): Menu
       !profileOf(uid)?.isBot && {
         label: t.group.makeOwner,
         icon: icons.ForwardIcon,
-        run: () => confirmAction(t.group.transferQuestion(labelOf(uid)), () => group.transfer(uid))
+        run: () => confirmAction(t.group.newOwnerQuestion(labelOf(uid)), () => group.setOwner(uid))
       },
     ...(outranks ? mutes : []),
     blockItem(chat, uid),

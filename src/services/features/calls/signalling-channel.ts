@@ -1,43 +1,43 @@
-import { callLimits, type Piece } from '../../../protocol/calls/call-types.ts'
+import { callLimits, type SignallingChunk } from '../../../protocol/calls/call-types.ts'
 import { callRecords, type StoredCall } from '../../../protocol/records/call-records.ts'
 import type { Collection } from '../../foundation/records/collection.ts'
 import type { Records } from '../../foundation/records/records.ts'
-import { placeOf } from './call-access.ts'
+import { callTargetOf } from './call-access.ts'
 
 /** Longer than a device can be silent, also with an outage of some minutes. */
 const keptMs = 600_000
-const readPieces = 60
+const readChunks = 60
 
 /**
- * Carries offers and candidates from one device to another. A piece is stored until its receiver
+ * Carries offers and candidates from one device to another. A chunk is stored until its receiver
  * acknowledges it. The pieces of one sender share a ring of keys, which bounds them.
  */
-export class Mailboxes {
+export class SignallingChannel {
   readonly #records: Records
-  readonly #pieces: Collection<Piece>
+  readonly #pieces: Collection<SignallingChunk>
 
   constructor(records: Records) {
     this.#records = records
-    this.#pieces = records.collection(callRecords.piece)
+    this.#pieces = records.collection(callRecords.chunk)
   }
 
-  /** False while the ring is full. @param piece names its receiver. */
-  async put({ id, place }: StoredCall, from: string, piece: Piece): Promise<boolean> {
-    const { owner } = placeOf(place)
-    const key = `${id}/${piece.leg}/${from}/${piece.number % callLimits.waitingPieces}`
+  /** False while the ring is full. @param chunk names its receiver. */
+  async put({ id, place }: StoredCall, from: string, chunk: SignallingChunk): Promise<boolean> {
+    const { owner } = callTargetOf(place)
+    const key = `${id}/${chunk.leg}/${from}/${chunk.number % callLimits.waitingChunks}`
     const options = { version: 0, dueAtMs: this.#records.wallMs() + keptMs }
-    if (await this.#pieces.put(owner, key, { ...piece, leg: from }, options)) return true
-    return (await this.#pieces.get(owner, key))?.value.number === piece.number
+    if (await this.#pieces.put(owner, key, { ...chunk, leg: from }, options)) return true
+    return (await this.#pieces.get(owner, key))?.value.number === chunk.number
   }
 
   /** Deletes the pieces that a device has received, and returns the others. */
   async take(
     { id, place }: StoredCall,
     leg: string,
-    isReceived: (piece: Piece) => boolean
-  ): Promise<Piece[]> {
-    const { owner } = placeOf(place)
-    const { items } = await this.#pieces.list(owner, { prefix: `${id}/${leg}/`, limit: readPieces })
+    isReceived: (chunk: SignallingChunk) => boolean
+  ): Promise<SignallingChunk[]> {
+    const { owner } = callTargetOf(place)
+    const { items } = await this.#pieces.list(owner, { prefix: `${id}/${leg}/`, limit: readChunks })
     const done = items.filter(({ value }) => isReceived(value))
     if (done.length > 0)
       await this.#records.write(

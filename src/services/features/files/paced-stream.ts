@@ -3,14 +3,14 @@ import { RingsetError } from '../../../base/errors.ts'
 
 export interface Pace {
   readonly minBytesPerSecond: number
-  /** Time limit of the whole transfer. */
+  /** Time limit of the whole upload or download. */
   readonly totalMs?: number
-  /** Called at the start, and then at least once in each window while the transfer lives. */
+  /** Called at the start, and then at least once in each window while it lives. */
   onProgress(): void
   onBytes?(sizeBytes: number): void
 }
 
-/** The speed of a transfer is judged over this time. */
+/** The speed of an upload or download is judged over this time. */
 const paceWindowMs = 30_000
 
 /**
@@ -40,7 +40,7 @@ export function paced(
   const total = totalMs === undefined ? undefined : setTimeout(fail, totalMs)
   const onClose = (): void => {
     if (!source.readableEnded)
-      meter.destroy(new RingsetError('BAD_REQUEST', 'the transfer has ended early'))
+      meter.destroy(new RingsetError('BAD_REQUEST', 'the content has ended early'))
   }
   // The reader may begin after a failure, and then finds the error.
   meter.on('error', () => {})
