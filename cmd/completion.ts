@@ -61,10 +61,12 @@ export async function completions(program: Command, words: readonly string[]): P
   let pending: Option | undefined
   let operands = 0
   for (const word of words.slice(0, -1)) {
-    const next = command.commands.find(one => one.name() === word)
+    const next = command.commands.find(command => command.name() === word)
     if (pending !== undefined) pending = undefined
     else if (word.startsWith('-')) {
-      pending = command.options.find(one => one.required && [one.long, one.short].includes(word))
+      pending = command.options.find(
+        option => option.required && [option.long, option.short].includes(word)
+      )
     } else if (next !== undefined) command = next
     else if (command.commands.length > 0) return []
     else operands++
@@ -87,10 +89,12 @@ async function candidatesOf(
   const argument = registeredArguments[operands] ?? (last?.variadic ? last : undefined)
   if (!typed.startsWith('-')) {
     const commands = help.visibleCommands(command)
-    if (commands.length > 0) return commands.map(one => [one.name(), one.description()])
+    if (commands.length > 0) return commands.map(command => [command.name(), command.description()])
     if (argument !== undefined) return (await valuesOf(command, argument)).map(word => [word])
   }
-  return help.visibleOptions(command).map(one => [one.long ?? one.short!, one.description])
+  return help
+    .visibleOptions(command)
+    .map(option => [option.long ?? option.short!, option.description])
 }
 
 /** The known values of an argument. Their modules are loaded only when they are needed. */

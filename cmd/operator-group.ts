@@ -4,7 +4,7 @@ import { groupSession } from '../src/protocol/session.ts'
 import type { Group, GroupInfo, GroupMember } from '../src/sdk/client/groups/group-api.ts'
 
 /** A group through the server API, so that `ringset group` is the same with and without `--as`. */
-export function operatorGroup(api: ApiCalls, group: string): Group {
+export function operatorGroup(api: ApiCalls, group: string): Omit<Group, 'transfer'> {
   const needsUser = () => Promise.reject(new RingsetError('USAGE', 'give --as <uid>'))
   return {
     name: group,

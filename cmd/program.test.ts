@@ -33,7 +33,7 @@ describe('help', () => {
 
 describe('completion', () => {
   const complete = async (line: string) =>
-    (await completions(program, line.split(' '))).map(one => one.split('\t')[0])
+    (await completions(program, line.split(' '))).map(completion => completion.split('\t')[0])
 
   it.each([
     ['sta', ['status']],

@@ -139,7 +139,7 @@ async function judge(build: BrokenBuild, seeds: number): Promise<boolean> {
     const remark = verdict !== 'fail' ? ` (${verdict})` : isExpected ? '' : ' (unexpected)'
     const noticed = `${failed.join(', ') || 'nothing'}${remark}`
     row([name, scenario, `${seed}`, done.seconds.toFixed(0), noticed])
-    const reason = checks.find(one => one.ok === false && noticedBy.includes(one.name))
+    const reason = checks.find(check => check.ok === false && noticedBy.includes(check.name))
     if (reason) console.log(`  ${reason.name}: ${reason.examples[0] ?? reason.detail}`)
     if (verdict === 'fail' && isExpected) return true
   }
@@ -174,7 +174,7 @@ async function runBroken(
   console.log(`${builds.length - left.length} of ${builds.length} broken builds failed their drill`)
   let bad = left.length
   for (const scenario of scenarios) {
-    const own = builds.filter(one => one.scenario === scenario)
+    const own = builds.filter(build => build.scenario === scenario)
     if (!(await passes(scenario, own))) bad++
   }
   return bad
@@ -188,7 +188,7 @@ async function passes(scenario: string, builds: readonly BrokenBuild[]): Promise
   const done = await drill(scenario, 1, '')
   const { verdict = failedChecks(done)[0]!, checks = [] } = done.report ?? {}
   const open = checks.filter(({ ok }) => ok !== true)
-  const alarms = open.filter(({ name }) => builds.some(one => one.noticedBy.includes(name)))
+  const alarms = open.filter(({ name }) => builds.some(build => build.noticedBy.includes(name)))
   const reasons = open.map(({ name, detail }) => `${name}: ${detail}`)
   row(['(none)', scenario, '1', done.seconds.toFixed(0), [verdict, ...reasons].join('; ')])
   return done.report !== undefined && alarms.length === 0
@@ -232,7 +232,7 @@ try {
     join(folder, 'tsconfig.json')
   ])
   row(['broken rule', 'drill', 'seed', 'seconds', 'checks that failed'])
-  const scenarios = [...new Set(chosen.map(one => one.scenario))]
+  const scenarios = [...new Set(chosen.map(build => build.scenario))]
   const bad = healthyRuns > 0 ? await runHealthy(scenarios) : await runBroken(scenarios, chosen)
   if (bad > 0) {
     console.log(`${bad} FAILED`)

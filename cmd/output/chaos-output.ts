@@ -109,8 +109,8 @@ export function printReport(report: ChaosReport, isVerbose: boolean): void {
   const rows = Object.entries(recoveryMs).map(([action, measured]) => {
     const times = timesOf(measured)
     // Without units and spaces, the table fits into 80 columns.
-    const cells = times.map(one =>
-      halfAndMost(one)
+    const cells = times.map(time =>
+      halfAndMost(time)
         .replaceAll(/ |ms/g, '')
         .replace(/^(\d+)\/\1$/, '$1')
     )

@@ -38,7 +38,7 @@ export function pictureOf(sample: ClusterSample, before?: Picture): Picture {
         const then = former?.transfers.find(other => other.id === transfer.id)
         return rate(transfer[field], then?.[field])
       })
-      return rates.reduce((total, one) => total + one, 0)
+      return rates.reduce((total, rate) => total + rate, 0)
     }
     // Without a leader the commit index is unknown (0). The rate must not show a jump then, nor
     // when it is known again.

@@ -112,7 +112,7 @@ export function sinkLines(sinks: readonly SinkView[]): string[] {
     [
       'error',
       sink => clean(sink.error || sink.warning),
-      sinks.some(one => one.error || one.warning)
+      sinks.some(sink => sink.error || sink.warning)
     ]
   ])
 }

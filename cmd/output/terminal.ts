@@ -91,15 +91,15 @@ export function tableRows(head: readonly string[], rows: readonly Cells[]): stri
     head.map((_, i) => text.reduce((most, row) => Math.max(most, of(row[i]!)), 0))
   const widths = measure(widthOf)
   const excess = (): number =>
-    widths.reduce((sum, one) => sum + one + gap.length, -gap.length) - columns
+    widths.reduce((sum, width) => sum + width + gap.length, -gap.length) - columns
   const lastWidth = widths.at(-1)!
   const isLastBelow =
     excess() > 0 && lastWidth === Math.max(...widths) && lastWidth - excess() < textColumnsMin
   if (isLastBelow) widths.pop()
   const least = measure(longestWord)
   while (excess() > 0) {
-    const most = Math.max(...widths.filter((one, i) => one > least[i]!))
-    const widest = widths.findIndex((one, i) => one === most && one > least[i]!)
+    const most = Math.max(...widths.filter((width, i) => width > least[i]!))
+    const widest = widths.findIndex((width, i) => width === most && width > least[i]!)
     if (widest < 0) break
     widths[widest]!--
   }

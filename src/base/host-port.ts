@@ -29,7 +29,9 @@ export function isWebSocket(address: string): boolean {
 
 /** Without the addresses for WebSocket, unless there are no others. TCP costs a gateway less. */
 export function preferringTcp(addresses: readonly string[]): readonly string[] {
-  return addresses.every(isWebSocket) ? addresses : addresses.filter(one => !isWebSocket(one))
+  return addresses.every(isWebSocket)
+    ? addresses
+    : addresses.filter(address => !isWebSocket(address))
 }
 
 /** @param address of a gateway. */

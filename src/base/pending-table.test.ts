@@ -37,7 +37,8 @@ describe('PendingTable', () => {
   it('does not delay the entries after a renewed timeout', () => {
     const table = new PendingTable<Entry>(0, 100)
     const woken: [number, number][] = []
-    const [one, two] = [entry(1), entry(2)]
+    const one = entry(1)
+    const two = entry(2)
     table.add(one)
     table.wakeFirst(one, 0)
     table.add(two)

@@ -105,7 +105,7 @@ export function checkValue<T>(
   const problems = [
     ...unknown,
     ...(rest.error?.issues ?? []).map(issue => issueProblem(issue, written, locate)),
-    ...violations(written, rest.data).map(one => problem(locate(one.path), one))
+    ...violations(written, rest.data).map(violation => problem(locate(violation.path), violation))
   ]
   problems.sort((a, b) => a.line - b.line || a.column - b.column)
   return { value: problems.length === 0 ? parsed.data : undefined, problems, locate }

@@ -157,7 +157,8 @@ describe('an invalid file', () => {
       'f:13:17: nodes[0].roles[3].role must be router, transfer, logic, arbiter, api or entry [invalid-union]'
     ])
     const bomb = `a: &a [1,1,1,1,1,1,1,1,1]\n${Array.from({ length: 9 }, (_, i) => {
-      const [now, before] = [String.fromCharCode(98 + i), String.fromCharCode(97 + i)]
+      const now = String.fromCharCode(98 + i)
+      const before = String.fromCharCode(97 + i)
       return `${now}: &${now} [${Array(9).fill(`*${before}`).join(',')}]`
     }).join('\n')}`
     expect(problemsOf(bomb)[0]).toContain('[yaml]')

@@ -47,5 +47,9 @@ export function parseConfig(value: unknown, name = '(config)'): ClusterConfig {
 export function checkConfigText(text: string): ConfigVerdict {
   const { value: config, problems, locate }: CheckedYaml<ClusterConfig> = checkYaml(text, rules)
   const warnings = config === undefined ? [] : [...zoneWarnings(config), ...fileWarnings(config)]
-  return { config, problems, warnings: warnings.map(one => problem(locate(one.path), one)) }
+  return {
+    config,
+    problems,
+    warnings: warnings.map(warning => problem(locate(warning.path), warning))
+  }
 }

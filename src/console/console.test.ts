@@ -107,7 +107,8 @@ describe('alerts', () => {
   it('fire after their delay, are shared by entry points, and end once', async () => {
     const config = loadConfig('cluster-configs/local.yaml')
     const records = new Records(new MemoryRecords(Date.now))
-    const [first, second] = [new Alerts(records), new Alerts(records)]
+    const first = new Alerts(records)
+    const second = new Alerts(records)
     const startMs = Date.now()
     const evaluate = async (alerts: Alerts, down: number[], afterMs: number) => {
       const sample = sampleOf(3, down)

@@ -66,7 +66,9 @@ class ConsoleService {
   }
 
   calls(): ConsoleCalls {
-    const [place, observer, tasks] = [this.#place, this.#observer, this.#tasks]
+    const place = this.#place
+    const observer = this.#observer
+    const tasks = this.#tasks
     const reports = new Reports(place)
     const sceneOf = (operator: Operator) => {
       const uid = place.parts.config.entry.signIn === 'demo' ? undefined : operator.uid

@@ -77,7 +77,8 @@ export function clusterFacts(
 
 /** Whether users are served, and whether data is at risk. */
 export function verdictOf(sample: ClusterSample): Verdict {
-  const [service, data] = [serviceOf(sample), dataVerdictOf(sample)]
+  const service = serviceOf(sample)
+  const data = dataVerdictOf(sample)
   const level = service.level === 'served' ? data.level : 'critical'
   return { ...data, level, service: service.text }
 }
@@ -175,7 +176,7 @@ function membersOf(
 ): Member[] {
   const ids = new Set([...replicas, ...transfers, ...logics].map(({ node }) => node))
   return [...ids].map(node => {
-    const replica = replicas.find(one => one.node === node)
+    const replica = replicas.find(replica => replica.node === node)
     // A leader that was cut off does not know yet that it has a successor.
     const isDeposed = replica?.role === 'leader' && leader !== node
     return {
@@ -188,12 +189,12 @@ function membersOf(
           }
         : null,
       gateways: transfers
-        .filter(one => one.node === node)
+        .filter(transfer => transfer.node === node)
         .map(({ id, state, connections, addresses }) => {
           const protocols = [...new Set(addresses.map(address => address.split(':')[0]!))]
           return { id, state, connections, protocols }
         }),
-      logics: logics.filter(one => one.node === node).map(({ id, state }) => ({ id, state }))
+      logics: logics.filter(logic => logic.node === node).map(({ id, state }) => ({ id, state }))
     }
   })
 }

@@ -44,7 +44,7 @@ export class Reports {
     const [, time, signature] = /^(\d{1,15})-([\w-]{43})$/.exec(link) ?? []
     const untilMs = Number(time)
     if (!(untilMs > Date.now())) return undefined
-    const name = (await this.#names()).find(one => this.#signature(one, untilMs) === signature)
+    const name = (await this.#names()).find(name => this.#signature(name, untilMs) === signature)
     return name === undefined ? undefined : this.#withPage(name, file => file.readFile())
   }
 

@@ -89,7 +89,7 @@ export class Tasks {
 
   /** Stops a long action, also one of another node. */
   async stop(id: string, actor: string): Promise<void> {
-    const task = (await this.recent()).find(one => one.id === id)
+    const task = (await this.recent()).find(task => task.id === id)
     if (task?.again === undefined || !isRunning(task)) return
     const facts = { actor, node: this.#place.parts.node.id, title: `Stop "${task.title}"` }
     void this.#audit.write({ ...this.#audit.begin({ ...facts, via: 'console' }), state: 'done' })

@@ -6,7 +6,8 @@ import { encodeTable } from '../protocol/table/table-codec.ts'
 import { AddressBook } from './address-book.ts'
 
 it('also dials the configured address of a node while the one in the table fails', () => {
-  const [inTable, configured] = ['10.0.0.1:7000', '10.9.9.1:7000']
+  const inTable = '10.0.0.1:7000'
+  const configured = '10.9.9.1:7000'
   const addresses = new Map<string, string>()
   const wanted = new Set<string>()
   const network = {

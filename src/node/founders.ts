@@ -39,7 +39,8 @@ export function initialGroup(
   setId: string | undefined,
   replicaId: number
 ): InitialGroup {
-  const numbers = (join: boolean) => replicasOf(config, setId, join).map(one => one.replicaId)
+  const numbers = (join: boolean) =>
+    replicasOf(config, setId, join).map(replica => replica.replicaId)
   const voters = numbers(false)
   const learners = voters.includes(replicaId) ? [] : [replicaId]
   return { bootstrap: { voters, outgoing: [], learners }, joiners: numbers(true) }

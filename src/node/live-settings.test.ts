@@ -15,7 +15,8 @@ const listOf = (values: object) =>
   Object.entries(values).map(([name, value]) => ({ name, json: JSON.stringify(value) }))
 
 function startNode() {
-  const [settings, metrics] = [new LiveSettings(file), createMetrics()]
+  const settings = new LiveSettings(file)
+  const metrics = createMetrics()
   const keeper = createTableKeeper({ onConflict() {} })
   settings.follow(keeper, silentLog, metrics)
   let version = 0

@@ -69,7 +69,7 @@ export class LiveSettings {
     }
     update(this.config, next)
     for (const listener of this.#listeners) listener()
-    const unknown = values.filter(one => !known.includes(one)).map(({ name }) => name)
+    const unknown = values.filter(value => !known.includes(value)).map(({ name }) => name)
     log.info('settings_applied', { version, ...(unknown.length > 0 && { unknown }) })
     return true
   }
@@ -78,7 +78,8 @@ export class LiveSettings {
 /** Makes `target` equal to `source`. Its nested plain objects keep their identity. */
 function update(target: Fields, source: Fields): void {
   for (const key of new Set([...Object.keys(target), ...Object.keys(source)])) {
-    const [before, after] = [target[key], source[key]]
+    const before = target[key]
+    const after = source[key]
     if (isDeepStrictEqual(before, after)) continue
     if (isPlain(before) && isPlain(after)) update(before, after)
     else target[key] = after

@@ -221,7 +221,7 @@ class RoleBuilder implements NodeRoles {
       table: () => keeper.view(),
       standbys: standbyGateways(this.#parts.config),
       adopt: (gatewayId, stream, translate) => {
-        const gateway = this.#listeners.find(one => one.gateway.id === gatewayId)
+        const gateway = this.#listeners.find(listener => listener.gateway.id === gatewayId)
         const port = gateway?.ports.find(({ scheme }) => isMqtt(scheme))
         return port !== undefined && gateway!.listener.adopt(stream, port.scheme, translate)
       }

@@ -35,7 +35,9 @@ export class TableCache {
     try {
       const file = readFileSync(path)
       const encoded = file.subarray(macBytes)
-      const own = secrets.value.some(one => macOf(one, encoded).equals(file.subarray(0, macBytes)))
+      const own = secrets.value.some(buffer =>
+        macOf(buffer, encoded).equals(file.subarray(0, macBytes))
+      )
       const adoption = own ? keeper.adopt(encoded) : 'foreign'
       if (adoption !== 'adopted' && adoption !== 'same')
         log.warn('table_cache_ignored', { file: path, adoption })

@@ -13,7 +13,7 @@ export interface JournalTimes {
 }
 
 export function policyFor(policies: Policies, tenant: string | undefined): RetentionPolicy {
-  const { maxAgeMs, maxCount } = policies.tenants.find(one => one.tenant === tenant) ?? policies
+  const { maxAgeMs, maxCount } = policies.tenants.find(other => other.tenant === tenant) ?? policies
   return { maxAgeMs, maxCount }
 }
 

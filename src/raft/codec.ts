@@ -161,7 +161,9 @@ function readAppend(
   input: Buffer,
   messageTerm: number
 ): Pick<Append, 'prevIndex' | 'prevTerm' | 'commit' | 'entries'> {
-  const [prevIndex, prevTerm, commit] = [head.varint(), head.varint(), head.varint()]
+  const prevIndex = head.varint()
+  const prevTerm = head.varint()
+  const commit = head.varint()
   const reader = new ByteReader(Buffer.from(input.subarray(head.position)))
   const count = reader.varint()
   // An entry takes at least three bytes. The check prevents a huge allocation for a false count.

@@ -42,7 +42,8 @@ describe('a disk with injected faults', () => {
 
   it('writes normally without a fault', async () => {
     const { start } = setUp()
-    const [synced, loose] = [start(), start(false)]
+    const synced = start()
+    const loose = start(false)
     await settled()
     expect([synced.reported, loose.reported]).toEqual([
       ['synced', 'done'],

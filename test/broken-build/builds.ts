@@ -69,7 +69,7 @@ export const brokenBuilds: readonly BrokenBuild[] = [
 ]
 
 export function buildNamed(name: string): BrokenBuild {
-  return brokenBuilds.find(one => one.name === name)!
+  return brokenBuilds.find(build => build.name === name)!
 }
 
 /** A gateway confirms the end of a drain, but continues to send its clients away. */

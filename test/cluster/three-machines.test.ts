@@ -13,8 +13,10 @@ it('three-machines.yaml survives a machine, and spreads its leaders when it retu
       return leaders.toSorted().join() === 'm1,m2,m3' || undefined
     })
   await spread()
-  const [from, to] = [(await cluster.usersOf('s1', 1))[0]!, (await cluster.usersOf('s3', 1))[0]!]
-  const [sender, receiver] = [cluster.client(from), cluster.client(to)]
+  const from = (await cluster.usersOf('s1', 1))[0]!
+  const to = (await cluster.usersOf('s3', 1))[0]!
+  const sender = cluster.client(from)
+  const receiver = cluster.client(to)
   const received = receiver.messages()
   await Promise.all([sender.connect(), receiver.connect()])
   const exchange = async (text: string): Promise<void> => {

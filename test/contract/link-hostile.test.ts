@@ -146,7 +146,8 @@ describe('a connection before its handshake', () => {
     let nowMs = 1_000
     const clock = { ...realClock, nowMs: () => nowMs }
     const under = await start({ limits: { handshakes: 2, handshakeTimeoutMs: 60_000 }, clock })
-    const [oldest, younger] = [await idle(under), await idle(under)]
+    const oldest = await idle(under)
+    const younger = await idle(under)
     await (await idle(under)).gone()
     nowMs += 200
     await enter(under)

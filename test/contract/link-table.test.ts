@@ -61,7 +61,7 @@ describe('the routing table', () => {
       [a, b].map(({ counts }) => counts.get('packets_to_peers_link_pong_total') ?? 0)
     const passUntil = (what: string, holds: () => boolean) =>
       until(what, () => ++nowMs > 0 && holds())
-    for (const one of [a, b]) separateSets(one)
+    for (const test of [a, b]) separateSets(test)
     a.network.send('x', 'y', numbered(1))
     await passUntil('pings', () => pings().every(count => count > 1))
 

@@ -603,7 +603,10 @@ describe('the bytes of all commands and rows are fixed', () => {
   })
 
   it('for arbiters', () => {
-    const entries = arbiterScript.map((one): [string, Buffer] => [one.type, encodeCommands([one])])
+    const entries = arbiterScript.map((variant): [string, Buffer] => [
+      variant.type,
+      encodeCommands([variant])
+    ])
     const keys = expectBytes('arbiter.txt', new ArbiterMachine(), entries)
     expect(new Set(entries.map(([name]) => name))).toEqual(new Set(commandTypes))
     // Arbiters have no catalog of rows, so the declarations of `RowFormat` are counted.

@@ -35,7 +35,7 @@ beforeAll(async () => {
   await site.sinksAreUpToDate()
 })
 afterAll(async () => {
-  await Promise.all(sites.map(one => one.close()))
+  await Promise.all(sites.map(site => site.close()))
   await postgres?.close()
   rmSync(folder, { recursive: true, force: true })
 })
@@ -73,7 +73,8 @@ it('a bot gets the messages that were archived while its receiver was down', asy
   receiver.isDown = true
   const { api } = site.cluster.cluster.control
   const ann = await site.client('ann')
-  const [group, session] = ['ops', 'group/ops']
+  const group = 'ops'
+  const session = 'group/ops'
   const { uid } = await api.createBot({ uid: 'late' })
   await api.createGroup({ group, owner: 'ann', members: [uid] })
   for (let i = 0; i < 5; i++) await ann.send(session, 'before the webhook')
@@ -101,7 +102,8 @@ it('a bot gets the messages that were archived while its receiver was down', asy
 })
 
 it('a rewound archive is refilled, shows nothing that was removed, and names its gaps', async () => {
-  const [ann, eve] = [await site.client('ann'), await site.client('eve')]
+  const ann = await site.client('ann')
+  const eve = await site.client('eve')
   const { session, msgid } = await ann.send({ to: 'eve' }, 'secret')
   await eve.send(session, 'erased')
   await ann.setRetention(session, { maxCount: 1 })

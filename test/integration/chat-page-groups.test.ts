@@ -76,7 +76,7 @@ describe('four people on the chat page', () => {
     await ann.dialog.getByLabel('Title').fill('Weekend at the lake')
     await dan.sees('You joined')
     await ann.choose('Save')
-    await all(one => one.sees('renamed the group to “Weekend at the lake”'))
+    await all(person => person.sees('renamed the group to “Weekend at the lake”'))
     await ann.dialog.getByRole('listitem').filter({ hasText: 'dan' }).waitFor()
     await ann.picture('members')
     await ann.page.keyboard.press('Escape')
@@ -136,20 +136,20 @@ describe('four people on the chat page', () => {
 
     // The history has the same result as the live changes.
     await cleo.page.reload()
-    await all(async one => {
-      await one.sees('Forwarded from bob')
-      await one.sees('recalled by ann')
-      const tent = one.message('I bring the tent')
+    await all(async person => {
+      await person.sees('Forwarded from bob')
+      await person.sees('recalled by ann')
+      const tent = person.message('I bring the tent')
       for (const name of [/In reply to.*Saturday/, '👍 2', '🔥 1'])
         await tent.getByRole('button', { name }).first().waitFor()
       await tent.getByText('edited').waitFor()
-      await one.page
+      await person.page
         .getByRole('region', { name: 'Pinned messages' })
         .getByText('Saturday')
         .waitFor()
-      expect(await one.page.getByRole('main').getByText('wrong group').count()).toBe(0)
+      expect(await person.page.getByRole('main').getByText('wrong group').count()).toBe(0)
     })
-    for (const one of [ann, dan]) await one.picture('group')
+    for (const person of [ann, dan]) await person.picture('group')
   })
 
   it('write to the new conversation with the first key after a change', async () => {
@@ -239,7 +239,7 @@ describe('four people on the chat page', () => {
     await bob.field.waitFor()
     await bob.choose('Conversation menu', 'Block', 'Block')
     await bob.sees('You have blocked dan')
-    for (const one of [bob, dan]) await one.go('group/lake')
+    for (const person of [bob, dan]) await person.go('group/lake')
     await dan.sees('Forwarded from bob')
     await dan.write('Can you hear me?')
     await ann.write('Yes')
@@ -280,7 +280,7 @@ describe('four people on the chat page', () => {
     await ann.choose('Groups and rooms', 'Enter a room')
     await ann.dialog.getByLabel('Name').pressSequentially('final\n')
     await dan.go('room/final')
-    for (const one of [ann, dan]) await one.sees(/^\d here/)
+    for (const person of [ann, dan]) await person.sees(/^\d here/)
     await dan.write('What a *goal*!')
     await ann.message('What a goal!').waitFor()
     await ann.picture('room')

@@ -133,7 +133,9 @@ it('built-in accounts: invitation, devices, new password, reset, second factors'
   onTestFinished(() => test.close())
   const cli = new CommandLine(directory, directory)
   const linkOf = async (...words: string[]) => `${(await cli.json('user', ...words)).link}`
-  const [first, second, third] = ['correct horse battery', 'a staple of many', 'one more secret']
+  const first = 'correct horse battery'
+  const second = 'a staple of many'
+  const third = 'one more secret'
   const link = await linkOf('invite', 'Ann@example.org', '--name', 'Ann Lee')
   const url = new URL(link).origin
 

@@ -387,7 +387,9 @@ describe('the chat page', () => {
     const tab = await bobPage.context().newPage()
     const failures: string[] = []
     tab.on('pageerror', error => failures.push(`${error}`))
-    tab.on('requestfailed', one => failures.push(`${one.url()}: ${one.failure()?.errorText}`))
+    tab.on('requestfailed', request =>
+      failures.push(`${request.url()}: ${request.failure()?.errorText}`)
+    )
     await tab.goto(url)
     await openSettings(tab, 'Sign out').catch(async cause => {
       throw new Error(`the tab shows "${await tab.textContent('body')}" after [${failures}]`, {

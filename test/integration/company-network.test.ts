@@ -11,7 +11,9 @@ import { ClickHouse, MailServer, Tinyproxy } from '../support/company-servers.ts
 import { singleConsoleConfig } from '../support/console.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
-const [proxy, mail, clickHouse] = [new Tinyproxy(), new MailServer(), new ClickHouse()]
+const proxy = new Tinyproxy()
+const mail = new MailServer()
+const clickHouse = new ClickHouse()
 const patiently = { timeout: 40_000 }
 /** Reaches this machine, but does not count as loopback. */
 const distant = (url: string): string => url.replace('127.0.0.1', '0.0.0.0')

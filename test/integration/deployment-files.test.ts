@@ -186,7 +186,8 @@ it('the API server of Kubernetes accepts the chart for restricted pods; upgrades
 /** An API server without controllers, until the test ends. `call` sends a GET or a POST. */
 async function startApiServer() {
   const [client, peer, port] = await freePorts(3)
-  const [key, tokens] = [join(folder, 'accounts.pem'), join(folder, 'tokens.csv')]
+  const key = join(folder, 'accounts.pem')
+  const tokens = join(folder, 'tokens.csv')
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   writeFileSync(key, privateKey.export({ type: 'sec1', format: 'pem' }))
   writeFileSync(tokens, 'token,admin,1,system:masters\n')

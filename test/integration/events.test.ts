@@ -37,7 +37,9 @@ describe('the sinks of a cluster', () => {
     eventually('the sinks are up to date', withinMs, async () => {
       const { sinks } = await cluster.status()
       const others = sinks.filter(({ id }) => id !== except)
-      return sinks.length === 3 && others.every(one => one.state === 'ok' && one.waiting === 0)
+      return (
+        sinks.length === 3 && others.every(other => other.state === 'ok' && other.waiting === 0)
+      )
     })
   const inConversation = (events: readonly PublicEvent[], conversation: string) =>
     withoutRepeats(events).filter(({ data }) => data.conversation === conversation)
@@ -130,7 +132,8 @@ describe('the sinks of a cluster', () => {
   it('get the same ids in a replay, and a new archive gets all stored messages', async () => {
     const { webhook, nats, postgres } = receivers
     const count = async () => (await postgres.query('SELECT 1 FROM ringset.messages')).length
-    const [stored, published] = [await count(), (await nats.events()).length]
+    const stored = await count()
+    const published = (await nats.events()).length
     const ids = new Set(webhook.events.splice(0).map(({ id }) => id))
     await postgres.query('TRUNCATE ringset.messages')
     await Promise.all([

@@ -69,7 +69,8 @@ it('100 MB pass with the defaults, although the entry point is killed during the
   onTestFinished(() => own.test.close().finally(() => rmSync(folder, { recursive: true })))
   const bytes = randomBytes(100_000_000)
   writeFileSync(join(folder, 'large'), bytes)
-  const [ann, bob] = [await own.user('ann', own.entries.toReversed()), await own.user('bob')]
+  const ann = await own.user('ann', own.entries.toReversed())
+  const bob = await own.user('bob')
   let killed: Promise<unknown> | undefined
   const file = await ann.files.upload({ to: 'bob' }, await openAsBlob(join(folder, 'large')), {
     onProgress({ sentBytes }) {
@@ -101,7 +102,8 @@ it('two people sign in, find each other, exchange files while a gateway dies, an
   const desktop = await browser.newContext({ viewport: { width: 1_280, height: 800 } })
   const phone = await browser.newContext({ viewport: { width: 390, height: 760 } })
   const push = await BrowserPush.attach(phone, url, endpoint)
-  const [ann, bob] = [new Person(await desktop.newPage()), new Person(await phone.newPage())]
+  const ann = new Person(await desktop.newPage())
+  const bob = new Person(await phone.newPage())
   let annsGateway = ''
   ann.page.on('websocket', socket =>
     socket.on('framereceived', () => (annsGateway = new URL(socket.url()).port))
@@ -182,7 +184,8 @@ it('scheduled backups in a bucket are encrypted, incremental, repaired, pruned a
     const file = await ann.files.upload({ to: 'bob' }, new Blob([bytes]))
     return { file, bytes, ...(await ann.client.send({ to: 'bob' }, { text: '', files: [file] })) }
   }
-  const [large, recalled] = [await send(Buffer.alloc(9e6, 'plain text')), await send(pixel)]
+  const large = await send(Buffer.alloc(9e6, 'plain text'))
+  const recalled = await send(pixel)
   const first = await run()
   expect(first).toMatchObject({ copied: 2, pruned: [] })
   await ann.client.recall(recalled.session, recalled.msgid)

@@ -77,7 +77,8 @@ describe('Prometheus and a cluster of three machines', () => {
     `count(ALERTS{alertname="Ringset${alert}",alertstate="firing",${labels}}) > bool 0 or vector(0)`
 
   it('count users and messages, in a format that promtool accepts', async () => {
-    const [ann, bob] = [(await cluster.usersOf('s1', 1))[0]!, (await cluster.usersOf('s2', 1))[0]!]
+    const ann = (await cluster.usersOf('s1', 1))[0]!
+    const bob = (await cluster.usersOf('s2', 1))[0]!
     const addresses = cluster.gateways('s1').slice(0, 1)
     const devices = [1, 2].map(() => cluster.client(ann, { addresses }))
     await Promise.all([...devices, cluster.client(bob)].map(client => client.connect()))

@@ -72,7 +72,8 @@ it('an MQTT client and a browser chat in a group while the gateway of each is ki
     [12, await gatewayNode('s1')]
   ])
   const numbered = (word: string) => Array.from({ length: 20 }, (_, i) => `${word} ${i}`)
-  const [questions, readings] = [numbered('question'), numbered('reading')]
+  const questions = numbered('question')
+  const readings = numbered('reading')
   const published: Promise<unknown>[] = []
   for (const [i, question] of questions.entries()) {
     await field.fill(question)

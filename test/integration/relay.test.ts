@@ -48,8 +48,10 @@ it('the page reaches a standby through two relays when the active gateway is kil
   const edgeView = async () => (await cluster.status()).relays!.at(-1)!
   await eventually('edge is linked', withinMs, async () => (await edgeView()).linked.length === 2)
   const expectAt = async (id: string): Promise<void> => {
-    const used = (await cluster.status()).sets[0]!.transfers.filter(one => one.connections > 0)
-    expect(used.map(one => one.id)).toEqual([id])
+    const used = (await cluster.status()).sets[0]!.transfers.filter(
+      transfer => transfer.connections > 0
+    )
+    expect(used.map(transfer => transfer.id)).toEqual([id])
   }
 
   const browser = await launchBrowser()

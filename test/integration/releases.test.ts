@@ -18,7 +18,7 @@ import { Postgres } from '../support/receivers.ts'
 import { teamPassword as password } from '../support/team.ts'
 import { TestCluster } from '../support/test-cluster.ts'
 
-describe.each(releases.filter(one => existsSync(fileOf(one, 'services.json'))))(
+describe.each(releases.filter(release => existsSync(fileOf(release, 'services.json'))))(
   'version %s',
   version => {
     const read = (name: string): Buffer => readFileSync(fileOf(version, name))
@@ -47,10 +47,8 @@ describe.each(releases.filter(one => existsSync(fileOf(one, 'services.json'))))(
         backupDirectory
       )
       const copy = await releaseConfig(postgres.url)
-      const [configFile, dataDirectory] = [
-        join(test.directory, 'copy.yaml'),
-        join(test.directory, 'copy')
-      ]
+      const configFile = join(test.directory, 'copy.yaml')
+      const dataDirectory = join(test.directory, 'copy')
       writeFileSync(configFile, JSON.stringify(copy.config))
       await restoreBackup({ backupDirectory, configFile, dataDirectory })
       const restored = await TestCluster.startIn(dataDirectory, configFile)

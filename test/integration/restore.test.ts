@@ -51,7 +51,9 @@ it('a backup during slot moves has every acknowledged message for all members', 
   await eventually('all have written', 30_000, async () => acked.every(Boolean) || undefined)
   const { control } = original.cluster
   const owners = ownersOf((await original.newestTable()).runs)
-  const routes = await Promise.all(users.map(uid => control.any(one => one.calls.route({ uid }))))
+  const routes = await Promise.all(
+    users.map(uid => control.any(client => client.calls.route({ uid })))
+  )
   const empty = owners.flatMap((owner, slot) => (owner === 's1' ? [slot] : [])).slice(0, 40)
   const slots = [...new Set([...routes.map(({ slot }) => slot), ...empty])]
   await control.node((await original.status()).arbiter.leader!).calls.moveSlots({ slots, to: 's3' })

@@ -47,7 +47,8 @@ async function historyOf(client: BasicClient, session: string) {
 }
 
 it('history continues into the archive, nothing leaves before it is there, and messages disappear', async () => {
-  const [ann, bob] = [await connected('s1', 'ann'), await connected('s2', 'bob')]
+  const ann = await connected('s1', 'ann')
+  const bob = await connected('s2', 'bob')
   const to = { group: 'team' }
   await ann.group('team').create()
   const { session } = await ann.send(to, 'before bob')
@@ -143,14 +144,17 @@ it('a file stays while its message is in the archive, until that is recalled', a
 })
 
 it('a thread continues across the archive, and can begin at an archived root', async () => {
-  const [ann, bob] = [await connected('s1', 'tia'), await connected('s2', 'tom')]
+  const ann = await connected('s1', 'tia')
+  const bob = await connected('s2', 'tom')
   const to = { group: 'forum' }
   await ann.group('forum').create({ members: [bob.uid] })
-  const [root, lonely] = [(await ann.send(to, 'root')).msgid, (await ann.send(to, 'lonely')).msgid]
+  const root = (await ann.send(to, 'root')).msgid
+  const lonely = (await ann.send(to, 'lonely')).msgid
   const thread = bob.thread(to, root)
   const newcomer = await connected('s2', 'tess')
   await ann.group('forum').add([newcomer.uid])
-  const [kept, recalled] = [await thread.send('olld'), await thread.send('wrong')]
+  const kept = await thread.send('olld')
+  const recalled = await thread.send('wrong')
   await ann.send(to, 'newest')
   await cli.json('config', 'set', 'retention.maxAgeMs', '1000', '--yes')
   await poll(() => ann.unpin(to, recalled.msgid).catch(error => error.code)).toBe(
@@ -183,7 +187,8 @@ it('a thread continues across the archive, and can begin at an archived root', a
 })
 
 it('amendments of archived messages count at once, also while the archive does not get them', async () => {
-  const [eve, fay] = [await connected('s1', 'eve'), await connected('s2', 'fay')]
+  const eve = await connected('s1', 'eve')
+  const fay = await connected('s2', 'fay')
   const { session, msgid: edited } = await eve.send({ to: fay.uid }, 'helo')
   const { msgid: recalled } = await eve.send(session, 'secret one')
   await fay.react(session, edited, '+')

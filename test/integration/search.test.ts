@@ -41,7 +41,8 @@ async function found(client: BasicClient, words: string): Promise<string[]> {
 }
 
 it('search, export and erasure cover the messages that are only in the archive', async () => {
-  const [ann, bob] = [await connected('s1', 'ann'), await connected('s2', 'bob')]
+  const ann = await connected('s1', 'ann')
+  const bob = await connected('s2', 'bob')
   const to = { group: 'team' }
   await ann.group('team').create()
   await ann.send(to, '上海 before bob')

@@ -37,7 +37,7 @@ beforeAll(async () => {
   }
   writeFileSync(phone.passwordFile, 'the password of the trunk')
   test = await TestCluster.startSmall({
-    calls: { mediaServers: servers.map(one => one.config), phone }
+    calls: { mediaServers: servers.map(server => server.config), phone }
   })
   cli = new CommandLine(test.directory, test.directory)
   browser = await launchBrowser(...fakeDevices)
@@ -71,7 +71,8 @@ async function removeCy(group: string): Promise<void> {
   await test.logicClient().group(group).remove(['cy'])
   await expect.poll(() => ann.page.locator('.call-grid li').count(), patience).toBe(2)
   await expectMedia(ann, 1)
-  const packets = async () => (await received(cy)).reduce((sum, one) => sum + one.packets, 0)
+  const packets = async () =>
+    (await received(cy)).reduce((sum, received) => sum + received.packets, 0)
   const before = await packets()
   await expectMedia(bob, 1)
   expect(await packets()).toBeLessThanOrEqual(before)

@@ -47,7 +47,7 @@ afterAll(async () => {
 
 const ringing = ({ page }: Person) => page.getByRole('region', { name: /^Incoming call/ })
 const expectBoth = (other: Person, hasVideo = true) =>
-  Promise.all([ann, other].map(one => expectMedia(one, 1, hasVideo)))
+  Promise.all([ann, other].map(person => expectMedia(person, 1, hasVideo)))
 
 /** Its node also has gateways, and may have the only entry point. */
 async function crashLeader(): Promise<void> {
@@ -101,8 +101,8 @@ it('in one network they need no server, crossing calls become one, and a screen 
   coturn.kill('SIGKILL')
   await laptop.go('ann')
   await Promise.all(
-    [ann, laptop].map(one =>
-      one.page.getByRole('button', { name: 'Voice call' }).dispatchEvent('click')
+    [ann, laptop].map(person =>
+      person.page.getByRole('button', { name: 'Voice call' }).dispatchEvent('click')
     )
   )
   await expectBoth(laptop, false)
@@ -126,7 +126,7 @@ it('a call rings after a reload and above a dialog, and ends with its page', asy
   await ann.choose('Close')
   const reader = test.client('cy')
   await reader.connect()
-  const listed = async () => (await reader.conversations()).items.find(one => one.peer === 'ann')!
+  const listed = async () => (await reader.conversations()).items.find(item => item.peer === 'ann')!
   reader.markRead({ to: 'ann' }, (await listed()).latest!.msgid)
   await reader.flushReads()
 

@@ -76,8 +76,10 @@ export class FakeClient {
   }
 
   async conversations(): Promise<{ items: Conversation[]; next: undefined }> {
-    const listed = [...this.#conversations.values()].filter(one => one.snapshot.items.length > 0)
-    return { items: listed.map(one => one.listed), next: undefined }
+    const listed = [...this.#conversations.values()].filter(
+      conversation => conversation.snapshot.items.length > 0
+    )
+    return { items: listed.map(conversation => conversation.listed), next: undefined }
   }
 
   get unsentCounts() {
@@ -104,12 +106,12 @@ export class FakeClient {
     const all = [...this.profiles.values()]
     const { text = '', handle, uids } = body
     if (path === 'profiles')
-      return { profiles: all.filter(one => uids!.includes(one.uid)), unavailable: [] }
+      return { profiles: all.filter(profile => uids!.includes(profile.uid)), unavailable: [] }
     if (path === 'find-people') {
       return { profiles: all.filter(({ name }) => ` ${name}`.toLowerCase().includes(` ${text}`)) }
     }
-    const wanted = all.find(one =>
-      path === 'profile' ? one.uid === this.uid : `@${one.handle}` === handle
+    const wanted = all.find(profile =>
+      path === 'profile' ? profile.uid === this.uid : `@${profile.handle}` === handle
     )
     if (!wanted) throw new RingsetError('USER_UNKNOWN')
     return { ...wanted, isListed: true, canSearch: true, namePrefix: '' }

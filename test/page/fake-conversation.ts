@@ -75,7 +75,9 @@ export class FakeConversation {
 
   change(change: Partial<ConversationSnapshot>): void {
     const { items, readTo } = { ...this.snapshot, ...change }
-    const unread = items.filter(one => one.kind === 'message' && !one.own && one.msgid! > readTo)
+    const unread = items.filter(
+      item => item.kind === 'message' && !item.own && item.msgid! > readTo
+    )
     this.snapshot = { ...this.snapshot, ...change, unread: unread.length }
     this.#listener?.(this.snapshot)
     this.#host.emit('conversation', this.listed)
@@ -104,7 +106,8 @@ export class FakeConversation {
 
   addEvent(event: Partial<GroupEvent>): void {
     const { items, loadedTo } = this.snapshot
-    const [msgid, atMs] = [loadedTo + 1, Date.now()]
+    const msgid = loadedTo + 1
+    const atMs = Date.now()
     const item = {
       kind: 'event',
       key: `${items.length}`,

@@ -121,13 +121,13 @@ export async function observeServices({ test, entry }: ReleaseSite): Promise<unk
     mei: observe(mei),
     messages: messages.map(({ msgid, content }) => ({ msgid, content })),
     files: Promise.all(
-      files.map(async one => (await new Files(mei).download(library, one)).text())
+      files.map(async file => (await new Files(mei).download(library, file)).text())
     ),
-    found: mei.search('archived').then(page => page.messages.map(one => one.msgid)),
+    found: mei.search('archived').then(page => page.messages.map(message => message.msgid)),
     threads: mei
       .threads()
       .then(all => all.map(({ session, root, unread }) => ({ session, root, unread }))),
-    mentions: mei.mentions().then(page => page.messages.map(one => one.msgid)),
+    mentions: mei.mentions().then(page => page.messages.map(message => message.msgid)),
     saved: new Personal(mei).saved(),
     quietHours: new Personal(mei).quietHours(),
     factors: new Account(mei).factors(),

@@ -37,7 +37,8 @@ export async function replayLogs(directory: string): Promise<string[]> {
 
     override put(key: string, value: Buffer | LiveRow): void {
       super.put(key, value)
-      const [row, kind] = [this.get(key), key.split('/')[1]!]
+      const row = this.get(key)
+      const kind = key.split('/')[1]!
       if (row === undefined) return
       missing.delete(kind)
       if (kind !== recordRows.name) return
@@ -45,7 +46,7 @@ export async function replayLogs(directory: string): Promise<string[]> {
       missing.delete(`record ${name}`)
       // The tasks of the routers have no collection.
       collections
-        .find(one => one.name === name)
+        .find(collection => collection.name === name)
         ?.schema.parse(JSON.parse(decodeRow(recordRows, row).content.value.toString()))
     }
   }
@@ -62,7 +63,8 @@ export async function replayLogs(directory: string): Promise<string[]> {
     for (const set of ['s1', 's2']) {
       const store = await database.group(routerGroup(set))
       assert(store.firstIndex() === 1, 'the log is complete', { set })
-      const [machine, rows] = [newMachine(), new CheckedRows()]
+      const machine = newMachine()
+      const rows = new CheckedRows()
       for (let index = 1; index <= store.lastIndex(); index++) {
         const { kind, data } = store.entries(index, index + 1, Number.POSITIVE_INFINITY)[0]!
         if (kind === entryKinds.normal) machine.apply(index, data, rows)

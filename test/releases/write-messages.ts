@@ -59,7 +59,7 @@ export async function fillLibrary(
   // Otherwise the unread count would change when further replies move to the archive.
   await eventually('the thread is read', 30_000, async () => {
     await mei.markThreadRead(library, kept, last.msgid - 1)
-    return (await mei.threads()).some(one => one.readTo >= last.msgid - 1)
+    return (await mei.threads()).some(thread => thread.readTo >= last.msgid - 1)
   })
   await eventually('messages have left the routers', 30_000, () => isArchived(mistake + 1))
   await mei.recall(library, recalled)

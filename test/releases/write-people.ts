@@ -88,7 +88,8 @@ function newPasskey(origin: string, challenge: string): object {
     Buffer.from(isoCBOR.encode(new Map(entries)))
   const { x } = generateKeyPairSync('ed25519').publicKey.export({ format: 'jwk' })
   const id = randomBytes(16)
-  const [flags, counterAndModel] = [Buffer.of(0x41), Buffer.alloc(20)]
+  const flags = Buffer.of(0x41)
+  const counterAndModel = Buffer.alloc(20)
   const authData = Buffer.concat([
     createHash('sha256').update('localhost').digest(),
     flags,

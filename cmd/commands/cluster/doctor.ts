@@ -53,9 +53,9 @@ export function findingLines(findings: readonly Finding[]): string[] {
   const shown = lines.flatMap((line, i) => {
     const { remedy } = findings[i]!
     if (remedy === '') return line
-    return [...line, ...wrapLines(`      → ${withProgram(remedy)}`).map(one => paint(one, 'dim'))]
+    return [...line, ...wrapLines(`      → ${withProgram(remedy)}`).map(line => paint(line, 'dim'))]
   })
-  const count = (level: Level): number => findings.filter(one => one.level === level).length
+  const count = (level: Level): number => findings.filter(finding => finding.level === level).length
   const total = `${count('ok')} ok, ${counted(count('warn'), 'warning')}, ${count('fail')} failed`
   return [...head, ...shown, '', total]
 }

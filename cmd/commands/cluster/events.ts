@@ -86,7 +86,8 @@ function startOf(text: string): Start {
 
 function typesOf(text: string): string[] {
   const patterns = text.split(',')
-  if (patterns.every(one => eventTypes.some(type => matchesType(one, type)))) return patterns
+  if (patterns.every(pattern => eventTypes.some(type => matchesType(pattern, type))))
+    return patterns
   throw new InvalidArgumentError(`The types are ${eventTypes.join(', ')}.`)
 }
 

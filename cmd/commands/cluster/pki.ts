@@ -114,7 +114,7 @@ async function renew(names: readonly string[], options: IssueOptions): Promise<v
   const pki = new Pki(options.data)
   pki.authorities()
   const all = pki.credentials()
-  const unknown = names.find(name => !all.some(one => one.name === name))
+  const unknown = names.find(name => !all.some(credential => credential.name === name))
   if (unknown !== undefined) {
     throw new RingsetError('USAGE', `${pki.folder.root} has no credential for ${unknown}`)
   }

@@ -47,7 +47,7 @@ async function list(group: string, options: UserOptions): Promise<void> {
 
 async function remove(group: string, id: string, options: UserOptions): Promise<void> {
   await withBots(options, async bots => {
-    const isKnown = (await bots.webhooks(group)).some(one => one.id === id)
+    const isKnown = (await bots.webhooks(group)).some(webhook => webhook.id === id)
     if (!isKnown) throw new RingsetError('USAGE', `the group has no webhook ${clean(id)}`)
     await bots.removeWebhook(group, id)
   })

@@ -31,7 +31,8 @@ export function configureThread(command: Command): void {
     ['unfollow', 'stop following a thread']
   ] as const) {
     ofThread(verb, about).action(async (root: number, options: ThreadOptions) => {
-      const [session, following] = [groupSession(options.group), verb === 'follow']
+      const session = groupSession(options.group)
+      const following = verb === 'follow'
       await withClient(options, client => client.follow(session, root, following))
       if (options.json) printJson({ session, root, following })
       else print(`done: ${verb} #${root} in ${session}`)
@@ -41,11 +42,11 @@ export function configureThread(command: Command): void {
 
 async function list(options: UserOptions): Promise<void> {
   const threads = await withClient(options, client => client.threads())
-  const rows = threads.map(one => [
-    clean(parseSession(one.session).routingKey),
-    `#${one.root}`,
-    `${one.unread}`,
-    `${one.mentions}`
+  const rows = threads.map(thread => [
+    clean(parseSession(thread.session).routingKey),
+    `#${thread.root}`,
+    `${thread.unread}`,
+    `${thread.mentions}`
   ])
   if (options.json) printJson(threads)
   else if (threads.length === 0) note(`${options.as} follows no thread`)

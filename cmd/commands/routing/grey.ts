@@ -56,7 +56,7 @@ async function runSet(version: string, options: SetOptions): Promise<void> {
     return new GreyOperator(control).set({ version, percent: percent ?? 0, uids: users, prefixes })
   })
   if (options.json) return printJson(report)
-  const made = report.rules.find(one => one.version === version)
+  const made = report.rules.find(rule => rule.version === version)
   if (made !== undefined) print(`logic services of version ${version} serve ${whomText(made)}`)
   for (const line of warnings(report)) note(line)
 }

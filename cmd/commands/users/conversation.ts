@@ -127,7 +127,12 @@ export async function allConversations(client: BasicClient): Promise<Conversatio
 async function list(options: UserOptions): Promise<void> {
   const all = await withClient(options, allConversations)
   if (options.json) {
-    printJson(all.map(one => ({ ...one, latest: one.latest ? messageJson(one.latest) : null })))
+    printJson(
+      all.map(conversation => ({
+        ...conversation,
+        latest: conversation.latest ? messageJson(conversation.latest) : null
+      }))
+    )
   } else if (all.length === 0) print(`${options.as} has no conversations`)
   else {
     const head = ['conversation', 'unread', 'mentions', 'state', 'newest message']

@@ -10,7 +10,6 @@ import type { OpenGroup } from '../../../src/protocol/records/profile.ts'
 import { groupSession } from '../../../src/protocol/session.ts'
 import { Team } from '../../../src/sdk/client/directory/team.ts'
 import type {
-  Group,
   GroupInfo,
   GroupResult,
   GroupSettings
@@ -34,7 +33,8 @@ interface GroupOptions extends ClusterOptions, Patch<GroupSettings> {
   readonly revoke?: true
 }
 
-type Change = (group: Group, operand: string[], options: GroupOptions) => Promise<GroupResult>
+type Target = ReturnType<typeof operatorGroup>
+type Change = (group: Target, operand: string[], options: GroupOptions) => Promise<GroupResult>
 
 /** The subcommands that take only users. */
 const userChanges = {
@@ -94,7 +94,7 @@ async function find(text: string | undefined, options: UserOptions): Promise<voi
     for await (const page of pages) groups.push(...page.groups)
   })
   if (options.json) return printJson(groups)
-  const rows = groups.map(one => [clean(one.name), clean(one.title), `${one.memberCount}`])
+  const rows = groups.map(group => [clean(group.name), clean(group.title), `${group.memberCount}`])
   for (const line of tableLines(['name', 'title', 'members'], rows)) print(line)
 }
 
@@ -170,7 +170,7 @@ function endOf(options: GroupOptions): number | undefined {
 function withGroup<T>(
   name: string,
   options: GroupOptions,
-  work: (group: Group) => Promise<T>
+  work: (group: Target) => Promise<T>
 ): Promise<T> {
   groupSession(name)
   const { as } = options
@@ -210,11 +210,11 @@ async function listAll(options: ClusterOptions): Promise<void> {
       return { name, title: settings?.title ?? '', owner, memberCount, dissolved }
     })
   if (options.json) return printJson(groups)
-  const rows = groups.map(one => [
-    one.name,
-    one.title,
-    one.owner,
-    one.dissolved ? 'dissolved' : one.memberCount
+  const rows = groups.map(group => [
+    group.name,
+    group.title,
+    group.owner,
+    group.dissolved ? 'dissolved' : group.memberCount
   ])
   print(tableLines(['name', 'title', 'owner', 'members'], rows).join('\n'))
 }

@@ -52,7 +52,7 @@ async function list(uid: string, options: ClusterOptions): Promise<void> {
 
 async function test(uid: string, options: ClusterOptions): Promise<void> {
   const results = await withPush(uid, options, push => push.test())
-  const rows = results.map(one => [...columnsOf(one), one.result, one.detail])
+  const rows = results.map(result => [...columnsOf(result), result.result, result.detail])
   if (options.json) printJson(results)
   else if (results.length === 0) note(`${uid} has no push subscription`)
   else for (const line of tableLines(['device', 'service', 'result', 'detail'], rows)) print(line)

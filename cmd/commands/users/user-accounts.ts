@@ -128,13 +128,13 @@ async function listAccounts(options: ClusterOptions): Promise<void> {
   if (options.json) printJson({ accounts })
   else if (accounts.length === 0) print('There are no accounts. `ringset user invite` creates one.')
   else {
-    const rows = accounts.map(one => [
-      one.uid,
-      plain(one.name),
-      one.role,
-      one.state,
-      plain(one.factors.join(', ')),
-      one.created
+    const rows = accounts.map(account => [
+      account.uid,
+      plain(account.name),
+      account.role,
+      account.state,
+      plain(account.factors.join(', ')),
+      account.created
     ])
     const titles = ['uid', 'name', 'role', 'state', 'second factor', 'created']
     for (const line of tableLines(titles, rows)) print(line)

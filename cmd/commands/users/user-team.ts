@@ -48,7 +48,8 @@ function createLink({ limit, hours, prefix, ...options }: LinkOptions): Promise<
       prefix,
       ttlSeconds: hours && hours * 3_600
     })
-    const [link, expires] = [`${page}/#team=${code}`, timeOf(expiresAtMs)]
+    const link = `${page}/#team=${code}`
+    const expires = timeOf(expiresAtMs)
     if (options.json) return printJson({ id, link, limit, expires })
     note(`Anyone with this link can create an account, ${limit} in all, until ${expires}.`)
     print(link)
@@ -62,11 +63,11 @@ async function listLinks(options: ClusterOptions & { revoke?: string }): Promise
     for await (const page of listPages(api.listTeamLinks)) links.push(...page.links)
   })
   if (options.json) return printJson({ links })
-  const rows = links.map(one => [
-    one.id,
-    `${one.used} of ${one.limit}`,
-    timeOf(one.expiresAtMs),
-    clean(one.createdBy)
+  const rows = links.map(link => [
+    link.id,
+    `${link.used} of ${link.limit}`,
+    timeOf(link.expiresAtMs),
+    clean(link.createdBy)
   ])
   for (const line of tableLines(['id', 'used', 'expires', 'created by'], rows)) print(line)
 }

@@ -18,7 +18,7 @@ export function addTraceCommand(parent: Command): void {
     withControl(options, async control => {
       const operator = async () => new TraceOperator(control, await sampleOf(control))
       const keysOf = ({ events }: UserTrace) =>
-        events.map(one => `${one.gateway} ${one.number} ${one.atMs}`)
+        events.map(event => `${event.gateway} ${event.number} ${event.atMs}`)
       let printed = new Set(keysOf(await (await operator()).read(uid)))
       await (await operator()).set(uid, options.seconds * 1_000)
       note(`tracing ${uid} for ${options.seconds} s`)

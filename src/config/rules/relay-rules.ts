@@ -7,7 +7,8 @@ const at = (index: number, ...field: FieldPath): FieldPath => ['cluster', 'relay
 export const relayRules: Readonly<Record<string, Rule>> = {
   'relay-id-unique': ({ cluster: { relays } }, report) => {
     for (const [i, { id }] of relays.entries()) {
-      if (relays.findIndex(one => one.id === id) < i) report(at(i, 'id'), `${id} is already used`)
+      if (relays.findIndex(relay => relay.id === id) < i)
+        report(at(i, 'id'), `${id} is already used`)
     }
   },
   'relay-has-ports': ({ cluster: { relays } }, report) => {

@@ -28,7 +28,7 @@ const rules: Readonly<Record<string, Rule>> = {
   },
   'tenant-prefixes-apart': ({ cluster: { tenants } }, report) => {
     for (const [i, { prefix }] of tenants.entries()) {
-      const other = tenants.find((one, j) => j !== i && prefix.startsWith(one.prefix))
+      const other = tenants.find((tenant, j) => j !== i && prefix.startsWith(tenant.prefix))
       if (other === undefined) continue
       report(
         ['cluster', 'tenants', i, 'prefix'],
@@ -146,7 +146,7 @@ const rules: Readonly<Record<string, Rule>> = {
     })
     for (const scheme of ['wss', 'tls'] as const) {
       const offering = new Set(
-        gateways.flatMap(one => (one.schemes.includes(scheme) ? one.set : []))
+        gateways.flatMap(gateway => (gateway.schemes.includes(scheme) ? gateway.set : []))
       )
       if (offering.size === 0) continue
       const field = scheme === 'wss' ? 'wsAddress' : 'tcpAddress'

@@ -19,7 +19,9 @@ async function electionsAfterKill(leader: number, known: object, role = 'followe
   const replicas = [1, 2, 3].map(id => ({ id, node: `n${id}`, role }))
   const status = { arbiter: { replicas: [] }, sets: [{ id: 's1', router: { ...known, replicas } }] }
   const started: Injected[] = []
-  await faults.inject('kill', 'n1', status as unknown as ClusterStatus, one => started.push(one))
+  await faults.inject('kill', 'n1', status as unknown as ClusterStatus, injected =>
+    started.push(injected)
+  )
   for (const report of reports) report(3, 2)
   return started[0]!.elections
 }

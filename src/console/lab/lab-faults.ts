@@ -128,12 +128,12 @@ export class LabFaults {
     const ended = new AbortController()
     setTimeout(() => ended.abort(), watchMs).unref()
     const onSight = (node: string, sight: NodeSight): void => {
-      const own = sight.replicas.find(one => one.set === set)
+      const own = sight.replicas.find(replica => replica.set === set)
       if (injected.error !== '') ended.abort()
       if (ended.signal.aborted || !own?.leader || own.term < term) return
       if (own.leader === target.id || injected.startMs === 0) {
         term = own.term
-        injected.elections = injected.elections.filter(one => one !== election)
+        injected.elections = injected.elections.filter(other => other !== election)
         if (own.leader === target.id) injected.elections.push(election)
       } else if (own.leader === own.replica) {
         election.leader = node

@@ -47,9 +47,9 @@ export async function prepareLabOrder(
   const stopped = [status.arbiter, ...status.sets.map(set => set.router)].some(({ replicas }) => {
     const voters = replicas.filter(({ voter }) => voter)
     const rest = voters.filter(
-      one => one.node !== node && one.role !== 'unreachable' && !one.isolated
+      voter => voter.node !== node && voter.role !== 'unreachable' && !voter.isolated
     )
-    return voters.some(one => one.node === node) && 2 * rest.length <= voters.length
+    return voters.some(voter => voter.node === node) && 2 * rest.length <= voters.length
   })
   const warning = 'A group loses its majority, and stops until you restore a node.'
   return {

@@ -95,7 +95,7 @@ export async function replaceWebhook(scene: Scene, name: string, next: Webhook[]
 
 function editList<T>(scene: Scene, name: string, edit: (all: T[]) => T[]): Promise<string> {
   return change(scene, async (operator, comment) => {
-    const present = (await operator.get()).settings.find(one => one.name === name)
+    const present = (await operator.get()).settings.find(setting => setting.name === name)
     if (present === undefined) throw new RingsetError('FEATURE_DISABLED')
     return await operator.set({ [name]: edit(present.value as T[]) }, comment)
   })
@@ -149,7 +149,7 @@ async function deletionOf(
 ): Promise<string | undefined> {
   const { config, keeper, settings } = place.parts
   const { values = [] } = keeper.view().table?.settings ?? {}
-  const others = values.filter(one => one.name !== name && settableFields.includes(one.name))
+  const others = values.filter(value => value.name !== name && settableFields.includes(value.name))
   const next = withOverrides(
     settings.file,
     json === undefined ? others : [...others, { name, json }]

@@ -49,7 +49,8 @@ function parseText(bytes: Buffer): ProxyHeader | undefined {
 
 function parseBinary(bytes: Buffer): ProxyHeader | undefined {
   if (bytes.length < binaryFixedBytes) return undefined
-  const [command, family] = [bytes[12], bytes[13]]
+  const command = bytes[12]
+  const family = bytes[13]
   const sizeBytes = binaryFixedBytes + bytes.readUInt16BE(14)
   if (command !== commands.local && command !== commands.proxy) throw invalid('is not version 2')
   if (sizeBytes > binaryBytesMax) throw invalid('is too long')

@@ -65,7 +65,8 @@ export function verifyToken(
   if (!secrets.some(isSignedWith)) return 'BAD_TOKEN'
   const uid = readUid(uidPart)
   if (uid === undefined) return 'BAD_TOKEN'
-  const [issuedAtMs, expiresAtMs] = [Number(issuedPart), Number(expiryPart)]
+  const issuedAtMs = Number(issuedPart)
+  const expiresAtMs = Number(expiryPart)
   if (nowMs >= expiresAtMs) return 'TOKEN_EXPIRED'
   // A sign-out revokes by the time of issue.
   if (issuedAtMs > nowMs + clockLeadMs) return 'BAD_TOKEN'

@@ -161,7 +161,8 @@ describe('clients', () => {
     const faults = new LinkFaults(time)
     const under = await startListener({ faults })
     cleanups.push(() => under.listener.stop())
-    const [one, two] = [new RawPeer(under.port), new RawPeer(under.port)]
+    const one = new RawPeer(under.port)
+    const two = new RawPeer(under.port)
     cleanups.push(() => {
       one.socket.destroy()
       two.socket.destroy()

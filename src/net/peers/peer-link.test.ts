@@ -36,7 +36,8 @@ async function openLink(nowMs: number): Promise<PeerLink> {
     onLinkRefused: () => {},
     onLinkClosed: () => {}
   })
-  const [first, second] = [await testCredential('node', 'n1'), await testCredential('node', 'n2')]
+  const first = await testCredential('node', 'n1')
+  const second = await testCredential('node', 'n2')
   const server = createServer(second.settings).listen(0, '127.0.0.1')
   await once(server, 'listening')
   const { port } = server.address() as AddressInfo

@@ -73,7 +73,8 @@ export class RelayLink {
   open(client: RelayedClient): Transport {
     const request = { ':method': 'POST', ':path': paths.client }
     const stream = this.#session!.request({ ...request, [headers.client]: encodeClient(client) })
-    const [id, transport] = [stream.id!, new StreamTransport(stream)]
+    const id = stream.id!
+    const transport = new StreamTransport(stream)
     this.#clients.set(id, transport)
     stream.once('close', () => this.#clients.delete(id))
     return transport

@@ -61,13 +61,15 @@ function parse(text: string): Credential {
   if (key === undefined) throw new Error('it has no private key in PEM format')
   const all = pemBlocks(text, 'CERTIFICATE').map(block => new X509Certificate(block))
   const privateKey = createPrivateKey(key)
-  const certificate = all.find(one => !one.ca && one.checkPrivateKey(privateKey))
+  const certificate = all.find(
+    certificate => !certificate.ca && certificate.checkPrivateKey(privateKey)
+  )
   if (certificate === undefined) throw new Error('it has no certificate for its key')
   const identity = identityOf(certificate)
   if (identity === undefined) {
     throw new Error(`its subject needs one CN, and one OU of ${credentialRoles.join(', ')}`)
   }
-  const authorities = all.filter(one => one.ca)
+  const authorities = all.filter(certificate => certificate.ca)
   const issuer = issuerOf(certificate, authorities)
   if (issuer === undefined) throw new Error('it lacks the certificate of its authority')
   const ca = authorities.map(String)
@@ -87,7 +89,7 @@ export function pemBlocks(text: string, label: 'CERTIFICATE' | 'PRIVATE KEY'): s
 export function identityOf(certificate: X509Certificate): Identity | undefined {
   // A repeated attribute is a list.
   const { OU: unit, CN: name } = certificate.toLegacyObject().subject ?? {}
-  const role = credentialRoles.find(one => one === unit)
+  const role = credentialRoles.find(role => role === unit)
   return role === undefined || typeof name !== 'string' ? undefined : { role, name }
 }
 
@@ -96,7 +98,9 @@ export function issuerOf(
   certificate: X509Certificate,
   authorities: readonly X509Certificate[]
 ): X509Certificate | undefined {
-  return authorities.find(one => certificate.checkIssued(one) && certificate.verify(one.publicKey))
+  return authorities.find(
+    authority => certificate.checkIssued(authority) && certificate.verify(authority.publicKey)
+  )
 }
 
 /** A short name of an authority for logs and status: the beginning of its SHA-256 fingerprint. */

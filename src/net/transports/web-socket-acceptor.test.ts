@@ -124,7 +124,8 @@ describe('WebSocket messages', () => {
   it('are read as one stream: a message may hold several frames or a part of one', async () => {
     const under = await start()
     const peer = dial(under)
-    const [connecting, sent] = [frameOf(connectPacket), send(3_000)]
+    const connecting = frameOf(connectPacket)
+    const sent = send(3_000)
     peer.write(connecting.subarray(0, 3), connecting.subarray(3), Buffer.concat([sent, sent, sent]))
     await until('all', () => under.received.length === 4)
   })
@@ -188,8 +189,8 @@ describe('a large message', () => {
   it('is compressed for a client that asks for it, in order with others', async () => {
     const [{ listener }, peer] = await connected({ compress: true })
     const sendAll = (...all: Packet[]): void => {
-      for (const one of all) {
-        listener.send(1, one)
+      for (const packet of all) {
+        listener.send(1, packet)
         listener.flush()
       }
     }

@@ -71,7 +71,7 @@ export function eventCalls(
     },
     testSink: async ({ sink }) => ({ answer: await exports.test(sink) }),
     listAttempts: async () => ({
-      attempts: [...exports.records.values()].flatMap(one => [...one.succeeded, ...one.failed])
+      attempts: [...exports.records.values()].flatMap(sink => [...sink.succeeded, ...sink.failed])
     })
   }
 }

@@ -26,6 +26,7 @@ export async function explainGateways(
     gateways.map(({ load, addresses, ...gateway }) => {
       return { ...gateway, addresses: [...addresses], connections: 0, capacity: 0, ...load }
     })
-  const [gateways, fallbacks] = [listed(choice.gateways), listed(choice.fallbacks)]
+  const gateways = listed(choice.gateways)
+  const fallbacks = listed(choice.fallbacks)
   return { set, pool, tenant, rule, network, zone, gateways, fallbacks, relays: [...choice.relays] }
 }

@@ -74,9 +74,9 @@ export class KeptTables {
     }
     const newest = this.#keeper.view().table
     if (newest === undefined) throw new RingsetError('NO_TABLE')
-    const table = epoch === undefined ? newest : this.#tables.find(one => one.epoch === epoch)
+    const table = epoch === undefined ? newest : this.#tables.find(table => table.epoch === epoch)
     if (table === undefined) {
-      const kept = this.#tables.map(one => one.epoch).join(', ')
+      const kept = this.#tables.map(table => table.epoch).join(', ')
       const text = `this node does not have epoch ${epoch}; it has ${kept}`
       throw new RingsetError('UNSUPPORTED', text)
     }

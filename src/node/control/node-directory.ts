@@ -30,7 +30,7 @@ export class NodeDirectory implements Role {
 
   constructor(env: RoleEnv, { config, node }: Pick<NodeParts, 'config' | 'node'>) {
     this.#env = env
-    this.#configured = new Map(config.nodes.map(one => [one.id, one]))
+    this.#configured = new Map(config.nodes.map(node => [node.id, node]))
     this.#asksAll = node.roles.some(({ role }) => role === 'arbiter')
   }
 

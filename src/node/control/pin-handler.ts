@@ -55,7 +55,7 @@ export class PinHandler {
     }
     if (!validGreyRule(rule)) throw new RingsetError('USAGE', ruleText)
     return this.#change({ type: 'grey', rule }, ({ grey }) => {
-      const known = grey.find(one => one.version === version)
+      const known = grey.find(rule => rule.version === version)
       return JSON.stringify(inOrder(known)) !== JSON.stringify(inOrder(rule))
     })
   }

@@ -30,7 +30,7 @@ export class TableHandler {
     this.#arbiter = arbiter
     this.pins = new PinHandler(parts.keeper.view.bind(parts.keeper), (order, textOf) => {
       const { changes } = this.#leading()
-      return this.#changed([order], (one, done) => changes.order(one, done), textOf)
+      return this.#changed([order], (order, done) => changes.order(order, done), textOf)
     })
     this.settings = new SettingsHandler(parts, {
       read: () => {
@@ -42,7 +42,7 @@ export class TableHandler {
         const { changes } = this.#leading()
         return this.#changed(
           [revision],
-          (one, done) => changes.changeSettings(one, done),
+          (struct, done) => changes.changeSettings(struct, done),
           () => undefined
         )
       }
@@ -125,7 +125,7 @@ export class TableHandler {
     }
     await this.#changed(
       [change],
-      (one, done) => changes.changeSet(one, done),
+      (struct, done) => changes.changeSet(struct, done),
       refusal => setText(refusal, order.set)
     )
     return this.#parts.keeper.view().epoch
@@ -139,7 +139,7 @@ export class TableHandler {
     }
     await this.#changed(
       [key],
-      (one, done) => changes.addKey(one, done),
+      (key, done) => changes.addKey(key, done),
       refusal => (refusal === 'TENANT_UNKNOWN' ? `there is no tenant ${key.tenant}` : undefined)
     )
     return this.#parts.keeper.view().epoch

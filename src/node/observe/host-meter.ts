@@ -13,7 +13,8 @@ export interface HostReading {
 
 /** Processor time and memory of the machine. */
 export function readHost(): HostReading {
-  let [busyMs, idleMs] = [0, 0]
+  let busyMs = 0
+  let idleMs = 0
   for (const { times } of cpus()) {
     busyMs += times.user + times.nice + times.sys + times.irq
     idleMs += times.idle

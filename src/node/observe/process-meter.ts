@@ -45,8 +45,10 @@ export class ProcessMeter {
   #delay(): ProcessReading['eventLoopDelayMs'] {
     const seen = this.#delays
     if (seen.count > 0) {
-      const [p50, p99] = [seen.percentile(50) / 1e6, seen.percentile(99) / 1e6]
-      const [mean, max] = [seen.mean / 1e6, seen.max / 1e6]
+      const p50 = seen.percentile(50) / 1e6
+      const p99 = seen.percentile(99) / 1e6
+      const mean = seen.mean / 1e6
+      const max = seen.max / 1e6
       this.#reading = { count: seen.count, mean, p50, p99, max }
     }
     if (performance.now() - this.#sinceMs > windowMs) {

@@ -67,8 +67,9 @@ it('comes to rest under any steady load, and never undoes a step', () => {
       expect(steps.push(step.do)).toBeLessThan(25)
       if (step.do === 'move') for (const { slot, to } of step.moves) owners[slot] = Number(to)
       else count += step.do === 'add-set' ? 1 : -1
-      if (step.do === 'add-set') owners = owners.map(one => (random.below(count) ? one : count - 1))
-      owners = owners.map(one => (one < count ? one : random.below(count)))
+      if (step.do === 'add-set')
+        owners = owners.map(owner => (random.below(count) ? owner : count - 1))
+      owners = owners.map(owner => (owner < count ? owner : random.below(count)))
     }
     expect(count).toBeLessThanOrEqual(8)
     expect(steps.includes('add-set') && steps.includes('remove-set'), `${seed}`).toBe(false)

@@ -65,7 +65,7 @@ export function adviceFor(load: ClusterLoad, settings: ScaleSettings): Advice {
     ...hottestFirst.map(set => forMessages(set, load, settings)),
     ...load.sets.map(set => forConnections(set, settings)),
     forMachines(load, settings)
-  ].filter(one => one !== undefined)
+  ].filter(advice => advice !== undefined)
   const found = needs.find(({ step }) => step) ?? needs[0]
   const idle = { text: 'The load is below the watermarks.' }
   return found ?? spareGateway(load, settings) ?? spareSet(load, settings) ?? idle
@@ -132,7 +132,7 @@ const resourceNames = ['cpu', 'memory', 'disk'] as const
 function forMachines({ machines, resources }: ClusterLoad, settings: ScaleSettings) {
   const { watermarks, autoscale } = settings
   const name = resourceNames.find(
-    one => 100 * resources[one].sustained > watermarks[`${one}Percent`]
+    name => 100 * resources[name].sustained > watermarks[`${name}Percent`]
   )
   if (name === undefined) return undefined
   const finding = `A machine is above \`watermarks.${name}Percent\`.`

@@ -80,7 +80,8 @@ function setLoads(
   { watermarks }: ScaleSettings
 ): SetLoad[] {
   const table = sample.table!
-  const [owners, pinned] = [ownersOf(table.runs), pinnedSlots(table)]
+  const owners = ownersOf(table.runs)
+  const pinned = pinnedSlots(table)
   const nodes = new Map(sample.nodes.map(({ id, status }) => [id, status]))
   const isAlone = (node: string): boolean => {
     const { routers, arbiters, entries, transfers, logics } = nodes.get(node)!

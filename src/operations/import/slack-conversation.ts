@@ -175,7 +175,7 @@ export class ConversationImport {
       last: false,
       skipped: []
     })
-    const lost = new Set(losses.filter(({ part }) => part === 'message').map(one => one.position))
+    const lost = new Set(losses.filter(({ part }) => part === 'message').map(loss => loss.position))
     for (const { position, part, code } of losses) {
       const what =
         part === 'thread' ? 'replies outside their thread' : `${part}s that the cluster has refused`
@@ -184,7 +184,7 @@ export class ConversationImport {
       if (name && !lost.has(position)) counts[name]--
     }
     for (const { thread, reactions, pinned, files } of messages.filter(
-      one => !lost.has(one.position)
+      message => !lost.has(message.position)
     )) {
       counts.messages++
       counts.replies += Number(thread !== undefined)

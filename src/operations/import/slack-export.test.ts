@@ -68,7 +68,7 @@ it('orders messages across files, and reports those that it leaves out', async (
   })
   const positions: number[] = []
   for await (const day of source.messages(source.conversations.get('C1')!))
-    positions.push(...day.map(one => one.position / 1e6))
+    positions.push(...day.map(message => message.position / 1e6))
   expect(positions).toEqual([1, 2, 4.02, 4.1])
   expect(losses.filter(what => what.startsWith('dropped'))).toHaveLength(3)
 })

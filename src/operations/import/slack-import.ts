@@ -285,26 +285,26 @@ class SlackImport {
     if (failures.length > 0) throw failures[0]
   }
 
-  async #prepare(one: SlackConversation, dryRun: boolean) {
+  async #prepare(conversation: SlackConversation, dryRun: boolean) {
     const { api, prefix, signal } = this.#options
-    const { id, kind, name } = one
+    const { id, kind, name } = conversation
     const position = this.#positions.get(id) ?? 0
     // Without members, the owner is the last writer, who was able to read all messages.
     const ownerRank = (id: string): number => {
       const { bot, deactivated, isGuest = false } = this.#source.users.get(id)!
-      return bot ? 3 : one.members.has(id) ? Number(deactivated || isGuest) : 2
+      return bot ? 3 : conversation.members.has(id) ? Number(deactivated || isGuest) : 2
     }
-    const writers = [...one.lastActivity]
-      .filter(([, last]) => last > position || one.last <= position)
+    const writers = [...conversation.lastActivity]
+      .filter(([, last]) => last > position || conversation.last <= position)
       .sort((a, b) => b[1] - a[1])
       .map(([id]) => id)
-    const ids = [...new Set([...one.members, ...writers])].sort(
+    const ids = [...new Set([...conversation.members, ...writers])].sort(
       (a, b) => ownerRank(a) - ownerRank(b)
     )
     if (ids.length === 0) throw new RingsetError('USER_UNKNOWN')
     if (ids.length > groupLimits.members) throw new RingsetError('GROUP_FULL')
     const members = ids.map(id => this.#users.get(id)!.uid)
-    const former = formerMembers(one, this.#users)
+    const former = formerMembers(conversation, this.#users)
     const handles = (): string =>
       ids
         .map(id => this.#users.get(id)!.handle)
@@ -312,14 +312,14 @@ class SlackImport {
         .join(', ')
     const isChannel = kind.endsWith('channel')
     const group = {
-      name: isPair(one) ? undefined : isChannel ? name : `slack-${id.toLowerCase()}`,
+      name: isPair(conversation) ? undefined : isChannel ? name : `slack-${id.toLowerCase()}`,
       title: cutToBytes(isChannel ? name : handles(), titleBytes).replace(/\p{Cc}/gu, ' '),
       description: cutToBytes(
-        slackMessageText({ text: one.description }, { emoji: await slackEmoji() }),
+        slackMessageText({ text: conversation.description }, { emoji: await slackEmoji() }),
         groupLimits.descriptionBytes
       ),
       open: kind === 'channel',
-      archived: one.isArchived || kind === 'direct conversation'
+      archived: conversation.isArchived || kind === 'direct conversation'
     }
     return await retried(
       () =>
@@ -330,9 +330,9 @@ class SlackImport {
           members,
           dryRun,
           former: members.filter(uid => former.has(uid)),
-          firstPosition: one.days[0]?.first,
-          lastPosition: one.last,
-          messageCount: one.count,
+          firstPosition: conversation.days[0]?.first,
+          lastPosition: conversation.last,
+          messageCount: conversation.count,
           ...group
         }),
       signal

@@ -60,7 +60,7 @@ export class OpenChanges {
 
   of<K extends OpenChange['kind']>(kind: K): (OpenChange & { kind: K })[] {
     const all = [...this.#changes.values()]
-    return all.filter((one): one is OpenChange & { kind: K } => one.kind === kind)
+    return all.filter((change): change is OpenChange & { kind: K } => change.kind === kind)
   }
 
   #save(): void {
@@ -106,7 +106,9 @@ export function drillLives({ holder }: DrillRecord): boolean {
 export function changesText(changes: readonly OpenChange[]): string {
   const ids = (kind: OpenChange['kind']): string[] =>
     changes.filter(change => change.kind === kind).map(({ id }) => id)
-  const [nodes, gateways, slots] = [ids('node'), ids('gateway'), ids('slot')]
+  const nodes = ids('node')
+  const gateways = ids('gateway')
+  const slots = ids('slot')
   const created = ids('user').length + ids('group').length
   return [
     ...(nodes.length === 0 ? [] : [`nodes ended or paused: ${nodes.join(', ')}`]),

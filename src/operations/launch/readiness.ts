@@ -34,7 +34,7 @@ export function readiness(config: ClusterConfig, sample: ClusterSample): Readine
   }
   checks.push(['the arbiter has a leader', status.arbiter.leader !== null])
   for (const { id } of config.sets) {
-    const set = status.sets.find(one => one.id === id)
+    const set = status.sets.find(set => set.id === id)
     if (set?.state === 'lost') continue
     const leader = set?.router.leader ?? null
     checks.push([`set ${id} has a leader`, leader !== null])

@@ -252,7 +252,9 @@ export class RunningCluster {
       writeRecord(this.#folder, {
         ...record,
         nodes: record.nodes.filter(({ id }) => {
-          return !ids.includes(id) || reports.some(one => one.id === id && one.how === 'stuck')
+          return (
+            !ids.includes(id) || reports.some(report => report.id === id && report.how === 'stuck')
+          )
         })
       })
       return reports

@@ -78,11 +78,13 @@ export async function newSetLayout(
       return nodeIds.includes(name) || existsSync(folder.nodeFolder(name))
     })
     const roles: NodeInput['roles'] = [{ role: 'router', set: id, replica }]
-    const [peerPort, controlPort] = [ports.shift()!, ports.shift()!]
+    const peerPort = ports.shift()!
+    const controlPort = ports.shift()!
     if (replica < 3) {
       const transfer = freeName(`${id}-t${replica}`, name => roleIds.includes(name))
       const logic = freeName(`${id}-l${replica}`, name => roleIds.includes(name))
-      const [tcpPort, wsPort] = [ports.shift()!, ports.shift()!]
+      const tcpPort = ports.shift()!
+      const wsPort = ports.shift()!
       const optional = Object.fromEntries(gatewayPorts.map(field => [field, ports.shift()!]))
       roles.push({ role: 'transfer', id: transfer, set: id, tcpPort, wsPort, ...optional })
       roles.push({ role: 'logic', id: logic, set: id })

@@ -11,7 +11,7 @@ it('names used ports, where to change them, and free ones', async () => {
   const others = [node.peerPort, node.controlPort].map(port =>
     createServer().listen(port, node.host)
   )
-  await Promise.all(others.map(one => new Promise(resolve => one.once('listening', resolve))))
+  await Promise.all(others.map(other => new Promise(resolve => other.once('listening', resolve))))
   try {
     const refused = refuseUsedPorts(config, 'f.yaml')
     await expect(refused).rejects.toMatchObject({ code: 'ALREADY_RUNNING' })
@@ -20,6 +20,6 @@ it('names used ports, where to change them, and free ones', async () => {
     )
     await expect(refused).rejects.toThrow(/change f\.yaml, .*; those \d+ higher are free$/)
   } finally {
-    for (const one of others) one.close()
+    for (const other of others) other.close()
   }
 })

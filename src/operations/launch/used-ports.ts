@@ -30,7 +30,7 @@ export async function refuseUsedPorts({ nodes }: ClusterConfig, file: string): P
       })
     )
   )
-  const checked = await Promise.all(all.map(async one => ((await isUsed(one)) ? [one] : [])))
+  const checked = await Promise.all(all.map(async port => ((await isUsed(port)) ? [port] : [])))
   const used = checked.flat()
   if (used.length === 0) return
   const shown = used.slice(0, shownMax).map(({ port, field, node }) => {
@@ -47,7 +47,7 @@ export async function refuseUsedPorts({ nodes }: ClusterConfig, file: string): P
 /** By how much all these ports can be raised; 0 if no offset was found. */
 async function freeOffset(used: readonly Port[], taken: ReadonlySet<number>): Promise<number> {
   for (const offset of offsets) {
-    const raised = used.map(one => ({ ...one, port: one.port + offset }))
+    const raised = used.map(port => ({ ...port, port: port.port + offset }))
     if (raised.some(({ port }) => port > 65_535 || taken.has(port))) continue
     const states = await Promise.all(raised.map(isUsed))
     if (!states.includes(true)) return offset

@@ -19,7 +19,8 @@ export async function wholeClusterConfig(setIds: readonly string[]): Promise<Clu
     for (const replica of [1, 2, 3]) {
       const roles: RoleInput[] = [{ role: 'router', set, replica }]
       if (replica < 3) {
-        const [tcpPort, wsPort] = [next(), next()]
+        const tcpPort = next()
+        const wsPort = next()
         roles.push({ role: 'transfer', id: `${set}-t${replica}`, set, tcpPort, wsPort })
         roles.push({ role: 'logic', id: `${set}-l${replica}`, set })
       }

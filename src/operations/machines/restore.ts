@@ -74,7 +74,9 @@ export async function restoreDeployment(
       dataDirectory: data.root,
       secretsDirectory
     })
-    const warnings = restored.warnings.filter(text => request.isTrial || !text.includes('the takeover'))
+    const warnings = restored.warnings.filter(
+      text => request.isTrial || !text.includes('the takeover')
+    )
     if (restored.secrets === 'other') {
       warnings.push(
         'the backup was made with another secret, so users must sign in again; --secrets names the original folder'

@@ -71,14 +71,16 @@ export function planArbiterRecovery(sample: ClusterSample, nodeId?: string): Arb
   )
   mustBeLost(listed)
   mustHaveNewestTable(answered, table)
-  const unused = responders.filter(one => !listed.includes(one) && one.raft.lastIndex === 0)
+  const unused = responders.filter(
+    responder => !listed.includes(responder) && responder.raft.lastIndex === 0
+  )
   const chosen = choose([...listed, ...unused], nodeId)
-  const arbiters = [...new Set([chosen, ...listed])].map((one): ArbiterFate => {
-    const { node, raft, epoch } = one
-    return { replica: raft.replica, node, fate: one === chosen ? 'continues' : 'kept', epoch }
+  const arbiters = [...new Set([chosen, ...listed])].map((responder): ArbiterFate => {
+    const { node, raft, epoch } = responder
+    return { replica: raft.replica, node, fate: responder === chosen ? 'continues' : 'kept', epoch }
   })
   for (const { replicaId: replica, nodeId: node } of table.arbiters) {
-    if (arbiters.some(one => one.replica === replica)) continue
+    if (arbiters.some(arbiter => arbiter.replica === replica)) continue
     arbiters.push({ replica, node, fate: 'removed', epoch: null })
   }
   return {

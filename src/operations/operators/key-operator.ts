@@ -46,7 +46,7 @@ export class KeyOperator {
   }
 
   async #named(name: string): Promise<ApiKey> {
-    const key = (await this.list()).find(one => one.name === name)
+    const key = (await this.list()).find(key => key.name === name)
     if (key === undefined) throw new RingsetError('API_KEY_UNKNOWN', `there is no key ${name}`)
     return key
   }

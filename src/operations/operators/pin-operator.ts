@@ -172,7 +172,8 @@ function misplaced(
 ): PlannedMove[] {
   const owners = ownersOf(runs)
   return slotsOfRange(holder).flatMap(slot => {
-    const [from, to] = [owners[slot]!, targetOf(slot)]
+    const from = owners[slot]!
+    const to = targetOf(slot)
     return from === to ? [] : [{ slot, from, to }]
   })
 }
@@ -183,7 +184,7 @@ function viewOf(table: RoutingTable, { uid, tenant, prefix, first, count }: Hold
     owners[owner] = (owners[owner] ?? 0) + 1
   }
   const [match, value] = uid === '' ? ['tenant', tenant] : ['uid', uid]
-  const pin = table.pins.find(one => one.match === match && one.value === value)
+  const pin = table.pins.find(pin => pin.match === match && pin.value === value)
   const moving = table.moves.filter(({ slot }) => inside({ prefix, first, count }, slot)).length
   return { uid, tenant, prefix, first, slots: count, set: pin?.setId ?? '', owners, moving }
 }

@@ -227,7 +227,7 @@ function mustSpread({ view, zones }: Seen, set: string, { replica, node }: Place
   if (voters.includes(undefined)) return
   const known = new Set(zones.values())
   if (zone === undefined || decisiveZone(voters as string[], known.size) !== zone) return
-  const held = voters.filter(one => one === zone).length
+  const held = voters.filter(voter => voter === zone).length
   const text = `zone ${zone} would have ${held} of the ${voters.length} voters of ${nameOf(set)}, although there are nodes in ${[...known].join(', ')}`
   throw new RingsetError('ZONE_DECIDES', text, { zone, replica })
 }

@@ -144,7 +144,7 @@ export class SetOperator {
   async planRecovery(id: string, from?: number): Promise<RecoveryPlan> {
     const table = await this.table()
     mustLeave(table, id)
-    const set = table.sets.find(one => one.id === id)!
+    const set = table.sets.find(set => set.id === id)!
     const reports = new ReplicaReports(set)
     const collect = async () => void reports.add(await this.#cluster.sample())
     await waitUntil(collect, { timeoutMs: this.#timeoutMs, intervalMs: pollMs })

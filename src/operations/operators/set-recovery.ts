@@ -187,7 +187,7 @@ export function isSound({ quarantined, membership }: ReplicaStatus): boolean {
 export function votersAmong(replicas: readonly ReplicaStatus[]): { count: number; total: number } {
   const [first, ...others] = replicas
   if (first === undefined) return { count: 0, total: 0 }
-  const newest = others.reduce((best, one) => (isBeyond(one, best) ? one : best), first)
+  const newest = others.reduce((best, other) => (isBeyond(other, best) ? other : best), first)
   const [voters, outgoing] = [newest.voters, newest.outgoing].map(group => {
     const present = group.filter(id => replicas.some(({ replica }) => replica === id))
     return { count: present.length, total: group.length }

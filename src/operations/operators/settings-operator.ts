@@ -127,7 +127,7 @@ export class SettingsOperator {
     const base =
       restoreVersion === undefined
         ? (await this.get()).settings
-            .filter(one => one.overridden)
+            .filter(setting => setting.overridden)
             .map(({ name, value }) => [name, value] as const)
         : Object.entries(
             (await this.history()).find(one => one.version === restoreVersion)?.values ?? {}
@@ -147,7 +147,7 @@ export class SettingsOperator {
           .catch(() => undefined)
       })
     )
-    const known = answers.filter(one => one !== undefined)
+    const known = answers.filter(answer => answer !== undefined)
     if (known[0] === undefined) return 'no set says how much that is'
     const sum = (noun: 'message' | 'conversation' | 'event'): string =>
       counted(

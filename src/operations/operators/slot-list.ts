@@ -10,7 +10,8 @@ export function readSlots(text: string): number[] {
   const slots = new Set<number>()
   for (const part of text.split(',')) {
     const [, first, last = first] = /^(\d{1,5})(?:\.\.(\d{1,5}))?$/.exec(part) ?? []
-    const [from, to] = [Number(first), Number(last)]
+    const from = Number(first)
+    const to = Number(last)
     if (first === undefined || from > to || to > slotMax) {
       throw new RingsetError('USAGE', 'It must be slots such as 17, 3..20 or 1,5,9..12.')
     }

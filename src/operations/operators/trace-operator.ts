@@ -38,7 +38,9 @@ export class TraceOperator {
     for (const { calls } of forMs > 0 ? traces.filter(trace => trace.untilMs === 0) : []) {
       await calls.setTrace({ uid, forMs }).catch(() => {})
     }
-    const events = traces.flatMap(({ gateway, events }) => events.map(one => ({ ...one, gateway })))
+    const events = traces.flatMap(({ gateway, events }) =>
+      events.map(event => ({ ...event, gateway }))
+    )
     return { untilMs, events: events.sort((a, b) => a.atMs - b.atMs) }
   }
 }

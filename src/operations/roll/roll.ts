@@ -184,7 +184,8 @@ export class Roll {
   async #restart(before: NodeStatus, startMs: number): Promise<NodeStatus> {
     const id = before.nodeId
     const { table } = await this.#cluster.control.sample()
-    const isListed = ({ set }: { set: string }) => table?.sets.some(one => one.id === set) ?? true
+    const isListed = ({ set }: { set: string }) =>
+      table?.sets.some(other => other.id === set) ?? true
     const gateways =
       this.#pauseMs > 0 ? [] : before.transfers.filter(isListed).map(gateway => gateway.id)
     const after = await this.#drain(id, gateways, startMs)

@@ -116,10 +116,10 @@ export const accountRecords = {
       json([record], { timeOf }) {
         if (record === undefined) return null
         const { name, role, provider = null, createdAtMs, factors = [] } = record.value
-        const secondFactors = factors.map(one => ({
-          kind: one.kind,
-          name: one.name,
-          createdAt: timeOf(one.createdAtMs)
+        const secondFactors = factors.map(factor => ({
+          kind: factor.kind,
+          name: factor.name,
+          createdAt: timeOf(factor.createdAtMs)
         }))
         return { name, role, provider, secondFactors, createdAt: timeOf(createdAtMs) }
       }

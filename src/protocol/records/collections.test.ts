@@ -3,7 +3,7 @@ import { collections, mayUseRecord } from './collections.ts'
 import { exporters, keyIn } from './declaration.ts'
 
 it('the stored keys of the collections do not change', () => {
-  expect(collections.map(one => keyIn(one)).join('\n')).toMatchInlineSnapshot(`
+  expect(collections.map(collection => keyIn(collection)).join('\n')).toMatchInlineSnapshot(`
     "u/profile/
     u/profile-picture/
     s/profile-change/
@@ -80,9 +80,10 @@ it('the stored keys of the collections do not change', () => {
 })
 
 it.each(exporters)('%s can read what is exported, and no secrets', role => {
-  for (const one of collections) {
-    const mayRead = mayUseRecord(role, 'read', keyIn(one))
-    if (typeof one.export === 'object') expect([mayRead, one.erasure]).toEqual([true, 'owner'])
-    if (one.export === 'secret') expect(mayRead, one.name).toBe(false)
+  for (const collection of collections) {
+    const mayRead = mayUseRecord(role, 'read', keyIn(collection))
+    if (typeof collection.export === 'object')
+      expect([mayRead, collection.erasure]).toEqual([true, 'owner'])
+    if (collection.export === 'secret') expect(mayRead, collection.name).toBe(false)
   }
 })

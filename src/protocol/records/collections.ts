@@ -27,7 +27,7 @@ export const collections = [
   operatorRecords
 ].flatMap(group => Object.values<Declaration<unknown>>(group))
 
-const byName = new Map(collections.map(one => [one.name, one]))
+const byName = new Map(collections.map(collection => [collection.name, collection]))
 
 /** A prefix that ends within the name of a collection would list others too. */
 const collectionOf = (key: string): Declaration<unknown> | undefined =>

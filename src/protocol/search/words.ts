@@ -94,7 +94,9 @@ function pairsOf(run: string): string[] {
 
 const keyOf = (token: string, before = emptyHash): number =>
   hashValue(extendHash(before, token)) | 0
-const keysOf = (tokens: readonly string[]): number[] => [...new Set(tokens.map(one => keyOf(one)))]
+const keysOf = (tokens: readonly string[]): number[] => [
+  ...new Set(tokens.map(token => keyOf(token)))
+]
 
 /** No word has a space. */
 const filterTokens = (from: string, hasFiles: boolean): string[] => [

@@ -80,7 +80,8 @@ class StringPool {
   }
 
   #decode<T>(reader: ByteReader, name: string, field: Field<T>): TablePart {
-    const [start, known] = [reader.position, this.#texts.length]
+    const start = reader.position
+    const known = this.#texts.length
     const value = field.read(reader)
     const texts = this.#texts.slice(known)
     const earlier = this.#earlier[this.parts.length]?.texts

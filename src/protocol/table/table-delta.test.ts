@@ -13,8 +13,8 @@ const labelled = (table: RoutingTable) => ({ ...table, encoded: encodeTable(tabl
 describe('table delta', () => {
   it('converts any table into any newer one', () => {
     fc.assert(
-      fc.property(arbitraryTable, arbitraryTable, (one, other) => {
-        const base = labelled(one)
+      fc.property(arbitraryTable, arbitraryTable, (table, other) => {
+        const base = labelled(table)
         const next = labelled(other)
         const delta = makeDelta(base, next)
         expect(isDelta(delta)).toBe(true)
@@ -22,7 +22,7 @@ describe('table delta', () => {
         expect(peekDelta(delta)).toEqual({
           clusterId: Number.parseInt(other.clusterId, 16),
           epoch: other.epoch,
-          baseEpoch: one.epoch
+          baseEpoch: table.epoch
         })
         expect(applyDelta(base.encoded, delta)?.equals(next.encoded)).toBe(true)
       }),

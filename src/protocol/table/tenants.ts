@@ -6,14 +6,14 @@ type Tenants = Pick<RoutingTable, 'tenants'>
 
 /** Throws TENANT_UNKNOWN. */
 export function tenantNamed(table: Tenants, id: string): Tenant {
-  const tenant = table.tenants.find(one => one.id === id)
+  const tenant = table.tenants.find(tenant => tenant.id === id)
   if (tenant === undefined) throw tenantUnknown(table, id)
   return tenant
 }
 
 /** The tenant that has exactly this prefix. Throws TENANT_UNKNOWN. */
 export function tenantOfPrefix(table: Tenants, prefix: string): Tenant {
-  const tenant = table.tenants.find(one => one.prefix === prefix)
+  const tenant = table.tenants.find(tenant => tenant.prefix === prefix)
   if (tenant !== undefined) return tenant
   const text = `no tenant has the prefix "${prefix}"; users without a tenant have no slots of their own`
   throw new RingsetError('TENANT_UNKNOWN', `${text}; ${knownText(table)}`, { prefix })

@@ -27,7 +27,7 @@ describe('decisiveZone', () => {
       fc.property(fc.array(fc.constantFrom(...'abcd'), { maxLength: 9 }), voters => {
         const zone = decisiveZone(voters, 4)
         const majority = Math.floor(voters.length / 2) + 1
-        const rest = (without: string): number => voters.filter(one => one !== without).length
+        const rest = (without: string): number => voters.filter(voter => voter !== without).length
         if (zone !== undefined) expect(rest(zone)).toBeLessThan(majority)
         const even = voters.map((_, i) => 'abcd'[i % 4]!)
         expect(decisiveZone(even, 4)).toBeUndefined()

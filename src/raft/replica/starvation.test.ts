@@ -21,7 +21,8 @@ function starve(group: ReplicaGroup, ids: readonly number[], timeMs: number, ran
 }
 
 it.each([1, 2, 3])('a starved group settles, and then fails over fast again: seed %i', seed => {
-  const [group, random] = [new ReplicaGroup({ seed, thrifty: true }), new Prng(seed)]
+  const group = new ReplicaGroup({ seed, thrifty: true })
+  const random = new Prng(seed)
   starve(group, [1, 2, 3], 60_000, random)
   const term = group.replica(1).term()
   expect(group.replica(1).stability().recentElections).toBeGreaterThan(1)
@@ -29,7 +30,8 @@ it.each([1, 2, 3])('a starved group settles, and then fails over fast again: see
   expect(group.replica(1).term() - term).toBeLessThanOrEqual(1)
 
   group.pass(80_000)
-  const [{ id }, startMs] = [group.leader(), group.nowMs]
+  const { id } = group.leader()
+  const startMs = group.nowMs
   group.cut(id)
   group.leader(id)
   expect(group.nowMs - startMs).toBeLessThan(700)

@@ -313,7 +313,7 @@ export class Arbiter implements Role {
   /** Whether the table has another node or address for this arbiter. */
   #moved(): boolean {
     const { replicaId, identity } = this.#options
-    const entry = this.#env.table().table?.arbiters.find(one => one.replicaId === replicaId)
+    const entry = this.#env.table().table?.arbiters.find(arbiter => arbiter.replicaId === replicaId)
     if (entry === undefined) return false
     return entry.nodeId !== identity.nodeId || entry.address !== identity.address
   }

@@ -129,7 +129,7 @@ describe('pins', () => {
           log.apply(...entry)
           const { table } = log
           const pinned = pinnedSlots(table)
-          for (const one of table.moves) expect(pinned.get(one.slot) ?? one.to).toBe(one.to)
+          for (const move of table.moves) expect(pinned.get(move.slot) ?? move.to).toBe(move.to)
           for (const { match, value, setId } of table.pins) {
             const slots = match === 'tenant' ? acme : [slotOf(value)]
             for (const held of slots) expect(pinned.get(held)).toBe(setId)

@@ -37,7 +37,7 @@ export function withPin(
 /** The table without a pin; the same object when there is none. Slots stay, and moves continue. */
 export function withoutPin(table: RoutingTable, pinned: Pinned): RoutingTable {
   const pin = pinOf(table, pinned)
-  return pin === undefined ? table : { ...table, pins: table.pins.filter(one => one !== pin) }
+  return pin === undefined ? table : { ...table, pins: table.pins.filter(other => other !== pin) }
 }
 
 function pinOf(table: RoutingTable, { match, value }: Pinned): Pin | undefined {

@@ -51,7 +51,8 @@ describe('the arbiters in the table', () => {
     const nodes = [1, 2].map(id => new ArbiterNode(new FakeGroup(), id))
     for (const [i, node] of nodes.entries()) {
       node.keeper.adopt(encodeTable({ ...first, arbiters: [peers[0]!] }))
-      const [to, from] = [i + 1, 2 - i]
+      const to = i + 1
+      const from = 2 - i
       const data = encodeRaftMessage({ type: 'timeoutNow', from, to, term: 9 })
       node.arbiter.onPacket(`arbiter/${from}`, packet('RAFT', { data }))
       node.run(10)
@@ -74,8 +75,9 @@ describe('a recovery of the arbiters', () => {
   })
 
   it('takes over the changes of sets that the log has missed', () => {
-    const [log, lost] = [new ArbiterLog(first), new ArbiterLog(first)]
-    for (const one of [log, lost]) one.apply(set('add', 's3'), set('add', 's4'))
+    const log = new ArbiterLog(first)
+    const lost = new ArbiterLog(first)
+    for (const other of [log, lost]) other.apply(set('add', 's3'), set('add', 's4'))
     lost.apply(set('drain', 's3'), set('drain', 's4'))
     lost.apply(set('clean', 's3', lost.table.epoch), set('remove', 's3'))
     log.apply(recover(lost.table))

@@ -147,8 +147,8 @@ export function changeGroup(
     request.send(routingKey, 'GROUP_CHANGE', payload, request.finish)
     return
   }
-  for (const one of change.uids) checkUid(one)
-  const others = change.uids.filter(one => one !== uid)
+  for (const uid of change.uids) checkUid(uid)
+  const others = change.uids.filter(other => other !== uid)
   findObjections(request, uid, others, objections => {
     const hasObjections = Object.values(objections).some(uids => uids.length > 0)
     if (change.action === 'add' && hasObjections) addDespiteObjections(request, payload, objections)
@@ -197,7 +197,7 @@ function addDespiteObjections(
     findMembers(request, session, unasked, members => {
       const counts = (one: string): boolean => unasked.includes(one) && !members.includes(one)
       // A member who leaves meanwhile must not be added again.
-      const uids = change.uids.filter(one => !members.includes(one))
+      const uids = change.uids.filter(uid => !members.includes(uid))
       addUnlessRefused(
         request,
         { ...payload, change: { ...change, uids } },

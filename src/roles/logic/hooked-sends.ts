@@ -107,7 +107,7 @@ export class HookedSends {
       changeGroup(request, payload)
       return
     }
-    for (const one of change.uids) checkUid(one)
+    for (const uid of change.uids) checkUid(uid)
     request.send(
       parseSession(session).routingKey,
       'GROUP_INFO',

@@ -47,7 +47,7 @@ class Bench {
 
   take<K extends KindName>(kind: K): { to: string; packet: Packet<K> }[] {
     const taken = this.env.sent.filter(({ packet: one }) => one.kind === kind)
-    for (const one of taken) this.env.sent.splice(this.env.sent.indexOf(one), 1)
+    for (const packet of taken) this.env.sent.splice(this.env.sent.indexOf(packet), 1)
     return taken as unknown as { to: string; packet: Packet<K> }[]
   }
 

@@ -8,7 +8,11 @@ function markDown(bench: RouteBench, count: number): RouteBench {
   const table = bench.view.table!
   const sets = table.sets.map(set => ({
     ...set,
-    routers: set.routers.map((one, i) => ({ ...one, bootId: 1, state: i < count ? 'down' : 'up' }))
+    routers: set.routers.map((router, i) => ({
+      ...router,
+      bootId: 1,
+      state: i < count ? 'down' : 'up'
+    }))
   }))
   const { view } = bench
   bench.view = new Proxy(view, {

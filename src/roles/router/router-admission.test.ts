@@ -51,7 +51,8 @@ describe('the status matrix', () => {
     const header = world.sessionHeader('ann', 'bob')
     world.ask(leader, 'APPEND', appendPayload('ann', 'bob', 1), { ...header, slotEpoch: 4 })
     const alarms = () =>
-      world.leader('s1').env.events.filter(one => one.event === 'slot_routed_to_wrong_set').length
+      world.leader('s1').env.events.filter(event => event.event === 'slot_routed_to_wrong_set')
+        .length
     expect(alarms()).toBe(0)
     world.ask(leader, 'APPEND', appendPayload('ann', 'bob', 1), header)
     expect(alarms()).toBe(1)
@@ -151,7 +152,7 @@ describe('bad input', () => {
     world.post(leader, 'LOOKUP_OK', { users: [] })
     world.post(leader, 'ERROR', { code: 1, text: '', retryAfterMs: 0, hint: undefined })
     world.settle()
-    expect(world.outside.filter(one => one.packet.bootId === 5_000)).toEqual([])
+    expect(world.outside.filter(packet => packet.packet.bootId === 5_000)).toEqual([])
   })
 
   it('takes Raft messages only from the endpoint that they name, for this replica', () => {

@@ -81,7 +81,7 @@ describe('channels between sets', () => {
       world.post(leader, 'APPEND', appendPayload(ann, bob, id), header)
     }
     world.settle()
-    expect(world.carried.filter(one => one.packet.kind === 'CHANNEL')).toHaveLength(1)
+    expect(world.carried.filter(packet => packet.packet.kind === 'CHANNEL')).toHaveLength(1)
     expect(copyOf(world, bob, p2pSession(ann, bob))).toEqual(upTo(300))
     world.pass(1_200)
     const { disk } = world.leader('s1')
@@ -173,9 +173,9 @@ describe('channels between sets', () => {
     expect(router.status().outboxes).toEqual([{ targetSet: 's2', items: 5_000 }])
     let sent = 0
     const send = env.send.bind(env)
-    env.send = (to, one) => {
-      if (one.kind === 'CHANNEL') sent += one.payload.items.length
-      return send(to, one)
+    env.send = (to, packet) => {
+      if (packet.kind === 'CHANNEL') sent += packet.payload.items.length
+      return send(to, packet)
     }
     world.pass(60_000)
     expect(sent).toBeGreaterThan(0)
@@ -200,8 +200,8 @@ describe('channels between sets', () => {
     world.pass(500)
     world.carried = []
     world.append(leader, ann, bob, 2)
-    const channel = world.carried.filter(one => one.packet.kind === 'CHANNEL')
-    expect(channel.map(one => one.to)).toEqual(['router/s2/3'])
+    const channel = world.carried.filter(packet => packet.packet.kind === 'CHANNEL')
+    expect(channel.map(packet => packet.to)).toEqual(['router/s2/3'])
   })
 
   it('pulls the missing messages of a copy from the home set', () => {

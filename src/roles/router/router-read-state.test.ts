@@ -138,7 +138,8 @@ describe('a changed read state', () => {
   it("goes to the other member's set, also after an outage and changes of leader", () => {
     const table = twoSetTable()
     const world = new RouterWorld(table, ['s1', 's2'])
-    const [ann, bob] = [uidsOf(table, 's1', 1)[0]!, uidsOf(table, 's2', 1)[0]!]
+    const ann = uidsOf(table, 's1', 1)[0]!
+    const bob = uidsOf(table, 's2', 1)[0]!
     const pair = p2pSession(ann, bob)
     const home = world.leader(table.owner(world.sessionHeader(ann, bob).slot!)!.setId).endpoint
     for (let id = 1; id <= 3; id++) world.append(home, ann, bob, id)

@@ -246,7 +246,8 @@ describe('long reads', () => {
 
   it('do not delay the reads after them, and miss nothing', () => {
     const { lookUp, sync, turns } = busy()
-    const [long, short] = [sync(), lookUp()]
+    const long = sync()
+    const short = lookUp()
     expect(turns(3).map(({ sequence }) => sequence)).toEqual([short])
     const answers = turns(500)
     expect(answers.map(({ sequence }) => sequence)).toEqual([long])

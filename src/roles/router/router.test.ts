@@ -21,7 +21,7 @@ describe('batching', () => {
     )
     world.settle()
     expect(log.length).toBe(before + 1)
-    expect(sequences.map(one => world.answer(one).payload)).toEqual(
+    expect(sequences.map(sequence => world.answer(sequence).payload)).toEqual(
       sequences.map((_, i) => ({ msgid: i + 1, duplicate: false, atMs: expect.any(Number) }))
     )
   })
@@ -156,7 +156,9 @@ describe('batching', () => {
       const payload = appendPayload('ann', 'bob', id, 'x'.repeat(900))
       const sequence = world.post(leader, 'APPEND', payload, header)
       world.settle()
-      return world.outside.some(one => one.packet.sequence === sequence) ? 'refused' : 'pending'
+      return world.outside.some(packet => packet.packet.sequence === sequence)
+        ? 'refused'
+        : 'pending'
     })
     expect(codes).toEqual(['pending', 'pending', 'pending', 'pending', 'refused'])
   })

@@ -40,7 +40,8 @@ export class GatewayList {
     if (newest?.epoch === view.epoch) return newest.list
     const addresses = addressesOf(view, this.#setId, scheme, this.#standbys)
     const known = newest?.list.payload.addresses
-    const same = known?.length === addresses.length && addresses.every((one, i) => one === known[i])
+    const same =
+      known?.length === addresses.length && addresses.every((address, i) => address === known[i])
     const list = newest !== undefined && same ? newest.list : packet('GATEWAYS', { addresses })
     this.#newest.set(scheme, { epoch: view.epoch, list })
     return list

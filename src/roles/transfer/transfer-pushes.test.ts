@@ -288,7 +288,7 @@ describe('pushes of a large group', () => {
   const msgidsAt = (bench: TransferBench, connId: number): number[] =>
     bench.links
       .take(connId, 'PUSH')
-      .flatMap(({ payload }) => payload.pages.flatMap(one => one.messages.map(m => m.msgid)))
+      .flatMap(({ payload }) => payload.pages.flatMap(page => page.messages.map(m => m.msgid)))
 
   it('let other pushes pass, keep their order, and share one packet for all waiting pages', () => {
     const bench = new TransferBench()

@@ -30,7 +30,9 @@ describe('connecting', () => {
 
   it('refuses bad tokens, device ids, and anything before CONNECT', () => {
     const bench = new TransferBench()
-    const [bad, odd, early] = [bench.open(), bench.open(), bench.open()]
+    const bad = bench.open()
+    const odd = bench.open()
+    const early = bench.open()
     bench.connect(bad, 'bad')
     bench.connect(odd, bench.uid, 'a\nb')
     bench.send(early)
@@ -294,8 +296,8 @@ describe('sending', () => {
       const first = sendAll()
       expect(first).toEqual(refused)
       for (let sent = bench.take('APPEND'); sent.length > 0; sent = bench.take('APPEND')) {
-        for (const one of sent)
-          bench.reply(one, 'APPEND_OK', { msgid: 1, duplicate: false, atMs: 1 })
+        for (const transfer of sent)
+          bench.reply(transfer, 'APPEND_OK', { msgid: 1, duplicate: false, atMs: 1 })
       }
       expect(sendAll(), 'answers make room').toEqual(refused)
     }

@@ -90,7 +90,9 @@ export async function exportPage(
 ): Promise<ExportPage> {
   const found = /^([0-4])\/(\d{1,9})\/(.{0,64})$/s.exec(after || '0/0/')
   if (found === null) throw rules.invalid('exportUser.after', '`next` of an earlier page', after)
-  const [part, index, position] = [Number(found[1]), Number(found[2]), found[3]!]
+  const part = Number(found[1])
+  const index = Number(found[2])
+  const position = found[3]!
   const name = parts[part]!
   const limit = name === 'rooms' ? 0 : userDataPage
   const groups = name.startsWith('group')
@@ -119,7 +121,8 @@ async function readMessages(
 ): Promise<{ messages: SessionJson[]; isPartial: boolean; place?: string }> {
   let isPartial = false
   const messages: SessionJson[] = []
-  let [count, bytes] = [0, 0]
+  let count = 0
+  let bytes = 0
   for (const [i, { session, state }] of listed.entries()) {
     const { routingKey } = parseSession(session)
     let from = i === 0 && /^\d{1,16}$/.test(position) ? Number(position) : 1
@@ -134,7 +137,7 @@ async function readMessages(
       isPartial ||= atHome === undefined
       messages.push(
         ...page.messages
-          .map(one => messageJson(uid, session, one))
+          .map(message => messageJson(uid, session, message))
           .filter(json => json !== undefined)
       )
       count += page.messages.length
@@ -155,7 +158,10 @@ async function readRooms(
 ): Promise<PartPage> {
   const first = Math.max(index, slots.first)
   const roomMessages: RoomJson[] = []
-  let [slot, after, bytes, isPartial] = [first, position, 0, false]
+  let slot = first
+  let after = position
+  let bytes = 0
+  let isPartial = false
   while (slot < slots.first + slots.count) {
     if (slot >= first + pageSlots || bytes >= pageBytes) {
       return { roomMessages, isPartial, place: `${slot}/${after}` }
@@ -208,15 +214,18 @@ async function userJson(
 /** The fields that the declarations of the collections add to the export. */
 async function recordsJson(calls: UserDataCalls, owner: string): Promise<JsonObject> {
   const stored = new Map<string, ExportedRecords<unknown>>()
-  for (const one of collections) {
-    if (one.erasure !== 'owner' || one.access === undefined) continue
-    stored.set(one.name, await readRecords(calls, owner, keyIn(one)))
+  for (const collection of collections) {
+    if (collection.erasure !== 'owner' || collection.access === undefined) continue
+    stored.set(collection.name, await readRecords(calls, owner, keyIn(collection)))
   }
   const recordsOf = <T>({ name }: Declaration<T>) => stored.get(name) as ExportedRecords<T>
   const json: Record<string, unknown> = {}
-  for (const one of collections) {
-    if (typeof one.export === 'string') continue
-    json[one.export.field] = one.export.json(recordsOf(one), { timeOf, recordsOf })
+  for (const collection of collections) {
+    if (typeof collection.export === 'string') continue
+    json[collection.export.field] = collection.export.json(recordsOf(collection), {
+      timeOf,
+      recordsOf
+    })
   }
   return json
 }
@@ -247,13 +256,13 @@ async function conversationsJson(
   listed: readonly Listed[]
 ): Promise<SessionJson[]> {
   const all: SessionJson[] = []
-  for (const one of listed) {
-    const { session, state } = one
+  for (const struct of listed) {
+    const { session, state } = struct
     const followed = state?.threadsVersion
       ? await calls.call(uid, 'THREADS', { uid, session })
       : undefined
     const threads = followed?.threads.map(({ root, readTo }) => ({ root, readTo }))
-    all.push({ ...conversationJson(uid, one), ...(threads && { threads }) })
+    all.push({ ...conversationJson(uid, struct), ...(threads && { threads }) })
   }
   return all
 }

@@ -234,8 +234,8 @@ describe('requests', () => {
   it('for history survive a reconnect, and end at their deadline', () => {
     const bench = new ClientBench()
     const results: (Page | RingsetError)[] = []
-    bench.core.request('HISTORY', { session: 's', from: 1, limit: 5 }, 5_000, one =>
-      results.push(one)
+    bench.core.request('HISTORY', { session: 's', from: 1, limit: 5 }, 5_000, result =>
+      results.push(result)
     )
     const link = bench.online()
     expect(bench.take(link, 'HISTORY')).toHaveLength(1)
@@ -246,15 +246,15 @@ describe('requests', () => {
     next.events.onPacket(answer(again!, 'HISTORY_OK', page(1, 2)))
     next.events.onPacket(answer(again!, 'HISTORY_OK', page(1, 2)))
     expect(results).toHaveLength(1)
-    bench.core.request('HISTORY', { session: 's', from: 1, limit: 5 }, 5_000, one =>
-      results.push(one)
+    bench.core.request('HISTORY', { session: 's', from: 1, limit: 5 }, 5_000, result =>
+      results.push(result)
     )
     bench.error(next, bench.take(next, 'HISTORY')[0]!, 'FORBIDDEN')
-    bench.core.request('HISTORY', { session: 's', from: 1, limit: 5 }, 5_000, one =>
-      results.push(one)
+    bench.core.request('HISTORY', { session: 's', from: 1, limit: 5 }, 5_000, result =>
+      results.push(result)
     )
     bench.pass(5_100)
-    expect(results.slice(1).map(one => (one as RingsetError).code)).toEqual([
+    expect(results.slice(1).map(result => (result as RingsetError).code)).toEqual([
       'FORBIDDEN',
       'TIMEOUT'
     ])
@@ -308,16 +308,16 @@ describe('with a gateway that loses, duplicates and reorders messages, and crash
             bench.pong(link, ping, to < stored)
           }
         }
-        for (const one of events) {
-          if (one.op === 'store') {
+        for (const event of events) {
+          if (event.op === 'store') {
             stored++
-            if (one.push) bench.push(link, page(stored, stored))
-          } else if (one.op === 'push') {
-            const to = Math.min(one.from + one.length - 1, stored)
-            if (one.from <= to) bench.push(link, page(one.from, to))
-          } else if (one.op === 'serve') served(one.pageSize)
-          else if (one.op === 'die') link.events.onClose(new RingsetError('UNREACHABLE'))
-          else bench.pass(one.ms)
+            if (event.push) bench.push(link, page(stored, stored))
+          } else if (event.op === 'push') {
+            const to = Math.min(event.from + event.length - 1, stored)
+            if (event.from <= to) bench.push(link, page(event.from, to))
+          } else if (event.op === 'serve') served(event.pageSize)
+          else if (event.op === 'die') link.events.onClose(new RingsetError('UNREACHABLE'))
+          else bench.pass(event.ms)
           expect(bench.got).toEqual(Array.from({ length: bench.got.length }, (_, i) => i + 1))
         }
         // Two minutes without faults: at least one heartbeat.

@@ -104,7 +104,10 @@ export abstract class ConversationClient implements ConversationCalls {
   async mentions(after = 0, options: CallOptions = {}): Promise<MentionPage> {
     const skip = rules.integer(0)(after, 'mentions.after')
     const { results, next } = await this.parts.call('MENTIONS', { uid: this.uid, skip }, options)
-    return { messages: results.map(one => new ReceivedMessage(one.session, one.message)), next }
+    return {
+      messages: results.map(result => new ReceivedMessage(result.session, result.message)),
+      next
+    }
   }
 
   group(name: string): Group {
@@ -160,7 +163,7 @@ export abstract class ConversationClient implements ConversationCalls {
     const session = sessionOf(this.uid, to, 'pinned.to')
     const { msgids, messages } = await call('PINS', { uid: this.uid, session }, options)
     // Large messages do not fit into one answer.
-    for (const from of msgids.filter(msgid => !messages.some(one => one.msgid === msgid))) {
+    for (const from of msgids.filter(msgid => !messages.some(message => message.msgid === msgid))) {
       const [found] = (await call('HISTORY', { session, from, limit: 1 }, options)).messages
       if (found?.msgid === from) messages.push(found)
     }

@@ -19,7 +19,7 @@ class Ticker {
   add(member: Ticking): void {
     this.#members.add(member)
     this.#timer ??= setInterval(() => {
-      for (const one of this.#members) one.tick()
+      for (const member of this.#members) member.tick()
     }, this.#everyMs)
   }
 

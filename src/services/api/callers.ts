@@ -132,7 +132,8 @@ export class BotCallers {
 
   /** Rejects with API_KEY_INVALID, RATE_LIMITED, and the errors of the bot's set. */
   async authenticate(secret: string): Promise<KeyCaller> {
-    const [uid, hash] = [uidOfBotKey(secret), hashOfApiKey(secret)]
+    const uid = uidOfBotKey(secret)
+    const hash = hashOfApiKey(secret)
     if (uid === undefined) throw new RingsetError('API_KEY_INVALID')
     // Guessed keys must not overload the routers.
     if (!this.#byHash.has(hash)) this.#newKeys.take('')

@@ -48,8 +48,9 @@ function answerTo(reader: BinaryReader): Uint8Array {
   while (reader.pos < reader.len) {
     const [number] = reader.tag()
     const name = reader.string()
-    if (number === asks.fileByName) return descriptorsOf(files.find(one => one.proto.name === name))
-    if (number === asks.fileOfSymbol) return descriptorsOf(files.find(one => defines(one, name)))
+    if (number === asks.fileByName)
+      return descriptorsOf(files.find(file => file.proto.name === name))
+    if (number === asks.fileOfSymbol) return descriptorsOf(files.find(file => defines(file, name)))
     if (number === asks.services) {
       return field(answers.services, field(1, field(1, Buffer.from(ServerApi.typeName))))
     }

@@ -440,7 +440,9 @@ function logicViews(
 }
 
 function tableMark(entries: SetEntry['logics'] = [], id: string): { downInTable?: true } {
-  return entries.some(one => one.id === id && one.state === 'down') ? { downInTable: true } : {}
+  return entries.some(entry => entry.id === id && entry.state === 'down')
+    ? { downInTable: true }
+    : {}
 }
 
 const byId = (a: { id: string }, b: { id: string }): number => (a.id < b.id ? -1 : 1)

@@ -304,7 +304,8 @@ describe('the nodes of a cluster', () => {
       status: async () => statusWith({ epoch }),
       table: async () => ({ epoch, json: JSON.stringify({ epoch }) })
     })
-    const [old, newest] = [await started(at(3)), await started(at(5), 'n2')]
+    const old = await started(at(3))
+    const newest = await started(at(5), 'n2')
     const nodes = [old, newest].map(({ port }, i) => {
       return { id: `n${i + 1}`, controlAddress: `127.0.0.1:${port}` }
     })

@@ -36,7 +36,7 @@ function missingRoles({ id, transfers, logics }: SetView): string[] {
 function unusedRoles({ transfers, logics }: SetView, nodes: ClusterStatus['nodes']): string[] {
   return Object.entries({ gateway: transfers, logic: logics }).flatMap(([role, views]) =>
     views.flatMap(({ id, node, downInTable }) =>
-      downInTable && nodes.some(one => one.id === node && one.state === 'running')
+      downInTable && nodes.some(other => other.id === node && other.state === 'running')
         ? `${role} ${id} on ${node} runs, but is down in the routing table`
         : []
     )
@@ -51,7 +51,7 @@ function replicaProblems(
     const replica = `replica ${id} on ${node}`
     if (role === 'unreachable') {
       // A node that does not run is already a problem.
-      const runs = nodes.some(one => one.id === node && one.state === 'running')
+      const runs = nodes.some(other => other.id === node && other.state === 'running')
       return runs ? `${replica} is missing in the configuration of its node` : []
     }
     if (stateLost) return 'nodes have a newer routing table than their log'

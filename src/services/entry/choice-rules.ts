@@ -89,7 +89,8 @@ export class ChoiceRules {
 export function compareVersions(a: string, b: string): number {
   const numbers = (version: string): number[] =>
     (/^\d+(\.\d+)*/.exec(version)?.[0] ?? '-1').split('.').map(Number)
-  const [left, right] = [numbers(a), numbers(b)]
+  const left = numbers(a)
+  const right = numbers(b)
   for (let i = 0; i < Math.max(left.length, right.length); i++) {
     const difference = (left[i] ?? 0) - (right[i] ?? 0)
     if (difference !== 0) return difference

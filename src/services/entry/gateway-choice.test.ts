@@ -102,22 +102,24 @@ describe('the gateways for a user', () => {
           { rules: noRules, loads: loadsOf() },
           query
         )
-        const wanted = (address: string) => schemes.some(one => address.startsWith(`${one}://`))
+        const wanted = (address: string) =>
+          schemes.some(scheme => address.startsWith(`${scheme}://`))
         const idsOf = (entries: readonly TransferEntry[]) =>
-          entries.filter(one => one.clientAddresses.some(wanted)).map(({ id }) => id)
+          entries.filter(entry => entry.clientAddresses.some(wanted)).map(({ id }) => id)
         const ids = (found: readonly RankedGateway[]) => found.map(({ id }) => id).toSorted()
         expect(set).toBe(view.owner(view.slotOf(uid))!.setId)
         expect(ids(gateways)).toEqual(idsOf(view.set(set)!.transfers).toSorted())
-        const others = table.sets.filter(({ id }) => id !== set).flatMap(one => one.transfers)
+        const others = table.sets.filter(({ id }) => id !== set).flatMap(set => set.transfers)
         expect(idsOf(others)).toEqual(expect.arrayContaining(ids(fallbacks)))
-        const addresses = [...gateways, ...fallbacks].flatMap(one => one.addresses)
+        const addresses = [...gateways, ...fallbacks].flatMap(gateway => gateway.addresses)
         expect(addresses.every(wanted)).toBe(true)
       })
     )
   })
 
   it('are in an order of the user that does not depend on the other gateways', () => {
-    const [all, fewer] = [tableWith([{}, {}, {}, {}]), tableWith([{}, {}, {}])]
+    const all = tableWith([{}, {}, {}, {}])
+    const fewer = tableWith([{}, {}, {}])
     for (const uid of uids.slice(0, 100)) {
       expect(order(fewer, { uid })).toEqual(order(all, { uid }).filter(id => id !== 'g3'))
     }

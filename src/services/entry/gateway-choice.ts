@@ -105,7 +105,7 @@ export function chooseGateways(
     rule: rule?.id,
     network: network?.cidr,
     ...wanted,
-    gateways: ofSet.filter(one => !spare.includes(one)).slice(0, gatewaysMax),
+    gateways: ofSet.filter(gateway => !spare.includes(gateway)).slice(0, gatewaysMax),
     fallbacks: [...spare.slice(0, gatewaysMax), ...redirecting],
     relays: rule?.relays.length
       ? relaysOf(rule.relays, 'rule', rules, query)

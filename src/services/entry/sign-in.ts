@@ -67,7 +67,8 @@ export class SignIn {
       return await this.attempt(() => this.#verify(credentials, []), address)
     }
     const { user: name = '', deviceKey, credential } = credentials
-    const [key, source] = [keyOf(name), { address, deviceKey }]
+    const key = keyOf(name)
+    const source = { address, deviceKey }
     const known =
       key &&
       (await ifAvailable(this.#uidOf(name).then(uid => uid && this.#sources.find(uid, source))))

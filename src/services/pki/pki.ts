@@ -67,10 +67,8 @@ export class Pki {
     const sections = readCredential(path).split(/^# /m)
     const [current, next, previous] = generations.map(generation => {
       const section = sections.find(text => text.startsWith(generation)) ?? ''
-      const [[certificate], [key]] = [
-        pemBlocks(section, 'CERTIFICATE'),
-        pemBlocks(section, 'PRIVATE KEY')
-      ]
+      const [certificate] = pemBlocks(section, 'CERTIFICATE')
+      const [key] = pemBlocks(section, 'PRIVATE KEY')
       return certificate === undefined || key === undefined ? undefined : { certificate, key }
     })
     if (current !== undefined) return { current, next, previous }

@@ -76,9 +76,14 @@ export class Upstreams {
   reachable(): Directory {
     const { directory } = this.#ofGateways
     const gateways = this.#options.areRelays
-      ? [...this.#upstreams.values()].filter(bestLink).flatMap(one => one.copy.directory.gateways)
+      ? [...this.#upstreams.values()]
+          .filter(bestLink)
+          .flatMap(upstream => upstream.copy.directory.gateways)
       : directory.gateways.filter(({ link }) => bestLink(this.#upstreams.get(link)))
-    return { ...directory, gateways: [...new Map(gateways.map(one => [one.id, one])).values()] }
+    return {
+      ...directory,
+      gateways: [...new Map(gateways.map(gateway => [gateway.id, gateway])).values()]
+    }
   }
 
   isListed(relay: string): boolean {

@@ -63,7 +63,9 @@ describe.skipIf(process.platform !== 'linux')('a chaos drill', () => {
       duplicated: 0,
       faults: 5
     })
-    const details = new Map((verdict.checks as ReportCheck[]).map(one => [one.name, one.detail]))
+    const details = new Map(
+      (verdict.checks as ReportCheck[]).map(check => [check.name, check.detail])
+    )
     expect(details.get('features')).toContain('send to a group, edit, sign in, share a file')
     expect([...details.keys()]).toEqual(expect.arrayContaining(['groups', 'sink']))
     expect(verdict.acked).toBeGreaterThan(200)

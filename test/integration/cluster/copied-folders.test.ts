@@ -35,7 +35,8 @@ it('a cold copy at other addresses never contacts or disturbs the original', asy
   // The ports of a stopped cluster could be chosen again.
   const elsewhere = await onNewPorts()
   await original.killAll()
-  const [early, late] = [copyOf(original), copyOf(original)]
+  const early = copyOf(original)
+  const late = copyOf(original)
 
   // Without the original, a copy is a cluster whose addresses have all changed.
   const moved = await TestCluster.startIn(early, elsewhere)

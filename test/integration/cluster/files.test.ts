@@ -94,7 +94,8 @@ it('a backup has all files, or fails, or says which it lacks', async () => {
   const backUp = async (name: string, options?: BackupOptions) =>
     (await createBackup(control, join(work, name), options)).manifest
   const user = await cluster.user('wes')
-  const [cut, recalled] = [await sendFile(user), await sendFile(user)]
+  const cut = await sendFile(user)
+  const recalled = await sendFile(user)
   const { calls } = control.node('n1')
   const { readFile } = calls
   vi.spyOn(calls, 'readFile').mockImplementationOnce(async request => {
@@ -142,13 +143,15 @@ it('a move takes late uploads and deletions along, and empties the folder last',
   const { test } = cluster
   const configFile = join(test.directory, 'config.yaml')
   const { files } = loadConfig(configFile)
-  const [from, folder] = [files.folder!, join(work, 'moved', 'files')]
+  const from = files.folder!
+  const folder = join(work, 'moved', 'files')
   const has = (store: string, { file }: { file: Attachment }) =>
     existsSync(storedFilePath(store, file.id))
   expect(() => new FileMove(`${from}/.`, files)).toThrow('is the store')
   const move = new FileMove(from, { ...files, folder })
   const user = await cluster.user('yan')
-  const [recalled, damaged] = [await sendFile(user), await sendFile(user)]
+  const recalled = await sendFile(user)
+  const damaged = await sendFile(user)
   await move.copy()
   expect(await move.copy()).toBe(0)
   await expect(move.finish(test.cluster.control)).rejects.toThrow('still uses')

@@ -13,7 +13,8 @@ describe('history right after an acknowledgement', () => {
 
   beforeAll(async () => {
     cluster = await TestCluster.start()
-    const [ours, theirs] = [await cluster.usersOf('s1', 4), await cluster.usersOf('s2', 4)]
+    const ours = await cluster.usersOf('s1', 4)
+    const theirs = await cluster.usersOf('s2', 4)
     pairs = ours.flatMap((a, i) => [[a, theirs[i]!] as const, [theirs[i]!, a] as const])
   })
   afterAll(() => cluster?.close())
@@ -38,7 +39,8 @@ describe('history right after an acknowledgement', () => {
   it('contains the message of a chat client, also on another device of the user', async () => {
     const missed: string[] = []
     for (const [uid, other] of pairs) {
-      const [phone, laptop] = [cluster.client(uid, { class: 'mobile' }), cluster.client(uid)]
+      const phone = cluster.client(uid, { class: 'mobile' })
+      const laptop = cluster.client(uid)
       await Promise.all([phone.connect(), laptop.connect()])
       for (let i = 0; i < reads / pairs.length; i++) {
         const { session, msgid } = await phone.send({ to: other }, 'x')
@@ -77,7 +79,8 @@ describe('history right after an acknowledgement', () => {
   it('comes from a copy, marked as stale, while the home set is down', async () => {
     const homes = await Promise.all(pairs.map(([uid, other]) => cluster.homeOf(uid, other)))
     const [uid, other] = pairs[homes.findIndex((home, i) => home === 's2' && i % 2 === 0)]!
-    const [client, backend] = [cluster.client(uid), cluster.logicClient()]
+    const client = cluster.client(uid)
+    const backend = cluster.logicClient()
     const received = new Set<number>()
     client.on('message', ({ msgid }) => void received.add(msgid))
     await client.connect()

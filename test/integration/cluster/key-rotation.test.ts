@@ -26,8 +26,10 @@ it('the secret and the authority are replaced under traffic, and users stay sign
   const entry = (await test.status()).entries[0]!.url
   const renew = (renewal: unknown) => post(`${entry}/v1/token`, { renewal })
   const signedIn = (await post(`${entry}/v1/login`, { user: 'carol' })).body
-  const [[ann], [bob]] = [await test.usersOf('s1', 1, 'ann'), await test.usersOf('s2', 1, 'bob')]
-  const [sender, receiver] = [test.client(ann!), test.client(bob!)]
+  const [ann] = await test.usersOf('s1', 1, 'ann')
+  const [bob] = await test.usersOf('s2', 1, 'bob')
+  const sender = test.client(ann!)
+  const receiver = test.client(bob!)
   const received: number[] = []
   receiver.on('message', ({ msgid }) => void received.push(msgid))
   await Promise.all([sender.connect(), receiver.connect()])

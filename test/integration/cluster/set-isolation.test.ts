@@ -33,7 +33,9 @@ const secret = 'a'.repeat(64)
 const soon = { timeout: 30_000 }
 const unavailable = { code: 'SET_UNAVAILABLE' }
 const ports = await freePorts(17)
-const [entryPort, apiPort, hookPort] = [ports.pop()!, ports.pop()!, ports.pop()!]
+const entryPort = ports.pop()!
+const apiPort = ports.pop()!
+const hookPort = ports.pop()!
 const mqttPorts = Object.fromEntries(sets.map(set => [set, ports.pop()!]))
 const entry = `http://127.0.0.1:${entryPort}`
 const apiOrigin = `http://127.0.0.1:${apiPort}`
@@ -179,7 +181,10 @@ describe.each([sets, sets.toReversed()])('while %s is down, users of %s', (down,
   const hasProfile = async ({ token }: { token: string }) =>
     expect((await atEntry('profile', undefined, token)).handle).not.toBe('')
   const requests: string[] = []
-  let [ann, bob, absent, pushKey] = ['', '', '', '']
+  let ann = ''
+  let bob = ''
+  let absent = ''
+  let pushKey = ''
 
   beforeAll(async () => {
     ann = userOf('ann')
@@ -203,7 +208,8 @@ describe.each([sets, sets.toReversed()])('while %s is down, users of %s', (down,
   })
 
   it('are invited, sign in and are administered, with an audit', async () => {
-    const [root, uid] = [userOf('root'), userOf('eve')]
+    const root = userOf('root')
+    const uid = userOf('eve')
     const token = await invited(root, { role: 'administrator' })
     await api('invite-account', { uid })
     await hasProfile(await atEntry('login', { user: root, password }))
@@ -252,7 +258,8 @@ describe.each([sets, sets.toReversed()])('while %s is down, users of %s', (down,
   })
 
   it('use files, push, MQTT and the search', async () => {
-    const [sender, receiver] = [clientOf(ann), clientOf(bob)]
+    const sender = clientOf(ann)
+    const receiver = clientOf(bob)
     const push = new Push({ deviceId: 'laptop', request: receiver.request.bind(receiver) })
     expect(await push.key()).toBe(pushKey)
     // Addresses in both sets.
@@ -274,7 +281,8 @@ describe.each([sets, sets.toReversed()])('while %s is down, users of %s', (down,
   })
 
   it('miss nothing in a tenant of that set', async () => {
-    const [uid, tenant] = [`${up}.tim`, `of-${up}`]
+    const uid = `${up}.tim`
+    const tenant = `of-${up}`
     const token = await invited(uid, {}, tenant)
     await atEntry('profile', { handle: 'timothy' }, token)
     const whole = (list: string) => ({ [list]: [{ uid }], isPartial: false })
@@ -348,7 +356,8 @@ describe.each([sets, sets.toReversed()])('while %s is down, users of %s', (down,
 
   it('read a group of the other set, and their messages wait for it', async () => {
     await restartEntry({ signIn: 'demo' })
-    const [member, outsider] = [clientOf(bob), clientOf(userOf('demo'))]
+    const member = clientOf(bob)
+    const outsider = clientOf(userOf('demo'))
     await hasProfile(await atEntry('login', { user: outsider.uid }))
     await Promise.all([member.connect(), outsider.connect()])
     expect(await member.group(group).info()).toMatchObject({ owner: ann, memberCount: 2 })

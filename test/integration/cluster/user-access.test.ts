@@ -55,7 +55,8 @@ describe('access control by an operator', () => {
   it('lists devices, and a new phone replaces the old one, which learns of it', async () => {
     const phone = (deviceId: string): BasicClient =>
       cluster.client(ann, { class: 'mobile', deviceId })
-    const [old, fresh] = [phone('old phone'), phone('new phone')]
+    const old = phone('old phone')
+    const fresh = phone('new phone')
     await old.connect()
     const ended = stateOf(old)
     await fresh.connect()

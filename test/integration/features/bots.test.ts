@@ -89,7 +89,7 @@ async function post(url: string, body: string | URLSearchParams = '{"text":"a"}'
 }
 
 const textsIn = async (group: string) =>
-  (await api.listMessages({ uid: 'ann', group })).messages.map(one => one.text)
+  (await api.listMessages({ uid: 'ann', group })).messages.map(message => message.text)
 
 it('the key of a bot acts only as that bot, with the rights of a user', async () => {
   const { uid, group, call } = await botIn('thief')
@@ -159,7 +159,7 @@ it('the key of a bot acts only as that bot, with the rights of a user', async ()
       .poll(() => one.call('get-key', {}), patient)
       .toMatchObject({ code: 'API_KEY_INVALID' })
   }
-  expect((await api.listBots({})).bots.map(one => one.uid)).toEqual(['banned:bot', uid])
+  expect((await api.listBots({})).bots.map(bot => bot.uid)).toEqual(['banned:bot', uid])
 })
 
 it('a webhook gets only the conversations of its bot, in order, also after failures', async () => {
@@ -203,13 +203,12 @@ it('a webhook gets only the conversations of its bot, in order, also after failu
 it('an incoming webhook needs its secret, and ends with the rights of its creator', async () => {
   const group = 'ops/数据'
   await api.createGroup({ group, owner: 'ann', members: ['eve'] })
-  const [ann, eve] = [new Bots(await connected('ann')), new Bots(await connected('eve'))]
+  const ann = new Bots(await connected('ann'))
+  const eve = new Bots(await connected('eve'))
   await expect(eve.createWebhook(group, 'CI')).rejects.toMatchObject({ code: 'FORBIDDEN' })
   await api.setGroupRole({ group, uids: ['eve'], role: 'admin' })
-  const [own, other] = [
-    await ann.createWebhook(group, 'CI'),
-    await eve.createWebhook(group, 'Spam')
-  ]
+  const own = await ann.createWebhook(group, 'CI')
+  const other = await eve.createWebhook(group, 'Spam')
   expect(await post(other.url)).toBe('ok')
   expect(
     await post(own.url, new URLSearchParams({ payload: '{"text":"*b*","channel":"secret"}' }))
@@ -297,7 +296,8 @@ it('a webhook of a bot gets a gap for the messages that retention has deleted', 
 
 async function fireAlert(webhookUrl: string): Promise<void> {
   const { directory } = site.test
-  const [file, address] = [join(directory, 'alerts.json'), `127.0.0.1:${(await freePorts(1))[0]}`]
+  const file = join(directory, 'alerts.json')
+  const address = `127.0.0.1:${(await freePorts(1))[0]}`
   const receivers = [{ name: 'team', slack_configs: [{ api_url: webhookUrl, channel: '#alerts' }] }]
   writeFileSync(
     file,

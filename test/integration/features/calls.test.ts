@@ -49,7 +49,9 @@ function device(uid: string, peer: string, place = p2pSession(uid, peer)) {
     })
   const status = () => client.request<CallStatus>('GET', 'calls', { query: { place } })
   const texts = async () =>
-    (await test.logicClient().history(uid, { session: place }, 1, 99)).messages.map(one => one.text)
+    (await test.logicClient().history(uid, { session: place }, 1, 99)).messages.map(
+      message => message.text
+    )
   return { client, leg, post, status, texts }
 }
 
@@ -71,7 +73,7 @@ it('all devices ring, one wins, and only its pieces pass, in a bounded ring', as
   await expect.poll(pushed).toEqual(['message ringing'])
   const piece = (number: number) => ({ leg: ann.leg, number, text: 'candidate' })
   expect((await bobs[0]!.post('sync', { id, pieces: [piece(1)] })).stored).toEqual([])
-  const codes = await Promise.all(bobs.map(one => codeOf(one.post('answer', { id }))))
+  const codes = await Promise.all(bobs.map(bob => codeOf(bob.post('answer', { id }))))
   expect(codes.toSorted()).toEqual(['CALL_OVER', 'CALL_OVER', 'OK'])
   await expect.poll(pushed).toEqual(['message ringing', 'withdrawn over'])
 
@@ -126,7 +128,8 @@ it('declining a call writes no message of the callee, which would make the calle
 })
 
 it('blocks, privacy settings and tenants apply, and the caller does not learn of a block', async () => {
-  const [dan, fay] = [device('dan', 'eve'), device('fay', 'eve')]
+  const dan = device('dan', 'eve')
+  const fay = device('fay', 'eve')
   await Promise.all([dan, fay].map(({ client }) => client.connect()))
   await dan.client.block('eve')
   await fay.client.updatePrivacy({ firstMessage: 'request' })
@@ -154,21 +157,19 @@ it('a conference without a server has four places, and a banned member loses one
   await backend.group('team', { uid: 'm1' }).create({ members: uids.slice(1) })
   const devices = [...uids, 'eve'].map(uid => device(uid, '', 'group/team'))
   const codes: string[] = []
-  for (const one of devices) codes.push(await codeOf(one.post('start')))
+  for (const device of devices) codes.push(await codeOf(device.post('start')))
   expect(codes.slice(3)).toEqual(['OK', 'CALL_FULL', 'NOT_MEMBER'])
   await backend.ban('m2')
   await expect
-    .poll(async () => (await devices[4]!.status()).call!.members.map(one => one.uid))
+    .poll(async () => (await devices[4]!.status()).call!.members.map(member => member.uid))
     .toEqual(['m1', 'm3', 'm4'])
 })
 
 it('a block stops the ringing, and a sign-out removes the device', async () => {
-  const [hal, ida, jon, kim] = [
-    device('hal', 'ida'),
-    device('ida', 'hal'),
-    device('jon', 'kim'),
-    device('kim', 'jon')
-  ]
+  const hal = device('hal', 'ida')
+  const ida = device('ida', 'hal')
+  const jon = device('jon', 'kim')
+  const kim = device('kim', 'jon')
   await Promise.all([hal.post('start'), ida.client.connect()])
   await kim.post('answer', { id: (await jon.post('start')).call.id })
   const states = () =>
@@ -181,7 +182,7 @@ it('a block stops the ringing, and a sign-out removes the device', async () => {
 
 it('a user is in at most four calls, also if they start at once', async () => {
   const devices = [1, 2, 3, 4, 5, 6].map(i => device('lee', `callee${i}`))
-  const codes = await Promise.all(devices.map(one => codeOf(one.post('start'))))
+  const codes = await Promise.all(devices.map(device => codeOf(device.post('start'))))
   expect(codes.filter(code => code !== 'OK')).toEqual(['CALL_NOT_ALLOWED', 'CALL_NOT_ALLOWED'])
   const first = devices[codes.indexOf('OK')]!
   await first.post('leave', { id: (await first.status()).call!.id })

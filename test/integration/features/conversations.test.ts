@@ -33,7 +33,9 @@ async function connected(uid: string): Promise<BasicClient> {
 /** The conversation list, as an application keeps it. */
 async function listOf(client: BasicClient): Promise<Map<string, Conversation>> {
   const list = new Map<string, Conversation>()
-  client.on('conversation', one => list.set(one.group?.name ?? one.peer, one))
+  client.on('conversation', conversation =>
+    list.set(conversation.group?.name ?? conversation.peer, conversation)
+  )
   await client.conversations()
   return list
 }

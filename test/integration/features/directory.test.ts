@@ -98,7 +98,7 @@ it('nothing crosses between isolated tenants, also not with a token of an API ke
   expect(new Set(await Promise.all(refused.map(codeOf)))).toEqual(new Set(['OUTSIDE_TENANT']))
   await eve.group('acme-team').create({ members: ['acme-dan'] })
   const online: string[] = []
-  eve.on('presence', one => one.online && online.push(one.uid))
+  eve.on('presence', presence => presence.online && online.push(presence.uid))
   eve.watchPresence(['cy', 'acme-dan'])
   await expect.poll(() => online).toEqual(['acme-dan'])
   const directory = new Directory(eve)

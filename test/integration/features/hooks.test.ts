@@ -49,7 +49,7 @@ describe('a hook by HTTP', () => {
     return client
   }
   const textsOf = async (uid: string, to: string) =>
-    (await test.logicClient().history(uid, { to }, 1, 100)).messages.map(one => one.text)
+    (await test.logicClient().history(uid, { to }, 1, 100)).messages.map(message => message.text)
 
   beforeAll(async () => {
     await once(server.listen(0, '127.0.0.1'), 'listening')
@@ -71,7 +71,8 @@ describe('a hook by HTTP', () => {
     const ann = await user('ann')
     decide = ({ text }) =>
       text === 'bad' ? { action: 'refuse', reason: 'No.' } : { action: 'allow' }
-    const [bad, good] = [ann.send({ to: 'bob' }, 'bad'), ann.send({ to: 'bob' }, 'good')]
+    const bad = ann.send({ to: 'bob' }, 'bad')
+    const good = ann.send({ to: 'bob' }, 'good')
     await expect(bad).rejects.toMatchObject({ code: 'MESSAGE_REFUSED', message: 'No.' })
     expect(await good).not.toHaveProperty('rewritten')
     expect(seen).toContainEqual(expect.objectContaining({ from: 'ann', to: 'bob', text: 'bad' }))
@@ -107,7 +108,8 @@ describe('a hook by HTTP', () => {
   })
 
   it('sees edits, structured content, reactions and rooms, but no forbidden message', async () => {
-    const [gil, backend] = [await user('gil'), test.logicClient()]
+    const gil = await user('gil')
+    const backend = test.logicClient()
     await backend.group('team').create({ members: ['gil', 'hal'] })
     await backend.configureRoom('live', { keep: 1, ban: ['ivy'] })
     answer({ action: 'rewrite', text: '***' })
@@ -144,7 +146,9 @@ describe('a hook by HTTP', () => {
     }
     const refused = (call: Promise<unknown>) =>
       expect(call).rejects.toMatchObject({ code: 'MESSAGE_REFUSED' })
-    const [group, directory, files] = [lu.group('club'), new Directory(lu), new Files(lu)]
+    const group = lu.group('club')
+    const directory = new Directory(lu)
+    const files = new Files(lu)
     await refused(group.create({ title: 'bad' }))
     await group.create({ title: 'darn club', description: 'darn', members: ['mo'] })
     await refused(group.update({ description: 'bad' }))
@@ -175,7 +179,8 @@ describe('a hook by HTTP', () => {
     await expect(jo.send({ to: 'kim' }, 'x')).rejects.toMatchObject({ code: 'HOOK_FAILED' })
     const settings = { 'hook.onFailure': 'allow', 'hook.concurrency': 16 }
     await new SettingsOperator(test.cluster.control).set(settings)
-    let [open, most] = [0, 0]
+    let open = 0
+    let most = 0
     decide = async ({ text }) => {
       most = Math.max(most, ++open)
       for (let i = 0; i < 9 - Number(text); i++) await test.status()
@@ -183,7 +188,7 @@ describe('a hook by HTTP', () => {
       return 'nonsense'
     }
     const texts = [...'12345678']
-    await Promise.all(texts.map(one => jo.send({ to: 'kim' }, one)))
+    await Promise.all(texts.map(text => jo.send({ to: 'kim' }, text)))
     expect(await textsOf('kim', 'jo')).toEqual(texts)
     expect(most).toBeLessThanOrEqual(4)
   })

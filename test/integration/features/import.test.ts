@@ -269,7 +269,9 @@ function beforeCall(call: number, action: () => Promise<unknown>): Partial<Slack
 }
 
 it('leaves a conversation of two alone that is in use, or comes into use', async () => {
-  const [fay, gus, hal] = ['fay@a.test', 'gus@a.test', 'hal@a.test']
+  const fay = 'fay@a.test'
+  const gus = 'gus@a.test'
+  const hal = 'hal@a.test'
   const logic = cluster.logicClient()
   await api.sendMessage({ from: fay, to: gus, text: 'today' })
   const used = await run(pair('D3', ['fay', 'gus'], old(700, 'Ugus')), {}, ['fay', 'gus'])

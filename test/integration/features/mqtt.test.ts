@@ -76,7 +76,8 @@ it.each([
 ] as const)(
   'MQTT.js with version %i chats through the %s gateway of another set',
   async (protocolVersion, id) => {
-    const [ann, bob] = [await sdkClient(ofS1.pop()!), ofS2.pop()!]
+    const ann = await sdkClient(ofS1.pop()!)
+    const bob = ofS2.pop()!
     await ann.send({ to: bob }, 'before')
     // A new session skips only the messages that have reached the set of its user.
     await expect
@@ -100,8 +101,10 @@ it.each([
 )
 
 it('carries structured content, edits and recalls in both directions', async () => {
-  const [ann, bob] = [ofS2.pop()!, ofS2.pop()!]
-  const [sender, receiver] = [await open(ann, ports.s2), await open(bob, ports.s2)]
+  const ann = ofS2.pop()!
+  const bob = ofS2.pop()!
+  const sender = await open(ann, ports.s2)
+  const receiver = await open(bob, ports.s2)
   const filters = ['json/inbox/#', '$share/a/inbox/#', 'users/#']
   expect(await receiver.subscribe(...filters)).toEqual([1, 0x9e, 0x8f])
   const exchange = async (last: string, payload: string, properties = {}): Promise<unknown> => {
@@ -126,7 +129,8 @@ it('carries structured content, edits and recalls in both directions', async () 
 })
 
 it('a persistent session continues at its first message without PUBACK, at any gateway', async () => {
-  const [ann, bob] = [await sdkClient(ofS2.pop()!), ofS1.pop()!]
+  const ann = await sdkClient(ofS2.pop()!)
+  const bob = ofS1.pop()!
   const request = { ...persistent, properties: { sessionExpiryInterval: 60, receiveMaximum: 3 } }
   const first = await open(bob, ports.near, request)
   await first.subscribe('inbox/#')
@@ -163,7 +167,8 @@ it('a persistent session continues at its first message without PUBACK, at any g
 })
 
 it('a subscription to a room gets its kept messages, and ends with a ban', async () => {
-  const [uid, backEnd] = [ofS1.pop()!, cluster.logicClient()]
+  const uid = ofS1.pop()!
+  const backEnd = cluster.logicClient()
   await backEnd.configureRoom('hall', { keep: 1 })
   await backEnd.publish({ room: 'hall', uid: 'editor', body: 'kept' })
   const client = await open(uid, ports.near)
@@ -181,7 +186,8 @@ it('a subscription to a room gets its kept messages, and ends with a ban', async
 })
 
 it('bans, tokens and the keep alive end connections, also forwarded ones', async () => {
-  const [banned, other] = [ofS2.pop()!, ofS2.pop()!]
+  const banned = ofS2.pop()!
+  const other = ofS2.pop()!
   const client = await open(banned, ports.far)
   const expiring = await open(other, ports.far, {
     password: Buffer.from(cluster.token(other, 1_500))
@@ -197,7 +203,8 @@ it('bans, tokens and the keep alive end connections, also forwarded ones', async
 })
 
 it('the entry point names the gateways, and a drain names the remaining ones', async () => {
-  const [own, foreign] = [ofS1.pop()!, ofS2.pop()!]
+  const own = ofS1.pop()!
+  const foreign = ofS2.pop()!
   const response = await fetch(`http://127.0.0.1:${httpPort}/v1/login`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },

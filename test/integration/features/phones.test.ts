@@ -50,7 +50,8 @@ afterAll(async () => {
 })
 
 it('APNs and FCM get alerts that fit, and only dead tokens are removed', async () => {
-  const [ann, bob] = [test.client('ann'), test.client('bob', { entry })]
+  const ann = test.client('ann')
+  const bob = test.client('bob', { entry })
   await cli.json('profile', 'set', 'bob', '--name', 'Bob')
   const pushOf = (deviceId: string) => new Push({ deviceId, request: bob.request.bind(bob) })
   for (const service of ['apns', 'fcm'] as const) {
@@ -95,7 +96,8 @@ it('Kannel sends invitations and Chinese texts, only for the scope and to allowe
       return answer.code ?? answer.parts
     }
   }
-  const [send, other] = [await callerWith('sms', 'sms:send'), await callerWith('other', 'all')]
+  const send = await callerWith('sms', 'sms:send')
+  const other = await callerWith('other', 'all')
   const text = '明天上海见'.repeat(20)
   expect(await send({ to, text })).toBe(2)
   await expect.poll(() => received().swap16().toString('utf16le')).toBe(text)

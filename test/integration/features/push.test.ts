@@ -74,7 +74,8 @@ it('notifies offline devices by Web Push and by an event', async () => {
 })
 
 it('the command line sets quiet hours, and reads a thread that has notified', async () => {
-  const [ann, bob] = [test.client('ann'), test.client('bob', { entry })]
+  const ann = test.client('ann')
+  const bob = test.client('bob', { entry })
   await Promise.all([ann.connect(), bob.connect()])
   await bob.group('team').create({ members: ['ann'] })
   const { msgid } = await bob.send({ group: 'team' }, 'root')

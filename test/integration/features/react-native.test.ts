@@ -33,7 +33,8 @@ it('an app signs in, uses groups and files, and sends its unsent messages after 
   const second = await sdk.connect(options)
   onTestFinished(() => second.close())
   expect(second.deviceId).toBe(first.deviceId)
-  const texts = async () => (await second.search('', { from: 'ann' })).messages.map(one => one.text)
+  const texts = async () =>
+    (await second.search('', { from: 'ann' })).messages.map(message => message.text)
   await expect.poll(texts).toEqual(['late', '上海 🙂'.repeat(50)])
   await second.forget()
   expect(options.storage.values.size).toBe(0)

@@ -393,10 +393,13 @@ function requestOf({ fields }: DescMessage, foreign?: string): object {
 describe('a key', () => {
   it('reaches only the methods of its scopes', async () => {
     for (const name of allScopes) {
-      const key = await createKey(`not-${name}`, { scopes: allScopes.filter(one => one !== name) })
+      const key = await createKey(`not-${name}`, {
+        scopes: allScopes.filter(scope => scope !== name)
+      })
       const methods = ServerApi.methods.filter(method => getOption(method, scope) === name)
       expect(methods, name).not.toEqual([])
-      for (const one of methods) expect(await codeOf(pathOf(one), {}, key)).toBe('SCOPE_MISSING')
+      for (const method of methods)
+        expect(await codeOf(pathOf(method), {}, key)).toBe('SCOPE_MISSING')
     }
     const open = ServerApi.methods.filter(method => !allScopes.includes(getOption(method, scope)))
     expect(open.map(({ name }) => name)).toEqual(['GetKey'])

@@ -139,9 +139,9 @@ describe('a deactivation', () => {
     await cli.json('send', '--as', uid, '--group', 'hers', '--file', file)
     const senders = new Map<string, string>()
     for (let i = 0; senders.size < 2; i++) senders.set(await test.homeOf(uid, `u${i}`), `u${i}`)
-    const clients = [...senders.values()].map(one => test.client(one))
-    await Promise.all(clients.map(one => one.connect()))
-    const sent = () => Promise.all(clients.map(one => codeOf(one.send({ to: uid }, 'hello'))))
+    const clients = [...senders.values()].map(sender => test.client(sender))
+    await Promise.all(clients.map(client => client.connect()))
+    const sent = () => Promise.all(clients.map(client => codeOf(client.send({ to: uid }, 'hello'))))
 
     expect(await cli.json('user', 'deactivate', uid)).toMatchObject({
       isComplete: true,

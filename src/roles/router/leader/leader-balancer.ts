@@ -78,7 +78,9 @@ export class LeaderBalancer {
     const nodeOf = (id: string, number: number): string | undefined =>
       routersOf(id).find(router => router.replicaId === number)?.nodeId
     const ledBy = (nodeId: string | undefined): string[] =>
-      leaders.filter(one => nodeOf(one.setId, one.replicaId) === nodeId).map(one => one.setId)
+      leaders
+        .filter(leader => nodeOf(leader.setId, leader.replicaId) === nodeId)
+        .map(leader => leader.setId)
     const ownNode = nodeOf(setId, replicaId)
     const own = ledBy(ownNode).sort()
     // Only one set of a node moves at a time.

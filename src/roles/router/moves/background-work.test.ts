@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { BackgroundWork } from './background-work.ts'
 
-const [one, other] = [{}, {}]
+const one = {}
+const other = {}
 
 describe('background work', () => {
   it('is done one piece at a time, and pauses three times as long as a piece took', () => {

@@ -177,7 +177,10 @@ export class SlotArrival {
       then()
       return
     }
-    const bases = found.map(one => ({ ...one, slot: this.#ports.routes.homeSlot(one.session) }))
+    const bases = found.map(struct => ({
+      ...struct,
+      slot: this.#ports.routes.homeSlot(struct.session)
+    }))
     this.#import(
       task,
       writer => writeCommand(writer, 'importBases', { ...this.head, bases }),

@@ -55,7 +55,7 @@ export class ChangeLog implements RowCache {
     this.#blocks = new GroupTable<BlockRow>(catalog, {
       name: 'change-block',
       version: 1,
-      extraBytes: row => row.changes.reduce((sum, one) => sum + 90 + one.session.length, 0),
+      extraBytes: row => row.changes.reduce((sum, change) => sum + 90 + change.session.length, 0),
       blank: key => ({ key, dirty: false, changes: [] }),
       read: readBlock,
       write: writeBlock

@@ -111,8 +111,8 @@ describe('the ownership of slots', () => {
       fc.property(fc.array(step, { maxLength: 60 }), steps => {
         const rows = new MapRows()
         const ownership = owned(rows)
-        for (const one of steps) {
-          ownership.step(rows, slotCount, one.slot, one.step, one.move, one.epoch)
+        for (const step of steps) {
+          ownership.step(rows, slotCount, step.slot, step.step, step.move, step.epoch)
         }
         ownership.flush(rows)
         const read = new Ownership(new RowCatalog())

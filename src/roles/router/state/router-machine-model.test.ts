@@ -61,25 +61,25 @@ class NaiveRouter {
   readonly timelines = new Map<string, Send[]>()
   readonly accepted = new Map<string, { id: number; msgid: number }[]>()
 
-  answer(one: Send): unknown {
-    const session = p2pSession(one.from, one.to)
+  answer(send: Send): unknown {
+    const session = p2pSession(send.from, send.to)
     const timeline = this.timelines.get(session) ?? []
-    const keyed = one.id >= firstKeyId
-    const key = `${session} ${one.from} ${keyed ? '' : one.device}`
+    const keyed = send.id >= firstKeyId
+    const key = `${session} ${send.from} ${keyed ? '' : send.device}`
     const window = (this.accepted.get(key) ?? [])
       .sort((a, b) => b.id - a.id)
       .slice(0, defaultWindow)
-    const before = window.find(({ id }) => id === one.id)
+    const before = window.find(({ id }) => id === send.id)
     if (before !== undefined) {
-      if (timeline[before.msgid - 1]!.body !== one.body) return { error: 'MESSAGE_ID_REUSED' }
+      if (timeline[before.msgid - 1]!.body !== send.body) return { error: 'MESSAGE_ID_REUSED' }
       return { msgid: before.msgid, duplicate: true }
     }
-    if (window.length === defaultWindow && one.id < window.at(-1)!.id) {
+    if (window.length === defaultWindow && send.id < window.at(-1)!.id) {
       return { error: 'DUPLICATE_EXPIRED' }
     }
-    this.timelines.set(session, [...timeline, one])
+    this.timelines.set(session, [...timeline, send])
     const msgid = timeline.length + 1
-    this.accepted.set(key, [...window, { id: one.id, msgid }])
+    this.accepted.set(key, [...window, { id: send.id, msgid }])
     return { msgid, duplicate: false }
   }
 }
@@ -167,17 +167,17 @@ describe('router machine against a model', () => {
           const naive = new NaiveRouter()
           machine.apply(1, entryOf(ownAll), rows)
           for (const batch of batches) {
-            const commands = batch.map(one =>
+            const commands = batch.map(send =>
               append(table, {
-                from: one.from,
-                to: one.to,
-                deviceId: one.device,
-                clientMsgId: one.id,
-                body: one.body
+                from: send.from,
+                to: send.to,
+                deviceId: send.device,
+                clientMsgId: send.id,
+                body: send.body
               })
             )
             const results = machine.apply(2, entryOf(...commands), rows)
-            const expected = batch.map(one => naive.answer(one))
+            const expected = batch.map(send => naive.answer(send))
             expect(results).toMatchObject(expected as object[])
           }
           for (const [session, sends] of naive.timelines) {

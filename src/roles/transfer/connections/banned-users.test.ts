@@ -13,7 +13,8 @@ describe('a gateway', () => {
 
   it('distinguishes between banned and kicked users', () => {
     const bench = new TransferBench()
-    const [banned, kicked] = [bench.online(), bench.online(bench.uid, 'tablet')]
+    const banned = bench.online()
+    const kicked = bench.online(bench.uid, 'tablet')
     evict(bench, banned, 'banned')
     evict(bench, kicked, 'kicked')
     expect(bench.links.closed.get(banned)).toBe('BANNED')

@@ -110,7 +110,7 @@ export class Departure {
           new Drain(
             now,
             window,
-            open.filter(one => one.scheme === scheme)
+            open.filter(connection => connection.scheme === scheme)
           )
         ]
       })

@@ -35,8 +35,8 @@ class TokenBench extends TransferBench {
         periodic: false
       }
       this.client(connId, packet('PING', payload, { bootId: 9, sequence: ++this.#sequence }))
-      for (const one of this.take('SYNC')) {
-        this.reply(one, 'SYNC_OK', {
+      for (const transfer of this.take('SYNC')) {
+        this.reply(transfer, 'SYNC_OK', {
           pages: [],
           more: false,
           ...noChanges,
@@ -148,7 +148,8 @@ describe('a connection whose token expires', () => {
 
   it('stays when the token is valid for years, or permanently', () => {
     const bench = new TokenBench()
-    const [years, ever] = [bench.lasting(5_000 * day), bench.online(bench.uid, 'tablet')]
+    const years = bench.lasting(5_000 * day)
+    const ever = bench.online(bench.uid, 'tablet')
     for (const connId of [years, ever]) {
       bench.live(connId, 1_000)
       expect(bench.notices(connId)).toEqual([])

@@ -156,7 +156,7 @@ export class Watches {
       // A later subscription has a newer answer.
       if (connection.phase !== 'open' || !watch || connection.watch !== watch) return
       if (result instanceof RingsetError) return this.#queueRecheck(connection, uids)
-      const added = result.payload.contacts.filter(one => watch.others.has(one))
+      const added = result.payload.contacts.filter(contact => watch.others.has(contact))
       if (added.length > 0) this.#add(watch, added)
     })
   }

@@ -118,8 +118,8 @@ export class LogicPicker {
   }
 }
 
-function outweighs(uid: string, one: Candidate, other: Candidate): boolean {
-  return weightOf(uid, one.endpoint) > weightOf(uid, other.endpoint)
+function outweighs(uid: string, candidate: Candidate, other: Candidate): boolean {
+  return weightOf(uid, candidate.endpoint) > weightOf(uid, other.endpoint)
 }
 
 /**

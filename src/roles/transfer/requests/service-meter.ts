@@ -27,7 +27,8 @@ export class ServiceMeter {
       this.#nextAtMs = nowMs + periodMs
       if (this.#periods.unshift({ requests: 0, unserved: 0 }) > periodCount) this.#periods.pop()
     }
-    let [requests, unserved] = [0, 0]
+    let requests = 0
+    let unserved = 0
     for (const period of this.#periods) {
       requests += period.requests
       unserved += period.unserved

@@ -129,7 +129,9 @@ describe('the load of a set', () => {
       return { uid: `u${i}`, pause: undefined as Sender['pause'], retryAtMs: 0, served: 0 }
     })
     const queue: (typeof senders)[number][] = []
-    let [next, longest, refusals] = [0, 0, 0]
+    let next = 0
+    let longest = 0
+    let refusals = 0
     for (let nowMs = 20; nowMs <= 20_000; nowMs += 20) {
       for (let i = 0; i < 5 * perTick; i++) {
         const sender = senders[next++ % users]!

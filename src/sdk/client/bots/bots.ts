@@ -86,7 +86,7 @@ export class Bots {
       const signals: Signal[] = []
       waiting = signals
       const found = await this.#post<StreamedMessage[]>('streams', { session }).catch(() => {})
-      if (found) streams = new Map(found.map(one => [one.id, one]))
+      if (found) streams = new Map(found.map(message => [message.id, message]))
       waiting = undefined
       apply(signals, !!found)
     }

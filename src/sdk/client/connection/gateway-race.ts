@@ -105,7 +105,7 @@ function race(transports: ClientTransports, routes: readonly Route[], events: Di
     if (started < routes.length) start()
     else {
       clearTimeout(timer)
-      events.onClose(errors.get(routes.find(one => typeof one === 'string')) ?? error)
+      events.onClose(errors.get(routes.find(route => typeof route === 'string')) ?? error)
     }
   }
 

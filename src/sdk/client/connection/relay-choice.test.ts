@@ -4,7 +4,9 @@ import { packet } from '../../../protocol/packets/packet.ts'
 import { AddressBook } from './address-book.ts'
 import { RelayChoice } from './relay-choice.ts'
 
-const [own, foreign, relay] = ['tcp://own:1', 'tcp://foreign:1', 'tcp://relay:1']
+const own = 'tcp://own:1'
+const foreign = 'tcp://foreign:1'
+const relay = 'tcp://relay:1'
 
 function setUp() {
   const clock = { atMs: 0, nowMs: () => clock.atMs, wallMs: () => 0 }

@@ -101,7 +101,8 @@ it('asks again for gateways when all have failed, and tries the old ones meanwhi
 })
 
 it('after a sign-out by an operator, only a function can sign in again', async () => {
-  const [fixed, fresh] = [signInWith(await jwt(600_000)), signInWith(() => jwt(600_000))]
+  const fixed = signInWith(await jwt(600_000))
+  const fresh = signInWith(() => jwt(600_000))
   await Promise.all([fixed.token(false), fresh.token(false)])
   const signedOutMs = ++test.wallMs
   test.notBeforeMs = async () => signedOutMs
@@ -130,8 +131,10 @@ it('tabs share their renewal secret, and a copy of their store is detected', asy
     return tab
   }
   const revocations = () => test.logged.filter(({ reason }) => reason === 'reuse')
-  const [store, copy] = [new MemoryStore(), new MemoryStore()]
-  const [one, two] = [await open(store), await open(store)]
+  const store = new MemoryStore()
+  const copy = new MemoryStore()
+  const one = await open(store)
+  const two = await open(store)
   await copy.save(await store.load())
   for (const tabs of [[one], [one], [one, two], [two], [two], [one]]) {
     test.wallMs += 60_000

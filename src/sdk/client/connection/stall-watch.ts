@@ -55,7 +55,8 @@ export class StallWatch {
     this.stop()
     if (kind === 'ACK') this.#bodyBytes /= 2
     if (kind === 'PONG') this.#hasCaughtUp = !payload.more
-    if (kind === 'GATEWAYS') this.#others = payload.addresses.filter(one => one !== this.#address)
+    if (kind === 'GATEWAYS')
+      this.#others = payload.addresses.filter(address => address !== this.#address)
   }
 
   /** Does nothing more until the next message. */

@@ -147,7 +147,9 @@ function reactionsAfter(
     uids: adds ? [...others, from].slice(0, conversationLimits.namedUsers) : others
   }
   if (known === undefined) return [...reactions, changed]
-  return reactions.map(one => (one === known ? changed : one)).filter(one => one.count > 0)
+  return reactions
+    .map(reaction => (reaction === known ? changed : reaction))
+    .filter(struct => struct.count > 0)
 }
 
 /** The pinned messages of a session as of the msgid `asOf`, in ascending order. */

@@ -321,8 +321,8 @@ export class Conversations {
   async #readOutdatedEntries(): Promise<void> {
     this.#pass ??= { firstRequest: this.#requests + 1, after: '' }
     const pass = this.#pass
-    const isWanted = (one: Outdated | undefined): boolean =>
-      one !== undefined && one.sinceRequest < pass.firstRequest
+    const isWanted = (outdated: Outdated | undefined): boolean =>
+      outdated !== undefined && outdated.sinceRequest < pass.firstRequest
     try {
       do {
         const isSmall = pass.after === '' && this.#outdatedEntries.size <= pageSize.min

@@ -47,7 +47,7 @@ describe('the newest messages of a session', () => {
     disappearance.write(body, { first: 3, last: 20_000, stepFirst: 19_999, emptyFrom: 3 })
     const hidden = { ...plainHeader, kind: messageKinds.hidden }
     const header = { ...plainHeader, kind: messageKinds.disappearance }
-    const stubs = texts(3, 20_000).map(one => ({ ...one, header: hidden }))
+    const stubs = texts(3, 20_000).map(text => ({ ...text, header: hidden }))
     const read = vi.fn(
       session([...texts(1, 2), ...stubs, { ...text(20_001), header, body: body.finish() }])
     )

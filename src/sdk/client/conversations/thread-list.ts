@@ -50,8 +50,8 @@ export class ThreadList {
     this.#arrivals?.push([session, message])
     // Events of the group, expiries and disappearances have a kind and no target.
     const concernsAll = header?.kind && !header.target
-    const isAffected = (one: FollowedThread) =>
-      one.session === session && (concernsAll || one.root === header?.thread?.root)
+    const isAffected = (thread: FollowedThread) =>
+      thread.session === session && (concernsAll || thread.root === header?.thread?.root)
     if (header && this.#threads.some(isAffected)) this.refresh(session)
   }
 
@@ -83,14 +83,14 @@ export class ThreadList {
           })
         this.#threads = [
           ...threads,
-          ...this.#threads.filter(one => session && one.session !== session)
+          ...this.#threads.filter(thread => session && thread.session !== session)
         ]
         this.#events.emit('threads', this.#threads)
         for (const arrival of arrivals) this.received(...arrival)
       }
       this.#undecided = this.#undecided.filter(({ reply, notify }) => {
         const thread = this.#threads.find(
-          one => one.session === reply.session && one.root === reply.thread!.root
+          thread => thread.session === reply.session && thread.root === reply.thread!.root
         )
         if (thread && reply.msgid > thread.readTo) notify()
         return !thread

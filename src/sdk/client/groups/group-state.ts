@@ -81,7 +81,7 @@ export function infoAfter(group: GroupInfo, event: GroupEvent, uid: string): Gro
   const { action, uids, msgid, owner, untilMs } = event
   if (msgid <= group.version) return group
   const requests = statesAfter[action]
-    ? group.requests.filter(one => !uids.includes(one))
+    ? group.requests.filter(request => !uids.includes(request))
     : [...group.requests]
   if (action === 'request' && group.role !== 'member') requests.push(...uids)
   return {

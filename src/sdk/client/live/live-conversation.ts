@@ -44,7 +44,7 @@ export class LiveConversations {
 
   get(session: string, root?: number): LiveConversation {
     const known = this.#of(session)
-    const live = known.find(one => one.root === root) ?? new Live(session, this.#env, root)
+    const live = known.find(live => live.root === root) ?? new Live(session, this.#env, root)
     if (!known.includes(live)) this.#known.set(session, root ? [live, ...known] : [...known, live])
     return live
   }
@@ -277,7 +277,8 @@ class Live implements LiveConversation {
       return
     }
     const readTo =
-      this.opened?.timeline.entries.findLast(one => one.message.msgid <= msgid)?.message.msgid ?? 0
+      this.opened?.timeline.entries.findLast(entry => entry.message.msgid <= msgid)?.message
+        .msgid ?? 0
     if (readTo <= this.#markedTo) return
     this.#markedTo = readTo
     void this.#marking.run(() => this.#env.client.markThreadRead(session, root, readTo))

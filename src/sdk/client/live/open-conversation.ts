@@ -117,7 +117,7 @@ export class OpenConversation {
     signal.addEventListener('abort', env.consume())
     if (root) {
       const stop = env.client.on('threads', all => {
-        const followed = all.find(one => one.session === session && one.root === root)
+        const followed = all.find(thread => thread.session === session && thread.root === root)
         this.thread = followed ?? { readTo: 0, ...this.thread, unread: 0, mentions: 0 }
         onChange()
       })
@@ -384,7 +384,8 @@ export class OpenConversation {
       this.pins = { ...this.pins, msgids: this.pins.msgids.filter(msgid => !isRemoved(msgid)) }
       const expiry = expiryIn(message)
       // A root that is older than the timer stays, and loses replies.
-      if (!expiry && timeline.entries.some(one => one.message.header?.replies)) this.#readAgain()
+      if (!expiry && timeline.entries.some(entry => entry.message.header?.replies))
+        this.#readAgain()
       if (expiry === undefined) timeline.removeContent(isRemoved)
       else if (expiry.outcome !== 'archived') timeline.expire(expiry.first)
       else timeline.archive(expiry.first)

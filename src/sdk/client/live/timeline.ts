@@ -73,9 +73,9 @@ export class Timeline {
     const { unreadAfter } = this
     this.replace(older, newer)
     this.unreadAfter = unreadAfter
-    this.entries = this.entries.map(one => ({
-      ...one,
-      key: keys.get(one.message.msgid) ?? one.key
+    this.entries = this.entries.map(entry => ({
+      ...entry,
+      key: keys.get(entry.message.msgid) ?? entry.key
     }))
     this.others.clear()
   }

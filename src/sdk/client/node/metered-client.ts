@@ -57,6 +57,7 @@ export class MeteredClient {
   /** Ends the connections to this address, and refuses further ones. */
   cut(address: string): void {
     this.#unreachableAddresses.add(address)
-    for (const one of this.#connections) if (one.address === address) one.transport.destroy()
+    for (const connection of this.#connections)
+      if (connection.address === address) connection.transport.destroy()
   }
 }

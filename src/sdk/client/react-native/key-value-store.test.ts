@@ -3,7 +3,8 @@ import { MemoryStorage } from '../../../../test/support/react-native.ts'
 import { KeyValueStore } from './key-value-store.ts'
 
 it('has the old or the new state after a crash at any write, and leaves nothing when cleared', async () => {
-  const [before, after] = ['a'.repeat(600_000), '🙂'.repeat(90_000)]
+  const before = 'a'.repeat(600_000)
+  const after = '🙂'.repeat(90_000)
   const seen: boolean[] = []
   for (let writes = 0; writes <= 6; writes++) {
     const storage = new MemoryStorage()

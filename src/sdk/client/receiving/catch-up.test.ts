@@ -251,7 +251,9 @@ describe('catching up on more sessions than fit into one PING', () => {
     const onStarted = (): void => {
       startedAtPing = pings.length
     }
-    const catchUp = new CatchUp({ random: new Prng(1), onStarted }, inbox, one => pings.push(one))
+    const catchUp = new CatchUp({ random: new Prng(1), onStarted }, inbox, struct =>
+      pings.push(struct)
+    )
     catchUp.connected(0, welcomeWith(8_192))
     // A pushed message leaves a gap until the session has a cursor.
     catchUp.pushed(0, inbox.accept({ ...page(7, 7), session: sessions[0]! }))
@@ -262,7 +264,7 @@ describe('catching up on more sessions than fit into one PING', () => {
       expect(fromNewest).toBe(true)
       const told = new Map(cursors.map(({ session, msgid }) => [session, msgid]))
       const lacked = sessions.filter(
-        one => (told.get(one) ?? (isInShare(share, one) ? 0 : 7)) === 0
+        session => (told.get(session) ?? (isInShare(share, session) ? 0 : 7)) === 0
       )
       for (const session of lacked.slice(0, 500)) {
         inbox.accept({ session, first: 8, latest: 7, messages: [] })
@@ -274,7 +276,7 @@ describe('catching up on more sessions than fit into one PING', () => {
     expect(inbox.takeChanged()).toHaveLength(sessions.length)
     for (const session of sessions) inbox.accept({ ...page(8, 8), session })
     inbox.accept({ ...page(1, 2), session: 'later' })
-    expect(got).toEqual([...sessions.map(one => `${one} 8`), 'later 1', 'later 2'])
+    expect(got).toEqual([...sessions.map(session => `${session} 8`), 'later 1', 'later 2'])
     catchUp.tick(300_000)
     expect(pings.at(-1)).toMatchObject({ fromNewest: false })
   })

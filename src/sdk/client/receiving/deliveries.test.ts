@@ -50,7 +50,8 @@ class Bench {
 
 describe('deliveries', () => {
   it('gives other kinds than content only to its observer', () => {
-    const [consumer, onMessage] = [vi.fn(), vi.fn()]
+    const consumer = vi.fn()
+    const onMessage = vi.fn()
     const { deliveries } = new Bench([consumer], { onMessage })
     const unknown = { ...message(1), header: { ...plainHeader, kind: 200 } }
     expect(deliveries.offer('s', unknown)).toBe('done')
@@ -211,7 +212,8 @@ describe('a message loop', () => {
     const loop = new MessageLoop(bench.deliveries, () => {})
     expect(bench.offer(1, 's')).toBe('pending')
     expect(bench.offer(7, 'other')).toBe('pending')
-    const [first, second] = [await loop.next(), await loop.next()]
+    const first = await loop.next()
+    const second = await loop.next()
     expect([first.value!.msgid, second.value!.msgid]).toEqual([1, 7])
     second.value!.ack()
     await until('the acknowledged one', () => bench.settled.length === 1)

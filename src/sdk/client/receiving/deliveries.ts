@@ -87,7 +87,7 @@ export class Deliveries {
   remove(consumer: Consumer): void {
     this.#consumers.delete(consumer)
     for (const pending of this.#pending.values()) {
-      const run = pending.runs?.find(one => one.consumer === consumer && !one.running)
+      const run = pending.runs?.find(run => run.consumer === consumer && !run.running)
       if (run !== undefined) this.#dropRun(pending, run)
     }
   }

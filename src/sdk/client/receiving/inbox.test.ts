@@ -217,7 +217,7 @@ describe('any sequence of lost, duplicated and reordered pushes with catch-up pa
         fc.array(step, { maxLength: 80 }),
         fc.record({ aheadPerSession: fc.integer({ min: 1, max: 20 }), ahead: fc.nat(40) }),
         (steps, bounds) => {
-          const dealtWith = new Map<string, number[]>(sessions.map(one => [one, []]))
+          const dealtWith = new Map<string, number[]>(sessions.map(session => [session, []]))
           const current = new Map<string, number>()
           let outcome: 'done' | 'pending' = 'done'
           const inbox = new Inbox(
@@ -241,17 +241,17 @@ describe('any sequence of lost, duplicated and reordered pushes with catch-up pa
             outcome = rest.outcome
             inbox.accept(page(session, from, from + length - 1))
             if (rest.settle) settle(rest.settle)
-            for (const one of sessions) {
-              const got = dealtWith.get(one)!
+            for (const session of sessions) {
+              const got = dealtWith.get(session)!
               expect(got).toEqual(upTo(got.length))
-              expect(inbox.cursor(one)).toBe(got.length)
+              expect(inbox.cursor(session)).toBe(got.length)
             }
           }
           outcome = 'done'
-          for (const one of sessions) settle(one)
+          for (const session of sessions) settle(session)
           // The heartbeat requests missing messages by cursor until none is missing.
-          for (const one of sessions) inbox.accept(page(one, inbox.cursor(one) + 1, 60))
-          for (const one of sessions) expect(dealtWith.get(one)).toEqual(upTo(60))
+          for (const session of sessions) inbox.accept(page(session, inbox.cursor(session) + 1, 60))
+          for (const session of sessions) expect(dealtWith.get(session)).toEqual(upTo(60))
           expect(inbox.hasGaps).toBe(false)
         }
       )

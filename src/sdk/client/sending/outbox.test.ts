@@ -338,7 +338,7 @@ describe('an outbox', () => {
       bench.add('never sent')
       const end = new RingsetError(code)
       bench.outbox.cancelAll(end)
-      expect(bench.ends.map(one => [one.name, one.code])).toEqual([
+      expect(bench.ends.map(end => [end.name, end.code])).toEqual([
         ['sent', 'CANCELLED'],
         ['refused', code],
         ['never sent', code]
@@ -421,15 +421,15 @@ describe('an outbox', () => {
       fc.property(fc.array(step, { maxLength: 60 }), steps => {
         const bench = new Bench({ total: 4, queued: 10 })
         let added = 0
-        for (const one of steps) {
-          if (one.op === 'add') bench.add(`${added++}`, one.session, 20_000)
-          else if (one.op === 'ack' && bench.sent[one.at]) bench.ack(one.at)
-          else if (one.op === 'refuse' && bench.sent[one.at]) bench.refuse(one.at, one.code)
-          else if (one.op === 'pass') bench.pass(one.ms)
-          else if (one.op === 'full') bench.full = one.full
-          else if (one.op === 'link') {
-            bench.connected = one.up
-            if (one.up) bench.outbox.reconnected(1_000)
+        for (const step of steps) {
+          if (step.op === 'add') bench.add(`${added++}`, step.session, 20_000)
+          else if (step.op === 'ack' && bench.sent[step.at]) bench.ack(step.at)
+          else if (step.op === 'refuse' && bench.sent[step.at]) bench.refuse(step.at, step.code)
+          else if (step.op === 'pass') bench.pass(step.ms)
+          else if (step.op === 'full') bench.full = step.full
+          else if (step.op === 'link') {
+            bench.connected = step.up
+            if (step.up) bench.outbox.reconnected(1_000)
             bench.pump()
           }
           expect(bench.outbox.unacked).toBeLessThanOrEqual(4)

@@ -191,7 +191,7 @@ export class Sender {
   }
 
   discard(clientMsgId: number): boolean {
-    const item = this.#waiting().find(one => one.clientMsgId === clientMsgId)
+    const item = this.#waiting().find(outgoing => outgoing.clientMsgId === clientMsgId)
     if (item !== undefined) this.giveUp(item)
     return item !== undefined
   }

@@ -136,7 +136,8 @@ async function amendmentsOf(
   session: string,
   targets: readonly number[]
 ) {
-  const [from, last] = [targets[0]!, targets.at(-1)!]
+  const from = targets[0]!
+  const last = targets.at(-1)!
   const rows = `messages WHERE conversation = $1 AND target > 0 AND target = ANY ($2::bigint[])
     AND target <= $3 AND msgid < $4`
   const sizes = await sql<{ target: number; bytes: number }>(

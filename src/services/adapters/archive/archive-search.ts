@@ -68,7 +68,9 @@ function findCandidates(sql: Sql, query: CandidateQuery): Promise<CandidateRow[]
      WHERE msgid BETWEEN low AND high AND version <= horizon ${after ? follows : ''}
      ORDER BY 3 DESC, 1, 2 DESC LIMIT $7`,
     [
-      ...(['session', 'from', 'to', 'horizon'] as const).map(name => ranges.map(one => one[name])),
+      ...(['session', 'from', 'to', 'horizon'] as const).map(name =>
+        ranges.map(range => range[name])
+      ),
       keys,
       uid,
       limit,

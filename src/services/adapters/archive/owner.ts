@@ -35,7 +35,7 @@ export async function readOwner(sql: Sql, locks = false): Promise<Owner | undefi
 /** The timeline of a cluster, as JSON. Each restore raises the era by at least one. */
 export function timelineOf(cluster: Identity, known: readonly Branch[] = []): string {
   const earlier = ancestorsOf(cluster).map(
-    (id, era) => known.find(one => one.id === id) ?? { id, era }
+    (id, era) => known.find(branch => branch.id === id) ?? { id, era }
   )
   return JSON.stringify([...earlier, { id: cluster.clusterId, era: cluster.origin?.era ?? 0 }])
 }

@@ -110,7 +110,7 @@ export async function checkServer(sql: Sql): Promise<void> {
     [tables]
   )
   if (problems.length === 0) return
-  throw new RingsetError('ARCHIVE_UNSUITABLE', problems.map(one => one.problem).join('; '))
+  throw new RingsetError('ARCHIVE_UNSUITABLE', problems.map(problem => problem.problem).join('; '))
 }
 
 /** Creates what the schema lacks. It locks no table if the schema is complete. */

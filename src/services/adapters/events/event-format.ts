@@ -267,7 +267,7 @@ const typesOfMessages = eventTypes.filter(type =>
 export function passesType(patterns: readonly string[], type: EventType): boolean {
   if (patterns.length === 0 || type === 'journal.gap') return true
   const types = type === 'message.expired' ? typesOfMessages : [type]
-  return patterns.some(pattern => types.some(one => matchesType(pattern, one)))
+  return patterns.some(pattern => types.some(type => matchesType(pattern, type)))
 }
 
 /** Whether an event passes the filters of a sink. */

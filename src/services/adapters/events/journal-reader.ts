@@ -105,11 +105,11 @@ export class JournalReader {
   #bySet(positions: readonly SlotPosition[]): [string, SlotPosition[]][] {
     const view = this.#view()
     const sets = new Map<string, SlotPosition[]>()
-    for (const one of positions) {
-      const setId = view.owner(one.slot)?.setId
-      if (setId === undefined) throw new RingsetError('USAGE', `there is no slot ${one.slot}`)
+    for (const position of positions) {
+      const setId = view.owner(position.slot)?.setId
+      if (setId === undefined) throw new RingsetError('USAGE', `there is no slot ${position.slot}`)
       if (!sets.has(setId)) sets.set(setId, [])
-      sets.get(setId)!.push(one)
+      sets.get(setId)!.push(position)
     }
     return [...sets]
   }

@@ -60,7 +60,7 @@ export class NatsSink implements Sink {
         if (limit !== undefined) refusals.set(event.id, `larger than ${limit}`)
       }
     }
-    await this.#use(link => Promise.all([...chains.values()].map(one => publishAll(link, one))))
+    await this.#use(link => Promise.all([...chains.values()].map(chain => publishAll(link, chain))))
     return deliveryOf(chosen, refusals)
   }
 
@@ -85,8 +85,8 @@ export class NatsSink implements Sink {
       // Only a publication shows the permission for a subject. The stream refuses to store these.
       const payload = JSON.stringify(testEvent({ sink }))
       const expect = { streamName: `not-${name}` }
-      const probes = subjects.map(one =>
-        client.publish(one, payload, { expect }).catch(error => {
+      const probes = subjects.map(subject =>
+        client.publish(subject, payload, { expect }).catch(error => {
           if (!hasCode(error, natsCodes.otherStream)) throw error
         })
       )

@@ -17,7 +17,9 @@ export function streamProblem(
   subjects: readonly string[],
   sizeBytes: number
 ): string | undefined {
-  const lacking = subjects.find(one => !config.subjects?.some(filter => matches(filter, one)))
+  const lacking = subjects.find(
+    subject => !config.subjects?.some(filter => matches(filter, subject))
+  )
   if (lacking !== undefined) return `lacks the subject ${lacking}`
   const exceeds = (value: number, limit: number): boolean => limit > 0 && value > limit
   if (exceeds(sizeBytes, config.max_msg_size)) return `needs a max_msg_size of ${sizeBytes} bytes`
@@ -32,7 +34,8 @@ export function streamProblem(
 }
 
 function matches(filter: string, subject: string): boolean {
-  const [wanted, tokens] = [filter.split('.'), subject.split('.')]
+  const wanted = filter.split('.')
+  const tokens = subject.split('.')
   const hasLength =
     wanted.at(-1) === '>' ? tokens.length >= wanted.length : tokens.length === wanted.length
   return hasLength && wanted.every((token, i) => ['*', '>', tokens[i]].includes(token))

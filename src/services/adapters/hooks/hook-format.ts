@@ -99,7 +99,7 @@ export function withFileNames(
   message: HookedMessage,
   byName: ReadonlyMap<string, HookVerdict>
 ): HookVerdict {
-  if (verdict instanceof RingsetError || [...byName.values()].every(one => one === 'allow'))
+  if (verdict instanceof RingsetError || [...byName.values()].every(verdict => verdict === 'allow'))
     return verdict
   const kept = verdict === 'allow' ? message : { ...message, ...verdict }
   const { content } = decodeBody(kept)

@@ -78,7 +78,7 @@ export class Forwarder {
     const view = table()
     const gateways = view.set(view.owner(view.slotOf(uid))?.setId ?? '')?.transfers ?? []
     return gateways
-      .filter(({ clientAddresses }) => clientAddresses.some(one => isMqtt(schemeOf(one))))
+      .filter(({ clientAddresses }) => clientAddresses.some(address => isMqtt(schemeOf(address))))
       .map(gateway => {
         // The table may be old, and a draining gateway accepts clients if it is the last one.
         const rank =

@@ -165,9 +165,9 @@ export const accountMethods = {
       const deactivations = new Deactivations(call)
       const { found, hasGaps } = await readAvailable(
         accounts.filter(({ uid }) => call.caller.owns(uid)),
-        async one => ({
-          ...one,
-          state: (await deactivations.has(one.uid)) ? 'deactivated' : one.state
+        async account => ({
+          ...account,
+          state: (await deactivations.has(account.uid)) ? 'deactivated' : account.state
         })
       )
       return {

@@ -193,7 +193,8 @@ export const messageMethods = {
       const { asBackend } = call
       const { uid, afterMsgid, beforeMsgid, thread: root } = request
       if (afterMsgid !== undefined) oneOf({ afterMsgid, beforeMsgid })
-      const [session, limit] = [sessionAt(uid, request), limitOf(request.limit)]
+      const session = sessionAt(uid, request)
+      const limit = limitOf(request.limit)
       if (root !== undefined) {
         checkUid(uid)
         const backward = afterMsgid === undefined
@@ -208,7 +209,7 @@ export const messageMethods = {
         })
         const messages = page.messages
           .filter(isContent)
-          .map(one => shownMessage(new ReceivedMessage(session, one)))
+          .map(message => shownMessage(new ReceivedMessage(session, message)))
         return { messages, latestMsgid: page.latest, stale: page.stale }
       }
       const { messages, latest, stale } = await (afterMsgid === undefined

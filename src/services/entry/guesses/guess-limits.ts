@@ -35,7 +35,8 @@ export class GuessLimits {
 
   /** @param source a device or network of the user. Only its own refusals limit it. */
   admitKnown(name: string, address: string, source: string): Attempt {
-    const [key, network] = [`${name} ${source}`, networkOf(address)]
+    const key = `${name} ${source}`
+    const network = networkOf(address)
     this.#ofKnown.take(key)
     const isCounted = this.#ofAddress.tryTake(network) === 0
     const forget = (): void => {
@@ -47,7 +48,8 @@ export class GuessLimits {
 
   /** All other sources share the budget of the name, and take turns when it is used up. */
   async admitUnknown(name: string, address: string): Promise<Attempt> {
-    const [network, prefixes] = [networkOf(address), prefixesOf(address)]
+    const network = networkOf(address)
+    const prefixes = prefixesOf(address)
     this.#ofAddress.take(network)
     try {
       if (name !== '') await this.#turn(name, prefixes)

@@ -38,9 +38,11 @@ export class KnownSources {
   /** Identifies the known device, or else the known network. */
   async find(uid: string, { address, deviceKey }: Source): Promise<string | undefined> {
     const found = (await this.#known.get(uid))?.value
-    const [device, network] = [deviceKey && hashOf(deviceKey), networkOf(address)]
+    const device = deviceKey && hashOf(deviceKey)
+    const network = networkOf(address)
     return (
-      found?.devices.find(one => one === device) ?? found?.networks.find(one => one === network)
+      found?.devices.find(other => other === device) ??
+      found?.networks.find(other => other === network)
     )
   }
 

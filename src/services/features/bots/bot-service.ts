@@ -55,7 +55,8 @@ export function botService(context: ServiceContext, parser: ParserThread): Entry
 }
 
 function addReads({ routes }: EntryContext, context: ServiceContext): void {
-  const [bots, streams] = [new Bots(context), new Streams(context)]
+  const bots = new Bots(context)
+  const streams = new Streams(context)
   streams.handleTasks()
   routes.add(
     {
@@ -92,12 +93,12 @@ function addReads({ routes }: EntryContext, context: ServiceContext): void {
       const members =
         parts.type === 'p2p'
           ? parts.members
-          : (await context.asUser(uid).group(parts.routingKey).members()).map(one => one.uid)
+          : (await context.asUser(uid).group(parts.routingKey).members()).map(member => member.uid)
       const { found } = await readAvailable(
         members.filter(isBotUid).slice(0, botsMax),
         async bot =>
           (await context.directory.profile(bot, uid)) &&
-          (await bots.commands(bot)).map(one => ({ ...one, bot }))
+          (await bots.commands(bot)).map(command => ({ ...command, bot }))
       )
       return found.flat()
     }

@@ -254,7 +254,7 @@ function eventFor(
   if (event === undefined) return undefined
   const { type, data } = event
   const [, name, text = ''] = /^\/(\S+)(.*)$/s.exec(`${data.text}`) ?? []
-  const isCommand = type === 'message.created' && commands.some(one => one.name === name)
+  const isCommand = type === 'message.created' && commands.some(command => command.name === name)
   return {
     id: `${createHash('sha256').update(session).digest('hex').slice(0, 24)}-${msgid}`,
     type,

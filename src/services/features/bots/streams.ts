@@ -97,7 +97,8 @@ export class Streams {
   async add(piece: Piece, onSignal: (memberCount: number) => void): Promise<StreamEnd['sent']> {
     const { session, from, id, index } = piece
     await this.#context.asUser(from).check(session)
-    const [owner, key] = [parseSession(session).routingKey, `${session}\n${from}\n${id}`]
+    const owner = parseSession(session).routingKey
+    const key = `${session}\n${from}\n${id}`
     const end = await compareAndSet<StreamEnd | undefined>(async () => {
       const stored = await this.#streams.get(owner, key)
       const earlier = stored ? undefined : await this.#ends.get(owner, key)

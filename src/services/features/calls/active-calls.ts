@@ -33,7 +33,7 @@ export class ActiveCalls {
       const atMs = this.#store.nowMs()
       const used = (await this.#withCalls(value, id)).filter(
         ({ entry, call }) =>
-          call?.members.some(one => one.uid === uid) ||
+          call?.members.some(member => member.uid === uid) ||
           (atMs - entry.atMs < joiningMs && !call?.formerLegs.includes(entry.leg))
       )
       if (used.length >= callLimits.perUser)

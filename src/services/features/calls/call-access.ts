@@ -95,7 +95,7 @@ export class CallAccess {
     if (!this.isOffered(uid, place)) throw new RingsetError('CALL_NOT_ALLOWED')
     if (
       place.kind === 'phone' &&
-      !config.calls.phone.allowedPrefixes.some(one => number?.startsWith(one))
+      !config.calls.phone.allowedPrefixes.some(prefix => number?.startsWith(prefix))
     ) {
       throw new RingsetError('CALL_NOT_ALLOWED', 'this number may not be called')
     }
@@ -111,7 +111,7 @@ export class CallAccess {
 
   /** Applies the blocks and privacy settings of the callee. Rejects with USER_UNKNOWN. */
   async mayRing(uid: string, { names }: CallTarget): Promise<boolean> {
-    const callee = names.find(one => one !== uid)!
+    const callee = names.find(name => name !== uid)!
     const { refused, unknown } = await this.#context.asBackend().request(callee, 'MAY_ADD', {
       by: uid,
       uids: [callee],

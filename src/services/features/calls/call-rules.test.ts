@@ -136,7 +136,8 @@ it('a dead device keeps no one busy, and does not count for the duration', () =>
 })
 
 it('an outage of the cluster ends no call, but its ringing', () => {
-  const [answered, ringing] = [talking(), new CallTarget('pair')]
+  const answered = talking()
+  const ringing = new CallTarget('pair')
   ringing.act('start', 'u0:0')
   for (const place of [answered, ringing]) {
     place.nowMs += 600_000

@@ -53,10 +53,10 @@ export type CallEvent =
   | { readonly type: 'picked-up' | 'check'; readonly id: string }
 
 export const memberOf = (call: StoredCall, { uid, leg }: Device): StoredMember | undefined =>
-  call.members.find(one => one.uid === uid && one.leg === leg)
+  call.members.find(member => member.uid === uid && member.leg === leg)
 
 export const isBusyIn = (call: StoredCall, uid: string, nowMs: number): boolean =>
-  call.members.some(one => one.uid === uid && nowMs - one.seenAtMs < doubtMs)
+  call.members.some(member => member.uid === uid && nowMs - member.seenAtMs < doubtMs)
 
 /**
  * The call of a place after an event. A `start` may only end a dead call: it is repeated after
@@ -128,7 +128,12 @@ function start(
   const others = call.members.filter(({ uid }) => uid !== event.uid)
   if (call.kind === 'conference' || others.some(({ uid }) => isBusyIn(call, uid, nowMs)))
     return addMember(call, event, nowMs)
-  return removeOrEnd(call, () => true, 'lost', Math.min(...call.members.map(one => one.seenAtMs)))
+  return removeOrEnd(
+    call,
+    () => true,
+    'lost',
+    Math.min(...call.members.map(member => member.seenAtMs))
+  )
 }
 
 function createCall(
@@ -187,8 +192,8 @@ function report(
   const seenAtMs = nowMs - own.seenAtMs < checkMs ? own.seenAtMs : nowMs
   return {
     ...call,
-    members: call.members.map(one =>
-      one === own ? { ...own, ...event.media, signInId: event.signInId, seenAtMs } : one
+    members: call.members.map(member =>
+      member === own ? { ...own, ...event.media, signInId: event.signInId, seenAtMs } : member
     )
   }
 }
@@ -213,7 +218,7 @@ function removeMembers(call: StoredCall, leaves: Filter): StoredCall {
   const legs = call.members.filter(leaves).map(({ leg }) => leg)
   return {
     ...call,
-    members: call.members.filter(one => !leaves(one)),
+    members: call.members.filter(member => !leaves(member)),
     formerLegs: [...call.formerLegs, ...legs].slice(-formerLegsMax),
     unrevoked: call.server ? [...call.unrevoked, ...legs] : []
   }

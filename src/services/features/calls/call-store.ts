@@ -172,7 +172,7 @@ export class CallStore {
     if (unrevoked.length === 0 || (end && (await this.servers.problemOf(call.server!)))) return
     const server = this.servers.get(call.server)
     for (const leg of unrevoked) {
-      const sources = [leg, ...members.map(one => one.leg)]
+      const sources = [leg, ...members.map(member => member.leg)]
       await Promise.all(sources.map(source => server.close(this.linkOf(call, leg, source))))
     }
     if (end && call.kind !== 'phone') await server.closeRoom(this.linkOf(call, '').room)

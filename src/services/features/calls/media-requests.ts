@@ -85,7 +85,7 @@ export class MediaRequests {
 
   async #receive(call: StoredCall, link: MediaLink, { action, leg, source, handle, sdp }: Request) {
     const server = this.#store.servers.get(call.server)
-    const publisher = call.members.find(one => one.leg === source && one.leg !== leg)
+    const publisher = call.members.find(member => member.leg === source && member.leg !== leg)
     if (publisher === undefined) throw new RingsetError('CALL_OVER')
     if (action === 'keep') return await server.keep(link)
     if (action === 'accept') return await server.accept(link, handle, sdp)
@@ -113,7 +113,8 @@ export class MediaRequests {
     }
     if (action !== 'progress') throw unsuitable()
     const { isPickedUp, end, sdp: answer } = await server.progress(link, handle)
-    const [place, { id }] = [callTargetOf(call.place), call]
+    const place = callTargetOf(call.place)
+    const { id } = call
     if (isPickedUp) await store.apply(place, { type: 'picked-up', id })
     if (end) await store.apply(place, { type: 'end', id, reason: end })
     return { sdp: answer }

@@ -74,7 +74,7 @@ export class Signalling {
     const isPeerBusy =
       kind === 'pair' &&
       mayRing &&
-      (await this.#activeCalls.isBusy(place.names.find(one => one !== uid)!, place))
+      (await this.#activeCalls.isBusy(place.names.find(name => name !== uid)!, place))
     const isUnlimited = wanted.hasEncoder && this.#config.calls.streamers.includes(uid)
     if (!isUnlimited) await this.#activeCalls.take({ uid, leg }, place)
     // The first attempts may only end the previous call, and announce that.
@@ -124,7 +124,7 @@ export class Signalling {
     if (call.server || !memberOf(call, { uid, leg })) return update
     // A callee is a member only after the answer, so no address is exchanged before it.
     const isOfPeer = (chunk: SignallingChunk): boolean =>
-      chunk.leg !== leg && call.members.some(one => one.leg === chunk.leg)
+      chunk.leg !== leg && call.members.some(member => member.leg === chunk.leg)
     const stored = await Promise.all(
       request.pieces.map(
         chunk =>

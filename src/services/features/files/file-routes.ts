@@ -184,7 +184,7 @@ function addContents(
       const { session, uid, key, signature } = query
       const isSigned = files
         .uploadSignatures(id, key)
-        .some(one => timingSafeEqual(Buffer.from(one), Buffer.from(signature)))
+        .some(other => timingSafeEqual(Buffer.from(other), Buffer.from(signature)))
       try {
         const isValid = isSigned && (!key || (await bots?.active(uid))?.keyHash === key)
         if (!isValid) throw new RingsetError('FILE_NOT_FOUND')

@@ -134,7 +134,8 @@ it('a recall deletes a file after a slot move, a change of the leader and a fail
 it('unsent, unstarted and crashed uploads are deleted, and a sent one stays', async () => {
   const world = new FileWorld({ unsentMs: 1_000, uploadMs: hourMs })
   const { ann, session } = world.users
-  const [sent, unsent] = [await world.upload(), await world.upload()]
+  const sent = await world.upload()
+  const unsent = await world.upload()
   world.sendFile(sent.id)
   await world.files.reserve(ann, { session, name: 'a', type: 'a/b', sizeBytes: 1 })
   world.files.settings.uploadMs = 10_000

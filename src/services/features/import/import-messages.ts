@@ -57,7 +57,7 @@ interface Step {
 
 export const uidsOf = ({ from, reactions, leaving }: Given): string[] => [
   from,
-  ...reactions.flatMap(one => one.uids),
+  ...reactions.flatMap(reaction => reaction.uids),
   ...leaving
 ]
 

@@ -31,7 +31,8 @@ const fetcherWith = (allowedNetworks: string[]) =>
     parser
   )
 const entry = new EntryHarness()
-let [origin, base] = ['', '']
+let origin = ''
+let base = ''
 
 beforeAll(async () => {
   await once(site.listen(0, '127.0.0.1'), 'listening')

@@ -101,7 +101,8 @@ describe('the push service', () => {
   }
   const stored = () =>
     [...harness.store.stored.values()].filter(({ key }) => /push-(?!keys)/.test(key))
-  const devicesOf = async (uid: string) => (await pushOf(uid).devices()).map(one => one.deviceId)
+  const devicesOf = async (uid: string) =>
+    (await pushOf(uid).devices()).map(device => device.deviceId)
 
   /** Does what the leader does. */
   function notify(text: string): void {

@@ -77,8 +77,8 @@ export class WebPushClient implements PushClient {
       this.#signatures.clear()
       this.#signedAtMs = clock.nowMs()
     }
-    const ownAddress = config.cluster.origins.find(one =>
-      /^https:\/\/(?!localhost)[^*]+$/.test(one)
+    const ownAddress = config.cluster.origins.find(origin =>
+      /^https:\/\/(?!localhost)[^*]+$/.test(origin)
     )
     const contact = config.push.contact ?? ownAddress ?? placeholderContact
     const id = `${origin} ${publicKey}`

@@ -30,7 +30,8 @@ export function defaultGroups({
       name => isUid(name) && directory.prefixOf(name) === directory.prefixOf(uid)
     )
     if (names.length === 0) return
-    const [id, dueAtMs] = [randomUUID(), records.wallMs() + taskRetryMs]
+    const id = randomUUID()
+    const dueAtMs = records.wallMs() + taskRetryMs
     await records.write(
       uid,
       names.map(name => tasks.putting(name, { id }, { dueAtMs }))

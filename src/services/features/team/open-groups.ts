@@ -25,7 +25,8 @@ export async function findOpenGroups(
   const range = config.cluster.isolateTenants ? { prefix: own, tenant: own } : {}
   const query = nameWords(text)
   const names: string[] = []
-  let [next, isPartial] = [after, false]
+  let next = after
+  let isPartial = false
   for (let pages = 0; pages < pagesMax && names.length < resultsMax; pages++) {
     const page = await records.collection(teamRecords.openGroup).find({ ...range, after: next })
     for (const { key, value } of page.items) {

@@ -52,7 +52,7 @@ describe('built-in accounts', () => {
     expect(await onboarding.invitation(code)).toEqual({ uid, name: 'Bob', isReset: false })
     expect(await codeOf(onboarding.accept(code, 'short'))).toBe('PASSWORD_WEAK')
     const both = await Promise.allSettled([1, 2].map(() => onboarding.accept(code, password)))
-    const accepted = both.flatMap(one => (one.status === 'fulfilled' ? one.value : []))
+    const accepted = both.flatMap(result => (result.status === 'fulfilled' ? result.value : []))
     expect(accepted).toHaveLength(1)
     expect(await me(base, accepted[0]!.renewal)).toEqual({ uid, role: 'administrator' })
     expect(begun.at(-1)).toEqual({ uid, name: 'Bob', userName: 'bob' })
@@ -60,9 +60,9 @@ describe('built-in accounts', () => {
 
     const login = await post(`${base}/v1/login`, { user: 'Ｂob@Example.org', password })
     expect(login.body.uid).toBe(uid)
-    expect(JSON.stringify([...test.store.stored.values()].map(one => `${one.value}`))).not.toMatch(
-      new RegExp(`${password}|${code}`)
-    )
+    expect(
+      JSON.stringify([...test.store.stored.values()].map(struct => `${struct.value}`))
+    ).not.toMatch(new RegExp(`${password}|${code}`))
     // The right to issue tokens does not include the role.
     test.wallMs += 10
     expect((await get(`${base}/v1/me`, test.bearer(uid))).body.role).toBe('none')
@@ -131,7 +131,8 @@ describe('built-in accounts', () => {
   it('a renewal secret survives lost answers, and its copy ends the sign-in', async () => {
     const copied = await rotate(await enrol('eve'))
     await rotate(copied)
-    const [thief, victim] = [await rotate(copied, dayMs), await rotate(copied)]
+    const thief = await rotate(copied, dayMs)
+    const victim = await rotate(copied)
     const next = await rotate(thief)
     expect(next.uid).toBe('eve')
     expect((await rotate(victim)).code).toBe('TOKEN_REVOKED')
@@ -156,7 +157,9 @@ describe('built-in accounts', () => {
     const headers = bearer((await rotate(await enrol('ian'))).token)
     const change = (end: string) =>
       post(`${base}/v1/password`, { current: password, password: password + end }, headers)
-    const changed = (await Promise.all(['!', '?'].map(change))).filter(one => one.status === 200)
+    const changed = (await Promise.all(['!', '?'].map(change))).filter(
+      answer => answer.status === 200
+    )
     expect(changed).toHaveLength(1)
     expect((await rotate(changed[0]!.body)).uid).toBe('ian')
   })
@@ -253,7 +256,9 @@ describe('OpenID Connect', () => {
   })
 
   it('refuses other users, other browsers and repetitions', async () => {
-    const [guest, victim, thief] = [await begin('guest'), await begin('ann'), await begin('twin')]
+    const guest = await begin('guest')
+    const victim = await begin('ann')
+    const thief = await begin('twin')
     const stolen = new URLSearchParams(thief.response)
     stolen.set('code', new URLSearchParams((await begin('ann')).response).get('code')!)
     const refusals = [
@@ -276,7 +281,8 @@ describe('OpenID Connect', () => {
       return me(bases[0]!, renewal)
     }
     provider.users.ida = { groups: ['staff', 'ops'] }
-    const [one, two] = [await (await begin('ida')).finish(), await (await begin('ida')).finish()]
+    const one = await (await begin('ida')).finish()
+    const two = await (await begin('ida')).finish()
     expect((await later(one.renewal)).role).toBe('administrator')
     provider.users.ida = { groups: ['staff'] }
     expect((await later(one.renewal)).role).toBe('none')
@@ -291,7 +297,8 @@ describe('OpenID Connect', () => {
       const body = new URLSearchParams({ logout_token: await provider.logoutToken(claims) })
       return (await fetch(`${bases[1]}/v1/oidc/logout`, { method: 'POST', body })).status
     }
-    const [one, two] = [await (await begin('twin')).finish(), await (await begin('twin')).finish()]
+    const one = await (await begin('twin')).finish()
+    const two = await (await begin('twin')).finish()
     for (const wrong of [{ aud: 'other' }, { iss: 'other' }, { events: {} }, { nonce: 'n' }]) {
       expect(await logout({ sub: 'twin', ...wrong })).toBe(400)
     }

@@ -7,7 +7,8 @@ import { entry } from '../../../config/schema/entry-schema.ts'
 import { OidcProvider, providerUser } from './oidc-provider.ts'
 
 it('signs in with client_secret_basic and without UserInfo, but admits no one by that', async () => {
-  const [page, key] = ['http://127.0.0.1:1', Buffer.alloc(32)]
+  const page = 'http://127.0.0.1:1'
+  const key = Buffer.alloc(32)
   const server = await TestProvider.start(page, { ann: { groups: ['staff'] } })
   const folder = mkdtempSync(join(tmpdir(), 'ringset-oidc-'))
   onTestFinished(() => server.close().finally(() => rmSync(folder, { recursive: true })))

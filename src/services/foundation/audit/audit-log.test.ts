@@ -29,7 +29,8 @@ it('another set stores the entries while that of the log is down', async () => {
   const memory = new MemoryRecords()
   const audit = new AuditLog(memory.records, silentLog)
   const begin = (title: string) => audit.begin({ actor: 'a', node: 'n1', title, via: 'console' })
-  const [early, late] = [begin('early'), begin('late')]
+  const early = begin('early')
+  const late = begin('late')
   await audit.write(early)
   memory.isDown = owner => owner !== 'up'
   await audit.write({ ...early, state: 'done' })

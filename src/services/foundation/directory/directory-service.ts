@@ -153,9 +153,9 @@ function addReads({ routes }: EntryContext, { directory, config }: DirectoryServ
       options: { bodyLimit: 32 * 1024 }
     },
     async ({ caller, body: { uids } }) => {
-      const reads = await Promise.allSettled(uids.map(one => directory.profile(one, caller.uid)))
+      const reads = await Promise.allSettled(uids.map(uid => directory.profile(uid, caller.uid)))
       return {
-        profiles: reads.flatMap(one => (one.status === 'fulfilled' && one.value) || []),
+        profiles: reads.flatMap(read => (read.status === 'fulfilled' && read.value) || []),
         unavailable: uids.filter((_, i) => reads[i]!.status === 'rejected')
       }
     }

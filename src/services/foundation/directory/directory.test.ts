@@ -179,7 +179,9 @@ describe('a search', () => {
 
 it('name and picture follow the provider until the user changes them', async () => {
   const { store, directory } = setUp()
-  const [first, second, own] = [pngOf(96, 20_000), pngOf(96), pngOf(128, 7_000)]
+  const first = pngOf(96, 20_000)
+  const second = pngOf(96)
+  const own = pngOf(128, 7_000)
   const signIn = async (name: string, picture: Buffer) => {
     await directory.ensure({ uid: 'u', name })
     await directory.providePicture('u', name, async () => checkedPicture(picture))

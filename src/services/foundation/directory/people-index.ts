@@ -86,7 +86,8 @@ export class PeopleIndex {
   ): Promise<void> {
     const byOwner = new Map<string, RecordChange[]>()
     for (const term of terms) {
-      const [owner, key] = [ownerOf(prefix, term), term + termSeparator + uid]
+      const owner = ownerOf(prefix, term)
+      const key = term + termSeparator + uid
       const change = wanted.includes(term)
         ? this.#index.entries.putting(key, 0)
         : this.#index.entries.deleting(key)

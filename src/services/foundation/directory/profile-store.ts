@@ -108,7 +108,8 @@ export class ProfileStore {
     picture: Picture | undefined
   ): Promise<boolean> {
     const { records, wallMs } = this.#options
-    const [before, version] = [stored?.value, stored?.version ?? 0]
+    const before = stored?.value
+    const version = stored?.version ?? 0
     const changes = [
       profile
         ? this.#profiles.putting('', profile, { version })
@@ -116,8 +117,8 @@ export class ProfileStore {
       ...this.#pictureChanges(before, profile, picture)
     ]
     if (derivedFrom(before) === derivedFrom(profile)) return await records.write(uid, changes)
-    const names = [before, profile].flatMap(one =>
-      one ? { name: one.name, handle: one.handle } : []
+    const names = [before, profile].flatMap(profile =>
+      profile ? { name: profile.name, handle: profile.handle } : []
     )
     const key = randomUUID()
     changes.push(...this.#copyChanges(uid, before, profile))

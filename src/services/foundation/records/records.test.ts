@@ -150,10 +150,8 @@ it('tasks that hang do not delay those of another collection, and are aborted', 
     })
     return tasks
   }
-  const [slow, quick] = [
-    tasksOf('slow', new Promise(() => {})),
-    tasksOf('quick', Promise.resolve())
-  ]
+  const slow = tasksOf('slow', new Promise(() => {}))
+  const quick = tasksOf('quick', Promise.resolve())
   for (let i = 0; i < 20; i++) await slow.put('ann', `${i}`, i, { dueAtMs: 1 })
   const due = () => [...stored.values()].filter(({ dueAtMs }) => dueAtMs <= Date.now())
   const findDue = async () => ({ records: due(), next: '' })

@@ -34,7 +34,7 @@ export async function readAvailable<I, T>(
     hasGaps = true
   }
   const results = await Promise.all(inputs.map(input => read(input).catch(skip)))
-  return { found: results.filter(one => one !== undefined), hasGaps }
+  return { found: results.filter(result => result !== undefined), hasGaps }
 }
 
 /** Merges the pages of those sets that answer. Rejects if none does. */
@@ -48,7 +48,7 @@ export async function findInSets(
   const pages = answers.filter(page => page !== undefined)
   if (pages.length === 0) await calls[0]
   const found = pages.flatMap(page => page.records)
-  const all = [...new Map(found.map(one => [`${one.key}\n${one.owner}`, one])).values()]
+  const all = [...new Map(found.map(struct => [`${struct.key}\n${struct.owner}`, struct])).values()]
   all.sort((a, b) => (a.key < b.key ? -1 : 1))
   // Beyond the end of any page, records of that set would be missing.
   const ends = pages.flatMap(page => page.next || [])

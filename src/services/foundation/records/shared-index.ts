@@ -49,7 +49,8 @@ export class SharedIndex<T> {
     const records = this.#records
     const { owner, key = '' } = entry
     const change = { owner, key: keyIn(this.#format, key) }
-    const [copyKey, version] = [this.#copyKey(owner, key), randomInt(1, 2 ** 48)]
+    const copyKey = this.#copyKey(owner, key)
+    const version = randomInt(1, 2 ** 48)
     const task = this.#changes.putting(copyKey, change, { dueAtMs: records.wallMs() + taskRetryMs })
     await records.write(uid, [this.copying(entry), task], version)
     await this.#complete(uid, copyKey, change)
@@ -78,7 +79,7 @@ export class SharedIndex<T> {
   async listAll(owner: string, options: FindOptions & { limit: number }): Promise<FoundPage<T>> {
     const pages = await Promise.all([this.list(owner, options), this.copies(owner, options)])
     const stored = (key: string): string => keyIn(this.#format, key)
-    const byKey = new Map(pages.flatMap(({ items }) => items.map(one => [stored(one.key), one])))
+    const byKey = new Map(pages.flatMap(({ items }) => items.map(item => [stored(item.key), item])))
     const keys = [...byKey.keys()].sort()
     const ends = pages.flatMap(({ next }) => (next === undefined ? [] : stored(next)))
     if (keys.length > options.limit) ends.push(keys[options.limit - 1]!)

@@ -170,7 +170,7 @@ export class Notifications {
   #isRead({ uid, session, msgid, thread }: NotificationTarget): boolean {
     const { threads, conversations } = this.#chat
     const progress = thread
-      ? threads.peek().find(one => one.session === session && one.root === thread)
+      ? threads.peek().find(other => other.session === session && other.root === thread)
       : conversations.of(session)
     return uid === this.#chat.uid && msgid <= (progress?.readTo ?? -1)
   }

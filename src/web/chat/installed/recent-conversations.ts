@@ -105,7 +105,9 @@ async function saveList(
     ...conversation,
     latest: latest && !blocked.has(latest.from) ? previewOf(latest) : undefined
   }))
-  const counts = list.map(one => [one.session, unreadOf([one])]).filter(([, count]) => count)
+  const counts = list
+    .map(conversation => [conversation.session, unreadOf([conversation])])
+    .filter(([, count]) => count)
   await Promise.all([store.set('list', listed), store.set('unread', Object.fromEntries(counts))])
   await updateBadge()
 }

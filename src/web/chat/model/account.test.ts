@@ -40,7 +40,8 @@ function load(local: () => WebStorage, tab = new FakeStorage()) {
 describe('the account of a tab', () => {
   it('continues with its own user after a reload, and with the last one in a new tab', async () => {
     const local = new FakeStorage()
-    const [first, second] = [load(() => local), load(() => local)]
+    const first = load(() => local)
+    const second = load(() => local)
     await first.account.signIn({ user: 'ann' }, true)
     await second.account.signIn({ user: 'bob' }, true)
     expect(load(() => local, first.tab).chat()?.uid).toBe('ann')
@@ -96,7 +97,8 @@ describe('the account of a tab', () => {
 
   it('keeps the drafts of each user after the tab is closed, until the sign-out', async () => {
     const local = new FakeStorage()
-    const [ann, bob] = [load(() => local), load(() => local)]
+    const ann = load(() => local)
+    const bob = load(() => local)
     await ann.account.signIn({ user: 'ann' }, true)
     await bob.account.signIn({ user: 'bob' }, true)
     ann.draft().text = 'of ann'

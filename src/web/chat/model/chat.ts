@@ -33,8 +33,9 @@ export class Chat {
   /** Of a muted group, only the mentions. */
   readonly unreadReplies = computed(() =>
     this.threads.value.reduce(
-      (sum, one) =>
-        sum + (this.conversations.of(one.session)?.settings.muted ? one.mentions : one.unread),
+      (sum, thread) =>
+        sum +
+        (this.conversations.of(thread.session)?.settings.muted ? thread.mentions : thread.unread),
       0
     )
   )
@@ -165,7 +166,7 @@ export class Chat {
   /** True if the page draws the user's attention to a new message. */
   #isWanted({ from, session, content, thread, mentionsAll }: Message): boolean {
     const isFollowed = this.threads.value.some(
-      one => one.session === session && one.root === thread?.root
+      other => other.session === session && other.root === thread?.root
     )
     if (from === this.uid || this.contacts.blocked.value.has(from)) return false
     if (mentionsAll || content.mentions?.includes(this.uid)) return true

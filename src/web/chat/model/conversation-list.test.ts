@@ -60,7 +60,9 @@ class Scene {
     }
     for (const { peer } of conversations.items.value) {
       const isOnline = cluster.online.has(peer)
-      const isWatched = conversations.items.value.slice(0, 100).some(one => one.peer === peer)
+      const isWatched = conversations.items.value
+        .slice(0, 100)
+        .some(conversation => conversation.peer === peer)
       expect(chat.isOnline(peer) ?? (isWatched ? undefined : isOnline), peer).toBe(isOnline)
     }
     expect(contacts.visible.value).toBe(cluster.visibility.visible)

@@ -29,6 +29,6 @@ export class ExpiringSet {
     clearTimeout(this.#timers.get(value))
     this.#timers.delete(value)
     if (!this.#values.peek().has(value)) return
-    this.#values.value = new Set([...this.#values.peek()].filter(one => one !== value))
+    this.#values.value = new Set([...this.#values.peek()].filter(other => other !== value))
   }
 }

@@ -133,7 +133,9 @@ export function findConversations(
   loadNames(listed.map(({ peer }) => peer))
   const peers = new Set([uid, ...listed.map(({ peer }) => peer)])
   const matching = bestMatches(listed, namesOf, name)
-  const others = listed.filter(one => inDirectory.includes(one.peer) && !matching.includes(one))
+  const others = listed.filter(
+    conversation => inDirectory.includes(conversation.peer) && !matching.includes(conversation)
+  )
   const conversations = [...matching, ...others]
   const mayBeUid =
     name !== uid && !people.own.value?.refusesUnknownUsers && sessionOf(uid, { kind: 'user', name })

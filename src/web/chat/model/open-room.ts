@@ -10,7 +10,9 @@ export class OpenRoom {
   readonly draft: Draft
   readonly snapshot: Signal<RoomSnapshot>
   /** The messages in the form of a conversation's, so that the same components show them. */
-  readonly items = computed(() => this.snapshot.value.messages.map(one => this.#itemOf(one)))
+  readonly items = computed(() =>
+    this.snapshot.value.messages.map(message => this.#itemOf(message))
+  )
   readonly #uid: string
   readonly #notices: Notices
   readonly #items = new WeakMap<RoomMessage, MessageItem>()

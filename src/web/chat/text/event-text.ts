@@ -28,9 +28,9 @@ export function eventText(given: GroupEvent, uid: string, labelOf: LabelOf): str
 
 function predicateOf(event: GroupEvent, uid: string, labelOf: LabelOf): string {
   const texts = t.groupEvents
-  const others = event.uids.filter(one => one !== event.from)
+  const others = event.uids.filter(uid => uid !== event.from)
   const names = others
-    .filter(one => one !== uid)
+    .filter(other => other !== uid)
     .slice(0, maxNames)
     .map(labelOf)
   const users = namesText(others.includes(uid) ? [texts.you, ...names] : names, others.length)

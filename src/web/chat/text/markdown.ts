@@ -208,7 +208,8 @@ class Parser {
 
 /** One line is neither a list nor a block of code: `- 5 °C`, `24. Dezember`. */
 function kindAt(lines: readonly string[], at: number): ReturnType<typeof kindOf> {
-  const [kind, next] = [kindOf(lines[at]!), lines[at + 1]]
+  const kind = kindOf(lines[at]!)
+  const next = lines[at + 1]
   if (kind === 'text' || kind === 'quote') return kind
   return next !== undefined && (kind === 'code' || follows(lines[at]!, next)) ? kind : 'text'
 }

@@ -64,6 +64,6 @@ function openNeighbour({ chat }: SectionProps, step: number, onlyUnread: boolean
     ({ session }) => open?.kind === 'conversation' && session === open.live.session
   )
   const others = [...listed.slice(at + 1), ...listed.slice(0, Math.max(at, 0))]
-  const next = others.find(one => !onlyUnread || unreadOf([one]) > 0)
+  const next = others.find(other => !onlyUnread || unreadOf([other]) > 0)
   if (next) goTo(placeOf(next))
 }

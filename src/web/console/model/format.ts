@@ -46,9 +46,9 @@ export function sentence(text: string): string {
 export function withoutCommands(text: string, keepsFirst = true): string {
   const clauses = text.split(/(?<=[.;]) |(?<=:) (?=(?:\w+ )?`ringset )/)
   const kept = clauses.filter(
-    (one, i) =>
+    (clause, i) =>
       (keepsFirst && i === 0) ||
-      !/(^|`|: |run |use |with )(ringset|npm|npx) |(^|[ `])--[a-z]/i.test(one)
+      !/(^|`|: |run |use |with )(ringset|npm|npx) |(^|[ `])--[a-z]/i.test(clause)
   )
   return kept.length === clauses.length ? text : kept.join(' ').replace(/[;:](?=$| [A-Z])/g, '.')
 }

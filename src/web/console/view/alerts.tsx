@@ -78,7 +78,7 @@ function joined(alerts: readonly Alert[]): Alert[] {
     rows.set(key, [...(rows.get(key) ?? []), alert])
   }
   return [...rows.values()].map(([first, ...others]) => {
-    const also = others.length > 0 ? ` Also: ${others.map(one => one.subject).join(', ')}.` : ''
+    const also = others.length > 0 ? ` Also: ${others.map(other => other.subject).join(', ')}.` : ''
     return { ...first!, text: first!.text + also }
   })
 }

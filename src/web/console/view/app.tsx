@@ -38,7 +38,7 @@ addEventListener('popstate', () => {
 export function App() {
   const now = overview.value
   const [id, query = ''] = hash.value.slice(1).split('?')
-  const page = pages.find(one => one.id === id) ?? pages[0]!
+  const page = pages.find(page => page.id === id) ?? pages[0]!
   const cluster = greeting.value?.cluster
   useEffect(() => {
     document.title = [page.title, cluster, 'ringset console'].filter(Boolean).join(' · ')

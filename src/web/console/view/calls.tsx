@@ -21,7 +21,7 @@ export function CallsPage() {
             `${kinds[kind]} ${name}`,
             <State key="state" state={state} />,
             moment(startedAtMs),
-            members.map(one => <PersonLink key={one.uid} {...one} />),
+            members.map(member => <PersonLink key={member.uid} {...member} />),
             server
           ])
         }

@@ -100,20 +100,20 @@ export function MetricsPage({ now }: { readonly now: Overview }) {
   const answer = useHistory()
   const [chosen, choose] = useState<number | undefined>(undefined)
   const ageMs = now.atMs - (answer.value?.atMs[0] ?? 0)
-  const minutes = chosen ?? periods.find(one => one * 60_000 >= ageMs) ?? 60
+  const minutes = chosen ?? periods.find(period => period * 60_000 >= ageMs) ?? 60
   return (
     <div class="stack">
       <fieldset class="periods">
         <legend class="for-screen-readers">Period</legend>
-        {periods.map(one => (
+        {periods.map(period => (
           <button
-            key={one}
+            key={period}
             type="button"
             class="button"
-            aria-pressed={one === minutes}
-            onClick={() => choose(one)}
+            aria-pressed={period === minutes}
+            onClick={() => choose(period)}
           >
-            {one} minutes
+            {period} minutes
           </button>
         ))}
       </fieldset>

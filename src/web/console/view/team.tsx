@@ -189,13 +189,15 @@ async function inviteAll({ people = '', role }: Record<string, string>): Promise
   if (invitees.length > inviteesMax)
     throw new Failure({ message: `Enter at most ${inviteesMax} people.` })
   const results: Result[] = []
-  for (const one of invitees) {
+  for (const invitee of invitees) {
     const refused = (failure: Failure): Result => {
       if (failure.code === 'SIGN_IN_TOO_OLD' && results.length === 0) throw failure
-      return { label: one.user, secret: '', note: `Not invited. ${sentence(failure.message)}` }
+      return { label: invitee.user, secret: '', note: `Not invited. ${sentence(failure.message)}` }
     }
     results.push(
-      await issue(one.user, { do: 'invite', ...one, role: role as Role | undefined }).catch(refused)
+      await issue(invitee.user, { do: 'invite', ...invitee, role: role as Role | undefined }).catch(
+        refused
+      )
     )
   }
   return results

@@ -162,13 +162,13 @@ function UserDetails({ user }: { readonly user: UserFacts }) {
         label="devices"
         columns={['Device', 'Class', 'Gateway', 'Connected']}
         empty="No device is online."
-        rows={devices.map(one => [
+        rows={devices.map(device => [
           <code key="id" class="unbroken">
-            {one.id}
+            {device.id}
           </code>,
-          one.class,
-          one.gateway,
-          moment(one.connectedAtMs)
+          device.class,
+          device.gateway,
+          moment(device.connectedAtMs)
         ])}
       />
       <h3>Newest conversations</h3>

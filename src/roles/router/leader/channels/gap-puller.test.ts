@@ -178,7 +178,8 @@ describe('copies to bring up to date with their home set', () => {
 
   it('are dropped when the caller cancels the request, unless another one needs them', () => {
     const stage = new Stage()
-    const [one, other] = [caller(), caller()]
+    const one = caller()
+    const other = caller()
     for (const name of ['x', 'y']) stage.puller.renew(2, stage.session(2, name), one)
     stage.puller.renew(2, stage.session(2, 'y'), other)
     stage.puller.withdraw(one)

@@ -97,7 +97,7 @@ export class OutgoingChannel {
 
   /** The target has applied everything up to `position`; this answers `call`. */
   answered(call: SetCall | undefined, position: number, nowMs: number): void {
-    const flight = this.flights.find(one => one.call === call)
+    const flight = this.flights.find(flight => flight.call === call)
     const progress = position > this.acked
     this.acked = Math.max(this.acked, position)
     for (const known of this.redirected) if (known <= position) this.redirected.delete(known)

@@ -68,7 +68,8 @@ export class ConversationOrder {
 
 /** Binary search. Returns the length if the condition holds for no item. */
 function firstWhere<T>(items: readonly T[], holds: (item: T) => boolean): number {
-  let [low, high] = [0, items.length]
+  let low = 0
+  let high = items.length
   while (low < high) {
     const middle = (low + high) >>> 1
     if (holds(items[middle]!)) high = middle

@@ -130,7 +130,8 @@ function withoutErased(
   let count = countErased(erased, Math.max(readTo + 1, row.first), latest)
   const stubs = machine.retention.timers.stubs(rows, row)
   if (stubs.length > 0) {
-    const [read, last] = [ordinalAt(rows, row, readTo), ordinalAt(rows, row, latest)]
+    const read = ordinalAt(rows, row, readTo)
+    const last = ordinalAt(rows, row, latest)
     count += countErased(stubs.filter(isOwn), read + 1, last)
   }
   return count === 0 ? state : { ...state, unread: Math.max(state.unread - count, 0) }

@@ -91,7 +91,7 @@ export class Delivery {
     }
     if (leading) this.groups.flush()
     if (this.#outgoing.size === 0) return
-    for (const one of this.#outgoing.values()) this.#send(one)
+    for (const outgoing of this.#outgoing.values()) this.#send(outgoing)
     this.#outgoing.clear()
   }
 
@@ -162,29 +162,31 @@ export class Delivery {
     this.#addItem(one, [connId], page, bytes)
   }
 
-  #addItem(one: Outgoing, connIds: number[], page: Page, bytes: number): void {
-    if (one.items.length >= deliverItems || one.bytes + bytes > deliverBytes) this.#send(one)
-    one.items.push({ connIds, page })
-    one.bytes += bytes
+  #addItem(outgoing: Outgoing, connIds: number[], page: Page, bytes: number): void {
+    if (outgoing.items.length >= deliverItems || outgoing.bytes + bytes > deliverBytes)
+      this.#send(outgoing)
+    outgoing.items.push({ connIds, page })
+    outgoing.bytes += bytes
   }
 
-  #send(one: Outgoing): void {
-    if (one.items.length === 0) return
+  #send(outgoing: Outgoing): void {
+    if (outgoing.items.length === 0) return
     const { env } = this.#parts
-    const { transferBootId, items } = one
+    const { transferBootId, items } = outgoing
     const sent = env.send(
-      transferEndpoint(one.transferId),
+      transferEndpoint(outgoing.transferId),
       packet('DELIVER', { transferBootId, items })
     )
     env.metrics.count(sent ? 'router_deliveries_total' : 'router_deliveries_dropped_total')
-    one.items = []
-    one.bytes = 0
+    outgoing.items = []
+    outgoing.bytes = 0
   }
 }
 
 /** Both members get the same page, unless one of them has blocked the other. */
 function pageFor(uid: string, page: Page): Page {
-  if (!page.messages.some(one => one.header?.withheld || hasDisappeared(one))) return page
+  if (!page.messages.some(message => message.header?.withheld || hasDisappeared(message)))
+    return page
   return { ...page, messages: page.messages.map(message => unlessWithheld(message, uid)) }
 }
 

@@ -92,7 +92,9 @@ test('the messages of an erased user are not unread in any set', () => {
       .get(uid, 'CONVERSATIONS', { uid, limit: 9, after: '' })
       .conversations.find(({ state }) => state.session === session)!.state
   const counts = () => [
-    ...[cid, dan].map(uid => stateOf(uid, world.session)).map(one => [one.unread, one.mentions]),
+    ...[cid, dan]
+      .map(uid => stateOf(uid, world.session))
+      .map(struct => [struct.unread, struct.mentions]),
     stateOf(cid, direct).unread
   ]
   expect(counts()).toEqual([[5, 5], [4, 4], 2])

@@ -272,7 +272,9 @@ export class PageViews {
   #viewOf(member: Member): PageView {
     const { messages } = this.#page
     const runs: Message[][] = member.intervals.map(({ from, to }) =>
-      messages.filter(({ msgid }) => from <= msgid && msgid <= to).map(one => shownTo(member, one))
+      messages
+        .filter(({ msgid }) => from <= msgid && msgid <= to)
+        .map(message => shownTo(member, message))
     )
     const latest = latestFor(member, this.#page.latest)
     const shown = runs.flat().map(({ msgid, header }) => `${msgid}:${header?.kind}`)

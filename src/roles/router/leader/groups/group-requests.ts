@@ -102,7 +102,7 @@ export class GroupRequests {
     const { session } = payload
     const slots = new Set(joiningUsers(payload).map(uid => env.table().slotOf(uid)))
     const unapplied = this.#begin(session)
-    for (const one of slots) unapplied.slots.add(one)
+    for (const slot of slots) unapplied.slots.add(slot)
     const targetSets = this.targetSets({ slot, session }, slotEpoch)
     const writer = this.#proposals.open()
     if (writer === undefined) {
@@ -171,7 +171,7 @@ const controlCharacters = /[\u0000-\u001f\u007f-\u009f]/
 export function checkChange({ uid, change }: PayloadOf<'GROUP_CHANGE'>): void {
   const { action, uids, settings, role, invite } = change
   if (uid !== '' || action === 'join' || action === 'leave') checkUid(uid)
-  for (const one of uids) checkUid(one)
+  for (const uid of uids) checkUid(uid)
   const refuse = (text: string): never => {
     throw new RingsetError('BAD_PACKET', text)
   }

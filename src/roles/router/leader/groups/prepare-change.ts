@@ -70,11 +70,14 @@ function* withSuccessor(parts: RouterParts, at: GroupRows, change: GroupChange):
   const bans = new Map<string, number>()
   const silentSets = new Set<string>()
   for (const [i, uid] of candidates.entries()) {
-    const [slot, setId] = [view.slotOf(uid), setOf(uid)]
+    const slot = view.slotOf(uid)
+    const setId = setOf(uid)
     if (machine.ownership.state(rows, slot) === 'owned') {
       bans.set(uid, machine.access.bannedSinceMs(rows, slot, uid))
     } else if (!bans.has(uid) && !silentSets.has(setId)) {
-      const uids = candidates.slice(i, i + lookupUsers).filter(one => setOf(one) === setId)
+      const uids = candidates
+        .slice(i, i + lookupUsers)
+        .filter(candidate => setOf(candidate) === setId)
       const answer = yield* ask(parts, uid, 'LOOKUP', { uids })
       if (answer === undefined) silentSets.add(setId)
       for (const user of answer?.users ?? []) bans.set(user.uid, user.bannedSinceMs)

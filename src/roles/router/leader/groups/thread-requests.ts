@@ -125,7 +125,8 @@ function readMessages(
   const row = sessionRowOf(parts, session)
   const view = messageViewOf(parts, row, uid)
   const shown = new Map<number, Message>()
-  let [bytes, count] = [0, 0]
+  let bytes = 0
+  let count = 0
   for (; count < msgids.length && bytes < limitBytes; count++) {
     const stored = readMessage(parts.rows, row, msgids[count]!)
     if (stored === undefined) continue
@@ -193,14 +194,15 @@ export function* listMentions(
     const listed = [uid, allMembers].flatMap(id =>
       machine.groups.threads.mentions.peek(rows, row, id)
     )
-    for (const [msgid, atMs] of new Map(listed.map(one => [one.msgid, one.atMs]))) {
+    for (const [msgid, atMs] of new Map(listed.map(struct => [struct.msgid, struct.atMs]))) {
       if (msgid >= row.first && wasMemberAt(member, msgid)) found.push({ session, msgid, atMs })
     }
     if (listed.length > 0)
       found.sort((a, b) => b.atMs - a.atMs || b.msgid - a.msgid).splice(listedMentionsMax)
   }
   const results: PayloadOf<'MENTIONS_OK'>['results'] = []
-  let [next, bytes] = [skip, 0]
+  let next = skip
+  let bytes = 0
   for (; next < found.length && results.length < pageMentions && bytes < limitBytes; next++) {
     yield
     const { session, msgid } = found[next]!

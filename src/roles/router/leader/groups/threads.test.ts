@@ -59,7 +59,7 @@ class ThreadWorld extends GroupWorld {
   }
 
   mentioned(uid: string): number[] {
-    return this.get(uid, 'MENTIONS', { uid, skip: 0 }).results.map(one => one.message.msgid)
+    return this.get(uid, 'MENTIONS', { uid, skip: 0 }).results.map(result => result.message.msgid)
   }
 }
 

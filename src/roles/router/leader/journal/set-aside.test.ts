@@ -34,7 +34,9 @@ function setUp(maxCount = 0) {
         const at = { slot, position, reason: '' }
         if (texts[i] === 'bad') return [{ ...at, outcome: 'refused' }]
         if (texts[i] === '') return [{ ...at, outcome: 'missed' }]
-        return resent!.some(one => one.position === position) ? [{ ...at, outcome: 'resent' }] : []
+        return resent!.some(struct => struct.position === position)
+          ? [{ ...at, outcome: 'resent' }]
+          : []
       })
       for (let i = 0; i < 2; i++) pull({ delivered: progress, outcomes })
       return texts

@@ -84,7 +84,9 @@ export class NotificationView {
     const threads = hasReplies ? this.#threads.all().filter(({ latest }) => latest >= from) : []
     const mention = newestOf([...this.#mentions, ...threads.flatMap(thread => thread.mentions())])
     if (mention !== undefined || this.#state.settings?.muted) return mention
-    const reply = newestOf(threads.flatMap(thread => thread.unreadReplies.map(one => one.msgid)))
+    const reply = newestOf(
+      threads.flatMap(thread => thread.unreadReplies.map(reply => reply.msgid))
+    )
     const { preview } = this.#row.state
     const last = Math.max(oldest, preview - examinedMessagesMax + 1, reply ?? 0)
     for (let msgid = preview; msgid >= last; msgid--) if (isNews(msgid)) return msgid
@@ -190,7 +192,7 @@ export function currentNotification(
   const options = parts.notifications
   if (options?.enabled !== true) return undefined
   const subscriptions = subscriptionsOf(parts, userOf(parts, uid))
-  const subscription = subscriptions.find(one => one.deviceId === deviceId)
+  const subscription = subscriptions.find(subscription => subscription.deviceId === deviceId)
   if (subscription === undefined) return undefined
   return NotificationView.of(parts, uid, session)?.describe(subscription, msgid, options.showsText)
 }

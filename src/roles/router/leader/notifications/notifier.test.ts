@@ -38,7 +38,8 @@ class PushWorld extends UserWorld {
   }
 
   subscribe(uid: string, fields: Partial<Subscription> = {}, hours?: QuietHours): void {
-    const [signInId, expiresAtMs] = [1, 2 ** 47]
+    const signInId = 1
+    const expiresAtMs = 2 ** 47
     const subscription = {
       deviceId,
       service: 'web',
@@ -74,8 +75,8 @@ class PushWorld extends UserWorld {
   }
 
   texts(ms = later): string[] {
-    return this.notifications(ms).map(one =>
-      one.isWithdrawn ? '(withdrawn)' : `${one.content?.body}`
+    return this.notifications(ms).map(notification =>
+      notification.isWithdrawn ? '(withdrawn)' : `${notification.content?.body}`
     )
   }
 
@@ -216,7 +217,9 @@ describe('a device that is offline', () => {
     const pushes = () => {
       const read = { fromMs: 0, after: [{ slot: world.view.slotOf(bob), position: 0 }], limit: 9 }
       const { payload } = world.ask(world.leaderOf(bob), 'EVENTS_READ', read, {}, 'control/n1')
-      return (payload as PayloadOf<'EVENTS_READ_OK'>).events.flatMap(one => one.notification ?? [])
+      return (payload as PayloadOf<'EVENTS_READ_OK'>).events.flatMap(
+        event => event.notification ?? []
+      )
     }
     say('a')
     expect(world.texts()).toEqual([])
@@ -302,7 +305,8 @@ describe('a group', () => {
         body: Buffer.from('a')
       }).msgid
     }
-    const [other, own] = [post(ann, {}), post(bob, {})]
+    const other = post(ann, {})
+    const own = post(bob, {})
     world.subscribe(bob)
     post(ann, { thread: { root: other, broadcast: false, author: '' } })
     expect(world.texts()).toEqual([])

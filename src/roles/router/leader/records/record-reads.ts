@@ -32,7 +32,10 @@ export function* readRecords(
   const { records, more } = yield* findRecords(parts, request)
   if (isFrom(from, 'control')) return { records, more }
   return {
-    records: records.map(one => ({ ...one, value: withoutSecrets(one.key, one.value) })),
+    records: records.map(struct => ({
+      ...struct,
+      value: withoutSecrets(struct.key, struct.value)
+    })),
     more
   }
 }

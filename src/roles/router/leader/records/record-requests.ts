@@ -153,7 +153,8 @@ export class RecordRequests {
       if (records.length === recordLimits.page) return { records, next }
       next = indexKey.slice(duePrefix.length)
       const at = next.indexOf('/')
-      const [dueAtMs, rowKey] = [numberOf(next.slice(0, at)), next.slice(at + 1)]
+      const dueAtMs = numberOf(next.slice(0, at))
+      const rowKey = next.slice(at + 1)
       this.scheduled(dueAtMs)
       if (dueAtMs > nowMs) return { records, next: '' }
       const isHeld = dueAtMs > this.#ports.clock.wallMs()

@@ -21,8 +21,12 @@ export class Contacts {
   of({ uid, uids }: PayloadOf<'CONTACTS'>): PayloadOf<'CONTACTS_OK'> {
     const { env, machine, rows } = this.#parts
     const others = [...new Set(uids)]
-    const excluded = others.filter(one => isBlocked(this.#parts, uid, p2pSession(uid, one), one))
-    const contacts = others.filter(one => !excluded.includes(one) && this.#hasWritten(one, uid))
+    const excluded = others.filter(other =>
+      isBlocked(this.#parts, uid, p2pSession(uid, other), other)
+    )
+    const contacts = others.filter(
+      other => !excluded.includes(other) && this.#hasWritten(other, uid)
+    )
     const visibility = machine.access.visibility(rows, env.table().slotOf(uid), uid)
     return { contacts, ...visibility, ...(excluded.length > 0 && { excluded }) }
   }

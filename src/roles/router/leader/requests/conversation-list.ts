@@ -117,7 +117,7 @@ export class ConversationList {
 
 /** Sorted as the stored keys are, with the last position of each session. */
 function merged(positions: readonly ListPosition[]): ListPosition[] {
-  return [...new Map(positions.map(one => [one.session, one])).values()].sort(
+  return [...new Map(positions.map(position => [position.session, position])).values()].sort(
     (a, b) => b.atMs - a.atMs || Buffer.from(a.session).compare(Buffer.from(b.session))
   )
 }

@@ -3,7 +3,8 @@ import { codeOf } from '../../../../../test/support/codes.ts'
 import { oneSetTable } from '../../../../../test/support/router-table.ts'
 import { appendPayload, RouterWorld } from '../../../../../test/support/router-world.ts'
 
-const [first, second] = ['router/s1/1', 'router/s1/2']
+const first = 'router/s1/1'
+const second = 'router/s1/2'
 
 describe('Requests that arrive during an election', () => {
   let world: RouterWorld
@@ -29,7 +30,7 @@ describe('Requests that arrive during an election', () => {
     world.pass(100)
     expect(sequences.every(silent)).toBe(true)
     world.lead('s1', 2)
-    expect(sequences.map(one => world.answer(one).payload)).toMatchObject([
+    expect(sequences.map(sequence => world.answer(sequence).payload)).toMatchObject([
       { msgid: 1 },
       { msgid: 2 },
       { msgid: 3 }

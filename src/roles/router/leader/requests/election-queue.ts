@@ -63,7 +63,9 @@ export class ElectionQueue {
     if (leaderKnown) this.#ledMs = nowMs
     const waiting = this.#waiting
     if (waiting.length === 0) return none
-    const due = leaderKnown ? waiting.length : waiting.filter(one => one.untilMs <= nowMs).length
+    const due = leaderKnown
+      ? waiting.length
+      : waiting.filter(waiting => waiting.untilMs <= nowMs).length
     const over = waiting.splice(0, due)
     for (const { bytes } of over) this.#bytes -= bytes
     return over

@@ -73,7 +73,7 @@ export class ArchiveWatch {
       term.error = typeof found === 'string' ? found : ''
       if (typeof found === 'string' || term !== this.#term) return
       term.missing = found.missing
-      if (cursors.every(one => covers(found.positions.get(one.slot), one)))
+      if (cursors.every(cursor => covers(found.positions.get(cursor.slot), cursor)))
         term.verifiedAtMs = startMs
       this.#refill(sink, cursors, found)
     })

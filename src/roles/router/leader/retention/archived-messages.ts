@@ -113,7 +113,8 @@ export class ArchivedMessages {
     const { machine, rows } = this.#parts
     return [
       ...(this.#replies ?? []).filter(
-        one => one.root === root && one.msgid < this.row.first && !this.#hasLateRecall(one.msgid)
+        reply =>
+          reply.root === root && reply.msgid < this.row.first && !this.#hasLateRecall(reply.msgid)
       ),
       ...machine.groups.threads.replies.peek(rows, this.row, root)
     ]

@@ -97,7 +97,8 @@ export class DeletionClock {
 
   #steadyMs(): number {
     const { env } = this.#parts
-    const [nowMs, wallMs] = [env.nowMs(), env.wallMs()]
+    const nowMs = env.nowMs()
+    const wallMs = env.wallMs()
     if (Math.abs(wallMs - nowMs - this.#offsetMs) > jumpMs) {
       this.#jumpedAtMs ??= nowMs
       const waits = nowMs - this.#jumpedAtMs < this.#limits.retention.graceMs

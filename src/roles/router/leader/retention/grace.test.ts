@@ -65,8 +65,8 @@ describe('a stricter limit', () => {
     world.send(ann, session, '+', 'reaction', 1)
     for (let i = 0; i < 5; i++) world.send(ann, session, 'later')
     const found: unknown[] = []
-    leader().router.measureDeletion({ retention: { ...retention, ...policy }, events }, one =>
-      found.push(one)
+    leader().router.measureDeletion({ retention: { ...retention, ...policy }, events }, extent =>
+      found.push(extent)
     )
     expect(found).toEqual([
       { messages, conversations: Math.sign(messages), events: 0, exact: true }

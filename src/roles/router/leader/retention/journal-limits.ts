@@ -50,7 +50,8 @@ export class JournalLimits implements EventOptions {
   }
 
   tick(): void {
-    const [wanted, logged] = [this.#wanted, this.#logged]
+    const wanted = this.#wanted
+    const logged = this.#logged
     this.grace.want([wanted.keepMs, wanted.backlogMs])
     const held = this.grace.leftMs > 0 ? stricterJournal(logged, wanted, this.sinks.length > 0) : []
     this.grace.hold(held)

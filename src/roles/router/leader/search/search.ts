@@ -119,7 +119,7 @@ export function* search(
   const results = new Results(request, limitBytes)
   const after = parsePlace(request.after)
   const found = archive && (yield* askArchive(archive, request, sessions, results))
-  const needsArchive = sessions.some(one => one.needsArchive)
+  const needsArchive = sessions.some(session => session.needsArchive)
   if (
     found !== undefined &&
     countUnarchived(sessions, found) <= unarchivedMax &&

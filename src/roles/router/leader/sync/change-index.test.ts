@@ -68,18 +68,20 @@ describe('the changes of a user', () => {
       const change = () => [p2pSession(anyUid(), anyUid()), 1 + random.below(3)] as const
       stage.apply(Array.from({ length: count }, change))
       if (random.below(200) === 0) stage.restart()
-      const [uid, since] = [anyUid(), Math.max(stage.applied - random.below(40), 0)]
+      const uid = anyUid()
+      const since = Math.max(stage.applied - random.below(40), 0)
       const later = stage.all.filter(({ index }) => index > since)
       const expected = later.filter(({ session, members }) => {
         const parts = parseSession(session)
         return (
-          parts.type === 'p2p' && parts.members.some((one, i) => one === uid && (members >> i) & 1)
+          parts.type === 'p2p' &&
+          parts.members.some((member, i) => member === uid && (members >> i) & 1)
         )
       })
       const { index, sessions } = stage.changesOf(uid, since)
       expect(index).toBe(stage.applied)
       if (sessions === undefined) {
-        expect(stage.all.filter(one => one.index >= since).length).toBeGreaterThanOrEqual(64)
+        expect(stage.all.filter(change => change.index >= since).length).toBeGreaterThanOrEqual(64)
       } else {
         expect(sessions).toEqual(new Set(expected.map(({ session }) => session)))
         known++

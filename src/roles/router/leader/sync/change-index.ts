@@ -219,7 +219,8 @@ class Chains {
     const slash = own.indexOf('/', prefix.length)
     const bucket = this.#bucketOf(own, prefix.length, slash)
     if (since < this.#floor || since < this.#floors[bucket]!) return undefined
-    const [asFirst, asSecond] = [own.slice(0, slash + 1), own.slice(slash)]
+    const asFirst = own.slice(0, slash + 1)
+    const asSecond = own.slice(slash)
     const asOwn = ownPrefix + asFirst.slice(prefix.length)
     const sessions = new Set<string>()
     let link = this.#heads[bucket]! - 1

@@ -105,10 +105,8 @@ describe('a session that arrives with its slot', () => {
 
   it('brings the state of its members along', () => {
     const { apply, state } = arriving()
-    const [ann, bob] = [
-      { sent: 6, newest: 8, readTo: 5, seen: 2, deliveredTo: 7 },
-      { sent: 2, newest: 3, readTo: 8, seen: 6, deliveredTo: 8 }
-    ]
+    const ann = { sent: 6, newest: 8, readTo: 5, seen: 2, deliveredTo: 7 }
+    const bob = { sent: 2, newest: 3, readTo: 8, seen: 6, deliveredTo: 8 }
     apply(messages(1, 8), sessions(8, { preview: 8, atMs: 9, ordinal: 7, members: [ann, bob] }))
     // Only the set of a user knows how many messages the user has seen.
     expect(state()).toEqual({

@@ -26,10 +26,10 @@ it('a recall also erases bodies that a channel delivers in the middle of a slot 
   const original = { ...message(1, 'cat'), body }
   const edit = { ...message(2, 'cat'), body, header: amending(messageKinds.edit) }
   const recall = { ...message(3, 'cat'), header: amending(messageKinds.recall) }
-  const messages = [original, voided(edit), recall].map(one => ({
+  const messages = [original, voided(edit), recall].map(struct => ({
     ...copy,
-    msgid: one.msgid,
-    message: encodeMessage(one)
+    msgid: struct.msgid,
+    message: encodeMessage(struct)
   }))
   const late = [original, edit].map(one => ({
     ...copy,

@@ -59,7 +59,7 @@ export class Erasures {
   }
 
   of(rows: RowReader, { slot, uid }: UserRef): Erasure | undefined {
-    return this.ofSlot(rows, slot).find(one => one.uid === uid)
+    return this.ofSlot(rows, slot).find(struct => struct.uid === uid)
   }
 
   postponedIn(rows: RowReader, slot: number): readonly Postponed[] {
@@ -67,13 +67,13 @@ export class Erasures {
   }
 
   isPostponed(rows: RowReader, { slot, uid }: UserRef): boolean {
-    return this.postponedIn(rows, slot).some(one => one.uid === uid)
+    return this.postponedIn(rows, slot).some(struct => struct.uid === uid)
   }
 
   /** @param slots replace those of the user. None: all rooms are done. */
   postpone(rows: RowReader, { slot, uid }: UserRef, slots: number[]): void {
     const row = this.#postponed.ofSlot(rows, slot, `${slot}`)
-    row.users = row.users.filter(one => one.uid !== uid)
+    row.users = row.users.filter(user => user.uid !== uid)
     if (slots.length > 0) row.users.push({ uid, slots })
     this.#postponed.touch(row)
   }
@@ -83,8 +83,8 @@ export class Erasures {
     return this.#finished.peek(rows, slot, uid).atMs
   }
 
-  put(rows: RowReader, slot: number, one: Erasure): void {
-    this.#replace(rows, { slot, uid: one.uid }, [one])
+  put(rows: RowReader, slot: number, struct: Erasure): void {
+    this.#replace(rows, { slot, uid: struct.uid }, [struct])
   }
 
   finish(rows: RowReader, user: UserRef, atMs: number): void {
@@ -94,7 +94,7 @@ export class Erasures {
 
   #replace(rows: RowReader, { slot, uid }: UserRef, added: readonly Erasure[]): void {
     const row = this.#running.ofSlot(rows, slot, `${slot}`)
-    row.erasures = [...row.erasures.filter(one => one.uid !== uid), ...added]
+    row.erasures = [...row.erasures.filter(erasure => erasure.uid !== uid), ...added]
     this.#running.touch(row)
   }
 }

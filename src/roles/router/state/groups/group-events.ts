@@ -151,7 +151,7 @@ function leave(
   groups.put(rows, group, { ...member, ...left })
   groups.info(rows, group).memberCount--
   const former = [...groups.shard(rows, group, shardOf(uid)).values()].filter(
-    one => !isPresent(one)
+    member => !isPresent(member)
   )
   if (former.length <= formerMembersPerShard) return
   const first = former.reduce((a, b) => (lastInterval(b).to < lastInterval(a).to ? b : a))

@@ -112,19 +112,19 @@ export function updateOutsiders(
     groups.outsiders.touch(Object.assign(groups.outsider(rows, group, one), fields))
   }
   if (change.action === 'remove') {
-    for (const one of change.uids) {
-      if (stateOf(groups.member(rows, group, one)) !== 'left') continue
-      update(one, { excludedUntilMs: endless })
+    for (const uid of change.uids) {
+      if (stateOf(groups.member(rows, group, uid)) !== 'left') continue
+      update(uid, { excludedUntilMs: endless })
     }
   } else if (event?.action === 'request') update(uid, { requestedAtMs: wallMs })
   else if (event?.action === 'leave') {
     const { mutedUntilMs } = groups.member(rows, group, uid)!
     if (mutedUntilMs > wallMs) update(uid, { excludedUntilMs: Math.min(mutedUntilMs, endless - 1) })
   } else if (event?.action === 'add' || event?.action === 'join') {
-    for (const one of event.uids) {
-      const { excludedUntilMs, requestedAtMs } = groups.outsider(rows, group, one)
+    for (const uid of event.uids) {
+      const { excludedUntilMs, requestedAtMs } = groups.outsider(rows, group, uid)
       if (excludedUntilMs === 0 && requestedAtMs === 0) continue
-      update(one, { excludedUntilMs: 0, requestedAtMs: 0 })
+      update(uid, { excludedUntilMs: 0, requestedAtMs: 0 })
     }
   }
 }
@@ -163,7 +163,7 @@ function draftOf(context: Context): Draft {
   if (action === 'dissolve') return rank < ownerRank ? 'NOT_OWNER' : { owner: '' }
   if (rank < adminRank) return 'NOT_ADMIN'
   if (action === 'update') return update(context)
-  if (action === 'decline') return ofUsers(context.uids.filter(one => info.requests.includes(one)))
+  if (action === 'decline') return ofUsers(context.uids.filter(uid => info.requests.includes(uid)))
   return restrict(context, rank)
 }
 
@@ -179,7 +179,7 @@ function create({ uid, uids: others, info, change, member }: Context): Draft {
   }
   const isSame =
     info.owner === owner &&
-    uids.every(one => isPresent(member(one))) &&
+    uids.every(uid => isPresent(member(uid))) &&
     Object.keys(changedSettings(info, change)).length === 0
   return isSame ? undefined : 'GROUP_EXISTS'
 }
@@ -200,7 +200,7 @@ function update({ info, change }: Context): Draft {
 function addRefusal(context: Context): ErrorCode | undefined {
   const { uid, uids, wallMs, member } = context
   if (member(uid)!.mutedUntilMs > wallMs) return 'MEMBER_MUTED'
-  return uids.some(one => exclusionOf(context, one, wallMs) !== undefined) ? 'NOT_ADMIN' : undefined
+  return uids.some(uid => exclusionOf(context, uid, wallMs) !== undefined) ? 'NOT_ADMIN' : undefined
 }
 
 function add({ groups, rows, group, info, member }: Context, wanted: readonly string[]): Draft {

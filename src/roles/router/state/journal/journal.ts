@@ -100,8 +100,8 @@ export class Journal {
     const row = this.#reported.ofSlot(moment.rows, slot, uid)
     const now = routes.map(connectionOf)
     const devices = routes.map(route => route.deviceId)
-    const ended = row.connections.filter(one => !includes(now, one))
-    const begun = now.filter(one => !includes(row.connections, one))
+    const ended = row.connections.filter(connection => !includes(now, connection))
+    const begun = now.filter(struct => !includes(row.connections, struct))
     if (ended.length + begun.length === 0) return
     for (const { device } of ended) {
       this.add(moment, slot, { type: 'disconnected', uid, device, devices, reason })
@@ -116,7 +116,9 @@ export class Journal {
   /** Whether a connection of the user has ended without an event. */
   hasUnreportedEnd(rows: RowReader, slot: number, uid: string, routes: readonly Route[]): boolean {
     const now = routes.map(connectionOf)
-    return this.#reported.peek(rows, slot, uid).connections.some(one => !includes(now, one))
+    return this.#reported
+      .peek(rows, slot, uid)
+      .connections.some(connection => !includes(now, connection))
   }
 
   /**
@@ -146,7 +148,8 @@ export class Journal {
   positionBefore(rows: RowReader, slot: number, timeMs: number): number {
     const { deleted, latest, newestMs } = this.head(rows, slot)
     if (newestMs < timeMs) return latest
-    let [low, high] = [deleted, latest]
+    let low = deleted
+    let high = latest
     while (low < high) {
       const items = this.itemsAfter(rows, slot, Math.floor((low + high) / 2))
       const earlier = items.findLast(({ item }) => item.atMs < timeMs)
@@ -168,7 +171,7 @@ export class Journal {
       if (at < oldest && rows.get(blockKey(slot, at)) === undefined) break
       rows.delete(blockKey(slot, at))
     }
-    const rest = encodeItems(kept.filter(one => blockOf(one.position) === block).map(k => k.item))
+    const rest = encodeItems(kept.filter(item => blockOf(item.position) === block).map(k => k.item))
     if ((block + 1) * blockItems > head.latest) head.tail = rest
     else if (rest.length > 0) rows.put(blockKey(slot, block), storedRow(blockRows, rest.copy()))
     head.deleted = position
@@ -262,11 +265,11 @@ function connectionOf({ deviceId, class: deviceClass, transferBootId, connId }: 
   return { device: { deviceId, class: deviceClass }, transferBootId, connId }
 }
 
-function includes(connections: readonly Connection[], one: Connection): boolean {
+function includes(connections: readonly Connection[], struct: Connection): boolean {
   return connections.some(
     ({ device, transferBootId, connId }) =>
-      connId === one.connId &&
-      transferBootId === one.transferBootId &&
-      device.deviceId === one.device.deviceId
+      connId === struct.connId &&
+      transferBootId === struct.transferBootId &&
+      device.deviceId === struct.device.deviceId
   )
 }

@@ -26,8 +26,8 @@ export const setAsideCommands = {
       // Retention relies on an archive that skips nothing.
       if (journal.isArchive(rows, sink)) return done
       const bySlot = new Map(delivered.map(({ slot }) => [slot, [] as EventOutcome[]]))
-      for (const one of outcomes.sort((a, b) => a.position - b.position))
-        bySlot.get(one.slot)?.push(one)
+      for (const outcome of outcomes.sort((a, b) => a.position - b.position))
+        bySlot.get(outcome.slot)?.push(outcome)
       for (const { slot, slotEpoch, generation, position } of delivered) {
         if (ownership.refusal(rows, slot, slotEpoch) !== undefined) continue
         if (journal.accepts(rows, slot, { sink, generation, position })) {
@@ -97,7 +97,7 @@ function settle(
     if (!isNew && known?.isDue !== true) continue
     const { item } =
       known ??
-      journal.itemsAfter(rows, slot, position - 1).find(one => one.position === position) ??
+      journal.itemsAfter(rows, slot, position - 1).find(item => item.position === position) ??
       {}
     // The deletion of the event has counted it.
     if (item === undefined) continue

@@ -112,7 +112,7 @@ export class Records {
   ): boolean {
     const { slot, id, changes } = write
     const recent = this.#writes.ofSlot(rows, slot, `${slot}`)
-    if (recent.writes.some(one => one.id === id)) return true
+    if (recent.writes.some(write => write.id === id)) return true
     const holds = ({ key, version }: RecordChange): boolean =>
       version === undefined || version === (this.get(rows, write, key)?.version ?? 0)
     if (!changes.every(holds)) return false
@@ -149,7 +149,8 @@ export class Records {
       if (row === undefined) rows.delete(indexKey)
       else rows.put(indexKey, storedRow(localRows, Buffer.alloc(0)))
     }
-    const [oldMs, newMs] = [dueOf(rows.get(rowKey)), dueOf(row)]
+    const oldMs = dueOf(rows.get(rowKey))
+    const newMs = dueOf(row)
     if (oldMs === newMs) return
     if (oldMs > 0) rows.delete(`${duePrefix}${sortable(oldMs)}/${rowKey}`)
     if (newMs === 0) return

@@ -78,8 +78,10 @@ export const archiveCommands = {
         )
       }
       for (const { target, withheld, emoji } of withdrawals) {
-        const isDone = [...state.amendments.late.after(entry.rows, row, target, 0)].some(one =>
-          emoji === '' ? one.header!.kind === recall : one.from === uid && erasesReactions(one)
+        const isDone = [...state.amendments.late.after(entry.rows, row, target, 0)].some(struct =>
+          emoji === ''
+            ? struct.header!.kind === recall
+            : struct.from === uid && erasesReactions(struct)
         )
         if (isDone) continue
         beginEra(state, entry, row, targetSets)

@@ -82,7 +82,7 @@ export class Timers {
 
   /** Drops the timers that have ended and have no messages. */
   put(rows: RowReader, row: SessionRow, all: readonly Timer[]): void {
-    const timers = all.filter(one => one.last === 0 || hasMessages(one, row))
+    const timers = all.filter(struct => struct.last === 0 || hasMessages(struct, row))
     this.#timers.touch(Object.assign(this.#timers.ofSlot(rows, row.slot, row.session), { timers }))
   }
 

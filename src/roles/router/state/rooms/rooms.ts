@@ -117,7 +117,9 @@ export class Rooms {
   /** The result of an earlier attempt. A slot remembers about its last 4,096 requests. */
   earlier(rows: RowReader, request: RoomRequest): Accepted | undefined {
     const hash = hashOf(request)
-    return this.#requestsRow(rows, request.slot, hash).requests.find(one => one.hash === hash)
+    return this.#requestsRow(rows, request.slot, hash).requests.find(
+      request => request.hash === hash
+    )
   }
 
   /**

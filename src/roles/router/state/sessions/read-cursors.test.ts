@@ -136,15 +136,15 @@ describe('a read cursor', () => {
           ['ann', 0],
           ['bob', 0]
         ])
-        for (const one of steps) {
-          if (typeof one === 'string') {
-            group.send(one)
-            senders.push(one)
+        for (const step of steps) {
+          if (typeof step === 'string') {
+            group.send(step)
+            senders.push(step)
           } else {
-            const msgid = Math.floor((senders.length * one.share) / 10)
-            group.read(one.uid, msgid)
-            const reached = Math.max(cursors.get(one.uid)!, msgid)
-            if (msgid <= senders.length) cursors.set(one.uid, reached)
+            const msgid = Math.floor((senders.length * step.share) / 10)
+            group.read(step.uid, msgid)
+            const reached = Math.max(cursors.get(step.uid)!, msgid)
+            if (msgid <= senders.length) cursors.set(step.uid, reached)
           }
           for (const [uid, readTo] of cursors) {
             const unread = senders.slice(readTo).filter(from => from !== uid).length

@@ -58,11 +58,15 @@ export class FollowedThreads {
 
   of(root: number): ThreadProgress {
     const { groups, settings } = this.#state
-    const [rows, row, member] = [this.#rows, this.#row, this.#member]
+    const rows = this.#rows
+    const row = this.#row
+    const member = this.#member
     const { blocked } = settings.privacy(rows, this.#user)
     const clearedTo = settings.of(rows, this.#user, row.session)?.clearedTo ?? 0
-    const involved = this.#involvements.find(one => one.root === root && !blocked.includes(one.by))
-    const mark = this.#marks.find(one => one.root === root)
+    const involved = this.#involvements.find(
+      involvement => involvement.root === root && !blocked.includes(involvement.by)
+    )
+    const mark = this.#marks.find(mark => mark.root === root)
     const isChosen = mark?.following === true
     const following =
       isPresent(member) && (isChosen || (involved?.last ?? 0) > (mark?.chosenAt ?? 0))
@@ -74,7 +78,7 @@ export class FollowedThreads {
       )
     // A mention does not skip the replies of a thread that the member has chosen to follow.
     const seenTo = isChosen
-      ? replies.findLast(one => one.from === member.uid)?.msgid
+      ? replies.findLast(reply => reply.from === member.uid)?.msgid
       : involved?.seenTo
     const readTo = Math.max(mark?.readTo ?? 0, seenTo ?? 0, lastInterval(member).from)
     const unreadReplies = following ? replies.filter(({ msgid }) => msgid > readTo) : []
@@ -88,7 +92,7 @@ export class FollowedThreads {
       unread: () => unreadReplies.length,
       mentions: () => {
         const listed = new Set(
-          groups.threads.mentions.get(rows, row, member.uid).map(one => one.msgid)
+          groups.threads.mentions.get(rows, row, member.uid).map(struct => struct.msgid)
         )
         return unreadReplies
           .filter(({ msgid, from }) => listed.has(msgid) && !blocked.includes(from))
@@ -115,7 +119,7 @@ export class FollowedThreads {
     const begins = chooses && following && !thread.following
     const marks = this.#marks
     const changed: ThreadMark = {
-      ...(marks.find(one => one.root === root) ?? {
+      ...(marks.find(mark => mark.root === root) ?? {
         root,
         following: false,
         chosenAt: 0,
@@ -125,7 +129,7 @@ export class FollowedThreads {
       readTo: Math.max(reads ? readTo : thread.readTo, begins ? thread.latest : 0),
       serial: (marks.at(-1)?.serial ?? 0) + 1
     }
-    const others = this.#withRoom(marks.filter(one => one.root !== root))
+    const others = this.#withRoom(marks.filter(mark => mark.root !== root))
     this.#state.groups.threads.marks.update(this.#rows, this.#marksAt, this.#user.uid, () => [
       ...others,
       changed

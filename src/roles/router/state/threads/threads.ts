@@ -97,7 +97,7 @@ export class Threads {
     this.withdraw(rows, group, message)
     if (isRecalled(message)) return
     this.replies.update(rows, group, header!.thread!.root, replies =>
-      replies.toSpliced(replies.findLastIndex(one => one.msgid < msgid) + 1, 0, { msgid, from })
+      replies.toSpliced(replies.findLastIndex(reply => reply.msgid < msgid) + 1, 0, { msgid, from })
     )
   }
 
@@ -107,7 +107,9 @@ export class Threads {
   withdraw(rows: RowReader, group: SessionRef, message: Message | undefined): void {
     const root = message?.header?.thread?.root
     if (root === undefined) return
-    this.replies.update(rows, group, root, all => all.filter(one => one.msgid !== message!.msgid))
+    this.replies.update(rows, group, root, all =>
+      all.filter(struct => struct.msgid !== message!.msgid)
+    )
   }
 
   /** A message of any kind has expired or disappeared, or is deleted with its copy. */
@@ -132,7 +134,7 @@ export class Threads {
       msgids.filter(id => id !== msgid).concat(isOmitted ? msgid : [])
     )
     this.#blocks.update(rows, group, allMembers, blocks => [
-      ...blocks.filter(one => one.number !== number && one.count > 0),
+      ...blocks.filter(block => block.number !== number && block.count > 0),
       { number, count }
     ])
   }

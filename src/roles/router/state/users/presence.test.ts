@@ -102,10 +102,10 @@ describe('presence', () => {
     const bench = home()
     const web = (id: number): Route => route({ deviceId: `w${id}`, class: 'web', connId: id })
     const phone = route({ connId: 99 })
-    const open = (one: Route, devicesMax: number): unknown =>
-      bench.apply(register(table, 'ann', one, { devicesMax }))[0]
-    for (const one of [phone, web(1), web(2), web(3)])
-      expect(open(one, 3)).toEqual({ replaced: [] })
+    const open = (struct: Route, devicesMax: number): unknown =>
+      bench.apply(register(table, 'ann', struct, { devicesMax }))[0]
+    for (const struct of [phone, web(1), web(2), web(3)])
+      expect(open(struct, 3)).toEqual({ replaced: [] })
     expect(open(web(4), 3)).toEqual({ replaced: [web(1)] })
     // A repeated request does not count twice.
     expect(open(web(4), 3)).toEqual({ replaced: [] })

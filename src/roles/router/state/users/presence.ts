@@ -61,7 +61,7 @@ export class Presence extends SlotTable<PresenceRow> {
     const { routes } = this.ofSlot(rows, slot, uid)
     if (routes.length === 0) return noRoutes
     for (const route of routes) {
-      if (!this.#alive(rows, route)) return routes.filter(one => this.#alive(rows, one))
+      if (!this.#alive(rows, route)) return routes.filter(route => this.#alive(rows, route))
     }
     return routes
   }
@@ -99,7 +99,7 @@ export class Presence extends SlotTable<PresenceRow> {
     const ofClass = kept.filter(other => other.class === route.class)
     const oldest = ofClass.slice(0, Math.max(0, ofClass.length + 1 - devicesMax))
     if (oldest.length > 0) {
-      const others = row.lastReplaced.filter(one => one.class !== route.class)
+      const others = row.lastReplaced.filter(struct => struct.class !== route.class)
       row.lastReplaced = [...others, oldest.at(-1)!]
     }
     row.routes = [...kept.filter(other => !oldest.includes(other)), route]

@@ -35,8 +35,8 @@ export class Transfers extends GroupTable<TransfersRow> {
       version: 1,
       blank: key => ({ key, dirty: false, instances: new Map() }),
       read: ({ instances }, reader) => {
-        for (const one of stored.read(reader)) {
-          instances.set(instanceId(one.transferId, one.transferBootId), one)
+        for (const struct of stored.read(reader)) {
+          instances.set(instanceId(struct.transferId, struct.transferBootId), struct)
         }
       },
       write: ({ instances }, writer) => stored.write(writer, [...instances.values()])

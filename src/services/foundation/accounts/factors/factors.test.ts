@@ -10,7 +10,8 @@ const accounts = new Accounts(test.store.records, () => test.wallMs)
 const password = 'correct horse battery'
 const linkMs = 60_000
 /** Require a factor of administrators, and of all. */
-let [base, strict] = ['', '']
+let base = ''
+let strict = ''
 beforeAll(async () => {
   base = await test.start({
     signIn: 'accounts',
@@ -78,10 +79,8 @@ it('a password or a reset link neither signs in nor changes the factors', async 
 
 it('a code works once, and wrong ones pause the app but not the recovery codes', async () => {
   const { secret, recoveryCodes } = await newAdministrator('bob')
-  const [one, two] = [
-    await secondStep('login', { user: 'bob' }),
-    await secondStep('login', { user: 'bob' })
-  ]
+  const one = await secondStep('login', { user: 'bob' })
+  const two = await secondStep('login', { user: 'bob' })
   const race = async (steps: SecondFactor[], proof: { code: string }) =>
     (await Promise.all(steps.map(step => codeOf(step.prove(proof))))).toSorted()
   const once = ['OK', 'SECOND_FACTOR_REFUSED']
@@ -137,7 +136,8 @@ it('a first factor ends other sign-ins and enrolments', async () => {
     const { body } = await post(`${base}/v1/second-factor/begin`, { password }, bearer(own))
     return new SecondFactor(base, body.ticket)
   }
-  const [step, late] = [await begin(), await begin()]
+  const step = await begin()
+  const late = await begin()
   expect((await addApp(step)).recoveryCodes).toHaveLength(10)
   expect(await codeOf(addApp(late))).toBe('TICKET_EXPIRED')
   expect((await get(`${base}/v1/me`, bearer(other))).body.code).toBe('TOKEN_REVOKED')

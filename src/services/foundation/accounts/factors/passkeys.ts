@@ -29,7 +29,7 @@ export function passkeyOptions(
   const rpId = partyOf(origin)
   if (rpId === undefined) return {}
   const type = 'public-key'
-  const own = passkeys.filter(one => one.origin === origin).map(({ id }) => ({ id, type }))
+  const own = passkeys.filter(passkey => passkey.origin === origin).map(({ id }) => ({ id, type }))
   // The password is the other factor.
   const userVerification = 'discouraged'
   return {

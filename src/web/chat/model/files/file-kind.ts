@@ -17,7 +17,7 @@ export function isVisual(file: Pick<Attachment, 'type'>): boolean {
 export function filesText(files: readonly Attachment[]): string {
   const kinds = files.map(kindOf)
   const [kind] = kinds
-  if (kinds.every(one => one === 'picture')) return t.files.pictures(files.length)
+  if (kinds.every(kind => kind === 'picture')) return t.files.pictures(files.length)
   if (files.length > 1) return t.files.count(files.length)
   return kind === 'video' || kind === 'voice' ? t.files[kind] : nameOf(files[0]!)
 }

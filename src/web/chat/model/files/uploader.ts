@@ -40,10 +40,13 @@ export async function upload(client: BasicClient, upload: Upload): Promise<Attac
 /** Replaces the upload of a photo by that of its unchanged file. */
 export function chooseOriginal(uploads: Uploads, photo: Upload): void {
   const original = Object.assign(new Upload(photo.session, photo.file, {}), { isOriginal: true })
-  const replaced = (all: readonly Upload[]) => all.map(one => (one === photo ? original : one))
+  const replaced = (all: readonly Upload[]) =>
+    all.map(upload => (upload === photo ? original : upload))
   const { attached, waiting } = uploads
   attached.value = replaced(attached.peek())
-  waiting.value = waiting.peek().map(one => ({ ...one, uploads: replaced(one.uploads) }))
+  waiting.value = waiting
+    .peek()
+    .map(message => ({ ...message, uploads: replaced(message.uploads) }))
   uploads.remove(photo)
   void uploads.begin(original)
 }

@@ -116,7 +116,7 @@ export class Uploads {
   }
 
   #all(): Upload[] {
-    return [...this.attached.peek(), ...this.waiting.peek().flatMap(one => one.uploads)]
+    return [...this.attached.peek(), ...this.waiting.peek().flatMap(message => message.uploads)]
   }
 
   /** Sends the content with the attached files, as soon as they are stored. */
@@ -130,7 +130,9 @@ export class Uploads {
   /** @returns the text of a waiting message that has lost its last file, and is not sent */
   remove(upload: Upload): string {
     const others = (uploads: readonly Upload[]) => uploads.filter(other => other !== upload)
-    const waiting = this.waiting.peek().map(one => ({ ...one, uploads: others(one.uploads) }))
+    const waiting = this.waiting
+      .peek()
+      .map(message => ({ ...message, uploads: others(message.uploads) }))
     this.attached.value = others(this.attached.peek())
     this.waiting.value = waiting.filter(({ uploads }) => uploads.length > 0)
     upload.cancellation.abort()

@@ -43,7 +43,7 @@ export class PeopleSearch {
       own.peek()?.canSearch !== false && directory.search(text, { timeoutMs })
     ])
     if (text !== this.#text) return
-    const found = answers.flatMap(one => (one.status === 'fulfilled' && one.value) || [])
+    const found = answers.flatMap(answer => (answer.status === 'fulfilled' && answer.value) || [])
     const [, , , searched] = answers
     const isPartial = searched.status === 'fulfilled' && searched.value && searched.value.isPartial
     this.#show([...new Map(found.map(profile => [profile.uid, profile])).values()], isPartial)

@@ -141,7 +141,7 @@ export class People {
     this.#changes.push(change)
     await Promise.resolve()
     batch(() => {
-      for (const one of this.#changes.splice(0)) one()
+      for (const change of this.#changes.splice(0)) change()
     })
   }
 

@@ -40,8 +40,8 @@ export function WebhooksDialog({ chat, group }: { readonly chat: Chat; readonly 
     <Dialog title={texts.webhooks}>
       <p class="hint">{texts.hint}</p>
       <ul hidden={webhooks.length === 0}>
-        {webhooks.map(one => (
-          <Webhook key={one.id} webhook={one} onRemove={() => remove(one.id)} />
+        {webhooks.map(webhook => (
+          <Webhook key={webhook.id} webhook={webhook} onRemove={() => remove(webhook.id)} />
         ))}
       </ul>
       {created ? (

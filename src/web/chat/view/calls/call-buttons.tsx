@@ -19,8 +19,8 @@ const isInCall = signal(false)
 const recentMs = 300_000
 const CallScreens = lazy(async () => (await import('./call-screens.tsx')).CallScreens)
 
-function wish(one: CallWish): void {
-  wishes.value = [...(wishes.peek() ?? []), one]
+function wish(other: CallWish): void {
+  wishes.value = [...(wishes.peek() ?? []), other]
 }
 
 /** Also lets the call ring. Undefined if the request fails. */

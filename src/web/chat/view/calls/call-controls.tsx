@@ -115,7 +115,7 @@ function Devices({ chat, call: { media }, speaker, onSpeaker }: ControlProps) {
   return (
     <div class="call-devices">
       {fields.map(([kind, value, choose]) => {
-        const offered = devices.filter(one => one.kind === kind && one.deviceId !== '')
+        const offered = devices.filter(device => device.kind === kind && device.deviceId !== '')
         return (
           offered.length > 0 && (
             <label key={kind}>

@@ -87,9 +87,11 @@ export class CallModel {
     if (!step || !isHandled) return
     const readTo = conversations.of(session)?.readTo ?? 0
     const { messages } = await client.history(session, { from: readTo + 1, limit: 50 })
-    const isKnown = (one: Message) =>
-      one.from === uid || one.msgid > msgid || (callStepOf(one) && one.content.fields?.id === id)
-    if (messages.some(one => one.msgid === msgid) && messages.every(isKnown))
+    const isKnown = (message: Message) =>
+      message.from === uid ||
+      message.msgid > msgid ||
+      (callStepOf(message) && message.content.fields?.id === id)
+    if (messages.some(message => message.msgid === msgid) && messages.every(isKnown))
       client.markRead(session, msgid)
   }
 }

@@ -38,7 +38,7 @@ export function CallPanel({ chat, call, onClose }: PanelProps) {
       stop.abort()
     }
   }, [isOver])
-  const waits = state === 'ringing' && !participants.some(one => one.isConnected)
+  const waits = state === 'ringing' && !participants.some(participant => participant.isConnected)
   useEffect(() => (waits ? repeatTones([425], 1) : undefined), [waits])
   // The button that has started the call is gone.
   const panel = useRef<HTMLElement>(null)
@@ -70,8 +70,13 @@ export function CallPanel({ chat, call, onClose }: PanelProps) {
       </header>
       {!isOver && (
         <ul class="call-grid" style={{ '--columns': columns || 1 }} hidden={isPhone}>
-          {participants.map(one => (
-            <Tile key={one.leg} member={one} name={labelOf(one.uid)} speaker={speaker} />
+          {participants.map(participant => (
+            <Tile
+              key={participant.leg}
+              member={participant}
+              name={labelOf(participant.uid)}
+              speaker={speaker}
+            />
           ))}
           {!call.isViewer && <Tile member={own} name={t.common.you} />}
         </ul>

@@ -25,11 +25,11 @@ export async function loadEmoji(language: Language): Promise<readonly Emoji[]> {
     const newest = newestVersion(all)
     const shown = all
       .filter(({ group, version }) => group !== componentGroup && version <= newest)
-      .map(one => ({
-        ...one,
+      .map(emoji => ({
+        ...emoji,
         // As keyboards write it, so that equal reactions are counted together.
-        emoji: one.emoji.replace(/^(\p{Emoji_Presentation})\ufe0f$/u, '$1'),
-        skins: one.skins?.filter(({ version }) => version <= newest) ?? []
+        emoji: emoji.emoji.replace(/^(\p{Emoji_Presentation})\ufe0f$/u, '$1'),
+        skins: emoji.skins?.filter(({ version }) => version <= newest) ?? []
       }))
     loaded.set(language, shown)
   }
@@ -68,7 +68,7 @@ function newestVersion(all: readonly Emoji[]): number {
     // A sequence that the font lacks is drawn as several emoji.
     return isColoured && context.measureText(emoji).width < 40
   }
-  const firsts = new Map(all.toReversed().map(one => [one.version, one]))
+  const firsts = new Map(all.toReversed().map(emoji => [emoji.version, emoji]))
   const versions = [...firsts.values()].filter(isShown).map(({ version }) => version)
   return versions.length > 0 ? Math.max(...versions) : Number.POSITIVE_INFINITY
 }

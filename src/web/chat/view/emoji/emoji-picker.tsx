@@ -130,8 +130,8 @@ function emojiOf(
   recent: readonly string[]
 ): readonly Choice[] {
   if (typed.trim() !== '') return findEmoji(all, typed).slice(0, 20 * columns)
-  if (group !== 'frequent') return all.filter(one => one.group === groups[group][0])
-  return recent.map(emoji => all.find(one => one.emoji === emoji) ?? { emoji })
+  if (group !== 'frequent') return all.filter(emoji => emoji.group === groups[group][0])
+  return recent.map(emoji => all.find(other => other.emoji === emoji) ?? { emoji })
 }
 
 function useEmoji() {

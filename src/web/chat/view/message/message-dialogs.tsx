@@ -34,10 +34,10 @@ export function ForwardDialog({ chat, open, item }: ForwardDialogProps) {
     chat.people
   )
   const recipients = [
-    ...found.conversations.slice(0, maxRecipients).map(one => ({
-      title: one.group ? titleOf(one) : labelOf(one.peer),
-      peer: one.peer,
-      to: { session: one.session }
+    ...found.conversations.slice(0, maxRecipients).map(conversation => ({
+      title: conversation.group ? titleOf(conversation) : labelOf(conversation.peer),
+      peer: conversation.peer,
+      to: { session: conversation.session }
     })),
     ...found.newPeers.map(peer => ({ title: labelOf(peer), peer, to: { to: peer } }))
   ]

@@ -56,7 +56,7 @@ export function MessageText({ text, mentions = [], mentionsAll, uid, isWhole }: 
   const users = { own: uid, byName: mentionNames(mentions) }
   if (mentionsAll) users.byName.set('all', '')
   const nodesOf = (text: string) =>
-    parseMarkdown(text, [...users.byName.keys()]).map(one => blockNode(one, users))
+    parseMarkdown(text, [...users.byName.keys()]).map(block => blockNode(block, users))
   if (isWhole || !isLong(text)) return nodesOf(text)
   return <LongText folded={nodesOf(foldedText(text))}>{nodesOf(text)}</LongText>
 }

@@ -27,7 +27,7 @@ export function PeopleDialog({ chat }: { readonly chat: Chat }) {
       const all = [...(listed?.profiles ?? []), ...profiles].filter(({ uid }) => uid !== chat.uid)
       // A person who changes the name can be on two pages.
       setListed({
-        profiles: [...new Map(all.map(one => [one.uid, one])).values()],
+        profiles: [...new Map(all.map(profile => [profile.uid, profile])).values()],
         next,
         isPartial: isPartial || listed?.isPartial === true
       })

@@ -62,9 +62,9 @@ export function SearchFilters({ chat, filters, typed, onType, onChange }: Filter
           onChange={event => onChange({ in: event.currentTarget.value || undefined })}
         >
           <option value="">{t.search.everywhere}</option>
-          {conversations.map(one => (
-            <option key={one.session} value={one.session}>
-              {one.peer ? labelOf(one.peer) : titleOf(one)}
+          {conversations.map(conversation => (
+            <option key={conversation.session} value={conversation.session}>
+              {conversation.peer ? labelOf(conversation.peer) : titleOf(conversation)}
             </option>
           ))}
         </select>

@@ -124,7 +124,7 @@ function ListedMessage({ chat, row }: { readonly chat: Chat; readonly row: Liste
   const read = async () =>
     row.message ??
     (await chat.client.history(session, { from: msgid, limit: 1 })).messages.find(
-      one => one.msgid === msgid
+      message => message.msgid === msgid
     )
   const result = useRead(read, [followed?.latest])
   const message = result?.value

@@ -20,7 +20,9 @@ export function ThreadLine({ chat, open, item }: ThreadLineProps) {
   const texts = personalTexts()
   const { replies, msgid } = item
   const { unread = 0 } =
-    chat.threads.value.find(one => one.session === open.live.session && one.root === msgid) ?? {}
+    chat.threads.value.find(
+      thread => thread.session === open.live.session && thread.root === msgid
+    ) ?? {}
   const uids = replies?.uids.filter(uid => uid && !chat.contacts.blocked.value.has(uid)) ?? []
   return (
     <button

@@ -23,7 +23,9 @@ export function ThreadView({ chat, open }: ThreadProps) {
   const title = open.title.value
   const { loaded, hasOlder, items } = open.snapshot.value
   const lacksRoot = loaded && !hasOlder && items[0]?.msgid !== root
-  const isFollowed = chat.threads.value.some(one => one.session === session && one.root === root)
+  const isFollowed = chat.threads.value.some(
+    thread => thread.session === session && thread.root === root
+  )
   const back = () =>
     goTo({ kind: 'group', name: group!.name, message: lacksRoot ? undefined : root })
   return (

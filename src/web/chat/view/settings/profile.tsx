@@ -112,7 +112,8 @@ async function smallPicture(file: Blob): Promise<Uint8Array> {
   context.fillStyle = 'white'
   context.fillRect(0, 0, picturePixels, picturePixels)
   context.imageSmoothingQuality = 'high'
-  const [left, top] = [(width - side) / 2, (height - side) / 2]
+  const left = (width - side) / 2
+  const top = (height - side) / 2
   context.drawImage(bitmap, left, top, side, side, 0, 0, picturePixels, picturePixels)
   bitmap.close()
   for (const quality of [0.85, 0.5]) {

@@ -188,7 +188,10 @@ export function InviteDialog({ chat }: Props) {
         }),
         error => ({ note: reasonOf(error) })
       )
-      outcomes.value = [...outcomes.value.filter(one => one.label !== label), { label, ...outcome }]
+      outcomes.value = [
+        ...outcomes.value.filter(outcome => outcome.label !== label),
+        { label, ...outcome }
+      ]
     }
   })
   const lines = outcomes.value.flatMap(({ label, link }) => (link ? `${label}\t${link}` : []))
@@ -223,8 +226,8 @@ export function InviteDialog({ chat }: Props) {
             </button>
           )}
         </div>
-        {outcomes.value.map(one => (
-          <OutcomeItem key={one.label} {...one} />
+        {outcomes.value.map(outcome => (
+          <OutcomeItem key={outcome.label} {...outcome} />
         ))}
       </form>
       <TeamLinks team={team} />

@@ -4,9 +4,15 @@ import { colourOf } from '../../model/cluster.ts'
 import { counted, duration } from '../../model/format.ts'
 
 /** Radii, from the outside in. */
-const [slotsOuter, slotsInner, shareRadius, replicaRadius, nameRadius] = [203, 167, 157, 130, 98]
+const slotsOuter = 203
+const slotsInner = 167
+const shareRadius = 157
+const replicaRadius = 130
+const nameRadius = 98
 /** Angles are in turns, clockwise from the top. */
-const [leastTurns, gapTurns, replicaTurns] = [0.1, 0.012, 0.036]
+const leastTurns = 0.1
+const gapTurns = 0.012
+const replicaTurns = 0.036
 const shownMoves = 64
 /** Up to this number, each set has a lane of its own for its slots. */
 const lanesMax = 6
@@ -37,7 +43,8 @@ function laneOf(set: string, sectors: readonly Sector[]): readonly [number, numb
 }
 
 function band(from: number, to: number, [inner, outer]: readonly [number, number]): string {
-  const [end, large] = [Math.min(to, from + 0.9999), to - from > 0.5 ? 1 : 0]
+  const end = Math.min(to, from + 0.9999)
+  const large = to - from > 0.5 ? 1 : 0
   const outside = `M${point(outer, from)}A${outer} ${outer} 0 ${large} 1 ${point(outer, end)}`
   return `${outside}L${point(inner, end)}A${inner} ${inner} 0 ${large} 0 ${point(inner, from)}Z`
 }
