@@ -15,7 +15,7 @@ export interface EntryContext {
   /** These two are for services that are a sign-in method. */
   readonly devices: Devices
   readonly verifier: SignIn
-  /** Gives an upload or a download another minute, for the body of the request and for the answer. */
+  /** Gives an upload or a download another minute. */
   extendDeadline(request: FastifyRequest): void
 }
 
