@@ -258,18 +258,16 @@ const layers = {
     'verify/check'
   ],
   'verify/bench': [
-    'operations/import',
     'base',
     'protocol',
     'sdk/client',
     'sdk/backend',
     'net',
     'config',
-    'services/relay',
     'services/control',
-    'services/pki',
     'operations/deploy',
-    'operations/launch'
+    'operations/launch',
+    'verify/traffic'
   ],
   'verify/sim': [
     'base',
@@ -304,12 +302,11 @@ const homes = {
   level: ['storage'],
   msgpackr: ['storage', 'protocol'],
   '@grpc/grpc-js': ['services/api', 'services/control'],
-  '@bufbuild/protobuf': ['services/api', 'services/control', 'net', 'verify/bench'],
+  '@bufbuild/protobuf': ['services/api', 'services/control', 'net'],
   'mqtt-packet': ['services/adapters/mqtt'],
   '@simplewebauthn/server': ['services/foundation/accounts'],
   '@zxcvbn-ts/language-common': ['services/foundation/accounts'],
   yauzl: ['operations/import'],
-  yazl: ['verify/bench'],
   otpauth: ['services/foundation/accounts'],
   'any-ascii': ['services/foundation/directory'],
   uqr: ['web/chat'],

@@ -1,6 +1,6 @@
-import type { Tampering } from '../../src/verify/sim/mutants/mutant.ts'
-import { mutantNamed } from '../../src/verify/sim/mutants/registry.ts'
+import type { Tampering } from '../../src/verify/sim/tampering.ts'
 import type { World } from '../../src/verify/sim/world.ts'
+import { mutantNamed } from '../mutants/registry.ts'
 import {
   delaysAcknowledgements,
   delaysOneUser,

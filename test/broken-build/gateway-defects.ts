@@ -1,5 +1,6 @@
 import type { Packet } from '../../src/protocol/packets/packet.ts'
-import { type Tampering, withMethods } from '../../src/verify/sim/mutants/mutant.ts'
+import type { Tampering } from '../../src/verify/sim/tampering.ts'
+import { withMethods } from '../mutants/mutant.ts'
 
 /** A gateway that passes packets of its clients on through `receive`. */
 function receiving(

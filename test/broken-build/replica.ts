@@ -4,7 +4,6 @@ import {
 } from '../../src/raft/replica/replica.ts'
 import type { ReplicaApi } from '../../src/raft/replica/replica-api.ts'
 import { ArbiterMachine } from '../../src/roles/arbiter/arbiter-machine.ts'
-import { withCore } from '../../src/verify/sim/mutants/core-of.ts'
 import { arbiterGroup } from '../../src/verify/sim/topology.ts'
 import { siteOf, tampering } from './tampering.ts'
 
@@ -17,7 +16,7 @@ export function createReplica(options: ReplicaOptions): ReplicaApi {
     machine: tampering.machine?.(machine, site) ?? machine,
     store: tampering.store?.(store, site) ?? store
   }
-  const { made, core } = withCore(() => createWhole(broken))
-  tampering.core?.(core, site)
+  const create = (): ReplicaApi => createWhole(broken)
+  const made = tampering.createReplica?.(create, site) ?? create()
   return tampering.replica?.(made, site) ?? made
 }

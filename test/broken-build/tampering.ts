@@ -1,5 +1,5 @@
 import { PeerNetwork } from '../../src/net/peers/peer-network.ts'
-import type { PacketRoute, Site, Tampering } from '../../src/verify/sim/mutants/mutant.ts'
+import type { PacketRoute, Site, Tampering } from '../../src/verify/sim/tampering.ts'
 import { buildNamed } from './builds.ts'
 
 /**

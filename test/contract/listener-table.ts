@@ -55,10 +55,7 @@ export const exemptSources: Readonly<Record<string, string>> = {
   'src/operations/launch/free-ports.ts': 'only tests whether a port is free',
   'src/operations/launch/used-ports.ts': 'only tests whether a port is free',
   'src/sdk/client/node/file-lock.ts': 'a Unix socket that reads nothing and closes at once',
-  'src/verify/bench/relay/delayed-link.ts': 'delays the connections of a benchmark, on loopback',
-  'src/verify/bench/shapes/queue-server.ts': 'the reference of a benchmark, on loopback',
-  'src/verify/traffic/features/event-receiver.ts': 'only during a drill, on loopback',
-  'src/verify/bench/events-bench.ts': 'receives the webhooks of a benchmark, on loopback'
+  'src/verify/traffic/features/event-receiver.ts': 'only during a drill, on loopback'
 }
 
 const timeoutMs = 500

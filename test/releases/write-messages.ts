@@ -2,9 +2,9 @@ import { join } from 'node:path'
 import { importSlack } from '../../src/operations/import/slack-import.ts'
 import type { CallUpdate } from '../../src/protocol/calls/call-types.ts'
 import { type BasicClient, Bots, Files, Personal } from '../../src/sdk/client/sdk.ts'
-import { writeZip } from '../../src/verify/bench/import-bench.ts'
 import { eventually } from '../support/eventually.ts'
 import { RawMqtt } from '../support/mqtt.ts'
+import { writeZip } from '../support/zip.ts'
 import { keptMessages, library, type ReleaseSite } from './release-cluster.ts'
 
 export type Clients = [BasicClient, BasicClient, BasicClient, BasicClient]

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import type { GroupWrite } from '../../src/raft/replica/store.ts'
-import type { Mutant } from '../../src/verify/sim/mutants/mutant.ts'
+import type { Variant } from '../../src/verify/sim/tampering.ts'
 import { Trace } from '../../src/verify/sim/trace.ts'
 import { World } from '../../src/verify/sim/world.ts'
 import { calm, watchPackets } from '../support/scripted-world.ts'
@@ -39,7 +39,7 @@ function bytesOf({ entries = [], rows = new Map(), added = new Map() }: GroupWri
 it('a message stays within its budget of packets, entries, syncs and bytes', () => {
   const counts = new Map<string, number>()
   const count = (name: string, amount = 1) => counts.set(name, (counts.get(name) ?? 0) + amount)
-  const tamper: Mutant['tamper'] = () => ({
+  const tamper: Variant['tamper'] = () => ({
     store(store) {
       const write = store.write.bind(store)
       store.write = (written, done) => {
@@ -60,11 +60,16 @@ it('a message stays within its budget of packets, entries, syncs and bytes', () 
     tokenMs: 0
   }
   const load = { users: 25, sendEveryMs: 500, heartbeatMaxMs: 30_000 }
-  const world = new World(1, new Trace(undefined), { tamper } as Mutant, {
-    ...calm,
-    ...shape,
-    ...load
-  })
+  const world = new World(
+    1,
+    new Trace(undefined),
+    { tamper, world: {} },
+    {
+      ...calm,
+      ...shape,
+      ...load
+    }
+  )
   for (const device of world.devices) device.onlyMessages = true
   world.exporter!.tick = () => {}
   watchPackets(world, ({ kind }) => count(kind))

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { Marks } from '../../src/verify/sim/marks.ts'
-import { mutantNamed, mutants } from '../../src/verify/sim/mutants/registry.ts'
 import { simulate } from '../../src/verify/sim/simulate.ts'
 import type { World } from '../../src/verify/sim/world.ts'
+import { mutantNamed, mutants } from '../mutants/registry.ts'
 import { isLongRun, sample } from '../support/sample.ts'
 import { calm } from '../support/scripted-world.ts'
 
@@ -52,7 +52,7 @@ describe('the simulation', () => {
       let seed = 0
       let check: string | undefined
       while (check === undefined && ++seed <= 8) {
-        check = simulate({ seed, faultMs, mutant: name }).check
+        check = simulate({ seed, faultMs, variant: mutantNamed(name) }).check
       }
       expect(noticedBy).toContain(check)
       expect(simulate({ seed, faultMs, swarm: world }).check).toBeUndefined()

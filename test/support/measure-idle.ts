@@ -6,7 +6,7 @@
  */
 import { readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { wholeCluster } from '../../src/verify/bench/bench-cluster.ts'
+import { startLayout } from '../../src/verify/bench/bench-cluster.ts'
 
 interface Usage {
   readonly wakeups: number
@@ -27,7 +27,7 @@ function usageOf(pid: number): Usage {
 }
 
 const minutes = Number(process.argv[2] ?? 5)
-const { cluster, close } = await wholeCluster(['s1', 's2'])
+const { cluster, close } = await startLayout({ layout: 'local' })
 try {
   const total = (): Usage => {
     const usages = cluster.processes().map(({ pid }) => usageOf(pid))

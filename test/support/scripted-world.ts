@@ -5,6 +5,7 @@ import { atArbiter } from '../../src/verify/sim/faults/slot-operations.ts'
 import { type SimOptions, type SimVerdict, simulate } from '../../src/verify/sim/simulate.ts'
 import type { Swarm } from '../../src/verify/sim/swarm.ts'
 import type { World } from '../../src/verify/sim/world.ts'
+import { mutantNamed } from '../mutants/registry.ts'
 
 /** Two sets on fast machines, without faults except those of a script. */
 export const calm: Partial<Swarm> = {
@@ -61,7 +62,8 @@ export function play(
   script: (world: World) => void
 ): SimVerdict {
   const swarm = { ...calm, ...world }
-  return simulate({ seed, faultMs: seconds * 1_000, swarm, mutant, script, unjudged })
+  const variant = mutant === undefined ? undefined : mutantNamed(mutant)
+  return simulate({ seed, faultMs: seconds * 1_000, swarm, variant, script, unjudged })
 }
 
 /** Calls `event` at `fromMs` and then every `everyMs`, until `untilMs`. */

@@ -5,13 +5,8 @@ import { setsMax } from '../../../src/operations/deploy/templates.ts'
 import { groupLimits } from '../../../src/protocol/packets/group-layouts.ts'
 import type { BenchOptions, BenchReport, BenchRun } from '../../../src/verify/bench/bench.ts'
 import { closeBenchClusters } from '../../../src/verify/bench/bench-cluster.ts'
-import { benchBurst } from '../../../src/verify/bench/burst-bench.ts'
-import { benchConversations } from '../../../src/verify/bench/conversations-bench.ts'
-import { benchEvents } from '../../../src/verify/bench/events-bench.ts'
 import { benchGroups } from '../../../src/verify/bench/fan-out/groups-bench.ts'
 import { benchRooms } from '../../../src/verify/bench/fan-out/rooms-bench.ts'
-import { benchIdle } from '../../../src/verify/bench/idle-bench.ts'
-import { benchImport } from '../../../src/verify/bench/import-bench.ts'
 import {
   benchMessages,
   benchPopulation,
@@ -19,25 +14,9 @@ import {
   type PopulationOptions,
   phaseNames
 } from '../../../src/verify/bench/messages-bench.ts'
-import { benchRelay } from '../../../src/verify/bench/relay/relay-bench.ts'
-import { benchRetention } from '../../../src/verify/bench/retention-bench.ts'
 import { benchRouter } from '../../../src/verify/bench/router-bench.ts'
-import { benchSearch } from '../../../src/verify/bench/search-bench.ts'
-import { serveQueue } from '../../../src/verify/bench/shapes/queue-server.ts'
-import {
-  benchShapes,
-  type ShapeName,
-  shapeNames
-} from '../../../src/verify/bench/shapes/shapes-bench.ts'
 import { exitCodes } from '../../failure.ts'
-import {
-  type JsonOptions,
-  seconds,
-  wholeNumber,
-  wholeTime,
-  withExample,
-  withJson
-} from '../../options.ts'
+import { type JsonOptions, seconds, wholeNumber, withExample, withJson } from '../../options.ts'
 import { note, paint, print, printJson, tableLines } from '../../output/terminal.ts'
 import { StopSignals } from '../../stop-signals.ts'
 
@@ -56,36 +35,10 @@ export function configureBench(command: Command): void {
   const router = addSuite(command, 'router', benchRouter)
     .description('Measures committed appends to one group of three replicas.')
     .option('--in-flight <list>', 'numbers of unfinished appends', numberList, [1, 8, 64, 512])
-    .option('--rounds <count>', 'measurements for each of them', wholeNumber(1, 100), 1)
-    .option('--etcd <program>', 'name or path of etcd: measure three members of it alternately')
-  withExample(
-    router,
-    'ringset bench router',
-    'ringset bench router --in-flight 1 --etcd etcd --rounds 5 --seconds 2'
-  )
+  withExample(router, 'ringset bench router', 'ringset bench router --in-flight 1')
   configureMessages(addSuite(command, 'messages', benchMessages))
-  const burst = addSuite(command, 'burst', benchBurst)
-    .description(
-      'Measures 500 simultaneous messages of one sender, to one conversation and to 500.'
-    )
-    .addOption(layoutOption('local'))
-  withExample(burst, 'ringset bench burst')
   configurePopulation(addSuite(command, 'population', population))
-  const idle = addSuite(command, 'idle', benchIdle)
-    .description('Measures the memory of an idle connection.')
-    .option('--users <count>', 'number of users', wholeNumber(2, onlineMax), 500)
-    .addOption(transportOption())
-  withExample(idle, 'ringset bench idle --users 3000 --transport ws')
   configureFanOut(command)
-  configureShapes(command)
-  configureRelay(addSuite(command, 'relay', benchRelay))
-  const events = addSuite(command, 'events', benchEvents)
-    .description(
-      'Measures the cost of the journal, and whether sinks keep up with a saturated set.'
-    )
-    .option('--nats <url>', 'also measure this NATS server; leaves a stream bench_TIME there')
-    .option('--postgres <url>', 'also measure this database; leaves a schema bench_TIME there')
-  withExample(events, 'ringset bench events', 'ringset bench events --nats nats://127.0.0.1:4222')
 }
 
 function configureMessages(command: Command): void {
@@ -114,16 +67,6 @@ function configureMessages(command: Command): void {
   )
 }
 
-function configureConversations(command: Command): void {
-  command
-    .description('Measures sign-ins of new devices and the conversation list.')
-    .addOption(layoutOption('single'))
-    .option('--users <count>', 'number of users', wholeNumber(1, onlineMax), 1_500)
-    .option('--each <list>', 'conversations of a user in each measurement', numberList, [4, 200])
-    .option('--pause <seconds>', 'time between the last message and the sign-ins', seconds, 135)
-  withExample(command, 'ringset bench conversations --users 1 --each 200,20000')
-}
-
 function configureFanOut(command: Command): void {
   const groups = addSuite(command, 'groups', benchGroups)
     .description('Measures deliveries in a large group, and conversations of two at the same time.')
@@ -132,10 +75,6 @@ function configureFanOut(command: Command): void {
     .option('--rates <list>', 'messages per second in each measurement', numberList, [10, 100, 500])
     .addOption(transportOption())
   withExample(groups, 'ringset bench groups', 'ringset bench groups --members 5000 --rates 100')
-  configureRetention(addSuite(command, 'retention', benchRetention))
-  configureConversations(addSuite(command, 'conversations', benchConversations))
-  configureImport(addSuite(command, 'import', benchImport))
-  configureSearch(addSuite(command, 'search', benchSearch))
   const rooms = addSuite(command, 'rooms', benchRooms)
     .description('Measures deliveries in a large room, and conversations of two at the same time.')
     .addOption(layoutOption('single'))
@@ -143,80 +82,6 @@ function configureFanOut(command: Command): void {
     .option('--rate <count>', 'messages per second; a room accepts 200', wholeNumber(1, 1e4), 200)
     .addOption(transportOption())
   withExample(rooms, 'ringset bench rooms', 'ringset bench rooms --listeners 2000 --transport ws')
-}
-
-function configureShapes(command: Command): void {
-  const shapes = addSuite(command, 'shapes', benchShapes)
-    .summary('Compares four architectures under the same load and crashes.')
-    .description(
-      'Runs the same load and the same crashes on four architectures:\n\n' +
-        '  monolith  ringset as one process\n' +
-        '  queue     two small chat servers joined by NATS, if that is installed\n' +
-        '  layers    gateways, logics and one router as separate processes\n' +
-        '  sets      two sets with three replicas each'
-    )
-    .addOption(
-      new Option('--shapes <list>', 'the architectures, in their order')
-        .argParser(shapeList)
-        .default(shapeNames, 'all')
-    )
-    .option('--users <count>', 'number of users', wholeNumber(11, onlineMax), 200)
-    .option('--rate <count>', 'messages per second at the fixed rate', wholeNumber(1, 1e5), 500)
-    .option('--nats <program>', 'name or path of the NATS server', 'nats-server')
-  withExample(shapes, 'ringset bench shapes', 'ringset bench shapes --shapes monolith,sets')
-  const server = command
-    .command('queue-server', { hidden: true })
-    .description('Runs one chat server of the queue shape. `bench shapes` starts it.')
-    .argument('<nats>', 'address of the NATS server')
-    .argument('<port>', 'port for clients, on loopback', wholeNumber(1, 65_535))
-    .action(serveQueue)
-  withExample(server, 'ringset bench queue-server 127.0.0.1:4222 7500')
-}
-
-function shapeList(text: string): ShapeName[] {
-  return text.split(',').map(given => {
-    const name = shapeNames.find(one => one === given)
-    if (name === undefined) throw new InvalidArgumentError(`Shapes are ${shapeNames.join(', ')}.`)
-    return name
-  })
-}
-
-function configureRelay(command: Command): void {
-  const time = wholeTime('ms', 0, 2_000)
-  command
-    .description('Measures the time to connect over a slow link, with and without a relay.')
-    .option('--delay <ms>', 'round-trip time between client and gateway', time, 150)
-    .option('--near <ms>', 'the part of it between client and relay', time, 10)
-  withExample(command, 'ringset bench relay', 'ringset bench relay --delay 300 --near 40')
-}
-
-function configureImport(command: Command): void {
-  command
-    .description('Generates an export of Slack, and measures its import.')
-    .addOption(layoutOption('single'))
-    .option('--messages <count>', 'number of messages', wholeNumber(10, 1e7), 1_000_000)
-  withExample(command, 'ringset bench import --messages 30000')
-}
-
-function configureSearch(command: Command): void {
-  command
-    .description('Sends messages, and measures searches in them.')
-    .addOption(layoutOption('single'))
-    .option('--messages <count>', 'number of messages', wholeNumber(10, 1e9), 1_000_000)
-    .option('--users <count>', 'users, each with 10 conversations', wholeNumber(11, 1e6), 200)
-    .option('--archive <url>', 'address of PostgreSQL, in which a new schema is created')
-  withExample(command, 'ringset bench search --archive postgres://localhost/postgres')
-}
-
-function configureRetention(command: Command): void {
-  command
-    .description('Measures the disks under a retention policy, and reads all messages back.')
-    .addOption(layoutOption('single'))
-    .option('--messages <count>', 'number of messages', wholeNumber(10, 1e9), 1_000_000)
-    .option('--conversations <count>', 'number of conversations', wholeNumber(1, 1e6), 500)
-    .option('--keep <count>', 'messages that each one keeps; 0: all', wholeNumber(0, 1e9), 100)
-    .option('--archive <url>', 'address of PostgreSQL, in which a new schema is created')
-  withExample(command, 'ringset bench retention --archive postgres://localhost/postgres')
 }
 
 function configurePopulation(command: Command): void {
@@ -247,6 +112,7 @@ function configurePopulation(command: Command): void {
         .conflicts(['users', 'conversations'])
     )
     .option('--online <count>', 'number of users online', wholeNumber(1, onlineMax), 1_000)
+    .addOption(transportOption())
     .option('--program <file>', 'ringset.js of another build, for the nodes')
     .option('--data <dir>', 'keep the data in this folder, and use it again in later runs')
     .addOption(

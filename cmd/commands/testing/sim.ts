@@ -4,7 +4,6 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
 import type { HistoryLine } from '../../../src/verify/check/history.ts'
 import { Marks } from '../../../src/verify/sim/marks.ts'
-import { mutants } from '../../../src/verify/sim/mutants/registry.ts'
 import { shrink } from '../../../src/verify/sim/shrink.ts'
 import { type SimOptions, type SimVerdict, simulate } from '../../../src/verify/sim/simulate.ts'
 import { drawSwarm, type Swarm } from '../../../src/verify/sim/swarm.ts'
@@ -37,7 +36,6 @@ export interface SimCommandOptions extends JsonOptions {
   readonly world?: Partial<Swarm>
   readonly trace?: true
   readonly history?: string
-  readonly break?: string
   readonly shrink: boolean
 }
 
@@ -82,12 +80,6 @@ export function configureSim(command: Command): void {
         '--world <json>',
         'replace parameters that the seed determines, such as {"users":2}'
       ).argParser(world)
-    )
-    .addOption(
-      new Option(
-        '--break <rule>',
-        'break a rule deliberately, to test that the simulation detects it'
-      ).choices(mutants.map(({ name }) => name))
     )
     .option('--no-shrink', 'do not reduce a failing run')
   withExample(
@@ -146,8 +138,8 @@ function run(seed: number, options: SimCommandOptions): SimVerdict {
 }
 
 function simOptions(seed: number, options: SimCommandOptions): SimOptions {
-  const { faults, world: swarm, break: mutant } = options
-  return { seed, faultMs: options.seconds * 1_000, mutant, swarm, faults }
+  const { faults, world: swarm } = options
+  return { seed, faultMs: options.seconds * 1_000, swarm, faults }
 }
 
 function report(verdict: SimVerdict, options: SimCommandOptions): SimFailureReport {
@@ -165,11 +157,10 @@ function report(verdict: SimVerdict, options: SimCommandOptions): SimFailureRepo
   return failure
 }
 
-function replayOf({ seed, faultMs, faults, swarm, mutant }: SimOptions): string {
+function replayOf({ seed, faultMs, faults, swarm }: SimOptions): string {
   const words = [`ringset sim --seed ${seed} --seconds ${faultMs / 1_000}`]
   if (faults !== undefined) words.push(`--faults ${faults.join(',') || 'none'}`)
   if (swarm !== undefined) words.push(`--world '${JSON.stringify(swarm)}'`)
-  if (mutant !== undefined) words.push(`--break ${mutant}`)
   return `${words.join(' ')} --no-shrink --trace`
 }
 

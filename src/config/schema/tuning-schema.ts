@@ -140,7 +140,7 @@ export const limits = z.strictObject({
       {
         about: 'Limit of client connections per gateway.',
         tradeOff:
-          'An idle connection costs up to about 24 KiB (`ringset bench idle`) and one file descriptor. If `ulimit -n` is too low, the gateway accepts fewer connections.'
+          'An idle connection costs up to about 24 KiB and one file descriptor. If `ulimit -n` is too low, the gateway accepts fewer connections.'
       }
     )
   ),

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it, onTestFinished } from 'vitest'
-import { writeZip } from '../../verify/bench/import-bench.ts'
+import { writeZip } from '../../../test/support/zip.ts'
 import { SlackExport } from './slack-export.ts'
 import { ZipArchive } from './zip-archive.ts'
 

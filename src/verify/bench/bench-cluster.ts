@@ -12,7 +12,6 @@ import { readSecrets } from '../../config/secrets.ts'
 import { freePorts } from '../../operations/launch/free-ports.ts'
 import { startCluster } from '../../operations/launch/launch.ts'
 import type { RunningCluster } from '../../operations/launch/running-cluster.ts'
-import { wholeClusterConfig } from '../../operations/launch/whole-cluster.ts'
 import { LogicClient } from '../../sdk/backend/logic-client.ts'
 import { type DeployedOptions, deployedLayout } from './deployed-layout.ts'
 
@@ -55,13 +54,8 @@ const generatorLimits = {
   connectionsPerSecondPerAddress: 100_000
 }
 
-/**
- * One set with three router replicas, each in one process with an arbiter replica. Used by `bench
- * router` and `bench events`.
- */
-export async function routersOnly(
-  sections: Partial<ClusterConfigInput> = {}
-): Promise<BenchCluster> {
+/** One set with three router replicas, each in one process with an arbiter replica. */
+export async function routersOnly(): Promise<BenchCluster> {
   const ports = await freePorts(7)
   const nodes = [1, 2, 3].map(replica => ({
     id: `r${replica}`,
@@ -75,7 +69,7 @@ export async function routersOnly(
   // A set must also have a gateway and a logic. They are idle here.
   nodes[2]!.roles.push({ role: 'transfer', id: 't1', set: 's1', tcpPort: ports[6]! })
   nodes[2]!.roles.push({ role: 'logic', id: 'l1', set: 's1' })
-  return startBenchCluster({ cluster: { name: 'bench' }, sets: [{ id: 's1' }], nodes, ...sections })
+  return startBenchCluster({ cluster: { name: 'bench' }, sets: [{ id: 's1' }], nodes })
 }
 
 /**
@@ -136,21 +130,9 @@ export function logicClientOf(
   return new LogicClient({ addresses, credential, deadlineMs })
 }
 
-/**
- * As in cluster-configs/local.yaml: three routers, two gateways and two logics per set, and three
- * arbiters.
- */
-export async function wholeCluster(setIds: readonly string[]): Promise<BenchCluster> {
-  return startBenchCluster(await wholeClusterConfig(setIds))
-}
-
 const interrupted = new AbortController()
 
-interface Closable {
-  close(): Promise<void>
-}
-
-const started: Promise<Closable>[] = []
+const started: Promise<BenchCluster>[] = []
 
 /** For interruptions: stops running clusters and those that are starting. */
 export async function closeBenchClusters(): Promise<void> {
@@ -158,19 +140,15 @@ export async function closeBenchClusters(): Promise<void> {
   await Promise.all(started.map(one => one.then(cluster => cluster.close()).catch(() => {})))
 }
 
-/** Registers a cluster for `closeBenchClusters`. */
-export function closedOnInterrupt<T extends Closable>(starting: Promise<T>): Promise<T> {
-  started.push(starting)
-  return starting
-}
-
-export function startBenchCluster(
+function startBenchCluster(
   config: ClusterConfigInput,
   kept?: string,
   program?: string
 ): Promise<BenchCluster> {
   const limits = { ...config.limits, ...generatorLimits }
-  return closedOnInterrupt(start({ ...config, limits }, kept, program))
+  const starting = start({ ...config, limits }, kept, program)
+  started.push(starting)
+  return starting
 }
 
 async function start(

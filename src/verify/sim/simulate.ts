@@ -20,8 +20,8 @@ import { compareRows } from './invariants/row-comparison.ts'
 import { checkService, unserved } from './invariants/service-check.ts'
 import type { Mark } from './marks.ts'
 import { bodyOf } from './message-body.ts'
-import { mutantNamed } from './mutants/registry.ts'
 import type { Swarm } from './swarm.ts'
+import type { Variant } from './tampering.ts'
 import { arbiterGroup } from './topology.ts'
 import { Trace } from './trace.ts'
 import { World } from './world.ts'
@@ -32,8 +32,7 @@ export interface SimOptions {
   readonly faultMs: number
   /** Limit of virtual time for the recovery after the last fault. */
   readonly calmMs?: number
-  /** Name of a defect to inject, in a world where it has an effect. */
-  readonly mutant?: string | undefined
+  readonly variant?: Variant | undefined
   /** Overrides values that the seed would choose. */
   readonly swarm?: Partial<Swarm> | undefined
   /** Numbers of the only faults that happen. Each has the same kind and time as with the others. */
@@ -129,9 +128,8 @@ class Run {
   }
 
   toTheEnd(): void {
-    const { seed, mutant, swarm, faultMs, calmMs = defaultCalmMs } = this.#options
-    const broken = mutant === undefined ? undefined : mutantNamed(mutant)
-    const world = new World(seed, this.#trace, broken, swarm)
+    const { seed, variant, swarm, faultMs, calmMs = defaultCalmMs } = this.#options
+    const world = new World(seed, this.#trace, variant, swarm)
     this.#world = world
     this.#options.script?.(world)
     const nemesis = new Nemesis(world, this.#options.faults)

@@ -19,8 +19,8 @@ import { SlotWatch } from './invariants/slot-watch.ts'
 import { TrafficWatch } from './invariants/traffic-watch.ts'
 import { Kernel } from './kernel.ts'
 import { Marks } from './marks.ts'
-import type { Mutant, Tampering } from './mutants/mutant.ts'
 import { defaultShape, drawSwarm, type Swarm } from './swarm.ts'
+import type { Tampering, Variant } from './tampering.ts'
 import { Topology } from './topology.ts'
 import type { Trace } from './trace.ts'
 import { ContactWatch } from './users/presence-follower.ts'
@@ -71,25 +71,30 @@ export class World {
   /** When each message was sent, by its number. */
   readonly sentMs: number[] = [0]
 
-  constructor(seed: number, trace: Trace, mutant: Mutant | undefined, fixed: Partial<Swarm> = {}) {
+  constructor(
+    seed: number,
+    trace: Trace,
+    variant: Variant | undefined,
+    fixed: Partial<Swarm> = {}
+  ) {
     this.seed = seed
     this.trace = trace
-    const broken = mutant && {
+    const varied = variant && {
       ...defaultShape,
       rooms: false,
       journal: false,
       groups: false,
       amendments: false,
       retention: false,
-      ...mutant.world
+      ...variant.world
     }
-    this.swarm = { ...drawSwarm(seed), ...broken, ...fixed }
+    this.swarm = { ...drawSwarm(seed), ...varied, ...fixed }
     this.accessWatch = new AccessWatch(this)
     const { stepKill, faults } = this.swarm
     const administered = faults.some(({ kind }) => kind === 'changeUsers')
     this.stepKiller = stepKill && new StepKiller(this, stepKill)
     this.topology = new Topology(this.swarm)
-    this.tampering = mutant?.tamper(this) ?? {}
+    this.tampering = variant?.tamper(this) ?? {}
     this.history = new SimHistory(() => this.kernel.nowMs())
     this.network = new SimNetwork(this)
     this.gates = new SimGates(this)

@@ -9,10 +9,10 @@ import {
   type SlackImportOptions
 } from '../../../src/operations/import/slack-import.ts'
 import { p2pSession } from '../../../src/protocol/session.ts'
-import { writeZip } from '../../../src/verify/bench/import-bench.ts'
 import { CommandLine } from '../../support/command-line.ts'
 import { WebhookReceiver, withoutRepeats } from '../../support/receivers.ts'
 import { TestCluster } from '../../support/test-cluster.ts'
+import { writeZip } from '../../support/zip.ts'
 
 let cluster: TestCluster
 let api: ApiCalls

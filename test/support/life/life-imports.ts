@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'vitest'
 import type { BasicClient } from '../../../src/sdk/client/api.ts'
-import { writeZip } from '../../../src/verify/bench/import-bench.ts'
+import { writeZip } from '../zip.ts'
 import type { Site } from './site.ts'
 
 /** What the imports from Slack have stored. */

@@ -64,7 +64,7 @@ export class Population {
       const startedMs = performance.now()
       const created = await stored.complete(own, graph, onProgress)
       const createdPerSecond = Math.round((created * 1_000) / (performance.now() - startedMs))
-      users = new OnlineUsers(own, graph)
+      users = new OnlineUsers(own, graph, setup.transport)
       const counts = graph.onlineCounts()
       const facts = {
         layout,

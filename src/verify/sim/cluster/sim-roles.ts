@@ -25,9 +25,8 @@ import {
 import { WatchedMachine } from '../invariants/invariants.ts'
 import type { ReplicaWatch } from '../invariants/replica-watch.ts'
 import type { TrafficWatch } from '../invariants/traffic-watch.ts'
-import { withCore } from '../mutants/core-of.ts'
-import type { Site, Tampering } from '../mutants/mutant.ts'
 import { exponential } from '../swarm.ts'
+import type { Site, Tampering } from '../tampering.ts'
 import { arbiterGroup, type NodePlan, type RolePlan } from '../topology.ts'
 import { simEvents } from '../users/sim-exporter.ts'
 import { LaterVersion } from './later-version.ts'
@@ -290,17 +289,11 @@ function replica(
       snapshotChunkBytes: world.swarm.snapshotChunkBytes,
       wake: () => process.wake(endpoint)
     })
-  const made = tampering.core === undefined ? make() : tampered(make, site, tampering)
+  const made = tampering.createReplica?.(make, site) ?? make()
   replicaWatch.replica(made, site)
   const api = tampering.replica?.(made, site) ?? made
   process.replicas.push({ endpoint, group, replicaId, api })
   return api
-}
-
-function tampered(make: () => ReplicaApi, site: Site, tampering: Tampering): ReplicaApi {
-  const { made, core } = withCore(make)
-  tampering.core!(core, site)
-  return made
 }
 
 /** Sends the messages of a group, and repeats some of them late. */

@@ -6,7 +6,7 @@ import type { MembershipTarget } from '../../../raft/types.ts'
 import { entryKinds, type LogEntry, type Membership, type ReplicaId } from '../../../raft/types.ts'
 import type { MemoryDisk } from '../../../storage/memory/memory-store.ts'
 import type { ClusterContext } from '../cluster/sim-process.ts'
-import type { Site } from '../mutants/mutant.ts'
+import type { Site } from '../tampering.ts'
 import { SimFailure } from './invariants.ts'
 
 /** A membership change in some log. It may not be committed yet. */

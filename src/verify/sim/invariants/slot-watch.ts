@@ -3,7 +3,7 @@ import type { RouterMachine } from '../../../roles/router/state/router-machine.t
 import type { SimContext } from '../context.ts'
 import type { MoveStep } from '../faults/move-steps.ts'
 import type { StepKiller } from '../faults/step-killer.ts'
-import type { Site } from '../mutants/mutant.ts'
+import type { Site } from '../tampering.ts'
 import { SimFailure } from './invariants.ts'
 
 interface SlotContext extends SimContext {

@@ -1,7 +1,8 @@
-import { RouterMachine } from '../../../roles/router/state/router-machine.ts'
-import type { Presence } from '../../../roles/router/state/users/presence.ts'
-import { Transfer } from '../../../roles/transfer/transfer.ts'
-import type { Mutant, Tampering } from './mutant.ts'
+import { RouterMachine } from '../../src/roles/router/state/router-machine.ts'
+import type { Presence } from '../../src/roles/router/state/users/presence.ts'
+import { Transfer } from '../../src/roles/transfer/transfer.ts'
+import type { Tampering } from '../../src/verify/sim/tampering.ts'
+import type { Mutant } from './mutant.ts'
 
 /** Devices reconnect often. */
 const reconnects = {

@@ -1,7 +1,8 @@
-import type { Message, Page } from '../../../protocol/packets/layouts.ts'
-import type { Packet } from '../../../protocol/packets/packet.ts'
-import { parseSession } from '../../../protocol/session.ts'
-import { type Mutant, type Tampering, withMethods } from './mutant.ts'
+import type { Message, Page } from '../../src/protocol/packets/layouts.ts'
+import type { Packet } from '../../src/protocol/packets/packet.ts'
+import { parseSession } from '../../src/protocol/session.ts'
+import type { Tampering } from '../../src/verify/sim/tampering.ts'
+import { type Mutant, withMethods } from './mutant.ts'
 
 /** A world without faults, so that each failure has one cause. */
 export const calm = {

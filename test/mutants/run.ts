@@ -1,6 +1,6 @@
-import type { Mutant } from '../src/verify/sim/mutants/mutant.ts'
-import { mutants } from '../src/verify/sim/mutants/registry.ts'
-import { simulate } from '../src/verify/sim/simulate.ts'
+import { simulate } from '../../src/verify/sim/simulate.ts'
+import type { Mutant } from './mutant.ts'
+import { mutants } from './registry.ts'
 
 /**
  * Breaks each rule on purpose and demands that the simulation notices within the budget, and that
@@ -23,7 +23,7 @@ function judge(mutant: Mutant): Outcome {
   const startedMs = performance.now()
   const seconds = (): number => (performance.now() - startedMs) / 1_000
   for (let seed = 1; seed <= budget; seed++) {
-    const { ok, check = '' } = simulate({ seed, faultMs, mutant: mutant.name })
+    const { ok, check = '' } = simulate({ seed, faultMs, variant: mutant })
     if (ok) continue
     const without = simulate({ seed, faultMs, swarm: mutant.world })
     const falseAlarm = without.ok ? '' : `${without.check}: ${without.text}`

@@ -1,7 +1,8 @@
-import { decodeMessage, encodeMessage } from '../../../protocol/content/stored-message.ts'
-import type { Channels } from '../../../roles/router/state/channels.ts'
-import { RouterMachine } from '../../../roles/router/state/router-machine.ts'
-import type { Mutant, Tampering } from './mutant.ts'
+import { decodeMessage, encodeMessage } from '../../src/protocol/content/stored-message.ts'
+import type { Channels } from '../../src/roles/router/state/channels.ts'
+import { RouterMachine } from '../../src/roles/router/state/router-machine.ts'
+import type { Tampering } from '../../src/verify/sim/tampering.ts'
+import type { Mutant } from './mutant.ts'
 
 const crossings = {
   users: 8,

@@ -1,4 +1,4 @@
-import { answer } from '../../../protocol/packets/packet.ts'
+import { answer } from '../../src/protocol/packets/packet.ts'
 import type { Mutant } from './mutant.ts'
 
 const losses = {

@@ -1,3 +1,4 @@
+import { reachingCore } from './core-of.ts'
 import { groupMutants } from './groups.ts'
 import { historyMutants } from './history-reads.ts'
 import { membershipMutants } from './membership.ts'
@@ -36,7 +37,7 @@ export const mutants: readonly Mutant[] = [
   ...pushMutants,
   ...requestMutants,
   ...connectionMutants
-]
+].map(mutant => ({ ...mutant, tamper: world => reachingCore(mutant.tamper(world)) }))
 
 export function mutantNamed(name: string): Mutant {
   return mutants.find(mutant => mutant.name === name)!

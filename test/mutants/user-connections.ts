@@ -1,5 +1,6 @@
-import { RouterMachine } from '../../../roles/router/state/router-machine.ts'
-import { type Mutant, type Tampering, withMethods } from './mutant.ts'
+import { RouterMachine } from '../../src/roles/router/state/router-machine.ts'
+import type { Tampering } from '../../src/verify/sim/tampering.ts'
+import { type Mutant, withMethods } from './mutant.ts'
 import { calm, toClients } from './pushed-messages.ts'
 
 const operators = { ...calm, faults: [{ kind: 'changeUsers', everyMs: 200 }] } as const

@@ -1,7 +1,8 @@
-import { Prng } from '../../../base/prng.ts'
-import type { Rows, StateMachine } from '../../../raft/replica/state-machine.ts'
-import { RouterMachine } from '../../../roles/router/state/router-machine.ts'
-import { type Mutant, type Tampering, withMethods } from './mutant.ts'
+import { Prng } from '../../src/base/prng.ts'
+import type { Rows, StateMachine } from '../../src/raft/replica/state-machine.ts'
+import { RouterMachine } from '../../src/roles/router/state/router-machine.ts'
+import type { Tampering } from '../../src/verify/sim/tampering.ts'
+import { type Mutant, withMethods } from './mutant.ts'
 
 /** Leaders change and responses are lost, so that clients retry. */
 const retries = {

@@ -1,6 +1,6 @@
-import { decodeMembership, encodeMembership } from '../../../raft/membership-codec.ts'
-import { RaftState } from '../../../raft/state.ts'
-import { entryKinds, type Membership } from '../../../raft/types.ts'
+import { decodeMembership, encodeMembership } from '../../src/raft/membership-codec.ts'
+import { RaftState } from '../../src/raft/state.ts'
+import { entryKinds, type Membership } from '../../src/raft/types.ts'
 import type { Mutant } from './mutant.ts'
 
 /** The members of a large group change continuously, while some replicas are down. */

@@ -1,7 +1,8 @@
-import { type ErrorCode, errorCodes } from '../../../base/error-codes/error-codes.ts'
-import { answer } from '../../../protocol/packets/packet.ts'
-import { parseSession } from '../../../protocol/session.ts'
-import type { Mutant, Tampering } from './mutant.ts'
+import { type ErrorCode, errorCodes } from '../../src/base/error-codes/error-codes.ts'
+import { answer } from '../../src/protocol/packets/packet.ts'
+import { parseSession } from '../../src/protocol/session.ts'
+import type { Tampering } from '../../src/verify/sim/tampering.ts'
+import type { Mutant } from './mutant.ts'
 import { calm, toClients } from './pushed-messages.ts'
 
 const failovers = {

@@ -1,20 +1,21 @@
-import { createTableKeeper } from '../../../protocol/table/create-table-keeper.ts'
-import { decodeTable, encodeTable, peekTable } from '../../../protocol/table/table-codec.ts'
-import { isDelta, peekDelta } from '../../../protocol/table/table-delta.ts'
-import type { TableKeeper } from '../../../protocol/table/table-keeper.ts'
-import type { TableView } from '../../../protocol/table/table-view.ts'
-import type { ReplicaApi } from '../../../raft/replica/replica-api.ts'
-import { rowContent, storedRow } from '../../../raft/replica/row-format.ts'
+import { createTableKeeper } from '../../src/protocol/table/create-table-keeper.ts'
+import { decodeTable, encodeTable, peekTable } from '../../src/protocol/table/table-codec.ts'
+import { isDelta, peekDelta } from '../../src/protocol/table/table-delta.ts'
+import type { TableKeeper } from '../../src/protocol/table/table-keeper.ts'
+import type { TableView } from '../../src/protocol/table/table-view.ts'
+import type { ReplicaApi } from '../../src/raft/replica/replica-api.ts'
+import { rowContent, storedRow } from '../../src/raft/replica/row-format.ts'
 import {
   ArbiterMachine,
   storedTable,
   tableFormat,
   tableRow
-} from '../../../roles/arbiter/arbiter-machine.ts'
-import type { SimProcess } from '../cluster/sim-process.ts'
-import { arbiterGroup } from '../topology.ts'
-import type { World } from '../world.ts'
-import { type Mutant, type Tampering, withMethods } from './mutant.ts'
+} from '../../src/roles/arbiter/arbiter-machine.ts'
+import type { SimProcess } from '../../src/verify/sim/cluster/sim-process.ts'
+import type { Tampering } from '../../src/verify/sim/tampering.ts'
+import { arbiterGroup } from '../../src/verify/sim/topology.ts'
+import type { World } from '../../src/verify/sim/world.ts'
+import { type Mutant, withMethods } from './mutant.ts'
 
 export const tableMutants: readonly Mutant[] = [
   {

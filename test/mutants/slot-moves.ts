@@ -1,7 +1,8 @@
-import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
-import type { Ownership } from '../../../roles/router/state/ownership.ts'
-import { RouterMachine } from '../../../roles/router/state/router-machine.ts'
-import type { Mutant, Tampering } from './mutant.ts'
+import type { PayloadOf } from '../../src/protocol/packets/kinds.ts'
+import type { Ownership } from '../../src/roles/router/state/ownership.ts'
+import { RouterMachine } from '../../src/roles/router/state/router-machine.ts'
+import type { Tampering } from '../../src/verify/sim/tampering.ts'
+import type { Mutant } from './mutant.ts'
 
 const moves = {
   users: 8,

@@ -1,0 +1,52 @@
+import type { ClientLinks } from '../../protocol/client-links.ts'
+import type { Packet } from '../../protocol/packets/packet.ts'
+import type { TableKeeper } from '../../protocol/table/table-keeper.ts'
+import type { ReplicaApi } from '../../raft/replica/replica-api.ts'
+import type { StateMachine } from '../../raft/replica/state-machine.ts'
+import type { GroupStore } from '../../raft/replica/store.ts'
+import type { Transfer } from '../../roles/transfer/transfer.ts'
+import type { SimNetwork } from './cluster/sim-network.ts'
+import type { ClusterContext, SimProcess } from './cluster/sim-process.ts'
+import type { UserContext } from './context.ts'
+import type { Swarm } from './swarm.ts'
+
+/** Changes the processes of a simulation. Tests use it to observe them, or to inject a defect. */
+export interface Variant {
+  /** Properties of the world that the variant needs. The others are random. */
+  readonly world: Partial<Swarm>
+  /** Called once per run. */
+  tamper(world: ClusterContext & UserContext & { readonly network: SimNetwork }): Tampering
+}
+
+/** The location of a replica. */
+export interface Site {
+  readonly process: SimProcess
+  readonly group: string
+  readonly replicaId: number
+}
+
+/**
+ * How a test wraps or changes the parts of a process when they are created. The code of the roles
+ * contains no switch, so a real node cannot run a variant.
+ */
+export interface Tampering {
+  store?(store: GroupStore, site: Site): GroupStore
+  /** Surrounds the creation of a replica. */
+  createReplica?(create: () => ReplicaApi, site: Site): ReplicaApi
+  replica?(replica: ReplicaApi, site: Site): ReplicaApi
+  machine?(machine: StateMachine, site: Site): StateMachine
+  keeper?(keeper: TableKeeper, process: SimProcess): TableKeeper
+  /** Changes a packet between roles; undefined: drops it. */
+  packet?(sent: Packet, route: PacketRoute): Packet | undefined
+  transfer?(role: Transfer, process: SimProcess, toClient: ToClient): void
+  /** Wraps the client connections of a gateway before the gateway is created. */
+  links?(links: ClientLinks, process: SimProcess): ClientLinks
+}
+
+export interface PacketRoute {
+  readonly process: SimProcess
+  readonly from: string
+  readonly to: string
+}
+
+export type ToClient = (connId: number, sent: Packet) => void

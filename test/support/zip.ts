@@ -1,0 +1,23 @@
+import { createWriteStream } from 'node:fs'
+import { Readable } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import { ZipFile } from 'yazl'
+
+/** Writes a ZIP file. Each content is made when it is needed; a string is written as it is. */
+export async function writeZip(
+  path: string,
+  files: Iterable<readonly [string, () => unknown]>
+): Promise<void> {
+  const zip = new ZipFile()
+  for (const [name, make] of files) {
+    zip.addReadStreamLazy(name, {}, done => {
+      const content = make()
+      done(
+        null,
+        Readable.from(Buffer.from(typeof content === 'string' ? content : JSON.stringify(content)))
+      )
+    })
+  }
+  zip.end()
+  await pipeline(zip.outputStream, createWriteStream(path))
+}
