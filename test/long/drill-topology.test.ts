@@ -19,7 +19,7 @@ faults: [{ do: addSet, at: 1 }]`,
 sets: 6`
 }
 
-describe.skipIf(process.platform !== 'linux')('the trial of a correct cluster', () => {
+describe.skipIf(process.platform !== 'linux')('the service check of a correct cluster', () => {
   let drill: Drill
   afterEach(() => rmSync(drill.folder, { recursive: true, force: true }))
 

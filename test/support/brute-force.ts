@@ -1,5 +1,5 @@
 /** An operation of a small history. `return` is Infinity if the outcome is unknown. */
-export interface Trial<Input> {
+export interface Attempt<Input> {
   readonly call: number
   readonly return: number
   readonly input: Input
@@ -11,7 +11,7 @@ export interface Trial<Input> {
  * undefined: the response is impossible.
  */
 export function explainable<State, Input>(
-  operations: readonly Trial<Input>[],
+  operations: readonly Attempt<Input>[],
   state: State,
   apply: (state: State, input: Input, outcomeKnown: boolean) => State | undefined
 ): boolean {

@@ -1,3 +1,5 @@
+import { pause, waitUntil } from '../../base/wait.ts'
+import { Driver } from '../traffic/driver.ts'
 import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
 import { LatencyRecorder, type LatencySummary } from './latency.ts'
@@ -17,9 +19,6 @@ export interface LoadResult extends LatencySummary {
   /** Number of failed operations by error code. */
   readonly errors: Readonly<Record<string, number>>
 }
-
-/** An open loop that is behind its schedule reads its sockets after this number of operations. */
-const startsPerTurn = 10_000
 
 export interface LoadPlan {
   readonly warmupSeconds: number
@@ -76,26 +75,19 @@ export async function lightOpenLoop(
   plan: LoadPlan & { readonly perSecond: number }
 ): Promise<LoadResult> {
   const window = new Window(plan)
-  const startMs = performance.now()
-  const intervalMs = 1_000 / plan.perSecond
+  const driver = new Driver()
   let next = 0
   let ended = 0
   const onDone: OnDone = (dueMs, code) => {
     ended++
     window.ended(dueMs, code)
   }
-  const pump = (): void => {
-    if (window.over) return
-    const due = Math.min((performance.now() - startMs) / intervalMs, next + startsPerTurn)
-    for (; next <= due; next++) {
-      window.started()
-      start(next, startMs + next * intervalMs, onDone)
-    }
-    setTimeout(pump, 1)
-  }
-  pump()
-  const result = await window.run()
-  while (ended < next) await pause(1)
+  driver.pace(plan.perSecond, dueMs => {
+    window.started()
+    start(next++, dueMs, onDone)
+  })
+  const result = await window.run().finally(() => driver.end())
+  await waitUntil(() => ended >= next, { intervalMs: 1 })
   return result
 }
 
@@ -156,8 +148,4 @@ class Window {
       errors: this.#errors
     }
   }
-}
-
-export function pause(ms: number): Promise<void> {
-  return new Promise(resolve => setTimeout(resolve, ms))
 }

@@ -1,5 +1,5 @@
+import { pause } from '../../base/wait.ts'
 import { once } from 'node:events'
-import { setTimeout as pause } from 'node:timers/promises'
 import { RingsetError } from '../../base/errors.ts'
 import { Prng } from '../../base/prng.ts'
 import { compileTable } from '../../protocol/table/compile-table.ts'
@@ -7,7 +7,7 @@ import { routerAddresses } from '../traffic/addresses.ts'
 import { calibrate } from '../traffic/calibration.ts'
 import { Features } from '../traffic/features/features.ts'
 import { HistoryRecorder } from '../traffic/history-recorder.ts'
-import type { ServiceTrial } from '../traffic/service-trial/service-trial.ts'
+import type { ServiceCheck } from '../traffic/service-check/service-check.ts'
 import { Workload } from '../traffic/workload.ts'
 import type { ChaosOptions, ChaosProgress } from './chaos-options.ts'
 import type { Arena } from './cluster/arena.ts'
@@ -98,7 +98,7 @@ class ChaosRun {
   readonly #failures: string[] = []
   /** 0: the load has not begun. */
   #startMs = 0
-  #trial: ServiceTrial | undefined
+  #serviceCheck: ServiceCheck | undefined
   #loadEndMs = 0
   #left: Promise<void> | undefined
   #healedMs = 0
@@ -143,7 +143,7 @@ class ChaosRun {
     const endMs = performance.now()
     await this.#watch.end()
     await this.#presence?.end()
-    await this.#runTrial(workload)
+    await this.#checkService(workload)
     await this.#verifyFeatures(workload, missing.length === 0)
     if (missing.length === 0) missing.push(...(await this.#unread(workload)))
     else missing.push('messages were not read back, because the cluster had not settled')
@@ -177,7 +177,7 @@ class ChaosRun {
   /** Resolves with the failures; undefined: the data ends with the cluster. */
   #removeUsers(): Promise<string[] | undefined> {
     const remove = async (): Promise<string[] | undefined> => {
-      await Promise.all([this.#workload?.close(), this.#trial?.close(), this.#features?.close()])
+      await Promise.all([this.#workload?.close(), this.#serviceCheck?.close(), this.#features?.close()])
       if (!this.#arena.lasting) return undefined
       this.#phase = 'removing test users'
       this.#progress()
@@ -228,8 +228,8 @@ class ChaosRun {
       setOf: key => workload.setOf(key)
     })
     await this.#features.prepare()
-    this.#trial = workload.serviceTrial(signal)
-    await this.#trial?.prepare()
+    this.#serviceCheck = workload.serviceCheck(signal)
+    await this.#serviceCheck?.prepare()
     if (!signal.aborted) {
       const users = workload.usersBySet()
       const name = `${prefix}watch`
@@ -349,12 +349,12 @@ class ChaosRun {
   }
 
   /** Slots may have moved after the end of the load, and sets may have been added. */
-  async #runTrial(workload: Workload): Promise<void> {
+  async #checkService(workload: Workload): Promise<void> {
     const { cluster } = this.#arena
     const { table } = await this.#unlessStopped(cluster.control.sample())
     if (table !== undefined) workload.adopt(compileTable(table))
     const electedMs = Math.max(0, ...this.#watch.leaderChanges.map(({ atMs }) => atMs))
-    if (this.#trial) await this.#unlessStopped(this.#trial.run(cluster.config, electedMs))
+    if (this.#serviceCheck) await this.#unlessStopped(this.#serviceCheck.run(cluster.config, electedMs))
   }
 
   /** Reads all messages back and returns those that could not be read. */
@@ -389,7 +389,7 @@ class ChaosRun {
   async #wait(ms: number, over?: AbortSignal): Promise<void> {
     const { signal: stopped } = this.#options
     const signal = over === undefined ? stopped : AbortSignal.any([stopped, over])
-    await pause(ms, undefined, { signal }).catch(() => {})
+    await pause(ms, signal)
     this.#throwIfStopped()
   }
 
@@ -437,7 +437,7 @@ class ChaosRun {
       ? externalFaults(this.#watch, cluster.config, { startMs, endMs })
       : this.#schedule.faults
     const workload = this.#workload!
-    const idle = this.#trial?.idle
+    const idle = this.#serviceCheck?.idle
     const outages = [...workload.outages, ...(idle?.outages ?? [])]
     const logs = logsWithMoves(this.#arena, this.#watch.nodes, startMs)
     const taken = logs === undefined ? [] : takings(logs)
@@ -475,7 +475,7 @@ class ChaosRun {
       sights: this.#watch.sights,
       logs: this.#logs?.growth(this.#watch.nodes.map(({ id }) => id)),
       missing,
-      trial: signal.aborted ? undefined : this.#trial,
+      serviceCheck: signal.aborted ? undefined : this.#serviceCheck,
       connections: [
         ...workload.lateLogins,
         ...droppedEarly(outages, faults, this.#healedMs),

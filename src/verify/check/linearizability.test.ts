@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { explainable, type Trial } from '../../../test/support/brute-force.ts'
+import { explainable, type Attempt } from '../../../test/support/brute-force.ts'
 import { Prng } from '../../base/prng.ts'
 import { linearize, type Model, type Operation } from './linearizability.ts'
 
@@ -129,7 +129,7 @@ describe('linearize', () => {
   })
 })
 
-function randomOperations(random: Prng): Trial<RegisterInput>[] {
+function randomOperations(random: Prng): Attempt<RegisterInput>[] {
   const count = 1 + random.below(6)
   const times = shuffled(random, 2 * count)
   return Array.from({ length: count }, (_, index) => {

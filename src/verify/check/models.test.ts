@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { explainable, type Trial } from '../../../test/support/brute-force.ts'
-import { compare, never, pick, runs, times } from '../../../test/support/random-trials.ts'
+import { explainable, type Attempt } from '../../../test/support/brute-force.ts'
+import { compare, never, pick, runs, times } from '../../../test/support/random-cases.ts'
 import { Prng } from '../../base/prng.ts'
 import { linearize } from './linearizability.ts'
 import { type PresenceInput, preparePresence } from './presence.ts'
@@ -9,12 +9,12 @@ import type { SequenceResult } from './values.ts'
 
 const budget = 1_000_000
 
-function presence(operations: readonly Trial<PresenceInput>[]) {
+function presence(operations: readonly Attempt<PresenceInput>[]) {
   const prepared = preparePresence(operations)
   return linearize(prepared.operations, prepared.model, budget).result
 }
 
-function sequence(operations: readonly Trial<SequenceResult>[]) {
+function sequence(operations: readonly Attempt<SequenceResult>[]) {
   const prepared = prepareSequence(operations)
   return linearize(prepared.operations, prepared.model, budget).result
 }
@@ -155,7 +155,7 @@ function applyPresence(
   return { ...Object.fromEntries(kept), [device]: { connection, connSeq, class: deviceClass } }
 }
 
-function randomPresence(random: Prng): Trial<PresenceInput>[] {
+function randomPresence(random: Prng): Attempt<PresenceInput>[] {
   let state: PlainRoutes = {}
   const lie = random.below(5)
   return times(random, 0.3).map((time, index) => {
@@ -185,7 +185,7 @@ function randomPresence(random: Prng): Trial<PresenceInput>[] {
 
 const classes = ['mobile', 'bot'] as const
 
-function randomSequence(random: Prng): Trial<SequenceResult>[] {
+function randomSequence(random: Prng): Attempt<SequenceResult>[] {
   let last = 0
   const lie = random.below(5)
   return times(random, 0).map((time, index) => {

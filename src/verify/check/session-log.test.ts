@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { explainable, type Trial } from '../../../test/support/brute-force.ts'
-import { compare, never, pick, runs, times } from '../../../test/support/random-trials.ts'
+import { explainable, type Attempt } from '../../../test/support/brute-force.ts'
+import { compare, never, pick, runs, times } from '../../../test/support/random-cases.ts'
 import { Prng } from '../../base/prng.ts'
 import { linearize } from './linearizability.ts'
 import { type LatestRecord, prepareSessionLog, type SendRecord } from './session-log.ts'
@@ -161,7 +161,7 @@ describe('a session as a log', () => {
   })
 })
 
-type LogTrial =
+type LogInput =
   | {
       readonly kind: 'send'
       readonly message: number
@@ -173,7 +173,7 @@ type LogTrial =
 
 function applyLog(
   state: ReadonlyMap<number, number>,
-  input: LogTrial,
+  input: LogInput,
   outcomeKnown: boolean
 ): ReadonlyMap<number, number> | undefined {
   if (input.kind === 'latest') {
@@ -192,7 +192,7 @@ function applyLog(
  * Each message is received once at most, as its first receive counts, and never as another msgid
  * than it was acknowledged, nor as that of another message: these others judge.
  */
-function randomLog(random: Prng): Trial<LogTrial>[] {
+function randomLog(random: Prng): Attempt<LogInput>[] {
   const msgids = new Map<number, number>()
   const lie = random.below(5)
   const history = times(random, 0.3).map((time, index): Timed => {
@@ -210,7 +210,7 @@ function randomLog(random: Prng): Trial<LogTrial>[] {
   return inLines([...history, ...receives(random, history)])
 }
 
-type Timed = Trial<LogTrial> & { readonly effect: number }
+type Timed = Attempt<LogInput> & { readonly effect: number }
 
 function receives(random: Prng, history: readonly Timed[]): Timed[] {
   const received = new Map<number, Timed>()
@@ -233,7 +233,7 @@ function receives(random: Prng, history: readonly Timed[]): Timed[] {
 }
 
 /** The same with positions in a history for times; a receive is one line. */
-function inLines(history: readonly Timed[]): Trial<LogTrial>[] {
+function inLines(history: readonly Timed[]): Attempt<LogInput>[] {
   const all = history.flatMap(({ call, return: end }) => [call, end]).filter(at => at !== never)
   const lines = new Map([...new Set(all)].sort((a, b) => a - b).map((at, i) => [at, i + 1]))
   return history.map(({ call, return: end, input }) => {

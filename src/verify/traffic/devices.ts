@@ -1,4 +1,4 @@
-import { setTimeout as pause } from 'node:timers/promises'
+import { waitUntil } from '../../base/wait.ts'
 import { silentLog } from '../../base/ports.ts'
 import { isGroup, parseSession } from '../../protocol/session.ts'
 import type { BasicClient, ClientSettings, Message } from '../../sdk/client/api.ts'
@@ -151,13 +151,11 @@ export class Devices {
     signal?: AbortSignal,
     devices?: readonly Device[]
   ): Promise<string[]> {
-    const untilMs = performance.now() + withinMs
-    for (;;) {
+    const look = (isLast: boolean): string[] | false => {
       const missing = this.missing(devices)
-      const over = performance.now() > untilMs || signal?.aborted === true
-      if (missing.length === 0 || over) return missing
-      await pause(50)
+      return (isLast || missing.length === 0) && missing
     }
+    return (await waitUntil(look, { timeoutMs: withinMs, intervalMs: 50, signal }))!
   }
 
   async close(): Promise<void> {

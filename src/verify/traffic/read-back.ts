@@ -1,3 +1,4 @@
+import pMap from 'p-map'
 import type { Random } from '../../base/ports.ts'
 import type { LogicClient } from '../../sdk/backend/logic-client.ts'
 import type { Devices } from './devices.ts'
@@ -79,12 +80,11 @@ export class ReadBack {
 
   /** Starts no further user after a failure, because each failure may take a minute to detect. */
   async #forUsers(work: (uid: string) => Promise<string[]>): Promise<string[]> {
-    const left = [...this.#uids]
     const failed: string[] = []
-    const lane = async (): Promise<void> => {
-      while (left.length > 0 && failed.length === 0) failed.push(...(await work(left.pop()!)))
+    const unlessFailed = async (uid: string): Promise<void> => {
+      if (failed.length === 0) failed.push(...(await work(uid)))
     }
-    await Promise.all(Array.from({ length: usersAtOnce }, lane))
+    await pMap(this.#uids, unlessFailed, { concurrency: usersAtOnce })
     return failed
   }
 }

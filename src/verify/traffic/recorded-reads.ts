@@ -1,4 +1,4 @@
-import { setTimeout as pause } from 'node:timers/promises'
+import pRetry from 'p-retry'
 import type { LogicClient } from '../../sdk/backend/logic-client.ts'
 import type { BasicClient, History } from '../../sdk/client/api.ts'
 import { pageValue } from './api-values.ts'
@@ -123,15 +123,12 @@ export class RecordedReads {
 }
 
 /** Repeats a read while the set of the user is unavailable, at most for `patientMs`. */
-async function patiently<T>(read: () => Promise<T>): Promise<T> {
-  const untilMs = performance.now() + patientMs
-  for (;;) {
-    try {
-      return await read()
-    } catch (error) {
-      const { code } = error as { readonly code?: string }
-      if (code !== 'SET_UNAVAILABLE' || performance.now() > untilMs) throw error
-    }
-    await pause(retryMs)
-  }
+function patiently<T>(read: () => Promise<T>): Promise<T> {
+  return pRetry(read, {
+    retries: Number.POSITIVE_INFINITY,
+    maxRetryTime: patientMs,
+    minTimeout: retryMs,
+    factor: 1,
+    shouldRetry: ({ error }) => (error as { code?: string }).code === 'SET_UNAVAILABLE'
+  })
 }

@@ -1,4 +1,4 @@
-import { setTimeout as pause } from 'node:timers/promises'
+import { pause, within } from '../../base/wait.ts'
 import { Prng } from '../../base/prng.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
 import { createToken } from '../../sdk/backend/create-token.ts'
@@ -12,19 +12,18 @@ import { GroupTraffic } from './group-traffic.ts'
 import { MessageBodies } from './message-bodies.ts'
 import { MessageLog } from './message-log.ts'
 import type { MessageSample, OperationSample, ReadSample } from './message-sample.ts'
-import { Pumps } from './pumps.ts'
+import { Driver, signInAll } from './driver.ts'
 import { ReadBack } from './read-back.ts'
 import { RecordedOperations } from './recorded-operations.ts'
 import { RecordedReads } from './recorded-reads.ts'
-import { longConversationMessages } from './service-trial/returning-user.ts'
-import { ServiceTrial } from './service-trial/service-trial.ts'
+import { longConversationMessages } from './service-check/returning-user.ts'
+import { ServiceCheck } from './service-check/service-check.ts'
 import { lateUser, userGroups } from './user-names.ts'
 import { UserPairs } from './user-pairs.ts'
 import type { WorkloadOptions } from './workload-options.ts'
 
 /** Number of messages for each read of a random conversation. */
 const messagesPerRead = 25
-const connectAtOnce = 50
 const firstConnectMs = 60_000
 /** Clients send a lost request again after 8 s, so a connection that needs this fails the limit. */
 const promptLoginMs = 6_000
@@ -51,7 +50,7 @@ export class Workload {
   readonly #messages = new MessageLog()
   readonly #operations: RecordedOperations
   readonly #reads: RecordedReads
-  readonly #pumps = new Pumps()
+  readonly #driver = new Driver()
   /** Devices whose first connection took longer than `promptLoginMs`, as text. */
   readonly lateLogins: string[] = []
   /** Devices that are disconnected intentionally. */
@@ -61,7 +60,7 @@ export class Workload {
   #lateUsers = 0
   readonly #createdAtMs = performance.now()
   #policies: RetentionPolicy[] = []
-  #hasTrial = false
+  #hasServiceCheck = false
   #closed = false
 
   constructor(options: WorkloadOptions) {
@@ -125,11 +124,7 @@ export class Workload {
     }
     for (const { session } of this.#pairs.all()) this.#devices.declare(session)
     const devices = this.#devices.all
-    for (let first = 0; first < devices.length; first += connectAtOnce) {
-      const some = devices.slice(first, first + connectAtOnce)
-      await Promise.all(some.map(device => this.#login(device)))
-      onProgress(Math.min(first + connectAtOnce, devices.length))
-    }
+    await signInAll(devices, device => this.#login(device), onProgress)
     // Without any connection there is nothing to test. This rejects with the reason.
     if (this.lateLogins.length === devices.length) await devices[0]!.client.connect()
     this.#policies = (await Promise.all(this.#groups.map(([uid]) => this.#policyOf(uid!)))).flat()
@@ -150,13 +145,8 @@ export class Workload {
 
   /** There is no fault yet, so a connection that takes long is a fault of the cluster. */
   async #login({ client, uid, deviceId, connectTimeoutMs }: Device): Promise<void> {
-    const connected = client.connect({ timeoutMs: connectTimeoutMs })
-    connected.catch(() => {})
-    const inTime = new AbortController()
-    const late = pause(promptLoginMs, true, { signal: inTime.signal }).catch(() => false)
-    const isLate = await Promise.race([connected, late])
-    inTime.abort()
-    if (isLate !== true) return
+    const connected = client.connect({ timeoutMs: connectTimeoutMs }).then(() => true)
+    if (await within(promptLoginMs, connected)) return
     this.lateLogins.push(`${uid}/${deviceId} was not connected within ${promptLoginMs / 1_000} s`)
   }
 
@@ -164,35 +154,35 @@ export class Workload {
   start(): void {
     const { plan } = this.#options
     const backends = this.#backends
-    this.#pumps.add(plan.messagesPerSecond, dueMs => this.#sendOne(dueMs))
-    this.#pumps.add(plan.messagesPerSecond / messagesPerRead, () => this.#readAny())
-    this.#pumps.add(plan.reconnectsPerSecond, () => this.#reconnectOne())
-    this.#pumps.add(plan.newDevicesPerSecond, async () => this.#addDevice())
-    this.#pumps.add(plan.newUsersPerSecond, async () => this.#addUser())
+    this.#driver.pace(plan.messagesPerSecond, dueMs => this.#sendOne(dueMs))
+    this.#driver.pace(plan.messagesPerSecond / messagesPerRead, () => this.#readAny())
+    this.#driver.pace(plan.reconnectsPerSecond, () => this.#reconnectOne())
+    this.#driver.pace(plan.newDevicesPerSecond, () => this.#addDevice())
+    this.#driver.pace(plan.newUsersPerSecond, () => this.#addUser())
     const groupRate = plan.groups ? (plan.groupOperationsPerSecond ?? 0) : 0
-    this.#pumps.add(groupRate, () => this.#groupTraffic.operate())
-    if (backends) this.#pumps.add(plan.backendOperationsPerSecond, () => backends.operate())
+    this.#driver.pace(groupRate, () => this.#groupTraffic.operate())
+    if (backends) this.#driver.pace(plan.backendOperationsPerSecond, () => backends.operate())
   }
 
   /** Starts no new operations, and waits for those in progress. */
   end(): Promise<void> {
-    return this.#pumps.end()
+    return this.#driver.end()
   }
 
   /** Messages per second. The other rates of the plan change in proportion. */
   get rate(): number {
-    return Math.round(this.#options.plan.messagesPerSecond * this.#pumps.factor * 100) / 100
+    return Math.round(this.#options.plan.messagesPerSecond * this.#driver.factor * 100) / 100
   }
 
   set rate(perSecond: number) {
-    this.#pumps.factor = perSecond / this.#options.plan.messagesPerSecond
+    this.#driver.factor = perSecond / this.#options.plan.messagesPerSecond
   }
 
   /** Whether a conversation is so long or so old that its first messages may have expired. */
   get hasReachedRetention(): boolean {
     const ageMs = performance.now() - this.#createdAtMs
     const hasMore = (count: number): boolean =>
-      (this.#hasTrial && longConversationMessages > count) ||
+      (this.#hasServiceCheck && longConversationMessages > count) ||
       this.#devices.all.some(({ held }) => [...held.values()].some(msgid => msgid > count))
     return this.#policies.some(
       ({ maxAgeMs, maxCount }) =>
@@ -254,7 +244,7 @@ export class Workload {
   }
 
   /** Undefined if there is no secret for the tokens of its users. */
-  serviceTrial(signal: AbortSignal): ServiceTrial | undefined {
+  serviceCheck(signal: AbortSignal): ServiceCheck | undefined {
     const { config, secret, credential, prefix = '' } = this.#options
     if (secret === undefined || credential === undefined) return undefined
     const { sender, receiver } = this.#pairs.all()[0]!
@@ -262,8 +252,8 @@ export class Workload {
     const connected = (): Map<string, number> => this.#devices.connected()
     const setOf = (uid: string): string => this.setOf(uid)
     const earlier = this.lateLogins
-    this.#hasTrial = true
-    return new ServiceTrial({
+    this.#hasServiceCheck = true
+    return new ServiceCheck({
       config,
       connected,
       secret,
@@ -345,8 +335,7 @@ export class Workload {
     if (device === undefined || this.#away.has(device)) return
     this.#away.add(device)
     await device.client.close()
-    const { signal } = this.#pumps
-    await pause(this.#random.below(offlineMaxMs), undefined, { signal }).catch(() => {})
+    await pause(this.#random.below(offlineMaxMs), this.#driver.signal)
     if (this.#closed) return
     this.#devices.restart(device)
     this.#away.delete(device)

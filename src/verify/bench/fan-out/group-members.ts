@@ -1,3 +1,4 @@
+import { Driver } from '../../traffic/driver.ts'
 import { Prng } from '../../../base/prng.ts'
 import { decodeFrame, type FrameReader, headerBytes } from '../../../protocol/packets/frame.ts'
 import { kinds } from '../../../protocol/packets/kinds.ts'
@@ -11,9 +12,7 @@ import { Inbox } from '../../../sdk/client/receiving/inbox.ts'
 import type { FanOutMeter } from './fan-out-meter.ts'
 import { kindAt, type Listener, type ListenerScript, listenerUid } from './listeners.ts'
 
-/** Each tick serves one of `tickGroups` parts of the members, so that they do not act at once. */
-const tickMs = 10
-const tickGroups = 10
+const tickMs = 100
 /** One of this many members records the latency of its messages. */
 const sampleEvery = 500
 /** A PUSH is identified by its size and this many bytes, which include its first msgid. */
@@ -45,12 +44,12 @@ export class GroupMembers implements ListenerScript {
   readonly #meter: FanOutMeter
   readonly #members: (Member | undefined)[] = []
   readonly #decoded = new Map<string, readonly Page[]>()
-  readonly #timer = setInterval(() => this.#tick(), tickMs)
-  #ticks = 0
+  readonly #driver = new Driver()
 
   constructor(session: string, meter: FanOutMeter) {
     this.#session = session
     this.#meter = meter
+this.#driver.sweep(this.#members, tickMs, member => this.#tick(member))
   }
 
   onPacket(listener: Listener, received: Packet): boolean {
@@ -93,7 +92,7 @@ export class GroupMembers implements ListenerScript {
   }
 
   close(): void {
-    clearInterval(this.#timer)
+    void this.#driver.end()
   }
 
   #addMember(listener: Listener): Member {
@@ -130,15 +129,12 @@ export class GroupMembers implements ListenerScript {
     return pages
   }
 
-  #tick(): void {
+  #tick(member: Member | undefined): void {
+    if (member === undefined) return
     const nowMs = performance.now()
-    for (let i = ++this.#ticks % tickGroups; i < this.#members.length; i += tickGroups) {
-      const member = this.#members[i]
-      if (member === undefined) continue
-      member.catchUp.tick(nowMs)
-      this.#acknowledge(member, nowMs)
-      this.#markRead(member, nowMs)
-    }
+    member.catchUp.tick(nowMs)
+    this.#acknowledge(member, nowMs)
+    this.#markRead(member, nowMs)
   }
 
   #acknowledge(member: Member, nowMs: number): void {

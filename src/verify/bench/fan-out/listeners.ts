@@ -1,10 +1,11 @@
+import { Driver, signInAll } from '../../traffic/driver.ts'
+import { gatewayAddresses } from '../../traffic/addresses.ts'
 import { connect } from 'node:net'
 import { WebSocket } from 'ws'
 import { ByteWriter } from '../../../base/bytes.ts'
 import { errorCodeOf } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { isWebSocket } from '../../../base/host-port.ts'
-import { clientAddresses } from '../../../config/node-ports.ts'
 import { createToken } from '../../../net/clients/token.ts'
 import {
   decodeFrame,
@@ -18,11 +19,9 @@ import { wholeShare } from '../../../protocol/share.ts'
 import type { BenchCluster } from '../bench-cluster.ts'
 import type { BenchTransport } from '../population/online-users.ts'
 
-const signInsAtOnce = 100
 const signInTimeoutMs = 60_000
 const oneDayMs = 86_400_000
 const heartbeatMs = 30_000
-const tickMs = 100
 /** Offset of the kind in a frame. */
 export const kindAt = 5
 
@@ -91,30 +90,25 @@ export class Listeners {
   readonly #ready: Listener[] = []
   readonly #wires = new Set<Wire>()
   readonly #writer = new ByteWriter(512)
-  readonly #timer = setInterval(() => this.#tick(), tickMs)
-  #ticks = 0
+  readonly #driver = new Driver()
+  #pings = 0
 
   constructor({ config, secret }: BenchCluster, transport: BenchTransport, script: ListenerScript) {
     this.#secret = secret
     this.#script = script
-    this.#addresses = config.nodes
-      .flatMap(node => node.roles.flatMap(role => clientAddresses(config, node.host, role)))
-      .filter(address => isWebSocket(address) === (transport === 'ws'))
+    this.#addresses = [...gatewayAddresses(config, transport === 'ws').keys()]
+    if (script.sendsHeartbeats) return
+    this.#driver.sweep(this.#ready, heartbeatMs, listener => this.#ping(listener))
   }
 
   /** Resolves when `count` listeners are ready. Rejects if one of them is refused. */
   async signIn(count: number, onProgress: (done: number) => void): Promise<void> {
-    let next = 0
-    const work = async (): Promise<void> => {
-      while (next < count) {
-        const index = next++
-        const address = this.#addresses[index % this.#addresses.length]!
-        const done = this.#ready.push(await this.#connect(index, address))
-        if (done % 2_000 === 0) onProgress(done)
-      }
+    const connect = async (index: number): Promise<void> => {
+      const address = this.#addresses[index % this.#addresses.length]!
+      this.#ready.push(await this.#connect(index, address))
     }
-    await Promise.all(Array.from({ length: signInsAtOnce }, work)).finally(() => {
-      next = count
+    await signInAll(Array(count).keys(), connect, done => {
+      if (done % 2_000 === 0) onProgress(done)
     })
   }
 
@@ -126,7 +120,7 @@ export class Listeners {
   }
 
   close(): void {
-    clearInterval(this.#timer)
+    void this.#driver.end()
     this.disconnect()
   }
 
@@ -175,14 +169,8 @@ export class Listeners {
     return this.#writer.copy()
   }
 
-  /** The heartbeats are spread evenly over their interval. */
-  #tick(): void {
-    if (this.#script.sendsHeartbeats) return
-    const groups = heartbeatMs / tickMs
+  #ping(listener: Listener): void {
     const ping = { intervalMs: heartbeatMs, share: wholeShare, cursors: [], fromNewest: true }
-    const sent = packet('PING', { ...ping, periodic: true }, { bootId: 1, sequence: ++this.#ticks })
-    for (let i = this.#ticks % groups; i < this.#ready.length; i += groups) {
-      this.#ready[i]!.send(sent)
-    }
+    listener.send(packet('PING', { ...ping, periodic: true }, { bootId: 1, sequence: ++this.#pings }))
   }
 }

@@ -1,7 +1,8 @@
+import { waitUntil } from '../../../base/wait.ts'
+import { Driver, signInAll } from '../../traffic/driver.ts'
+import { gatewayAddresses } from '../../traffic/addresses.ts'
 import { RingsetError } from '../../../base/errors.ts'
-import { isWebSocket } from '../../../base/host-port.ts'
 import { Prng } from '../../../base/prng.ts'
-import { clientAddresses } from '../../../config/node-ports.ts'
 import { gatewaySockets } from '../../../net/clients/gateway-sockets.ts'
 import { createToken } from '../../../net/clients/token.ts'
 import { p2pSession } from '../../../protocol/session.ts'
@@ -10,7 +11,7 @@ import type { SendResult } from '../../../sdk/client/sending/outbox.ts'
 import type { BenchCluster } from '../bench-cluster.ts'
 import { LatencyRecorder, type LatencySummary } from '../latency.ts'
 import { type ClientHost, LightClient } from '../light-client.ts'
-import { type OnDone, pause } from '../load.ts'
+import { type OnDone } from '../load.ts'
 import { type ConversationGraph, uidOf } from './conversation-graph.ts'
 
 /** How the users connect. */
@@ -20,17 +21,13 @@ const bodyBytes = 128
 /** Each body begins with the number of its message, which identifies it on arrival. */
 const idBytes = 6
 const untrackedBody = Buffer.alloc(bodyBytes, 'x').fill(0, 0, idBytes)
-const signInsAtOnce = 100
 const oneDayMs = 86_400_000
 const messageTimeoutMs = 30_000
 /** A wait for clients fails if none of them has caught up in this time. */
 const stallTimeoutMs = 60_000
-/**
- * Each client has a tick every 100 ms, as in the SDK. They take turns in groups: the ticks of all
- * clients at once would delay the messages of the generator.
- */
+/** As in the SDK. */
 const tickMs = 100
-const tickGroups = 10
+const expiriesPerSecond = 100
 const copiedMax = 1_024
 
 interface Undelivered {
@@ -56,9 +53,9 @@ export class OnlineUsers {
   readonly #behind: Set<LightClient>
   readonly #random = new Prng(Date.now())
   #undelivered = new Map<number, Undelivered>()
-  readonly #timer = setInterval(() => this.#tick(), tickMs / tickGroups)
-  #ticks = Math.floor(performance.now() / (tickMs / tickGroups))
-  #onCaughtUp: ((client: LightClient) => void) | undefined
+  readonly #driver = new Driver()
+  /** What waits for a client to catch up. */
+  readonly #waiting = new Map<LightClient, () => void>()
   #failure: RingsetError | undefined
 
   constructor(own: BenchCluster, graph: ConversationGraph, transport: BenchTransport = 'tcp') {
@@ -68,16 +65,15 @@ export class OnlineUsers {
     this.#sessions = this.#conversations.map(() => '')
     const host: ClientHost = {
       transports: transport === 'ws' ? webSockets() : gatewaySockets(),
-      addresses: config.nodes
-        .flatMap(node => node.roles.flatMap(role => clientAddresses(config, node.host, role)))
-        .filter(address => isWebSocket(address) === (transport === 'ws')),
+addresses: [...gatewayAddresses(config, transport === 'ws').keys()],
       random: this.#random,
       token: uid => createToken(secret, uid, Date.now() + oneDayMs),
       onMessage: body => this.#delivered(body.readUIntBE(0, idBytes)),
       onCaughtUp: client => {
         this.comparisons++
         this.#behind.delete(client)
-        this.#onCaughtUp?.(client)
+        this.#waiting.get(client)?.()
+this.#waiting.delete(client)
       },
       onDisconnected: client => {
         this.disconnections++
@@ -89,6 +85,8 @@ export class OnlineUsers {
     }
     this.#clients = Array.from({ length: graph.online }, (_, i) => new LightClient(host, uidOf(i)))
     this.#behind = new Set(this.#clients)
+this.#driver.sweep(this.#clients, tickMs, client => client.tick())
+this.#driver.pace(expiriesPerSecond, () => this.#expire())
   }
 
   get count(): number {
@@ -100,14 +98,20 @@ export class OnlineUsers {
     return this.#conversations.length
   }
 
-  /** Connects all users, 100 at a time. Returns the time that each took to catch up. */
-  signIn(onProgress: (done: number) => void): Promise<LatencySummary> {
-    return this.#catchUpAll(signInsAtOnce, client => client.start(), onProgress)
+  /** Connects all users. Returns the time that each took to catch up. */
+  async signIn(onProgress: (done: number) => void): Promise<LatencySummary> {
+    const latencies = new LatencyRecorder()
+    void signInAll(this.#clients, client => this.#catchUp(client, 'start', latencies))
+    await this.allCaughtUp(onProgress)
+    return latencies.summary()
   }
 
   /** Ends all connections at once. Returns the time that each client took to catch up again. */
-  reconnect(onProgress: (done: number) => void): Promise<LatencySummary> {
-    return this.#catchUpAll(this.count, client => client.interrupt(), onProgress)
+  async reconnect(onProgress: (done: number) => void): Promise<LatencySummary> {
+    const latencies = new LatencyRecorder()
+    for (const client of this.#clients) void this.#catchUp(client, 'interrupt', latencies)
+    await this.allCaughtUp(onProgress)
+    return latencies.summary()
   }
 
   /**
@@ -115,19 +119,21 @@ export class OnlineUsers {
    * has ended a client.
    */
   async allCaughtUp(onProgress: (done: number) => void): Promise<void> {
-    let [fewest, progressMs, shownMs] = [this.count, performance.now(), performance.now()]
+    let shownMs = performance.now()
     while (this.#behind.size > 0) {
-      if (this.#failure !== undefined) throw this.#failure
-      const [nowMs, done] = [performance.now(), this.count - this.#behind.size]
-      if (this.#behind.size < fewest) [fewest, progressMs] = [this.#behind.size, nowMs]
-      if (nowMs > progressMs + stallTimeoutMs) {
+      const before = this.#behind.size
+      const hasProgress = (): boolean => {
+        if (this.#failure !== undefined) throw this.#failure
+        return this.#behind.size < before
+      }
+      const hasMoved = await waitUntil(hasProgress, { timeoutMs: stallTimeoutMs, intervalMs: 10 })
+      const done = this.count - this.#behind.size
+      if (!hasMoved) {
         throw new RingsetError('TIMEOUT', `only ${done} of ${this.count} users have caught up`)
       }
-      if (nowMs > shownMs + 2_000) {
-        shownMs = nowMs
-        onProgress(done)
-      }
-      await pause(10)
+      if (performance.now() < shownMs + 2_000) continue
+      shownMs = performance.now()
+      onProgress(done)
     }
   }
 
@@ -166,7 +172,7 @@ export class OnlineUsers {
   }
 
   close(): void {
-    clearInterval(this.#timer)
+    void this.#driver.end()
     for (const client of this.#clients) client.close()
   }
 
@@ -188,41 +194,19 @@ export class OnlineUsers {
     message.onDone()
   }
 
-  /** Calls `begin` for each client, but only for `atOnce` that have not caught up yet. */
-  async #catchUpAll(
-    atOnce: number,
-    begin: (client: LightClient) => void,
-    onProgress: (done: number) => void
-  ): Promise<LatencySummary> {
-    const latencies = new LatencyRecorder()
-    const startedMs = new Map<LightClient, number>()
-    let next = 0
-    const beginNext = (): void => {
-      const client = this.#clients[next++]
-      if (client === undefined) return
-      startedMs.set(client, performance.now())
-      begin(client)
-    }
-    this.#onCaughtUp = client => {
-      const sinceMs = startedMs.get(client)
-      if (sinceMs === undefined) return
-      startedMs.delete(client)
-      latencies.record(performance.now() - sinceMs)
-      beginNext()
-    }
-    for (let i = 0; i < atOnce; i++) beginNext()
-    await this.allCaughtUp(onProgress)
-    return latencies.summary()
+  #catchUp(client: LightClient, begin: 'start' | 'interrupt', latencies: LatencyRecorder): Promise<void> {
+    const startedMs = performance.now()
+    return new Promise(resolve => {
+      this.#waiting.set(client, () => {
+        latencies.record(performance.now() - startedMs)
+        resolve()
+      })
+      client[begin]()
+    })
   }
 
-  /** A late timer ticks all groups whose turn has passed. */
-  #tick(): void {
+  #expire(): void {
     const nowMs = performance.now()
-    const due = Math.floor(nowMs / (tickMs / tickGroups))
-    for (let turn = Math.max(this.#ticks, due - tickGroups) + 1; turn <= due; turn++) {
-      for (let i = turn % tickGroups; i < this.count; i += tickGroups) this.#clients[i]!.tick()
-    }
-    this.#ticks = due
     // Pauses of the garbage collector would count as latency (ADR 78).
     if (this.#undelivered.size <= copiedMax) this.#undelivered = new Map(this.#undelivered)
     for (const { startedMs, onDone } of this.#undelivered.values()) {

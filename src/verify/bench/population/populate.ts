@@ -1,3 +1,4 @@
+import pMap from 'p-map'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { grouped } from '../../../base/counted.ts'
@@ -57,13 +58,11 @@ export class StoredPopulation {
       replaceFile(fileIn(directory), JSON.stringify(record satisfies PopulationRecord))
       return record.created
     }
-    const work = async (): Promise<void> => {
-      while (next < conversations) {
-        const at = next++
-        inProgress.add(at)
-        await client.append({ ...message, uid: uidOf(starters[at]!), to: uidOf(partners[at]!) })
-        inProgress.delete(at)
-      }
+    const create = async (): Promise<void> => {
+      const at = next++
+      inProgress.add(at)
+      await client.append({ ...message, uid: uidOf(starters[at]!), to: uidOf(partners[at]!) })
+      inProgress.delete(at)
     }
     save()
     const timer = setInterval(() => {
@@ -71,7 +70,7 @@ export class StoredPopulation {
       onProgress(`${grouped(save())} of ${grouped(conversations)} conversations`)
     }, progressMs)
     try {
-      await Promise.all(Array.from({ length: appendsAtOnce }, work))
+      await pMap(starters.subarray(before), create, { concurrency: appendsAtOnce })
       return save() - before
     } finally {
       clearInterval(timer)

@@ -1,3 +1,4 @@
+import { pause } from '../../../base/wait.ts'
 import { grouped } from '../../../base/counted.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import {
@@ -11,7 +12,7 @@ import {
 } from '../bench.ts'
 import { type BenchCluster, type LayoutOptions, startLayout } from '../bench-cluster.ts'
 import type { LatencyRecorder, LatencySummary } from '../latency.ts'
-import { closedLoop, lightOpenLoop, type OnDone, type Operation, openLoop, pause } from '../load.ts'
+import { closedLoop, lightOpenLoop, type OnDone, type Operation, openLoop } from '../load.ts'
 import { costsPerMessage, readCosts } from '../message-costs.ts'
 import { UsageMeter } from '../usage.ts'
 import { ConversationGraph, type PopulationShape } from './conversation-graph.ts'

@@ -24,7 +24,7 @@ export interface Arena {
   readonly cluster: DrillCluster
   /** Undefined if the drill cannot reach the processes. */
   readonly processes: RunningCluster | undefined
-  /** Undefined if unknown. The drill has no service trial then. */
+  /** Undefined if unknown. The drill has no service check then. */
   readonly secret: Buffer | undefined
   /** For back ends. */
   readonly credential: string

@@ -155,7 +155,7 @@ function unable({ name }: Scenario, need: string): RingsetError {
 
 /** Devices of a user of the load, and a user who joins later. */
 const connectionsPerUser = 4
-const trialConnections = 100
+const checkConnections = 100
 
 /**
  * The limits of the cluster that the users of the drill would exceed, as text. The cluster would
@@ -163,7 +163,7 @@ const trialConnections = 100
  */
 export function tooTight({ workload }: Scenario, { limits, entry }: ClusterConfig): string[] {
   // All users have one address, and may be on one gateway.
-  const connections = workload.users * connectionsPerUser + trialConnections
+  const connections = workload.users * connectionsPerUser + checkConnections
   const least = {
     bodyBytes: 256,
     sendBytesPerSecondPerUser: 16_384,

@@ -1,7 +1,7 @@
+import { waitUntil } from '../../../base/wait.ts'
 import { lstatSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
 import { detachDisks } from './node-disks.ts'
 
 const folderPrefix = 'ringset-chaos-'
@@ -68,8 +68,7 @@ export async function killAll(pids: readonly number[]): Promise<void> {
       // The process has ended, or belongs to another user.
     }
   }
-  const untilMs = performance.now() + killedWithinMs
-  while (pids.some(runs) && performance.now() < untilMs) await pause(20)
+  await waitUntil(() => !pids.some(runs), { timeoutMs: killedWithinMs, intervalMs: 20 })
 }
 
 function isOwnFolder(path: string): boolean {

@@ -1,3 +1,4 @@
+import pRetry from 'p-retry'
 import { execFile } from 'node:child_process'
 import {
   existsSync,
@@ -8,7 +9,6 @@ import {
   writeFileSync
 } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { type DataFolder, dataFolder } from '../../../config/data-folder.ts'
 
@@ -98,14 +98,6 @@ async function attach(folder: DataFolder, id: string): Promise<void> {
 }
 
 async function detach(place: string): Promise<void> {
-  const untilMs = performance.now() + busyMs
-  for (;;) {
-    try {
-      await runTool('umount', [place])
-      return
-    } catch (error) {
-      if (performance.now() > untilMs) throw error
-    }
-    await pause(pollMs)
-  }
+  const unmount = () => runTool('umount', [place])
+  await pRetry(unmount, { retries: busyMs / pollMs, minTimeout: pollMs, factor: 1 })
 }

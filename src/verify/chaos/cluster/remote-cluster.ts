@@ -1,4 +1,4 @@
-import { setTimeout as pause } from 'node:timers/promises'
+import { waitUntil } from '../../../base/wait.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import { readiness } from '../../../operations/launch/readiness.ts'
@@ -25,17 +25,13 @@ export class RemoteCluster implements DrillCluster {
   }
 
   async waitReady({ timeoutMs = readyTimeoutMs, signal }: WaitOptions = {}): Promise<void> {
-    const endMs = performance.now() + timeoutMs
-    for (;;) {
+    const isReady = async (isLast: boolean): Promise<boolean> => {
       const { ready, waitingFor } = readiness(this.config, await this.control.sample())
-      if (ready) return
-      if (signal?.aborted)
-        throw new RingsetError('CANCELLED', 'stopped while waiting for the cluster')
-      if (performance.now() > endMs) {
-        const missing = waitingFor.slice(0, 3).join('; ')
-        throw new RingsetError('TIMEOUT', `not ready after ${timeoutMs} ms, missing: ${missing}`)
-      }
-      await pause(pollMs)
+      if (ready || !isLast) return ready
+      if (signal?.aborted) throw new RingsetError('CANCELLED', 'stopped while waiting for the cluster')
+      const missing = waitingFor.slice(0, 3).join('; ')
+      throw new RingsetError('TIMEOUT', `not ready after ${timeoutMs} ms, missing: ${missing}`)
     }
+    await waitUntil(isReady, { timeoutMs, intervalMs: pollMs, signal })
   }
 }

@@ -1,4 +1,5 @@
-import { setTimeout as pause } from 'node:timers/promises'
+import pMap from 'p-map'
+import { waitUntil } from '../../../base/wait.ts'
 import type { OpenChange, OpenChanges } from '../../../operations/launch/open-changes.ts'
 import { probePrefix } from '../../../protocol/records/directory-records.ts'
 import { LogicClient } from '../../../sdk/backend/logic-client.ts'
@@ -7,7 +8,7 @@ import type { OnName } from '../../traffic/workload-options.ts'
 import { failureText } from '../failure-text.ts'
 import type { Arena } from './arena.ts'
 
-const atOnce = 8
+const concurrency = 8
 const stalledMs = 60_000
 const pollMs = 500
 const deadlineMs = 10_000
@@ -43,8 +44,8 @@ export async function removeTestData({
   })
   try {
     await backend.ready()
-    await inBatches(named('group'), name => backend.group(name).dissolve().catch(unlessGone))
-    await inBatches(named('user'), uid => backend.eraseUser(uid))
+    await pMap(named('group'), name => backend.group(name).dissolve().catch(unlessGone), { concurrency })
+    await pMap(named('user'), uid => backend.eraseUser(uid), { concurrency })
     const left = await awaitErasures(backend, named('user'))
     if (left.length === 0) changes.end(all)
     return left
@@ -59,29 +60,21 @@ export async function removeTestData({
 async function awaitErasures(backend: LogicClient, uids: readonly string[]): Promise<string[]> {
   /** User → finished conversations. */
   const running = new Map(uids.map(uid => [uid, 0]))
-  let progressMs = performance.now()
-  while (running.size > 0 && performance.now() - progressMs < stalledMs) {
-    await pause(pollMs)
-    await inBatches([...running.keys()], async uid => {
+  const hasProgress = async (): Promise<boolean> => {
+    const moved = await pMap([...running], async ([uid, before]) => {
       const { state, conversations } = await backend.erasure(uid)
-      if (state === 'finished') running.delete(uid)
-      else if (conversations > running.get(uid)!) running.set(uid, conversations)
-      else return
-      progressMs = performance.now()
-    })
+      if (state === 'finished') return running.delete(uid)
+      running.set(uid, Math.max(before, conversations))
+      return conversations > before
+    }, { concurrency })
+    return moved.includes(true)
+  }
+  while (running.size > 0) {
+    if (!(await waitUntil(hasProgress, { timeoutMs: stalledMs, intervalMs: pollMs }))) break
   }
   return [...running.keys()].map(uid => `the erasure of ${uid} has not finished`)
 }
 
 function unlessGone(error: { readonly code?: string }): void {
   if (error.code !== 'GROUP_NOT_FOUND' && error.code !== 'GROUP_DISSOLVED') throw error
-}
-
-async function inBatches(
-  names: readonly string[],
-  work: (name: string) => Promise<unknown>
-): Promise<void> {
-  for (let i = 0; i < names.length; i += atOnce) {
-    await Promise.all(names.slice(i, i + atOnce).map(work))
-  }
 }

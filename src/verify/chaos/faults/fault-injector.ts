@@ -1,6 +1,6 @@
+import { waitUntil } from '../../../base/wait.ts'
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
 import { RingsetError } from '../../../base/errors.ts'
 import type { Prng } from '../../../base/prng.ts'
 import { dataFolder } from '../../../config/data-folder.ts'
@@ -117,9 +117,9 @@ export class FaultInjector {
     this.#failing.set(node, disturbances)
     const inForceMs = await this.#leased.do(disturbances)
     const askedMs = performance.now()
-    const untilMs = askedMs + failStopMs
-    while (this.#cluster.isRunning(node) && performance.now() < untilMs) await pause(pollMs)
-    const stopped = !this.#cluster.isRunning(node)
+    const hasStopped = (): boolean => !this.#cluster.isRunning(node)
+    await waitUntil(hasStopped, { timeoutMs: failStopMs, intervalMs: pollMs })
+    const stopped = hasStopped()
     this.failStops.push({ action, node, stopped })
     // The process may write and stop before it has confirmed the fault.
     return inForceMs === 0 && stopped ? askedMs : inForceMs

@@ -1,5 +1,5 @@
+import { pause } from '../../../base/wait.ts'
 import { setMaxListeners } from 'node:events'
-import { setTimeout as pause } from 'node:timers/promises'
 import { RingsetError } from '../../../base/errors.ts'
 import type { Prng } from '../../../base/prng.ts'
 import type { Arena, DrillCluster } from '../cluster/arena.ts'
@@ -153,7 +153,7 @@ export class FaultSchedule {
   async #timeline(fault: ScenarioFault, selection: Selection, quiet: number): Promise<void> {
     const { at, every, times = every === undefined ? 1 : Number.POSITIVE_INFINITY } = fault
     const { signal } = this.#ended
-    const wait = (s: number) => pause(s * 1_000, undefined, { signal }).catch(() => {})
+    const wait = (s: number) => pause(s * 1_000, signal)
     await wait(quiet + (at ?? every ?? 0))
     for (let repetition = 0; repetition < times && !signal.aborted; repetition++) {
       const work = fault.alone
@@ -358,7 +358,7 @@ export class FaultSchedule {
   }
 
   async #hold({ seconds }: ScenarioFault, record: FaultRecord): Promise<void> {
-    await pause(seconds * 1_000, undefined, { signal: this.#ended.signal }).catch(() => {})
+    await pause(seconds * 1_000, this.#ended.signal)
     record.undoneMs = performance.now()
   }
 }

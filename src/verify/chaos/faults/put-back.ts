@@ -1,4 +1,4 @@
-import { setTimeout as pause } from 'node:timers/promises'
+import { waitUntil } from '../../../base/wait.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import type { OpenChanges } from '../../../operations/launch/open-changes.ts'
 import { SlotOperator } from '../../../operations/operators/slot-operator.ts'
@@ -39,32 +39,32 @@ export function drainedIn(changes: OpenChanges): string[] {
  * Throws TIMEOUT and errors of the cluster.
  */
 export async function putBack(control: ClusterControl, changes: OpenChanges): Promise<void> {
-  const untilMs = performance.now() + patienceMs
-  while (drainedIn(changes).length > 0) {
+  const patience = { timeoutMs: patienceMs, intervalMs: pollMs }
+  const areUndrained = async (): Promise<boolean> => {
     await undrain(control, changes, drainedIn(changes))
-    if (drainedIn(changes).length === 0) break
-    if (performance.now() > untilMs) {
-      const text = `still draining: ringset transfer undrain ${drainedIn(changes).join(', ')}`
-      throw new RingsetError('TIMEOUT', text)
-    }
-    await pause(pollMs)
+    return drainedIn(changes).length === 0
+  }
+  if (!(await waitUntil(areUndrained, patience))) {
+    const text = `still draining: ringset transfer undrain ${drainedIn(changes).join(', ')}`
+    throw new RingsetError('TIMEOUT', text)
   }
   const slots = changes.of('slot')
   const homes = new Map(slots.map(({ id, home }) => [Number(id), home]))
-  while (homes.size > 0) {
+  const areBack = async (isLast: boolean): Promise<boolean> => {
     const { runs, moves } = await control.any(node => node.table())
     const owners = ownersOf(runs)
     const away = [...homes]
       .map(([slot, to]) => ({ slot, from: owners[slot]!, to }))
       .filter(({ from, to }) => from !== to)
     const underWay = moves.some(({ slot }) => homes.has(slot))
-    if (away.length === 0 && !underWay) break
-    if (performance.now() > untilMs) {
+    if (away.length === 0 && !underWay) return true
+    if (isLast) {
       const text = `${away.length} slots are not back in their original sets; run: ringset slot rebalance`
       throw new RingsetError('TIMEOUT', text)
     }
-    if (underWay) await pause(pollMs)
-    else await new SlotOperator(control).carry(away)
+    if (!underWay) await new SlotOperator(control).carry(away)
+    return false
   }
+  if (homes.size > 0) await waitUntil(areBack, patience)
   changes.end(slots)
 }

@@ -1,4 +1,4 @@
-import { setTimeout as pause } from 'node:timers/promises'
+import { waitUntil, within } from '../../../base/wait.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import type { DrillCluster } from '../cluster/arena.ts'
 import type { ProcessAction, ScenarioFault } from '../scenario.ts'
@@ -47,7 +47,7 @@ export class RemoteInjector {
         return accepted
       })
     )
-    await (crash ? all : Promise.race([all, pause(orderMs)]))
+    await (crash ? all : within(orderMs, all))
     return performance.now()
   }
 
@@ -77,18 +77,12 @@ export class RemoteInjector {
     await accepted
     const fail = (why: string) =>
       new RingsetError('RESTART_FAILED', `node ${id} ${why}`, { node: id })
-    const untilMs = performance.now() + restartMs
-    while (performance.now() < untilMs) {
-      const status = await this.#cluster
-        .node(id)
-        .status()
-        .catch(() => undefined)
-      if (status?.state === 'running') {
-        if (crash && status.uptimeMs > performance.now() - atMs) throw fail('has not crashed')
-        return
-      }
-      await pause(pollMs)
+    const runningStatus = async () => {
+      const status = await this.#cluster.node(id).status().catch(() => undefined)
+      return status?.state === 'running' && status
     }
-    throw fail(`is not running again after ${restartMs / 1_000} s`)
+    const status = await waitUntil(runningStatus, { timeoutMs: restartMs, intervalMs: pollMs })
+    if (!status) throw fail(`is not running again after ${restartMs / 1_000} s`)
+    if (crash && status.uptimeMs > performance.now() - atMs) throw fail('has not crashed')
   }
 }

@@ -1,4 +1,4 @@
-import { setTimeout as pause } from 'node:timers/promises'
+import { waitUntil } from '../../../base/wait.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import type { Prng } from '../../../base/prng.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
@@ -137,12 +137,11 @@ export function nodesOf(
  * another fault. Returns an empty list when `signal` is raised.
  */
 export async function drawnInTime(draw: () => string[], signal: AbortSignal): Promise<string[]> {
-  while (!signal.aborted) {
-    const nodes = draw()
-    if (nodes.length > 0) return nodes
-    await pause(drawAgainMs, undefined, { signal }).catch(() => {})
+  const look = (isLast: boolean): string[] | false => {
+    const nodes = isLast ? [] : draw()
+    return nodes.length > 0 && nodes
   }
-  return []
+  return (await waitUntil(look, { intervalMs: drawAgainMs, signal })) ?? []
 }
 
 function partOf(

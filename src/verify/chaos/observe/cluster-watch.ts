@@ -1,5 +1,5 @@
+import { pause } from '../../../base/wait.ts'
 import { setMaxListeners } from 'node:events'
-import { setTimeout as pause } from 'node:timers/promises'
 import type { NodeConfig } from '../../../config/schema/schema.ts'
 import type { NodeSight } from '../../../services/control/control-source.ts'
 import type { HistoryRecorder } from '../../traffic/history-recorder.ts'
@@ -113,7 +113,7 @@ export class ClusterWatch {
         const watch = this.#watch(node.id).finally(() => watched.delete(node.id))
         watched.set(node.id, watch)
       }
-      await pause(nodesMs, undefined, { signal }).catch(() => {})
+      await pause(nodesMs, signal)
     } while (!signal.aborted)
     await Promise.all(watched.values())
   }
@@ -136,7 +136,7 @@ export class ClusterWatch {
     while (!signal.aborted && this.#cluster.config.nodes.some(node => node.id === id)) {
       const client = this.#cluster.node(id)
       await client.watch(sightMs, signal, sight => this.#saw(id, sight)).catch(() => {})
-      await pause(sightMs, undefined, { signal }).catch(() => {})
+      await pause(sightMs, signal)
     }
   }
 

@@ -1,4 +1,4 @@
-import { setTimeout as pause } from 'node:timers/promises'
+import { pause } from '../../../base/wait.ts'
 import { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import type { PresenceLog } from './presence-log.ts'
 
@@ -48,7 +48,7 @@ export class PresenceWatch {
         users => this.#log.answered(group, askedMs, users),
         () => {}
       )
-      await pause(everyMs, undefined, { signal }).catch(() => {})
+      await pause(everyMs, signal)
     }
   }
 }

@@ -1,4 +1,4 @@
-import { setTimeout as pause } from 'node:timers/promises'
+import pRetry from 'p-retry'
 import { ReplicaOperator } from '../../../operations/operators/replica-operator.ts'
 import type { ClusterControl } from '../../../services/control/cluster-control.ts'
 import { clusterStatus } from '../../../services/control/cluster-status.ts'
@@ -55,17 +55,13 @@ async function handOver(
   { set, replica }: { readonly set: string; readonly replica: number },
   withinMs: number
 ): Promise<string[]> {
-  const untilMs = performance.now() + withinMs
-  for (;;) {
-    try {
-      await new ReplicaOperator(control).handOver(set, replica)
-      return []
-    } catch (error) {
-      if (performance.now() > untilMs) {
-        return [`replica ${replica} of ${set} was not read: ${failureText(error)}`]
-      }
-    }
-    await pause(retryMs)
+  const attempt = () => new ReplicaOperator(control).handOver(set, replica)
+  const retries = Number.POSITIVE_INFINITY
+  try {
+    await pRetry(attempt, { retries, maxRetryTime: withinMs, minTimeout: retryMs, factor: 1 })
+    return []
+  } catch (error) {
+    return [`replica ${replica} of ${set} was not read: ${failureText(error)}`]
   }
 }
 

@@ -1,4 +1,4 @@
-import { setTimeout as pause } from 'node:timers/promises'
+import { waitUntil } from '../../../base/wait.ts'
 import { failureText } from '../failure-text.ts'
 
 const pollMs = 500
@@ -9,10 +9,9 @@ export async function remaining(
   signal: AbortSignal,
   find: () => Promise<string[]>
 ): Promise<string[]> {
-  const untilMs = performance.now() + patienceMs
-  for (;;) {
+  const look = async (isLast: boolean): Promise<string[] | false> => {
     const left = await find().catch((error: unknown) => [failureText(error)])
-    if (left.length === 0 || signal.aborted || performance.now() > untilMs) return left
-    await pause(pollMs)
+    return (isLast || left.length === 0) && left
   }
+  return (await waitUntil(look, { timeoutMs: patienceMs, intervalMs: pollMs, signal }))!
 }

@@ -1,5 +1,5 @@
 import type { Outage } from '../../traffic/connection-log.ts'
-import type { IdleCut } from '../../traffic/service-trial/idle-users.ts'
+import type { IdleCut } from '../../traffic/service-check/idle-users.ts'
 import type { FaultRecord } from '../report/recovery.ts'
 import { mayDisconnect } from '../scenario.ts'
 

@@ -3,7 +3,7 @@ import type { Judgement } from '../../check/check.ts'
 import type { EventReceiver } from '../../traffic/features/event-receiver.ts'
 import type { Features } from '../../traffic/features/features.ts'
 import type { MessageSample, OperationSample, ReadSample } from '../../traffic/message-sample.ts'
-import { tokenMs } from '../../traffic/service-trial/trial-users.ts'
+import { tokenMs } from '../../traffic/service-check/check-users.ts'
 import type { FailStop } from '../faults/fault-injector.ts'
 import type { OperationOutcome } from '../faults/fault-schedule.ts'
 import type { EpochChange, LeaderChange, NodeSights } from '../observe/cluster-watch.ts'
@@ -73,8 +73,8 @@ export interface RunFacts {
   readonly logs?: LogGrowth | undefined
   /** Devices and replicas that did not catch up, and slots whose move did not finish. */
   readonly missing: readonly string[]
-  /** Results of the service trial; undefined: it did not run. */
-  readonly trial?:
+  /** Results of the service check; undefined: it did not run. */
+  readonly serviceCheck?:
     | {
         /** The functions that were tested. */
         readonly tried: readonly string[]
@@ -103,7 +103,7 @@ export interface ReportCheck {
 }
 
 export const examplesMax = 5
-/** Each problem of the service trial may have its own cause. */
+/** Each problem of the service check may have its own cause. */
 const problemsShown = 20
 
 /** Errors of operations that did not finish in time. */
@@ -120,9 +120,9 @@ export const lateCodes: readonly string[] = [
  * median, the build is the cause.
  */
 const outOfProportionTimes = 3
-/** A step of the service trial needs up to this many responses, one after another. */
+/** A step of the service check needs up to this many responses, one after another. */
 const stepResponses = 10
-/** The shortest time limit of the service trial: a client has this long to renew its token. */
+/** The shortest time limit of the service check: a client has this long to renew its token. */
 const shortestLimitMs = tokenMs / 2
 
 export function judgeChecks({ checks }: Judgement): ReportCheck[] {
@@ -146,7 +146,7 @@ export function ownChecks(
   checks.push(happened(facts), carriedOut(facts))
   if (facts.invalid !== undefined) checks.push(unreadable(facts.invalid))
   if (facts.deaths !== undefined) checks.push(survived(facts))
-  if (facts.trial !== undefined) checks.push(served(facts, facts.trial))
+  if (facts.serviceCheck !== undefined) checks.push(served(facts, facts.serviceCheck))
   if (facts.failStops.length > 0) checks.push(stopped(facts))
   if (facts.powerLossUnable !== undefined) checks.push(untestedPowerLoss(facts.powerLossUnable))
   if (expectsOperations(facts)) checks.push(operated(facts))
@@ -193,7 +193,7 @@ function serving({ faults, samples, healedMs }: RunFacts): ReportCheck {
 /** The machine can be the reason only if acknowledgements were slow as well. */
 function served(
   { samples, healedMs, connections = [] }: RunFacts,
-  { tried, wrong, late, isCut }: NonNullable<RunFacts['trial']>
+  { tried, wrong, late, isCut }: NonNullable<RunFacts['serviceCheck']>
 ): ReportCheck {
   const problems = [...wrong, ...late, ...connections]
   const repaired = samples.filter(({ dueMs, ackedMs }) => dueMs >= healedMs && ackedMs > 0)

@@ -99,7 +99,7 @@ describe('a report', () => {
     sights: [sight('a', 6_300), sight('b', 6_700)]
   }
 
-  const trial = { tried: ['connect', 'send'], wrong: [], late: [] }
+  const serviceCheck = { tried: ['connect', 'send'], wrong: [], late: [] }
 
   it.each([
     [true, 'operations', { outcomes: [done, refused] }],
@@ -109,10 +109,10 @@ describe('a report', () => {
     [true, 'operations', { ...expecting({ operations: 1 }), outcomes: [done, refused] }],
     [false, 'operations', { ...expecting({ operations: 2 }), outcomes: [done, refused] }],
     [false, 'operations', { ...expecting({ operations: 1 }), outcomes: [] }],
-    [true, 'service', { trial }],
-    [false, 'service', { trial: { ...trial, wrong: ['a message carries a wrong time'] } }],
-    [false, 'service', { trial: { ...trial, late: ['a kick ends the connection'] } }],
-    [false, 'service', { trial, connections: ['a device was cut off'] }],
+    [true, 'service', { serviceCheck }],
+    [false, 'service', { serviceCheck: { ...serviceCheck, wrong: ['a message carries a wrong time'] } }],
+    [false, 'service', { serviceCheck: { ...serviceCheck, late: ['a kick ends the connection'] } }],
+    [false, 'service', { serviceCheck, connections: ['a device was cut off'] }],
     [true, 'delivery', {}],
     [true, 'delivery', expecting({ deliveryMs: 3 })],
     [false, 'delivery', expecting({ deliveryMs: 2 })],
@@ -176,9 +176,9 @@ describe('a report', () => {
     ['fail', { ...busy, judgement: oneAcknowledged().judge() }],
     // Acknowledgements were fast, so the machine is not the cause.
     ['fail', { ...busy, samples: heartbeatsAlone(0, 12_000) }],
-    ['fail', { ...busy, trial: { ...trial, late: ['a kick ends the connection'] } }],
-    ['inconclusive', { ...busy, ...sluggish, trial: { ...trial, late: ['a kick'] } }],
-    ['fail', { ...busy, ...sluggish, trial: { ...trial, wrong: ['a banned user is shown'] } }],
+    ['fail', { ...busy, serviceCheck: { ...serviceCheck, late: ['a kick ends the connection'] } }],
+    ['inconclusive', { ...busy, ...sluggish, serviceCheck: { ...serviceCheck, late: ['a kick'] } }],
+    ['fail', { ...busy, ...sluggish, serviceCheck: { ...serviceCheck, wrong: ['a banned user is shown'] } }],
     ['fail', { ...busy, samples: heartbeatsAlone(9_000, 9_015) }],
     ['inconclusive', { ...busy, samples: heartbeatsAlone(9_000, 10_000, 2_500) }]
   ] as const)(

@@ -8,7 +8,7 @@ import { Files } from '../../../sdk/client/files/files.ts'
 import { createClient } from '../../../sdk/client/node/node.ts'
 import { gatewayAddresses } from '../addresses.ts'
 import type { OperationSample } from '../message-sample.ts'
-import { Pumps } from '../pumps.ts'
+import { Driver } from '../driver.ts'
 import { usersOfEachSet } from '../user-names.ts'
 import type { OnName } from '../workload-options.ts'
 import { credentialsFor, proofOf, type SignInOptions } from './sign-ins.ts'
@@ -56,7 +56,7 @@ export class Features {
   /** Features that the cluster does not offer, each with the reason. */
   readonly omitted: string[] = []
   readonly #options: FeaturesOptions
-  readonly #pumps = new Pumps()
+  readonly #driver = new Driver()
   readonly #features: Feature[] = []
   readonly #credentials = new Map<string, Credentials>()
   readonly #clients = new Set<BasicClient>()
@@ -93,13 +93,13 @@ export class Features {
     for (const feature of this.#features) {
       let turn = 0
       const next = (): Team => this.#teams[turn++ % this.#teams.length]!
-      this.#pumps.add(feature.perSecond, dueMs => this.#sample(feature, next(), dueMs))
+      this.#driver.pace(feature.perSecond, dueMs => this.#sample(feature, next(), dueMs))
     }
   }
 
   /** Starts no new operations, and waits for those in progress. */
   end(): Promise<void> {
-    return this.#pumps.end()
+    return this.#driver.end()
   }
 
   /** Call it after the recovery. Each feature must work in each set, and have kept its results. */

@@ -7,9 +7,9 @@ import {
   promptMs,
   refused,
   sessionOf,
-  type TrialUser,
-  type TrialUsers
-} from './trial-users.ts'
+  type CheckUser,
+  type CheckUsers
+} from './check-users.ts'
 
 /** In the conversation of the pair. `friend` writes the first ones, and `phone` the others. */
 export const messages = 12
@@ -28,7 +28,7 @@ const clockErrorMs = 10_000
  * runs after the first message.
  */
 export async function send(
-  users: TrialUsers,
+  users: CheckUsers,
   pair: Pair,
   between: () => Promise<void>
 ): Promise<void> {
@@ -36,7 +36,7 @@ export async function send(
   const session = sessionOf(pair)
   const sentMs = Date.now()
   let acks = 0
-  const write = ({ client }: TrialUser, number: number): void => {
+  const write = ({ client }: CheckUser, number: number): void => {
     const type = number % 4 === 3 ? 'url' : 'text'
     // Two messages with the same text are two messages.
     const text = number < messages - 2 ? `${number} from ${client.uid}` : 'ok'
@@ -73,7 +73,7 @@ export async function send(
 
 /** Begins a conversation with each of the other users. */
 export async function beginOthers(
-  users: TrialUsers,
+  users: CheckUsers,
   pair: Pair,
   backend: LogicClient,
   prefix: string
@@ -86,7 +86,7 @@ export async function beginOthers(
 
 /** Two devices and a back end send a message with the same key. */
 async function repeatKey(
-  users: TrialUsers,
+  users: CheckUsers,
   { phone, laptop }: Pair,
   backend: LogicClient,
   to: string
@@ -118,7 +118,7 @@ async function repeatKey(
 }
 
 /** The receipt for a message must arrive also if its receiver answers at once. */
-export async function answerAtOnce(users: TrialUsers, uid: string): Promise<void> {
+export async function answerAtOnce(users: CheckUsers, uid: string): Promise<void> {
   const [customer, bot] = [users.lasting(uid), users.lasting(`${uid}'s bot`, { class: 'bot' })]
   let [answers, deliveredTo] = [0, 0]
   bot.on('message', ({ from, session }) => {
@@ -146,7 +146,7 @@ export async function answerAtOnce(users: TrialUsers, uid: string): Promise<void
 
 /** A user gets large messages, first when connecting, and then one from a browser. */
 export async function sendLarge(
-  users: TrialUsers,
+  users: CheckUsers,
   backend: LogicClient,
   to: string,
   bodyBytes: number
@@ -175,7 +175,7 @@ export async function sendLarge(
  * @param limits of connected devices.
  */
 export async function writeNotes(
-  users: TrialUsers,
+  users: CheckUsers,
   uid: string,
   limits: ClusterConfig['devices']
 ): Promise<void> {
@@ -217,7 +217,7 @@ async function sendNotes(client: BasicClient, notes: readonly string[]): Promise
 }
 
 /** Users are notified of each message of others once, and not of their own. */
-export function judgeNotifications(users: TrialUsers, { phone, laptop, friend }: Pair): void {
+export function judgeNotifications(users: CheckUsers, { phone, laptop, friend }: Pair): void {
   for (const { client, got, notified } of [phone, laptop, friend]) {
     const others = got.filter(({ from }) => from !== client.uid).length
     const right = notified.filter(({ from }) => from !== client.uid).length

@@ -4,7 +4,7 @@ import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import type { Conversation, History } from '../../../sdk/client/api.ts'
 import type { MeteredClient } from '../../../sdk/client/node/metered-client.ts'
 import { messages, otherNames } from './sending.ts'
-import { type Pair, sessionOf, type TrialUsers } from './trial-users.ts'
+import { type Pair, sessionOf, type CheckUsers } from './check-users.ts'
 
 /**
  * Several times the requests that a gateway handles for one user at a time, because some are lost
@@ -14,7 +14,7 @@ const reopenCount = 16
 
 /** Both users and a back end read the conversation, each in another way. */
 export async function readHistory(
-  users: TrialUsers,
+  users: CheckUsers,
   pair: Pair,
   backend: LogicClient
 ): Promise<void> {
@@ -34,7 +34,7 @@ export async function readHistory(
 }
 
 function judgeIds(
-  users: TrialUsers,
+  users: CheckUsers,
   reader: string,
   msgids: readonly number[],
   first: number,
@@ -44,7 +44,7 @@ function judgeIds(
   users.wrong.push(`${reader} gets messages ${msgids.join(', ')} instead of ${first} to ${last}`)
 }
 
-function judgePage(users: TrialUsers, { first, latest, stale, messages: shown }: History): void {
+function judgePage(users: CheckUsers, { first, latest, stale, messages: shown }: History): void {
   users.compare('the history shows another message than was sent', shown)
   if (first !== 1 || latest !== messages) {
     const range = `from ${first} to ${latest} instead of 1 to ${messages}`
@@ -54,7 +54,7 @@ function judgePage(users: TrialUsers, { first, latest, stale, messages: shown }:
 }
 
 /** Reads the list in pages. The conversation that began first has the newest message. */
-export async function listConversations(users: TrialUsers, pair: Pair): Promise<void> {
+export async function listConversations(users: CheckUsers, pair: Pair): Promise<void> {
   const { client } = pair.laptop
   const count = 1 + otherNames.length
   let listed: Conversation[] = []
@@ -96,7 +96,7 @@ export async function listConversations(users: TrialUsers, pair: Pair): Promise<
  * @param addresses of gateways of the user's set.
  */
 export async function reopenQuickly(
-  users: TrialUsers,
+  users: CheckUsers,
   uid: string,
   addresses: readonly string[]
 ): Promise<void> {

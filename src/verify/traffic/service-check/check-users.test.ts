@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
 import { RingsetError } from '../../../base/errors.ts'
 import { refusal } from '../../../roles/route/message-refusal.ts'
-import { refused, TrialUsers } from './trial-users.ts'
+import { refused, CheckUsers } from './check-users.ts'
 
 async function problemsOf(error: RingsetError): Promise<number> {
-  const users = new TrialUsers({
+  const users = new CheckUsers({
     addresses: [],
     webAddresses: [],
     origin: undefined,

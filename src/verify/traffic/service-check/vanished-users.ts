@@ -1,15 +1,15 @@
-import { setTimeout as pause } from 'node:timers/promises'
+import { pause } from '../../../base/wait.ts'
 import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
-import type { TrialUsers } from './trial-users.ts'
+import type { CheckUsers } from './check-users.ts'
 
 /** Some of them are connected to any gateway that fails. */
 const count = 16
-/** The trial does not wait longer for the end of a lease. */
+/** The check does not wait longer for the end of a lease. */
 const waitMaxMs = 30_000
 
 /** Users who lose their connection in a fault, and do not return. They must not stay online. */
 export class VanishedUsers {
-  readonly #users: TrialUsers
+  readonly #users: CheckUsers
   readonly #uids: readonly string[]
   /** User → when the connection was lost, by `performance.now`. */
   readonly #lostMs = new Map<string, number>()
@@ -19,7 +19,7 @@ export class VanishedUsers {
    * @param prefix of the names.
    * @param leaseMs time after which the cluster ignores a failed gateway.
    */
-  constructor(users: TrialUsers, prefix: string, leaseMs: number) {
+  constructor(users: CheckUsers, prefix: string, leaseMs: number) {
     this.#users = users
     this.#leaseMs = leaseMs
     this.#uids = Array.from({ length: count }, (_, i) => `${prefix}vanished-${i + 1}`)

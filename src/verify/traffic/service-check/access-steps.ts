@@ -8,17 +8,17 @@ import {
   isConnected,
   promptMs,
   refused,
-  type TrialUser,
-  type TrialUsers,
+  type CheckUser,
+  type CheckUsers,
   tokenMs
-} from './trial-users.ts'
+} from './check-users.ts'
 
 /**
  * Tokens that have expired, or that another cluster has signed, must not be accepted. A connection
  * must end when its token expires.
  */
 export async function tryInvalidTokens(
-  users: TrialUsers,
+  users: CheckUsers,
   secret: Buffer,
   uid: string
 ): Promise<void> {
@@ -41,8 +41,8 @@ export async function tryInvalidTokens(
 
 /** @param members of a conversation that does not include the user of `client`. */
 export async function tryOtherConversation(
-  users: TrialUsers,
-  { client }: TrialUser,
+  users: CheckUsers,
+  { client }: CheckUser,
   backend: LogicClient,
   members: readonly [string, string]
 ): Promise<void> {
@@ -67,10 +67,10 @@ export async function tryOtherConversation(
 
 /** Only the selected user may lose the connections, and may connect again. */
 export async function kick(
-  users: TrialUsers,
+  users: CheckUsers,
   backend: LogicClient,
-  { client }: TrialUser,
-  other: TrialUser
+  { client }: CheckUser,
+  other: CheckUser
 ): Promise<void> {
   const laptop = await openSecond(users, client.uid, client.gateway)
   await backend.kick(client.uid)
@@ -83,9 +83,9 @@ export async function kick(
 }
 
 export async function ban(
-  users: TrialUsers,
+  users: CheckUsers,
   backend: LogicClient,
-  { client }: TrialUser
+  { client }: CheckUser
 ): Promise<void> {
   const { uid } = client
   const laptop = await openSecond(users, uid)
@@ -109,7 +109,7 @@ export async function ban(
  * A second device of the user.
  * @param gateway its address; undefined: any.
  */
-async function openSecond(users: TrialUsers, uid: string, gateway?: string): Promise<BasicClient> {
+async function openSecond(users: CheckUsers, uid: string, gateway?: string): Promise<BasicClient> {
   const addresses = gateway === undefined ? {} : { addresses: [gateway] }
   const client = users.lasting(uid, { class: 'desktop', ...addresses })
   await users.connect(client)
@@ -117,7 +117,7 @@ async function openSecond(users: TrialUsers, uid: string, gateway?: string): Pro
 }
 
 /** With another error code, the application would show a wrong reason. */
-async function seesBan(users: TrialUsers, what: string, client: BasicClient): Promise<void> {
+async function seesBan(users: CheckUsers, what: string, client: BasicClient): Promise<void> {
   await users.soon(
     what,
     () => endOf(client) === 'BANNED',

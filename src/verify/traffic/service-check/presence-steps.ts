@@ -1,23 +1,23 @@
-import { setTimeout as pause } from 'node:timers/promises'
+import { pause } from '../../../base/wait.ts'
 import { p2pSession } from '../../../protocol/session.ts'
 import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import {
   isConnected,
   type Pair,
   sessionOf,
-  type TrialUser,
-  type TrialUsers
-} from './trial-users.ts'
+  type CheckUser,
+  type CheckUsers
+} from './check-users.ts'
 
 /** One signal per key. The cluster forwards two a second, and does not repeat lost ones. */
 const signalEveryMs = 100
 const typingMs = 4_000
 
 /** Each device must show that the other user is typing, also after some seconds. */
-export async function showTyping(users: TrialUsers, pair: Pair): Promise<void> {
+export async function showTyping(users: CheckUsers, pair: Pair): Promise<void> {
   const { phone, laptop, friend } = pair
   const session = sessionOf(pair)
-  const shown = new Set<TrialUser>()
+  const shown = new Set<CheckUser>()
   const wrong = new Set<string>()
   for (const [device, other] of [
     [phone, friend],
@@ -46,7 +46,7 @@ export async function showTyping(users: TrialUsers, pair: Pair): Promise<void> {
 }
 
 /** Both users must see the other one online, whatever the class of the device is. */
-export async function seeOnline(users: TrialUsers, a: TrialUser, b: TrialUser): Promise<void> {
+export async function seeOnline(users: CheckUsers, a: CheckUser, b: CheckUser): Promise<void> {
   const online = new Set<string>()
   for (const [{ client }, other] of [
     [a, b],
@@ -69,7 +69,7 @@ export async function seeOnline(users: TrialUsers, a: TrialUser, b: TrialUser): 
  * Presence, receipts and signals of a user who has never written must not be visible.
  */
 export async function watchOthers(
-  users: TrialUsers,
+  users: CheckUsers,
   backend: LogicClient,
   prefix: string
 ): Promise<void> {
@@ -124,7 +124,7 @@ export async function watchOthers(
  * @param addresses of gateways of the user's set.
  */
 export async function keepWatching(
-  users: TrialUsers,
+  users: CheckUsers,
   backend: LogicClient,
   uid: string,
   addresses: readonly string[]

@@ -7,18 +7,18 @@ import {
   isConnected,
   type Pair,
   sessionOf,
-  type TrialUser,
-  type TrialUsers
-} from './trial-users.ts'
+  type CheckUser,
+  type CheckUsers
+} from './check-users.ts'
 
-/** Duration of a trial, and deviation of the clocks of the drill and the nodes. */
+/** Duration of a check, and deviation of the clocks of the drill and the nodes. */
 const recentMs = 120_000
 /** Users of one look-up. */
 const lookupMax = 500
 
 /** Presence must have exactly these devices of the user, each as its class and id. */
 export async function countDevices(
-  users: TrialUsers,
+  users: CheckUsers,
   backend: LogicClient,
   uid: string,
   devices: readonly string[]
@@ -47,7 +47,7 @@ function textOf({ class: deviceClass, deviceId, sinceMs }: Route): string {
  * @param devices user → number of connected devices.
  */
 export async function findEveryone(
-  users: TrialUsers,
+  users: CheckUsers,
   backend: LogicClient,
   devices: ReadonlyMap<string, number>
 ): Promise<void> {
@@ -68,7 +68,7 @@ export async function findEveryone(
  * A new browser of the user with two devices, after all messages are read. It must have the state
  * of the conversation, and receive only what is written from now on.
  */
-export async function openBrowser(users: TrialUsers, pair: Pair): Promise<void> {
+export async function openBrowser(users: CheckUsers, pair: Pair): Promise<void> {
   const { phone, friend } = pair
   const session = sessionOf(pair)
   const browser = users.add(phone.client.uid, 'web', { startAt: 'newest' })
@@ -97,7 +97,7 @@ export async function openBrowser(users: TrialUsers, pair: Pair): Promise<void> 
 }
 
 /** Both users have received and read everything. */
-function judgeState(users: TrialUsers, shown: Conversation | undefined): void {
+function judgeState(users: CheckUsers, shown: Conversation | undefined): void {
   const { unread, readTo, peerReadTo, peerDeliveredTo, latest } = shown ?? {}
   const state = [unread, readTo, peerReadTo, peerDeliveredTo, latest?.msgid]
   const expected = [0, messages, messages, messages, messages]
@@ -112,7 +112,7 @@ function judgeState(users: TrialUsers, shown: Conversation | undefined): void {
  * @param addresses of gateways of the user's set.
  */
 export async function changeNetwork(
-  users: TrialUsers,
+  users: CheckUsers,
   backend: LogicClient,
   uid: string,
   addresses: readonly string[]
@@ -144,7 +144,7 @@ export async function changeNetwork(
  * @param addresses of at least two gateways of the user's set.
  */
 export async function loseGateway(
-  users: TrialUsers,
+  users: CheckUsers,
   uid: string,
   addresses: readonly string[]
 ): Promise<void> {
@@ -165,7 +165,7 @@ export async function loseGateway(
  * @param foreign returns the addresses of those gateways, for WebSocket or for TCP.
  */
 export async function followRedirects(
-  users: TrialUsers,
+  users: CheckUsers,
   uid: string,
   foreign: (web: boolean) => readonly string[]
 ): Promise<void> {
@@ -185,12 +185,12 @@ export async function followRedirects(
  * @returns the new ones.
  */
 export async function replacePhone(
-  users: TrialUsers,
+  users: CheckUsers,
   { phone, laptop }: Pair,
   limit: number
-): Promise<TrialUser[]> {
+): Promise<CheckUser[]> {
   const { client } = phone
-  const phones: TrialUser[] = []
+  const phones: CheckUser[] = []
   while (phones.length < limit) {
     const next = users.add(client.uid, 'mobile', { deviceId: `new phone ${phones.length + 1}` })
     await users.soon('a new phone is connected', () => isConnected(next))

@@ -6,7 +6,7 @@ import { isWebSocket } from '../../../base/host-port.ts'
 import { EntryApi } from '../../../sdk/client/connection/entry-api.ts'
 import { createClient } from '../../../sdk/client/node/node.ts'
 import { MemoryStore } from '../../../sdk/client/store/store.ts'
-import { isConnected, promptMs, refused, type TrialUsers } from './trial-users.ts'
+import { isConnected, promptMs, refused, type CheckUsers } from './check-users.ts'
 
 /** Enough that the users of a set do not all choose the same gateway by chance. */
 const sameSetCount = 32
@@ -26,7 +26,7 @@ export interface ExpectedGateways {
  * answer.
  */
 export async function signIn(
-  users: TrialUsers,
+  users: CheckUsers,
   entry: string,
   name: string,
   expected: ExpectedGateways
@@ -73,7 +73,7 @@ export async function signIn(
 
 /** The users of one set must not all be sent to the same one of several equal gateways. */
 async function spreadUsers(
-  users: TrialUsers,
+  users: CheckUsers,
   api: EntryApi,
   name: string,
   expected: ExpectedGateways
@@ -91,7 +91,7 @@ async function spreadUsers(
 }
 
 /** Nothing that continues the session may remain in the store. */
-async function signOut(users: TrialUsers, entry: string, user: string): Promise<void> {
+async function signOut(users: CheckUsers, entry: string, user: string): Promise<void> {
   const store = new MemoryStore()
   const client = createClient({ entry, user, store })
   try {
@@ -106,7 +106,7 @@ async function signOut(users: TrialUsers, entry: string, user: string): Promise<
 const proofOf = (user: string) => ({ user, password: undefined, credential: undefined })
 
 /** The chat page must load, and its policy must permit connections to the gateways. */
-export async function openPage(users: TrialUsers, entry: string, user: string): Promise<void> {
+export async function openPage(users: CheckUsers, entry: string, user: string): Promise<void> {
   const response = await fetch(entry)
   // The page is not part of every build.
   if (response.status === 404) return

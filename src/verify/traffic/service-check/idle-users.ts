@@ -1,6 +1,6 @@
 import type { BasicClient } from '../../../sdk/client/api.ts'
 import { ConnectionLog, type Outage } from '../connection-log.ts'
-import { dayMs, isConnected, type TrialUsers } from './trial-users.ts'
+import { dayMs, isConnected, type CheckUsers } from './check-users.ts'
 
 /** The gateway or the client has ended a connection because it received nothing. */
 export interface IdleCut {
@@ -17,7 +17,7 @@ const unexpected = ['message', 'signal', 'read', 'delivered', 'presence'] as con
  */
 export class IdleUsers {
   readonly cuts: IdleCut[] = []
-  readonly #users: TrialUsers
+  readonly #users: CheckUsers
   readonly #uids: readonly string[]
   readonly #gateways: ReadonlyMap<string, string>
   readonly #connections = new ConnectionLog()
@@ -27,7 +27,7 @@ export class IdleUsers {
    * @param prefix of their names.
    * @param gateways address → gateway.
    */
-  constructor(users: TrialUsers, prefix: string, gateways: ReadonlyMap<string, string>) {
+  constructor(users: CheckUsers, prefix: string, gateways: ReadonlyMap<string, string>) {
     this.#users = users
     this.#uids = Array.from({ length: count }, (_, i) => `${prefix}idle-${i + 1}`)
     this.#gateways = gateways

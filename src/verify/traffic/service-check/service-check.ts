@@ -1,4 +1,4 @@
-import { setTimeout as pause } from 'node:timers/promises'
+import { pause, within } from '../../../base/wait.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import { hardLimits } from '../../../protocol/packets/layouts.ts'
@@ -41,10 +41,10 @@ import {
   writeNotes
 } from './sending.ts'
 import { SilentUser } from './silent-user.ts'
-import { isConnected, type Pair, promptMs, TrialUsers, tokenMs } from './trial-users.ts'
+import { isConnected, type Pair, promptMs, CheckUsers, tokenMs } from './check-users.ts'
 import { VanishedUsers } from './vanished-users.ts'
 
-export interface ServiceTrialOptions {
+export interface ServiceCheckOptions {
   readonly config: ClusterConfig
   /** Users of the load → the number of their connected devices. */
   readonly connected: () => ReadonlyMap<string, number>
@@ -54,7 +54,7 @@ export interface ServiceTrialOptions {
   readonly prefix: string
   /** The current set of a user. */
   readonly setOf: (uid: string) => string
-  /** Two users of a session that the trial must not be able to read. */
+  /** Two users of a session that the check must not be able to read. */
   readonly others: readonly [string, string]
   /** Problems of the users of the load before the faults, as text. */
   readonly earlier: readonly string[]
@@ -64,9 +64,9 @@ export interface ServiceTrialOptions {
 }
 
 /** The second of two tokens has expired by then, and the third one is in use. */
-const trialMs = 1.5 * tokenMs + 500
+const checkMs = 1.5 * tokenMs + 500
 const namesMax = 50
-/** After this number of problems, also earlier ones, the trial skips its remaining steps. */
+/** After this number of problems, also earlier ones, the check skips its remaining steps. */
 const problemsMax = 5
 const prepareMs = 60_000
 /** Several times what a step takes in which nothing works in time. */
@@ -76,13 +76,13 @@ const stepMs = 40_000
  * Two users and an operator test the functions of a messenger on a cluster without faults. Further
  * users are idle, or banned, from before the faults.
  */
-export class ServiceTrial {
+export class ServiceCheck {
   /** The functions that were tested. */
   readonly tried: string[] = []
   /** Whether the other functions were not tested because of the problems. */
   isCut = false
-  readonly #options: ServiceTrialOptions
-  readonly #users: TrialUsers
+  readonly #options: ServiceCheckOptions
+  readonly #users: CheckUsers
   readonly #idle: IdleUsers
   readonly #kept: KeptData
   readonly #states: KeptStates
@@ -95,13 +95,13 @@ export class ServiceTrial {
   /** Whether all data from before the faults was stored. */
   #isPrepared = false
 
-  constructor(options: ServiceTrialOptions) {
+  constructor(options: ServiceCheckOptions) {
     const { config, secret, prefix, signal, setOf } = options
     const { limits, presence } = config
     this.#options = options
     this.#config = config
     const gateways = gatewayAddresses(config)
-    this.#users = new TrialUsers({
+    this.#users = new CheckUsers({
       addresses: [...gateways.keys()],
       webAddresses: [...gatewayAddresses(config, true).keys()],
       origin: config.cluster.origins[0],
@@ -165,13 +165,13 @@ export class ServiceTrial {
     await Promise.all([this.#users.close(), this.#backend?.close()])
   }
 
-  /** An error is a result of the trial. */
+  /** An error is a result of the check. */
   async #withBackend(
     deadlineMs: number,
     work: (backend: LogicClient) => Promise<void>
   ): Promise<void> {
     const { credential, prefix, signal } = this.#options
-    const name = `${prefix}trial`
+    const name = `${prefix}check`
     const addresses = routerAddresses(this.#config)
     const backend = new LogicClient({ addresses, credential, name, deadlineMs })
     const append = backend.append.bind(backend)
@@ -190,7 +190,7 @@ export class ServiceTrial {
       await backend.ready()
       await Promise.race([work(backend), stopped])
     } catch (error) {
-      this.#failed('the trial ended early', error)
+      this.#failed('the check ended early', error)
     } finally {
       signal.removeEventListener('abort', stop)
       await backend.close()
@@ -203,11 +203,11 @@ export class ServiceTrial {
     const { devices, limits } = config
     const entry = demoEntryPoint(config)
     const users = this.#users
-    const [ann, lou] = [`${prefix}trial-ann`, `${prefix}trial-lou`]
+    const [ann, lou] = [`${prefix}check-ann`, `${prefix}check-lou`]
     const pair: Pair = {
       phone: users.add(ann, 'mobile'),
       laptop: users.add(ann, 'desktop'),
-      friend: users.add(this.#inOtherSet(ann, `${prefix}trial-böb@example.org`), 'web')
+      friend: users.add(this.#inOtherSet(ann, `${prefix}check-böb@example.org`), 'web')
     }
     const { phone, laptop, friend } = pair
     await users.soon('devices are connected', () => users.all.every(isConnected))
@@ -215,7 +215,7 @@ export class ServiceTrial {
     const connectedMs = performance.now()
     await countDevices(users, backend, ann, ['mobile mobile', 'desktop desktop'])
     this.tried.push('connect')
-    await send(users, pair, () => beginOthers(users, pair, backend, `${prefix}trial-`))
+    await send(users, pair, () => beginOthers(users, pair, backend, `${prefix}check-`))
     this.tried.push('send', 'keys')
     if (this.#cutShort()) return
     await Promise.all([
@@ -231,7 +231,7 @@ export class ServiceTrial {
       ...(this.#isPrepared ? this.#fromTheStart(backend) : [])
     ])
     if (this.#cutShort()) return
-    const guest = `${prefix}trial-max`
+    const guest = `${prefix}check-max`
     const near = this.#gatewaysOf(guest)
     if (near.length > 1) await this.#try('another gateway', loseGateway(users, guest, near))
     await this.#try('new browser', openBrowser(users, pair))
@@ -239,11 +239,11 @@ export class ServiceTrial {
       const of = (uid: string): readonly string[] => this.#gatewaysOf(uid)
       const expected = { of, areEqual: gatewaysAreEqual(config) }
       await Promise.all([
-        this.#try('sign-in', signIn(users, entry, `${prefix}trial José Lee`, expected)),
-        this.#try('chat page', openPage(users, entry, `${prefix}trial José Lee`))
+        this.#try('sign-in', signIn(users, entry, `${prefix}check José Lee`, expected)),
+        this.#try('chat page', openPage(users, entry, `${prefix}check José Lee`))
       ])
     }
-    await pause(Math.max(0, connectedMs + trialMs - performance.now()))
+    await pause(connectedMs + checkMs - performance.now())
     this.#judgeConnections()
     judgeNotifications(users, pair)
     this.tried.push('tokens', 'notifications', 'idle users')
@@ -265,7 +265,7 @@ export class ServiceTrial {
     const { prefix, secret, setOf } = this.#options
     const config = this.#config
     const users = this.#users
-    const named = (name: string): string => `${prefix}trial-${name}`
+    const named = (name: string): string => `${prefix}check-${name}`
     /** A user, and the gateways of the user's set. */
     const placed = (name: string) => [named(name), this.#gatewaysOf(named(name))] as const
     // Conversations have long names, too: a slash takes three bytes there.
@@ -277,9 +277,9 @@ export class ServiceTrial {
     return [
       this.#try('redirects', followRedirects(users, named('ray'), foreign)),
       this.#try('notes', writeNotes(users, longName, config.devices)),
-      this.#try('privacy', watchOthers(users, backend, `${prefix}trial-`)),
+      this.#try('privacy', watchOthers(users, backend, `${prefix}check-`)),
       this.#try('invalid tokens', tryInvalidTokens(users, secret, named('eve'))),
-      this.#try('use of data', measureData(users, backend, `${prefix}trial-`, config)),
+      this.#try('use of data', measureData(users, backend, `${prefix}check-`, config)),
       this.#try('change of the network', changeNetwork(users, backend, ...placed('pat'))),
       this.#try('restart of an application', restartApplication(users, backend, named('rob'))),
       this.#try('opening several times', reopenQuickly(users, ...placed('sam'))),
@@ -307,13 +307,9 @@ export class ServiceTrial {
 
   /** The other steps continue if one fails or does not end. */
   async #try(name: string, step: Promise<void>): Promise<void> {
-    const ended = new AbortController()
-    const timeout = pause(stepMs, undefined, { signal: ended.signal }).then(
-      () => this.#users.late.push(`${name}: not finished after ${stepMs / 1_000} s`),
-      () => {}
-    )
     try {
-      await Promise.race([step.finally(() => ended.abort()), timeout])
+      const hasEnded = await within(stepMs, step.then(() => true))
+      if (!hasEnded) this.#users.late.push(`${name}: not finished after ${stepMs / 1_000} s`)
     } catch (error) {
       this.#options.signal.throwIfAborted()
       this.#failed(name, error)

@@ -2,7 +2,7 @@ import { p2pSession } from '../../../protocol/session.ts'
 import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import type { BasicClient, Conversation } from '../../../sdk/client/api.ts'
 import { MemoryStore } from '../../../sdk/client/store/store.ts'
-import type { TrialUsers } from './trial-users.ts'
+import type { CheckUsers } from './check-users.ts'
 
 /** More than a page of the list, and than a page of the index of a user. */
 const otherCount = 70
@@ -17,7 +17,7 @@ const largeCount = 8
  * the user had no device.
  */
 export class ReturningUser {
-  readonly #users: TrialUsers
+  readonly #users: CheckUsers
   readonly #uid: string
   readonly #friend: string
   readonly #others: readonly string[]
@@ -27,7 +27,7 @@ export class ReturningUser {
    * @param prefix of the names.
    * @param largeBytes size of its large messages.
    */
-  constructor(users: TrialUsers, prefix: string, largeBytes: number) {
+  constructor(users: CheckUsers, prefix: string, largeBytes: number) {
     this.#users = users
     this.#textBytes = largeBytes
     this.#uid = `${prefix}returning`

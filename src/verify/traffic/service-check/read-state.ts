@@ -1,8 +1,8 @@
 import { fromFriend, messages } from './sending.ts'
-import { type Pair, sessionOf, type TrialUser, type TrialUsers } from './trial-users.ts'
+import { type Pair, sessionOf, type CheckUser, type CheckUsers } from './check-users.ts'
 
 /** See `messages` for who has written which. */
-export async function markRead(users: TrialUsers, pair: Pair): Promise<void> {
+export async function markRead(users: CheckUsers, pair: Pair): Promise<void> {
   const { phone, laptop, friend } = pair
   const session = sessionOf(pair)
   let [deliveredTo, seenTo, unread] = [0, 0, -1]
@@ -46,7 +46,7 @@ export async function markRead(users: TrialUsers, pair: Pair): Promise<void> {
 }
 
 /** A device that does not know the read state marks an earlier message. */
-async function markEarlier(users: TrialUsers, uid: string, session: string): Promise<void> {
+async function markEarlier(users: CheckUsers, uid: string, session: string): Promise<void> {
   const browser = users.lasting(uid, { class: 'web' })
   let hasMessage = false
   browser.on('message', message => {
@@ -66,8 +66,8 @@ async function markEarlier(users: TrialUsers, uid: string, session: string): Pro
  * @param onOther number of unread messages that the other device of the user shows.
  */
 async function readInSteps(
-  users: TrialUsers,
-  { client }: TrialUser,
+  users: CheckUsers,
+  { client }: CheckUser,
   session: string,
   onOther: () => number
 ): Promise<void> {

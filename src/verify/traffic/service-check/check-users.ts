@@ -1,7 +1,7 @@
+import { waitUntil } from '../../../base/wait.ts'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
 import type { RingsetError } from '../../../base/errors.ts'
 import { silentLog } from '../../../base/ports.ts'
 import { p2pSession } from '../../../protocol/session.ts'
@@ -19,8 +19,8 @@ import { createWebClient } from '../../../sdk/client/node/web-client.ts'
 import { MemoryStore } from '../../../sdk/client/store/store.ts'
 import { SentMessages } from './sent-messages.ts'
 
-/** A device of a user in the trial. */
-export interface TrialUser {
+/** A device of a user in the check. */
+export interface CheckUser {
   readonly client: BasicClient
   readonly got: Message[]
   /** Messages for which the application would show a notification. */
@@ -31,12 +31,12 @@ export interface TrialUser {
 
 /** Two devices of one user, and another user. */
 export interface Pair {
-  readonly phone: TrialUser
-  readonly laptop: TrialUser
-  readonly friend: TrialUser
+  readonly phone: CheckUser
+  readonly laptop: CheckUser
+  readonly friend: CheckUser
 }
 
-interface TrialUsersOptions {
+interface CheckUsersOptions {
   /** Addresses of gateways. */
   readonly addresses: readonly string[]
   /** Addresses of gateways for WebSocket; may be empty. */
@@ -55,26 +55,26 @@ interface TrialUsersOptions {
 export const promptMs = 6_000
 const pollMs = 20
 /**
- * A client is asked for a new token after half of this time. The connections of a trial must
+ * A client is asked for a new token after half of this time. The connections of a check must
  * outlast the second token.
  */
 export const tokenMs = 3_000
 export const dayMs = 86_400_000
 
-/** The devices of a trial, and what its steps have found. */
-export class TrialUsers {
+/** The devices of a check, and what its steps have found. */
+export class CheckUsers {
   /** Wrong results, as text. */
   readonly wrong: string[] = []
   /** Results that did not appear in time, as text. */
   readonly late: string[] = []
-  readonly all: TrialUser[] = []
-  readonly #options: TrialUsersOptions
+  readonly all: CheckUser[] = []
+  readonly #options: CheckUsersOptions
   readonly #lasting: BasicClient[] = []
   readonly #metered: MeteredClient[] = []
   readonly #folders: string[] = []
   readonly #sent = new SentMessages()
 
-  constructor(options: TrialUsersOptions) {
+  constructor(options: CheckUsersOptions) {
     this.#options = options
   }
 
@@ -89,7 +89,7 @@ export class TrialUsers {
     uid: string,
     deviceClass: 'mobile' | 'desktop' | 'web',
     settings: Pick<ClientSettings, 'deviceId' | 'startAt' | 'addresses'> = {}
-  ): TrialUser {
+  ): CheckUser {
     const { addresses, webAddresses, secret } = this.#options
     const isWeb = deviceClass === 'web' && webAddresses.length > 0
     const options: ClientOptions = {
@@ -102,7 +102,7 @@ export class TrialUsers {
       ...settings
     }
     const client = isWeb ? this.#browser(options) : createClient(options)
-    const user: TrialUser = { client, got: [], notified: [], lost: [] }
+    const user: CheckUser = { client, got: [], notified: [], lost: [] }
     let connected = false
     this.#sent.record(client)
     client.on('message', message => user.got.push(message))
@@ -164,18 +164,12 @@ export class TrialUsers {
     holds: () => boolean | Promise<boolean>,
     instead: () => string | undefined = () => undefined
   ): Promise<void> {
-    const untilMs = performance.now() + promptMs
-    while (!(await holds())) {
-      this.#options.signal.throwIfAborted()
-      if (performance.now() > untilMs) {
-        const other = instead()
-        if (other === undefined)
-          this.late.push(`did not happen within ${promptMs / 1_000} s: ${what}`)
-        else this.wrong.push(other)
-        return
-      }
-      await pause(pollMs)
-    }
+    const { signal } = this.#options
+    if (await waitUntil(() => holds(), { timeoutMs: promptMs, intervalMs: pollMs, signal })) return
+    signal.throwIfAborted()
+    const other = instead()
+    if (other === undefined) this.late.push(`did not happen within ${promptMs / 1_000} s: ${what}`)
+    else this.wrong.push(other)
   }
 
   /** The result of `work`; undefined if it failed or is late. */
@@ -197,7 +191,7 @@ export class TrialUsers {
 
   /** A new folder, which exists until `close`. */
   async folder(): Promise<string> {
-    const folder = await mkdtemp(join(tmpdir(), 'ringset-trial-'))
+    const folder = await mkdtemp(join(tmpdir(), 'ringset-check-'))
     this.#folders.push(folder)
     return folder
   }
@@ -223,7 +217,7 @@ export class TrialUsers {
   }
 }
 
-export const isConnected = ({ client }: Pick<TrialUser, 'client'>): boolean =>
+export const isConnected = ({ client }: Pick<CheckUser, 'client'>): boolean =>
   client.status.state === 'connected'
 
 /** The code of the error that has ended the client. */
@@ -235,7 +229,7 @@ export const sessionOf = ({ phone, friend }: Pair): string =>
 
 /** @param what a user must not be able to do. */
 export async function refused(
-  users: TrialUsers,
+  users: CheckUsers,
   what: string,
   expected: string,
   work: () => Promise<unknown>
@@ -247,7 +241,7 @@ export async function refused(
       code === 'CANCELLED' && facts.reason === expected ? expected : code
   )
   if (code === undefined) users.wrong.push(`a user could ${what}`)
-  // CANCELLED: the trial did not wait for it any longer.
+  // CANCELLED: the check did not wait for it any longer.
   else if (code === 'TIMEOUT' || code === 'CANCELLED') {
     users.late.push(`no response to an attempt to ${what}`)
   } else if (code !== expected) {

@@ -2,14 +2,14 @@ import { join } from 'node:path'
 import { silentLog } from '../../../base/ports.ts'
 import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import type { ClientSettings } from '../../../sdk/client/api.ts'
-import type { TrialUsers } from './trial-users.ts'
+import type { CheckUsers } from './check-users.ts'
 
 /**
  * An application stops when it has not processed message two and not sent message four, and misses
  * message three. After a restart with the same store it must have all of them once.
  */
 export async function restartApplication(
-  users: TrialUsers,
+  users: CheckUsers,
   backend: LogicClient,
   uid: string
 ): Promise<void> {

@@ -1,7 +1,7 @@
 import { p2pSession } from '../../../protocol/session.ts'
 import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import type { BasicClient } from '../../../sdk/client/api.ts'
-import type { TrialUsers } from './trial-users.ts'
+import type { CheckUsers } from './check-users.ts'
 
 /** Some of them are in slots that move, if the scenario moves a tenth of all slots. */
 const count = 40
@@ -22,12 +22,12 @@ interface Reader {
  * offline until the end.
  */
 export class KeptStates {
-  readonly #users: TrialUsers
+  readonly #users: CheckUsers
   readonly #readers: readonly Reader[]
   /** Those with the expected read state before the faults. */
   readonly #ready = new Set<Reader>()
 
-  constructor(users: TrialUsers, prefix: string, setOf: (uid: string) => string) {
+  constructor(users: CheckUsers, prefix: string, setOf: (uid: string) => string) {
     this.#users = users
     const uids = Array.from({ length: count }, (_, i) => `${prefix}reader-${i + 1}`)
     this.#readers = uids.flatMap(uid => {

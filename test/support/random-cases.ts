@@ -1,6 +1,6 @@
 import { expect } from 'vitest'
 import type { Prng } from '../../src/base/prng.ts'
-import type { Trial } from './brute-force.ts'
+import type { Attempt } from './brute-force.ts'
 
 export const never = Number.POSITIVE_INFINITY
 /** Number of random histories per comparison. */
@@ -9,8 +9,8 @@ export const runs = 5_000
 /** Checks `runs` random histories with both methods. The verdicts must be equal. */
 export function compare<Input>(
   random: Prng,
-  make: (random: Prng) => Trial<Input>[],
-  judge: (history: readonly Trial<Input>[]) => { actual: string; spec: boolean }
+  make: (random: Prng) => Attempt<Input>[],
+  judge: (history: readonly Attempt<Input>[]) => { actual: string; spec: boolean }
 ): { good: number; bad: number } {
   const verdicts = { good: 0, bad: 0 }
   for (let run = 0; run < runs; run++) {

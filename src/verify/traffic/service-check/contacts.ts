@@ -1,6 +1,6 @@
 import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import type { BasicClient } from '../../../sdk/client/api.ts'
-import { dayMs, promptMs, type TrialUsers } from './trial-users.ts'
+import { dayMs, promptMs, type CheckUsers } from './check-users.ts'
 
 interface Contact {
   readonly client: BasicClient
@@ -10,12 +10,12 @@ interface Contact {
 
 /** Users of different sets. Each watches the presence of all others, from before the faults. */
 export class Contacts {
-  readonly #users: TrialUsers
+  readonly #users: CheckUsers
   readonly #uids: readonly string[]
   #contacts: readonly Contact[] = []
 
   /** @param uids at least three: with two, each would watch only one. */
-  constructor(users: TrialUsers, uids: readonly string[]) {
+  constructor(users: CheckUsers, uids: readonly string[]) {
     this.#users = users
     this.#uids = uids
   }

@@ -1,5 +1,5 @@
 import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
-import type { TrialUsers } from './trial-users.ts'
+import type { CheckUsers } from './check-users.ts'
 
 /** A client announces this interval at first, unless the cluster demands a longer one. */
 const firstHeartbeatMs = 30_000
@@ -7,13 +7,13 @@ const marginMs = 2_000
 
 /** A user whose device has lost its power. Its connection stays open, but nothing is sent. */
 export class SilentUser {
-  readonly #users: TrialUsers
+  readonly #users: CheckUsers
   readonly #uid: string
   readonly #patienceMs: number
   #silentMs = Number.POSITIVE_INFINITY
 
   /** @param heartbeatMinMs shortest interval that the cluster accepts. */
-  constructor(users: TrialUsers, uid: string, heartbeatMinMs: number) {
+  constructor(users: CheckUsers, uid: string, heartbeatMinMs: number) {
     // Gateways wait for two heartbeats.
     this.#patienceMs = 2 * Math.max(firstHeartbeatMs, heartbeatMinMs) + marginMs
     this.#users = users

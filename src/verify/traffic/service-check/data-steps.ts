@@ -1,8 +1,8 @@
-import { setTimeout as pause } from 'node:timers/promises'
+import { pause } from '../../../base/wait.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import { countDevices } from './device-steps.ts'
-import { isConnected, type TrialUsers } from './trial-users.ts'
+import { isConnected, type CheckUsers } from './check-users.ts'
 
 const idleMs = 5_000
 const heartbeatBytes = 50
@@ -15,7 +15,7 @@ const overheadBytes = 1_000
 
 /** Limits the data that a phone receives while it is idle, and for messages. */
 export async function measureData(
-  users: TrialUsers,
+  users: CheckUsers,
   backend: LogicClient,
   prefix: string,
   { limits, presence }: ClusterConfig

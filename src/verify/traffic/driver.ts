@@ -1,0 +1,81 @@
+import { setMaxListeners } from 'node:events'
+import pMap from 'p-map'
+
+const signInsAtOnce = 100
+/** A rate that is behind its schedule reads its sockets after this number of operations. */
+const startsPerTurn = 10_000
+const sweepStepMs = 10
+
+/** Connects users, a limited number at a time. Starts no further one after a failure. */
+export async function signInAll<User>(
+  users: Iterable<User>,
+  connect: (user: User) => Promise<unknown>,
+  onProgress: (done: number) => void = () => {}
+): Promise<void> {
+  let done = 0
+  const signIn = async (user: User): Promise<void> => {
+    await connect(user)
+    if (++done % signInsAtOnce === 0) onProgress(done)
+  }
+  await pMap(users, signIn, { concurrency: signInsAtOnce })
+  onProgress(done)
+}
+
+/**
+ * Drives the scripted users of drills, `roll` and benchmarks. Their schedule does not depend on the
+ * cluster (open loop), so a stall delays every operation that is due during it.
+ */
+export class Driver {
+  /** Multiplies all rates from now on. */
+  factor = 1
+  readonly #underWay = new Set<Promise<void>>()
+  readonly #stop = new AbortController()
+  readonly signal: AbortSignal = this.#stop.signal
+
+  constructor() {
+    // Each rate and each waiting operation adds a listener.
+    setMaxListeners(0, this.signal)
+  }
+
+  /** Calls `start` at this rate, with the time when each call was due. */
+  pace(perSecond: number, start: (dueMs: number) => Promise<void> | void): void {
+    if (perSecond === 0) return
+    let dueMs = performance.now()
+    const turn = (): void => {
+      if (this.signal.aborted) return
+      const nowMs = performance.now()
+      for (let count = 0; dueMs <= nowMs && count < startsPerTurn; count++) {
+        const operation = start(dueMs)
+        dueMs += 1_000 / (perSecond * this.factor)
+        if (operation === undefined) continue
+        this.#underWay.add(operation)
+        void operation.finally(() => this.#underWay.delete(operation))
+      }
+      timer = setTimeout(turn, Math.max(1, dueMs - performance.now()))
+    }
+    let timer: NodeJS.Timeout | undefined
+    this.signal.addEventListener('abort', () => clearTimeout(timer))
+    turn()
+  }
+
+  /**
+   * Visits each user once in each interval. They take turns in groups, because a visit of all at
+   * once would delay the operations. A stall causes at most one visit of each.
+   * @param users may change meanwhile.
+   */
+  sweep<User>(users: readonly User[], intervalMs: number, visit: (user: User) => void): void {
+    const groups = Math.ceil(intervalMs / sweepStepMs)
+    let group = 0
+    this.pace(1_000 / sweepStepMs, dueMs => {
+      group = (group + 1) % groups
+      if (performance.now() - dueMs >= intervalMs) return
+      for (let i = group; i < users.length; i += groups) visit(users[i]!)
+    })
+  }
+
+  /** Starts no new operations, and waits for those in progress. */
+  async end(): Promise<void> {
+    this.#stop.abort()
+    await Promise.all(this.#underWay)
+  }
+}
