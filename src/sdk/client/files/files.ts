@@ -1,3 +1,4 @@
+import pRetry, { AbortError } from 'p-retry'
 import { RingsetError } from '../../../base/errors.ts'
 import { platformBytes } from '../../../base/platform-bytes.ts'
 import { pause } from '../../../base/wait.ts'
@@ -31,7 +32,7 @@ const uploadFields = fields({
 })
 const addressFields = fields({ ...callFields, download: optional(rules.flag, false) })
 
-/** Pauses before the repetitions of an upload. */
+/** Pauses before the repetitions of an upload or a download. */
 const retryDelaysMs = [500, 2_000, 8_000]
 const temporary = [
   'NO_ENTRY_POINT',
@@ -41,6 +42,8 @@ const temporary = [
   'OVERLOADED',
   'RATE_LIMITED'
 ]
+/** What a proxy answers while its entry point restarts. */
+const temporaryStatuses = [502, 503, 504]
 /** Browsers open only six connections to a server, and other calls need some. */
 const concurrentUploads = 3
 const addressesMax = 500
@@ -98,8 +101,7 @@ export class Files {
     const given = uploadFields(options, 'upload.options')
     const name = shortened(given.name ?? ((data as { name?: string }).name || 'file'))
     const type = given.type ?? (data.type || anyType)
-    const timeouts = given.timeoutMs === undefined ? [] : [AbortSignal.timeout(given.timeoutMs)]
-    const signal = AbortSignal.any([...timeouts, ...(given.signal ? [given.signal] : [])])
+    const signal = signalOf(given)
     const report = (sentBytes: number): void => given.onProgress?.({ sentBytes, totalBytes: size })
     const id = await this.#inTurn(signal, () =>
       this.#store({ session, name, type, data }, signal, report)
@@ -161,7 +163,8 @@ export class Files {
   }
 
   /**
-   * The content of a file or a thumbnail, as a `Response` whose body is not read yet.
+   * The content of a file or a thumbnail, as a `Response` whose body is not read yet. After a
+   * temporary failure, the request is repeated up to three times, but not after `timeoutMs`.
    * @throws FILE_NOT_FOUND
    */
   async download(
@@ -169,20 +172,17 @@ export class Files {
     file: FileRef,
     options: CallOptions = {}
   ): Promise<Response> {
-    const { url } = await this.address(place, file, options)
-    const { signal = null } = options
-    const response = await fetch(url, { signal }).catch(cause => {
-      throw new RingsetError(signal?.aborted ? 'CANCELLED' : 'UNREACHABLE', undefined, {}, cause)
+    const checked = callOptions(options, 'download.options')
+    return await repeated(signalOf(checked), async () => {
+      const { url } = await this.address(place, file, checked)
+      try {
+        return await fetchFile(url, checked.signal)
+      } catch (error) {
+        // The next address may name another entry point.
+        if (isTemporary(error as RingsetError)) this.#forget(url)
+        throw error
+      }
     })
-    if (response.ok) return response
-    await response.body?.cancel()
-    const { status } = response
-    if (status === 429) {
-      const retryAfterMs = 1_000 * (Number(response.headers.get('retry-after')) || 1)
-      throw new RingsetError('RATE_LIMITED', 'too many downloads', { retryAfterMs })
-    }
-    const code = status === 404 ? 'FILE_NOT_FOUND' : 'FILE_STORE_FAILED'
-    throw new RingsetError(code, undefined, { status })
   }
 
   /**
@@ -218,7 +218,7 @@ export class Files {
   /** Each attempt has its own id, so that no request can replace the content of another one. */
   async #store(part: Part, signal: AbortSignal, report: (bytes: number) => void): Promise<string> {
     const { data, ...about } = part
-    for (let attempt = 0; ; attempt++) {
+    return await repeated(signal, async () => {
       let id: string | undefined
       try {
         const body = { ...about, sizeBytes: data.size }
@@ -233,11 +233,13 @@ export class Files {
       } catch (error) {
         if (id !== undefined) this.#abandon(part.session, id)
         if (signal.reason?.name === 'TimeoutError') throw new RingsetError('TIMEOUT')
-        const delayMs = retryDelayOf(error as RingsetError, attempt)
-        if (delayMs === undefined) throw error
-        await pause(delayMs, signal)
+        throw error
       }
-    }
+    })
+  }
+
+  #forget(url: string): void {
+    for (const [key, known] of this.#addresses) if (known.url === url) this.#addresses.delete(key)
   }
 
   /** If this fails, the cluster deletes the upload later. */
@@ -246,12 +248,45 @@ export class Files {
   }
 }
 
-/** Undefined if the upload is not repeated. */
-function retryDelayOf({ code, facts }: RingsetError, attempt: number): number | undefined {
-  const delayMs = retryDelaysMs[attempt]
-  const askedMs = Number(facts?.retryAfterMs ?? 0)
-  const isTemporary = askedMs > 0 || temporary.includes(code)
-  return isTemporary && delayMs !== undefined ? Math.max(delayMs, askedMs) : undefined
+function signalOf({ signal, timeoutMs }: CallOptions): AbortSignal {
+  const timeouts = timeoutMs === undefined ? [] : [AbortSignal.timeout(timeoutMs)]
+  return AbortSignal.any([...timeouts, ...(signal ? [signal] : [])])
+}
+
+async function fetchFile(url: string, signal: AbortSignal | null = null): Promise<Response> {
+  const response = await fetch(url, { signal }).catch(cause => {
+    throw new RingsetError(signal?.aborted ? 'CANCELLED' : 'UNREACHABLE', undefined, {}, cause)
+  })
+  if (response.ok) return response
+  await response.body?.cancel()
+  const { status } = response
+  if (status === 429) {
+    const retryAfterMs = 1_000 * (Number(response.headers.get('retry-after')) || 1)
+    // The wait may last a minute, so the caller decides.
+    throw new AbortError(new RingsetError('RATE_LIMITED', 'too many downloads', { retryAfterMs }))
+  }
+  if (status === 404) throw new RingsetError('FILE_NOT_FOUND', undefined, { status })
+  const retry = temporaryStatuses.includes(status) && { retryAfterMs: retryDelaysMs[0]! }
+  throw new RingsetError('FILE_STORE_FAILED', undefined, { status, ...retry })
+}
+
+function isTemporary({ code, facts }: RingsetError): boolean {
+  return Number(facts?.retryAfterMs ?? 0) > 0 || temporary.includes(code)
+}
+
+/** The attempt reports the end of `signal` itself, with a coded error. */
+function repeated<T>(signal: AbortSignal, attempt: () => Promise<T>): Promise<T> {
+  return pRetry(attempt, {
+    retries: retryDelaysMs.length,
+    minTimeout: 0,
+    shouldRetry: async ({ error, retriesConsumed }) => {
+      const failure = error as RingsetError
+      if (signal.aborted || !isTemporary(failure)) return false
+      const askedMs = Number(failure.facts?.retryAfterMs ?? 0)
+      await pause(Math.max(retryDelaysMs[retriesConsumed]!, askedMs), signal)
+      return true
+    }
+  })
 }
 
 /** Keeps the end of the name, which has the extension. */

@@ -324,3 +324,22 @@ it('requests are repeated after a temporary failure of S3, and not after a refus
   )
   expect((await files.limits()).usedBytes).toBe(2 * data.size)
 })
+
+it('a download is repeated while its server restarts, and not after a refusal', async () => {
+  const statuses = [0, 503, 200, 404]
+  const server = createServer((request, response) => {
+    const status = statuses.shift()!
+    if (status === 0) request.socket.destroy()
+    else response.writeHead(status).end('notes')
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  closers.push(() => server.close().closeAllConnections())
+  const entry = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const sign = vi.fn(async () => ({ url: '/signed', expiresInMs: hourMs }))
+  const files = new ClientFiles({ uid: 'ann', entry, request: sign as never })
+  const download = () => files.download({ to: 'bob' }, { id: '0'.repeat(32) })
+  expect(await (await download()).text()).toBe('notes')
+  await expect(download()).rejects.toMatchObject({ code: 'FILE_NOT_FOUND' })
+  // A new address may name another entry point.
+  expect(sign).toHaveBeenCalledTimes(3)
+})
