@@ -1,7 +1,7 @@
-import { pause, waitUntil } from '../../base/wait.ts'
-import { Driver } from '../traffic/driver.ts'
 import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
+import { pause, waitUntil } from '../../base/wait.ts'
+import { Driver } from '../traffic/driver.ts'
 import { LatencyRecorder, type LatencySummary } from './latency.ts'
 
 /**

@@ -1,7 +1,7 @@
-import { pause } from '../../base/wait.ts'
 import { once } from 'node:events'
 import { RingsetError } from '../../base/errors.ts'
 import { Prng } from '../../base/prng.ts'
+import { pause } from '../../base/wait.ts'
 import { compileTable } from '../../protocol/table/compile-table.ts'
 import { routerAddresses } from '../traffic/addresses.ts'
 import { calibrate } from '../traffic/calibration.ts'
@@ -177,7 +177,11 @@ class ChaosRun {
   /** Resolves with the failures; undefined: the data ends with the cluster. */
   #removeUsers(): Promise<string[] | undefined> {
     const remove = async (): Promise<string[] | undefined> => {
-      await Promise.all([this.#workload?.close(), this.#serviceCheck?.close(), this.#features?.close()])
+      await Promise.all([
+        this.#workload?.close(),
+        this.#serviceCheck?.close(),
+        this.#features?.close()
+      ])
       if (!this.#arena.lasting) return undefined
       this.#phase = 'removing test users'
       this.#progress()
@@ -354,7 +358,8 @@ class ChaosRun {
     const { table } = await this.#unlessStopped(cluster.control.sample())
     if (table !== undefined) workload.adopt(compileTable(table))
     const electedMs = Math.max(0, ...this.#watch.leaderChanges.map(({ atMs }) => atMs))
-    if (this.#serviceCheck) await this.#unlessStopped(this.#serviceCheck.run(cluster.config, electedMs))
+    if (this.#serviceCheck)
+      await this.#unlessStopped(this.#serviceCheck.run(cluster.config, electedMs))
   }
 
   /** Reads all messages back and returns those that could not be read. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { explainable, type Attempt } from '../../../test/support/brute-force.ts'
+import { type Attempt, explainable } from '../../../test/support/brute-force.ts'
 import { Prng } from '../../base/prng.ts'
 import { linearize, type Model, type Operation } from './linearizability.ts'
 

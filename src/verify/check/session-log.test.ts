@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { explainable, type Attempt } from '../../../test/support/brute-force.ts'
+import { type Attempt, explainable } from '../../../test/support/brute-force.ts'
 import { compare, never, pick, runs, times } from '../../../test/support/random-cases.ts'
 import { Prng } from '../../base/prng.ts'
 import { linearize } from './linearizability.ts'

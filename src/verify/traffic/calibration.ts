@@ -1,5 +1,5 @@
-import { pause } from '../../base/wait.ts'
 import { cpus } from 'node:os'
+import { pause } from '../../base/wait.ts'
 import type { Workload } from './workload.ts'
 
 /** What a rate has cost. */

@@ -1,5 +1,5 @@
-import { waitUntil } from '../../base/wait.ts'
 import { silentLog } from '../../base/ports.ts'
+import { waitUntil } from '../../base/wait.ts'
 import { isGroup, parseSession } from '../../protocol/session.ts'
 import type { BasicClient, ClientSettings, Message } from '../../sdk/client/api.ts'
 import { createClient } from '../../sdk/client/node/node.ts'

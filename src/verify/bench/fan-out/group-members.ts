@@ -1,4 +1,3 @@
-import { Driver } from '../../traffic/driver.ts'
 import { Prng } from '../../../base/prng.ts'
 import { decodeFrame, type FrameReader, headerBytes } from '../../../protocol/packets/frame.ts'
 import { kinds } from '../../../protocol/packets/kinds.ts'
@@ -9,6 +8,7 @@ import { groupAckDelayMs } from '../../../sdk/client/client-core.ts'
 import { readIntervalMs } from '../../../sdk/client/conversations/read-marks.ts'
 import { CatchUp } from '../../../sdk/client/receiving/catch-up.ts'
 import { Inbox } from '../../../sdk/client/receiving/inbox.ts'
+import { Driver } from '../../traffic/driver.ts'
 import type { FanOutMeter } from './fan-out-meter.ts'
 import { kindAt, type Listener, type ListenerScript, listenerUid } from './listeners.ts'
 
@@ -49,7 +49,7 @@ export class GroupMembers implements ListenerScript {
   constructor(session: string, meter: FanOutMeter) {
     this.#session = session
     this.#meter = meter
-this.#driver.sweep(this.#members, tickMs, member => this.#tick(member))
+    this.#driver.sweep(this.#members, tickMs, member => this.#tick(member))
   }
 
   onPacket(listener: Listener, received: Packet): boolean {

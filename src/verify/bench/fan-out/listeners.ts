@@ -1,5 +1,3 @@
-import { Driver, signInAll } from '../../traffic/driver.ts'
-import { gatewayAddresses } from '../../traffic/addresses.ts'
 import { connect } from 'node:net'
 import { WebSocket } from 'ws'
 import { ByteWriter } from '../../../base/bytes.ts'
@@ -16,6 +14,8 @@ import {
 import { hardLimits } from '../../../protocol/packets/layouts.ts'
 import { type Packet, packet } from '../../../protocol/packets/packet.ts'
 import { wholeShare } from '../../../protocol/share.ts'
+import { gatewayAddresses } from '../../traffic/addresses.ts'
+import { Driver, signInAll } from '../../traffic/driver.ts'
 import type { BenchCluster } from '../bench-cluster.ts'
 import type { BenchTransport } from '../population/online-users.ts'
 
@@ -171,6 +171,8 @@ export class Listeners {
 
   #ping(listener: Listener): void {
     const ping = { intervalMs: heartbeatMs, share: wholeShare, cursors: [], fromNewest: true }
-    listener.send(packet('PING', { ...ping, periodic: true }, { bootId: 1, sequence: ++this.#pings }))
+    listener.send(
+      packet('PING', { ...ping, periodic: true }, { bootId: 1, sequence: ++this.#pings })
+    )
   }
 }

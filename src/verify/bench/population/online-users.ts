@@ -1,17 +1,17 @@
-import { waitUntil } from '../../../base/wait.ts'
-import { Driver, signInAll } from '../../traffic/driver.ts'
-import { gatewayAddresses } from '../../traffic/addresses.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { Prng } from '../../../base/prng.ts'
+import { waitUntil } from '../../../base/wait.ts'
 import { gatewaySockets } from '../../../net/clients/gateway-sockets.ts'
 import { createToken } from '../../../net/clients/token.ts'
 import { p2pSession } from '../../../protocol/session.ts'
 import { webSockets } from '../../../sdk/client/node/node-web-sockets.ts'
 import type { SendResult } from '../../../sdk/client/sending/outbox.ts'
+import { gatewayAddresses } from '../../traffic/addresses.ts'
+import { Driver, signInAll } from '../../traffic/driver.ts'
 import type { BenchCluster } from '../bench-cluster.ts'
 import { LatencyRecorder, type LatencySummary } from '../latency.ts'
 import { type ClientHost, LightClient } from '../light-client.ts'
-import { type OnDone } from '../load.ts'
+import type { OnDone } from '../load.ts'
 import { type ConversationGraph, uidOf } from './conversation-graph.ts'
 
 /** How the users connect. */
@@ -65,7 +65,7 @@ export class OnlineUsers {
     this.#sessions = this.#conversations.map(() => '')
     const host: ClientHost = {
       transports: transport === 'ws' ? webSockets() : gatewaySockets(),
-addresses: [...gatewayAddresses(config, transport === 'ws').keys()],
+      addresses: [...gatewayAddresses(config, transport === 'ws').keys()],
       random: this.#random,
       token: uid => createToken(secret, uid, Date.now() + oneDayMs),
       onMessage: body => this.#delivered(body.readUIntBE(0, idBytes)),
@@ -73,7 +73,7 @@ addresses: [...gatewayAddresses(config, transport === 'ws').keys()],
         this.comparisons++
         this.#behind.delete(client)
         this.#waiting.get(client)?.()
-this.#waiting.delete(client)
+        this.#waiting.delete(client)
       },
       onDisconnected: client => {
         this.disconnections++
@@ -85,8 +85,8 @@ this.#waiting.delete(client)
     }
     this.#clients = Array.from({ length: graph.online }, (_, i) => new LightClient(host, uidOf(i)))
     this.#behind = new Set(this.#clients)
-this.#driver.sweep(this.#clients, tickMs, client => client.tick())
-this.#driver.pace(expiriesPerSecond, () => this.#expire())
+    this.#driver.sweep(this.#clients, tickMs, client => client.tick())
+    this.#driver.pace(expiriesPerSecond, () => this.#expire())
   }
 
   get count(): number {
@@ -194,7 +194,11 @@ this.#driver.pace(expiriesPerSecond, () => this.#expire())
     message.onDone()
   }
 
-  #catchUp(client: LightClient, begin: 'start' | 'interrupt', latencies: LatencyRecorder): Promise<void> {
+  #catchUp(
+    client: LightClient,
+    begin: 'start' | 'interrupt',
+    latencies: LatencyRecorder
+  ): Promise<void> {
     const startedMs = performance.now()
     return new Promise(resolve => {
       this.#waiting.set(client, () => {

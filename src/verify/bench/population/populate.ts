@@ -1,6 +1,6 @@
-import pMap from 'p-map'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import pMap from 'p-map'
 import { grouped } from '../../../base/counted.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { textOf } from '../../../config/text-of.ts'

@@ -1,6 +1,6 @@
-import { pause } from '../../../base/wait.ts'
 import { grouped } from '../../../base/counted.ts'
 import { RingsetError } from '../../../base/errors.ts'
+import { pause } from '../../../base/wait.ts'
 import {
   type BenchOptions,
   type BenchRow,

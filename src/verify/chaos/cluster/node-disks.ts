@@ -1,4 +1,3 @@
-import pRetry from 'p-retry'
 import { execFile } from 'node:child_process'
 import {
   existsSync,
@@ -10,6 +9,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import pRetry from 'p-retry'
 import { type DataFolder, dataFolder } from '../../../config/data-folder.ts'
 
 /** Images are sparse: each uses 7 MiB and the data that its node writes. */

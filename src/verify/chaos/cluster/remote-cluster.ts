@@ -1,5 +1,5 @@
-import { waitUntil } from '../../../base/wait.ts'
 import { RingsetError } from '../../../base/errors.ts'
+import { waitUntil } from '../../../base/wait.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import { readiness } from '../../../operations/launch/readiness.ts'
 import type { WaitOptions } from '../../../operations/launch/running-cluster.ts'
@@ -28,7 +28,8 @@ export class RemoteCluster implements DrillCluster {
     const isReady = async (isLast: boolean): Promise<boolean> => {
       const { ready, waitingFor } = readiness(this.config, await this.control.sample())
       if (ready || !isLast) return ready
-      if (signal?.aborted) throw new RingsetError('CANCELLED', 'stopped while waiting for the cluster')
+      if (signal?.aborted)
+        throw new RingsetError('CANCELLED', 'stopped while waiting for the cluster')
       const missing = waitingFor.slice(0, 3).join('; ')
       throw new RingsetError('TIMEOUT', `not ready after ${timeoutMs} ms, missing: ${missing}`)
     }

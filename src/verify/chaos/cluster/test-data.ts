@@ -44,7 +44,9 @@ export async function removeTestData({
   })
   try {
     await backend.ready()
-    await pMap(named('group'), name => backend.group(name).dissolve().catch(unlessGone), { concurrency })
+    await pMap(named('group'), name => backend.group(name).dissolve().catch(unlessGone), {
+      concurrency
+    })
     await pMap(named('user'), uid => backend.eraseUser(uid), { concurrency })
     const left = await awaitErasures(backend, named('user'))
     if (left.length === 0) changes.end(all)
@@ -61,12 +63,16 @@ async function awaitErasures(backend: LogicClient, uids: readonly string[]): Pro
   /** User → finished conversations. */
   const running = new Map(uids.map(uid => [uid, 0]))
   const hasProgress = async (): Promise<boolean> => {
-    const moved = await pMap([...running], async ([uid, before]) => {
-      const { state, conversations } = await backend.erasure(uid)
-      if (state === 'finished') return running.delete(uid)
-      running.set(uid, Math.max(before, conversations))
-      return conversations > before
-    }, { concurrency })
+    const moved = await pMap(
+      [...running],
+      async ([uid, before]) => {
+        const { state, conversations } = await backend.erasure(uid)
+        if (state === 'finished') return running.delete(uid)
+        running.set(uid, Math.max(before, conversations))
+        return conversations > before
+      },
+      { concurrency }
+    )
     return moved.includes(true)
   }
   while (running.size > 0) {

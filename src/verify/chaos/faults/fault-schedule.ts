@@ -1,7 +1,7 @@
-import { pause } from '../../../base/wait.ts'
 import { setMaxListeners } from 'node:events'
 import { RingsetError } from '../../../base/errors.ts'
 import type { Prng } from '../../../base/prng.ts'
+import { pause } from '../../../base/wait.ts'
 import type { Arena, DrillCluster } from '../cluster/arena.ts'
 import { failureText } from '../failure-text.ts'
 import type { FaultRecord } from '../report/recovery.ts'

@@ -1,5 +1,5 @@
-import { waitUntil } from '../../../base/wait.ts'
 import { RingsetError } from '../../../base/errors.ts'
+import { waitUntil } from '../../../base/wait.ts'
 import type { OpenChanges } from '../../../operations/launch/open-changes.ts'
 import { SlotOperator } from '../../../operations/operators/slot-operator.ts'
 import { TransferOperator } from '../../../operations/operators/transfer-operator.ts'

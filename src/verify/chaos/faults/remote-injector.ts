@@ -1,5 +1,5 @@
-import { waitUntil, within } from '../../../base/wait.ts'
 import { RingsetError } from '../../../base/errors.ts'
+import { waitUntil, within } from '../../../base/wait.ts'
 import type { DrillCluster } from '../cluster/arena.ts'
 import type { ProcessAction, ScenarioFault } from '../scenario.ts'
 
@@ -78,7 +78,10 @@ export class RemoteInjector {
     const fail = (why: string) =>
       new RingsetError('RESTART_FAILED', `node ${id} ${why}`, { node: id })
     const runningStatus = async () => {
-      const status = await this.#cluster.node(id).status().catch(() => undefined)
+      const status = await this.#cluster
+        .node(id)
+        .status()
+        .catch(() => undefined)
       return status?.state === 'running' && status
     }
     const status = await waitUntil(runningStatus, { timeoutMs: restartMs, intervalMs: pollMs })

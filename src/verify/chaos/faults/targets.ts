@@ -1,6 +1,6 @@
-import { waitUntil } from '../../../base/wait.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import type { Prng } from '../../../base/prng.ts'
+import { waitUntil } from '../../../base/wait.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import type { ScenarioFault } from '../scenario.ts'
 

@@ -1,5 +1,5 @@
-import { pause } from '../../../base/wait.ts'
 import { setMaxListeners } from 'node:events'
+import { pause } from '../../../base/wait.ts'
 import type { NodeConfig } from '../../../config/schema/schema.ts'
 import type { NodeSight } from '../../../services/control/control-source.ts'
 import type { HistoryRecorder } from '../../traffic/history-recorder.ts'

@@ -110,7 +110,11 @@ describe('a report', () => {
     [false, 'operations', { ...expecting({ operations: 2 }), outcomes: [done, refused] }],
     [false, 'operations', { ...expecting({ operations: 1 }), outcomes: [] }],
     [true, 'service', { serviceCheck }],
-    [false, 'service', { serviceCheck: { ...serviceCheck, wrong: ['a message carries a wrong time'] } }],
+    [
+      false,
+      'service',
+      { serviceCheck: { ...serviceCheck, wrong: ['a message carries a wrong time'] } }
+    ],
     [false, 'service', { serviceCheck: { ...serviceCheck, late: ['a kick ends the connection'] } }],
     [false, 'service', { serviceCheck, connections: ['a device was cut off'] }],
     [true, 'delivery', {}],
@@ -178,7 +182,10 @@ describe('a report', () => {
     ['fail', { ...busy, samples: heartbeatsAlone(0, 12_000) }],
     ['fail', { ...busy, serviceCheck: { ...serviceCheck, late: ['a kick ends the connection'] } }],
     ['inconclusive', { ...busy, ...sluggish, serviceCheck: { ...serviceCheck, late: ['a kick'] } }],
-    ['fail', { ...busy, ...sluggish, serviceCheck: { ...serviceCheck, wrong: ['a banned user is shown'] } }],
+    [
+      'fail',
+      { ...busy, ...sluggish, serviceCheck: { ...serviceCheck, wrong: ['a banned user is shown'] } }
+    ],
     ['fail', { ...busy, samples: heartbeatsAlone(9_000, 9_015) }],
     ['inconclusive', { ...busy, samples: heartbeatsAlone(9_000, 10_000, 2_500) }]
   ] as const)(

@@ -4,12 +4,12 @@ import { createToken } from '../../../sdk/backend/create-token.ts'
 import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import type { BasicClient } from '../../../sdk/client/api.ts'
 import {
+  type CheckUser,
+  type CheckUsers,
   endOf,
   isConnected,
   promptMs,
   refused,
-  type CheckUser,
-  type CheckUsers,
   tokenMs
 } from './check-users.ts'
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { RingsetError } from '../../../base/errors.ts'
 import { refusal } from '../../../roles/route/message-refusal.ts'
-import { refused, CheckUsers } from './check-users.ts'
+import { CheckUsers, refused } from './check-users.ts'
 
 async function problemsOf(error: RingsetError): Promise<number> {
   const users = new CheckUsers({

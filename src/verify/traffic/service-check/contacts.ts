@@ -1,6 +1,6 @@
 import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import type { BasicClient } from '../../../sdk/client/api.ts'
-import { dayMs, promptMs, type CheckUsers } from './check-users.ts'
+import { type CheckUsers, dayMs, promptMs } from './check-users.ts'
 
 interface Contact {
   readonly client: BasicClient

@@ -1,15 +1,15 @@
 import type { Route } from '../../../protocol/packets/layouts.ts'
 import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import type { Conversation } from '../../../sdk/client/api.ts'
-import { messages } from './sending.ts'
 import {
+  type CheckUser,
+  type CheckUsers,
   endOf,
   isConnected,
   type Pair,
-  sessionOf,
-  type CheckUser,
-  type CheckUsers
+  sessionOf
 } from './check-users.ts'
+import { messages } from './sending.ts'
 
 /** Duration of a check, and deviation of the clocks of the drill and the nodes. */
 const recentMs = 120_000

@@ -1,6 +1,6 @@
 import type { BasicClient } from '../../../sdk/client/api.ts'
 import { ConnectionLog, type Outage } from '../connection-log.ts'
-import { dayMs, isConnected, type CheckUsers } from './check-users.ts'
+import { type CheckUsers, dayMs, isConnected } from './check-users.ts'
 
 /** The gateway or the client has ended a connection because it received nothing. */
 export interface IdleCut {

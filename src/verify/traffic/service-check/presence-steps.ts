@@ -2,11 +2,11 @@ import { pause } from '../../../base/wait.ts'
 import { p2pSession } from '../../../protocol/session.ts'
 import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import {
+  type CheckUser,
+  type CheckUsers,
   isConnected,
   type Pair,
-  sessionOf,
-  type CheckUser,
-  type CheckUsers
+  sessionOf
 } from './check-users.ts'
 
 /** One signal per key. The cluster forwards two a second, and does not repeat lost ones. */

@@ -1,5 +1,5 @@
+import { type CheckUser, type CheckUsers, type Pair, sessionOf } from './check-users.ts'
 import { fromFriend, messages } from './sending.ts'
-import { type Pair, sessionOf, type CheckUser, type CheckUsers } from './check-users.ts'
 
 /** See `messages` for who has written which. */
 export async function markRead(users: CheckUsers, pair: Pair): Promise<void> {

@@ -3,8 +3,8 @@ import { p2pSession } from '../../../protocol/session.ts'
 import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import type { Conversation, History } from '../../../sdk/client/api.ts'
 import type { MeteredClient } from '../../../sdk/client/node/metered-client.ts'
+import { type CheckUsers, type Pair, sessionOf } from './check-users.ts'
 import { messages, otherNames } from './sending.ts'
-import { type Pair, sessionOf, type CheckUsers } from './check-users.ts'
 
 /**
  * Several times the requests that a gateway handles for one user at a time, because some are lost

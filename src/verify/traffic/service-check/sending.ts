@@ -2,13 +2,13 @@ import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import type { BasicClient } from '../../../sdk/client/api.ts'
 import {
+  type CheckUser,
+  type CheckUsers,
   isConnected,
   type Pair,
   promptMs,
   refused,
-  sessionOf,
-  type CheckUser,
-  type CheckUsers
+  sessionOf
 } from './check-users.ts'
 
 /** In the conversation of the pair. `friend` writes the first ones, and `phone` the others. */

@@ -1,5 +1,5 @@
-import { pause, within } from '../../../base/wait.ts'
 import { RingsetError } from '../../../base/errors.ts'
+import { pause, within } from '../../../base/wait.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import { hardLimits } from '../../../protocol/packets/layouts.ts'
 import { LogicClient } from '../../../sdk/backend/logic-client.ts'
@@ -12,6 +12,7 @@ import {
 } from '../addresses.ts'
 import { ban, kick, tryInvalidTokens, tryOtherConversation } from './access-steps.ts'
 import { restartApplication } from './application-restart.ts'
+import { CheckUsers, isConnected, type Pair, promptMs, tokenMs } from './check-users.ts'
 import { Contacts } from './contacts.ts'
 import { measureData } from './data-steps.ts'
 import {
@@ -41,7 +42,6 @@ import {
   writeNotes
 } from './sending.ts'
 import { SilentUser } from './silent-user.ts'
-import { isConnected, type Pair, promptMs, CheckUsers, tokenMs } from './check-users.ts'
 import { VanishedUsers } from './vanished-users.ts'
 
 export interface ServiceCheckOptions {
@@ -308,7 +308,10 @@ export class ServiceCheck {
   /** The other steps continue if one fails or does not end. */
   async #try(name: string, step: Promise<void>): Promise<void> {
     try {
-      const hasEnded = await within(stepMs, step.then(() => true))
+      const hasEnded = await within(
+        stepMs,
+        step.then(() => true)
+      )
       if (!hasEnded) this.#users.late.push(`${name}: not finished after ${stepMs / 1_000} s`)
     } catch (error) {
       this.#options.signal.throwIfAborted()
