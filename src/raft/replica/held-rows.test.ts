@@ -10,7 +10,7 @@ const membership: Membership = { voters: [1], outgoing: [], learners: [] }
 /**
  * A store, and a machine over it: one live row, rows that are added and deleted, immutable rows.
  */
-class Bench {
+class Harness {
   readonly stored = new Map<string, Buffer>()
   storedApplied = 0
   nowMs = 0
@@ -98,121 +98,123 @@ class Bench {
 
 describe('rows that are held', () => {
   it('that change are encoded once for many entries, when they are written or read', () => {
-    const bench = new Bench()
-    for (bench.applied = 1; bench.applied <= 100; bench.applied++) {
-      bench.live('busy', `${bench.applied}`)
-      expect(bench.write()).toBeUndefined()
+    const harness = new Harness()
+    for (harness.applied = 1; harness.applied <= 100; harness.applied++) {
+      harness.live('busy', `${harness.applied}`)
+      expect(harness.write()).toBeUndefined()
     }
-    expect(bench.encodings).toBe(0)
-    expect(bench.text('busy')).toBe('100')
-    bench.nowMs = 10_000
-    expect(bench.write()).toMatchObject({ applied: 101 })
-    expect(bench.encodings).toBe(2)
-    expect(bench.stored.get('busy')?.toString()).toBe('100')
-    expect(bench.text('busy')).toBe('100')
+    expect(harness.encodings).toBe(0)
+    expect(harness.text('busy')).toBe('100')
+    harness.nowMs = 10_000
+    expect(harness.write()).toMatchObject({ applied: 101 })
+    expect(harness.encodings).toBe(2)
+    expect(harness.stored.get('busy')?.toString()).toBe('100')
+    expect(harness.text('busy')).toBe('100')
   })
 
   it('that never change are written in small batches, without the index', () => {
-    const bench = new Bench()
-    bench.applied = 1
-    for (let i = 0; i < 128; i++) bench.held.add(`m${i}`, Buffer.from('m'))
-    bench.held.put('row', Buffer.from('r'))
-    expect(bench.write()!.added!.size).toBe(128)
-    expect(bench.storedApplied).toBe(0)
-    expect(bench.write()).toBeUndefined()
-    bench.nowMs = 10_000
-    expect(bench.write()).toMatchObject({ applied: 1 })
-    expect(bench.stored.get('row')?.toString()).toBe('r')
+    const harness = new Harness()
+    harness.applied = 1
+    for (let i = 0; i < 128; i++) harness.held.add(`m${i}`, Buffer.from('m'))
+    harness.held.put('row', Buffer.from('r'))
+    expect(harness.write()!.added!.size).toBe(128)
+    expect(harness.storedApplied).toBe(0)
+    expect(harness.write()).toBeUndefined()
+    harness.nowMs = 10_000
+    expect(harness.write()).toMatchObject({ applied: 1 })
+    expect(harness.stored.get('row')?.toString()).toBe('r')
   })
 
   it('that replace a deleted row wait for their index, because a replay reads the old one', () => {
-    const bench = new Bench()
-    bench.stored.set('m0', Buffer.from('old'))
-    bench.applied = 1
-    bench.held.delete('m0')
-    for (let i = 0; i <= 128; i++) bench.held.add(`m${i}`, Buffer.from('new'))
-    bench.write()
-    expect([bench.stored.get('m0')?.toString(), bench.text('m0')]).toEqual(['old', 'new'])
+    const harness = new Harness()
+    harness.stored.set('m0', Buffer.from('old'))
+    harness.applied = 1
+    harness.held.delete('m0')
+    for (let i = 0; i <= 128; i++) harness.held.add(`m${i}`, Buffer.from('new'))
+    harness.write()
+    expect([harness.stored.get('m0')?.toString(), harness.text('m0')]).toEqual(['old', 'new'])
   })
 
   it('are written before there are too many, and with any urgent write', () => {
-    const bench = new Bench()
-    bench.applied = 1
-    for (let i = 0; i < 1_000; i++) bench.held.add(`m${i}`, Buffer.from('m'))
-    expect(bench.write()?.applied).toBeUndefined()
-    expect(bench.stored.size).toBe(1_000)
-    for (let i = 0; i < 2_048; i++) bench.held.put(`r${i}`, Buffer.from('r'))
-    expect(bench.write()).toMatchObject({ applied: 1 })
-    expect(bench.write()).toBeUndefined()
-    expect(bench.write(membership)).toMatchObject({ applied: 1, membership })
+    const harness = new Harness()
+    harness.applied = 1
+    for (let i = 0; i < 1_000; i++) harness.held.add(`m${i}`, Buffer.from('m'))
+    expect(harness.write()?.applied).toBeUndefined()
+    expect(harness.stored.size).toBe(1_000)
+    for (let i = 0; i < 2_048; i++) harness.held.put(`r${i}`, Buffer.from('r'))
+    expect(harness.write()).toMatchObject({ applied: 1 })
+    expect(harness.write()).toBeUndefined()
+    expect(harness.write(membership)).toMatchObject({ applied: 1, membership })
   })
 
   it('are written once however often they change while the disk is busy', () => {
-    const bench = new Bench()
-    bench.applied = 1
-    bench.live('row', 'first')
-    bench.nowMs = 10_000
-    expect(bench.begin()).toMatchObject({ applied: 1 })
-    for (bench.applied = 2; bench.applied <= 100; bench.applied++) {
-      bench.nowMs += 500
-      bench.live('row', `${bench.applied}`)
-      expect(bench.begin(membership)).toBeUndefined()
+    const harness = new Harness()
+    harness.applied = 1
+    harness.live('row', 'first')
+    harness.nowMs = 10_000
+    expect(harness.begin()).toMatchObject({ applied: 1 })
+    for (harness.applied = 2; harness.applied <= 100; harness.applied++) {
+      harness.nowMs += 500
+      harness.live('row', `${harness.applied}`)
+      expect(harness.begin(membership)).toBeUndefined()
     }
-    expect(bench.encodings).toBe(1)
-    bench.complete()
-    expect(bench.text('row')).toBe('100')
-    expect(bench.write(membership)).toMatchObject({ applied: 101, membership })
-    expect(bench.stored.get('row')?.toString()).toBe('100')
+    expect(harness.encodings).toBe(1)
+    harness.complete()
+    expect(harness.text('row')).toBe('100')
+    expect(harness.write(membership)).toMatchObject({ applied: 101, membership })
+    expect(harness.stored.get('row')?.toString()).toBe('100')
   })
 
   it('are all stored when a reader of the store begins', () => {
-    const bench = new Bench()
+    const harness = new Harness()
     const seen: unknown[] = []
     const read = (): void => {
-      bench.held.whenStored(() => seen.push([bench.storedApplied, String(bench.stored.get('row'))]))
+      harness.held.whenStored(() =>
+        seen.push([harness.storedApplied, String(harness.stored.get('row'))])
+      )
     }
-    bench.applied = 1
-    bench.live('row', 'first')
+    harness.applied = 1
+    harness.live('row', 'first')
     read()
-    bench.begin()
-    bench.applied = 2
-    bench.live('row', 'second')
+    harness.begin()
+    harness.applied = 2
+    harness.live('row', 'second')
     read()
     expect(seen).toEqual([])
-    bench.complete()
+    harness.complete()
     expect(seen).toEqual([[1, 'first']])
-    expect(bench.wakes).toBe(1)
-    bench.write()
+    expect(harness.wakes).toBe(1)
+    harness.write()
     expect(seen).toEqual([
       [1, 'first'],
       [2, 'second']
     ])
-    expect(bench.wakes).toBe(1)
+    expect(harness.wakes).toBe(1)
   })
 
   it('are written after a pause, with the index at which their preparation began', () => {
-    const bench = new Bench()
-    bench.prepares = true
-    bench.applied = 1
-    bench.live('row', 'first')
-    bench.write()
-    bench.nowMs = 500
-    bench.write()
-    bench.applied = 2
-    bench.live('row', 'second')
-    expect(bench.stored.size).toBe(0)
-    expect(bench.write(membership)).not.toHaveProperty('membership')
-    expect([bench.storedApplied, `${bench.stored.get('row')}`]).toEqual([1, 'first'])
-    expect(bench.write(membership)).toMatchObject({ applied: 2, membership })
+    const harness = new Harness()
+    harness.prepares = true
+    harness.applied = 1
+    harness.live('row', 'first')
+    harness.write()
+    harness.nowMs = 500
+    harness.write()
+    harness.applied = 2
+    harness.live('row', 'second')
+    expect(harness.stored.size).toBe(0)
+    expect(harness.write(membership)).not.toHaveProperty('membership')
+    expect([harness.storedApplied, `${harness.stored.get('row')}`]).toEqual([1, 'first'])
+    expect(harness.write(membership)).toMatchObject({ applied: 2, membership })
   })
 
   it('entries without a changed row wait for the next change', () => {
-    const bench = new Bench()
-    bench.applied = 999
-    bench.nowMs = 10_000
-    expect(bench.write()).toBeUndefined()
-    bench.applied = 1_000
-    expect(bench.write()).toMatchObject({ applied: 1_000 })
+    const harness = new Harness()
+    harness.applied = 999
+    harness.nowMs = 10_000
+    expect(harness.write()).toBeUndefined()
+    harness.applied = 1_000
+    expect(harness.write()).toMatchObject({ applied: 1_000 })
   })
 
   it('are read and survive crashes like rows that are written immediately', () => {
@@ -230,31 +232,31 @@ describe('rows that are held', () => {
     )
     fc.assert(
       fc.property(fc.array(event, { maxLength: 60 }), fc.boolean(), (events, prepares) => {
-        const bench = new Bench()
-        bench.prepares = prepares
-        const log: ((rows: Bench, model: Map<string, string>) => void)[] = []
+        const harness = new Harness()
+        harness.prepares = prepares
+        const log: ((rows: Harness, model: Map<string, string>) => void)[] = []
         let model = new Map<string, string>()
         const check = (): void => {
           for (const key of [...keys, 'm0', 'm1', 'm2', 'm3']) {
-            expect(bench.text(key)).toBe(model.get(key))
+            expect(harness.text(key)).toBe(model.get(key))
           }
         }
         const apply = (): void => {
-          log[bench.applied]!(bench, model)
-          bench.applied++
+          log[harness.applied]!(harness, model)
+          harness.applied++
         }
         for (const event of events) {
           if (event.op === 'write') {
-            bench.nowMs += 20 * event.ms
-            bench.begin()
+            harness.nowMs += 20 * event.ms
+            harness.begin()
           } else if (event.op === 'complete') {
-            bench.complete()
+            harness.complete()
           } else if (event.op === 'crash') {
-            const from = bench.crash()
+            const from = harness.crash()
             model = new Map()
-            const known = new Bench()
+            const known = new Harness()
             for (const entry of log.slice(0, from)) entry(known, model)
-            while (bench.applied < log.length) apply()
+            while (harness.applied < log.length) apply()
           } else {
             log.push(entryOf(event, log.length))
             apply()
@@ -274,19 +276,19 @@ type Step =
 
 /** An entry: its changes of the rows, and of a map as the model. */
 function entryOf(step: Step, index: number) {
-  return (bench: Bench, model: Map<string, string>): void => {
+  return (harness: Harness, model: Map<string, string>): void => {
     if (step.op === 'put' || step.op === 'delete') {
       const value = step.op === 'put' ? `v${index}` : undefined
-      bench.live(step.key, value)
+      harness.live(step.key, value)
       if (value === undefined) model.delete(step.key)
       else model.set(step.key, value)
     } else if (step.op === 'add') {
       // An immutable row: a second one follows only after the first was deleted.
       if (model.has(`m${step.at}`)) return
-      bench.held.add(`m${step.at}`, Buffer.from(`m${index}`))
+      harness.held.add(`m${step.at}`, Buffer.from(`m${index}`))
       model.set(`m${step.at}`, `m${index}`)
     } else {
-      bench.held.delete(`m${step.at}`)
+      harness.held.delete(`m${step.at}`)
       model.delete(`m${step.at}`)
     }
   }

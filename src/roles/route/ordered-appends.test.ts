@@ -9,7 +9,7 @@ import type { RouteClient } from './route-client.ts'
 import type { RequestOptions, RouteEnv } from './route-types.ts'
 
 /** Appends whose requests the test answers. */
-class Bench {
+class Harness {
   nowMs = 0
   readonly requests: (PayloadOf<'APPEND'> & RequestOptions<'APPEND'>)[] = []
   readonly ends: string[] = []
@@ -41,14 +41,14 @@ const stored = packet('APPEND_OK', { msgid: 1, duplicate: false, atMs: 0 })
 
 describe('the appends of a back end to one session', () => {
   it('are in flight together, up to the window', () => {
-    expect(new Bench(600).requests).toHaveLength(512)
-    expect(new Bench(600, firstKeyId).requests).toHaveLength(128)
+    expect(new Harness(600).requests).toHaveLength(512)
+    expect(new Harness(600, firstKeyId).requests).toHaveLength(128)
   })
 
   it('are stored in order, with few retries, although each tenth is refused for good', () => {
-    const bench = new Bench(2_000)
+    const harness = new Harness(2_000)
     const positions: number[] = []
-    for (const { order, clientMsgId, onDone } of bench.requests) {
+    for (const { order, clientMsgId, onDone } of harness.requests) {
       if (clientMsgId % 10 === 0) onDone(new RingsetError('FORBIDDEN'))
       else if (order!.after > (positions.at(-1) ?? 0)) onDone(new RingsetError('OUT_OF_ORDER'))
       else {
@@ -58,23 +58,23 @@ describe('the appends of a back end to one session', () => {
     }
     const all = Array.from({ length: 2_000 }, (_, i) => i + 1)
     expect(positions).toEqual(all.filter(id => id % 10 !== 0))
-    expect(bench.ends).toHaveLength(2_000)
-    expect(bench.requests.length).toBeLessThan(3 * 2_000)
+    expect(harness.ends).toHaveLength(2_000)
+    expect(harness.requests.length).toBeLessThan(3 * 2_000)
   })
 
   it('end at their deadline, with an unknown outcome if they were sent', () => {
-    const bench = new Bench(513)
-    for (const { onDone } of bench.requests.slice(1)) onDone(new RingsetError('OUT_OF_ORDER'))
-    expect(bench.requests).toHaveLength(512)
-    bench.nowMs = 1_000
-    bench.requests[0]!.onDone(new RingsetError('NO_LEADER'))
-    expect(bench.ends).toEqual(['NO_LEADER', ...Array(511).fill('TIMEOUT'), 'OVERLOADED'])
+    const harness = new Harness(513)
+    for (const { onDone } of harness.requests.slice(1)) onDone(new RingsetError('OUT_OF_ORDER'))
+    expect(harness.requests).toHaveLength(512)
+    harness.nowMs = 1_000
+    harness.requests[0]!.onDone(new RingsetError('NO_LEADER'))
+    expect(harness.ends).toEqual(['NO_LEADER', ...Array(511).fill('TIMEOUT'), 'OVERLOADED'])
   })
 
   it('all end when the client is closed', () => {
-    const bench = new Bench(600)
-    bench.appends.close()
-    for (const { onDone } of bench.requests) onDone(new RingsetError('CANCELLED'))
-    expect(bench.ends).toEqual(Array(600).fill('CANCELLED'))
+    const harness = new Harness(600)
+    harness.appends.close()
+    for (const { onDone } of harness.requests) onDone(new RingsetError('CANCELLED'))
+    expect(harness.ends).toEqual(Array(600).fill('CANCELLED'))
   })
 })

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { hint, RouteBench } from '../../../test/support/route-bench.ts'
+import { hint, RouteHarness } from '../../../test/support/route-harness.ts'
 import { oneSetTable, twoSetTable } from '../../../test/support/router-table.ts'
 import { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.ts'
 import { answer, type Packet } from '../../protocol/packets/packet.ts'
@@ -8,24 +8,24 @@ import { emptyTableView } from '../../protocol/table/compile-table.ts'
 
 describe('bounds', () => {
   it('a request without a table waits for one', () => {
-    const bench = new RouteBench()
-    bench.view = emptyTableView
-    bench.append()
-    expect(bench.take()).toEqual([])
-    bench.view = oneSetTable(1)
-    bench.client.onTable()
-    bench.ok(bench.one())
-    expect(bench.results).toHaveLength(1)
+    const harness = new RouteHarness()
+    harness.view = emptyTableView
+    harness.append()
+    expect(harness.take()).toEqual([])
+    harness.view = oneSetTable(1)
+    harness.client.onTable()
+    harness.ok(harness.one())
+    expect(harness.results).toHaveLength(1)
   })
 
   it('ends with NO_TABLE or UNREACHABLE when nothing was ever sent', () => {
-    const bench = new RouteBench()
-    bench.view = emptyTableView
-    bench.append(500)
-    bench.pass(600)
-    expect(bench.code).toBe('NO_TABLE')
+    const harness = new RouteHarness()
+    harness.view = emptyTableView
+    harness.append(500)
+    harness.pass(600)
+    expect(harness.code).toBe('NO_TABLE')
 
-    const cut = new RouteBench()
+    const cut = new RouteHarness()
     for (const id of [1, 2, 3]) cut.env.unreachable.add(`router/s1/${id}`)
     cut.append(500)
     cut.pass(600)
@@ -33,99 +33,99 @@ describe('bounds', () => {
   })
 
   it('refuses requests above the limits, and finishes all others exactly once', () => {
-    const bench = new RouteBench({ maxPending: 2 })
-    for (let i = 0; i < 3; i++) bench.append(400)
-    expect(bench.results).toHaveLength(1)
-    expect(bench.code).toBe('OVERLOADED')
-    bench.pass(1_000)
-    expect(bench.results).toHaveLength(3)
-    expect(bench.client.counters.pending).toBe(0)
-    bench.client.cancelAll()
-    expect(bench.results).toHaveLength(3)
+    const harness = new RouteHarness({ maxPending: 2 })
+    for (let i = 0; i < 3; i++) harness.append(400)
+    expect(harness.results).toHaveLength(1)
+    expect(harness.code).toBe('OVERLOADED')
+    harness.pass(1_000)
+    expect(harness.results).toHaveLength(3)
+    expect(harness.client.counters.pending).toBe(0)
+    harness.client.cancelAll()
+    expect(harness.results).toHaveLength(3)
   })
 
   it('lets a set that does not answer use only its own share', () => {
-    const bench = new RouteBench({ maxPending: 10, maxPendingPerSet: 2 })
-    bench.view = twoSetTable()
+    const harness = new RouteHarness({ maxPending: 10, maxPendingPerSet: 2 })
+    harness.view = twoSetTable()
     const slotOf = (setId: string): number => {
-      const { slotCount } = bench.view.table!
+      const { slotCount } = harness.view.table!
       for (let slot = 0; slot < slotCount; slot++) {
-        if (bench.view.owner(slot)?.setId === setId) return slot
+        if (harness.view.owner(slot)?.setId === setId) return slot
       }
       throw new Error(`no slot of ${setId}`)
     }
-    for (let i = 0; i < 3; i++) bench.append(400, slotOf('s1'))
-    expect(bench.code).toBe('OVERLOADED')
-    bench.append(400, slotOf('s2'))
-    expect(bench.results).toHaveLength(1)
-    bench.pass(1_000)
-    expect(bench.results).toHaveLength(4)
-    bench.append(400, slotOf('s1'))
-    expect(bench.results).toHaveLength(4)
+    for (let i = 0; i < 3; i++) harness.append(400, slotOf('s1'))
+    expect(harness.code).toBe('OVERLOADED')
+    harness.append(400, slotOf('s2'))
+    expect(harness.results).toHaveLength(1)
+    harness.pass(1_000)
+    expect(harness.results).toHaveLength(4)
+    harness.append(400, slotOf('s1'))
+    expect(harness.results).toHaveLength(4)
   })
 
   it('limits blind retries to a tenth of the sends, plus a small floor', () => {
-    const bench = new RouteBench({ retryBurst: 10, retryFloorPerSecond: 20 })
-    bench.client.learn(hint(1, 2))
+    const harness = new RouteHarness({ retryBurst: 10, retryFloorPerSecond: 20 })
+    harness.client.learn(hint(1, 2))
     const requests = 200
-    for (let i = 0; i < requests; i++) bench.append(4_000)
-    bench.take()
+    for (let i = 0; i < requests; i++) harness.append(4_000)
+    harness.take()
     // The leader answers only requests sent from now on: the others are lost.
     let retries = 0
     for (let turn = 0; turn < 39; turn++) {
-      bench.append()
-      const sent = bench.take()
-      bench.ok(sent.at(-1)!)
+      harness.append()
+      const sent = harness.take()
+      harness.ok(sent.at(-1)!)
       retries += sent.length - 1
-      bench.pass(100)
+      harness.pass(100)
     }
     expect(retries).toBeGreaterThan(20)
     expect(retries).toBeLessThanOrEqual(10 + (requests + 39) / 10 + 4 * 20)
-    bench.pass(200)
-    expect(bench.results).toHaveLength(requests + 39)
+    harness.pass(200)
+    expect(harness.results).toHaveLength(requests + 39)
   })
 
   it('allows retries for a single client', () => {
-    const bench = new RouteBench()
-    bench.append(3_000)
-    bench.pass(2_000)
-    expect(bench.take().length).toBeGreaterThan(2)
+    const harness = new RouteHarness()
+    harness.append(3_000)
+    harness.pass(2_000)
+    expect(harness.take().length).toBeGreaterThan(2)
   })
 
   it('never exceeds its deadline by more than a tick', () => {
-    const bench = new RouteBench()
-    bench.append(1_234)
-    bench.pass(1_250)
-    expect(bench.results).toHaveLength(1)
+    const harness = new RouteHarness()
+    harness.append(1_234)
+    harness.pass(1_250)
+    expect(harness.results).toHaveLength(1)
   })
 
   it('tolerates a table without the set', () => {
-    const bench = new RouteBench()
+    const harness = new RouteHarness()
     const view = oneSetTable(9)
-    bench.view = Object.assign(Object.create(view), {
+    harness.view = Object.assign(Object.create(view), {
       table: view.table,
       epoch: 9,
       owner: () => ({ setId: 'gone', slotEpoch: 9 }),
       set: () => undefined
     })
-    bench.append(300)
-    bench.pass(400)
-    expect(bench.code).toBe('SET_UNAVAILABLE')
+    harness.append(300)
+    harness.pass(400)
+    expect(harness.code).toBe('SET_UNAVAILABLE')
   })
 
   it('ignores answers to an earlier start and to other clients', () => {
-    const bench = new RouteBench()
-    bench.append()
-    const sent = bench.one()
+    const harness = new RouteHarness()
+    harness.append()
+    const sent = harness.one()
     const alien = { ...sent.packet, bootId: 5 }
     const payload = { msgid: 1, duplicate: false, atMs: 1 }
-    expect(bench.client.onPacket(sent.to, answer(alien, 'APPEND_OK', payload))).toBe(false)
+    expect(harness.client.onPacket(sent.to, answer(alien, 'APPEND_OK', payload))).toBe(false)
     const other = { ...sent.packet, sequence: 99 }
-    expect(bench.client.onPacket(sent.to, answer(other, 'APPEND_OK', payload))).toBe(false)
-    expect(bench.client.onPacket(sent.to, answer(sent.packet, 'RENEW_OK', { leaseMs: 1 }))).toBe(
+    expect(harness.client.onPacket(sent.to, answer(other, 'APPEND_OK', payload))).toBe(false)
+    expect(harness.client.onPacket(sent.to, answer(sent.packet, 'RENEW_OK', { leaseMs: 1 }))).toBe(
       false
     )
-    expect(bench.results).toHaveLength(0)
+    expect(harness.results).toHaveLength(0)
   })
 })
 
@@ -149,17 +149,17 @@ describe('under random faults', () => {
   it('every request ends exactly once, by its deadline, under one id', () => {
     fc.assert(
       fc.property(fc.array(event, { maxLength: 80 }), events => {
-        const bench = new RouteBench()
+        const harness = new RouteHarness()
         const sent: { to: string; packet: Packet }[] = []
         const ends: number[] = []
         let epoch = 3
         for (const step of events) {
-          sent.push(...bench.take())
+          sent.push(...harness.take())
           const target = 'at' in step ? sent[step.at % Math.max(sent.length, 1)] : undefined
           if (step.op === 'request') {
             const number = ends.push(0) - 1
             const message = { session: 's', uid: 'u', deviceId: 'd', clientMsgId: number, type: 0 }
-            bench.client.request(
+            harness.client.request(
               { slot: 40 },
               'APPEND',
               { ...message, body: Buffer.alloc(0) },
@@ -168,23 +168,23 @@ describe('under random faults', () => {
                 onDone: () => ends[number]!++
               }
             )
-          } else if (step.op === 'ok' && target) bench.ok(target)
+          } else if (step.op === 'ok' && target) harness.ok(target)
           else if (step.op === 'error' && target) {
             const { code, retryAfterMs } = step
-            bench.error(target, code, { retryAfterMs, hint: hint(step.replicaId, step.term) })
+            harness.error(target, code, { retryAfterMs, hint: hint(step.replicaId, step.term) })
           } else if (step.op === 'peer') {
-            bench.client.onPeer(`router/s1/${step.replicaId}`, step.up)
+            harness.client.onPeer(`router/s1/${step.replicaId}`, step.up)
           } else if (step.op === 'table') {
-            bench.view = step.both ? twoSetTable(++epoch) : oneSetTable(++epoch)
-            bench.client.onTable()
-          } else if (step.op === 'pass') bench.pass(step.ms)
+            harness.view = step.both ? twoSetTable(++epoch) : oneSetTable(++epoch)
+            harness.client.onTable()
+          } else if (step.op === 'pass') harness.pass(step.ms)
           for (const count of ends) expect(count).toBeLessThanOrEqual(1)
         }
-        bench.pass(3_100)
+        harness.pass(3_100)
         expect(ends.every(count => count === 1)).toBe(true)
-        expect(bench.client.counters.pending).toBe(0)
+        expect(harness.client.counters.pending).toBe(0)
         const ids = new Map<number, number>()
-        for (const { packet: one } of [...sent, ...bench.take()] as {
+        for (const { packet: one } of [...sent, ...harness.take()] as {
           packet: Packet<'APPEND'>
         }[]) {
           const { clientMsgId } = one.payload

@@ -1,19 +1,19 @@
 import { describe, expect, it } from 'vitest'
 import { position } from '../../../test/support/heartbeats.ts'
-import { otherAddress, PairBench } from '../../../test/support/transfer-bench.ts'
+import { otherAddress, PairHarness } from '../../../test/support/transfer-harness.ts'
 import { packet } from '../../protocol/packets/packet.ts'
 
 describe('the gateways of a set', () => {
   it('are sent to a client once it is connected, and with its next PING after a change', () => {
-    const bench = new PairBench()
+    const harness = new PairHarness()
     const own = 'tcp://127.0.0.1:7050'
-    const connId = bench.open()
-    bench.connect(connId)
-    expect(bench.links.take(connId, 'GATEWAYS')).toEqual([])
-    for (const open of bench.take('REGISTER'))
-      bench.reply(open, 'REGISTER_OK', { newerConnSeq: 0, position })
+    const connId = harness.open()
+    harness.connect(connId)
+    expect(harness.links.take(connId, 'GATEWAYS')).toEqual([])
+    for (const open of harness.take('REGISTER'))
+      harness.reply(open, 'REGISTER_OK', { newerConnSeq: 0, position })
     const reported = (): string[][] =>
-      bench.links.take(connId, 'GATEWAYS').map(({ payload }) => payload.addresses)
+      harness.links.take(connId, 'GATEWAYS').map(({ payload }) => payload.addresses)
     const ping = (sequence: number): void => {
       const payload = {
         intervalMs: 1_000,
@@ -23,12 +23,12 @@ describe('the gateways of a set', () => {
         position,
         periodic: false
       }
-      bench.client(connId, packet('PING', payload, { bootId: 9, sequence }))
+      harness.client(connId, packet('PING', payload, { bootId: 9, sequence }))
     }
     expect(reported()).toEqual([[own, otherAddress]])
     ping(1)
     expect(reported()).toEqual([])
-    bench.neighbour('down')
+    harness.neighbour('down')
     expect(reported()).toEqual([])
     ping(2)
     expect(reported()).toEqual([[own]])
@@ -37,13 +37,13 @@ describe('the gateways of a set', () => {
   })
 
   it('are sent only with the addresses that the client can use', () => {
-    const bench = new PairBench()
-    bench.neighbour('up', ['tcp://127.0.0.1:7060', 'ws://127.0.0.1:7070'])
-    const connId = bench.open('ws')
-    bench.connect(connId)
-    for (const open of bench.take('REGISTER'))
-      bench.reply(open, 'REGISTER_OK', { newerConnSeq: 0, position })
-    const [list] = bench.links.take(connId, 'GATEWAYS')
+    const harness = new PairHarness()
+    harness.neighbour('up', ['tcp://127.0.0.1:7060', 'ws://127.0.0.1:7070'])
+    const connId = harness.open('ws')
+    harness.connect(connId)
+    for (const open of harness.take('REGISTER'))
+      harness.reply(open, 'REGISTER_OK', { newerConnSeq: 0, position })
+    const [list] = harness.links.take(connId, 'GATEWAYS')
     expect(list!.payload.addresses).toEqual(['ws://127.0.0.1:7070'])
   })
 })

@@ -1,19 +1,19 @@
 import { describe, expect, it } from 'vitest'
 import { position } from '../../../test/support/heartbeats.ts'
-import { page, TransferBench } from '../../../test/support/transfer-bench.ts'
+import { page, TransferHarness } from '../../../test/support/transfer-harness.ts'
 import { errorCodes } from '../../base/error-codes/error-codes.ts'
 import { packet } from '../../protocol/packets/packet.ts'
 
 describe('a gateway', () => {
   it('charges reads to the user, on all connections and also for PING', () => {
-    const bench = new TransferBench({ readBytesPerSecond: 2_000 })
+    const harness = new TransferHarness({ readBytesPerSecond: 2_000 })
     const range = { session: 'p2p/a/b', from: 1, limit: 4 }
     const history = packet('HISTORY', range, { bootId: 9, sequence: 1 })
-    const [first, second] = [bench.online(), bench.online(bench.uid, 'tablet')] as const
-    bench.client(first, history)
+    const [first, second] = [harness.online(), harness.online(harness.uid, 'tablet')] as const
+    harness.client(first, history)
     const large = page('p2p/a/b', 1, 20)
-    bench.reply(bench.take('HISTORY_READ')[0]!, 'HISTORY_READ_OK', large)
-    bench.client(second, history)
+    harness.reply(harness.take('HISTORY_READ')[0]!, 'HISTORY_READ_OK', large)
+    harness.client(second, history)
     const cursors = [{ session: 'p2p/a/b', msgid: 0 }]
     const ping = {
       intervalMs: 10_000,
@@ -23,13 +23,13 @@ describe('a gateway', () => {
       position,
       periodic: false
     }
-    bench.client(second, packet('PING', ping, { bootId: 9, sequence: 7 }))
-    expect([...bench.take('HISTORY_READ'), ...bench.take('SYNC')]).toEqual([])
-    bench.pass(3_200)
-    expect([...bench.take('HISTORY_READ'), ...bench.take('SYNC')]).toEqual([])
-    bench.pass(1_800)
-    expect(bench.take('SYNC'), 'a heartbeat is delayed').toHaveLength(1)
-    const [refused] = bench.links.take(second, 'ERROR')
+    harness.client(second, packet('PING', ping, { bootId: 9, sequence: 7 }))
+    expect([...harness.take('HISTORY_READ'), ...harness.take('SYNC')]).toEqual([])
+    harness.pass(3_200)
+    expect([...harness.take('HISTORY_READ'), ...harness.take('SYNC')]).toEqual([])
+    harness.pass(1_800)
+    expect(harness.take('SYNC'), 'a heartbeat is delayed').toHaveLength(1)
+    const [refused] = harness.links.take(second, 'ERROR')
     expect(refused).toMatchObject({
       sequence: 1,
       payload: { code: errorCodes.RATE_LIMITED.number }

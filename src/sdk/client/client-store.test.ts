@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import {
-  GatewayBench,
   type GatewayClientOptions,
+  GatewayHarness,
   platforms
-} from '../../../test/support/gateway-bench.ts'
+} from '../../../test/support/gateway-harness.ts'
 import { until } from '../../../test/support/until.ts'
 import { silentLog } from '../../base/ports.ts'
 import { packet } from '../../protocol/packets/packet.ts'
@@ -17,8 +17,8 @@ import { type ClientStore, MemoryStore } from './store/store.ts'
 const session = p2pSession('ann', 'bob')
 
 describe.each(platforms)('a client with a store in %s', platform => {
-  const bench = new GatewayBench(platform)
-  const make = (options?: GatewayClientOptions): BasicClient => bench.make(options)
+  const harness = new GatewayHarness(platform)
+  const make = (options?: GatewayClientOptions): BasicClient => harness.make(options)
 
   it('starts at the newest messages once, also after interrupted starts', async () => {
     const got: string[] = []
@@ -31,7 +31,7 @@ describe.each(platforms)('a client with a store in %s', platform => {
     await other.connect()
     await other.send({ to: 'bob' }, 'old')
     const store = new MemoryStore()
-    bench.gateway.silentPings = 1
+    harness.gateway.silentPings = 1
     await expect(run(store).connect({ timeoutMs: 500 })).rejects.toMatchObject({
       code: 'NO_GATEWAY'
     })
@@ -61,14 +61,14 @@ describe.each(platforms)('a client with a store in %s', platform => {
     const got: string[] = []
     second.on('message', ({ text }) => got.push(text))
     await second.connect()
-    bench.gateway.say('bob', 'new')
+    harness.gateway.say('bob', 'new')
     await until('the new message', () => got.includes('new'))
     expect(got).toEqual(['new'])
   })
 
   it('starts a user without sessions only once', async () => {
     const store = new MemoryStore()
-    bench.gateway.startMs = 77
+    harness.gateway.startMs = 77
     const first = make({ store, startAt: 'newest' })
     await first.connect()
     await first.close()
@@ -81,7 +81,7 @@ describe.each(platforms)('a client with a store in %s', platform => {
     await second.connect()
     await until('the message', () => got.length > 0)
     expect(got).toEqual(['new'])
-    expect(bench.gateway.reportedStartMs).toBe(77)
+    expect(harness.gateway.reportedStartMs).toBe(77)
   })
 
   it('continues from its store, with new ids and the same device', async () => {
@@ -106,7 +106,7 @@ describe.each(platforms)('a client with a store in %s', platform => {
     await until('b', () => got.length === 2)
     expect(got).toEqual([1, 2])
     expect(second.deviceId).toBe(first.deviceId)
-    const [a, b] = bench.gateway.timeline
+    const [a, b] = harness.gateway.timeline
     expect(b!.clientMsgId).toBeGreaterThan(a!.clientMsgId)
   })
 
@@ -124,25 +124,25 @@ describe.each(platforms)('a client with a store in %s', platform => {
         return client
       }
       const first = await run()
-      for (const text of ['a', 'b', 'c']) bench.gateway.say('bob', text)
+      for (const text of ['a', 'b', 'c']) harness.gateway.say('bob', text)
       await until('all messages', () => got.length === 3)
       await first.close()
 
-      bench.gateway.timeline.length = 0
-      bench.gateway.clusterId++
-      bench.gateway.say('bob', 'before')
+      harness.gateway.timeline.length = 0
+      harness.gateway.clusterId++
+      harness.gateway.say('bob', 'before')
       const second = await run()
-      bench.gateway.say('bob', 'after')
+      harness.gateway.say('bob', 'after')
       await until('the new message', () => got.includes('after'))
       await second.close()
       const third = await run()
-      bench.gateway.say('bob', 'last')
+      harness.gateway.say('bob', 'last')
       await until('the last message', () => got.includes('last'))
       await third.close()
       const anew = startAt === 'oldest' ? ['before', 'after'] : ['after']
       expect(got).toEqual(['a', 'b', 'c', 'reset', ...anew, 'last'])
       expect(warnings).toEqual(['client_cluster_replaced'])
-      bench.gateway.timeline.length = 0
+      harness.gateway.timeline.length = 0
     }
   })
 
@@ -195,7 +195,7 @@ describe.each(platforms)('a client with a store in %s', platform => {
     await client.send({ to: 'bob' }, 'b')
     await until('the first delivery', () => finish.length === 1)
     const kick = packet('KICK', { reason: 'kicked', by: undefined, connSeq: 0 })
-    for (const connId of bench.gateway.online) bench.gateway.listener.send(connId, kick)
+    for (const connId of harness.gateway.online) harness.gateway.listener.send(connId, kick)
     await until('the end', () => client.status.error?.code === 'KICKED')
     finish[0]!()
     await until('the second delivery', () => finish.length === 2)
@@ -227,7 +227,7 @@ describe.each(platforms)('a client with a store in %s', platform => {
     await client.connect()
     const ended = expect(client.messages().next()).rejects.toMatchObject({ code: 'KICKED' })
     const kick = packet('KICK', { reason: 'kicked', by: undefined, connSeq: 0 })
-    for (const connId of bench.gateway.online) bench.gateway.listener.send(connId, kick)
+    for (const connId of harness.gateway.online) harness.gateway.listener.send(connId, kick)
     await ended
     await expect(client.messages().next()).rejects.toMatchObject({ code: 'KICKED' })
     expect(warnings).toEqual(['client_closed'])
@@ -248,9 +248,9 @@ describe.each(platforms)('a client with a store in %s', platform => {
     const states: string[] = []
     first.on('outgoing', ({ message, state }) => states.push(`${message.text} ${state}`))
     await first.connect()
-    bench.gateway.mute = true
+    harness.gateway.mute = true
     const unsure = first.send({ to: 'bob' }, 'a')
-    await until('the message', () => bench.gateway.timeline.length === 1)
+    await until('the message', () => harness.gateway.timeline.length === 1)
     const waiting = first.send({ session }, Uint8Array.of(0, 255))
     const ends = [unsure, waiting].map(sent =>
       expect(sent).rejects.toMatchObject({ code: 'CANCELLED' })
@@ -258,14 +258,14 @@ describe.each(platforms)('a client with a store in %s', platform => {
     await first.close()
     await Promise.all(ends)
     expect(states[0]).toBe('a waiting')
-    bench.gateway.mute = false
+    harness.gateway.mute = false
     const second = make({ store, keepUnsent: true })
     const connected = second.connect()
     await until('both are restored', () => second.outgoing.length === 2)
     expect(second.outgoing.map(({ type }) => type)).toEqual(['text', 'bytes'])
     await connected
     await until('both are sent', () => second.outgoing.length === 0)
-    expect(bench.gateway.timeline.map(({ body }) => [...body])).toEqual([[97], [0, 255]])
+    expect(harness.gateway.timeline.map(({ body }) => [...body])).toEqual([[97], [0, 255]])
     await second.close()
     expect([...(await store.load()).keys()].filter(key => key.startsWith('unsent'))).toEqual([])
   })
@@ -281,7 +281,7 @@ describe.each(platforms)('a client with a store in %s', platform => {
     const tooLarge = client.send({ to: 'bob' }, 'x'.repeat(200))
     await expect(tooLarge).rejects.toMatchObject({ code: 'BODY_TOO_LARGE', outcome: 'not-done' })
     expect(await storedTexts()).toEqual([])
-    await bench.gateway.listener.stop()
+    await harness.gateway.listener.stop()
     await until('the disconnect', () => client.status.state === 'connecting')
     const late = client.send({ to: 'bob' }, 'late', { timeoutMs: 1 })
     await expect(late).rejects.toMatchObject({ outcome: 'not-done' })
@@ -316,7 +316,7 @@ describe.each(platforms)('a client with a store in %s', platform => {
       await Promise.all([connected, sent])
       await until('both are sent', () => third.outgoing.length === 0)
       expect(third.deviceId).toBe(deviceId)
-      const texts = bench.gateway.timeline.map(({ body }) => body.toString())
+      const texts = harness.gateway.timeline.map(({ body }) => body.toString())
       expect(texts.sort()).toEqual(['a', 'b', 'c'])
       await third.close()
     }
@@ -343,7 +343,7 @@ describe.each(platforms)('a client with a store in %s', platform => {
     const store = new MemoryStore()
     const client = make({ store, keepUnsent: true })
     await client.connect()
-    bench.gateway.mute = true
+    harness.gateway.mute = true
     const sent = expect(client.send({ to: 'bob' }, 'a')).rejects.toMatchObject({
       code: 'CANCELLED'
     })

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import {
-  GatewayBench,
   type GatewayClientOptions,
+  GatewayHarness,
   platforms
-} from '../../../test/support/gateway-bench.ts'
+} from '../../../test/support/gateway-harness.ts'
 import { startNetwork } from '../../../test/support/peer-network-harness.ts'
 import { until } from '../../../test/support/until.ts'
 import { silentLog } from '../../base/ports.ts'
@@ -15,8 +15,8 @@ import type { BasicClient, HistoryRange, Signal } from './api.ts'
 const session = p2pSession('ann', 'bob')
 
 describe.each(platforms)('a client in %s', platform => {
-  const bench = new GatewayBench(platform)
-  const make = (options?: GatewayClientOptions): BasicClient => bench.make(options)
+  const harness = new GatewayHarness(platform)
+  const make = (options?: GatewayClientOptions): BasicClient => harness.make(options)
 
   it('sends, receives its own message, reads history, sends BYE', async () => {
     const client = make()
@@ -39,7 +39,7 @@ describe.each(platforms)('a client in %s', platform => {
     expect(await texts({ before: 3, limit: 1 })).toEqual(['b'])
     await client.close()
     expect(client.status.state).toBe('closed')
-    await until('BYE', () => bench.gateway.byes === 1)
+    await until('BYE', () => harness.gateway.byes === 1)
   })
 
   it('sends signals while it is connected, and emits those of others', async () => {
@@ -49,9 +49,9 @@ describe.each(platforms)('a client in %s', platform => {
     client.sendSignal(session, 'lost')
     await client.connect()
     client.sendSignal(session, 'typing')
-    await until('the signal', () => bench.gateway.signals.length > 0)
-    expect(bench.gateway.signals).toEqual([{ uid: 'ann', session, name: 'typing' }])
-    bench.gateway.signal('bob', 'waving')
+    await until('the signal', () => harness.gateway.signals.length > 0)
+    expect(harness.gateway.signals).toEqual([{ uid: 'ann', session, name: 'typing' }])
+    harness.gateway.signal('bob', 'waving')
     await until('an event', () => got.length > 0)
     expect(got).toEqual([{ session, from: 'bob', name: 'waving' }])
     const code = 'INVALID_ARGUMENT'
@@ -67,14 +67,14 @@ describe.each(platforms)('a client in %s', platform => {
     const got: string[] = []
     client.on('presence', ({ uid, online }) => got.push(`${uid} ${online}`))
     client.watchPresence(['bob', 'cid', 'bob'])
-    bench.gateway.contacts = ['bob', 'eve']
+    harness.gateway.contacts = ['bob', 'eve']
     await client.connect()
     await until('the first events', () => got.length === 2)
-    expect(bench.gateway.watched).toEqual(['bob', 'cid'])
-    bench.gateway.tellPresence(['cid'])
+    expect(harness.gateway.watched).toEqual(['bob', 'cid'])
+    harness.gateway.tellPresence(['cid'])
     await until('the changes', () => got.length === 4)
-    bench.gateway.contacts = []
-    bench.gateway.cutAll()
+    harness.gateway.contacts = []
+    harness.gateway.cutAll()
     await until('a change during the outage', () => got.length === 5)
     expect(got).toEqual(['bob true', 'cid false', 'bob false', 'cid true', 'cid false'])
     const many = Array.from({ length: 201 }, (_, i) => `u${i}`)
@@ -88,10 +88,10 @@ describe.each(platforms)('a client in %s', platform => {
     client.on('visibility', ({ visible }) => shown.push(visible))
     await client.connect()
     await client.showPresence(false)
-    expect(bench.gateway.visibility).toEqual({ visible: false, changes: 4 })
-    bench.gateway.visibility = { visible: false, changes: 6 }
+    expect(harness.gateway.visibility).toEqual({ visible: false, changes: 4 })
+    harness.gateway.visibility = { visible: false, changes: 6 }
     await client.showPresence(true)
-    expect(bench.gateway.visibility).toEqual({ visible: true, changes: 7 })
+    expect(harness.gateway.visibility).toEqual({ visible: true, changes: 7 })
     expect(shown).toEqual([false, true])
   })
 
@@ -99,7 +99,7 @@ describe.each(platforms)('a client in %s', platform => {
     const client = make()
     await client.connect()
     for (const text of ['a', 'b', 'c']) await client.send({ to: 'bob' }, text)
-    bench.gateway.timeline.push(breakMessage(1, 3, 7))
+    harness.gateway.timeline.push(breakMessage(1, 3, 7))
     for (const text of ['d', 'e']) await client.send({ to: 'bob' }, text)
     const newest = async (limit: number): Promise<string> => {
       const { messages } = await client.history(session, { newest: limit })
@@ -117,15 +117,17 @@ describe.each(platforms)('a client in %s', platform => {
     const early = client.send({ to: 'bob' }, 'early')
     await client.connect()
     expect(await early).toMatchObject({ msgid: 1 })
-    bench.gateway.mute = true
+    harness.gateway.mute = true
     const cut = client.send({ to: 'bob' }, 'cut')
-    await until('the second message', () => bench.gateway.timeline.length === 2)
-    bench.gateway.mute = false
-    bench.gateway.cutAll()
+    await until('the second message', () => harness.gateway.timeline.length === 2)
+    harness.gateway.mute = false
+    harness.gateway.cutAll()
     expect(await cut).toMatchObject({ msgid: 2, duplicate: true })
-    expect(bench.gateway.timeline).toHaveLength(2)
+    expect(harness.gateway.timeline).toHaveLength(2)
     expect(states).toEqual(['connected', 'connecting', 'connected'])
-    expect(bench.gateway.connects[1]!.connSeq).toBeGreaterThan(bench.gateway.connects[0]!.connSeq)
+    expect(harness.gateway.connects[1]!.connSeq).toBeGreaterThan(
+      harness.gateway.connects[0]!.connSeq
+    )
   })
 
   it('sends one message per key, also from another device', async () => {
@@ -194,7 +196,7 @@ describe.each(platforms)('a client in %s', platform => {
     for (const name of ['first', 'second']) {
       client.on('message', ({ text }) => got.push(`${name}: ${text}`))
     }
-    const stop = new bench.AbortController()
+    const stop = new harness.AbortController()
     client.on('message', ({ text }) => got.push(`third: ${text}`), { signal: stop.signal })
     await until('the message', () => got.length === 3)
     stop.abort()
@@ -209,7 +211,7 @@ describe.each(platforms)('a client in %s', platform => {
     client.on('notify', ({ msgid }) => got.push(msgid))
     await client.connect()
     await client.send({ to: 'bob' }, 'own')
-    bench.gateway.say('bob', 'hello')
+    harness.gateway.say('bob', 'hello')
     await until('the notification', () => got.length > 0)
     expect(got).toEqual([2])
   })
@@ -230,7 +232,7 @@ describe.each(platforms)('a client in %s', platform => {
 
   it('ends calls when their signal is aborted', async () => {
     const client = make()
-    const stop = new bench.AbortController()
+    const stop = new harness.AbortController()
     const { signal } = stop
     const waiting = client.send({ to: 'bob' }, 'x', { signal })
     stop.abort(new Error('enough'))
@@ -243,9 +245,9 @@ describe.each(platforms)('a client in %s', platform => {
     await expect(client.history(session, { newest: 1 }, { signal })).rejects.toMatchObject({
       code: 'CANCELLED'
     })
-    expect(bench.gateway.timeline).toEqual([])
+    expect(harness.gateway.timeline).toEqual([])
     const late = make()
-    const ended = new bench.AbortController()
+    const ended = new harness.AbortController()
     const connecting = late.connect({ signal: ended.signal })
     ended.abort()
     await expect(connecting).rejects.toMatchObject({ code: 'CANCELLED' })
@@ -277,7 +279,7 @@ describe.each(platforms)('a client in %s', platform => {
     const client = make({ token, log: silentLog })
     await client.connect()
     expect(asked).toBe(bad.length + 1)
-    expect(bench.gateway.connects.map(connect => connect.token)).toEqual(['good'])
+    expect(harness.gateway.connects.map(connect => connect.token)).toEqual(['good'])
   })
 
   it('rejects on permanent errors', async () => {
@@ -313,7 +315,7 @@ describe.each(platforms)('a client in %s', platform => {
         message: 'the token is for user wb, but the client is for wa'
       })
     }
-    expect(bench.gateway.connects).toEqual([])
+    expect(harness.gateway.connects).toEqual([])
     const own = createToken(Buffer.alloc(32, 1), 'wa', Date.now() + 60_000)
     await expect(make({ uid: 'wa', token: own }).connect()).rejects.toMatchObject({
       code: 'BAD_TOKEN'
@@ -349,7 +351,7 @@ describe.each(platforms)('a client in %s', platform => {
     expect(client.outgoing).toHaveLength(1)
     await client.connect()
     expect(await kept).toMatchObject({ msgid: 1 })
-    expect(bench.gateway.timeline.map(({ body }) => `${body}`)).toEqual(['kept'])
+    expect(harness.gateway.timeline.map(({ body }) => `${body}`)).toEqual(['kept'])
   })
 
   it('requests a new token for every attempt', async () => {
@@ -365,10 +367,10 @@ function fail(): never {
 }
 
 describe('a client with TCP', () => {
-  const bench = new GatewayBench()
+  const harness = new GatewayHarness()
 
   it('stops connecting after `close`', async () => {
-    const client = bench.make({ addresses: ['tcp://127.0.0.1:1'] })
+    const client = harness.make({ addresses: ['tcp://127.0.0.1:1'] })
     const sent = expect(client.send({ to: 'bob' }, 'x')).rejects.toMatchObject({
       outcome: 'not-done'
     })
@@ -387,7 +389,7 @@ describe('a client with TCP', () => {
     const network = await startNetwork({ nodeId: 'n1' })
     try {
       const addresses = [`tcp://${network.address}`]
-      await expect(bench.make({ addresses }).connect()).rejects.toMatchObject({
+      await expect(harness.make({ addresses }).connect()).rejects.toMatchObject({
         code: 'WRONG_PORT',
         message: `${addresses[0]} is not the client port of a gateway`
       })

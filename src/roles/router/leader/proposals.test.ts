@@ -12,7 +12,7 @@ import { commands, readEntryHeader, writeCommand } from '../state/commands.ts'
 import { Proposals } from './proposals.ts'
 
 /** The replica refuses the first entries with `refusals`. */
-function bench(
+function harness(
   refusals: readonly (Refusal | undefined)[],
   entryCommands: number,
   tenants: readonly SlotRange[] = [],
@@ -66,7 +66,7 @@ function bench(
 
 describe('the commands of a turn', () => {
   it('are logged in the order in which they were written', () => {
-    const { proposals, logged, propose } = bench([], 1)
+    const { proposals, logged, propose } = harness([], 1)
     for (const epoch of [1, 2, 3]) propose(epoch)
     proposals.submit()
     expect(logged.map(data => data.at(-1))).toEqual([1, 2, 3])
@@ -75,7 +75,7 @@ describe('the commands of a turn', () => {
   it('are refused below their feature level, without an effect on the others', () => {
     Object.assign(commands.routeEpoch, { level: highestLevel + 1 })
     onTestFinished(() => void Object.assign(commands.routeEpoch, { level: undefined }))
-    const { proposals, logged, results, propose, knowTable, headers } = bench([], 10)
+    const { proposals, logged, results, propose, knowTable, headers } = harness([], 10)
     propose(1)
     proposals.submit()
     expect(logged).toEqual([])
@@ -89,7 +89,7 @@ describe('the commands of a turn', () => {
   })
 
   it('are not logged without the earlier ones, on which they may depend', () => {
-    const { proposals, logged, results, propose } = bench([undefined, 'overloaded'], 1)
+    const { proposals, logged, results, propose } = harness([undefined, 'overloaded'], 1)
     for (const epoch of [1, 2, 3]) propose(epoch)
     proposals.submit()
     expect(logged.map(data => data.at(-1))).toEqual([1])
@@ -108,7 +108,7 @@ describe('the commands of a turn', () => {
     { processorWait: 1, entries: [1, 1, 1, 1, 2], flushesIn: [6] },
     { processorWait: 1, voters: [1], entries: [1, 2, 3, 4, 5], flushesIn: [] }
   ])('wait for more as far as processors are scarce: $processorWait, $voters', expected => {
-    const { env, proposals, logged, propose } = bench([], 99, [], expected.voters)
+    const { env, proposals, logged, propose } = harness([], 99, [], expected.voters)
     env.waitShare = expected.processorWait
     const entriesAt = (nowMs: number): number => {
       env.now = nowMs
@@ -121,7 +121,7 @@ describe('the commands of a turn', () => {
   })
 
   it.each([1, 8])('do not wait when all %i callers wait for them', callers => {
-    const { env, proposals, logged, outcomes, propose } = bench([], 99)
+    const { env, proposals, logged, outcomes, propose } = harness([], 99)
     env.waitShare = 1
     for (const round of [1, 2, 3]) {
       env.now = 1_000 + round
@@ -134,7 +134,7 @@ describe('the commands of a turn', () => {
 
   it('use the slots and tenants of the table at the time of writing', () => {
     const tenants = [{ prefix: 'acme-', first: 60, count: 4 }]
-    const { proposals, headers, propose, knowNoTable, knowTable } = bench([], 9, tenants)
+    const { proposals, headers, propose, knowNoTable, knowTable } = harness([], 9, tenants)
     knowNoTable()
     propose(1)
     knowTable()
@@ -145,7 +145,7 @@ describe('the commands of a turn', () => {
   })
 
   it('are never logged in another term of leadership than that of their writing', () => {
-    const { proposals, logged, results, propose } = bench([], 2)
+    const { proposals, logged, results, propose } = harness([], 2)
     for (const epoch of [1, 2, 3]) propose(epoch)
     proposals.onLeadership()
     expect(results).toEqual(Array(3).fill({ error: 'NO_LEADER' }))

@@ -7,7 +7,7 @@ import { ArbiterReports } from './arbiter-reports.ts'
 
 const arbiters = ['arbiter/1', 'arbiter/2', 'arbiter/3']
 
-class Bench {
+class Harness {
   readonly env = new FakeRoleEnv('router/s1/1')
   readonly reports: ArbiterReports
   #sequence = 0
@@ -41,51 +41,51 @@ class Bench {
 
 describe('reports about moving slots', () => {
   it('are repeated to the one that answers, five times a second', () => {
-    const bench = new Bench()
+    const harness = new Harness()
     for (let i = 0; i < 20; i++) {
-      bench.insist(200)
-      expect(bench.reports.onAnswer(answer(bench.last(), 'MOVE_REPORT_OK', {}))).toBe(false)
+      harness.insist(200)
+      expect(harness.reports.onAnswer(answer(harness.last(), 'MOVE_REPORT_OK', {}))).toBe(false)
     }
-    expect(bench.env.sent.map(({ to }) => to)).toEqual(Array(20).fill('arbiter/1'))
-    expect(bench.last().payload).toEqual({ slot: 7, epoch: 3, outcome: 'imported' })
+    expect(harness.env.sent.map(({ to }) => to)).toEqual(Array(20).fill('arbiter/1'))
+    expect(harness.last().payload).toEqual({ slot: 7, epoch: 3, outcome: 'imported' })
   })
 
   it('go to the next arbiter when one has been silent for a while', () => {
-    const bench = new Bench()
-    const reported = bench.insist(1_600)
+    const harness = new Harness()
+    const reported = harness.insist(1_600)
     expect(reported).toEqual([...arbiters, 'arbiter/1'].flatMap(one => [one, one]))
   })
 
   it('go to the leader immediately after a hint', () => {
-    const bench = new Bench()
-    bench.insist(50)
-    expect(bench.refuse('NOT_LEADER', 3)).toBe(true)
-    expect(bench.insist(50)).toEqual(['arbiter/1', 'arbiter/3'])
-    expect(bench.refuse('NO_LEADER', 0)).toBe(false)
-    expect(bench.insist(50)).toHaveLength(2)
-    expect(bench.insist(200).at(-1)).toBe('arbiter/1')
-    expect(bench.refuse('FORBIDDEN', 0)).toBe(false)
-    expect(bench.insist(200).at(-1)).toBe('arbiter/1')
+    const harness = new Harness()
+    harness.insist(50)
+    expect(harness.refuse('NOT_LEADER', 3)).toBe(true)
+    expect(harness.insist(50)).toEqual(['arbiter/1', 'arbiter/3'])
+    expect(harness.refuse('NO_LEADER', 0)).toBe(false)
+    expect(harness.insist(50)).toHaveLength(2)
+    expect(harness.insist(200).at(-1)).toBe('arbiter/1')
+    expect(harness.refuse('FORBIDDEN', 0)).toBe(false)
+    expect(harness.insist(200).at(-1)).toBe('arbiter/1')
   })
 
   it('skip an unreachable arbiter', () => {
-    const bench = new Bench()
-    bench.env.unreachable.add('arbiter/1')
-    expect(bench.insist(400)).toEqual(['arbiter/2'])
+    const harness = new Harness()
+    harness.env.unreachable.add('arbiter/1')
+    expect(harness.insist(400)).toEqual(['arbiter/2'])
   })
 
   it('recognises its own answers', () => {
-    const bench = new Bench()
-    bench.insist(50)
-    const last = bench.last()
-    expect(bench.reports.onAnswer(answer(last, 'MOVE_REPORT_OK', {}))).toBe(false)
-    expect(bench.reports.onAnswer(answer(last, 'MOVE_REPORT_OK', {}))).toBeUndefined()
+    const harness = new Harness()
+    harness.insist(50)
+    const last = harness.last()
+    expect(harness.reports.onAnswer(answer(last, 'MOVE_REPORT_OK', {}))).toBe(false)
+    expect(harness.reports.onAnswer(answer(last, 'MOVE_REPORT_OK', {}))).toBeUndefined()
   })
 
   it('requests the table from each arbiter in turn', () => {
-    const bench = new Bench()
-    for (let i = 0; i < 8; i++, bench.env.now += 50) bench.reports.pullTable()
-    expect(bench.env.sent.map(({ to }) => to)).toEqual([...arbiters, 'arbiter/1'])
-    expect(bench.last().kind).toBe('TABLE_PULL')
+    const harness = new Harness()
+    for (let i = 0; i < 8; i++, harness.env.now += 50) harness.reports.pullTable()
+    expect(harness.env.sent.map(({ to }) => to)).toEqual([...arbiters, 'arbiter/1'])
+    expect(harness.last().kind).toBe('TABLE_PULL')
   })
 })

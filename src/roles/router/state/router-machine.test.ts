@@ -29,7 +29,7 @@ import { RouterMachine } from './router-machine.ts'
 import { keyWindow } from './sessions/dedup.ts'
 import { getMessage, putMessage, timelineRow } from './sessions/timelines.ts'
 
-class Bench {
+class Harness {
   readonly rows = new MapRows()
   readonly seen: string[] = []
   readonly queued: string[] = []
@@ -61,16 +61,16 @@ const table = oneSetTable()
 const session = p2pSession('ann', 'bob')
 const slot = homeSlot(table, 'ann', 'bob')
 
-function home(): Bench {
-  const bench = new Bench()
-  bench.apply(ownAll)
-  return bench
+function home(): Harness {
+  const harness = new Harness()
+  harness.apply(ownAll)
+  return harness
 }
 
 describe('append', () => {
   it('assigns 1, 2, 3 … within and across entries and keeps the messages', () => {
-    const bench = home()
-    const results = bench.apply(
+    const harness = home()
+    const results = harness.apply(
       append(table, { from: 'ann', to: 'bob', clientMsgId: 1 }),
       append(table, { from: 'bob', to: 'ann', clientMsgId: 1 })
     )
@@ -78,16 +78,16 @@ describe('append', () => {
       { msgid: 1, duplicate: false, atMs: entryWallMs },
       { msgid: 2, duplicate: false, atMs: entryWallMs }
     ])
-    expect(bench.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 2 }))).toEqual([
+    expect(harness.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 2 }))).toEqual([
       { msgid: 3, duplicate: false, atMs: entryWallMs }
     ])
-    expect([1, 2, 3].map(msgid => bench.body(slot, session, msgid))).toEqual([
+    expect([1, 2, 3].map(msgid => harness.body(slot, session, msgid))).toEqual([
       'ann 1',
       'bob 1',
       'ann 2'
     ])
-    expect(bench.seen).toEqual([`${session} 1`, `${session} 2`, `${session} 3`])
-    expect(decodeMessage(getMessage(bench.rows, slot, session, 3)!)).toMatchObject({
+    expect(harness.seen).toEqual([`${session} 1`, `${session} 2`, `${session} 3`])
+    expect(decodeMessage(getMessage(harness.rows, slot, session, 3)!)).toMatchObject({
       msgid: 3,
       from: 'ann',
       deviceId: 'phone',
@@ -98,20 +98,20 @@ describe('append', () => {
   })
 
   it('answers a repeated id with the first msgid, also after the caches are lost', () => {
-    const bench = home()
+    const harness = home()
     const one = append(table, { from: 'ann', to: 'bob', clientMsgId: 7 })
-    bench.apply(one)
-    bench.machine.reset()
-    expect(bench.apply(one, one)).toEqual([
+    harness.apply(one)
+    harness.machine.reset()
+    expect(harness.apply(one, one)).toEqual([
       { msgid: 1, duplicate: true, atMs: entryWallMs },
       { msgid: 1, duplicate: true, atMs: entryWallMs }
     ])
-    expect(bench.seen).toHaveLength(1)
+    expect(harness.seen).toHaveLength(1)
   })
 
   it('distinguishes devices, users and sessions', () => {
-    const bench = home()
-    const results = bench.apply(
+    const harness = home()
+    const results = harness.apply(
       append(table, { from: 'ann', to: 'bob', clientMsgId: 7 }),
       append(table, { from: 'ann', to: 'bob', clientMsgId: 7, deviceId: 'laptop' }),
       append(table, { from: 'bob', to: 'ann', clientMsgId: 7 }),
@@ -121,9 +121,9 @@ describe('append', () => {
   })
 
   it('refuses different content under a used id', () => {
-    const bench = home()
-    bench.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 1, body: 'x' }))
-    const results = bench.apply(
+    const harness = home()
+    harness.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 1, body: 'x' }))
+    const results = harness.apply(
       append(table, { from: 'ann', to: 'bob', clientMsgId: 1, body: 'y' }),
       append(table, { from: 'ann', to: 'bob', clientMsgId: 1, body: 'x', type: 1 })
     )
@@ -131,44 +131,46 @@ describe('append', () => {
   })
 
   it('answers a repeated id also when damage has replaced its message by a break', () => {
-    const bench = home()
+    const harness = home()
     const one = append(table, { from: 'ann', to: 'bob', clientMsgId: 1 })
-    bench.apply(one)
+    harness.apply(one)
     const made = encodeMessage(nextOrBreak(undefined, 0, 1, 5_000))
-    putMessage(bench.rows, slot, session, 1, timelineRow(made))
-    expect(bench.apply(one)).toEqual([{ msgid: 1, duplicate: true, atMs: 0 }])
+    putMessage(harness.rows, slot, session, 1, timelineRow(made))
+    expect(harness.apply(one)).toEqual([{ msgid: 1, duplicate: true, atMs: 0 }])
   })
 
   it('accepts late ids inside the window and refuses those below a full one', () => {
-    const bench = home()
+    const harness = home()
     for (let id = 1; id <= defaultWindow; id++) {
-      bench.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: id * 10 }))
+      harness.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: id * 10 }))
     }
-    expect(bench.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 5 }))).toEqual([
+    expect(harness.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 5 }))).toEqual([
       { error: 'DUPLICATE_EXPIRED' }
     ])
-    expect(bench.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 15 }))).toEqual([
+    expect(harness.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 15 }))).toEqual([
       { msgid: defaultWindow + 1, duplicate: false, atMs: entryWallMs }
     ])
-    expect(bench.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 10 }))).toEqual([
+    expect(harness.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 10 }))).toEqual([
       { error: 'DUPLICATE_EXPIRED' }
     ])
-    bench.machine.reset()
-    expect(bench.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 15 }))).toMatchObject([
-      { msgid: defaultWindow + 1, duplicate: true }
-    ])
+    harness.machine.reset()
+    expect(harness.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 15 }))).toMatchObject(
+      [{ msgid: defaultWindow + 1, duplicate: true }]
+    )
   })
 
   it('remembers idempotency keys in the order of use, for all devices', () => {
-    const bench = home()
+    const harness = home()
     const send = (key: number, deviceId = 'phone', body = 'hi') => {
       const clientMsgId = firstKeyId + key
-      return bench.apply(append(table, { from: 'ann', to: 'bob', deviceId, clientMsgId, body }))[0]
+      return harness.apply(
+        append(table, { from: 'ann', to: 'bob', deviceId, clientMsgId, body })
+      )[0]
     }
     for (let i = 1; i <= keyWindow; i++) {
       expect(send((i * 7_919) % 100_003)).toMatchObject({ msgid: i, duplicate: false })
     }
-    bench.machine.reset()
+    harness.machine.reset()
     expect(send(7_919, 'laptop')).toMatchObject({ msgid: 1, duplicate: true })
     expect(send(7_919, 'laptop', 'other')).toEqual({ error: 'MESSAGE_ID_REUSED' })
     expect(send(1, 'laptop')).toMatchObject({ msgid: keyWindow + 1, duplicate: false })
@@ -178,116 +180,116 @@ describe('append', () => {
   })
 
   it('keeps the ids that a device counts apart from keys', () => {
-    const bench = home()
+    const harness = home()
     const send = (clientMsgId: number) =>
-      bench.apply(append(table, { from: 'ann', to: 'bob', clientMsgId }))[0]
+      harness.apply(append(table, { from: 'ann', to: 'bob', clientMsgId }))[0]
     for (let i = 1; i <= defaultWindow + 1; i++) send(firstKeyId + i)
     expect(send(1)).toMatchObject({ duplicate: false })
     expect(send(firstKeyId + 1)).toMatchObject({ msgid: 1, duplicate: true })
   })
 
   it('writes a row once that several commands of an entry changed', () => {
-    const bench = home()
+    const harness = home()
     const many = Array.from({ length: 20 }, (_, i) =>
       append(table, { from: 'ann', to: 'bob', clientMsgId: i + 1 })
     )
-    bench.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 100 }))
-    bench.rows.puts = 0
-    bench.apply(...many)
+    harness.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 100 }))
+    harness.rows.puts = 0
+    harness.apply(...many)
     // The messages, the session, its sender, and the two rows of the change log.
-    expect(bench.rows.puts).toBe(20 + 4)
+    expect(harness.rows.puts).toBe(20 + 4)
   })
 
   it('indexes a session once for each member of this set', () => {
-    const bench = home()
-    bench.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 1, localMembers: 1 }))
-    bench.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 2, localMembers: 3 }))
-    bench.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 3, localMembers: 3 }))
+    const harness = home()
+    harness.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 1, localMembers: 1 }))
+    harness.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 2, localMembers: 3 }))
+    harness.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 3, localMembers: 3 }))
     const sessionsOf = (uid: string): string[] => [
-      ...bench.machine.users.sessions(bench.rows, table.slotOf(uid), uid)
+      ...harness.machine.users.sessions(harness.rows, table.slotOf(uid), uid)
     ]
     expect(sessionsOf('ann')).toEqual([session])
     expect(sessionsOf('bob')).toEqual([session])
-    expect(bench.machine.counters.get(bench.rows)).toMatchObject({ users: 2, sessions: 1 })
+    expect(harness.machine.counters.get(harness.rows)).toMatchObject({ users: 2, sessions: 1 })
   })
 
   it('indexes a conversation with oneself once, and more sessions than fit one page', () => {
-    const bench = home()
-    bench.apply(append(table, { from: 'ann', to: 'ann', clientMsgId: 1 }))
+    const harness = home()
+    harness.apply(append(table, { from: 'ann', to: 'ann', clientMsgId: 1 }))
     for (let i = 0; i < 100; i++) {
-      bench.apply(append(table, { from: 'ann', to: `peer${i}`, clientMsgId: 1 }))
+      harness.apply(append(table, { from: 'ann', to: `peer${i}`, clientMsgId: 1 }))
     }
-    bench.machine.reset()
-    const found = [...bench.machine.users.sessions(bench.rows, table.slotOf('ann'), 'ann')]
+    harness.machine.reset()
+    const found = [...harness.machine.users.sessions(harness.rows, table.slotOf('ann'), 'ann')]
     expect(found).toHaveLength(101)
     expect(new Set(found).size).toBe(101)
-    expect(bench.machine.counters.get(bench.rows)).toMatchObject({ users: 101, sessions: 101 })
+    expect(harness.machine.counters.get(harness.rows)).toMatchObject({ users: 101, sessions: 101 })
   })
 })
 
 describe('tenants', () => {
   const tenants = [{ prefix: 'acme-', first: 60, count: 4 }]
   const space = { slotCount: 64, tenants }
-  const sessionsAt = (bench: Bench, at: number, uid: string): string[] => [
-    ...bench.machine.users.sessions(bench.rows, at, uid)
+  const sessionsAt = (harness: Harness, at: number, uid: string): string[] => [
+    ...harness.machine.users.sessions(harness.rows, at, uid)
   ]
 
   it('have their users in their own slots, from the first entry that names them', () => {
-    const bench = new Bench()
-    bench.tell(tenants, ownAll)
-    bench.apply(append(table, { from: 'acme-ann', to: 'bob', clientMsgId: 1, localMembers: 3 }))
+    const harness = new Harness()
+    harness.tell(tenants, ownAll)
+    harness.apply(append(table, { from: 'acme-ann', to: 'bob', clientMsgId: 1, localMembers: 3 }))
     const own = slotOfKey('acme-ann', space)
     expect(own).toBeGreaterThanOrEqual(60)
     const talk = [p2pSession('acme-ann', 'bob')]
-    bench.machine.reset()
+    harness.machine.reset()
     for (const uid of ['acme-ann', 'bob']) {
-      expect(sessionsAt(bench, slotOfKey(uid, space), uid)).toEqual(talk)
+      expect(sessionsAt(harness, slotOfKey(uid, space), uid)).toEqual(talk)
     }
-    bench.machine.reset()
-    bench.apply(append(table, { from: 'acme-ann', to: 'zoe', clientMsgId: 1, localMembers: 1 }))
-    bench.machine.reset()
-    expect(sessionsAt(bench, own, 'acme-ann')).toHaveLength(2)
+    harness.machine.reset()
+    harness.apply(append(table, { from: 'acme-ann', to: 'zoe', clientMsgId: 1, localMembers: 1 }))
+    harness.machine.reset()
+    expect(sessionsAt(harness, own, 'acme-ann')).toHaveLength(2)
   })
 })
 
 describe('ownership at apply (E-5)', () => {
   it('executes only at the logged slot epoch and leaves no trace otherwise', () => {
-    const bench = new Bench()
-    bench.apply(ownRange(0, 64, 5))
-    const before = bench.rows.dump()
+    const harness = new Harness()
+    harness.apply(ownRange(0, 64, 5))
+    const before = harness.rows.dump()
     const at = (slotEpoch: number) =>
-      bench.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 1, slotEpoch }))
+      harness.apply(append(table, { from: 'ann', to: 'bob', clientMsgId: 1, slotEpoch }))
     expect(at(4)).toEqual([{ error: 'STALE_SLOT' }])
     expect(at(6)).toEqual([{ error: 'ROUTER_BEHIND' }])
-    expect(bench.rows.dump()).toEqual(before)
+    expect(harness.rows.dump()).toEqual(before)
     expect(at(5)).toMatchObject([{ msgid: 1 }])
   })
 
   it('refuses every command of a slot that was never taken', () => {
-    const bench = new Bench()
+    const harness = new Harness()
     const one = route()
-    const results = bench.apply(
+    const results = harness.apply(
       append(table, { from: 'ann', to: 'bob', clientMsgId: 1 }),
       register(table, 'ann', one),
       unregister(table, 'ann', one),
       raiseSequence(table, 'ids', 10)
     )
     expect(results).toEqual(Array(4).fill({ error: 'MOVED' }))
-    expect(bench.rows.dump()).toEqual([])
+    expect(harness.rows.dump()).toEqual([])
   })
 
   it('takes only slots without a row', () => {
-    const bench = new Bench()
-    expect(bench.apply(ownRange(0, 10, 1), ownRange(5, 10, 9))).toEqual([
+    const harness = new Harness()
+    expect(harness.apply(ownRange(0, 10, 1), ownRange(5, 10, 9))).toEqual([
       { taken: 10 },
       { taken: 5 }
     ])
-    bench.machine.reset()
-    const { ownership } = bench.machine
-    expect(ownership.slotEpoch(bench.rows, 7)).toBe(1)
-    expect(ownership.slotEpoch(bench.rows, 12)).toBe(9)
-    expect(ownership.count(bench.rows, 'owned')).toBe(15)
-    expect(ownership.state(bench.rows, 15)).toBe('none')
+    harness.machine.reset()
+    const { ownership } = harness.machine
+    expect(ownership.slotEpoch(harness.rows, 7)).toBe(1)
+    expect(ownership.slotEpoch(harness.rows, 12)).toBe(9)
+    expect(ownership.count(harness.rows, 'owned')).toBe(15)
+    expect(ownership.state(harness.rows, 15)).toBe('none')
   })
 })
 
@@ -297,104 +299,105 @@ describe('channels', () => {
   const [b1, b2] = uidsOf(two, 's2', 2) as [string, string]
 
   it('gives each message one position per target set and trims what is acknowledged', () => {
-    const bench = home()
+    const harness = home()
     const to = (targetSets: string[], clientMsgId: number) =>
       append(table, { from: 'ann', to: 'bob', clientMsgId, targetSets, localMembers: 1 })
-    bench.apply(to(['s2'], 1), to(['s2', 's3'], 2), to([], 3))
-    bench.apply(to(['s2'], 4))
-    expect(bench.queued).toEqual(['s2 1', 's2 2', 's3 1', 's2 3'])
-    bench.machine.reset()
-    const { channels } = bench.machine
-    expect(channels.targetSets(bench.rows)).toEqual(['s2', 's3'])
-    expect(channels.block(bench.rows, 's2', 1)).toEqual([
+    harness.apply(to(['s2'], 1), to(['s2', 's3'], 2), to([], 3))
+    harness.apply(to(['s2'], 4))
+    expect(harness.queued).toEqual(['s2 1', 's2 2', 's3 1', 's2 3'])
+    harness.machine.reset()
+    const { channels } = harness.machine
+    expect(channels.targetSets(harness.rows)).toEqual(['s2', 's3'])
+    expect(channels.block(harness.rows, 's2', 1)).toEqual([
       { slot, session, msgid: 1 },
       { slot, session, msgid: 2 }
     ])
-    expect(bench.apply(channelAcked('s2', 1))).toEqual([{ acked: 1 }])
-    expect(channels.outbox(bench.rows, 's2')).toMatchObject({ last: 3, acked: 1, firstBlock: 1 })
-    expect(bench.apply(channelAcked('s2', 2), channelAcked('s2', 1))).toEqual([
+    expect(harness.apply(channelAcked('s2', 1))).toEqual([{ acked: 1 }])
+    expect(channels.outbox(harness.rows, 's2')).toMatchObject({ last: 3, acked: 1, firstBlock: 1 })
+    expect(harness.apply(channelAcked('s2', 2), channelAcked('s2', 1))).toEqual([
       { acked: 2 },
       { acked: 2 }
     ])
-    expect(channels.outbox(bench.rows, 's2')).toMatchObject({ last: 3, acked: 2, firstBlock: 3 })
-    expect(bench.apply(channelAcked('s2', 999))).toEqual([{ acked: 3 }])
-    expect([...bench.rows.map.keys()].filter(key => key.includes('outbox-block/s2'))).toEqual([])
-    bench.apply(to(['s2'], 5))
-    expect(channels.block(bench.rows, 's2', 4)).toEqual([{ slot, session, msgid: 5 }])
+    expect(channels.outbox(harness.rows, 's2')).toMatchObject({ last: 3, acked: 2, firstBlock: 3 })
+    expect(harness.apply(channelAcked('s2', 999))).toEqual([{ acked: 3 }])
+    expect([...harness.rows.map.keys()].filter(key => key.includes('outbox-block/s2'))).toEqual([])
+    harness.apply(to(['s2'], 5))
+    expect(channels.block(harness.rows, 's2', 4)).toEqual([{ slot, session, msgid: 5 }])
   })
 
   it('are acknowledged across a block that damage has destroyed', () => {
-    const bench = home()
+    const harness = home()
     const to = (clientMsgId: number) =>
       append(table, { from: 'ann', to: 'bob', clientMsgId, targetSets: ['s2'], localMembers: 1 })
-    bench.apply(to(1), to(2), to(3))
-    bench.apply(to(4), to(5))
-    const lost = [...bench.rows.map.keys()].find(key => key.endsWith('outbox-block/s2/1'))!
-    bench.rows.map.delete(lost)
-    const { channels } = bench.machine
-    expect(bench.apply(channelAcked('s2', 2))).toEqual([{ acked: 2 }])
-    expect(bench.apply(channelAcked('s2', 4))).toEqual([{ acked: 4 }])
-    expect(channels.outbox(bench.rows, 's2')).toMatchObject({ last: 5, acked: 4, firstBlock: 4 })
-    expect(bench.apply(channelAcked('s2', 5))).toEqual([{ acked: 5 }])
-    expect([...bench.rows.map.keys()].filter(key => key.includes('outbox-block/s2'))).toEqual([])
+    harness.apply(to(1), to(2), to(3))
+    harness.apply(to(4), to(5))
+    const lost = [...harness.rows.map.keys()].find(key => key.endsWith('outbox-block/s2/1'))!
+    harness.rows.map.delete(lost)
+    const { channels } = harness.machine
+    expect(harness.apply(channelAcked('s2', 2))).toEqual([{ acked: 2 }])
+    expect(harness.apply(channelAcked('s2', 4))).toEqual([{ acked: 4 }])
+    expect(channels.outbox(harness.rows, 's2')).toMatchObject({ last: 5, acked: 4, firstBlock: 4 })
+    expect(harness.apply(channelAcked('s2', 5))).toEqual([{ acked: 5 }])
+    expect([...harness.rows.map.keys()].filter(key => key.includes('outbox-block/s2'))).toEqual([])
   })
 
   it('imports each position exactly once and refuses a gap in positions', () => {
-    const bench = new Bench()
+    const harness = new Harness()
     const items = [1, 2, 3].map(msgid => ({ a: a1, b: b1, msgid }))
-    expect(bench.apply(importItems(two, 's1', 1, items))).toEqual([{ applied: 3 }])
-    expect(bench.apply(importItems(two, 's1', 1, items))).toEqual([{ applied: 3 }])
-    expect(bench.seen).toHaveLength(3)
+    expect(harness.apply(importItems(two, 's1', 1, items))).toEqual([{ applied: 3 }])
+    expect(harness.apply(importItems(two, 's1', 1, items))).toEqual([{ applied: 3 }])
+    expect(harness.seen).toHaveLength(3)
     const next = { a: a1, b: b1, msgid: 5 }
-    expect(bench.apply(importItems(two, 's1', 5, [next]))).toEqual([{ applied: 3 }])
-    bench.machine.reset()
+    expect(harness.apply(importItems(two, 's1', 5, [next]))).toEqual([{ applied: 3 }])
+    harness.machine.reset()
     const overlap = [3, 4].map(msgid => ({ a: a1, b: b1, msgid }))
-    expect(bench.apply(importItems(two, 's1', 3, overlap))).toEqual([{ applied: 4 }])
+    expect(harness.apply(importItems(two, 's1', 3, overlap))).toEqual([{ applied: 4 }])
     expect(
-      bench.machine.sessions.get(bench.rows, homeSlot(two, a1, b1), p2pSession(a1, b1))
+      harness.machine.sessions.get(harness.rows, homeSlot(two, a1, b1), p2pSession(a1, b1))
     ).toMatchObject({ latest: 4, first: 1 })
   })
 
   it('remembers a gap in msgids, continues the channel, and closes the gap by a fill', () => {
-    const bench = new Bench()
+    const harness = new Harness()
     const other = { a: a1, b: b2, msgid: 1 }
     const pair = p2pSession(a1, b1)
-    const copy = () => bench.machine.sessions.get(bench.rows, homeSlot(two, a1, b1), pair).latest
+    const copy = () =>
+      harness.machine.sessions.get(harness.rows, homeSlot(two, a1, b1), pair).latest
     expect(
-      bench.apply(
+      harness.apply(
         importItems(two, 's1', 1, [{ a: a1, b: b1, msgid: 1 }, { a: a1, b: b1, msgid: 4 }, other])
       )
     ).toEqual([{ applied: 3 }])
     expect(copy()).toBe(1)
-    expect(bench.machine.gaps.all(bench.rows).get(pair)).toMatchObject({ wanted: 4 })
-    expect(bench.apply(fill(two, a1, b1, [2, 3]))).toEqual([{ latest: 3 }])
-    expect(bench.machine.gaps.all(bench.rows).has(pair)).toBe(true)
-    bench.machine.reset()
-    expect(bench.apply(fill(two, a1, b1, [3, 4, 5]))).toEqual([{ latest: 5 }])
-    expect(bench.machine.gaps.all(bench.rows).size).toBe(0)
-    expect(bench.apply(importItems(two, 's1', 4, [{ a: a1, b: b1, msgid: 5 }]))).toEqual([
+    expect(harness.machine.gaps.all(harness.rows).get(pair)).toMatchObject({ wanted: 4 })
+    expect(harness.apply(fill(two, a1, b1, [2, 3]))).toEqual([{ latest: 3 }])
+    expect(harness.machine.gaps.all(harness.rows).has(pair)).toBe(true)
+    harness.machine.reset()
+    expect(harness.apply(fill(two, a1, b1, [3, 4, 5]))).toEqual([{ latest: 5 }])
+    expect(harness.machine.gaps.all(harness.rows).size).toBe(0)
+    expect(harness.apply(importItems(two, 's1', 4, [{ a: a1, b: b1, msgid: 5 }]))).toEqual([
       { applied: 4 }
     ])
     expect(copy()).toBe(5)
   })
 
   it('never lets an import write to a timeline that is at home here', () => {
-    const bench = home()
-    bench.apply(append(two, { from: a1, to: b1, clientMsgId: 1 }))
-    expect(bench.apply(importItems(two, 's9', 1, [{ a: a1, b: b1, msgid: 2 }]))).toEqual([
+    const harness = home()
+    harness.apply(append(two, { from: a1, to: b1, clientMsgId: 1 }))
+    expect(harness.apply(importItems(two, 's9', 1, [{ a: a1, b: b1, msgid: 2 }]))).toEqual([
       { applied: 1 }
     ])
     expect(
-      bench.machine.sessions.get(bench.rows, homeSlot(two, a1, b1), p2pSession(a1, b1)).latest
+      harness.machine.sessions.get(harness.rows, homeSlot(two, a1, b1), p2pSession(a1, b1)).latest
     ).toBe(1)
   })
 })
 
 it('an entry of an unknown version or with an unknown command breaks an invariant', () => {
-  const bench = home()
+  const harness = home()
   const newer = entryOf(ownAll)
   newer[0] = 3
-  expect(() => bench.machine.apply(9, newer, bench.rows)).toThrow('known version')
+  expect(() => harness.machine.apply(9, newer, harness.rows)).toThrow('known version')
   const strange = entryOf(w => w.u8(255))
-  expect(() => bench.machine.apply(9, strange, bench.rows)).toThrow('unknown command')
+  expect(() => harness.machine.apply(9, strange, harness.rows)).toThrow('unknown command')
 })

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
-import { otherAddress, PairBench } from '../../../../test/support/transfer-bench.ts'
+import { otherAddress, PairHarness } from '../../../../test/support/transfer-harness.ts'
 
 /** A gateway whose lease is not renewed. */
-class LonelyBench extends PairBench {
+class LonelyHarness extends PairHarness {
   /** Advances the time without answers. */
   alone(ms: number): void {
     for (const end = this.env.now + ms; this.env.now < end; ) {
@@ -15,16 +15,16 @@ class LonelyBench extends PairBench {
 
 describe('a gateway without contact with its set', () => {
   it('sends its clients to the others of its set, and redirects new ones', () => {
-    const bench = new LonelyBench()
-    const connId = bench.online()
-    bench.pass(1_100)
-    bench.alone(1_300)
-    expect(bench.asked([connId])).toEqual([])
-    bench.alone(700)
-    expect(bench.asked([connId])).toEqual([connId])
-    const late = bench.open()
-    bench.connect(late, bench.uid, 'tablet')
-    const [redirect] = bench.links.take(late, 'REDIRECT')
+    const harness = new LonelyHarness()
+    const connId = harness.online()
+    harness.pass(1_100)
+    harness.alone(1_300)
+    expect(harness.asked([connId])).toEqual([])
+    harness.alone(700)
+    expect(harness.asked([connId])).toEqual([connId])
+    const late = harness.open()
+    harness.connect(late, harness.uid, 'tablet')
+    const [redirect] = harness.links.take(late, 'REDIRECT')
     expect(redirect!.payload).toEqual({ addresses: [otherAddress] })
   })
 
@@ -33,46 +33,46 @@ describe('a gateway without contact with its set', () => {
     ['a gateway', 'transfer/t9'],
     ['a logic', 'logic/l2']
   ])('stays as long as %s elsewhere is connected', (_, peer) => {
-    const bench = new LonelyBench()
-    const connId = bench.online()
-    bench.transfer.onPeer(peer, true)
-    bench.alone(10_000)
-    expect(bench.asked([connId])).toEqual([])
-    bench.transfer.onPeer(peer, false)
-    bench.alone(600)
-    expect(bench.asked([connId])).toEqual([connId])
+    const harness = new LonelyHarness()
+    const connId = harness.online()
+    harness.transfer.onPeer(peer, true)
+    harness.alone(10_000)
+    expect(harness.asked([connId])).toEqual([])
+    harness.transfer.onPeer(peer, false)
+    harness.alone(600)
+    expect(harness.asked([connId])).toEqual([connId])
   })
 
   it('ignores processes of its own node', () => {
-    const bench = new LonelyBench()
-    const connId = bench.online()
-    bench.transfer.onPeer('logic/l1', true)
-    bench.alone(4_000)
-    expect(bench.asked([connId])).toEqual([connId])
+    const harness = new LonelyHarness()
+    const connId = harness.online()
+    harness.transfer.onPeer('logic/l1', true)
+    harness.alone(4_000)
+    expect(harness.asked([connId])).toEqual([connId])
   })
 
   it('keeps its clients when there is no other gateway', () => {
-    const bench = new LonelyBench()
-    bench.neighbour('down')
-    const connId = bench.online()
-    bench.alone(10_000)
-    expect(bench.asked([connId])).toEqual([])
+    const harness = new LonelyHarness()
+    harness.neighbour('down')
+    const connId = harness.online()
+    harness.alone(10_000)
+    expect(harness.asked([connId])).toEqual([])
   })
 
   it('accepts clients again once its lease is renewed', () => {
-    const bench = new LonelyBench()
-    bench.alone(4_000)
-    expect(bench.transfer.departure.leaving).toBe(true)
-    bench.pass(3_000)
-    expect(bench.transfer.departure.leaving).toBe(false)
-    bench.online(bench.uid, 'tablet')
+    const harness = new LonelyHarness()
+    harness.alone(4_000)
+    expect(harness.transfer.departure.leaving).toBe(true)
+    harness.pass(3_000)
+    expect(harness.transfer.departure.leaving).toBe(false)
+    harness.online(harness.uid, 'tablet')
   })
 
   it('stays drained when an operator has requested it meanwhile', () => {
-    const bench = new LonelyBench()
-    bench.alone(4_000)
-    expect(bench.transfer.departure.drain(10, false)).toBe(true)
-    bench.pass(3_000)
-    expect(bench.transfer.departure.state).toBe('draining')
+    const harness = new LonelyHarness()
+    harness.alone(4_000)
+    expect(harness.transfer.departure.drain(10, false)).toBe(true)
+    harness.pass(3_000)
+    expect(harness.transfer.departure.state).toBe('draining')
   })
 })

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest'
 import { noChanges, position } from '../../../../test/support/heartbeats.ts'
-import { TransferBench } from '../../../../test/support/transfer-bench.ts'
+import { TransferHarness } from '../../../../test/support/transfer-harness.ts'
 import { errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { packet } from '../../../protocol/packets/packet.ts'
 
 const day = 86_400_000
 
 /** A client that pings, so that only its token can end the connection. */
-class TokenBench extends TransferBench {
+class TokenHarness extends TransferHarness {
   #sequence = 0
 
   /** A connection whose token is valid for this long from now. */
@@ -61,99 +61,99 @@ class TokenBench extends TransferBench {
 
 describe('a connection whose token expires', () => {
   it('is notified 30 s before, and closed then', () => {
-    const bench = new TokenBench()
-    const connId = bench.lasting(60_000)
-    bench.live(connId, 29_900)
-    expect(bench.notices(connId)).toEqual([])
-    bench.live(connId, 200)
-    const [withinMs, ...more] = bench.notices(connId)
+    const harness = new TokenHarness()
+    const connId = harness.lasting(60_000)
+    harness.live(connId, 29_900)
+    expect(harness.notices(connId)).toEqual([])
+    harness.live(connId, 200)
+    const [withinMs, ...more] = harness.notices(connId)
     expect(withinMs).toBeGreaterThan(29_900)
     expect(more).toEqual([])
-    bench.live(connId, 29_800)
-    expect(bench.links.closed.has(connId)).toBe(false)
-    bench.live(connId, 200)
-    expect(bench.links.closed.get(connId)).toBe('TOKEN_EXPIRED')
-    expect(bench.notices(connId)).toEqual([])
-    expect(bench.take('UNREGISTER')).toHaveLength(1)
+    harness.live(connId, 29_800)
+    expect(harness.links.closed.has(connId)).toBe(false)
+    harness.live(connId, 200)
+    expect(harness.links.closed.get(connId)).toBe('TOKEN_EXPIRED')
+    expect(harness.notices(connId)).toEqual([])
+    expect(harness.take('UNREGISTER')).toHaveLength(1)
   })
 
   it('is refused if that happens while its set has no leader', () => {
-    const bench = new TokenBench()
-    const connId = bench.open()
-    bench.connect(connId, bench.token(1_000))
-    const [register] = bench.take('REGISTER')
+    const harness = new TokenHarness()
+    const connId = harness.open()
+    harness.connect(connId, harness.token(1_000))
+    const [register] = harness.take('REGISTER')
     // The answer arrives before the next tick.
-    bench.env.now += 1_000
-    bench.reply(register!, 'REGISTER_OK', { newerConnSeq: 0, position })
-    expect(bench.links.closed.get(connId)).toBe('TOKEN_EXPIRED')
-    expect(bench.links.take(connId, 'CONNECTED')).toEqual([])
-    expect(bench.take('UNREGISTER')).toHaveLength(1)
+    harness.env.now += 1_000
+    harness.reply(register!, 'REGISTER_OK', { newerConnSeq: 0, position })
+    expect(harness.links.closed.get(connId)).toBe('TOKEN_EXPIRED')
+    expect(harness.links.take(connId, 'CONNECTED')).toEqual([])
+    expect(harness.take('UNREGISTER')).toHaveLength(1)
   })
 
   it('is notified after half of the time when there is less', () => {
-    const bench = new TokenBench()
-    const connId = bench.lasting(2_000)
-    bench.pass(900)
-    expect(bench.notices(connId)).toEqual([])
-    bench.pass(200)
-    expect(bench.notices(connId)).toHaveLength(1)
-    bench.pass(1_000)
-    expect(bench.links.closed.get(connId)).toBe('TOKEN_EXPIRED')
+    const harness = new TokenHarness()
+    const connId = harness.lasting(2_000)
+    harness.pass(900)
+    expect(harness.notices(connId)).toEqual([])
+    harness.pass(200)
+    expect(harness.notices(connId)).toHaveLength(1)
+    harness.pass(1_000)
+    expect(harness.links.closed.get(connId)).toBe('TOKEN_EXPIRED')
   })
 
   it('continues with a newer token of the same user, which is requested in time', () => {
-    const bench = new TokenBench()
-    const connId = bench.lasting(60_000)
-    bench.live(connId, 31_000)
-    expect(bench.notices(connId)).toHaveLength(1)
-    expect(bench.renew(connId, bench.token(100_000))).toBe(0)
-    expect(bench.links.take(connId, 'TOKEN_OK')).toHaveLength(1)
-    bench.live(connId, 69_000)
-    expect(bench.notices(connId)).toEqual([])
-    bench.live(connId, 2_000)
-    expect(bench.notices(connId)).toHaveLength(1)
-    expect(bench.links.closed.has(connId)).toBe(false)
-    bench.live(connId, 30_000)
-    expect(bench.links.closed.get(connId)).toBe('TOKEN_EXPIRED')
+    const harness = new TokenHarness()
+    const connId = harness.lasting(60_000)
+    harness.live(connId, 31_000)
+    expect(harness.notices(connId)).toHaveLength(1)
+    expect(harness.renew(connId, harness.token(100_000))).toBe(0)
+    expect(harness.links.take(connId, 'TOKEN_OK')).toHaveLength(1)
+    harness.live(connId, 69_000)
+    expect(harness.notices(connId)).toEqual([])
+    harness.live(connId, 2_000)
+    expect(harness.notices(connId)).toHaveLength(1)
+    expect(harness.links.closed.has(connId)).toBe(false)
+    harness.live(connId, 30_000)
+    expect(harness.links.closed.get(connId)).toBe('TOKEN_EXPIRED')
   })
 
   it('accepts no token of another user, none that expires as soon, and at most one a second', () => {
-    const bench = new TokenBench()
-    const connId = bench.lasting(60_000)
+    const harness = new TokenHarness()
+    const connId = harness.lasting(60_000)
     const tries: [string, keyof typeof errorCodes][] = [
-      [bench.token(day, 'another'), 'BAD_TOKEN'],
+      [harness.token(day, 'another'), 'BAD_TOKEN'],
       ['bad', 'BAD_TOKEN'],
-      [bench.token(-1), 'TOKEN_EXPIRED'],
-      [bench.token(50_000), 'TOKEN_EXPIRED']
+      [harness.token(-1), 'TOKEN_EXPIRED'],
+      [harness.token(50_000), 'TOKEN_EXPIRED']
     ]
     for (const [token, code] of tries) {
-      expect(bench.renew(connId, token)).toBe(errorCodes[code].number)
-      expect(bench.renew(connId, bench.token(day))).toBe(errorCodes.RATE_LIMITED.number)
-      bench.live(connId, 1_000)
+      expect(harness.renew(connId, token)).toBe(errorCodes[code].number)
+      expect(harness.renew(connId, harness.token(day))).toBe(errorCodes.RATE_LIMITED.number)
+      harness.live(connId, 1_000)
     }
-    bench.live(connId, 57_000)
-    expect(bench.links.closed.get(connId)).toBe('TOKEN_EXPIRED')
+    harness.live(connId, 57_000)
+    expect(harness.links.closed.get(connId)).toBe('TOKEN_EXPIRED')
   })
 
   it('is closed while it is still being registered, and its route is unregistered', () => {
-    const bench = new TokenBench()
-    const connId = bench.open()
-    bench.connect(connId, bench.token(1_000))
-    const [open] = bench.take('REGISTER')
-    bench.pass(1_100)
-    expect(bench.links.closed.get(connId)).toBe('TOKEN_EXPIRED')
-    bench.reply(open!, 'REGISTER_OK', { newerConnSeq: 0, position })
-    expect(bench.take('UNREGISTER')).toHaveLength(1)
+    const harness = new TokenHarness()
+    const connId = harness.open()
+    harness.connect(connId, harness.token(1_000))
+    const [open] = harness.take('REGISTER')
+    harness.pass(1_100)
+    expect(harness.links.closed.get(connId)).toBe('TOKEN_EXPIRED')
+    harness.reply(open!, 'REGISTER_OK', { newerConnSeq: 0, position })
+    expect(harness.take('UNREGISTER')).toHaveLength(1)
   })
 
   it('stays when the token is valid for years, or permanently', () => {
-    const bench = new TokenBench()
-    const years = bench.lasting(5_000 * day)
-    const ever = bench.online(bench.uid, 'tablet')
+    const harness = new TokenHarness()
+    const years = harness.lasting(5_000 * day)
+    const ever = harness.online(harness.uid, 'tablet')
     for (const connId of [years, ever]) {
-      bench.live(connId, 1_000)
-      expect(bench.notices(connId)).toEqual([])
-      expect(bench.links.closed.has(connId)).toBe(false)
+      harness.live(connId, 1_000)
+      expect(harness.notices(connId)).toEqual([])
+      expect(harness.links.closed.has(connId)).toBe(false)
     }
   })
 })

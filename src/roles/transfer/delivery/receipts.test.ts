@@ -1,27 +1,27 @@
 import { describe, expect, it } from 'vitest'
 import { uidIn } from '../../../../test/support/fake-im-table.ts'
-import { page, TransferBench } from '../../../../test/support/transfer-bench.ts'
+import { page, TransferHarness } from '../../../../test/support/transfer-harness.ts'
 import { packet } from '../../../protocol/packets/packet.ts'
 
 const cursors = [{ session: 'p2p/a/b', msgid: 7 }]
 
 function acknowledged() {
-  const bench = new TransferBench()
-  const connId = bench.online()
-  bench.pass(2_000)
+  const harness = new TransferHarness()
+  const connId = harness.online()
+  harness.pass(2_000)
   const acknowledge = (): void => {
-    bench.client(connId, packet('PUSH_ACK', { cursors }))
-    bench.pass(400)
+    harness.client(connId, packet('PUSH_ACK', { cursors }))
+    harness.pass(400)
   }
   acknowledge()
-  const items = [{ uid: bench.uid, ...cursors[0] }]
-  return { bench, connId, acknowledge, items }
+  const items = [{ uid: harness.uid, ...cursors[0] }]
+  return { harness, connId, acknowledge, items }
 }
 
 /** The next RENEW is answered by another replica. */
-function elect(bench: TransferBench, replicaId: number): void {
+function elect(harness: TransferHarness, replicaId: number): void {
   const hint = { setId: 's1', replicaId, term: 100 }
-  bench.transfer.onPacket(
+  harness.transfer.onPacket(
     'router/s1/1',
     packet('WELCOME', { nodeId: '', bootId: 0, endpoints: [], secretIds: [], hints: [hint] })
   )
@@ -29,61 +29,64 @@ function elect(bench: TransferBench, replicaId: number): void {
 
 describe('an acknowledged push', () => {
   it('is reported to the leader of the set', () => {
-    const { bench, items } = acknowledged()
-    const [sent, ...others] = bench.take('RECEIPTS')
+    const { harness, items } = acknowledged()
+    const [sent, ...others] = harness.take('RECEIPTS')
     expect(others).toEqual([])
     expect(sent).toMatchObject({ to: /^router/, packet: { payload: { items } } })
-    bench.pass(5_000)
-    expect(bench.take('RECEIPTS')).toEqual([])
+    harness.pass(5_000)
+    expect(harness.take('RECEIPTS')).toEqual([])
   })
 
   it('is reported together with those of other users', () => {
-    const { bench, connId, items } = acknowledged()
-    bench.take('RECEIPTS')
-    const other = bench.online(uidIn(bench.view, 's1', 'other'))
-    for (const id of [connId, other]) bench.client(id, packet('PUSH_ACK', { cursors }))
-    bench.pass(400)
-    const [sent, ...others] = bench.take('RECEIPTS')
+    const { harness, connId, items } = acknowledged()
+    harness.take('RECEIPTS')
+    const other = harness.online(uidIn(harness.view, 's1', 'other'))
+    for (const id of [connId, other]) harness.client(id, packet('PUSH_ACK', { cursors }))
+    harness.pass(400)
+    const [sent, ...others] = harness.take('RECEIPTS')
     expect(others).toEqual([])
     expect(sent!.packet.payload.items).toHaveLength(2 * items.length)
   })
 
   it('is not reported if the user has sent the messages', () => {
-    const { bench, connId, acknowledge } = acknowledged()
-    bench.take('RECEIPTS')
+    const { harness, connId, acknowledge } = acknowledged()
+    harness.take('RECEIPTS')
     const { session } = cursors[0]!
     const [own] = page(session, 7, 7).messages
-    bench.deliver([connId], [{ ...page(session, 7, 7), messages: [{ ...own!, from: bench.uid }] }])
+    harness.deliver(
+      [connId],
+      [{ ...page(session, 7, 7), messages: [{ ...own!, from: harness.uid }] }]
+    )
     acknowledge()
-    expect(bench.take('RECEIPTS')).toEqual([])
-    bench.deliver([connId], [page(session, 7, 7)])
+    expect(harness.take('RECEIPTS')).toEqual([])
+    harness.deliver([connId], [page(session, 7, 7)])
     acknowledge()
-    expect(bench.take('RECEIPTS')).toHaveLength(1)
+    expect(harness.take('RECEIPTS')).toHaveLength(1)
   })
 
   it('is reported to a new leader again, if it is recent', () => {
-    const { bench, items } = acknowledged()
-    bench.take('RECEIPTS')
-    elect(bench, 3)
-    bench.pass(400)
-    expect(bench.take('RECEIPTS')).toMatchObject([
+    const { harness, items } = acknowledged()
+    harness.take('RECEIPTS')
+    elect(harness, 3)
+    harness.pass(400)
+    expect(harness.take('RECEIPTS')).toMatchObject([
       { to: 'router/s1/3', packet: { payload: { items } } }
     ])
-    bench.pass(81_000)
-    elect(bench, 2)
-    bench.pass(400)
-    expect(bench.take('RECEIPTS')).toEqual([])
+    harness.pass(81_000)
+    elect(harness, 2)
+    harness.pass(400)
+    expect(harness.take('RECEIPTS')).toEqual([])
   })
 })
 
 it('reports a device that acknowledges neither a push nor its repetitions', () => {
-  const { bench, connId, acknowledge } = acknowledged()
+  const { harness, connId, acknowledge } = acknowledged()
   const { session } = cursors[0]!
-  bench.deliver([connId], [page(session, 7, 7)])
+  harness.deliver([connId], [page(session, 7, 7)])
   acknowledge()
-  bench.deliver([connId], [page(session, 8, 9)])
-  for (let second = 0; second < 12; second++) bench.pass(1_000)
-  expect(bench.take('UNACKNOWLEDGED').flatMap(({ packet }) => packet.payload.items)).toMatchObject([
-    { uid: bench.uid, session, msgid: 8 }
-  ])
+  harness.deliver([connId], [page(session, 8, 9)])
+  for (let second = 0; second < 12; second++) harness.pass(1_000)
+  expect(
+    harness.take('UNACKNOWLEDGED').flatMap(({ packet }) => packet.payload.items)
+  ).toMatchObject([{ uid: harness.uid, session, msgid: 8 }])
 })

@@ -1,47 +1,47 @@
 import { beforeEach, describe, expect, it } from 'vitest'
-import { page, TransferBench } from '../../../../test/support/transfer-bench.ts'
+import { page, TransferHarness } from '../../../../test/support/transfer-harness.ts'
 import { packet } from '../../../protocol/packets/packet.ts'
 import { p2pSession } from '../../../protocol/session.ts'
 
 describe('a connection that watches contacts', () => {
-  let bench: TransferBench
+  let harness: TransferHarness
   let connId: number
   /** Users whom their sets report as online. */
   let online: string[]
   let asked: string[][]
 
   beforeEach(() => {
-    bench = new TransferBench()
-    connId = bench.online()
+    harness = new TransferHarness()
+    connId = harness.online()
     online = []
     asked = []
   })
 
   const watch = (uids: string[], contacts: string[], by = connId): void => {
-    bench.client(by, packet('WATCH', { uids }, { bootId: 9, sequence: 1 }))
-    const [request] = bench.take('CONTACTS')
-    expect(request!.packet.payload).toEqual({ uid: bench.uid, uids })
-    bench.reply(request!, 'CONTACTS_OK', { contacts, visible: true, changes: 0 })
-    expect(bench.links.take(by, 'WATCH_OK')).toHaveLength(1)
+    harness.client(by, packet('WATCH', { uids }, { bootId: 9, sequence: 1 }))
+    const [request] = harness.take('CONTACTS')
+    expect(request!.packet.payload).toEqual({ uid: harness.uid, uids })
+    harness.reply(request!, 'CONTACTS_OK', { contacts, visible: true, changes: 0 })
+    expect(harness.links.take(by, 'WATCH_OK')).toHaveLength(1)
     answer()
   }
   const answer = (): void => {
-    for (const request of bench.take('ONLINE')) {
+    for (const request of harness.take('ONLINE')) {
       const { uid, others } = request.packet.payload
       asked.push([uid, ...others])
-      bench.reply(request, 'ONLINE_OK', {
+      harness.reply(request, 'ONLINE_OK', {
         online: online.filter(one => one === uid || others.includes(one))
       })
     }
   }
   const pass = (ms: number): void => {
     for (let passed = 0; passed < ms; passed += 50) {
-      bench.pass(50)
+      harness.pass(50)
       answer()
     }
   }
   const lists = (by = connId): (readonly string[])[] =>
-    bench.links.take(by, 'PRESENCE').map(({ payload }) => payload.online)
+    harness.links.take(by, 'PRESENCE').map(({ payload }) => payload.online)
 
   it('gets those online at once, and each change within 3 s', () => {
     online = ['bob']
@@ -64,19 +64,19 @@ describe('a connection that watches contacts', () => {
     expect(lists()).toEqual([['bob']])
     const written = page('p2p/a/eve', 1, 1)
     const messages = written.messages.map(message => ({ ...message, from: 'eve' }))
-    bench.deliver([connId], [{ ...written, messages }])
+    harness.deliver([connId], [{ ...written, messages }])
     answer()
     expect(lists()).toEqual([['bob', 'eve']])
   })
 
   it('gets the presence of a user whose first message overtakes the list of contacts', () => {
     online = ['bob', 'eve']
-    bench.client(connId, packet('WATCH', { uids: online }, { bootId: 9, sequence: 1 }))
-    const [request] = bench.take('CONTACTS')
+    harness.client(connId, packet('WATCH', { uids: online }, { bootId: 9, sequence: 1 }))
+    const [request] = harness.take('CONTACTS')
     const written = page('p2p/a/eve', 1, 1)
     const messages = written.messages.map(message => ({ ...message, from: 'eve' }))
-    bench.deliver([connId], [{ ...written, messages }])
-    bench.reply(request!, 'CONTACTS_OK', { contacts: [], visible: true, changes: 0 })
+    harness.deliver([connId], [{ ...written, messages }])
+    harness.reply(request!, 'CONTACTS_OK', { contacts: [], visible: true, changes: 0 })
     answer()
     expect(lists()).toEqual([['eve']])
   })
@@ -85,51 +85,55 @@ describe('a connection that watches contacts', () => {
     online = ['bob', 'eve']
     watch(online, [])
     const expired = (uid: string) => ({
-      session: p2pSession(bench.uid, uid),
+      session: p2pSession(harness.uid, uid),
       first: 3,
       latest: 2,
       messages: []
     })
-    bench.deliver([connId], ['bob', 'eve', 'unwatched'].map(expired))
+    harness.deliver([connId], ['bob', 'eve', 'unwatched'].map(expired))
     pass(500)
-    expect(bench.take('CONTACTS')[0]?.packet.payload.uids).toEqual(online)
+    expect(harness.take('CONTACTS')[0]?.packet.payload.uids).toEqual(online)
     // That request is not answered.
     pass(2_500)
     const answered = { contacts: ['eve'], visible: true, changes: 0 }
-    bench.reply(bench.take('CONTACTS').at(-1)!, 'CONTACTS_OK', answered)
+    harness.reply(harness.take('CONTACTS').at(-1)!, 'CONTACTS_OK', answered)
     pass(10_000)
     expect(lists()).toEqual([[], ['eve']])
-    expect(bench.take('CONTACTS')).toEqual([])
+    expect(harness.take('CONTACTS')).toEqual([])
   })
 
   it('loses a contact who has blocked the user, and does not regain it by a message', () => {
     online = ['bob']
     watch(['bob'], ['bob'])
-    const unwatch = { transferBootId: bench.transfer.transferBootId, connIds: [connId], uid: 'bob' }
-    bench.transfer.onPacket('router/s1/1', packet('UNWATCH', unwatch))
+    const unwatch = {
+      transferBootId: harness.transfer.transferBootId,
+      connIds: [connId],
+      uid: 'bob'
+    }
+    harness.transfer.onPacket('router/s1/1', packet('UNWATCH', unwatch))
     pass(3_000)
     expect(lists()).toEqual([['bob'], []])
-    bench.client(connId, packet('WATCH', { uids: online }, { bootId: 9, sequence: 2 }))
+    harness.client(connId, packet('WATCH', { uids: online }, { bootId: 9, sequence: 2 }))
     const answered = { contacts: [], visible: true, changes: 0, excluded: online }
-    bench.reply(bench.take('CONTACTS')[0]!, 'CONTACTS_OK', answered)
+    harness.reply(harness.take('CONTACTS')[0]!, 'CONTACTS_OK', answered)
     const written = page('p2p/a/bob', 1, 1)
     const messages = written.messages.map(message => ({ ...message, from: 'bob' }))
-    bench.deliver([connId], [{ ...written, messages }])
+    harness.deliver([connId], [{ ...written, messages }])
     pass(3_000)
     expect(lists()).toEqual([[]])
   })
 
   it('shares the requests with other connections, which end with the last of them', () => {
-    const other = bench.online(bench.uid, 'tablet')
+    const other = harness.online(harness.uid, 'tablet')
     watch(['bob'], ['bob'])
     watch(['bob'], ['bob'], other)
     asked = []
     pass(2_600)
     expect(asked).toEqual([['bob']])
-    bench.client(connId, packet('BYE', {}))
+    harness.client(connId, packet('BYE', {}))
     pass(2_600)
     expect(asked).toHaveLength(2)
-    bench.client(other, packet('BYE', {}))
+    harness.client(other, packet('BYE', {}))
     pass(5_000)
     expect(asked).toHaveLength(2)
   })
@@ -139,9 +143,9 @@ describe('a connection that watches contacts', () => {
     watch(['bob'], ['bob'])
     pass(3_000)
     lists()
-    bench.pass(8_000)
+    harness.pass(8_000)
     expect(lists()).toEqual([])
-    bench.pass(8_000)
+    harness.pass(8_000)
     expect(lists()).toEqual([[]])
   })
 })

@@ -12,7 +12,7 @@ const rule = (version: string, change: Partial<GreyRule> = {}): GreyRule => {
 }
 
 /** A gateway of set s1 on node `n9`, on which no logic runs. */
-class Bench {
+class Harness {
   readonly env = new FakeRoleEnv('transfer/t1')
   readonly picker: LogicPicker
   #epoch = 1
@@ -61,95 +61,96 @@ describe('choosing a logic', () => {
   }
 
   it('uses all evenly while there is no rule, whatever their versions, and always the same for a user', () => {
-    const bench = new Bench(versions)
-    evenly(bench.picks(users), ['a', 'b', 'c', 'd'])
-    const chosen = () => users.map(uid => bench.picker.pick(uid, ''))
+    const harness = new Harness(versions)
+    evenly(harness.picks(users), ['a', 'b', 'c', 'd'])
+    const chosen = () => users.map(uid => harness.picker.pick(uid, ''))
     const before = chosen()
     expect(chosen()).toEqual(before)
     const { d, ...others } = versions
     expect(d).toBe('2')
-    bench.set(others, [])
+    harness.set(others, [])
     const after = chosen()
     expect(after.filter((to, i) => to !== before[i] && before[i] !== 'logic/d')).toEqual([])
-    evenly(bench.picks(users), ['a', 'b', 'c'])
+    evenly(harness.picks(users), ['a', 'b', 'c'])
   })
 
   it('sends the share of a rule to its version, always the same users, evenly', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 100 }), percent => {
-        const bench = new Bench(versions)
-        bench.set(versions, [rule('2', { percent })])
-        const isNew = (uid: string) => ['logic/c', 'logic/d'].includes(bench.picker.pick(uid, '')!)
+        const harness = new Harness(versions)
+        harness.set(versions, [rule('2', { percent })])
+        const isNew = (uid: string) =>
+          ['logic/c', 'logic/d'].includes(harness.picker.pick(uid, '')!)
         const taken = users.filter(isNew)
         const p = percent / 100
         const spread = 6 * Math.sqrt(p * (1 - p) * users.length) + 1
         expect(Math.abs(taken.length - p * users.length)).toBeLessThanOrEqual(spread)
         expect(users.filter(isNew)).toEqual(taken)
-        const counts = bench.picks(users)
+        const counts = harness.picks(users)
         evenly(counts, ['a', 'b'])
         evenly(counts, ['c', 'd'])
-        bench.set(versions, [])
-        evenly(bench.picks(users), ['a', 'b', 'c', 'd'])
+        harness.set(versions, [])
+        evenly(harness.picks(users), ['a', 'b', 'c', 'd'])
       }),
       { numRuns: 15 }
     )
   })
 
   it('keeps other users away from a version that a rule names', () => {
-    const bench = new Bench(versions)
-    bench.set(versions, [rule('2', { uids: ['user-7'], prefixes: ['user-199'] })])
+    const harness = new Harness(versions)
+    harness.set(versions, [rule('2', { uids: ['user-7'], prefixes: ['user-199'] })])
     const named = users.filter(uid => uid === 'user-7' || uid.startsWith('user-199'))
     const others = users.filter(uid => !named.includes(uid))
-    expect(Object.keys(bench.picks(named)).sort()).toEqual(['c', 'd'])
-    expect(Object.keys(bench.picks(others)).sort()).toEqual(['a', 'b'])
+    expect(Object.keys(harness.picks(named)).sort()).toEqual(['c', 'd'])
+    expect(Object.keys(harness.picks(others)).sort()).toEqual(['a', 'b'])
   })
 
   it('prefers the required version on another node to the logic in its own process', () => {
-    const bench = new Bench(versions, 'n1')
-    bench.set(versions, [rule('2', { uids: ['ann'] })])
-    expect(bench.picks(['bob', 'bob', 'bob'])).toEqual({ a: 3 })
-    expect(Object.keys(bench.picks(['ann', 'ann']))).toHaveLength(1)
-    expect(['logic/c', 'logic/d']).toContain(bench.picker.pick('ann', ''))
+    const harness = new Harness(versions, 'n1')
+    harness.set(versions, [rule('2', { uids: ['ann'] })])
+    expect(harness.picks(['bob', 'bob', 'bob'])).toEqual({ a: 3 })
+    expect(Object.keys(harness.picks(['ann', 'ann']))).toHaveLength(1)
+    expect(['logic/c', 'logic/d']).toContain(harness.picker.pick('ann', ''))
   })
 
   it('uses any other when none of the version is up, reachable, or answers', () => {
-    const bench = new Bench(versions)
+    const harness = new Harness(versions)
     const few = { a: '1', c: '2' }
     const rules = [rule('2', { uids: ['ann'] })]
-    bench.set(few, rules)
-    const isStandIn = () => bench.picker.isStandIn('ann', bench.picker.pick('ann', '')!)
+    harness.set(few, rules)
+    const isStandIn = () => harness.picker.isStandIn('ann', harness.picker.pick('ann', '')!)
     expect(isStandIn()).toBe(false)
-    bench.set(few, rules, 'c')
+    harness.set(few, rules, 'c')
     expect(isStandIn()).toBe(true)
-    bench.set(few, rules)
+    harness.set(few, rules)
     expect(isStandIn()).toBe(false)
-    bench.picker.failed('logic/c')
+    harness.picker.failed('logic/c')
     expect(isStandIn()).toBe(true)
-    bench.picker.answered('logic/c')
+    harness.picker.answered('logic/c')
     expect(isStandIn()).toBe(false)
-    bench.picker.failed('logic/c')
-    bench.picker.onPeer('logic/c', true)
+    harness.picker.failed('logic/c')
+    harness.picker.onPeer('logic/c', true)
     expect(isStandIn()).toBe(false)
-    bench.picker.onPeer('logic/c', false)
+    harness.picker.onPeer('logic/c', false)
     expect(isStandIn()).toBe(true)
-    bench.picker.onPeer('logic/c', true)
+    harness.picker.onPeer('logic/c', true)
     expect(isStandIn()).toBe(false)
-    bench.set(few, [rule('1'), rule('2')])
+    harness.set(few, [rule('1'), rule('2')])
     expect(isStandIn()).toBe(true)
-    bench.set({}, rules)
-    expect(bench.picker.pick('ann', '')).toBeUndefined()
+    harness.set({}, rules)
+    expect(harness.picker.pick('ann', '')).toBeUndefined()
   })
 
   it('keeps the version after a refusal, but uses another logic of it', () => {
-    const bench = new Bench(versions)
-    bench.set(versions, [rule('2', { uids: ['ann'] })])
-    const pick = (avoid: string) => bench.picker.pick('ann', avoid)
+    const harness = new Harness(versions)
+    harness.set(versions, [rule('2', { uids: ['ann'] })])
+    const pick = (avoid: string) => harness.picker.pick('ann', avoid)
     expect([pick('logic/c'), pick('logic/c'), pick('logic/d')]).toEqual([
       'logic/d',
       'logic/d',
       'logic/c'
     ])
-    bench.set({ a: '1', c: '2' }, [rule('2', { uids: ['ann'] })])
+    harness.set({ a: '1', c: '2' }, [rule('2', { uids: ['ann'] })])
     expect(pick('logic/c')).toBe('logic/c')
   })
 })

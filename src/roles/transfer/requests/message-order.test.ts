@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
-import { TransferBench } from '../../../../test/support/transfer-bench.ts'
+import { TransferHarness } from '../../../../test/support/transfer-harness.ts'
 import { errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { packet } from '../../../protocol/packets/packet.ts'
 
 const stored = { msgid: 1, duplicate: false, atMs: 0 }
 
-class Bench extends TransferBench {
+class Harness extends TransferHarness {
   readonly connId = this.online()
 
   write(position: number, after: number): void {
@@ -23,33 +23,33 @@ class Bench extends TransferBench {
 
 describe('ordered messages in a gateway', () => {
   it('are forwarded at once, with the connSeq of their connection', () => {
-    const bench = new Bench()
-    bench.write(1, 0)
-    bench.write(2, 1)
-    expect(bench.take('APPEND').map(({ packet }) => packet.payload.order)).toMatchObject([
+    const harness = new Harness()
+    harness.write(1, 0)
+    harness.write(2, 1)
+    expect(harness.take('APPEND').map(({ packet }) => packet.payload.order)).toMatchObject([
       { stream: 7, position: 1, after: 0, connSeq: 1 },
       { stream: 7, position: 2, after: 1, connSeq: 1 }
     ])
   })
 
   it('return to the client when they are early', () => {
-    const bench = new Bench()
-    bench.write(2, 1)
-    bench.refuse(bench.take('APPEND')[0]!, 'OUT_OF_ORDER')
-    const [error] = bench.links.take(bench.connId, 'ERROR')
+    const harness = new Harness()
+    harness.write(2, 1)
+    harness.refuse(harness.take('APPEND')[0]!, 'OUT_OF_ORDER')
+    const [error] = harness.links.take(harness.connId, 'ERROR')
     expect(error!.payload.code).toBe(errorCodes.OUT_OF_ORDER.number)
-    bench.pass(3_000)
-    expect(bench.take('APPEND')).toEqual([])
+    harness.pass(3_000)
+    expect(harness.take('APPEND')).toEqual([])
   })
 
   it('are forwarded again only with another predecessor, or after their answer', () => {
-    const bench = new Bench()
-    bench.write(2, 1)
-    bench.write(2, 1)
-    expect(bench.take('APPEND')).toHaveLength(1)
-    bench.write(2, 0)
-    bench.reply(bench.take('APPEND')[0]!, 'APPEND_OK', stored)
-    bench.write(2, 0)
-    expect(bench.take('APPEND')).toHaveLength(1)
+    const harness = new Harness()
+    harness.write(2, 1)
+    harness.write(2, 1)
+    expect(harness.take('APPEND')).toHaveLength(1)
+    harness.write(2, 0)
+    harness.reply(harness.take('APPEND')[0]!, 'APPEND_OK', stored)
+    harness.write(2, 0)
+    expect(harness.take('APPEND')).toHaveLength(1)
   })
 })

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { position } from '../../../../test/support/heartbeats.ts'
-import { TransferBench } from '../../../../test/support/transfer-bench.ts'
+import { TransferHarness } from '../../../../test/support/transfer-harness.ts'
 import { errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { packet } from '../../../protocol/packets/packet.ts'
 import { p2pSession, parseSession } from '../../../protocol/session.ts'
@@ -9,7 +9,7 @@ import { type Sender, SetLoad } from './set-load.ts'
 const stored = { msgid: 1, duplicate: false, atMs: 1 }
 
 /** A gateway with 200 users, who write to a set whose answers the test controls. */
-class LoadedGateway extends TransferBench {
+class LoadedGateway extends TransferHarness {
   readonly users: { connId: number; uid: string; session: string }[] = []
   readonly unanswered: ReturnType<typeof this.take<'APPEND'>> = []
   #sequence = 0

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { uidIn } from '../../../../test/support/fake-im-table.ts'
-import { TransferBench } from '../../../../test/support/transfer-bench.ts'
+import { TransferHarness } from '../../../../test/support/transfer-harness.ts'
 import { type ErrorCode, errorCodeOf } from '../../../base/error-codes/error-codes.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import { packet } from '../../../protocol/packets/packet.ts'
@@ -16,7 +16,7 @@ const message = (id: number): RoomMessage => ({
 const ids = { bootId: 9, sequence: 1 }
 
 /** A gateway whose rooms have their home in the other set. */
-class RoomBench extends TransferBench {
+class RoomHarness extends TransferHarness {
   readonly room = uidIn(this.view, 's2')
   readonly leases: PayloadOf<'ROOM_LEASE'>[] = []
   leaseId: number | undefined = 1
@@ -77,124 +77,126 @@ class RoomBench extends TransferBench {
 
 describe('the rooms of a gateway', () => {
   it('deliver a message once to a connection that has joined twice, and none after it left', () => {
-    const bench = new RoomBench()
-    const connId = bench.join(bench.join(bench.online()))
-    bench.run(100)
-    expect(bench.links.take(connId, 'ROOM_JOIN_OK')).toHaveLength(2)
-    for (const batch of [[1], [1, 2], [3]]) bench.broadcast(batch)
-    bench.run(100)
-    expect(bench.frames(connId)).toEqual([[1], [2, 3]])
-    for (const _ of [1, 2]) bench.client(connId, packet('ROOM_LEAVE', { room: bench.room }))
-    bench.broadcast([4])
-    bench.run(100)
-    expect(bench.frames(connId)).toEqual([])
-    expect(bench.codes(connId, 'ERROR')).toEqual([])
+    const harness = new RoomHarness()
+    const connId = harness.join(harness.join(harness.online()))
+    harness.run(100)
+    expect(harness.links.take(connId, 'ROOM_JOIN_OK')).toHaveLength(2)
+    for (const batch of [[1], [1, 2], [3]]) harness.broadcast(batch)
+    harness.run(100)
+    expect(harness.frames(connId)).toEqual([[1], [2, 3]])
+    for (const _ of [1, 2]) harness.client(connId, packet('ROOM_LEAVE', { room: harness.room }))
+    harness.broadcast([4])
+    harness.run(100)
+    expect(harness.frames(connId)).toEqual([])
+    expect(harness.codes(connId, 'ERROR')).toEqual([])
   })
 
   it('end the subscription with the last connection, and then cost nothing', () => {
-    const bench = new RoomBench()
-    const connId = bench.join(bench.online())
-    bench.run(100)
-    bench.transfer.onClientClosed(connId)
-    bench.run(1_500)
-    expect(bench.leases.splice(0).at(-1)?.listeners).toBe(0)
-    bench.run(3_000)
-    expect(bench.leases).toEqual([])
+    const harness = new RoomHarness()
+    const connId = harness.join(harness.online())
+    harness.run(100)
+    harness.transfer.onClientClosed(connId)
+    harness.run(1_500)
+    expect(harness.leases.splice(0).at(-1)?.listeners).toBe(0)
+    harness.run(3_000)
+    expect(harness.leases).toEqual([])
   })
 
   it('cost a few packets per listener when 1,000 join at once', () => {
-    const bench = new RoomBench()
-    const audience = bench.audience(1_000)
-    bench.run(5_000)
-    expect(bench.links.sent.length).toBeLessThanOrEqual(3 * audience.length)
-    expect(bench.leases.length).toBeLessThan(20)
-    expect(bench.links.take(audience[0]!, 'ROOM_PUSH').at(-1)?.payload.listeners).toBe(1_000)
+    const harness = new RoomHarness()
+    const audience = harness.audience(1_000)
+    harness.run(5_000)
+    expect(harness.links.sent.length).toBeLessThanOrEqual(3 * audience.length)
+    expect(harness.leases.length).toBeLessThan(20)
+    expect(harness.links.take(audience[0]!, 'ROOM_PUSH').at(-1)?.payload.listeners).toBe(1_000)
   })
 
   it('spread a round over turns, share its packet, and skip a slow listener', () => {
-    const bench = new RoomBench()
-    const [slow, ...others] = bench.audience(500) as [number, ...number[]]
-    bench.run(2_000)
-    bench.links.sent.length = 0
-    bench.links.stuffed.add(slow)
-    bench.broadcast([1])
-    expect(bench.links.sent.length).toBeLessThan(200)
-    bench.run(100)
-    expect(new Set(bench.links.sent.map(({ packet }) => packet)).size).toBe(1)
-    bench.links.stuffed.clear()
-    bench.broadcast([2])
-    bench.run(100)
-    expect(bench.frames(slow)).toEqual([[2]])
-    for (const connId of others) expect(bench.frames(connId)).toEqual([[1], [2]])
+    const harness = new RoomHarness()
+    const [slow, ...others] = harness.audience(500) as [number, ...number[]]
+    harness.run(2_000)
+    harness.links.sent.length = 0
+    harness.links.stuffed.add(slow)
+    harness.broadcast([1])
+    expect(harness.links.sent.length).toBeLessThan(200)
+    harness.run(100)
+    expect(new Set(harness.links.sent.map(({ packet }) => packet)).size).toBe(1)
+    harness.links.stuffed.clear()
+    harness.broadcast([2])
+    harness.run(100)
+    expect(harness.frames(slow)).toEqual([[2]])
+    for (const connId of others) expect(harness.frames(connId)).toEqual([[1], [2]])
   })
 
   it('give kept messages to those who join, and repair a lost broadcast from them', () => {
-    const bench = new RoomBench()
-    bench.settings = { ...bench.settings, id: 1, keep: 3 }
-    bench.kept = [2, 3, 4].map(message)
-    const first = bench.join(bench.online())
-    bench.run(100)
-    expect(bench.frames(first, 'ROOM_JOIN_OK')).toEqual([[2, 3, 4]])
-    bench.kept = [4, 5, 6].map(message)
-    bench.broadcast([5])
-    bench.run(1_000)
-    expect(bench.frames(first)).toEqual([[5], [6]])
-    const second = bench.join(bench.online(bench.uid, 'tablet'), bench.room, 4)
-    expect(bench.frames(second, 'ROOM_JOIN_OK')).toEqual([[5, 6]])
+    const harness = new RoomHarness()
+    harness.settings = { ...harness.settings, id: 1, keep: 3 }
+    harness.kept = [2, 3, 4].map(message)
+    const first = harness.join(harness.online())
+    harness.run(100)
+    expect(harness.frames(first, 'ROOM_JOIN_OK')).toEqual([[2, 3, 4]])
+    harness.kept = [4, 5, 6].map(message)
+    harness.broadcast([5])
+    harness.run(1_000)
+    expect(harness.frames(first)).toEqual([[5], [6]])
+    const second = harness.join(harness.online(harness.uid, 'tablet'), harness.room, 4)
+    expect(harness.frames(second, 'ROOM_JOIN_OK')).toEqual([[5, 6]])
   })
 
   it('ask for one room at a time while nothing changes, and for all after a new leader', () => {
-    const bench = new RoomBench()
-    const connId = bench.online()
+    const harness = new RoomHarness()
+    const connId = harness.online()
     const names = Array.from({ length: 100 }, (_, i) => `room${i}`)
-    const rooms = names.filter(name => bench.view.owner(bench.view.slotOf(name))!.setId === 's2')
-    for (const room of rooms.slice(0, 17)) bench.join(connId, room)
-    expect(bench.codes(connId, 'ERROR')).toEqual(['TOO_MANY_ROOMS'])
-    bench.run(2_000)
-    bench.leases.length = 0
-    bench.run(2_000)
-    expect(bench.leases.splice(0).length).toBeLessThanOrEqual(4)
-    bench.leaseId = 2
-    bench.run(600)
-    expect(new Set(bench.leases.map(({ room }) => room)).size).toBe(16)
+    const rooms = names.filter(
+      name => harness.view.owner(harness.view.slotOf(name))!.setId === 's2'
+    )
+    for (const room of rooms.slice(0, 17)) harness.join(connId, room)
+    expect(harness.codes(connId, 'ERROR')).toEqual(['TOO_MANY_ROOMS'])
+    harness.run(2_000)
+    harness.leases.length = 0
+    harness.run(2_000)
+    expect(harness.leases.splice(0).length).toBeLessThanOrEqual(4)
+    harness.leaseId = 2
+    harness.run(600)
+    expect(new Set(harness.leases.map(({ room }) => room)).size).toBe(16)
   })
 
   it('tell the listeners that they have left when the home does not answer', () => {
-    const bench = new RoomBench()
-    const connId = bench.join(bench.online())
-    bench.run(100)
-    bench.leaseId = undefined
-    bench.run(6_000)
-    expect(bench.codes(connId, 'ROOM_LEFT')).toEqual(['SET_UNAVAILABLE'])
-    bench.join(connId)
-    bench.run(6_000)
-    expect(bench.codes(connId, 'ERROR')).toEqual(['SET_UNAVAILABLE'])
+    const harness = new RoomHarness()
+    const connId = harness.join(harness.online())
+    harness.run(100)
+    harness.leaseId = undefined
+    harness.run(6_000)
+    expect(harness.codes(connId, 'ROOM_LEFT')).toEqual(['SET_UNAVAILABLE'])
+    harness.join(connId)
+    harness.run(6_000)
+    expect(harness.codes(connId, 'ERROR')).toEqual(['SET_UNAVAILABLE'])
   })
 
   it('remove a banned user before the next message, and refuse the next join', () => {
-    const bench = new RoomBench()
-    const connId = bench.join(bench.online())
-    bench.run(100)
-    bench.settings = { ...bench.settings, id: 1, banned: [bench.uid] }
-    bench.broadcast([2], [bench.uid])
-    bench.join(connId)
-    bench.run(100)
-    expect(bench.codes(connId, 'ROOM_LEFT')).toEqual(['ROOM_BANNED'])
-    expect(bench.codes(connId, 'ERROR')).toEqual(['ROOM_BANNED'])
-    expect(bench.frames(connId)).toEqual([])
+    const harness = new RoomHarness()
+    const connId = harness.join(harness.online())
+    harness.run(100)
+    harness.settings = { ...harness.settings, id: 1, banned: [harness.uid] }
+    harness.broadcast([2], [harness.uid])
+    harness.join(connId)
+    harness.run(100)
+    expect(harness.codes(connId, 'ROOM_LEFT')).toEqual(['ROOM_BANNED'])
+    expect(harness.codes(connId, 'ERROR')).toEqual(['ROOM_BANNED'])
+    expect(harness.frames(connId)).toEqual([])
   })
 
   it('refuse malformed messages, and those above the rate of the user', () => {
-    const bench = new RoomBench()
-    const connId = bench.online()
-    const good = { room: bench.room, nonce: 1, type: 0, body: Buffer.from('hi') }
+    const harness = new RoomHarness()
+    const connId = harness.online()
+    const good = { room: harness.room, nonce: 1, type: 0, body: Buffer.from('hi') }
     const bad = [{ room: '' }, { body: Buffer.alloc(4_097) }, { body: Buffer.of(0xff) }]
     for (const change of [...bad, ...Array(21).fill({})]) {
-      bench.client(connId, packet('ROOM_SEND', { ...good, ...change }, ids))
+      harness.client(connId, packet('ROOM_SEND', { ...good, ...change }, ids))
     }
     const refusals = ['BAD_ROOM', 'BODY_TOO_LARGE', 'BAD_PACKET', 'RATE_LIMITED']
-    expect(bench.codes(connId, 'ERROR')).toEqual(refusals)
-    const senders = bench.take('ROOM_PUBLISH').map(({ packet }) => packet.payload.uid)
-    expect(senders).toEqual(Array(20).fill(bench.uid))
+    expect(harness.codes(connId, 'ERROR')).toEqual(refusals)
+    const senders = harness.take('ROOM_PUBLISH').map(({ packet }) => packet.payload.uid)
+    expect(senders).toEqual(Array(20).fill(harness.uid))
   })
 })

@@ -1,52 +1,52 @@
 import { describe, expect, it } from 'vitest'
-import { ClientBench } from '../../../../test/support/client-bench.ts'
+import { ClientHarness } from '../../../../test/support/client-harness.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { answer, packet } from '../../../protocol/packets/packet.ts'
 
 describe('a client with an expiring token', () => {
   it('sends a new one on the same connection', () => {
-    const bench = new ClientBench(true)
-    const link = bench.online()
-    bench.token = 'fresh'
+    const harness = new ClientHarness(true)
+    const link = harness.online()
+    harness.token = 'fresh'
     link.events.onPacket(packet('TOKEN_EXPIRES', { withinMs: 30_000 }))
-    const [renewal, ...more] = bench.take(link, 'TOKEN')
+    const [renewal, ...more] = harness.take(link, 'TOKEN')
     expect(renewal!.payload).toEqual({ token: 'fresh' })
     expect(more).toEqual([])
     link.events.onPacket(answer(renewal!, 'TOKEN_OK', {}))
-    bench.pass(6_000)
-    expect(bench.take(link, 'TOKEN')).toEqual([])
-    expect(bench.dialed).toHaveLength(1)
+    harness.pass(6_000)
+    expect(harness.take(link, 'TOKEN')).toEqual([])
+    expect(harness.dialed).toHaveLength(1)
   })
 
   it('retries after a failed fetch or a rejection, while the connection lasts', () => {
-    const bench = new ClientBench(true)
-    const link = bench.online()
-    bench.token = new RingsetError('UNREACHABLE')
+    const harness = new ClientHarness(true)
+    const link = harness.online()
+    harness.token = new RingsetError('UNREACHABLE')
     link.events.onPacket(packet('TOKEN_EXPIRES', { withinMs: 30_000 }))
-    bench.token = 'old'
-    bench.pass(4_900)
-    expect(bench.take(link, 'TOKEN')).toEqual([])
-    bench.pass(200)
-    const [refused] = bench.take(link, 'TOKEN')
-    bench.error(link, refused!, 'TOKEN_EXPIRED')
-    bench.token = 'fresh'
-    bench.pass(5_100)
-    expect(bench.take(link, 'TOKEN')[0]!.payload).toEqual({ token: 'fresh' })
+    harness.token = 'old'
+    harness.pass(4_900)
+    expect(harness.take(link, 'TOKEN')).toEqual([])
+    harness.pass(200)
+    const [refused] = harness.take(link, 'TOKEN')
+    harness.error(link, refused!, 'TOKEN_EXPIRED')
+    harness.token = 'fresh'
+    harness.pass(5_100)
+    expect(harness.take(link, 'TOKEN')[0]!.payload).toEqual({ token: 'fresh' })
     link.events.onClose(new RingsetError('TOKEN_EXPIRED'))
-    bench.pass(1_000)
-    expect(bench.dialed).toHaveLength(2)
-    const next = bench.online()
-    bench.pass(6_000)
-    expect(bench.take(next, 'TOKEN')).toEqual([])
+    harness.pass(1_000)
+    expect(harness.dialed).toHaveLength(2)
+    const next = harness.online()
+    harness.pass(6_000)
+    expect(harness.take(next, 'TOKEN')).toEqual([])
   })
 
   it('with a fixed token runs until the expiry, and then reports the reason', () => {
-    const bench = new ClientBench()
-    const link = bench.online()
+    const harness = new ClientHarness()
+    const link = harness.online()
     link.events.onPacket(packet('TOKEN_EXPIRES', { withinMs: 30_000 }))
-    expect(bench.take(link, 'TOKEN')).toEqual([])
-    expect(bench.core.state).toBe('connected')
+    expect(harness.take(link, 'TOKEN')).toEqual([])
+    expect(harness.core.state).toBe('connected')
     link.events.onClose(new RingsetError('TOKEN_EXPIRED'))
-    expect(bench.states.at(-1)).toEqual(['failed', 'TOKEN_EXPIRED'])
+    expect(harness.states.at(-1)).toEqual(['failed', 'TOKEN_EXPIRED'])
   })
 })

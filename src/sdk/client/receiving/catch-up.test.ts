@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest'
-import { page } from '../../../../test/support/client-bench.ts'
+import { page } from '../../../../test/support/client-harness.ts'
 import { pongWith, position, welcomeWith } from '../../../../test/support/heartbeats.ts'
 import { Prng } from '../../../base/prng.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
@@ -11,7 +11,7 @@ import { defaultInboxOptions, Inbox, type InboxOptions } from './inbox.ts'
 const stepMs = 50
 
 /** An asynchronous listener, and a gateway that responds to a PING one step later. */
-class Bench {
+class Harness {
   now = 0
   pings = 0
   got: number[] = []
@@ -70,34 +70,34 @@ const upTo = (n: number): number[] => Array.from({ length: n }, (_, i) => i + 1)
 
 describe('catching up with a slow listener', () => {
   it('does not request the same page repeatedly', () => {
-    const bench = new Bench(100, 10, { aheadPerSession: 512, ahead: 10_000 })
-    bench.pass(20_000)
-    expect(bench.got).toEqual([1])
-    expect(bench.pings).toBeLessThan(12)
+    const harness = new Harness(100, 10, { aheadPerSession: 512, ahead: 10_000 })
+    harness.pass(20_000)
+    expect(harness.got).toEqual([1])
+    expect(harness.pings).toBeLessThan(12)
   })
 
   it('requests the next page when the listener has completed the present one', () => {
-    const bench = new Bench(40, 10, { aheadPerSession: 512, ahead: 10_000 })
-    bench.pass(25_000)
-    const { pings } = bench
-    bench.pace = 10
-    bench.pass(1_000)
-    expect(bench.cursor).toBe(40)
-    expect(bench.got).toEqual(upTo(40))
-    expect(bench.pings - pings).toBeLessThan(10)
+    const harness = new Harness(40, 10, { aheadPerSession: 512, ahead: 10_000 })
+    harness.pass(25_000)
+    const { pings } = harness
+    harness.pace = 10
+    harness.pass(1_000)
+    expect(harness.cursor).toBe(40)
+    expect(harness.got).toEqual(upTo(40))
+    expect(harness.pings - pings).toBeLessThan(10)
   })
 
   it('requests dropped messages when the buffer has room', () => {
-    const bench = new Bench(40, 40, { aheadPerSession: 8, ahead: 8 })
-    bench.pass(1_000)
-    expect(bench.pings).toBe(1)
-    bench.pace = 1
-    bench.pass(5_000)
-    expect(bench.cursor).toBe(40)
-    expect(bench.got).toEqual(upTo(40))
-    expect(bench.pings).toBeLessThan(10)
-    bench.pass(20_000)
-    expect(bench.pings).toBeLessThan(10)
+    const harness = new Harness(40, 40, { aheadPerSession: 8, ahead: 8 })
+    harness.pass(1_000)
+    expect(harness.pings).toBe(1)
+    harness.pace = 1
+    harness.pass(5_000)
+    expect(harness.cursor).toBe(40)
+    expect(harness.got).toEqual(upTo(40))
+    expect(harness.pings).toBeLessThan(10)
+    harness.pass(20_000)
+    expect(harness.pings).toBeLessThan(10)
   })
 })
 

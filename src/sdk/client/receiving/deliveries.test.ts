@@ -16,7 +16,7 @@ const message = (msgid: number): Message => ({
   body: Buffer.from('x')
 })
 
-class Bench {
+class Harness {
   now = 0
   readonly settled: string[] = []
   readonly warnings: (LogFacts & { readonly event: string })[] = []
@@ -52,7 +52,7 @@ describe('deliveries', () => {
   it('gives other kinds than content only to its observer', () => {
     const consumer = vi.fn()
     const onMessage = vi.fn()
-    const { deliveries } = new Bench([consumer], { onMessage })
+    const { deliveries } = new Harness([consumer], { onMessage })
     const unknown = { ...message(1), header: { ...plainHeader, kind: 200 } }
     expect(deliveries.offer('s', unknown)).toBe('done')
     expect([consumer.mock.calls, onMessage.mock.calls]).toEqual([[], [['s', unknown]]])
@@ -65,19 +65,19 @@ describe('deliveries', () => {
         throw new Error('no promise')
       }
     }
-    const bench = new Bench([() => result])
-    expect(bench.offer()).toBe('pending')
-    await until('a warning', () => bench.warnings.length > 0)
-    expect(bench.warnings).toMatchObject([{ error: 'Error: no promise', retryInMs: 1_000 }])
+    const harness = new Harness([() => result])
+    expect(harness.offer()).toBe('pending')
+    await until('a warning', () => harness.warnings.length > 0)
+    expect(harness.warnings).toMatchObject([{ error: 'Error: no promise', retryInMs: 1_000 }])
   })
 
   it('treat any result of a consumer except a promise as success', () => {
     // biome-ignore lint/suspicious/noThenProperty: it only looks like a promise.
     const returned = [undefined, null, 0, 7, '', 'text', false, {}, { then: 'no' }, []]
     for (const value of returned) {
-      const bench = new Bench([() => value])
-      expect(bench.offer(), String(value)).toBe('done')
-      expect(bench.warnings).toEqual([])
+      const harness = new Harness([() => value])
+      expect(harness.offer(), String(value)).toBe('done')
+      expect(harness.warnings).toEqual([])
     }
   })
 
@@ -85,32 +85,32 @@ describe('deliveries', () => {
     // biome-ignore lint/suspicious/noThenProperty: so do libraries older than promises.
     const thenable = { then: (done: (value: unknown) => void) => done(1) }
     for (const value of [Promise.resolve(), thenable]) {
-      const bench = new Bench([() => value])
-      expect(bench.offer()).toBe('pending')
-      await until('its end', () => bench.settled.length === 1)
-      expect(bench.warnings).toEqual([])
+      const harness = new Harness([() => value])
+      expect(harness.offer()).toBe('pending')
+      await until('its end', () => harness.settled.length === 1)
+      expect(harness.warnings).toEqual([])
     }
   })
 
   it('retry a message with growing delays, and log each failure', async () => {
     const startedAtMs: number[] = []
     const attempts: number[] = []
-    const bench = new Bench([
+    const harness = new Harness([
       ({ attempt }) => {
         attempts.push(attempt)
-        startedAtMs.push(bench.now)
+        startedAtMs.push(harness.now)
         throw new Error('no database')
       }
     ])
-    expect(bench.offer()).toBe('pending')
-    bench.pass(300_000)
+    expect(harness.offer()).toBe('pending')
+    harness.pass(300_000)
     const pausesMs = startedAtMs.slice(1).map((atMs, i) => atMs - startedAtMs[i]!)
     expect(pausesMs.slice(0, 8)).toEqual([
       1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 60_000, 60_000
     ])
     expect(attempts).toEqual(startedAtMs.map((_, i) => i + 1))
-    expect(bench.warnings).toHaveLength(startedAtMs.length)
-    expect(bench.warnings[1]).toEqual({
+    expect(harness.warnings).toHaveLength(startedAtMs.length)
+    expect(harness.warnings[1]).toEqual({
       event: 'client_delivery_failed',
       session: 's',
       msgid: 1,
@@ -123,122 +123,122 @@ describe('deliveries', () => {
   it('repeat a message only for the consumer that has failed', async () => {
     const got: string[] = []
     let failures = 2
-    const bench = new Bench([
+    const harness = new Harness([
       () => got.push('steady'),
       async () => {
         if (failures-- > 0) throw new Error('no')
         got.push('failing')
       }
     ])
-    expect(bench.offer()).toBe('pending')
+    expect(harness.offer()).toBe('pending')
     await until('its end', () => {
-      bench.pass(1_000)
-      return bench.settled.length === 1
+      harness.pass(1_000)
+      return harness.settled.length === 1
     })
     expect(got).toEqual(['steady', 'failing'])
   })
 
   it('wait for a consumer, and for the next one when it is removed', async () => {
-    const bench = new Bench()
-    expect(bench.offer()).toBe('pending')
+    const harness = new Harness()
+    expect(harness.offer()).toBe('pending')
     const failing = (): void => {
       throw new Error('no')
     }
-    bench.deliveries.add(failing)
-    await until('a failure', () => bench.warnings.length === 1)
-    bench.deliveries.remove(failing)
-    bench.pass(100_000)
-    expect(bench.settled).toEqual([])
+    harness.deliveries.add(failing)
+    await until('a failure', () => harness.warnings.length === 1)
+    harness.deliveries.remove(failing)
+    harness.pass(100_000)
+    expect(harness.settled).toEqual([])
     const got: number[] = []
-    bench.deliveries.add(({ attempt }) => got.push(attempt))
-    await until('its end', () => bench.settled.length === 1)
+    harness.deliveries.add(({ attempt }) => got.push(attempt))
+    await until('its end', () => harness.settled.length === 1)
     expect(got).toEqual([1])
   })
 
   it('log a slow consumer', async () => {
-    const bench = new Bench([() => new Promise<void>(() => {})])
-    bench.offer()
-    bench.pass(100_000)
-    expect(bench.warnings.map(({ event }) => event)).toEqual([
+    const harness = new Harness([() => new Promise<void>(() => {})])
+    harness.offer()
+    harness.pass(100_000)
+    expect(harness.warnings.map(({ event }) => event)).toEqual([
       'client_listener_slow',
       'client_listener_slow'
     ])
-    expect(bench.settled).toEqual([])
+    expect(harness.settled).toEqual([])
   })
 
   it('stop when closing, and wait for the consumer', async () => {
     let finish = (): void => {}
-    const bench = new Bench([
+    const harness = new Harness([
       () =>
         new Promise<void>(resolve => {
           finish = resolve
         })
     ])
-    bench.offer()
+    harness.offer()
     let closed = false
-    const closing = bench.deliveries.close().then(() => {
+    const closing = harness.deliveries.close().then(() => {
       closed = true
     })
-    expect(bench.offer(1, 'other')).toBe('pending')
+    expect(harness.offer(1, 'other')).toBe('pending')
     await Promise.resolve()
     expect(closed).toBe(false)
     finish()
     await closing
-    expect(bench.settled).toEqual(['s'])
+    expect(harness.settled).toEqual(['s'])
   })
 
   it('limit the processed messages without saved cursors', async () => {
     const got: number[] = []
     const saves: (() => void)[] = []
     const save = () => new Promise<void>(resolve => saves.push(resolve))
-    const bench = new Bench([({ msgid }) => got.push(msgid)], { save })
-    for (let msgid = 1; msgid <= unsavedMax; msgid++) expect(bench.offer(msgid)).toBe('done')
+    const harness = new Harness([({ msgid }) => got.push(msgid)], { save })
+    for (let msgid = 1; msgid <= unsavedMax; msgid++) expect(harness.offer(msgid)).toBe('done')
     expect(saves).toHaveLength(0)
-    expect(bench.offer(unsavedMax + 1)).toBe('pending')
-    expect(bench.offer(1, 'other')).toBe('pending')
-    bench.pass(1_000)
+    expect(harness.offer(unsavedMax + 1)).toBe('pending')
+    expect(harness.offer(1, 'other')).toBe('pending')
+    harness.pass(1_000)
     expect(saves).toHaveLength(1)
     expect(got).toHaveLength(unsavedMax)
     saves[0]!()
-    await until('what was held', () => bench.settled.length === 2)
+    await until('what was held', () => harness.settled.length === 2)
     expect(got).toHaveLength(unsavedMax + 2)
-    expect(bench.offer(unsavedMax + 2)).toBe('done')
+    expect(harness.offer(unsavedMax + 2)).toBe('done')
   })
 })
 
 describe('a message loop', () => {
   it('yields the next message of a session after the acknowledgement', async () => {
-    const bench = new Bench()
-    const loop = new MessageLoop(bench.deliveries, () => {})
-    expect(bench.offer(1, 's')).toBe('pending')
-    expect(bench.offer(7, 'other')).toBe('pending')
+    const harness = new Harness()
+    const loop = new MessageLoop(harness.deliveries, () => {})
+    expect(harness.offer(1, 's')).toBe('pending')
+    expect(harness.offer(7, 'other')).toBe('pending')
     const first = await loop.next()
     const second = await loop.next()
     expect([first.value!.msgid, second.value!.msgid]).toEqual([1, 7])
     second.value!.ack()
-    await until('the acknowledged one', () => bench.settled.length === 1)
-    expect(bench.settled).toEqual(['other'])
+    await until('the acknowledged one', () => harness.settled.length === 1)
+    expect(harness.settled).toEqual(['other'])
     first.value!.nack()
-    await until('the refusal', () => bench.warnings.length === 1)
-    bench.pass(1_000)
+    await until('the refusal', () => harness.warnings.length === 1)
+    harness.pass(1_000)
     const again = await loop.next()
     expect(again.value).toMatchObject({ msgid: 1, attempt: 2 })
     again.value!.ack()
-    await until('both', () => bench.settled.length === 2)
+    await until('both', () => harness.settled.length === 2)
   })
 
   it('leaves unacknowledged messages to the next loop when it ends', async () => {
-    const bench = new Bench()
-    expect(bench.offer()).toBe('pending')
-    for await (const { msgid } of new MessageLoop(bench.deliveries, () => {})) {
+    const harness = new Harness()
+    expect(harness.offer()).toBe('pending')
+    for await (const { msgid } of new MessageLoop(harness.deliveries, () => {})) {
       expect(msgid).toBe(1)
       break
     }
-    const loop = new MessageLoop(bench.deliveries, () => {})
+    const loop = new MessageLoop(harness.deliveries, () => {})
     expect((await loop.next()).value).toMatchObject({ msgid: 1, attempt: 1 })
     const waiting = loop.next()
     loop.end()
     expect(await waiting).toEqual({ value: undefined, done: true })
-    expect(bench.warnings).toEqual([])
+    expect(harness.warnings).toEqual([])
   })
 })

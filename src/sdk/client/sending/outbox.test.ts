@@ -12,7 +12,7 @@ import {
 } from './outbox.ts'
 
 /** An outbox with a connection that the test controls. */
-class Bench {
+class Harness {
   now = 0
   connected = true
   /** The connection accepts no more data. */
@@ -82,306 +82,306 @@ class Bench {
 
 describe('an outbox', () => {
   it('uses the id of the key for keyed messages', () => {
-    const bench = new Bench({}, 5)
-    bench.add('a')
-    bench.add('keyed', 's', 60_000, firstKeyId + 7)
-    bench.add('again', 's', 60_000, firstKeyId + 7)
-    bench.add('b')
-    expect(bench.sent.map(one => one.clientMsgId)).toEqual([5, firstKeyId + 7, firstKeyId + 7, 6])
-    for (const at of [0, 1, 2, 3]) bench.ack(at, at + 1)
-    expect(bench.ends.map(({ msgid }) => msgid)).toEqual([1, 2, 3, 4])
-    expect(bench.outbox.idsLeft).toBe(1_000_000 - 7)
+    const harness = new Harness({}, 5)
+    harness.add('a')
+    harness.add('keyed', 's', 60_000, firstKeyId + 7)
+    harness.add('again', 's', 60_000, firstKeyId + 7)
+    harness.add('b')
+    expect(harness.sent.map(one => one.clientMsgId)).toEqual([5, firstKeyId + 7, firstKeyId + 7, 6])
+    for (const at of [0, 1, 2, 3]) harness.ack(at, at + 1)
+    expect(harness.ends.map(({ msgid }) => msgid)).toEqual([1, 2, 3, 4])
+    expect(harness.outbox.idsLeft).toBe(1_000_000 - 7)
   })
 
   it.each([
     [512, () => 0],
     [128, (i: number) => firstKeyId + i]
   ])('sends %i messages from the oldest unacknowledged one', (limit, keyOf) => {
-    const bench = new Bench()
-    for (let i = 0; i < 600; i++) bench.add(`${i}`, 's', 60_000, keyOf(i))
-    for (let at = 1; at < bench.sent.length; at++) bench.ack(at)
-    expect(bench.sent).toHaveLength(limit)
-    bench.ack(0)
-    expect(bench.sent).toHaveLength(Math.min(2 * limit, 600))
+    const harness = new Harness()
+    for (let i = 0; i < 600; i++) harness.add(`${i}`, 's', 60_000, keyOf(i))
+    for (let at = 1; at < harness.sent.length; at++) harness.ack(at)
+    expect(harness.sent).toHaveLength(limit)
+    harness.ack(0)
+    expect(harness.sent).toHaveLength(Math.min(2 * limit, 600))
   })
 
   it('increases ids within a session, and ends with ACK', () => {
-    const bench = new Bench({}, 5)
-    for (const session of ['s', 's', 't']) bench.add('m', session)
-    expect(bench.sent.map(one => [one.session, one.clientMsgId])).toEqual([
+    const harness = new Harness({}, 5)
+    for (const session of ['s', 's', 't']) harness.add('m', session)
+    expect(harness.sent.map(one => [one.session, one.clientMsgId])).toEqual([
       ['s', 5],
       ['s', 6],
       ['t', 5]
     ])
-    bench.ack(1, 9)
-    bench.ack(1, 9)
-    expect(bench.ends).toEqual([{ name: 'm', msgid: 9, code: undefined }])
-    expect(bench.outbox.unacked).toBe(2)
+    harness.ack(1, 9)
+    harness.ack(1, 9)
+    expect(harness.ends).toEqual([{ name: 'm', msgid: 9, code: undefined }])
+    expect(harness.outbox.unacked).toBe(2)
   })
 
   it('retries with the same id and sequence, and in order after a reconnect', () => {
-    const bench = new Bench()
-    bench.add('a')
-    bench.add('b')
-    bench.pass(8_100)
-    expect(bench.sent.slice(2)).toEqual(bench.sent.slice(0, 2))
-    bench.connected = false
-    bench.add('c')
-    bench.pass(1_000)
-    expect(bench.sent).toHaveLength(4)
-    bench.connected = true
-    bench.outbox.reconnected(1_000)
-    bench.pump()
-    expect(bench.sent.slice(4).map(({ name }) => name)).toEqual(['a', 'b', 'c'])
-    expect(bench.sent[4]).toEqual(bench.sent[0])
+    const harness = new Harness()
+    harness.add('a')
+    harness.add('b')
+    harness.pass(8_100)
+    expect(harness.sent.slice(2)).toEqual(harness.sent.slice(0, 2))
+    harness.connected = false
+    harness.add('c')
+    harness.pass(1_000)
+    expect(harness.sent).toHaveLength(4)
+    harness.connected = true
+    harness.outbox.reconnected(1_000)
+    harness.pump()
+    expect(harness.sent.slice(4).map(({ name }) => name)).toEqual(['a', 'b', 'c'])
+    expect(harness.sent[4]).toEqual(harness.sent[0])
   })
 
   it('sends no new messages while the unacknowledged bodies are large', () => {
-    const bench = new Bench({ totalBytes: 10 })
-    for (const session of ['s', 't', 'u', 'v']) bench.add('sixfold', session)
-    expect(bench.sent).toHaveLength(2)
-    bench.ack(0)
-    expect(bench.sent).toHaveLength(3)
-    bench.refuse(1, 'FORBIDDEN')
-    expect(bench.sent).toHaveLength(4)
+    const harness = new Harness({ totalBytes: 10 })
+    for (const session of ['s', 't', 'u', 'v']) harness.add('sixfold', session)
+    expect(harness.sent).toHaveLength(2)
+    harness.ack(0)
+    expect(harness.sent).toHaveLength(3)
+    harness.refuse(1, 'FORBIDDEN')
+    expect(harness.sent).toHaveLength(4)
   })
 
   it('keeps the order when the connection is temporarily full', () => {
-    const bench = new Bench()
-    bench.add('a')
-    bench.full = true
-    bench.add('b')
-    bench.add('c')
-    bench.add('d', 's', 1_000)
-    bench.pass(2_000)
-    bench.full = false
-    bench.add('e')
-    expect(bench.sent.map(({ name }) => name)).toEqual(['a', 'b', 'c', 'e'])
-    expect(bench.ends).toEqual([{ name: 'd', msgid: 0, code: 'UNREACHABLE' }])
-    bench.full = true
-    bench.outbox.reconnected(1_000)
-    bench.pump()
-    bench.pass(9_000)
-    bench.full = false
-    bench.ack(0)
-    expect(bench.sent.slice(4).map(({ name }) => name)).toEqual(['b', 'c', 'e'])
+    const harness = new Harness()
+    harness.add('a')
+    harness.full = true
+    harness.add('b')
+    harness.add('c')
+    harness.add('d', 's', 1_000)
+    harness.pass(2_000)
+    harness.full = false
+    harness.add('e')
+    expect(harness.sent.map(({ name }) => name)).toEqual(['a', 'b', 'c', 'e'])
+    expect(harness.ends).toEqual([{ name: 'd', msgid: 0, code: 'UNREACHABLE' }])
+    harness.full = true
+    harness.outbox.reconnected(1_000)
+    harness.pump()
+    harness.pass(9_000)
+    harness.full = false
+    harness.ack(0)
+    expect(harness.sent.slice(4).map(({ name }) => name)).toEqual(['b', 'c', 'e'])
   })
 
   it('leaves room for other sessions', () => {
-    const bench = new Bench()
-    for (const session of ['s', 't']) for (let i = 0; i < 600; i++) bench.add('m', session)
-    expect(bench.sent).toHaveLength(500 + 250)
+    const harness = new Harness()
+    for (const session of ['s', 't']) for (let i = 0; i < 600; i++) harness.add('m', session)
+    expect(harness.sent).toHaveLength(500 + 250)
   })
 
   it('repeats early messages when their predecessor has ended, and then skips it', () => {
-    const bench = new Bench()
-    for (const name of ['a', 'b', 'c', 'd']) bench.add(name)
-    bench.ack(0)
-    bench.refuse(2, 'OUT_OF_ORDER')
-    bench.refuse(3, 'OUT_OF_ORDER')
-    bench.pass(1_000)
-    expect(bench.orders).toEqual(['1/0/1', '2/1/2', '3/2/3', '4/3/4'])
-    bench.refuse(1, 'FORBIDDEN')
-    expect(bench.orders.slice(4)).toEqual(['3/0/1', '4/3/2'])
+    const harness = new Harness()
+    for (const name of ['a', 'b', 'c', 'd']) harness.add(name)
+    harness.ack(0)
+    harness.refuse(2, 'OUT_OF_ORDER')
+    harness.refuse(3, 'OUT_OF_ORDER')
+    harness.pass(1_000)
+    expect(harness.orders).toEqual(['1/0/1', '2/1/2', '3/2/3', '4/3/4'])
+    harness.refuse(1, 'FORBIDDEN')
+    expect(harness.orders.slice(4)).toEqual(['3/0/1', '4/3/2'])
   })
 
   it('pauses before it repeats a message that was out of order without a predecessor', () => {
-    const bench = new Bench()
-    bench.add('a')
-    bench.refuse(0, 'OUT_OF_ORDER')
-    expect(bench.sent).toHaveLength(1)
-    bench.pass(200)
-    expect(bench.sent).toHaveLength(2)
+    const harness = new Harness()
+    harness.add('a')
+    harness.refuse(0, 'OUT_OF_ORDER')
+    expect(harness.sent).toHaveLength(1)
+    harness.pass(200)
+    expect(harness.sent).toHaveLength(2)
   })
 
   it('repeats a few messages of a silent session, and two more for each ACK', () => {
-    const bench = new Bench()
-    for (let i = 0; i < 100; i++) bench.add(`${i}`)
-    bench.pass(8_100)
-    expect(bench.sent).toHaveLength(108)
-    bench.ack(0)
-    expect(bench.sent).toHaveLength(110)
+    const harness = new Harness()
+    for (let i = 0; i < 100; i++) harness.add(`${i}`)
+    harness.pass(8_100)
+    expect(harness.sent).toHaveLength(108)
+    harness.ack(0)
+    expect(harness.sent).toHaveLength(110)
   })
 
   it('does not repeat messages while earlier ones are acknowledged', () => {
-    const bench = new Bench()
-    for (let i = 0; i < 5; i++) bench.add(`${i}`)
+    const harness = new Harness()
+    for (let i = 0; i < 5; i++) harness.add(`${i}`)
     for (let i = 0; i < 5; i++) {
-      bench.pass(5_000)
-      bench.ack(i)
+      harness.pass(5_000)
+      harness.ack(i)
     }
-    expect(bench.sent).toHaveLength(5)
+    expect(harness.sent).toHaveLength(5)
   })
 
   it('limits unacknowledged and waiting messages of all sessions together', () => {
-    const bench = new Bench({ total: 3, queued: 2 })
-    for (let i = 0; i < 6; i++) bench.add(`${i}`, `s${i}`)
-    expect(bench.sent).toHaveLength(3)
-    expect(bench.ends).toEqual([{ name: '5', msgid: 0, code: 'OVERLOADED' }])
-    bench.ack(0)
-    bench.ack(1)
-    expect(bench.sent.map(({ name }) => name)).toEqual(['0', '1', '2', '3', '4'])
+    const harness = new Harness({ total: 3, queued: 2 })
+    for (let i = 0; i < 6; i++) harness.add(`${i}`, `s${i}`)
+    expect(harness.sent).toHaveLength(3)
+    expect(harness.ends).toEqual([{ name: '5', msgid: 0, code: 'OVERLOADED' }])
+    harness.ack(0)
+    harness.ack(1)
+    expect(harness.sent.map(({ name }) => name)).toEqual(['0', '1', '2', '3', '4'])
   })
 
   it('distinguishes certain rejections from unknown results', () => {
-    const bench = new Bench()
-    bench.add('sent', 's', 1_000)
-    bench.add('refused')
-    bench.refuse(1, 'FORBIDDEN')
-    bench.connected = false
-    bench.add('never sent', 't', 1_000)
-    bench.pass(1_100)
-    expect(bench.ends.map(({ name, code }) => [name, code])).toEqual([
+    const harness = new Harness()
+    harness.add('sent', 's', 1_000)
+    harness.add('refused')
+    harness.refuse(1, 'FORBIDDEN')
+    harness.connected = false
+    harness.add('never sent', 't', 1_000)
+    harness.pass(1_100)
+    expect(harness.ends.map(({ name, code }) => [name, code])).toEqual([
       ['refused', 'FORBIDDEN'],
       ['sent', 'TIMEOUT'],
       ['never sent', 'UNREACHABLE']
     ])
-    expect(bench.outbox.queued + bench.outbox.unacked).toBe(0)
+    expect(harness.outbox.queued + harness.outbox.unacked).toBe(0)
   })
 
   it('gives the last refusal as the reason of a timeout', () => {
-    const bench = new Bench()
-    bench.add('a', 's', 1_000)
-    bench.refuse(0, 'NO_LEADER', 5_000)
-    bench.pass(1_100)
-    expect(bench.errors).toMatchObject([{ code: 'TIMEOUT', facts: { reason: 'NO_LEADER' } }])
+    const harness = new Harness()
+    harness.add('a', 's', 1_000)
+    harness.refuse(0, 'NO_LEADER', 5_000)
+    harness.pass(1_100)
+    expect(harness.errors).toMatchObject([{ code: 'TIMEOUT', facts: { reason: 'NO_LEADER' } }])
   })
 
   it('waits for the given time after a temporary error', () => {
-    const bench = new Bench()
-    bench.add('a')
-    bench.refuse(0, 'OVERLOADED', 2_000)
-    bench.pass(1_900)
-    expect(bench.sent).toHaveLength(1)
-    bench.pass(200)
-    expect(bench.sent[1]).toEqual(bench.sent[0])
+    const harness = new Harness()
+    harness.add('a')
+    harness.refuse(0, 'OVERLOADED', 2_000)
+    harness.pass(1_900)
+    expect(harness.sent).toHaveLength(1)
+    harness.pass(200)
+    expect(harness.sent[1]).toEqual(harness.sent[0])
   })
 
   it('pauses only the sessions that an overloaded set has refused', () => {
-    const bench = new Bench()
-    bench.add('a')
-    bench.refuse(0, 'SET_OVERLOADED', 2_000)
-    bench.add('b')
-    for (const name of ['x', 'y']) bench.add(name, 't')
-    bench.pass(1_900)
-    expect(bench.sent.map(({ name }) => name)).toEqual(['a', 'x', 'y'])
-    bench.pass(200)
-    expect(bench.sent.slice(3).map(({ name }) => name)).toEqual(['a'])
-    bench.ack(3)
-    expect(bench.sent.slice(4).map(({ name }) => name)).toEqual(['b'])
+    const harness = new Harness()
+    harness.add('a')
+    harness.refuse(0, 'SET_OVERLOADED', 2_000)
+    harness.add('b')
+    for (const name of ['x', 'y']) harness.add(name, 't')
+    harness.pass(1_900)
+    expect(harness.sent.map(({ name }) => name)).toEqual(['a', 'x', 'y'])
+    harness.pass(200)
+    expect(harness.sent.slice(3).map(({ name }) => name)).toEqual(['a'])
+    harness.ack(3)
+    expect(harness.sent.slice(4).map(({ name }) => name)).toEqual(['b'])
   })
 
   it('keeps the order of a session while a message waits for its retry', () => {
-    const bench = new Bench()
-    for (const name of ['a', 'b']) bench.add(name)
-    bench.refuse(0, 'TIMEOUT', 1_000)
-    bench.refuse(1, 'TIMEOUT')
-    bench.add('c')
-    bench.add('other', 't')
-    expect(bench.sent.slice(2).map(({ name }) => name)).toEqual(['other'])
-    bench.pass(1_200)
-    bench.ack(3)
-    bench.ack(4)
-    expect(bench.sent.slice(3).map(({ name }) => name)).toEqual(['a', 'b', 'c'])
+    const harness = new Harness()
+    for (const name of ['a', 'b']) harness.add(name)
+    harness.refuse(0, 'TIMEOUT', 1_000)
+    harness.refuse(1, 'TIMEOUT')
+    harness.add('c')
+    harness.add('other', 't')
+    expect(harness.sent.slice(2).map(({ name }) => name)).toEqual(['other'])
+    harness.pass(1_200)
+    harness.ack(3)
+    harness.ack(4)
+    expect(harness.sent.slice(3).map(({ name }) => name)).toEqual(['a', 'b', 'c'])
   })
 
   it('continues a session after a message that ended while it waited for its retry', () => {
-    const bench = new Bench()
-    bench.add('a', 's', 500)
-    bench.add('b')
-    bench.refuse(0, 'TIMEOUT', 2_000)
-    bench.refuse(1, 'TIMEOUT')
-    bench.add('c')
-    bench.pass(700)
-    expect(bench.sent.slice(2).map(({ name }) => name)).toEqual(['b', 'c'])
+    const harness = new Harness()
+    harness.add('a', 's', 500)
+    harness.add('b')
+    harness.refuse(0, 'TIMEOUT', 2_000)
+    harness.refuse(1, 'TIMEOUT')
+    harness.add('c')
+    harness.pass(700)
+    expect(harness.sent.slice(2).map(({ name }) => name)).toEqual(['b', 'c'])
   })
 
   it('uses only ids below the ceiling', () => {
-    const bench = new Bench({}, 1, 3)
-    for (const name of ['a', 'b', 'c']) bench.add(name)
-    expect(bench.sent).toHaveLength(2)
-    expect(bench.outbox.idsLeft).toBe(0)
-    bench.outbox.raiseCeiling(10)
-    bench.pump()
-    expect(bench.sent.at(-1)).toMatchObject({ name: 'c', clientMsgId: 3 })
+    const harness = new Harness({}, 1, 3)
+    for (const name of ['a', 'b', 'c']) harness.add(name)
+    expect(harness.sent).toHaveLength(2)
+    expect(harness.outbox.idsLeft).toBe(0)
+    harness.outbox.raiseCeiling(10)
+    harness.pump()
+    expect(harness.sent.at(-1)).toMatchObject({ name: 'c', clientMsgId: 3 })
   })
 
   it('does not reuse an id in a session whose queue was removed', () => {
-    const bench = new Bench({ total: 2 })
+    const harness = new Harness({ total: 2 })
     const used = new Set<string>()
     for (let i = 0; i < 60; i++) {
-      bench.add('m', `s${i % 7}`)
-      const { session, clientMsgId } = bench.sent.at(-1)!
+      harness.add('m', `s${i % 7}`)
+      const { session, clientMsgId } = harness.sent.at(-1)!
       expect(used.has(`${session} ${clientMsgId}`)).toBe(false)
       used.add(`${session} ${clientMsgId}`)
-      bench.ack(bench.sent.length - 1)
+      harness.ack(harness.sent.length - 1)
     }
   })
 
   it('ends all messages on request', () => {
-    const bench = new Bench({ total: 1 })
-    bench.add('a')
-    bench.add('b')
-    bench.outbox.cancelAll(new RingsetError('CANCELLED'))
-    expect(bench.ends.map(({ code }) => code)).toEqual(['CANCELLED', 'CLIENT_CLOSED'])
-    expect(bench.outbox.queued + bench.outbox.unacked).toBe(0)
+    const harness = new Harness({ total: 1 })
+    harness.add('a')
+    harness.add('b')
+    harness.outbox.cancelAll(new RingsetError('CANCELLED'))
+    expect(harness.ends.map(({ code }) => code)).toEqual(['CANCELLED', 'CLIENT_CLOSED'])
+    expect(harness.outbox.queued + harness.outbox.unacked).toBe(0)
   })
 
   it.each(['KICKED', 'TOKEN_EXPIRED', 'BAD_TOKEN'] as const)(
     'ended by %s, does not deny what may be done',
     code => {
-      const bench = new Bench()
-      bench.add('sent')
-      bench.add('refused')
-      bench.refuse(1, 'OVERLOADED', 2_000)
-      bench.connected = false
-      bench.add('never sent')
+      const harness = new Harness()
+      harness.add('sent')
+      harness.add('refused')
+      harness.refuse(1, 'OVERLOADED', 2_000)
+      harness.connected = false
+      harness.add('never sent')
       const end = new RingsetError(code)
-      bench.outbox.cancelAll(end)
-      expect(bench.ends.map(end => [end.name, end.code])).toEqual([
+      harness.outbox.cancelAll(end)
+      expect(harness.ends.map(end => [end.name, end.code])).toEqual([
         ['sent', 'CANCELLED'],
         ['refused', code],
         ['never sent', code]
       ])
-      expect(bench.errors[0]).toMatchObject({ outcome: 'unknown', facts: { reason: code } })
-      expect(bench.errors[0]!.cause).toBe(end)
+      expect(harness.errors[0]).toMatchObject({ outcome: 'unknown', facts: { reason: code } })
+      expect(harness.errors[0]!.cause).toBe(end)
     }
   )
 
   it.each([
-    ['given up', (bench: Bench) => bench.outbox.cancelAll(new RingsetError('CANCELLED'))],
-    ['past their deadline', (bench: Bench) => bench.pass(61_000)]
+    ['given up', (harness: Harness) => harness.outbox.cancelAll(new RingsetError('CANCELLED'))],
+    ['past their deadline', (harness: Harness) => harness.pass(61_000)]
   ])('does not copy the queue for each of many messages that are %s', (_, end) => {
-    const bench = new Bench()
-    for (let i = 0; i < 20_000; i++) bench.add(`${i}`)
+    const harness = new Harness()
+    for (let i = 0; i < 20_000; i++) harness.add(`${i}`)
     const splice = vi.spyOn(Array.prototype, 'splice')
-    end(bench)
+    end(harness)
     const calls = splice.mock.calls.length
     splice.mockRestore()
     expect(calls).toBeLessThan(1_000)
-    expect(bench.ends.map(({ name }) => Number(name)).sort((a, b) => a - b)).toEqual(
+    expect(harness.ends.map(({ name }) => Number(name)).sort((a, b) => a - b)).toEqual(
       Array.from({ length: 20_000 }, (_, i) => i)
     )
   })
 
   it('distinguishes errors of a retry from those of the first transmission', () => {
-    const bench = new Bench()
-    bench.add('repeated')
-    bench.pass(8_100)
-    bench.refuse(1, 'FORBIDDEN')
-    bench.add('lost')
-    bench.outbox.reconnected(1_000)
-    bench.pump()
-    bench.refuse(3, 'DUPLICATE_EXPIRED')
-    bench.add('answered')
-    bench.refuse(4, 'OVERLOADED')
-    bench.pass(200)
-    bench.refuse(5, 'FORBIDDEN')
-    bench.add('uncertain')
-    bench.refuse(6, 'PROPOSAL_DROPPED')
-    bench.pass(200)
-    bench.refuse(7, 'FORBIDDEN')
-    expect(bench.errors.map(({ code, facts }) => [code, facts.reason])).toEqual([
+    const harness = new Harness()
+    harness.add('repeated')
+    harness.pass(8_100)
+    harness.refuse(1, 'FORBIDDEN')
+    harness.add('lost')
+    harness.outbox.reconnected(1_000)
+    harness.pump()
+    harness.refuse(3, 'DUPLICATE_EXPIRED')
+    harness.add('answered')
+    harness.refuse(4, 'OVERLOADED')
+    harness.pass(200)
+    harness.refuse(5, 'FORBIDDEN')
+    harness.add('uncertain')
+    harness.refuse(6, 'PROPOSAL_DROPPED')
+    harness.pass(200)
+    harness.refuse(7, 'FORBIDDEN')
+    expect(harness.errors.map(({ code, facts }) => [code, facts.reason])).toEqual([
       ['CANCELLED', 'FORBIDDEN'],
       ['CANCELLED', 'DUPLICATE_EXPIRED'],
       ['FORBIDDEN', undefined],
@@ -390,18 +390,18 @@ describe('an outbox', () => {
   })
 
   it('rejects too large messages, but not with certainty after a transmission', () => {
-    const bench = new Bench()
-    bench.add('sent before')
-    bench.outbox.reconnected(5)
-    bench.add('short')
-    bench.add('too long')
-    bench.add('ok')
-    expect(bench.sent.map(({ name }) => name)).toEqual(['sent before', 'short', 'ok'])
-    expect(bench.errors.map(({ code, outcome }) => [code, outcome])).toEqual([
+    const harness = new Harness()
+    harness.add('sent before')
+    harness.outbox.reconnected(5)
+    harness.add('short')
+    harness.add('too long')
+    harness.add('ok')
+    expect(harness.sent.map(({ name }) => name)).toEqual(['sent before', 'short', 'ok'])
+    expect(harness.errors.map(({ code, outcome }) => [code, outcome])).toEqual([
       ['CANCELLED', 'unknown'],
       ['BODY_TOO_LARGE', 'not-done']
     ])
-    expect(bench.outbox.unacked).toBe(2)
+    expect(harness.outbox.unacked).toBe(2)
   })
 
   it('ends every message exactly once with any sequence of events', () => {
@@ -419,28 +419,30 @@ describe('an outbox', () => {
     )
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), steps => {
-        const bench = new Bench({ total: 4, queued: 10 })
+        const harness = new Harness({ total: 4, queued: 10 })
         let added = 0
         for (const step of steps) {
-          if (step.op === 'add') bench.add(`${added++}`, step.session, 20_000)
-          else if (step.op === 'ack' && bench.sent[step.at]) bench.ack(step.at)
-          else if (step.op === 'refuse' && bench.sent[step.at]) bench.refuse(step.at, step.code)
-          else if (step.op === 'pass') bench.pass(step.ms)
-          else if (step.op === 'full') bench.full = step.full
+          if (step.op === 'add') harness.add(`${added++}`, step.session, 20_000)
+          else if (step.op === 'ack' && harness.sent[step.at]) harness.ack(step.at)
+          else if (step.op === 'refuse' && harness.sent[step.at]) harness.refuse(step.at, step.code)
+          else if (step.op === 'pass') harness.pass(step.ms)
+          else if (step.op === 'full') harness.full = step.full
           else if (step.op === 'link') {
-            bench.connected = step.up
-            if (step.up) bench.outbox.reconnected(1_000)
-            bench.pump()
+            harness.connected = step.up
+            if (step.up) harness.outbox.reconnected(1_000)
+            harness.pump()
           }
-          expect(bench.outbox.unacked).toBeLessThanOrEqual(4)
+          expect(harness.outbox.unacked).toBeLessThanOrEqual(4)
         }
-        bench.pass(20_100)
-        expect(bench.ends.map(({ name }) => Number(name)).sort((a, b) => a - b)).toEqual(
+        harness.pass(20_100)
+        expect(harness.ends.map(({ name }) => Number(name)).sort((a, b) => a - b)).toEqual(
           Array.from({ length: added }, (_, i) => i)
         )
-        const ids = new Map(bench.sent.map(one => [one.name, `${one.session} ${one.clientMsgId}`]))
+        const ids = new Map(
+          harness.sent.map(one => [one.name, `${one.session} ${one.clientMsgId}`])
+        )
         expect(new Set(ids.values()).size).toBe(ids.size)
-        for (const one of bench.sent) {
+        for (const one of harness.sent) {
           expect(ids.get(one.name)).toBe(`${one.session} ${one.clientMsgId}`)
         }
       })
@@ -450,27 +452,27 @@ describe('an outbox', () => {
 
 describe('after OVERLOADED', () => {
   it('no session sends until the stated time, and then answers allow more and more', () => {
-    const bench = new Bench()
-    bench.add('first', 'a')
-    bench.add('earlier', 'b')
-    bench.outbox.refused(0, bench.sent[0]!.sequence, 'OVERLOADED', '', 500)
-    bench.ack(1)
-    for (let i = 0; i < 200; i++) bench.add('later', `s${i}`)
-    bench.add('brief', 'c', 100)
-    bench.pass(450)
-    expect(bench.sent).toHaveLength(2)
-    expect(bench.ends.at(-1)).toMatchObject({ name: 'brief', code: 'OVERLOADED' })
-    bench.pass(500)
-    expect(bench.sent.slice(2).map(({ name }) => name)).toEqual(['first'])
-    bench.pass(600)
-    expect(bench.sent, 'an unanswered message does not stop the others').toHaveLength(4)
-    bench.ack(3)
-    bench.pump()
-    expect(bench.sent).toHaveLength(8)
+    const harness = new Harness()
+    harness.add('first', 'a')
+    harness.add('earlier', 'b')
+    harness.outbox.refused(0, harness.sent[0]!.sequence, 'OVERLOADED', '', 500)
+    harness.ack(1)
+    for (let i = 0; i < 200; i++) harness.add('later', `s${i}`)
+    harness.add('brief', 'c', 100)
+    harness.pass(450)
+    expect(harness.sent).toHaveLength(2)
+    expect(harness.ends.at(-1)).toMatchObject({ name: 'brief', code: 'OVERLOADED' })
+    harness.pass(500)
+    expect(harness.sent.slice(2).map(({ name }) => name)).toEqual(['first'])
+    harness.pass(600)
+    expect(harness.sent, 'an unanswered message does not stop the others').toHaveLength(4)
+    harness.ack(3)
+    harness.pump()
+    expect(harness.sent).toHaveLength(8)
     for (let at = 4; at < 60; at++) {
-      bench.ack(at)
-      bench.pump()
+      harness.ack(at)
+      harness.pump()
     }
-    expect(bench.sent).toHaveLength(203)
+    expect(harness.sent).toHaveLength(203)
   })
 })

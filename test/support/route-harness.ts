@@ -10,7 +10,7 @@ import { FakeRoleEnv } from './fake-role-env.ts'
 import { oneSetTable } from './router-table.ts'
 
 /** A route client with routers simulated by the test. */
-export class RouteBench {
+export class RouteHarness {
   readonly env = new FakeRoleEnv('logic/l1', 77)
   view: TableView = oneSetTable(3)
   readonly client: RouteClient

@@ -21,7 +21,7 @@ export interface Dialed {
 }
 
 /** A client core whose connections the test controls. */
-export class ClientBench {
+export class ClientHarness {
   now = 1_000
   readonly dialed: Dialed[] = []
   readonly states: [ClientState, ErrorCode | undefined][] = []

@@ -23,7 +23,7 @@ interface FromTransfer<K extends KindName> {
 }
 
 /** A gateway `t1` of set `s1` on node `n1`. The test simulates clients, logics and the router. */
-export class TransferBench {
+export class TransferHarness {
   readonly env = new FakeRoleEnv('transfer/t1', 55)
   readonly links = new FakeClientLinks()
   view = imTable(2)
@@ -126,7 +126,7 @@ export class TransferBench {
 export const otherAddress = 'tcp://127.0.0.1:7060'
 
 /** Gateway t1 with another gateway t9 in its set. */
-export class PairBench extends TransferBench {
+export class PairHarness extends TransferHarness {
   constructor() {
     super()
     this.neighbour('up')

@@ -13,7 +13,7 @@ export interface GatewayClientOptions extends ClientSettings {
 export const platforms = ['Node', 'React Native'] as const
 
 /** A new gateway for each test of a suite, and clients that are closed after the test. */
-export class GatewayBench {
+export class GatewayHarness {
   gateway = new FakeGateway()
   #clients: BasicClient[] = []
   #create = createClient
