@@ -164,9 +164,13 @@ export class CheckUsers {
     holds: () => boolean | Promise<boolean>,
     instead: () => string | undefined = () => undefined
   ): Promise<void> {
-    const { signal } = this.#options
-    if (await waitUntil(() => holds(), { timeoutMs: promptMs, intervalMs: pollMs, signal })) return
-    signal.throwIfAborted()
+    // Many steps wait at once, too many for a listener of each on the signal.
+    const look = async (): Promise<boolean> => {
+      if (await holds()) return true
+      this.#options.signal.throwIfAborted()
+      return false
+    }
+    if (await waitUntil(look, { timeoutMs: promptMs, intervalMs: pollMs })) return
     const other = instead()
     if (other === undefined) this.late.push(`did not happen within ${promptMs / 1_000} s: ${what}`)
     else this.wrong.push(other)
