@@ -243,7 +243,7 @@ const layers = {
   ],
   'sdk/client': ['base', 'protocol', 'roles/route', 'net'],
   'sdk/backend': ['base', 'protocol/table', 'protocol', 'roles/route', 'net', 'sdk/client'],
-  'sdk/calls': ['protocol', 'sdk/client'],
+  'sdk/calls': ['base', 'protocol', 'sdk/client'],
   'web/chat': ['sdk/client', 'sdk/calls'],
   'web/console': ['console/api', 'web/chat'],
   'verify/check': ['base'],

@@ -70,6 +70,7 @@ it('a bot above its quota adds no reaction, and none for a deactivated user', as
   await expect.poll(() => react('👎')).toBe('USER_DEACTIVATED')
 
   const place = { group: 'eager' }
+  expect(await call('stream-message', { ...place, id: 'open', text: 'a' })).toBe('OK')
   for (let i = 0; i < 30; i++) await api.sendMessage({ ...place, from: 'eager:bot', text: large })
   const target = await api.sendMessage({ ...place, from: 'ann', text: 'hello' })
   await expect
@@ -77,9 +78,17 @@ it('a bot above its quota adds no reaction, and none for a deactivated user', as
       call('add-reaction', { ...place, uid: 'eager:bot', msgid: target.msgid, emoji: '👍' })
     )
     .toBe('STORAGE_QUOTA_EXCEEDED')
-  expect(await call('stream-message', { ...place, id: 'a', text: 'a' })).toBe(
-    'STORAGE_QUOTA_EXCEEDED'
-  )
+  const muted = await botIn('muted')
+  await api.addGroupMembers({ ...place, uids: ['muted:bot'] })
+  await api.muteGroupMembers({ ...place, uids: ['muted:bot'] })
+  const codes = await Promise.all([
+    muted('send-message', { ...place, text: 'a' }),
+    call('send-message', { ...place, text: 'a' }),
+    call('send-message', { ...place, text: 'b' }),
+    call('stream-message', { ...place, id: 'new', text: 'a' }),
+    call('stream-message', { ...place, id: 'open', index: 1, text: 'a' })
+  ])
+  expect(codes).toEqual(['MEMBER_MUTED', ...Array(4).fill('STORAGE_QUOTA_EXCEEDED')])
 })
 
 it('the hook sees each text of a bot or a webhook, unless the bot is exempt', async () => {

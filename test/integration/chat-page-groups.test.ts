@@ -268,7 +268,7 @@ describe('four people on the chat page', () => {
     await dan.picture('muted')
     await ann.choose('Actions for dan', 'Remove from the group', 'Remove')
     await dan.sees('You were removed from this group')
-    await ann.choose('Actions for bob', 'Make the owner', 'Transfer')
+    await ann.choose('Actions for bob', 'Make the owner', 'Make owner')
     await bob.sees('ann made you the owner')
     await ann.choose('Leave the group', 'Leave')
     await ann.sees('You have left this group')

@@ -71,7 +71,7 @@ export function configureDeploy(command: Command): void {
       )
     )
     .option('--calls', 'run coturn on each machine, for calls between networks')
-    .option('--certificate <file>', 'for the public address (default: one for a trial)')
+    .option('--certificate <file>', 'for the public address (default: a temporary one)')
     .option('--key <file>', 'private key of that certificate')
     .option('--name <name>', 'name of the cluster', 'production')
     .option('--sets <n>', 'number of sets (default: one per machine)', wholeNumber(1, setsMax))

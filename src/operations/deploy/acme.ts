@@ -14,7 +14,7 @@ import { textOf } from '../../config/text-of.ts'
 import { outboundFetch } from '../../net/http-client.ts'
 import { proxyFor, TunnelAgent } from '../../net/http-proxy.ts'
 import { hostOfUrl, pathsOf, type Setup, write } from './deploy-folder.ts'
-import { isTrial } from './public-certificate.ts'
+import { isTemporary } from './public-certificate.ts'
 
 export const letsEncrypt = 'https://acme-v02.api.letsencrypt.org/directory'
 
@@ -49,7 +49,7 @@ export async function acmeAccount(directory: string, { acme, formerUrl }: Setup,
 export function isDue(pem: string | undefined, name: string, nowMs: number): boolean {
   if (!pem) return true
   const certificate = new X509Certificate(pem)
-  if (isTrial(certificate) || !certificate.checkHost(name)) return true
+  if (isTemporary(certificate) || !certificate.checkHost(name)) return true
   const [fromMs, untilMs] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)]
   return untilMs - nowMs < (untilMs - fromMs) / 3
 }

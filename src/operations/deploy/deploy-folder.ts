@@ -16,7 +16,7 @@ export const pathsOf = (directory: string) => ({
   change: join(directory, 'change.json'),
   certificate: join(directory, 'public', 'certificate.pem'),
   key: join(directory, 'public', 'key.pem'),
-  trialAuthority: join(directory, 'public', 'trial-ca.pem'),
+  temporaryAuthority: join(directory, 'public', 'trial-ca.pem'),
   acmeKey: join(directory, 'public', 'acme-key.pem'),
   otherSecrets: join(directory, 'secrets'),
   store: join(directory, 'store'),

@@ -31,7 +31,7 @@ import { proxyFiles } from './nginx.ts'
 import {
   certificateWarnings,
   keepValidCertificate,
-  writeTrialCertificate
+  writeTemporaryCertificate
 } from './public-certificate.ts'
 import { recordRevision } from './revisions.ts'
 import { storeFiles } from './seaweedfs.ts'
@@ -43,7 +43,7 @@ export interface InitOptions extends Omit<Layout, 'proxies'> {
   readonly directory: string
   /** Default: the addresses of the hosts. */
   readonly proxies?: readonly string[] | undefined
-  /** For the public address. Default: a certificate for a trial, which browsers do not trust. */
+  /** For the public address. Default: a temporary certificate, which browsers do not trust. */
   readonly certificate?: CertificateFiles | undefined
   readonly acme?: Setup['acme']
   readonly behind?: Setup['behind']
@@ -90,7 +90,7 @@ export async function initDeployment(options: InitOptions): Promise<Deployment> 
   })
   if (turn) createTurnSecret(directory)
   if (store) addStore(directory, store, hosts)
-  if (certificate === undefined) await writeTrialCertificate(directory, options.publicUrl)
+  if (certificate === undefined) await writeTemporaryCertificate(directory, options.publicUrl)
   else {
     write(paths.certificate, readCredential(certificate.certificate))
     write(paths.key, readCredential(certificate.key))

@@ -6,9 +6,9 @@ import { readCredential } from '../../config/secrets.ts'
 import { textOf } from '../../config/text-of.ts'
 import { hostOfUrl, pathsOf, write } from './deploy-folder.ts'
 
-const trialDays = 30
+const temporaryDays = 30
 
-export const isTrial = ({ subject = '' }: X509Certificate): boolean =>
+export const isTemporary = ({ subject = '' }: X509Certificate): boolean =>
   subject.includes('CN=ringset-trial')
 
 export const isValidFor = (certificate: X509Certificate, host: string): boolean =>
@@ -36,21 +36,21 @@ export function certificateWarnings(directory: string, { entry }: ClusterConfig)
     warnings.push(`${paths.certificate} is not valid for ${host}`)
   }
   if (hasExpired(certificate)) warnings.push(`${paths.certificate} has expired`)
-  if (isTrial(certificate)) {
+  if (isTemporary(certificate)) {
     const replace = `replace ${paths.certificate} and ${paths.key}`
-    warnings.push(`clients must trust ${paths.trialAuthority} until you ${replace}`)
+    warnings.push(`clients must trust ${paths.temporaryAuthority} until you ${replace}`)
   }
   return warnings
 }
 
 /** The key of its authority is discarded, so trusting that authority allows nothing else. */
-export async function writeTrialCertificate(directory: string, publicUrl: string): Promise<void> {
+export async function writeTemporaryCertificate(directory: string, publicUrl: string): Promise<void> {
   const paths = pathsOf(directory)
   const { createAuthority, issueCertificate } = await import('../../services/pki/authority.ts')
   const authority = await createAuthority()
   const subject = { role: 'node', name: 'ringset-trial', hosts: [hostOfUrl(publicUrl)] } as const
-  const { certificate, key } = await issueCertificate(authority, subject, trialDays)
+  const { certificate, key } = await issueCertificate(authority, subject, temporaryDays)
   write(paths.certificate, certificate)
   write(paths.key, key)
-  write(paths.trialAuthority, authority.certificate)
+  write(paths.temporaryAuthority, authority.certificate)
 }

@@ -9,7 +9,7 @@ import { addressesOf, readDeployment } from '../deploy/deploy.ts'
 import { hostOfUrl, hostsOf, pathsOf, write } from '../deploy/deploy-folder.ts'
 import { edited } from '../deploy/edits.ts'
 import { webServerBlock } from '../deploy/nginx.ts'
-import { isTrial, isValidFor, writeTrialCertificate } from '../deploy/public-certificate.ts'
+import { isTemporary, isValidFor, writeTemporaryCertificate } from '../deploy/public-certificate.ts'
 import { type Plan, type Request, rollStep } from './plan.ts'
 
 type Domain = NonNullable<Request['domain']>
@@ -29,7 +29,7 @@ export async function planDomain(directory: string, request: Request): Promise<P
   }
   if (files) new Certificate(files, silentLog).close()
   const certificate = certificateAt(files?.certificate ?? pathsOf(directory).certificate)
-  if (!setup.acme && !isTrial(certificate) && !isValidFor(certificate, name)) {
+  if (!setup.acme && !isTemporary(certificate) && !isValidFor(certificate, name)) {
     throw refusal(`name a certificate that is valid for ${name} with --certificate and --key`)
   }
   // The operator may have changed `entry.publicUrl` already.
@@ -80,5 +80,5 @@ export async function applyCertificate(
   const present = certificateAt(paths.certificate)
   // With ACME, machines keep the certificate that they have until they get the new one.
   if (readDeployment(directory).setup.acme || isValidFor(present, hostOfUrl(url))) return
-  await writeTrialCertificate(directory, url)
+  await writeTemporaryCertificate(directory, url)
 }

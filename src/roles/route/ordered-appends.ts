@@ -2,6 +2,7 @@ import { RingsetError } from '../../base/errors.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
 import { parseSession } from '../../protocol/session.ts'
 import { forwardedRefusal } from './message-refusal.ts'
+import type { RouteClient } from './route-client.ts'
 import type { RequestOptions, RouteEnv, RouteResult } from './route-types.ts'
 import { OrderedMessage, SendWindow } from './send-window.ts'
 
@@ -9,16 +10,6 @@ import { OrderedMessage, SendWindow } from './send-window.ts'
 export interface BackendMessage extends Omit<PayloadOf<'APPEND'>, 'order'> {
   /** Minimum number of message ids that the router must remember. */
   readonly minWindow?: number
-}
-
-/** A `RouteClient`, or another path to the routers that does its own retries. */
-interface AppendRoute {
-  request(
-    target: { readonly slot: number },
-    kind: 'APPEND',
-    payload: PayloadOf<'APPEND'>,
-    options: RequestOptions<'APPEND'>
-  ): void
 }
 
 class Append extends OrderedMessage {
@@ -53,13 +44,13 @@ interface SessionQueue {
  */
 export class OrderedAppends {
   readonly #env: RouteEnv
-  readonly #route: AppendRoute
+  readonly #route: RouteClient
   readonly #stream: number
   readonly #queues = new Map<string, SessionQueue>()
   #highestPosition = 0
   #closed = false
 
-  constructor(env: RouteEnv, route: AppendRoute) {
+  constructor(env: RouteEnv, route: RouteClient) {
     this.#env = env
     this.#route = route
     this.#stream = env.random.id48()

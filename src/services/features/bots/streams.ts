@@ -208,6 +208,8 @@ export class Streams {
     if (piece.index !== before.pieces) {
       throw new RingsetError('BAD_REQUEST', `the next piece has the index ${before.pieces}`)
     }
+    if (config.limits.storedBytesPerUser > 0)
+      await this.#context.asUser(piece.from).check(piece.session, piece.text)
     const addedBytes = Buffer.byteLength(piece.text)
     const stream: StoredStream = {
       ...before,

@@ -6,7 +6,6 @@ import { type MessageHeader, plainHeader } from '../../../protocol/packets/messa
 import { packet } from '../../../protocol/packets/packet.ts'
 import { groupSession, parseSession, peerOf } from '../../../protocol/session.ts'
 import type { BackendMessage } from '../../../roles/route/ordered-appends.ts'
-import type { RequestOptions } from '../../../roles/route/route-types.ts'
 import type {
   AppendOptions,
   EditOptions,
@@ -25,7 +24,7 @@ type ServiceFields = Pick<MessageHeader, 'onBehalfOf' | 'previewOf'>
 
 /**
  * What a service does for one user. The calls are like those of `LogicClient`, but they reject with
- * the refusals that this user's own client would get.
+ * the refusals that this user's own client would get. Calls that are not awaited have no order.
  */
 export class UserCalls {
   readonly #gateway: UserGateway
@@ -86,7 +85,16 @@ export class UserCalls {
   ): Promise<PayloadOf<AnswerKind<K>>> {
     const slot = this.#gateway.ports.env.table().slotOf(name)
     const own = { ...payload, uid: this.#uid } as PayloadOf<K>
-    return answerOf(options => this.#gateway.forward(slot, kind, own, options))
+    return new Promise((resolve, reject) =>
+      this.#gateway.forward(slot, kind, own, {
+        deadlineMs: callDeadlineMs,
+        onDone: result => {
+          if (result instanceof RingsetError) reject(result)
+          else
+            resolve((result as { readonly payload: unknown }).payload as PayloadOf<AnswerKind<K>>)
+        }
+      })
+    )
   }
 
   /**
@@ -133,23 +141,12 @@ export class UserCalls {
 
   async #store(message: BackendMessage, fields: ServiceFields | undefined): Promise<Sent> {
     const header = fields ? { ...(message.header ?? plainHeader), ...fields } : message.header
-    const { msgid, duplicate, atMs } = await answerOf<'APPEND'>(options =>
-      this.#gateway.appends.append({ ...message, header }, options)
-    )
-    return { session: message.session, msgid, duplicate, atMs }
-  }
-}
-
-function answerOf<K extends UserRequest>(
-  start: (options: RequestOptions<K>) => void
-): Promise<PayloadOf<AnswerKind<K>>> {
-  return new Promise((resolve, reject) =>
-    start({
-      deadlineMs: callDeadlineMs,
-      onDone: result => {
-        if (result instanceof RingsetError) reject(result)
-        else resolve((result as { readonly payload: unknown }).payload as PayloadOf<AnswerKind<K>>)
-      }
+    const { session } = message
+    const { routingKey } = parseSession(session)
+    const { msgid, duplicate, atMs } = await this.request(routingKey, 'APPEND', {
+      ...message,
+      header
     })
-  )
+    return { session, msgid, duplicate, atMs }
+  }
 }

@@ -3,7 +3,6 @@ import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import type { HookedField } from '../../../protocol/hook.ts'
 import type { PayloadOf, RequestWith } from '../../../protocol/packets/kinds.ts'
 import { type Packet, packet } from '../../../protocol/packets/packet.ts'
-import { OrderedAppends } from '../../../roles/route/ordered-appends.ts'
 import type { RequestOptions, RouteEnv } from '../../../roles/route/route-types.ts'
 import { withinTenant } from '../../../roles/transfer/requests/tenant-isolation.ts'
 import { AppendIdentity } from '../../../sdk/backend/append.ts'
@@ -42,13 +41,9 @@ export interface UserGatewayPorts {
 export class UserGateway {
   readonly ports: UserGatewayPorts
   readonly identity = new AppendIdentity()
-  readonly appends: OrderedAppends
 
   constructor(ports: UserGatewayPorts) {
     this.ports = ports
-    this.appends = new OrderedAppends(ports.env, {
-      request: ({ slot }, kind, payload, options) => this.forward(slot, kind, payload, options)
-    })
   }
 
   forward<K extends UserRequest>(
@@ -64,12 +59,12 @@ export class UserGateway {
     )
   }
 
-  /** Rejects with FORBIDDEN and BANNED. Like a router, it knows no bans of a set that is down. */
+  /** Rejects with OUTSIDE_TENANT and BANNED. Like a router, it knows no bans of a set that is down. */
   async admit(uid: string, request: Packet): Promise<void> {
     const { backend, config, env } = this.ports
     const { table } = env.table()
     if (table && config.cluster.isolateTenants && !withinTenant(table, uid, request)) {
-      throw new RingsetError('FORBIDDEN', 'the name belongs to another tenant')
+      throw new RingsetError('OUTSIDE_TENANT')
     }
     if (await backend.isBanned(uid).catch(ignoring('SET_UNAVAILABLE'))) {
       throw new RingsetError('BANNED')

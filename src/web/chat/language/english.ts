@@ -396,7 +396,7 @@ export const english = {
     newOwnerQuestion: (name: string) => ({
       title: `Make ${name} the owner?`,
       text: 'You become an admin. Only the new owner can undo this.',
-      action: 'Transfer'
+      action: 'Make owner'
     }),
     remove: 'Remove from the group',
     removeQuestion: (name: string) => ({
