@@ -42,7 +42,7 @@ export class TableHandler {
         const { changes } = this.#leading()
         return this.#changed(
           [revision],
-          (struct, done) => changes.changeSettings(struct, done),
+          (change, done) => changes.changeSettings(change, done),
           () => undefined
         )
       }
@@ -125,7 +125,7 @@ export class TableHandler {
     }
     await this.#changed(
       [change],
-      (struct, done) => changes.changeSet(struct, done),
+      (change, done) => changes.changeSet(change, done),
       refusal => setText(refusal, order.set)
     )
     return this.#parts.keeper.view().epoch

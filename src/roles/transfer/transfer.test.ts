@@ -296,8 +296,8 @@ describe('sending', () => {
       const first = sendAll()
       expect(first).toEqual(refused)
       for (let sent = harness.take('APPEND'); sent.length > 0; sent = harness.take('APPEND')) {
-        for (const transfer of sent)
-          harness.reply(transfer, 'APPEND_OK', { msgid: 1, duplicate: false, atMs: 1 })
+        for (const request of sent)
+          harness.reply(request, 'APPEND_OK', { msgid: 1, duplicate: false, atMs: 1 })
       }
       expect(sendAll(), 'answers make room').toEqual(refused)
     }

@@ -256,13 +256,13 @@ async function conversationsJson(
   listed: readonly Listed[]
 ): Promise<SessionJson[]> {
   const all: SessionJson[] = []
-  for (const struct of listed) {
-    const { session, state } = struct
+  for (const conversation of listed) {
+    const { session, state } = conversation
     const followed = state?.threadsVersion
       ? await calls.call(uid, 'THREADS', { uid, session })
       : undefined
     const threads = followed?.threads.map(({ root, readTo }) => ({ root, readTo }))
-    all.push({ ...conversationJson(uid, struct), ...(threads && { threads }) })
+    all.push({ ...conversationJson(uid, conversation), ...(threads && { threads }) })
   }
   return all
 }

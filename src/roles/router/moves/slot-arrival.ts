@@ -177,9 +177,9 @@ export class SlotArrival {
       then()
       return
     }
-    const bases = found.map(struct => ({
+    const bases = found.map(base => ({
       ...struct,
-      slot: this.#ports.routes.homeSlot(struct.session)
+      slot: this.#ports.routes.homeSlot(base.session)
     }))
     this.#import(
       task,

@@ -35,8 +35,8 @@ class TokenHarness extends TransferHarness {
         periodic: false
       }
       this.client(connId, packet('PING', payload, { bootId: 9, sequence: ++this.#sequence }))
-      for (const transfer of this.take('SYNC')) {
-        this.reply(transfer, 'SYNC_OK', {
+      for (const request of this.take('SYNC')) {
+        this.reply(request, 'SYNC_OK', {
           pages: [],
           more: false,
           ...noChanges,

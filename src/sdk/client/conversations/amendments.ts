@@ -149,7 +149,7 @@ function reactionsAfter(
   if (known === undefined) return [...reactions, changed]
   return reactions
     .map(reaction => (reaction === known ? changed : reaction))
-    .filter(struct => struct.count > 0)
+    .filter(reaction => reaction.count > 0)
 }
 
 /** The pinned messages of a session as of the msgid `asOf`, in ascending order. */

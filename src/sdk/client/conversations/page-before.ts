@@ -62,7 +62,7 @@ export async function pageBefore(
     const following = oldest ?? found.breakAfter
     const next = following ? endBefore(following, (oldest?.msgid ?? from) - 1) : 0
     // A timer can leave any number of placeholders.
-    const stubs = empty.find(struct => struct.emptyFrom <= next && next <= struct.last)
+    const stubs = empty.find(range => range.emptyFrom <= next && next <= range.last)
     last = readableUpTo(end, stubs ? stubs.emptyFrom - 1 : next)
   }
   return { ...range, hasOlder: last >= Math.max(end.first, 1) }

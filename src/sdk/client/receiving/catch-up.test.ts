@@ -251,8 +251,8 @@ describe('catching up on more sessions than fit into one PING', () => {
     const onStarted = (): void => {
       startedAtPing = pings.length
     }
-    const catchUp = new CatchUp({ random: new Prng(1), onStarted }, inbox, struct =>
-      pings.push(struct)
+    const catchUp = new CatchUp({ random: new Prng(1), onStarted }, inbox, request =>
+      pings.push(request)
     )
     catchUp.connected(0, welcomeWith(8_192))
     // A pushed message leaves a gap until the session has a cursor.

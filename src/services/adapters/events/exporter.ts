@@ -179,7 +179,7 @@ export class Exporter {
     }
     const accepted = resent.map(at => ({ ...at, outcome: 'resent' as const, reason: '' }))
     const last = new Map(
-      [...accepted, ...reported].map(struct => [`${struct.slot} ${struct.position}`, struct])
+      [...accepted, ...reported].map(place => [`${place.slot} ${place.position}`, place])
     )
     return [...last.values()]
   }

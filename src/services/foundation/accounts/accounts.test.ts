@@ -61,7 +61,7 @@ describe('built-in accounts', () => {
     const login = await post(`${base}/v1/login`, { user: 'Ｂob@Example.org', password })
     expect(login.body.uid).toBe(uid)
     expect(
-      JSON.stringify([...test.store.stored.values()].map(struct => `${struct.value}`))
+      JSON.stringify([...test.store.stored.values()].map(record => `${record.value}`))
     ).not.toMatch(new RegExp(`${password}|${code}`))
     // The right to issue tokens does not include the role.
     test.wallMs += 10

@@ -105,7 +105,7 @@ export class Collection<T> {
   /** Ascending by key. A page may be short, or empty, although it has `next`. */
   async list(owner: string, options: ListOptions = {}): Promise<Omit<FoundPage<T>, 'isPartial'>> {
     const { records, more } = await this.#read(owner, this.#rangeOf(options))
-    const items = records.filter(struct => this.#isLive(struct)).map(struct => this.decode(struct))
+    const items = records.filter(record => this.#isLive(record)).map(record => this.decode(record))
     return { items, next: more ? parseRecordKey(records.at(-1)!.key).key : undefined }
   }
 
@@ -118,7 +118,7 @@ export class Collection<T> {
       options.tenant,
       this.#rangeOf(options)
     )
-    const items = records.filter(struct => this.#isLive(struct)).map(struct => this.decode(struct))
+    const items = records.filter(record => this.#isLive(record)).map(record => this.decode(record))
     return { items, next: next && parseRecordKey(next).key, isPartial }
   }
 

@@ -48,7 +48,7 @@ export async function findInSets(
   const pages = answers.filter(page => page !== undefined)
   if (pages.length === 0) await calls[0]
   const found = pages.flatMap(page => page.records)
-  const all = [...new Map(found.map(struct => [`${struct.key}\n${struct.owner}`, struct])).values()]
+  const all = [...new Map(found.map(record => [`${record.key}\n${record.owner}`, record])).values()]
   all.sort((a, b) => (a.key < b.key ? -1 : 1))
   // Beyond the end of any page, records of that set would be missing.
   const ends = pages.flatMap(page => page.next || [])

@@ -107,7 +107,9 @@ describe.each(['s1', 's2'])('a block, with the home in %s', homeSet => {
         ...world.history(bob, session),
         ...world.history(bob, session, true)
       ]
-      const bytes = [...seen, listed!.message].map(struct => encodeMessage(struct).toString('hex'))
+      const bytes = [...seen, listed!.message].map(message =>
+        encodeMessage(message).toString('hex')
+      )
       const { heads, reads } = heartbeat(world, bob, position)
       return { answers, notices, bytes, state: listed!.state, heads, reads }
     })

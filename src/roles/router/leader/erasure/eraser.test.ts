@@ -94,7 +94,7 @@ test('the messages of an erased user are not unread in any set', () => {
   const counts = () => [
     ...[cid, dan]
       .map(uid => stateOf(uid, world.session))
-      .map(struct => [struct.unread, struct.mentions]),
+      .map(state => [state.unread, state.mentions]),
     stateOf(cid, direct).unread
   ]
   expect(counts()).toEqual([[5, 5], [4, 4], 2])

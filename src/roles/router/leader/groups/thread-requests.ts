@@ -194,7 +194,7 @@ export function* listMentions(
     const listed = [uid, allMembers].flatMap(id =>
       machine.groups.threads.mentions.peek(rows, row, id)
     )
-    for (const [msgid, atMs] of new Map(listed.map(struct => [struct.msgid, struct.atMs]))) {
+    for (const [msgid, atMs] of new Map(listed.map(mention => [mention.msgid, mention.atMs]))) {
       if (msgid >= row.first && wasMemberAt(member, msgid)) found.push({ session, msgid, atMs })
     }
     if (listed.length > 0)

@@ -34,7 +34,7 @@ function setUp(maxCount = 0) {
         const at = { slot, position, reason: '' }
         if (texts[i] === 'bad') return [{ ...at, outcome: 'refused' }]
         if (texts[i] === '') return [{ ...at, outcome: 'missed' }]
-        return resent!.some(struct => struct.position === position)
+        return resent!.some(event => event.position === position)
           ? [{ ...at, outcome: 'resent' }]
           : []
       })

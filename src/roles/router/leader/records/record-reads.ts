@@ -32,9 +32,9 @@ export function* readRecords(
   const { records, more } = yield* findRecords(parts, request)
   if (isFrom(from, 'control')) return { records, more }
   return {
-    records: records.map(struct => ({
+    records: records.map(record => ({
       ...struct,
-      value: withoutSecrets(struct.key, struct.value)
+      value: withoutSecrets(record.key, record.value)
     })),
     more
   }

@@ -59,7 +59,7 @@ export function planExpiry(parts: RouterParts, row: SessionRow, wallMs: number):
   const beforeMs = Math.min(archivedMs, exportedMs)
   const { expired, sizeBytes } = findExpired(parts, row, wallMs, beforeMs)
   const spent = expired.length === 0 ? spentMessages(machine, rows, row) : []
-  if (spent.length > 0 && spent.every(struct => storedAtMs(struct) < exportedMs)) {
+  if (spent.length > 0 && spent.every(message => storedAtMs(message) < exportedMs)) {
     const work = { messages: spent.length, sizeBytes: 0 }
     return { first: spent.at(-1)!.msgid + 1, outcome: 'disappeared', pauseMs: retryMs, ...work }
   }

@@ -200,7 +200,7 @@ export const retentionCommands = {
       timers.put(
         rows,
         row,
-        timers.of(rows, row).map(struct => (struct.first === first ? after : struct))
+        timers.of(rows, row).map(timer => (timer.first === first ? after : timer))
       )
       const files = new MessageFiles(state, entry, row)
       for (const { msgid, header } of expired) if (header?.files) files.release(msgid)

@@ -26,10 +26,10 @@ it('a recall also erases bodies that a channel delivers in the middle of a slot 
   const original = { ...message(1, 'cat'), body }
   const edit = { ...message(2, 'cat'), body, header: amending(messageKinds.edit) }
   const recall = { ...message(3, 'cat'), header: amending(messageKinds.recall) }
-  const messages = [original, voided(edit), recall].map(struct => ({
+  const messages = [original, voided(edit), recall].map(message => ({
     ...copy,
-    msgid: struct.msgid,
-    message: encodeMessage(struct)
+    msgid: message.msgid,
+    message: encodeMessage(message)
   }))
   const late = [original, edit].map(one => ({
     ...copy,

@@ -59,7 +59,7 @@ export class Erasures {
   }
 
   of(rows: RowReader, { slot, uid }: UserRef): Erasure | undefined {
-    return this.ofSlot(rows, slot).find(struct => struct.uid === uid)
+    return this.ofSlot(rows, slot).find(erasure => erasure.uid === uid)
   }
 
   postponedIn(rows: RowReader, slot: number): readonly Postponed[] {
@@ -67,7 +67,7 @@ export class Erasures {
   }
 
   isPostponed(rows: RowReader, { slot, uid }: UserRef): boolean {
-    return this.postponedIn(rows, slot).some(struct => struct.uid === uid)
+    return this.postponedIn(rows, slot).some(erasure => erasure.uid === uid)
   }
 
   /** @param slots replace those of the user. None: all rooms are done. */
@@ -83,8 +83,8 @@ export class Erasures {
     return this.#finished.peek(rows, slot, uid).atMs
   }
 
-  put(rows: RowReader, slot: number, struct: Erasure): void {
-    this.#replace(rows, { slot, uid: struct.uid }, [struct])
+  put(rows: RowReader, slot: number, erasure: Erasure): void {
+    this.#replace(rows, { slot, uid: erasure.uid }, [erasure])
   }
 
   finish(rows: RowReader, user: UserRef, atMs: number): void {

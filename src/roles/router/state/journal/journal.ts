@@ -101,7 +101,7 @@ export class Journal {
     const now = routes.map(connectionOf)
     const devices = routes.map(route => route.deviceId)
     const ended = row.connections.filter(connection => !includes(now, connection))
-    const begun = now.filter(struct => !includes(row.connections, struct))
+    const begun = now.filter(connection => !includes(row.connections, connection))
     if (ended.length + begun.length === 0) return
     for (const { device } of ended) {
       this.add(moment, slot, { type: 'disconnected', uid, device, devices, reason })
@@ -265,11 +265,11 @@ function connectionOf({ deviceId, class: deviceClass, transferBootId, connId }: 
   return { device: { deviceId, class: deviceClass }, transferBootId, connId }
 }
 
-function includes(connections: readonly Connection[], struct: Connection): boolean {
+function includes(connections: readonly Connection[], connection: Connection): boolean {
   return connections.some(
     ({ device, transferBootId, connId }) =>
-      connId === struct.connId &&
-      transferBootId === struct.transferBootId &&
-      device.deviceId === struct.device.deviceId
+      connId === connection.connId &&
+      transferBootId === connection.transferBootId &&
+      device.deviceId === connection.device.deviceId
   )
 }

@@ -78,10 +78,11 @@ export const archiveCommands = {
         )
       }
       for (const { target, withheld, emoji } of withdrawals) {
-        const isDone = [...state.amendments.late.after(entry.rows, row, target, 0)].some(struct =>
-          emoji === ''
-            ? struct.header!.kind === recall
-            : struct.from === uid && erasesReactions(struct)
+        const isDone = [...state.amendments.late.after(entry.rows, row, target, 0)].some(
+          amendment =>
+            emoji === ''
+              ? amendment.header!.kind === recall
+              : amendment.from === uid && erasesReactions(amendment)
         )
         if (isDone) continue
         beginEra(state, entry, row, targetSets)

@@ -82,7 +82,7 @@ export class Timers {
 
   /** Drops the timers that have ended and have no messages. */
   put(rows: RowReader, row: SessionRow, all: readonly Timer[]): void {
-    const timers = all.filter(struct => struct.last === 0 || hasMessages(struct, row))
+    const timers = all.filter(timer => timer.last === 0 || hasMessages(timer, row))
     this.#timers.touch(Object.assign(this.#timers.ofSlot(rows, row.slot, row.session), { timers }))
   }
 

@@ -92,7 +92,7 @@ export class FollowedThreads {
       unread: () => unreadReplies.length,
       mentions: () => {
         const listed = new Set(
-          groups.threads.mentions.get(rows, row, member.uid).map(struct => struct.msgid)
+          groups.threads.mentions.get(rows, row, member.uid).map(mention => mention.msgid)
         )
         return unreadReplies
           .filter(({ msgid, from }) => listed.has(msgid) && !blocked.includes(from))

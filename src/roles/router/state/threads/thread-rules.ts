@@ -59,7 +59,7 @@ export function applyToThreads(at: GroupRows, message: Message): readonly string
   const mentioned = [...new Set(header.mentions)].filter(uid => uid !== from && isMember(uid))
   for (const uid of header.mentionsAll ? [allMembers, ...mentioned] : mentioned) {
     threads.mentions.update(rows, group, uid, earlier =>
-      [...earlier.filter(struct => struct.msgid < msgid), { msgid, atMs }].slice(
+      [...earlier.filter(entry => entry.msgid < msgid), { msgid, atMs }].slice(
         -threadLimits.listedMentions
       )
     )
@@ -84,7 +84,7 @@ function involve(
   const { involvements } = groups.threads
   const { msgid, from, header } = reply
   const { root } = header!.thread!
-  const known = involvements.get(rows, group, uid).find(struct => struct.root === root)
+  const known = involvements.get(rows, group, uid).find(entry => entry.root === root)
   const last = uid === from || header!.mentions.includes(uid) ? msgid : root
   if (known !== undefined && last <= known.last) return false
   // A writer has seen the thread. For a member who is new to it, only this reply is unread.
@@ -92,7 +92,7 @@ function involve(
   // While the mentions of one user are the only cause, a block of that user can hide the thread.
   const by = uid !== from && uid !== author && (known?.by ?? from) === from ? from : ''
   involvements.update(rows, group, uid, all =>
-    [...all.filter(struct => struct !== known), { root, seenTo, last, by }].slice(
+    [...all.filter(entry => entry !== known), { root, seenTo, last, by }].slice(
       -threadLimits.involvements
     )
   )
@@ -119,7 +119,7 @@ export function writeInvolvements(
     writer,
     members.map(({ uid, all }) => ({
       uid,
-      items: all.filter(struct => struct.root < first).slice(-share)
+      items: all.filter(entry => entry.root < first).slice(-share)
     }))
   )
 }

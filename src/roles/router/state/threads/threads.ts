@@ -108,7 +108,7 @@ export class Threads {
     const root = message?.header?.thread?.root
     if (root === undefined) return
     this.replies.update(rows, group, root, all =>
-      all.filter(struct => struct.msgid !== message!.msgid)
+      all.filter(mention => mention.msgid !== message!.msgid)
     )
   }
 

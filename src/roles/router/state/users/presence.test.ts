@@ -102,10 +102,10 @@ describe('presence', () => {
     const harness = home()
     const web = (id: number): Route => route({ deviceId: `w${id}`, class: 'web', connId: id })
     const phone = route({ connId: 99 })
-    const open = (struct: Route, devicesMax: number): unknown =>
-      harness.apply(register(table, 'ann', struct, { devicesMax }))[0]
-    for (const struct of [phone, web(1), web(2), web(3)])
-      expect(open(struct, 3)).toEqual({ replaced: [] })
+    const open = (route: Route, devicesMax: number): unknown =>
+      harness.apply(register(table, 'ann', route, { devicesMax }))[0]
+    for (const route of [phone, web(1), web(2), web(3)])
+      expect(open(route, 3)).toEqual({ replaced: [] })
     expect(open(web(4), 3)).toEqual({ replaced: [web(1)] })
     // A repeated request does not count twice.
     expect(open(web(4), 3)).toEqual({ replaced: [] })

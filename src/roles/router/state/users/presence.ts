@@ -99,7 +99,7 @@ export class Presence extends SlotTable<PresenceRow> {
     const ofClass = kept.filter(other => other.class === route.class)
     const oldest = ofClass.slice(0, Math.max(0, ofClass.length + 1 - devicesMax))
     if (oldest.length > 0) {
-      const others = row.lastReplaced.filter(struct => struct.class !== route.class)
+      const others = row.lastReplaced.filter(replaced => replaced.class !== route.class)
       row.lastReplaced = [...others, oldest.at(-1)!]
     }
     row.routes = [...kept.filter(other => !oldest.includes(other)), route]

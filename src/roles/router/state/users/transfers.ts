@@ -35,8 +35,8 @@ export class Transfers extends GroupTable<TransfersRow> {
       version: 1,
       blank: key => ({ key, dirty: false, instances: new Map() }),
       read: ({ instances }, reader) => {
-        for (const struct of stored.read(reader)) {
-          instances.set(instanceId(struct.transferId, struct.transferBootId), struct)
+        for (const instance of stored.read(reader)) {
+          instances.set(instanceId(instance.transferId, instance.transferBootId), instance)
         }
       },
       write: ({ instances }, writer) => stored.write(writer, [...instances.values()])
