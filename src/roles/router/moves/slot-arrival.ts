@@ -178,7 +178,7 @@ export class SlotArrival {
       return
     }
     const bases = found.map(base => ({
-      ...struct,
+      ...base,
       slot: this.#ports.routes.homeSlot(base.session)
     }))
     this.#import(

@@ -33,7 +33,7 @@ export function* readRecords(
   if (isFrom(from, 'control')) return { records, more }
   return {
     records: records.map(record => ({
-      ...struct,
+      ...record,
       value: withoutSecrets(record.key, record.value)
     })),
     more
