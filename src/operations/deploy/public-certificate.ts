@@ -44,7 +44,10 @@ export function certificateWarnings(directory: string, { entry }: ClusterConfig)
 }
 
 /** The key of its authority is discarded, so trusting that authority allows nothing else. */
-export async function writeTemporaryCertificate(directory: string, publicUrl: string): Promise<void> {
+export async function writeTemporaryCertificate(
+  directory: string,
+  publicUrl: string
+): Promise<void> {
   const paths = pathsOf(directory)
   const { createAuthority, issueCertificate } = await import('../../services/pki/authority.ts')
   const authority = await createAuthority()

@@ -26,7 +26,7 @@ export class ActiveCalls {
     this.#store = store
   }
 
-  /** Call it before the device joins. Rejects with CALL_NOT_ALLOWED if the user is in too many calls. */
+  /** Call it before the device joins. Rejects with CALL_NOT_ALLOWED at the limit of calls. */
   take({ uid, leg }: Device, { id }: CallTarget): Promise<void> {
     return compareAndSet<void>(async () => {
       const { value = [], version = 0 } = (await this.#calls.get(uid)) ?? {}

@@ -59,7 +59,7 @@ export class UserGateway {
     )
   }
 
-  /** Rejects with OUTSIDE_TENANT and BANNED. Like a router, it knows no bans of a set that is down. */
+  /** Rejects with OUTSIDE_TENANT and BANNED. It knows no bans of a set that is down. */
   async admit(uid: string, request: Packet): Promise<void> {
     const { backend, config, env } = this.ports
     const { table } = env.table()
