@@ -16,6 +16,7 @@ import type { TableView } from '../../../src/protocol/table/table-view.ts'
 import { Directory } from '../../../src/sdk/client/directory/directory.ts'
 import { Files } from '../../../src/sdk/client/files/files.ts'
 import { Push } from '../../../src/sdk/client/push/push.ts'
+import { demoGroup } from '../../../src/services/entry/user-verifier.ts'
 import { providerUser } from '../../../src/services/foundation/accounts/oidc-provider.ts'
 import { launchBrowser } from '../../support/browser.ts'
 import { CommandLine } from '../../support/command-line.ts'
@@ -345,6 +346,12 @@ describe.each([sets, sets.toReversed()])('while %s is down, users of %s', (down,
     }
   })
 
+  it('get the group of the demo, if it is in their set', async () => {
+    await restartEntry({ signIn: 'demo' })
+    const expected = setOf(demoGroup.name) === up ? 'OK' : unavailable.code
+    await expect.poll(() => codeOf(atEntry('demo-group', {})), soon).toBe(expected)
+  })
+
   it('have tried every declared operation', () => {
     const isTried = (operation: string) => {
       const pattern = new RegExp(`^${operation.replaceAll(/{\w+}/g, '[^/]+')}$`)
@@ -355,7 +362,6 @@ describe.each([sets, sets.toReversed()])('while %s is down, users of %s', (down,
   })
 
   it('read a group of the other set, and their messages wait for it', async () => {
-    await restartEntry({ signIn: 'demo' })
     const member = clientOf(bob)
     const outsider = clientOf(userOf('demo'))
     await hasProfile(await atEntry('login', { user: outsider.uid }))

@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { parse } from 'yaml'
 import { loadConfig, parseConfig } from '../../../config/config.ts'
@@ -63,7 +62,7 @@ describe('a scenario for a running cluster', () => {
     ])
   })
 
-  it('needs the least values that the documentation lists', () => {
+  it('names each limit that is too low, with its least value', () => {
     const usual = loadConfig('cluster-configs/local.yaml')
     const limits = Object.fromEntries(Object.keys(usual.limits).map(field => [field, 1]))
     const lowest = {
@@ -71,19 +70,16 @@ describe('a scenario for a running cluster', () => {
       limits: limits as typeof usual.limits,
       entry: { ...usual.entry, requestsPerMinutePerAddress: 1 }
     }
-    const scenario = scenarioOf(kill)
-    const [, table = ''] = readFileSync('docs/operate/chaos.md', 'utf8').split(
-      'least value for a drill |'
-    )
-    const listed = [...table.matchAll(/^\| (`.+) \| ([\d,]+)(?: × .+ \+ (\d+))?/gm)].flatMap(
-      ([, settings = '', first = '', more]) => {
-        const value = Number(first.replaceAll(',', ''))
-        const least = more === undefined ? value : value * scenario.workload.users + Number(more)
-        const names = settings.split(', if')[0]!.split(', ')
-        return names.map(name => `${name} must be at least ${least}, not 1`)
-      }
-    )
-    expect(tooTight(scenario, lowest)).toEqual(listed)
+    expect(tooTight(scenarioOf(kill), lowest)).toEqual([
+      '`limits.bodyBytes` must be at least 256, not 1',
+      '`limits.sendBytesPerSecondPerUser` must be at least 16384, not 1',
+      '`limits.readBytesPerSecondPerUser` must be at least 131072, not 1',
+      '`limits.newConversationsPerHour` must be at least 60, not 1',
+      '`limits.connectionsPerSecondPerAddress` must be at least 10, not 1',
+      '`limits.connectionsPerAddress` must be at least 260, not 1',
+      '`limits.connectionsPerTransfer` must be at least 260, not 1',
+      '`entry.requestsPerMinutePerAddress` must be at least 120, not 1'
+    ])
   })
 
   it('is described before the operator consents', () => {

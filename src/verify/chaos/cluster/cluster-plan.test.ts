@@ -16,8 +16,8 @@ describe('the processes of a drill', () => {
 
   it('have gateways and logics next to routers by default', async () => {
     expect(await processes(1, 'together')).toEqual([
-      's1-a: router hand-over logic',
-      's1-b: router hand-over logic',
+      's1-a: router transfer logic',
+      's1-b: router transfer logic',
       's1-c: router',
       ...arbiters
     ])
@@ -25,9 +25,9 @@ describe('the processes of a drill', () => {
 
   it('may have separate logics', async () => {
     expect(await processes(1, 'apart')).toEqual([
-      's1-a: router hand-over',
+      's1-a: router transfer',
       's1-l1: logic',
-      's1-b: router hand-over',
+      's1-b: router transfer',
       's1-l2: logic',
       's1-c: router',
       ...arbiters
