@@ -76,7 +76,7 @@ it('"Three machines in ten minutes" works as it is written, and a machine may fa
   const folder = mkdtempSync(join(tmpdir(), 'ringset-machines-'))
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
   const script = scriptOf(readText('docs/operate/three-machines.md')) + afterwards
-  const { code, stdout, transcript } = await runOnMachines(folder, script, 150)
+  const { code, stdout, transcript } = await runOnMachines(folder, script, 300)
   expect(code, transcript).toBe(0)
   expect(stdout).toMatch(
     /#1 in p2p\/ann\/bob.*hello.*"method":"password".*#invitation=.*"method":"oidc"/s

@@ -7,7 +7,12 @@ import { hostsOf } from '../../../src/operations/deploy/deploy-folder.ts'
 import { publicReach } from '../../../src/operations/doctor/public-checks.ts'
 import { awaitNodes, installAll, prepareInstall } from '../../../src/operations/machines/install.ts'
 import { type Site, withNodes } from '../../../src/operations/machines/site.ts'
-import { archiveFor, changeLines, survey } from '../../../src/operations/machines/survey.ts'
+import {
+  archiveFor,
+  changeLines,
+  mustKeepData,
+  survey
+} from '../../../src/operations/machines/survey.ts'
 import { type JsonOptions, withExample, withJson } from '../../options.ts'
 import { print, printJson } from '../../output/terminal.ts'
 import { atSite, hostList, type SiteOptions, withSite } from './site-options.ts'
@@ -53,7 +58,7 @@ async function run(
   if (hostsOf(readDeployment(site.directory).config).every(host => without.includes(host))) {
     throw new RingsetError('USAGE', '--without leaves no machine')
   }
-  const prepared = await prepareInstall(site, without)
+  const prepared = await prepareInstall(site, without, mustKeepData)
   if (dryRun) {
     return json
       ? printJson({ changes: changeLines(site, prepared.surveys) })
@@ -91,7 +96,7 @@ export function bringArchive(directory: string, options: SiteOptions): Promise<v
       site.onWarning(`the machines keep their program: ${error.message}`)
     })
     if (!first?.config) return
-    const prepared = await prepareInstall({ ...site, onProgress: () => {} }, [])
+    const prepared = await prepareInstall({ ...site, onProgress: () => {} }, [], mustKeepData)
     if (!prepared.surveys.some(found => archiveFor(site, found))) return
     changeLines(site, prepared.surveys).forEach(site.onProgress)
     await installAll(site, prepared, false)

@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
 import { posix, resolve } from 'node:path'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
@@ -113,6 +113,13 @@ export function atSite<T>(
   work: (site: Site) => Promise<T>
 ): Promise<T> {
   if (!existsSync(pathsOf(directory).config)) {
+    if (
+      existsSync(directory) &&
+      statSync(directory).uid !== process.getuid?.() &&
+      process.getuid?.() !== 0
+    ) {
+      throw new RingsetError('DATA_INACCESSIBLE', `${directory} belongs to another user`)
+    }
     const text = `${directory} has no deployment: name its folder, rebuild it with \`ringset deploy pull\`, or begin with \`ringset deploy init\``
     throw new RingsetError('USAGE', text)
   }

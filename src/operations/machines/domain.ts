@@ -3,6 +3,7 @@ import { isIP } from 'node:net'
 import { RingsetError } from '../../base/errors.ts'
 import { silentLog } from '../../base/ports.ts'
 import { readCredential } from '../../config/secrets.ts'
+import { textOf } from '../../config/text-of.ts'
 import { Certificate } from '../../net/certificate.ts'
 import { turnFields } from '../deploy/coturn.ts'
 import { addressesOf, readDeployment } from '../deploy/deploy.ts'
@@ -35,10 +36,13 @@ export async function planDomain(directory: string, request: Request): Promise<P
   // The operator may have changed `entry.publicUrl` already.
   const { origins: before, relays } = config.cluster
   const present = new URL(config.entry.publicUrl!).origin
+  // The address of an abandoned change was never served.
+  const unfinished = JSON.parse(textOf(pathsOf(directory).change) ?? '{}')
+  const abandoned = unfinished.done === 0 ? unfinished.request.domain?.url : undefined
   const formerUrl = [present, setup.formerUrl, ...before].find(
-    other => other?.startsWith('https:') && other !== url
+    other => other?.startsWith('https:') && other !== url && other !== abandoned
   )
-  const others = before.filter(origin => origin !== setup.formerUrl)
+  const others = before.filter(origin => origin !== setup.formerUrl && origin !== abandoned)
   const origins = [...new Set([url, ...(formerUrl ? [formerUrl] : []), ...others])]
   const edit = { domain: { url, origins }, turn: setup.coturn ? turnFields(url) : undefined }
   edited(text, edit)

@@ -13,6 +13,7 @@ import {
   archiveFor,
   changeLines,
   mustBeFit,
+  type mustKeepData,
   mustKeepDomain,
   type Survey,
   surveyOwn
@@ -29,7 +30,11 @@ const adopt = `cat ${installed.proxy}/certificate.pem ${installed.proxy}/key.pem
  * Reads the machines, updates their folders, and shows the difference. Changes no machine. Throws
  * DEPLOYMENT_DIFFERS, MACHINE_UNFIT and MACHINE_FAILED.
  */
-export async function prepareInstall(site: Site, without: readonly string[]): Promise<Prepared> {
+export async function prepareInstall(
+  site: Site,
+  without: readonly string[],
+  check?: typeof mustKeepData
+): Promise<Prepared> {
   const { config, setup } = readDeployment(site.directory)
   const surveys = await surveyOwn(
     site,
@@ -37,6 +42,7 @@ export async function prepareInstall(site: Site, without: readonly string[]): Pr
   )
   mustKeepDomain(site, surveys)
   mustBeFit(site, surveys)
+  check?.(site, surveys)
   const name = hostOfUrl(config.entry.publicUrl!)
   if (
     setup.acme &&

@@ -6,7 +6,7 @@ import { testDeployment } from '../../../test/support/deployment.ts'
 import { version } from '../../base/version.ts'
 import { updateDeployment } from '../deploy/deploy.ts'
 import { write } from '../deploy/deploy-folder.ts'
-import { changeLines, conflictOf, mustBeFit, type Survey } from './survey.ts'
+import { changeLines, conflictOf, mustBeFit, mustKeepData, type Survey } from './survey.ts'
 
 const host = '10.0.0.1'
 const fresh: Survey = {
@@ -17,6 +17,8 @@ const fresh: Survey = {
     config: '',
     trust: '',
     data: '',
+    nodes: '',
+    backups: '',
     command: '',
     weed: ''
   },
@@ -82,6 +84,18 @@ it('refuses a copy that is older, also after more edits, and a folder of another
   expect(conflictOf(directory, ofFormerVersion)).toBeUndefined()
   expect(conflictOf(copy, ofFormerVersion)).toContain('is older')
   expect(conflictOf(other.directory, ofFormerVersion)).toContain('another deployment')
+})
+
+it('refuses to start a renamed node, or a cluster that has lost its data', async () => {
+  const { directory } = await testDeployment(1)
+  const inUse = { ...(await installedFrom(directory)), nodes: 'm1\n', backups: 'index\n' }
+  const check = (found: Survey) => () => mustKeepData(siteOf(directory), [found])
+  for (const found of [fresh, inUse, { ...inUse, nodes: '', backups: '' }]) {
+    expect(check(found)).not.toThrow()
+  }
+  expect(check({ ...inUse, nodes: '' })).toThrow('deploy restore')
+  write(join(directory, 'cluster.yaml'), inUse.config.replace('id: m1\n', 'id: chat\n'))
+  expect(check(inUse)).toThrow('that of node m1')
 })
 
 it('checks the ports, the DNS, the disk, the memory and the version of a machine', async () => {

@@ -4,9 +4,10 @@ import { version } from '../../base/version.ts'
 import { checkConfigText } from '../../config/config.ts'
 import { dataFolder, installed } from '../../config/data-folder.ts'
 import { portsOf } from '../../config/node-ports.ts'
-import type { ClusterConfig } from '../../config/schema/schema.ts'
+import type { ClusterConfig, NodeConfig } from '../../config/schema/schema.ts'
 import { textOf } from '../../config/text-of.ts'
 import { pemBlocks } from '../../net/tls/credential.ts'
+import { endpointOf } from '../../protocol/endpoint.ts'
 import { readDeployment } from '../deploy/deploy.ts'
 import { hostsOf, pathsOf, type Setup } from '../deploy/deploy-folder.ts'
 import { listenPorts, proxyFiles } from '../deploy/nginx.ts'
@@ -23,6 +24,8 @@ const questions = {
   config: `cat ${installed.config}`,
   trust: `cat ${installed.proxy}/ca.pem`,
   data: `find ${installed.data}/nodes /var/lib/ringset-store -maxdepth 0`,
+  nodes: `ls ${installed.data}/nodes`,
+  backups: `find ${installed.data}/repository -name index`,
   version: 'ringset --version',
   command: `readlink ${installed.command}`,
   weed: 'command -v weed',
@@ -111,6 +114,32 @@ export function mustKeepDomain({ directory }: Site, surveys: readonly Survey[]):
     'USAGE',
     `\`entry.publicUrl\` was ${urls[0]}: change it with \`ringset deploy domain ${wanted}\``
   )
+}
+
+/** Throws MACHINE_UNFIT if the nodes would start without the data that they have had. */
+export function mustKeepData({ directory, onWarning }: Site, surveys: readonly Survey[]): void {
+  const { config } = readDeployment(directory)
+  const present = surveys.flatMap(found => checkConfigText(found.config).config ?? [])[0]
+  if (present === undefined) return
+  const withData = surveys.flatMap(({ nodes }) => nodes.split('\n').filter(Boolean))
+  const replicasOf = ({ roles }: NodeConfig) =>
+    roles.flatMap(role => ('replica' in role ? endpointOf(role) : []))
+  for (const node of config.nodes.filter(({ id }) => !withData.includes(id))) {
+    const former = present.nodes.find(other =>
+      replicasOf(other).some(replica => replicasOf(node).includes(replica))
+    )
+    if (former === undefined || !withData.includes(former.id)) continue
+    const text = `node ${node.id} would start empty, because its data is that of node ${former.id}: a node keeps its name`
+    throw new RingsetError('MACHINE_UNFIT', text)
+  }
+  if (withData.length > 0 || surveys.length < hostsOf(config).length) return
+  const remedy = '`ringset deploy restore latest` restores a backup'
+  if (surveys.every(({ backups }) => backups === '')) {
+    onWarning(`the nodes have no data, so the cluster starts empty; ${remedy}`)
+    return
+  }
+  const text = `the nodes have lost their data: ${remedy}. To start empty, move ${installed.data}/repository away`
+  throw new RingsetError('MACHINE_UNFIT', text)
 }
 
 /** The archive that the machine lacks. */

@@ -56,7 +56,7 @@ export const machineErrors = {
     'not-done',
     false,
     'The folder is older than the deployment on a machine, or belongs to another one.',
-    'Use the folder that has made the last change, or rebuild it with `ringset deploy pull --from HOST`. To begin again on these machines, then run `ringset deploy uninstall --purge`.'
+    'Use the folder that has made the last change, or rebuild it with `ringset deploy pull --from HOST`.'
   ),
   MACHINE_UNFIT: entry(
     399,

@@ -63,7 +63,7 @@ export const operationErrors = {
     'unknown',
     false,
     'The operating system denies access to the data folder.',
-    'Change the owner of the folder to the user who runs the node (`chown -R`), and mount the disk for writing. Operating systems often remount a failing disk read-only. Then start the node again.'
+    'Run a command with `sudo`. If a node fails, change the owner of the folder to its user (`chown -R`), and mount the disk for writing. Operating systems often remount a failing disk read-only. Then start the node again.'
   ),
   USAGE: entry(
     107,

@@ -39,11 +39,15 @@ export async function fetchBackup(
   }
 }
 
-/** Throws BACKUP_INCOMPLETE and USAGE. @param wanted a name, or `latest`. */
+/** Throws USAGE. @param wanted a name, or `latest`. */
 export async function findBackup(repository: Repository, wanted: string): Promise<StoredBackup> {
   const complete = (await repository.backups()).filter(({ isComplete }) => isComplete)
   const backup = complete.find(({ name }) => wanted === name || wanted === 'latest')
-  if (!backup) throw new RingsetError('BACKUP_INCOMPLETE', `the repository has no backup ${wanted}`)
+  if (!backup)
+    throw new RingsetError(
+      'USAGE',
+      `the repository has no complete backup ${wanted}: see \`ringset backup list\``
+    )
   // After the loss of a cluster, its empty successor may already have made a backup.
   const newest = complete.filter(({ clusterId }, i) => clusterId !== complete[i - 1]?.clusterId)
   if (wanted !== 'latest' || newest.length === 1) return backup
