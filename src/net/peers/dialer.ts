@@ -1,5 +1,6 @@
 import type { TcpNetConnectOpts } from 'node:net'
 import { ByteWriter } from '../../base/bytes.ts'
+import { getOrInsert } from '../../base/collections/lookup.ts'
 import type { Random } from '../../base/ports.ts'
 import { backoffMs, withJitter } from '../../base/retry/backoff.ts'
 import type { EndpointId } from '../../protocol/endpoint.ts'
@@ -179,11 +180,11 @@ export class DialerBook {
 
   /** @param nodeId the newest non-empty one applies to all endpoints at the address. */
   assign(endpoint: Endpoint, { address, nodeId }: DialedAddress): void {
-    let dialer = this.#byAddress.get(address)
-    if (dialer === undefined) {
-      dialer = new Dialer(address, this.#random, this.#open)
-      this.#byAddress.set(address, dialer)
-    }
+    const dialer = getOrInsert(
+      this.#byAddress,
+      address,
+      () => new Dialer(address, this.#random, this.#open)
+    )
     if (nodeId !== '') dialer.nodeId = nodeId
     if (endpoint.dialer === dialer) return
     this.release(endpoint)

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../base/collections/lookup.ts'
 import type { EndpointId } from '../../protocol/endpoint.ts'
 import { Endpoint } from './dialer.ts'
 import type { PeerProcess } from './peer-process.ts'
@@ -18,12 +19,7 @@ export class EndpointTable {
 
   /** Creates the endpoint at its first use. */
   of(id: EndpointId): Endpoint {
-    let endpoint = this.#byId.get(id)
-    if (endpoint === undefined) {
-      endpoint = new Endpoint(id)
-      this.#byId.set(id, endpoint)
-    }
-    return endpoint
+    return getOrInsert(this.#byId, id, () => new Endpoint(id))
   }
 
   /** The endpoints of a connected process. */

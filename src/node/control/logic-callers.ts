@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../base/collections/lookup.ts'
 import { noMetrics } from '../../base/ports.ts'
 import type { EndpointId } from '../../protocol/endpoint.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
@@ -45,13 +46,10 @@ export class LogicCallers {
   }
 
   #of(setId: string): LogicCaller {
-    let caller = this.#bySet.get(setId)
-    if (caller === undefined) {
+    return getOrInsert(this.#bySet, setId, () => {
       // Each queue numbers its own requests. Its metrics would count as those of a gateway.
       const env = { ...this.#env, bootId: this.#env.random.id48(), metrics: noMetrics }
-      caller = new LogicCaller(env, { setId, nodeId: this.#nodeId, ...limits })
-      this.#bySet.set(setId, caller)
-    }
-    return caller
+      return new LogicCaller(env, { setId, nodeId: this.#nodeId, ...limits })
+    })
   }
 }

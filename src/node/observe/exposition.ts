@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../base/collections/lookup.ts'
 import type { Buckets } from './buckets.ts'
 
 export type Labels = Readonly<Record<string, string | number>>
@@ -64,12 +65,10 @@ export class Exposition {
 
   #add(name: string, type: MetricType, suffix: string, value: number, labels: Labels): void {
     const family = exposedName(name, type)
-    let lines = this.#families.get(family)
-    if (lines === undefined) {
+    const lines = getOrInsert(this.#families, family, () => {
       const help = this.#help[name] ?? `Internal ${type}; it may change with any version.`
-      lines = [`# HELP ${family} ${help}`, `# TYPE ${family} ${type}`]
-      this.#families.set(family, lines)
-    }
+      return [`# HELP ${family} ${help}`, `# TYPE ${family} ${type}`]
+    })
     const pairs = Object.entries({ ...this.#common, ...labels }).map(
       ([label, text]) => `${label}="${escaped(String(text))}"`
     )

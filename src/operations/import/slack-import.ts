@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../base/collections/lookup.ts'
 import { RingsetError } from '../../base/errors.ts'
 import type { ApiResponse } from '../../net/rpc/api-calls.ts'
 import { groupLimits } from '../../protocol/packets/group-layouts.ts'
@@ -92,9 +93,7 @@ class Warnings {
   readonly #names = new Map<string, string[]>()
 
   add(text: string, name: string): void {
-    const names = this.#names.get(text) ?? []
-    this.#names.set(text, names)
-    names.push(name)
+    getOrInsert(this.#names, text, () => []).push(name)
   }
 
   lines(): string[] {

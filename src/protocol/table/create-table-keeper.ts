@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../base/collections/lookup.ts'
 import { RingsetError } from '../../base/errors.ts'
 import { compileTable, emptyTableView } from './compile-table.ts'
 import { decodeTable, peekTable, type TableLabel } from './table-codec.ts'
@@ -70,13 +71,10 @@ class Keeper implements TableKeeper {
     const { encoded, table } = this.#view
     const base = this.#former.find(table => table.epoch === epoch)
     if (base === undefined || table === undefined) return encoded
-    let update = this.#updates.get(epoch)
-    if (update === undefined) {
+    return getOrInsert(this.#updates, epoch, () => {
       const delta = makeDelta(base, { encoded, epoch: table.epoch, clusterId: table.clusterId })
-      update = delta.length < encoded.length ? delta : encoded
-      this.#updates.set(epoch, update)
-    }
-    return update
+      return delta.length < encoded.length ? delta : encoded
+    })
   }
 
   adopt(bytes: Buffer): Adoption {

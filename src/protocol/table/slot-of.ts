@@ -1,3 +1,4 @@
+import { firstWhere } from '../../base/collections/lookup.ts'
 import { crc32OfString } from '../../base/crc32.ts'
 import type { RoutingTable, SlotRange } from './table.ts'
 
@@ -23,14 +24,7 @@ export function slotOfKey(key: string, { slotCount, tenants }: SlotSpace): numbe
 export function tenantOf<T extends SlotRange>(key: string, tenants: readonly T[]): T | undefined {
   // Binary search for the last prefix that is not greater than the key. Only that one can match:
   // every string between a prefix and a key with this prefix also has the prefix.
-  let low = 0
-  let high = tenants.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (tenants[middle]!.prefix <= key) low = middle + 1
-    else high = middle
-  }
-  const tenant = tenants[low - 1]
+  const tenant = tenants[firstWhere(tenants, ({ prefix }) => prefix > key) - 1]
   return tenant !== undefined && key.startsWith(tenant.prefix) ? tenant : undefined
 }
 

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../base/collections/lookup.ts'
 import { type EndpointId, observerEndpoint } from '../../protocol/endpoint.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
 import { hardLimits } from '../../protocol/packets/layouts.ts'
@@ -194,9 +195,7 @@ export class IndirectProbes {
     const observers = new Map<string, Set<string>>()
     for (const { nodeId, setId, state } of knownProcesses(table)) {
       if (state === 'down') continue
-      const sets = observers.get(nodeId)
-      if (sets === undefined) observers.set(nodeId, new Set([setId]))
-      else sets.add(setId)
+      getOrInsert(observers, nodeId, () => new Set()).add(setId)
     }
     for (const { nodeId } of table.arbiters) {
       if (!observers.has(nodeId)) observers.set(nodeId, new Set())

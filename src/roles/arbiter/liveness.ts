@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../base/collections/lookup.ts'
 import type { EndpointId } from '../../protocol/endpoint.ts'
 
 /**
@@ -90,11 +91,10 @@ export class Liveness {
   }
 
   #entry(endpoint: EndpointId): Heard {
-    let entry = this.#heard.get(endpoint)
-    if (entry === undefined) {
-      entry = { lastMs: this.#graceFromMs, gone: false, changesPaidMs: Number.NEGATIVE_INFINITY }
-      this.#heard.set(endpoint, entry)
-    }
-    return entry
+    return getOrInsert(this.#heard, endpoint, () => ({
+      lastMs: this.#graceFromMs,
+      gone: false,
+      changesPaidMs: Number.NEGATIVE_INFINITY
+    }))
   }
 }

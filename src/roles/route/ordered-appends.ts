@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../base/collections/lookup.ts'
 import { RingsetError } from '../../base/errors.ts'
 import type { PayloadOf } from '../../protocol/packets/kinds.ts'
 import { parseSession } from '../../protocol/session.ts'
@@ -72,14 +73,11 @@ export class OrderedAppends {
   }
 
   #queueOf(session: string): SessionQueue {
-    let queue = this.#queues.get(session)
-    if (queue === undefined) {
+    return getOrInsert(this.#queues, session, () => {
       const { routingKey } = parseSession(session)
       const window = new SendWindow<Append>(this.#stream, this.#highestPosition)
-      queue = { session, routingKey, window, first: undefined, last: undefined, pumping: false }
-      this.#queues.set(session, queue)
-    }
-    return queue
+      return { session, routingKey, window, first: undefined, last: undefined, pumping: false }
+    })
   }
 
   #pump(queue: SessionQueue): void {

@@ -1,5 +1,6 @@
+import { FairQueue } from '../../base/collections/fair-queue.ts'
+import { getOrInsert } from '../../base/collections/lookup.ts'
 import type { ErrorCode } from '../../base/error-codes/error-codes.ts'
-import { FairQueue } from '../../base/fair-queue.ts'
 import type { PendingEntry } from '../../base/pending-table.ts'
 import { RoundTrip } from '../../base/retry/round-trip.ts'
 import { type EndpointId, routerEndpoint } from '../../protocol/endpoint.ts'
@@ -109,12 +110,7 @@ export class SetFlows {
   }
 
   of(setId: string): SetFlow {
-    let flow = this.#bySet.get(setId)
-    if (flow === undefined) {
-      flow = new SetFlow(setId, this.#options)
-      this.#bySet.set(setId, flow)
-    }
-    return flow
+    return getOrInsert(this.#bySet, setId, () => new SetFlow(setId, this.#options))
   }
 
   leaderOf(setId: string): number {

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../base/collections/lookup.ts'
 import { TokenBucket } from '../../base/token-bucket.ts'
 
 /**
@@ -51,12 +52,9 @@ export class SetQuotas {
 
   /** @param setId empty for requests whose set is not known yet. */
   of(setId: string, nowMs: number): SetQuota {
-    let quota = this.#quotas.get(setId)
-    if (quota === undefined) {
+    return getOrInsert(this.#quotas, setId, () => {
       const budget = new RetryBudget(this.#options, nowMs)
-      quota = { pending: 0, heldBytes: 0, budget }
-      this.#quotas.set(setId, quota)
-    }
-    return quota
+      return { pending: 0, heldBytes: 0, budget }
+    })
   }
 }

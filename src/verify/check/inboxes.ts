@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../base/collections/lookup.ts'
 import { Findings, quote } from './findings.ts'
 import { invalidLine } from './history.ts'
 import type { Messages, SessionMessages } from './messages.ts'
@@ -40,12 +41,12 @@ export class Inboxes {
   member(member: Member): void {
     this.#deliveriesRecorded = true
     const device = this.device(member.uid, member.device)
-    within(this.#members, member.session).set(device, member)
+    getOrInsert(this.#members, member.session, () => new Map()).set(device, member)
   }
 
   /** Records that the user has this device, which must therefore receive p2p messages. */
   device(uid: string, device: string): string {
-    const devices = within(this.#devices, uid)
+    const devices = getOrInsert(this.#devices, uid, () => new Map())
     let key = devices.get(device)
     if (key === undefined) {
       key = `${uid}\n${device}`
@@ -64,12 +65,11 @@ export class Inboxes {
     const device = this.device(uid, receive.device)
     const number = this.#messages.received(receive, line)
     this.#recipients.got(receive.session, uid, 1, line)
-    const inboxes = within(this.#inboxes, receive.session)
-    let inbox = inboxes.get(device)
-    if (inbox === undefined) {
-      inbox = { msgids: new RunSet(), messages: new RunSet() }
-      inboxes.set(device, inbox)
-    }
+    const inboxes = getOrInsert(this.#inboxes, receive.session, () => new Map())
+    const inbox = getOrInsert(inboxes, device, () => ({
+      msgids: new RunSet(),
+      messages: new RunSet()
+    }))
     this.#accept(inbox, receive, number, () => `line ${line}: ${place(receive.session, device)}`)
   }
 
@@ -183,15 +183,6 @@ function p2pUsers(session: string): readonly string[] {
 
 function unescaped(text: string): string {
   return text.replaceAll('%2F', '/').replaceAll('%25', '%')
-}
-
-function within<V>(outer: Map<string, Map<string, V>>, key: string): Map<string, V> {
-  let inner = outer.get(key)
-  if (inner === undefined) {
-    inner = new Map()
-    outer.set(key, inner)
-  }
-  return inner
 }
 
 function place(session: string, device: string): string {

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../base/collections/lookup.ts'
 import { Findings, quote } from './findings.ts'
 import type { MessageContent, RecordedContent } from './message-content.ts'
 import { RunSet } from './run-set.ts'
@@ -189,17 +190,8 @@ export class SessionMessages {
   }
 
   #sender(uid: string, deviceId: string): Sender {
-    let devices = this.#senders.get(uid)
-    if (devices === undefined) {
-      devices = new Map()
-      this.#senders.set(uid, devices)
-    }
-    let sender = devices.get(deviceId)
-    if (sender === undefined) {
-      sender = { uid, deviceId, numbers: new Map() }
-      devices.set(deviceId, sender)
-    }
-    return sender
+    const devices = getOrInsert(this.#senders, uid, () => new Map())
+    return getOrInsert(devices, deviceId, () => ({ uid, deviceId, numbers: new Map() }))
   }
 }
 
@@ -215,12 +207,7 @@ export class Messages {
   #sends = 0
 
   session(session: string): SessionMessages {
-    let messages = this.#sessions.get(session)
-    if (messages === undefined) {
-      messages = new SessionMessages(session)
-      this.#sessions.set(session, messages)
-    }
-    return messages
+    return getOrInsert(this.#sessions, session, () => new SessionMessages(session))
   }
 
   sessions(): Iterable<SessionMessages> {

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../base/collections/lookup.ts'
 import { Findings, quote } from './findings.ts'
 import type { Messages } from './messages.ts'
 import type { ListRequest, ReadRequest, ReadState } from './values.ts'
@@ -44,13 +45,13 @@ export class ReadStates {
 
   invokedRead(session: string, request: ReadRequest): StateRead {
     const { uid, msgid } = request
-    const asked = within(this.#asked, session)
+    const asked = getOrInsert(this.#asked, session, () => new Map())
     asked.set(uid, Math.max(msgid, asked.get(uid) ?? 0))
-    return { uid, request, known: new Map(within(this.#known, uid)) }
+    return { uid, request, known: new Map(this.#knownOf(uid)) }
   }
 
   invokedList(uid: string, request: ListRequest): StateRead {
-    return { uid, request, known: new Map(within(this.#known, uid)) }
+    return { uid, request, known: new Map(this.#knownOf(uid)) }
   }
 
   endedRead(read: StateRead, state: ReadState, line: number): void {
@@ -100,16 +101,16 @@ export class ReadStates {
       )
     }
     let [own, peers] = [0, 0]
-    for (const [reader, msgid] of within(this.#asked, session)) {
+    for (const [reader, msgid] of getOrInsert(this.#asked, session, () => new Map())) {
       if (reader === uid) own = msgid
       else peers = Math.max(peers, msgid)
     }
     if (state.readTo > own || state.peerReadTo > peers) {
       this.#bad(uid, state, line, 'has a cursor beyond the messages that were read')
     }
-    const highest = { ...(within(this.#known, uid).get(session) ?? none) }
+    const highest = { ...(this.#knownOf(uid).get(session) ?? none) }
     for (const name of positionNames) highest[name] = Math.max(highest[name], state[name])
-    within(this.#known, uid).set(session, highest)
+    this.#knownOf(uid).set(session, highest)
     this.#answers.push({ uid, state, line })
   }
 
@@ -128,9 +129,13 @@ export class ReadStates {
     this.#bad(uid, state, line, `has ${unread} unread messages instead of ${others}`)
   }
 
+  #knownOf(uid: string) {
+    return getOrInsert(this.#known, uid, () => new Map())
+  }
+
   #complete(uid: string, listed: ReadonlySet<string>, line: number): void {
     for (const { session, newest } of this.#messages.sessions()) {
-      if (newest === 0 || listed.has(session) || !within(this.#known, uid).has(session)) continue
+      if (newest === 0 || listed.has(session) || !this.#knownOf(uid).has(session)) continue
       this.#findings.bad(() => `line ${line}: the list of ${quote(uid)} lacks ${quote(session)}`)
     }
   }
@@ -153,13 +158,4 @@ export class ReadStates {
   #bad(uid: string, { session }: ReadState, line: number, why: string): void {
     this.#findings.bad(() => `line ${line}: ${quote(session)} of ${quote(uid)} ${why}`)
   }
-}
-
-function within<V>(maps: Map<string, Map<string, V>>, key: string): Map<string, V> {
-  let map = maps.get(key)
-  if (map === undefined) {
-    map = new Map()
-    maps.set(key, map)
-  }
-  return map
 }

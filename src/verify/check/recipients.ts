@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../base/collections/lookup.ts'
 import { counted } from '../../base/counted.ts'
 import { Findings, quote } from './findings.ts'
 
@@ -14,11 +15,7 @@ export class Recipients {
 
   /** @param count number of messages. */
   got(session: string, uid: string, count: number, line: number): void {
-    let shares = this.#shares.get(session)
-    if (shares === undefined) {
-      shares = new Map()
-      this.#shares.set(session, shares)
-    }
+    const shares = getOrInsert(this.#shares, session, () => new Map())
     const share = shares.get(uid)
     if (share === undefined) shares.set(uid, { line, count })
     else share.count += count

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../base/collections/lookup.ts'
 import { type Check, Findings, quote } from './findings.ts'
 import { linearize, type Model, type Operation, type Stuck } from './linearizability.ts'
 import type { SessionMessages } from './messages.ts'
@@ -103,12 +104,7 @@ export class ReplicatedState {
   }
 
   #session(session: string): SessionRecords {
-    let records = this.#sessions.get(session)
-    if (records === undefined) {
-      records = { sends: [], reads: [] }
-      this.#sessions.set(session, records)
-    }
-    return records
+    return getOrInsert(this.#sessions, session, () => ({ sends: [], reads: [] }))
   }
 }
 
@@ -127,7 +123,5 @@ function describe<State, Input>(
 }
 
 function push<V>(lists: Map<string, V[]>, key: string, value: V): void {
-  const list = lists.get(key)
-  if (list === undefined) lists.set(key, [value])
-  else list.push(value)
+  getOrInsert(lists, key, () => []).push(value)
 }

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../base/collections/lookup.ts'
 import { crc32OfString } from '../../base/crc32.ts'
 
 /** The result of a seed: a hash of all events and, on request, a readable log. */
@@ -22,11 +23,7 @@ export class Trace {
 
   /** Adds an event to the hash. */
   event(atMs: number, what: string, subject: number, detail = 0): void {
-    let number = this.#numbers.get(what)
-    if (number === undefined) {
-      number = crc32OfString(what)
-      this.#numbers.set(what, number)
-    }
+    const number = getOrInsert(this.#numbers, what, () => crc32OfString(what))
     this.#mix(Math.floor(atMs * 1_000) | 0)
     this.#mix(number)
     this.#mix(subject)

@@ -1,4 +1,5 @@
 import { ByteReader } from '../../../base/bytes.ts'
+import { getOrInsert } from '../../../base/collections/lookup.ts'
 import { assert } from '../../../base/errors.ts'
 import { list, struct, u16, uint } from '../../../base/fields.ts'
 import { name, session } from '../../../protocol/packets/layouts.ts'
@@ -96,9 +97,7 @@ export class Channels implements RowCache {
   /** Appends to the outbox; returns the item's position. */
   push(rows: RowReader, targetSet: string, item: OutboxItem): number {
     const outbox = this.outbox(rows, targetSet)
-    const adding = this.#adding.get(targetSet)
-    if (adding === undefined) this.#adding.set(targetSet, [item])
-    else adding.push(item)
+    getOrInsert(this.#adding, targetSet, () => []).push(item)
     if (outbox.last === 0) {
       const names = this.#targets.ofGroup(rows)
       names.names.push(targetSet)

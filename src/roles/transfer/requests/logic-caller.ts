@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../base/collections/lookup.ts'
 import { type ErrorCode, errorCodeOf, errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { type PendingEntry, PendingTable } from '../../../base/pending-table.ts'
@@ -168,12 +169,11 @@ export class LogicCaller {
   }
 
   #callsTo(setId: string, nowMs: number): SetCalls {
-    let set = this.#sets.get(setId)
-    if (set === undefined) {
-      set = { quota: this.#quotas.of(setId, nowMs), load: new SetLoad(nowMs), deferred: new Set() }
-      this.#sets.set(setId, set)
-    }
-    return set
+    return getOrInsert(this.#sets, setId, () => ({
+      quota: this.#quotas.of(setId, nowMs),
+      load: new SetLoad(nowMs),
+      deferred: new Set()
+    }))
   }
 
   #start(call: Call): void {

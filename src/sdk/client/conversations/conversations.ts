@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../base/collections/lookup.ts'
 import type { Clock } from '../../../base/ports.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { Message as ProtocolMessage, ReadState } from '../../../protocol/packets/layouts.ts'
@@ -280,12 +281,7 @@ export class Conversations {
   }
 
   #entry(session: string): KnownConversation {
-    let entry = this.#entries.get(session)
-    if (entry === undefined) {
-      entry = new KnownConversation(session)
-      this.#entries.set(session, entry)
-    }
-    return entry
+    return getOrInsert(this.#entries, session, () => new KnownConversation(session))
   }
 
   #page(limit: number, after: string, options: CallOptions) {

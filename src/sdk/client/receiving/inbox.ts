@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../base/collections/lookup.ts'
 import { platformBytes } from '../../../base/platform-bytes.ts'
 import { isNext, nextEra } from '../../../protocol/eras.ts'
 import type { Cursor, Message, Page, Position } from '../../../protocol/packets/layouts.ts'
@@ -327,12 +328,7 @@ export class Inbox {
   }
 
   #state(session: string): SessionState {
-    let state = this.#sessions.get(session)
-    if (state === undefined) {
-      state = new SessionState(session, 0)
-      this.#sessions.set(session, state)
-    }
-    return state
+    return getOrInsert(this.#sessions, session, () => new SessionState(session, 0))
   }
 
   /** The listener is ready again. Includes messages that were not requested while it was busy. */

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../base/collections/lookup.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import type { Log } from '../../../base/ports.ts'
 import * as rules from '../../../protocol/arguments.ts'
@@ -63,9 +64,7 @@ export class Rooms {
   /** Throws BAD_ROOM, INVALID_ARGUMENT. */
   get(given: string): Room {
     const name = roomName(given, 'room.name')
-    const room = this.#rooms.get(name) ?? new ClientRoom(name, this.#env, this.#memberships)
-    this.#rooms.set(name, room)
-    return room
+    return getOrInsert(this.#rooms, name, () => new ClientRoom(name, this.#env, this.#memberships))
   }
 
   received(notice: Packet): void {

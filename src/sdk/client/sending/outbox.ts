@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../base/collections/lookup.ts'
 import { type ErrorCode, errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { backoffMs } from '../../../base/retry/backoff.ts'
@@ -194,13 +195,11 @@ export class Outbox {
       item.onDone(new RingsetError('OVERLOADED', 'too many messages are waiting to be sent'))
       return
     }
-    let queue = this.#queues.get(item.session)
-    if (!queue) {
+    const queue = getOrInsert(this.#queues, item.session, () => {
       const window = new SendWindow<Outgoing>(this.#stream, this.#highestPosition)
       const progressAtMs = Number.NEGATIVE_INFINITY
-      queue = { waiting: [], head: 0, window, nextId: this.#baseId, progressAtMs }
-      this.#queues.set(item.session, queue)
-    }
+      return { waiting: [], head: 0, window, nextId: this.#baseId, progressAtMs }
+    })
     queue.waiting.push(item)
     this.#queued++
     this.#ready.add(queue)

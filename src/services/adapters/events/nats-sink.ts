@@ -6,6 +6,7 @@ import {
   type StreamInfo
 } from '@nats-io/jetstream'
 import { connect, credsAuthenticator, type NatsConnection } from '@nats-io/transport-node'
+import { getOrInsert } from '../../../base/collections/lookup.ts'
 import { RingsetError } from '../../../base/errors.ts'
 import { eventTypes, type SinkConfig } from '../../../config/schema/events-schema.ts'
 import { addressOf, readKeyFile } from '../../../config/secrets.ts'
@@ -48,9 +49,7 @@ export class NatsSink implements Sink {
     const chains = new Map<string, PublicEvent[]>()
     for (const event of chosen) {
       const key = event.data.uid ?? event.data.conversation ?? ''
-      const chain = chains.get(key)
-      if (chain === undefined) chains.set(key, [event])
-      else chain.push(event)
+      getOrInsert(chains, key, () => []).push(event)
     }
     const refusals = new Map<string, string>()
     if (chosen.length === 0) return deliveryOf(chosen, refusals)

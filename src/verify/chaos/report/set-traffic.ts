@@ -1,3 +1,4 @@
+import { firstWhere } from '../../../base/collections/lookup.ts'
 import type { MessageSample } from '../../traffic/message-sample.ts'
 
 type Seen = 'ackedMs' | 'deliveredMs'
@@ -76,19 +77,4 @@ function firstOf(
     if (seenMs > 0 && seenMs <= endMs) first = Math.min(first, seenMs)
   }
   return first === Number.POSITIVE_INFINITY ? null : first
-}
-
-/**
- * Binary search: index of the first item for which `isSo` is true. It must be true for all later
- * items.
- */
-function firstWhere<T>(items: readonly T[], isSo: (item: T) => boolean): number {
-  let low = 0
-  let high = items.length
-  while (low < high) {
-    const middle = (low + high) >> 1
-    if (isSo(items[middle]!)) high = middle
-    else low = middle + 1
-  }
-  return low
 }

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../base/collections/lookup.ts'
 import { type Check, Findings, quote } from '../findings.ts'
 import { checked, type HistoryLine } from '../history.ts'
 import { keyOf } from '../operations.ts'
@@ -37,7 +38,7 @@ export class Groups {
       return true
     }
     const session = keyOf(line, number)
-    const group = within(this.#groups, session, () => new Observed())
+    const group = getOrInsert(this.#groups, session, () => new Observed())
     if (f === 'group.result') group.results.push(checked(groupValues[f], value, number, f))
     else if (f === 'group.thread') group.threads.push(checked(groupValues[f], value, number, f))
     else if (f === 'group.state') {
@@ -82,11 +83,11 @@ export class Groups {
       bad(`members disagree: ${JSON.stringify(known)} and ${JSON.stringify(entry)}`)
     }
     if (device === undefined) {
-      within(group.read, uid, () => new Set()).add(msgid)
+      getOrInsert(group.read, uid, () => new Set()).add(msgid)
       return
     }
-    const devices = within(group.received, uid, () => new Map<string, number[]>())
-    const msgids = within(devices, device, (): number[] => [])
+    const devices = getOrInsert(group.received, uid, () => new Map<string, number[]>())
+    const msgids = getOrInsert(devices, device, (): number[] => [])
     const last = msgids.at(-1) ?? 0
     if (msgid <= last) bad(`${quote(`${uid}/${device}`)} received ${msgid} after ${last}`)
     msgids.push(msgid)
@@ -186,13 +187,4 @@ function threadProblem(model: GroupModel, seen: GroupValue<'group.thread'>): str
   }
   const unread = cause ? replies.filter(msgid => msgid > readTo).length : 0
   return unread === seen.unread ? undefined : `${unread} unread`
-}
-
-function within<K, V>(map: Map<K, V>, key: K, make: () => V): V {
-  let value = map.get(key)
-  if (value === undefined) {
-    value = make()
-    map.set(key, value)
-  }
-  return value
 }

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../base/collections/lookup.ts'
 import type { RingsetError } from '../../../base/errors.ts'
 import { Prng } from '../../../base/prng.ts'
 import { isBreak, lastBefore } from '../../../protocol/eras.ts'
@@ -403,9 +404,7 @@ export class GroupDevice implements ClientEnd {
 
   #cursorOf(session: string): { asked: number; stored: number } {
     const key = `${this.uid} ${session}`
-    const cursor = this.#plan.cursors.get(key) ?? { asked: 0, stored: 0 }
-    this.#plan.cursors.set(key, cursor)
-    return cursor
+    return getOrInsert(this.#plan.cursors, key, () => ({ asked: 0, stored: 0 }))
   }
 
   #recordState(state: ReadState, stored: number): void {

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../base/collections/lookup.ts'
 import type { UserChange } from '../../../protocol/packets/layouts.ts'
 import type { SimContext } from '../context.ts'
 import type { FaultKind } from '../swarm.ts'
@@ -114,11 +115,11 @@ export class AccessWatch {
   }
 
   #of(uid: string): Access {
-    let access = this.#users.get(uid)
-    if (access === undefined) {
-      access = { bannedMs: undefined, allowedMs: 0, changing: false, kicked: false }
-      this.#users.set(uid, access)
-    }
-    return access
+    return getOrInsert(this.#users, uid, () => ({
+      bannedMs: undefined,
+      allowedMs: 0,
+      changing: false,
+      kicked: false
+    }))
   }
 }

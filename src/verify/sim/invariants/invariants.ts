@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../base/collections/lookup.ts'
 import { crc32, crc32OfString } from '../../../base/crc32.ts'
 import { pinnedSlots } from '../../../protocol/table/pins.ts'
 import type { TableView } from '../../../protocol/table/table-view.ts'
@@ -41,12 +42,12 @@ export class LifeMarks {
   ticks = 0
 
   of(group: string): ReplicaMarks {
-    let marks = this.replicas.get(group)
-    if (marks === undefined) {
-      marks = { term: 0, commit: 0, applied: 0, isolatedTick: 0 }
-      this.replicas.set(group, marks)
-    }
-    return marks
+    return getOrInsert(this.replicas, group, () => ({
+      term: 0,
+      commit: 0,
+      applied: 0,
+      isolatedTick: 0
+    }))
   }
 }
 

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../base/collections/lookup.ts'
 import { decodeMembership } from '../../../raft/membership-codec.ts'
 import type { RaftStatus } from '../../../raft/raft-api.ts'
 import type { ReplicaApi } from '../../../raft/replica/replica-api.ts'
@@ -41,12 +42,12 @@ export class MemberWatch {
   }
 
   #of(group: string): GroupMembers {
-    let members = this.#groups.get(group)
-    if (members === undefined) {
-      members = { proposed: new Map(), asked: [], newest: undefined, joined: new Set() }
-      this.#groups.set(group, members)
-    }
-    return members
+    return getOrInsert(this.#groups, group, () => ({
+      proposed: new Map(),
+      asked: [],
+      newest: undefined,
+      joined: new Set()
+    }))
   }
 
   /**

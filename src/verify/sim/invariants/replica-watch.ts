@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../base/collections/lookup.ts'
 import { crc32 } from '../../../base/crc32.ts'
 import type { ReplicaApi } from '../../../raft/replica/replica-api.ts'
 import type { GroupStore } from '../../../raft/replica/store.ts'
@@ -46,12 +47,7 @@ export class ReplicaWatch {
   }
 
   #factsOf(group: string): GroupFacts {
-    let facts = this.#groups.get(group)
-    if (facts === undefined) {
-      facts = { electedTerm: 0, successor: 0 }
-      this.#groups.set(group, facts)
-    }
-    return facts
+    return getOrInsert(this.#groups, group, () => ({ electedTerm: 0, successor: 0 }))
   }
 
   /** Called before an event that affects a process. */

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../../base/collections/lookup.ts'
 import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { priorities } from '../../../../protocol/packets/packet.ts'
@@ -76,13 +77,10 @@ export class ChannelSender {
   }
 
   #target(targetSet: string): TargetSet {
-    let target = this.#targets.get(targetSet)
-    if (target === undefined) {
+    return getOrInsert(this.#targets, targetSet, () => {
       const channel = new OutgoingChannel(this.#parts, this.#limits, targetSet)
-      target = { channel, trimmedAtMs: this.#parts.env.nowMs(), trimming: false }
-      this.#targets.set(targetSet, target)
-    }
-    return target
+      return { channel, trimmedAtMs: this.#parts.env.nowMs(), trimming: false }
+    })
   }
 
   #pump(channel: OutgoingChannel): void {

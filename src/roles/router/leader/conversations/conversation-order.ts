@@ -1,3 +1,4 @@
+import { firstWhere } from '../../../../base/collections/lookup.ts'
 import type { ListPosition } from '../../state/users/stored-orders.ts'
 
 /** A longer chunk is divided, so that a change moves few items. */
@@ -64,16 +65,4 @@ export class ConversationOrder {
     const chunk = Math.max(firstWhere(this.#chunks, items => isLater(items[0]!)) - 1, 0)
     return [chunk, firstWhere(this.#chunks[chunk] ?? [], isLater)]
   }
-}
-
-/** Binary search. Returns the length if the condition holds for no item. */
-function firstWhere<T>(items: readonly T[], holds: (item: T) => boolean): number {
-  let low = 0
-  let high = items.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (holds(items[middle]!)) high = middle
-    else low = middle + 1
-  }
-  return low
 }

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../../base/collections/lookup.ts'
 import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import { transferEndpoint } from '../../../../protocol/endpoint.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
@@ -140,12 +141,12 @@ export class Delivery {
 
   #outgoingTo({ transferId, transferBootId }: Route): Outgoing {
     const id = instanceId(transferId, transferBootId)
-    let one = this.#outgoing.get(id)
-    if (one === undefined) {
-      one = { transferId, transferBootId, items: [], bytes: 0 }
-      this.#outgoing.set(id, one)
-    }
-    return one
+    return getOrInsert(this.#outgoing, id, () => ({
+      transferId,
+      transferBootId,
+      items: [],
+      bytes: 0
+    }))
   }
 
   #addPage(route: Route, page: Page, bytes: number): void {

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../../base/collections/lookup.ts'
 import { RingsetError } from '../../../../base/errors.ts'
 import { type EndpointId, isFrom, transferEndpoint } from '../../../../protocol/endpoint.ts'
 import { groupLimits } from '../../../../protocol/packets/group-layouts.ts'
@@ -228,16 +229,11 @@ export class Notices {
 
   #item(transferId: string, transferBootId: number, uid: string): Item {
     const id = instanceId(transferId, transferBootId)
-    let one = this.#outgoing.get(id)
-    if (one === undefined) {
-      one = { transferId, transferBootId, items: new Map() }
-      this.#outgoing.set(id, one)
-    }
-    let item = one.items.get(uid)
-    if (item === undefined) {
-      item = { connIds: [], notice: { reads: [], signals: [] } }
-      one.items.set(uid, item)
-    }
-    return item
+    const one = getOrInsert(this.#outgoing, id, () => ({
+      transferId,
+      transferBootId,
+      items: new Map()
+    }))
+    return getOrInsert(one.items, uid, () => ({ connIds: [], notice: { reads: [], signals: [] } }))
   }
 }

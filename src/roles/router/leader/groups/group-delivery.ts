@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../../base/collections/lookup.ts'
 import type { Message, Page, Route } from '../../../../protocol/packets/layouts.ts'
 import { messageKinds } from '../../../../protocol/packets/message-header.ts'
 import type { GroupRef } from '../../state/groups/groups.ts'
@@ -279,14 +280,11 @@ export class PageViews {
     const latest = latestFor(member, this.#page.latest)
     const shown = runs.flat().map(({ msgid, header }) => `${msgid}:${header?.kind}`)
     const key = `${latest} ${shown.join()}`
-    let view = this.#others.get(key)
-    if (view === undefined) {
+    return getOrInsert(this.#others, key, () => {
       const pages = runs
         .filter(run => run.length > 0)
         .map(run => ({ ...this.#page, latest, messages: run }))
-      view = { pages, gateways: [] }
-      this.#others.set(key, view)
-    }
-    return view
+      return { pages, gateways: [] }
+    })
   }
 }

@@ -1,3 +1,4 @@
+import { getOrInsert } from '../../../../base/collections/lookup.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { GroupRef } from '../../state/groups/groups.ts'
 import type { RouterParts } from '../admission.ts'
@@ -31,9 +32,7 @@ export class LeftGroups {
     const { env, machine, rows } = this.#parts
     if (this.#count >= notedMax) return
     if (machine.users.isMarkedLeft(rows, env.table().slotOf(uid), uid, session)) return
-    const left = this.#noted.get(uid) ?? []
-    left.push({ slot: this.#routes.homeSlot(session), session })
-    this.#noted.set(uid, left)
+    getOrInsert(this.#noted, uid, () => []).push({ slot: this.#routes.homeSlot(session), session })
     this.#count++
   }
 

@@ -1,4 +1,5 @@
 import type { ByteWriter } from '../../../../base/bytes.ts'
+import { getOrInsert } from '../../../../base/collections/lookup.ts'
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import { eventLimits, type SinkProgress } from '../../../../protocol/packets/event-kinds.ts'
@@ -144,12 +145,10 @@ export class EventSource {
     this.#ownershipChanges = ownership.changes
     for (const { due } of this.#sinks.values()) for (const slot of news) due.add(slot)
     journal.grown.clear()
-    let state = this.#sinks.get(sink)
-    if (state === undefined) {
-      state = { due: new Set(ownership.slotsIn(rows, 'owned')), lease: undefined }
-      this.#sinks.set(sink, state)
-    }
-    return state
+    return getOrInsert(this.#sinks, sink, () => ({
+      due: new Set(ownership.slotsIn(rows, 'owned')),
+      lease: undefined
+    }))
   }
 
   /** The lease only avoids repeated deliveries. Two exporters would not lose or reorder events. */

@@ -1,6 +1,6 @@
+import { FairQueue } from '../../../../base/collections/fair-queue.ts'
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../../base/errors.ts'
-import { FairQueue } from '../../../../base/fair-queue.ts'
 import type { EndpointId } from '../../../../protocol/endpoint.ts'
 import { isFrom } from '../../../../protocol/endpoint.ts'
 import { answerTo, type KindName, type PayloadOf } from '../../../../protocol/packets/kinds.ts'

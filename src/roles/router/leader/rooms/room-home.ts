@@ -1,4 +1,5 @@
 import type { ByteWriter } from '../../../../base/bytes.ts'
+import { getOrInsert } from '../../../../base/collections/lookup.ts'
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../../base/errors.ts'
 import { rateOf, TokenBucket, TokenBuckets } from '../../../../base/token-bucket.ts'
@@ -217,8 +218,6 @@ export class RoomHome {
   #newsOf(room: string): News | undefined {
     const audience = this.#subscriptions.of(room)
     if (audience === undefined) return undefined
-    const news = this.#news.get(audience) ?? { messages: [], banned: [] }
-    this.#news.set(audience, news)
-    return news
+    return getOrInsert(this.#news, audience, () => ({ messages: [], banned: [] }))
   }
 }

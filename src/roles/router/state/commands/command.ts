@@ -1,4 +1,5 @@
 import type { ByteReader } from '../../../../base/bytes.ts'
+import { getOrInsert } from '../../../../base/collections/lookup.ts'
 import type { ErrorCode } from '../../../../base/error-codes/error-codes.ts'
 import { assert } from '../../../../base/errors.ts'
 import { blob, type Field, list, u16, uint } from '../../../../base/fields.ts'
@@ -92,12 +93,7 @@ export interface CommandError {
 const errors = new Map<ErrorCode, CommandError>()
 
 export function commandError(code: ErrorCode): CommandError {
-  let known = errors.get(code)
-  if (known === undefined) {
-    known = { error: code }
-    errors.set(code, known)
-  }
-  return known
+  return getOrInsert(errors, code, () => ({ error: code }))
 }
 
 export function isCommandError(result: unknown): result is CommandError {

@@ -1,4 +1,5 @@
 import { ByteReader, ByteWriter } from '../../../../base/bytes.ts'
+import { firstWhere } from '../../../../base/collections/lookup.ts'
 import { firstKeyId } from '../../../../protocol/message-key.ts'
 import type { Row, RowCatalog } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
@@ -110,7 +111,7 @@ export class Dedup extends SlotTable<DedupRow> {
     const ids = row.clientMsgIds
     const count = ids.length
     if (count === 0 || clientMsgId > ids[count - 1]!) return 0
-    const at = position(ids, clientMsgId)
+    const at = firstWhere(ids, id => id >= clientMsgId)
     if (ids[at] === clientMsgId) return row.msgids[at]!
     return at === 0 && row.wasFull && clientMsgId < firstKeyId ? -1 : 0
   }
@@ -123,7 +124,7 @@ export class Dedup extends SlotTable<DedupRow> {
       ids.push(clientMsgId)
       row.msgids.push(msgid)
     } else {
-      const at = position(ids, clientMsgId)
+      const at = firstWhere(ids, id => id >= clientMsgId)
       ids.splice(at, 0, clientMsgId)
       row.msgids.splice(at, 0, msgid)
     }
@@ -188,18 +189,6 @@ function decodeState(text: string): SenderState {
   scratch.target.write(text, 'latin1')
   readDedup(state, new ByteReader(scratch.target, 0, text.length))
   return state
-}
-
-/** Index of the first id that is not below `clientMsgId`. */
-function position(ids: readonly number[], clientMsgId: number): number {
-  let low = 0
-  let high = ids.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (ids[middle]! < clientMsgId) low = middle + 1
-    else high = middle
-  }
-  return low
 }
 
 function lowest(msgids: readonly number[]): number {

@@ -1,3 +1,5 @@
+import { getOrInsert } from './lookup.ts'
+
 interface Flow<T> {
   /** The cost of each item, in order. */
   readonly waiting: Map<T, number>
@@ -41,11 +43,11 @@ export class FairQueue<T> {
   }
 
   add(key: string, item: T, cost: number): void {
-    let flow = this.#flows.get(key)
-    if (flow === undefined) {
-      flow = { waiting: new Map(), cost: 0, deficit: this.#quantum }
-      this.#flows.set(key, flow)
-    }
+    const flow = getOrInsert(this.#flows, key, () => ({
+      waiting: new Map(),
+      cost: 0,
+      deficit: this.#quantum
+    }))
     flow.waiting.set(item, cost)
     flow.cost += cost
     this.#cost += cost
