@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { hostPort } from '../base/host-port.ts'
+import { parseJson } from '../base/parse-json.ts'
 import type { ClusterConfig } from './schema/schema.ts'
 import { textOf } from './text-of.ts'
 import { replaceFile } from './whole-file.ts'
@@ -36,11 +37,7 @@ export function configuredPlacement({ nodes }: ClusterConfig, nodeId: string): P
 
 /** Undefined if the file is missing or damaged. */
 export function readPlacement(path: string): PlacementRecord | undefined {
-  try {
-    return schema.parse(JSON.parse(textOf(path) ?? ''))
-  } catch {
-    return undefined
-  }
+  return schema.safeParse(parseJson(textOf(path))).data
 }
 
 /** Does not write an unchanged record, so that a node can start on a full disk. */

@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs'
 import { setImmediate as breath } from 'node:timers/promises'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
+import { parseJson } from '../../../src/base/parse-json.ts'
 import type { HistoryLine } from '../../../src/verify/check/history.ts'
 import { Marks } from '../../../src/verify/sim/marks.ts'
 import { shrink } from '../../../src/verify/sim/shrink.ts'
@@ -200,12 +201,7 @@ function faultNumbers(text: string): readonly number[] {
 /** Checks the names and types of the values, not their combination. */
 function world(text: string): Partial<Swarm> {
   const known: object = drawSwarm(0)
-  let given: unknown
-  try {
-    given = JSON.parse(text)
-  } catch {
-    given = undefined
-  }
+  const given = parseJson(text)
   if (typeof given !== 'object' || given === null || Array.isArray(given)) {
     throw new InvalidArgumentError('It must be a JSON object such as {"users":2}.')
   }

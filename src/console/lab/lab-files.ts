@@ -11,6 +11,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { RingsetError } from '../../base/errors.ts'
+import { parseJson } from '../../base/parse-json.ts'
 import type { DataFolder } from '../../config/data-folder.ts'
 import { textOf } from '../../config/text-of.ts'
 import { programArguments } from '../../operations/launch/entry.ts'
@@ -50,7 +51,7 @@ export class LabFiles {
 
   /** Without a process, it is the result of the last one. */
   state(): LabState {
-    const state = parsed<LabState>(textOf(this.#state)) ?? idleLab
+    const state = parseJson<LabState>(textOf(this.#state)) ?? idleLab
     return this.#isRunning() ? state : { ...state, traffic: 'off', faults: {} }
   }
 
@@ -93,7 +94,7 @@ export class LabFiles {
     const nowMs = Date.now()
     const due = this.#waiting().filter(name => Number.parseInt(name, 10) <= nowMs)
     return due.flatMap(name => {
-      const order = parsed<LabOrder>(textOf(join(this.#orders, name)))
+      const order = parseJson<LabOrder>(textOf(join(this.#orders, name)))
       rmSync(join(this.#orders, name), { force: true })
       return order && nowMs - Number.parseInt(name, 10) < orderMs ? order : []
     })
@@ -120,13 +121,5 @@ export class LabFiles {
     const draft = join(this.#folder.labFolder, `draft-${process.pid}`)
     writeFileSync(draft, JSON.stringify(value), { mode: 0o600 })
     renameSync(draft, path)
-  }
-}
-
-function parsed<T>(text = ''): T | undefined {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
   }
 }

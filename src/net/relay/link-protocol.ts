@@ -8,6 +8,7 @@
 import { createHash } from 'node:crypto'
 import type { Http2Stream, Settings } from 'node:http2'
 import { isIP } from 'node:net'
+import { parseJson } from '../../base/parse-json.ts'
 import { canonicalAddress } from '../clients/proxy-protocol.ts'
 import { ignoreError } from '../transports/socket-transport.ts'
 import type { Transport, TransportOwner } from '../transports/transport.ts'
@@ -108,11 +109,7 @@ export function decodeDirectory(body: Buffer): Directory | undefined {
 }
 
 function parseObject(json: Buffer): Readonly<Record<string, unknown>> {
-  try {
-    return JSON.parse(json.toString()) ?? {}
-  } catch {
-    return {}
-  }
+  return parseJson(json.toString()) ?? {}
 }
 
 function isText(value: unknown): value is string {

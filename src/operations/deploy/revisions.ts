@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { z } from 'zod'
+import { parseJson } from '../../base/parse-json.ts'
 import { textOf } from '../../config/text-of.ts'
 import { pathsOf, write } from './deploy-folder.ts'
 
@@ -38,11 +39,7 @@ export function readSources(directory: string): Sources {
 
 /** Undefined if the text is empty or damaged. */
 export function parseSources(text: string): Sources | undefined {
-  try {
-    return sourcesSchema.parse(JSON.parse(text))
-  } catch {
-    return undefined
-  }
+  return sourcesSchema.safeParse(parseJson(text)).data
 }
 
 export const readRevisions = (directory: string): string =>

@@ -1,4 +1,5 @@
 import { RingsetError } from '../../base/errors.ts'
+import { parseJson } from '../../base/parse-json.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { HttpClient } from '../../net/http-client.ts'
 import { PrefixScheduler } from './guesses/prefix-queue.ts'
@@ -34,7 +35,7 @@ export function webhookVerifier(settings: ClusterConfig['entry']['webhook']): Ve
     const body = JSON.stringify({ user, password, credential })
     const { status, text } = await requests.run(path, () => ask(body).catch(unavailable))
     if (status === 401 || status === 403) throw new RingsetError('SIGN_IN_REFUSED')
-    const fields = status === 200 ? fieldsIn(text) : {}
+    const fields = (status === 200 && parseJson<Record<string, unknown>>(text)) || {}
     const { uid } = fields
     if (uid !== undefined) {
       checkVisibleUid(uid, 'the uid from the sign-in service')
@@ -48,12 +49,4 @@ export function webhookVerifier(settings: ClusterConfig['entry']['webhook']): Ve
 function unavailable(cause: unknown): never {
   const text = 'the service that verifies users does not respond as expected'
   throw new RingsetError('UNREACHABLE', text, {}, cause)
-}
-
-function fieldsIn(text: string): Record<string, unknown> {
-  try {
-    return JSON.parse(text) ?? {}
-  } catch {
-    return {}
-  }
 }

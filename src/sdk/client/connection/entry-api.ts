@@ -1,5 +1,6 @@
 import { type ErrorCode, errorCodes } from '../../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../../base/errors.ts'
+import { parseJson } from '../../../base/parse-json.ts'
 import type { HttpMethod, HttpSender, RequestOptions } from '../api.ts'
 import { aborted } from '../client-ended.ts'
 
@@ -139,7 +140,8 @@ async function send(
   const { status, text } = await sent.catch(cause => {
     throw signal?.aborted ? aborted(signal) : noAnswer(url, cause)
   })
-  const answer = jsonOf(text)
+  // Undefined for the error page of a proxy.
+  const answer = parseJson(text)
   if (status === 204 || (status < 300 && answer !== undefined)) return answer
   throw refusal(url, status, answer)
 }
@@ -183,15 +185,6 @@ function mayHaveArrived(error: RingsetError): boolean {
   const status = Number(error.facts.status ?? 0)
   const isRefused = status >= 400 && status < 500
   return !isRefused && !error.message.includes('ECONNREFUSED')
-}
-
-/** Undefined for other text, such as the error page of a proxy. */
-function jsonOf(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
-  }
 }
 
 /** Node reports every failure as `fetch failed`. The reason is in `cause`. */

@@ -1,4 +1,5 @@
 import { RingsetError } from '../../../base/errors.ts'
+import { parseJson } from '../../../base/parse-json.ts'
 import type { Clock, Log } from '../../../base/ports.ts'
 import { claimedUid } from '../../../protocol/token-claim.ts'
 import type { HttpMethod, RequestOptions, TokenSource } from '../api.ts'
@@ -278,11 +279,7 @@ function mustSignInAgain(error: unknown): error is RingsetError {
 
 /** Undefined if there is none, or if it is damaged: the user then signs in again. */
 function storedSession(values: StoredValues): Session | undefined {
-  try {
-    return JSON.parse(values.get(signInKey) ?? '') as Session
-  } catch {
-    return undefined
-  }
+  return parseJson(values.get(signInKey))
 }
 
 function tokenOrThrow(token: string | RingsetError): string {

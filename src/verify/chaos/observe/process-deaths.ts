@@ -1,3 +1,4 @@
+import { parseJson } from '../../../base/parse-json.ts'
 import { dataFolder } from '../../../config/data-folder.ts'
 import { logTail, type NodeProcess } from '../../../operations/launch/node-process.ts'
 import type { RunningCluster } from '../../../operations/launch/running-cluster.ts'
@@ -79,9 +80,5 @@ type LoggedError = LoggedLine & { readonly facts?: LoggedLine }
  * process.
  */
 function logged(line: string): LoggedLine & { readonly error?: LoggedError } {
-  try {
-    return JSON.parse(line) ?? {}
-  } catch {
-    return {}
-  }
+  return parseJson(line) ?? {}
 }

@@ -2,6 +2,7 @@ import { existsSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { z } from 'zod'
 import { RingsetError } from '../../../base/errors.ts'
+import { parseJson } from '../../../base/parse-json.ts'
 import { textUpTo } from '../../../config/text-of.ts'
 import { type ChaosReport, reportFormat } from './report.ts'
 
@@ -54,12 +55,8 @@ function readReport(file: string): ChaosReport {
     throw new RingsetError('USAGE', `${file}: ${why}`, { file })
   }
   const text = textUpTo(file, maxFileBytes) ?? fail('too large for a report')
-  let report: ChaosReport | null = null
-  try {
-    report = JSON.parse(text)
-  } catch {
-    fail('not valid JSON')
-  }
+  const report = parseJson<ChaosReport | null>(text)
+  if (report === undefined) fail('not valid JSON')
   if (report?.format !== reportFormat) fail('not a drill report of this version')
   const issue = compared.safeParse(report).error?.issues[0]
   if (issue !== undefined) fail(`${issue.path.join('.')} is missing or invalid`)
