@@ -1,32 +1,24 @@
-import { entry } from './error-code-entry.ts'
+import { refusal } from './error-code-entry.ts'
 
 /** Errors of calls. */
 export const callErrors = {
-  CALL_NOT_ALLOWED: entry(
+  CALL_NOT_ALLOWED: refusal(
     900,
-    'not-done',
-    false,
     'The cluster does not offer this call to this user.',
     'An operator can change the section `calls`.'
   ),
-  CALL_OVER: entry(
+  CALL_OVER: refusal(
     901,
-    'not-done',
-    false,
     'The call has ended, or continues on another device.',
     'Start a new call.'
   ),
-  CALL_FULL: entry(
+  CALL_FULL: refusal(
     902,
-    'not-done',
-    false,
     'The call has no free place.',
     'A room has one publisher. More than four members need `calls.mediaServers`.'
   ),
-  MEDIA_FAILED: entry(
+  MEDIA_FAILED: refusal(
     903,
-    'not-done',
-    false,
     'A media server has failed.',
     'Try again. An operator can run `ringset doctor`.'
   )

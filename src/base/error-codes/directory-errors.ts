@@ -1,7 +1,4 @@
-import { entry } from './error-code-entry.ts'
-
-const refusal = (number: number, summary: string, remedy: string) =>
-  entry(number, 'not-done', false, summary, remedy)
+import { refusal } from './error-code-entry.ts'
 
 /** Errors of profiles, the directory and tenants. */
 export const directoryErrors = {

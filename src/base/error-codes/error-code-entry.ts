@@ -23,3 +23,8 @@ export function entry(
 ): ErrorCodeEntry {
   return { number, outcome, retry, summary, remedy }
 }
+
+/** The request had no effect, and repeating it unchanged does not help. */
+export function refusal(number: number, summary: string, remedy: string): ErrorCodeEntry {
+  return entry(number, 'not-done', false, summary, remedy)
+}

@@ -1,46 +1,30 @@
-import { entry } from './error-code-entry.ts'
+import { entry, refusal } from './error-code-entry.ts'
 
 /** Errors of files. */
 export const fileErrors = {
-  FILE_NOT_FOUND: entry(
+  FILE_NOT_FOUND: refusal(
     550,
-    'not-done',
-    false,
     'The file does not exist, or the user may not read its message.',
     'A file is deleted with its message. Ask the sender for it again.'
   ),
-  FILE_NOT_ATTACHABLE: entry(
+  FILE_NOT_ATTACHABLE: refusal(
     551,
-    'not-done',
-    false,
     'A file of the message is not an unused upload of its sender to this conversation.',
     'Upload the file again. Each upload serves one message.'
   ),
-  FILE_TOO_LARGE: entry(
-    552,
-    'not-done',
-    false,
-    'The file is larger than `files.maxBytes`.',
-    'Send a smaller file.'
-  ),
-  FILE_TYPE_REFUSED: entry(
+  FILE_TOO_LARGE: refusal(552, 'The file is larger than `files.maxBytes`.', 'Send a smaller file.'),
+  FILE_TYPE_REFUSED: refusal(
     553,
-    'not-done',
-    false,
     'The cluster does not accept this type of file.',
     'Send a file of one of the types in `files.types`.'
   ),
-  FILE_QUOTA_EXCEEDED: entry(
+  FILE_QUOTA_EXCEEDED: refusal(
     554,
-    'not-done',
-    false,
     'The files of the user would exceed `files.bytesPerUser`.',
     'Recall messages with files, or ask the operator for a larger quota.'
   ),
-  FILE_ALREADY_USED: entry(
+  FILE_ALREADY_USED: refusal(
     555,
-    'not-done',
-    false,
     'The file has its content already, or belongs to a message.',
     'Begin another upload, or recall the message.'
   ),
@@ -51,31 +35,23 @@ export const fileErrors = {
     'The upload or download was too slow.',
     'Try again with a faster connection.'
   ),
-  FILE_UPLOADS_OFF: entry(
+  FILE_UPLOADS_OFF: refusal(
     559,
-    'not-done',
-    false,
     'The cluster accepts no files.',
     'An operator can allow them: `ringset config set files.enabled true`.'
   ),
-  FILE_STORE_MISSING: entry(
+  FILE_STORE_MISSING: refusal(
     557,
-    'not-done',
-    false,
     'The cluster has no store for files.',
     'An operator can configure one in the section `files`.'
   ),
-  NOT_IN_PRODUCTION: entry(
+  NOT_IN_PRODUCTION: refusal(
     600,
-    'not-done',
-    false,
     'The cluster is a trial restore or was replaced, so it changes no other system.',
     'Use the cluster that is in production. An operator can put this one into production with `ringset takeover`.'
   ),
-  FILE_STORE_NOT_OWNED: entry(
+  FILE_STORE_NOT_OWNED: refusal(
     602,
-    'not-done',
-    false,
     'The store for files does not name this cluster as its owner.',
     'An operator must mount or configure the right store. `ringset takeover` shows how to use the present one.'
   ),

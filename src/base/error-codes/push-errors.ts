@@ -1,11 +1,9 @@
-import { entry } from './error-code-entry.ts'
+import { entry, refusal } from './error-code-entry.ts'
 
 /** Errors of push notifications, and of other requests to addresses of users. */
 export const pushErrors = {
-  ADDRESS_FORBIDDEN: entry(
+  ADDRESS_FORBIDDEN: refusal(
     570,
-    'not-done',
-    false,
     'An address that a user has supplied is not a public HTTPS address.',
     'Use a public address. An operator can allow a private network in `outbound.allowedNetworks`.'
   ),
@@ -16,10 +14,8 @@ export const pushErrors = {
     'Another system could not be reached, or its answer was too late or too large.',
     'Check that the node can resolve names and open connections to that system.'
   ),
-  PUSH_DISABLED: entry(
+  PUSH_DISABLED: refusal(
     572,
-    'not-done',
-    false,
     'The cluster sends no push notifications of this kind.',
     'An operator can set `push.enabled`. APNs and FCM also need `push.apns` or `push.fcm`.'
   )

@@ -1,4 +1,4 @@
-import { type ErrorCodeEntry, entry } from './error-code-entry.ts'
+import { type ErrorCodeEntry, entry, refusal } from './error-code-entry.ts'
 
 /** Errors of requests, from the connection to the disk. */
 export const requestErrors = {
@@ -37,52 +37,38 @@ export const requestErrors = {
     'A bounded queue is full.',
     'Send more slowly, and retry after the time that the response gives.'
   ),
-  UNSUPPORTED: entry(
+  UNSUPPORTED: refusal(
     6,
-    'not-done',
-    false,
     'This process does not support the request.',
     'Use a process with the right role or a newer version.'
   ),
-  FEATURE_DISABLED: entry(
+  FEATURE_DISABLED: refusal(
     19,
-    'not-done',
-    false,
     'The request needs a higher feature level than the cluster has.',
     'Complete the upgrade of all nodes. `ringset doctor` names those that are missing.'
   ),
-  FRAME_TOO_LARGE: entry(
+  FRAME_TOO_LARGE: refusal(
     20,
-    'not-done',
-    false,
     'A frame announced more bytes than the limit.',
     'Split the message or raise `limits.frameBytes`.'
   ),
-  BAD_FRAME: entry(
+  BAD_FRAME: refusal(
     21,
-    'not-done',
-    false,
     'The connection received bytes that are not a ringset frame, or very many invalid packets.',
     'Check that the client speaks this protocol version.'
   ),
-  BAD_PACKET: entry(
+  BAD_PACKET: refusal(
     22,
-    'not-done',
-    false,
     'A packet of a known kind has malformed or out-of-range fields.',
     'Compare the packet with docs/reference/protocol.md.'
   ),
-  UNKNOWN_KIND: entry(
+  UNKNOWN_KIND: refusal(
     23,
-    'not-done',
-    false,
     'The process does not know this packet kind.',
     'Check the versions of both processes. The connection stays open.'
   ),
-  UNEXPECTED_PACKET: entry(
+  UNEXPECTED_PACKET: refusal(
     24,
-    'not-done',
-    false,
     'The packet is not allowed in the current state of the connection.',
     'Send CONNECT (or HELLO) first.'
   ),
@@ -114,60 +100,44 @@ export const requestErrors = {
     'The gateway has reached its limit of connections, in total or from the address of the client.',
     'Connect to another gateway. If many clients share an address, raise the limits for addresses.'
   ),
-  BAD_TOKEN: entry(
+  BAD_TOKEN: refusal(
     40,
-    'not-done',
-    false,
     'The connect token is malformed or its signature is wrong.',
     'Get a new token from your auth service (`ringset token UID`).'
   ),
-  TOKEN_EXPIRED: entry(41, 'not-done', false, 'The connect token has expired.', 'Get a new token.'),
-  FORBIDDEN: entry(
+  TOKEN_EXPIRED: refusal(41, 'The connect token has expired.', 'Get a new token.'),
+  FORBIDDEN: refusal(
     43,
-    'not-done',
-    false,
     'The caller is not a member of the session or not allowed to do this.',
     'Use the uid of a member of the session.'
   ),
-  WRONG_CLUSTER: entry(
+  WRONG_CLUSTER: refusal(
     44,
-    'not-done',
-    false,
     'The peer belongs to another cluster.',
     'Check `--data` / `--connect`; cluster ids must match.'
   ),
-  BANNED: entry(
+  BANNED: refusal(
     47,
-    'not-done',
-    false,
     'The user is banned and may not connect.',
     'An operator can unban the user: `ringset user unban UID`.'
   ),
-  SIGN_IN_REFUSED: entry(
+  SIGN_IN_REFUSED: refusal(
     49,
-    'not-done',
-    false,
     'The sign-in was refused: the user is unknown, or the credentials are wrong.',
     'Ask the user to sign in again.'
   ),
-  SIGNED_OUT: entry(
+  SIGNED_OUT: refusal(
     57,
-    'not-done',
-    false,
     'The user has signed out, in this tab of the browser or in another one, or an operator has signed the user out.',
     'Ask the user to sign in again.'
   ),
-  TOKEN_REVOKED: entry(
+  TOKEN_REVOKED: refusal(
     58,
-    'not-done',
-    false,
     'The token or renewal secret was issued before the user was signed out or banned.',
     'Sign in again, or get a new token.'
   ),
-  ORIGIN_REFUSED: entry(
+  ORIGIN_REFUSED: refusal(
     59,
-    'not-done',
-    false,
     'The web page has an origin that may not use the cluster.',
     'Add the origin of the page to `cluster.origins`.'
   ),
@@ -206,45 +176,33 @@ export const requestErrors = {
     'The free space for the data folder of the leader is below `storage.reserveBytes`.',
     'Free space on the disk, or lower `storage.reserveBytes`. See docs/operate/troubleshooting.md.'
   ),
-  BODY_TOO_LARGE: entry(
+  BODY_TOO_LARGE: refusal(
     80,
-    'not-done',
-    false,
     'The message body exceeds `limits.bodyBytes`.',
     'Send media by URL, or raise `limits.bodyBytes`.'
   ),
-  UNSUPPORTED_MESSAGE: entry(
+  UNSUPPORTED_MESSAGE: refusal(
     188,
-    'not-done',
-    false,
     'The header of the message asks for a feature that this cluster does not have.',
     'Send the message with an empty header: of the kind content, without a target and without mentions.'
   ),
-  BAD_UID: entry(
+  BAD_UID: refusal(
     81,
-    'not-done',
-    false,
     'A uid is empty, longer than 64 bytes, not well-formed Unicode, or contains control characters. At an entry point, it may also not contain invisible characters, and must have the Unicode form NFC.',
     'Use 1 to 64 bytes of UTF-8 without control characters, invisible characters, and spaces at the ends.'
   ),
-  BAD_SESSION: entry(
+  BAD_SESSION: refusal(
     82,
-    'not-done',
-    false,
     'The session id is malformed.',
     'Build p2p ids with the SDK (`p2pSession(a, b)`).'
   ),
-  DUPLICATE_EXPIRED: entry(
+  DUPLICATE_EXPIRED: refusal(
     84,
-    'not-done',
-    false,
     'The message id is older than the deduplication window of its device, or a later message of its stream is stored. The message was either stored or abandoned before.',
     'Increase clientMsgId with each message, also across restarts. Do not repeat a message that has left the window: `order.window` messages, or 64 without an order.'
   ),
-  MESSAGE_ID_REUSED: entry(
+  MESSAGE_ID_REUSED: refusal(
     85,
-    'not-done',
-    false,
     'The message id or idempotency key was used before with different content.',
     'Use a new key for each message. Increase clientMsgId with each message and persist it across restarts, or use a new deviceId.'
   ),
@@ -255,17 +213,13 @@ export const requestErrors = {
     'The message arrived before its predecessor was stored, or a newer connection of its device has written to the session. An earlier attempt may still succeed.',
     'Send the message again after its predecessor, with the present `order.after`. The SDK does this automatically.'
   ),
-  MESSAGE_REFUSED: entry(
+  MESSAGE_REFUSED: refusal(
     466,
-    'not-done',
-    false,
     'The message is not allowed.',
     'Show the text of the error: it is the reason from the hook.'
   ),
-  HOOK_FAILED: entry(
+  HOOK_FAILED: refusal(
     467,
-    'not-done',
-    false,
     'The message could not be examined.',
     'Send it again later. Operators: see `hook_failed` in the logs.'
   ),
@@ -276,38 +230,28 @@ export const requestErrors = {
     'The connection sends faster than its limit.',
     'Send more slowly, and retry after the time that the response gives.'
   ),
-  KICKED: entry(
+  KICKED: refusal(
     89,
-    'not-done',
-    false,
     'A newer connection of the same device replaced this one, or an operator ended it.',
     'Do not reconnect automatically. Ask the user.'
   ),
-  DEVICE_REPLACED: entry(
+  DEVICE_REPLACED: refusal(
     99,
-    'not-done',
-    false,
     'The user has connected with another device, and the number of connected devices of this class is limited.',
     'Do not reconnect automatically. Ask the user. `devices` in the configuration sets the limits.'
   ),
-  WRONG_PORT: entry(
+  WRONG_PORT: refusal(
     94,
-    'not-done',
-    false,
     'The address belongs to a port of another kind than the client needs.',
     'A LogicClient needs the peer port of a node, `--connect` the control port, and a messenger client the client port of a gateway. The configuration lists them.'
   ),
-  CLIENT_CLOSED: entry(
+  CLIENT_CLOSED: refusal(
     95,
-    'not-done',
-    false,
     'The SDK client was closed before it sent the request.',
     'Create a new client and repeat the call.'
   ),
-  NOT_CONNECTED: entry(
+  NOT_CONNECTED: refusal(
     166,
-    'not-done',
-    false,
     'The SDK client has not been connected yet.',
     'Await `connect()` before this call.'
   ),
@@ -318,24 +262,18 @@ export const requestErrors = {
     'The store of the SDK client could not be read or written.',
     'Check that the path is that of a file in a writable folder, and that the disk has free space. `cause` is the error of the store.'
   ),
-  STORE_DAMAGED: entry(
+  STORE_DAMAGED: refusal(
     168,
-    'not-done',
-    false,
     'The store of the SDK client does not contain the state of a client.',
     'Check the path: the file may belong to another program. A damaged store can be deleted. The client then begins as a new device.'
   ),
-  BAD_REQUEST: entry(
+  BAD_REQUEST: refusal(
     96,
-    'not-done',
-    false,
     'An HTTP request is malformed or too large, or its path does not exist.',
     'Compare it with `GET /v1/openapi.json` of the entry point.'
   ),
-  REQUEST_TOO_LARGE: entry(
+  REQUEST_TOO_LARGE: refusal(
     460,
-    'not-done',
-    false,
     'The HTTP request is larger than the server API (1 MiB) or a proxy accepts.',
     'Send smaller batches, or raise the limit of the proxy, such as `client_max_body_size` of nginx.'
   ),
@@ -353,24 +291,18 @@ export const requestErrors = {
     'No gateway has accepted the client before the timeout.',
     'Check the addresses and `ringset status`. `cause` is the error of the last attempt.'
   ),
-  INVALID_ARGUMENT: entry(
+  INVALID_ARGUMENT: refusal(
     93,
-    'not-done',
-    false,
     'An SDK call has a missing or invalid argument.',
     'The message names the argument and its valid values. See docs/build/client.md.'
   ),
-  CONFIG_INVALID: entry(
+  CONFIG_INVALID: refusal(
     100,
-    'not-done',
-    false,
     'The configuration breaks a rule.',
     'The message names file, line, field and rule.'
   ),
-  FORMAT_TOO_NEW: entry(
+  FORMAT_TOO_NEW: refusal(
     211,
-    'not-done',
-    false,
     'A later version of ringset has written the data. It was not changed.',
     'Use that version or a later one.'
   )

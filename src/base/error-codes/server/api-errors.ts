@@ -1,7 +1,4 @@
-import { type ErrorCodeEntry, entry } from '../error-code-entry.ts'
-
-const refusal = (number: number, summary: string, remedy: string): ErrorCodeEntry =>
-  entry(number, 'not-done', false, summary, remedy)
+import { type ErrorCodeEntry, entry, refusal } from '../error-code-entry.ts'
 
 /** Errors of the server API and its keys. */
 export const apiErrors = {

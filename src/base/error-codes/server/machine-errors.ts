@@ -1,18 +1,14 @@
-import { type ErrorCodeEntry, entry } from '../error-code-entry.ts'
+import { type ErrorCodeEntry, entry, refusal } from '../error-code-entry.ts'
 
 /** Errors for operators of several machines: supervisors, and the recovery of the arbiters. */
 export const machineErrors = {
-  SUPERVISED: entry(
+  SUPERVISED: refusal(
     390,
-    'not-done',
-    false,
     'A supervisor such as systemd runs the nodes of this data folder.',
     'Start and stop the nodes with the supervisor. `ringset set` needs `-c FILE`.'
   ),
-  NOT_SUPERVISED: entry(
+  NOT_SUPERVISED: refusal(
     391,
-    'not-done',
-    false,
     'The node has no supervisor that would start it again.',
     'Run `ringset roll` on the machine of the node, with its data folder as `--data`.'
   ),
@@ -23,10 +19,8 @@ export const machineErrors = {
     'The supervisor did not restart the node.',
     'Read the log of the node at its supervisor, which must start a process again after exit code 75. Start the node, then repeat the command.'
   ),
-  ARBITERS_ALIVE: entry(
+  ARBITERS_ALIVE: refusal(
     393,
-    'not-done',
-    false,
     'The arbiters have a leader or can elect one, so they need no recovery.',
     'Replace a dead arbiter with `ringset arbiter add`, `promote` and `remove`. If there is no leader, check the network between the arbiters.'
   ),
@@ -51,17 +45,13 @@ export const machineErrors = {
     'A command has failed on a machine of the deployment.',
     'The machine must accept `ssh`, as root or with `sudo` without a password; `--ssh` names another command. Correct the cause, then repeat the command: it continues.'
   ),
-  DEPLOYMENT_DIFFERS: entry(
+  DEPLOYMENT_DIFFERS: refusal(
     398,
-    'not-done',
-    false,
     'The folder is older than the deployment on a machine, or belongs to another one.',
     'Use the folder that has made the last change, or rebuild it with `ringset deploy pull --from HOST`.'
   ),
-  MACHINE_UNFIT: entry(
+  MACHINE_UNFIT: refusal(
     399,
-    'not-done',
-    false,
     'A machine lacks something that the installation needs.',
     'Correct this, then repeat the command.'
   ),

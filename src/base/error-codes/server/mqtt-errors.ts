@@ -1,25 +1,19 @@
-import { type ErrorCodeEntry, entry } from '../error-code-entry.ts'
+import { type ErrorCodeEntry, refusal } from '../error-code-entry.ts'
 
 /** Errors of MQTT clients. */
 export const mqttErrors = {
-  BAD_TOPIC: entry(
+  BAD_TOPIC: refusal(
     595,
-    'not-done',
-    false,
     'The MQTT topic or topic filter is not one of those that ringset has.',
     'docs/build/mqtt.md lists the topics. In a name, write `%`, `/`, `+` and `#` as `%25`, `%2F`, `%2B` and `%23`.'
   ),
-  TOO_MANY_SUBSCRIPTIONS: entry(
+  TOO_MANY_SUBSCRIPTIONS: refusal(
     596,
-    'not-done',
-    false,
     'The MQTT session has too many subscriptions, or their filters are too long.',
     'Use a wildcard, such as `inbox/#`.'
   ),
-  TOO_MANY_MQTT_SESSIONS: entry(
+  TOO_MANY_MQTT_SESSIONS: refusal(
     597,
-    'not-done',
-    false,
     'The user has too many persistent MQTT sessions.',
     'Give each device a fixed client identifier. To delete a session, connect with its identifier and a clean session.'
   )

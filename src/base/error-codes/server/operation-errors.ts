@@ -1,25 +1,19 @@
-import { type ErrorCodeEntry, entry } from '../error-code-entry.ts'
+import { type ErrorCodeEntry, entry, refusal } from '../error-code-entry.ts'
 
 /** Errors for operators: configuration, data, processes and Raft groups. */
 export const operationErrors = {
-  ALREADY_RUNNING: entry(
+  ALREADY_RUNNING: refusal(
     101,
-    'not-done',
-    false,
     'A process already uses this data folder or port.',
     'If the message names a port, `ss -ltnp` shows which process uses it: stop that process, or choose another port. If it names a drill or another command, wait until that ends. Otherwise stop the cluster of this data folder (`ringset down`), or choose another `--data`.'
   ),
-  NOT_RUNNING: entry(
+  NOT_RUNNING: refusal(
     102,
-    'not-done',
-    false,
     'No cluster runs from this data folder.',
     'If a supervisor such as systemd runs the nodes, name their data folder with `--data`, or a node with `--connect`. To start a cluster on this machine, run `ringset up`.'
   ),
-  NODE_UNKNOWN: entry(
+  NODE_UNKNOWN: refusal(
     103,
-    'not-done',
-    false,
     'The cluster has no node of that name.',
     '`ringset status` lists the nodes.'
   ),
@@ -30,24 +24,18 @@ export const operationErrors = {
     'The disk of the data folder is full, or a read or write failed. The process stops.',
     'Free space on the disk, or replace the disk if it fails. Then start the node again.'
   ),
-  DATA_DAMAGED: entry(
+  DATA_DAMAGED: refusal(
     105,
-    'not-done',
-    false,
     'Checksum verification of the data folder failed.',
     'Start the node again: the leader repairs the data. If the node does not start because no other replica exists, restore its `db` folder from a backup. In all other cases move the folder of the node away, but do not delete it. See docs/operate/troubleshooting.md.'
   ),
-  ROW_VERSION_UNKNOWN: entry(
+  ROW_VERSION_UNKNOWN: refusal(
     187,
-    'not-done',
-    false,
     'A stored row has a version that this release cannot read.',
     'A newer release wrote the row, on this node or on the node that sent it. Upgrade this node to the newest release in the cluster.'
   ),
-  DATA_LOCKED: entry(
+  DATA_LOCKED: refusal(
     106,
-    'not-done',
-    false,
     'Another process or client has locked the data.',
     'First stop that process or close that client.'
   ),
@@ -65,24 +53,14 @@ export const operationErrors = {
     'The operating system denies access to the data folder.',
     'Run a command with `sudo`. If a node fails, change the owner of the folder to its user (`chown -R`), and mount the disk for writing. Operating systems often remount a failing disk read-only. Then start the node again.'
   ),
-  USAGE: entry(
-    107,
-    'not-done',
-    false,
-    'The command line is invalid.',
-    'Run the command with --help.'
-  ),
-  NODE_FAILED: entry(
+  USAGE: refusal(107, 'The command line is invalid.', 'Run the command with --help.'),
+  NODE_FAILED: refusal(
     110,
-    'not-done',
-    false,
     'A node process exited unexpectedly.',
     'Read the end of its log: nodes/ID/node.log in the data folder, or logs/ID.log in the --report folder of a drill.'
   ),
-  SLOT_UNKNOWN: entry(
+  SLOT_UNKNOWN: refusal(
     145,
-    'not-done',
-    false,
     'The cluster has no such slot.',
     'Slots are numbered from 0. `ringset table` shows the number of slots.'
   ),
@@ -93,31 +71,23 @@ export const operationErrors = {
     'The slot is moving to another set.',
     'Wait until the move ends, or abort it with `ringset slot abort`.'
   ),
-  SLOT_PINNED: entry(
+  SLOT_PINNED: refusal(
     149,
-    'not-done',
-    false,
     'The slot is pinned to another set.',
     '`ringset pin list` shows the pin. `ringset pin remove` removes it.'
   ),
-  TENANT_UNKNOWN: entry(
+  TENANT_UNKNOWN: refusal(
     160,
-    'not-done',
-    false,
     'The cluster has no such tenant.',
     '`ringset pin list` shows the tenants. Tenants and their prefixes are declared in `cluster.tenants` before the first start and cannot be added later.'
   ),
-  SET_UNKNOWN: entry(
+  SET_UNKNOWN: refusal(
     111,
-    'not-done',
-    false,
     'The cluster has no set of that name.',
     '`ringset status` lists the sets.'
   ),
-  SET_USED: entry(
+  SET_USED: refusal(
     155,
-    'not-done',
-    false,
     'Another set of the cluster has or had that name.',
     'Choose another name. Names of sets cannot be reused.'
   ),
@@ -128,38 +98,28 @@ export const operationErrors = {
     'The set still has slots, moves, messages for other sets, or data of slots that have moved.',
     '`ringset set remove` waits until the set is empty. `ringset status` shows what is left.'
   ),
-  LAST_SET: entry(
+  LAST_SET: refusal(
     157,
-    'not-done',
-    false,
     'No other set of the cluster accepts slots.',
     'Add a set first, or cancel the removal of another set with `ringset set add`.'
   ),
-  SET_PINNED: entry(
+  SET_PINNED: refusal(
     158,
-    'not-done',
-    false,
     'Users are pinned to the set.',
     'Remove the pins first; `ringset pin list` shows them.'
   ),
-  SET_DRAINING: entry(
+  SET_DRAINING: refusal(
     159,
-    'not-done',
-    false,
     'The set is being removed and accepts no slots or users.',
     'Choose another set, or cancel the removal with `ringset set add`.'
   ),
-  SET_LOST: entry(
+  SET_LOST: refusal(
     161,
-    'not-done',
-    false,
     'The set is lost. It accepts no slots or users; its data is read from one replica until the last slot has moved away.',
     'Choose another set. To continue the recovery, run `ringset set recover` again with the same replica or without one.'
   ),
-  SET_ALIVE: entry(
+  SET_ALIVE: refusal(
     162,
-    'not-done',
-    false,
     'The set has a leader or can elect one, so it is not lost.',
     'If the set has a leader, `ringset set remove` moves its slots away without data loss. If it has none, wait for the election.'
   ),
@@ -170,73 +130,53 @@ export const operationErrors = {
     'No replica of the set that holds data responds.',
     'Start a node whose data folder still exists. If no data folder exists, see docs/operate/troubleshooting.md.'
   ),
-  SURVIVOR_BEHIND: entry(
+  SURVIVOR_BEHIND: refusal(
     164,
-    'not-done',
-    false,
     'Another reachable replica has newer data than the given one, so avoidable data loss would follow.',
     'Omit `--from`. If the other replica must not be used, stop its node first.'
   ),
-  LOSS_NOT_ACCEPTED: entry(
+  LOSS_NOT_ACCEPTED: refusal(
     165,
-    'not-done',
-    false,
     'The command may lose acknowledged messages and needs explicit consent.',
     'Read the output of the command, switch off the machines that it names, and repeat it with `--accept-loss`.'
   ),
-  HISTORY_INVALID: entry(
+  HISTORY_INVALID: refusal(
     120,
-    'not-done',
-    false,
     'A line of the history has an invalid format.',
     'Compare the line with docs/reference/history-format.md. The last line may be incomplete if the run was interrupted.'
   ),
-  FAULT_CONTROL_OFF: entry(
+  FAULT_CONTROL_OFF: refusal(
     125,
-    'not-done',
-    false,
     'Fault injection is disabled on the node: `cluster.faultControl` is off.',
     'A drill that starts its own cluster needs no preparation. For a running cluster see docs/operate/chaos.md.'
   ),
-  DRILL_UNABLE: entry(
+  DRILL_UNABLE: refusal(
     126,
-    'not-done',
-    false,
     'This cluster or machine does not support a step of the scenario.',
     'Remove what the message names, choose another scenario, or omit the option.'
   ),
-  RECORD_DAMAGED: entry(
+  RECORD_DAMAGED: refusal(
     169,
-    'not-done',
-    false,
     'A file in which a command records its processes or changes is malformed.',
     'No messages are affected. For `cluster.json`, end the processes of the nodes, delete the file, and run `ringset up`. For `drill.json`, delete the file; `ringset status` then shows nodes that are down and gateways that are draining.'
   ),
-  REPLICA_UNKNOWN: entry(
+  REPLICA_UNKNOWN: refusal(
     130,
-    'not-done',
-    false,
     'The group has no replica with that number.',
     '`ringset status` lists the replicas of each set.'
   ),
-  REPLICA_USED: entry(
+  REPLICA_USED: refusal(
     131,
-    'not-done',
-    false,
     'The number of a new replica must be higher than all numbers that its group has used.',
     'Give the new replica a higher number in the configuration and start its node again.'
   ),
-  NOT_JOINING: entry(
+  NOT_JOINING: refusal(
     132,
-    'not-done',
-    false,
     'The node runs no replica of the group that is waiting to be added.',
     'Give the node a router role of the set, or an arbiter role, with a new number and `join: true`, and start it. Its folder must have no data of an earlier replica of the group.'
   ),
-  NOT_VOTER: entry(
+  NOT_VOTER: refusal(
     133,
-    'not-done',
-    false,
     'The replica has no vote in its group.',
     'Promote it first (`ringset router promote SET REPLICA`), or name a voter.'
   ),
@@ -282,24 +222,18 @@ export const operationErrors = {
     'The change would leave the group without a reachable majority.',
     'First restart the other replicas, or add and promote a new one.'
   ),
-  LAST_VOTER: entry(
+  LAST_VOTER: refusal(
     140,
-    'not-done',
-    false,
     'The replica is the only voter of its group.',
     'Add and promote another replica first.'
   ),
-  VERSION_TOO_OLD: entry(
+  VERSION_TOO_OLD: refusal(
     210,
-    'not-done',
-    false,
     'The cluster has a feature level that this version of ringset does not know.',
     'Install the version that the other nodes run. The level of a cluster cannot be lowered.'
   ),
-  FORMAT_TOO_OLD: entry(
+  FORMAT_TOO_OLD: refusal(
     212,
-    'not-done',
-    false,
     'A version of ringset before 1.1.0 has written the data, and this one cannot read it. It was not changed.',
     'To keep the data, use the version that wrote it. To start without it, move the data folder away, or name another one with `--data`.'
   ),
@@ -317,10 +251,8 @@ export const operationErrors = {
     'The hand-over of leadership timed out.',
     '`ringset status` shows the leader. Repeat the command, or name another replica.'
   ),
-  TRANSFER_UNKNOWN: entry(
+  TRANSFER_UNKNOWN: refusal(
     150,
-    'not-done',
-    false,
     'The cluster has no gateway of that name.',
     '`ringset status` lists the gateways of each set.'
   ),
@@ -331,31 +263,23 @@ export const operationErrors = {
     'No other gateway or logic service of the set is up.',
     'Start another one or cancel its drain. `--force` drains a gateway anyway.'
   ),
-  NOT_LOCAL: entry(
+  NOT_LOCAL: refusal(
     581,
-    'not-done',
-    false,
     'Test traffic and faults need a cluster that `ringset up` has started.',
     'For other clusters, use `ringset chaos run --attach`.'
   ),
-  SIGN_IN_TOO_OLD: entry(
+  SIGN_IN_TOO_OLD: refusal(
     660,
-    'not-done',
-    false,
     'This action needs a sign-in of the last 15 minutes.',
     'Sign in again, and repeat it.'
   ),
-  CONSOLE_SECRET_WRONG: entry(
+  CONSOLE_SECRET_WRONG: refusal(
     661,
-    'not-done',
-    false,
     'The secret of the console is missing or wrong.',
     'Open the link that `ringset console` prints.'
   ),
-  LAST_ENTRY_POINT: entry(
+  LAST_ENTRY_POINT: refusal(
     582,
-    'not-done',
-    false,
     'This node has the last working entry point, so the console could not restore it.',
     'Restore another entry point first, or use `ringset node`.'
   ),
@@ -366,24 +290,18 @@ export const operationErrors = {
     'Another long action of the console is running.',
     'Wait for its end, or stop it.'
   ),
-  SET_NOT_PREPARED: entry(
+  SET_NOT_PREPARED: refusal(
     584,
-    'not-done',
-    false,
     'The configuration has no new set, and the console cannot start nodes on other machines.',
     'Add the set and its roles to the configuration of all machines, and start or restart their nodes. Then add it here. See docs/operate/machines.md.'
   ),
-  BACKUP_HAS_NO_ROOM: entry(
+  BACKUP_HAS_NO_ROOM: refusal(
     585,
-    'not-done',
-    false,
     'The disk for backups of the console has less than twice `storage.reserveBytes` free.',
     'Delete old backups, or set `console.backupFolder` to a folder on another disk.'
   ),
-  TOO_MANY_ROOM_BANS: entry(
+  TOO_MANY_ROOM_BANS: refusal(
     355,
-    'not-done',
-    false,
     'More than 1,000 users would be banned from the room.',
     'Lift earlier bans first.'
   )

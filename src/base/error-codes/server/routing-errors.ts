@@ -1,11 +1,9 @@
-import { type ErrorCodeEntry, entry } from '../error-code-entry.ts'
+import { type ErrorCodeEntry, entry, refusal } from '../error-code-entry.ts'
 
 /** Errors of links, routing and replication. Gateways never send them to clients. */
 export const routingErrors = {
-  UNAUTHENTICATED: entry(
+  UNAUTHENTICATED: refusal(
     42,
-    'not-done',
-    false,
     'One side of a connection does not accept the certificate of the other.',
     'Use a current credential of this cluster. `ringset pki show` lists authorities and expiry dates.'
   ),
@@ -30,10 +28,8 @@ export const routingErrors = {
     'Leadership changed while the request was being replicated.',
     'Retry with the same message id.'
   ),
-  REPLACED: entry(
+  REPLACED: refusal(
     71,
-    'not-done',
-    false,
     'A process that started later with the same id has replaced this one in the cluster.',
     'Stop one of the two processes, or give each a different id.'
   ),
@@ -72,21 +68,17 @@ export const routingErrors = {
     'The request was routed with a newer table than this router has.',
     'Retry after the time that the response gives. The router fetches the table.'
   ),
-  TRANSFER_EXPIRED: entry(
+  TRANSFER_EXPIRED: refusal(
     69,
-    'not-done',
-    false,
     'The lease of this gateway instance has expired, and its routes were removed.',
     'Nothing: the gateway starts a new instance, and its clients reconnect.'
   ),
-  EPOCH_CONFLICT: entry(
+  EPOCH_CONFLICT: refusal(
     70,
-    'not-done',
-    false,
     'The nodes have a routing table that the arbiter group did not issue.',
     'If the arbiters have all their data, stop all nodes, delete `table.bin` in the folder of each node, and start the nodes. If they have lost data, run `ringset arbiter recover`.'
   ),
-  UNKNOWN_SESSION: entry(83, 'not-done', false, 'The session does not exist.', 'Check the id.'),
+  UNKNOWN_SESSION: refusal(83, 'The session does not exist.', 'Check the id.'),
   NOT_CONTIGUOUS: entry(
     86,
     'not-done',
@@ -94,17 +86,13 @@ export const routingErrors = {
     'The copy of a session lacks messages before an imported one.',
     'Nothing: the copy fetches the missing messages automatically.'
   ),
-  UNKNOWN_COMMAND: entry(
+  UNKNOWN_COMMAND: refusal(
     87,
-    'not-done',
-    false,
     'The router does not support this command version.',
     'Upgrade the routers before the logic services.'
   ),
-  QUOTA_NEEDED: entry(
+  QUOTA_NEEDED: refusal(
     342,
-    'not-done',
-    false,
     'The message begins a conversation, which the set of its sender has not counted yet.',
     'The logic sends QUOTA to that set, and repeats the message.'
   )

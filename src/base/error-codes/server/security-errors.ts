@@ -1,32 +1,24 @@
-import { entry } from '../error-code-entry.ts'
+import { refusal } from '../error-code-entry.ts'
 
 /** Errors about certificates, the cluster secret and accounts. */
 export const securityErrors = {
-  SECRET_MISSING: entry(
+  SECRET_MISSING: refusal(
     360,
-    'not-done',
-    false,
     'A file with the cluster secret, a credential or the certificate authority is missing or cannot be read.',
     'Copy it from the folder in which the cluster was created, and check its owner. Only for a new cluster: `ringset pki init`.'
   ),
-  BAD_CREDENTIAL: entry(
+  BAD_CREDENTIAL: refusal(
     361,
-    'not-done',
-    false,
     'The credential is malformed, has expired, or belongs to another node.',
     'Inspect it with `ringset pki show FILE`. Get a new one with `ringset pki issue` or `ringset pki renew`.'
   ),
-  ROTATION_OUT_OF_ORDER: entry(
+  ROTATION_OUT_OF_ORDER: refusal(
     362,
-    'not-done',
-    false,
     'This step of replacing the certificate authority or the cluster secret is not safe yet.',
     'The steps are `begin`, `switch` and `finish`. Copy the changed files to all machines after each one. `ringset pki show` names the next step.'
   ),
-  ACCOUNT_NOT_FOUND: entry(
+  ACCOUNT_NOT_FOUND: refusal(
     516,
-    'not-done',
-    false,
     'There is no built-in account with this name.',
     '`ringset user list` shows the accounts, and `ringset user invite NAME` creates one.'
   )

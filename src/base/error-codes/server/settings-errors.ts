@@ -1,25 +1,19 @@
-import { type ErrorCodeEntry, entry } from '../error-code-entry.ts'
+import { type ErrorCodeEntry, entry, refusal } from '../error-code-entry.ts'
 
 /** Errors of cluster-wide settings. */
 export const settingsErrors = {
-  SETTING_INVALID: entry(
+  SETTING_INVALID: refusal(
     405,
-    'not-done',
-    false,
     'A cluster-wide setting is unknown, or its value is not allowed.',
     'Nothing was changed. `ringset config get` lists the settings, and `ringset config explain FIELD` the allowed values.'
   ),
-  SETTINGS_VERSION_UNKNOWN: entry(
+  SETTINGS_VERSION_UNKNOWN: refusal(
     406,
-    'not-done',
-    false,
     'The history of the settings does not have that version.',
     '`ringset config history` lists the versions.'
   ),
-  DELETION_UNCONFIRMED: entry(
+  DELETION_UNCONFIRMED: refusal(
     621,
-    'not-done',
-    false,
     'The change of the settings would delete data.',
     'Nothing was changed. If you want that, repeat the command with `--yes`. A duration without a unit is in milliseconds.'
   ),
