@@ -39,6 +39,7 @@ import { SlotPolicies } from './retention/slot-policies.ts'
 import { StorageQuota } from './retention/storage-quota.ts'
 import { RoomHome } from './rooms/room-home.ts'
 import { SessionRoutes } from './session-routes.ts'
+import type { SharedPorts } from './shared-ports.ts'
 import { ChangeIndex } from './sync/change-index.ts'
 import { StartTimes } from './sync/start-times.ts'
 
@@ -96,22 +97,22 @@ export function createLeaderParts(ports: LeaderPorts) {
   const clock = new DeletionClock(parts, limits, proposals)
   const journalLimits = new JournalLimits(parts, limits, proposals, ports.events)
   const proposer = new Proposer(admission, proposals, replies)
-  const shared = { parts, admission, routes, proposals, proposer, replies, clock }
+  const shared = { parts, limits, admission, routes, proposals, proposer, replies, clock }
   const notices: Notices = new Notices(parts, routes, (uid, session) =>
     receipts.deliveredTo(uid, session)
   )
-  const receipts = new Receipts(parts, routes, proposals, notices)
-  const leases = new Leases(parts, admission, proposals, replies, ports.transferLeaseMs)
-  const sequences = new SequenceAllocator(parts, proposals, replies)
+  const receipts = new Receipts(shared, notices)
+  const leases = new Leases(shared, ports.transferLeaseMs)
+  const sequences = new SequenceAllocator(shared)
   const groups = new GroupRequests(parts, proposals)
   const quotas = new Quotas(env, limits)
   const storage = new StorageQuota(parts, limits)
   const readAhead = new ReadAhead(parts)
-  const handlers = { limits, leases, sequences, groups, quotas, storage, readAhead }
+  const handlers = { leases, sequences, groups, quotas, storage, readAhead }
   const requests = new Requests({ ...shared, ...handlers })
   const puller = new GapPuller(parts, routes, proposals)
   const eraser = new Eraser(parts, proposals)
-  const indexes = createIndexes(parts, limits, routes, proposals, clock)
+  const indexes = createIndexes(shared)
   const moving = { ...shared, survives, arbiterReachable }
   return {
     readAhead,
@@ -120,7 +121,7 @@ export function createLeaderParts(ports: LeaderPorts) {
     // Fails the unlogged commands of a term before later parts propose those of the next one.
     proposals,
     ...indexes,
-    reads: new Reads({ ...shared, ...indexes, receipts, storage }, limits),
+    reads: new Reads({ ...shared, ...indexes, receipts, storage }),
     // Messages are sent before the notices that refer to them.
     delivery: new Delivery(parts, routes, limits),
     notices,
@@ -132,17 +133,17 @@ export function createLeaderParts(ports: LeaderPorts) {
     clock,
     journalLimits,
     policies: new SlotPolicies(parts, limits, proposals),
-    expiry: new Expiry(shared, limits, groups),
+    expiry: new Expiry(shared, groups),
     archiveWatch: new ArchiveWatch(parts, proposals),
     records: new RecordRequests(shared),
     rooms: new RoomHome(shared),
     notifier: new Notifier(shared, ports.transferLeaseMs),
     events: new EventSource(shared),
-    journalUpkeep: new JournalUpkeep(parts, proposals, journalLimits, clock),
+    journalUpkeep: new JournalUpkeep(shared, journalLimits),
     // Ends calls that have timed out before the following parts repeat them.
     calls: parts.calls,
-    sender: new ChannelSender(parts, routes, limits, proposals),
-    receiver: new ChannelReceiver(parts, admission, routes, proposals, replies, readAhead),
+    sender: new ChannelSender(shared),
+    receiver: new ChannelReceiver(shared, readAhead),
     puller,
     restrictions: new RestrictionSender(parts, proposals),
     eraser,
@@ -166,13 +167,7 @@ export function turnStepsOf(parts: readonly LeaderPart[]) {
 export type TurnSteps = ReturnType<typeof turnStepsOf>
 
 /** The parts that spare a read the visit of all conversations of its user. */
-function createIndexes(
-  parts: RouterParts,
-  limits: RouterLimits,
-  routes: SessionRoutes,
-  proposals: Proposals,
-  clock: DeletionClock
-) {
+function createIndexes({ parts, limits, routes, proposals, clock }: SharedPorts) {
   const leftGroups = new LeftGroups(parts, routes, proposals)
   const orderBuilder = new OrderBuilder(parts, limits, proposals)
   const changes = new ChangeIndex(parts, limits.indexedChanges)

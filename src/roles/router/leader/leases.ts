@@ -3,10 +3,8 @@ import { transferEndpoint } from '../../../protocol/endpoint.ts'
 import type { Packet } from '../../../protocol/packets/packet.ts'
 import { writeCommand } from '../state/commands.ts'
 import { instanceId, instancesMax } from '../state/users/transfers.ts'
-import type { Admission, RouterParts } from './admission.ts'
 import { Evictions } from './evictions.ts'
-import type { Proposals } from './proposals.ts'
-import type { Replies } from './replies.ts'
+import type { SharedPorts } from './shared-ports.ts'
 
 interface Lease {
   readonly transferId: string
@@ -29,28 +27,16 @@ const stallMs = 100
  */
 export class Leases {
   readonly evictions: Evictions
-  readonly #parts: RouterParts
-  readonly #admission: Admission
-  readonly #proposals: Proposals
-  readonly #replies: Replies
+  readonly #ports: SharedPorts
   readonly #leaseMs: number
   readonly #leases = new Map<string, Lease>()
   #lastTickMs: number
 
-  constructor(
-    parts: RouterParts,
-    admission: Admission,
-    proposals: Proposals,
-    replies: Replies,
-    leaseMs: number
-  ) {
-    this.evictions = new Evictions(parts.env, leaseMs)
-    this.#parts = parts
-    this.#admission = admission
-    this.#proposals = proposals
-    this.#replies = replies
+  constructor(ports: SharedPorts, leaseMs: number) {
+    this.evictions = new Evictions(ports.parts.env, leaseMs)
+    this.#ports = ports
     this.#leaseMs = leaseMs
-    this.#lastTickMs = parts.env.nowMs()
+    this.#lastTickMs = ports.parts.env.nowMs()
   }
 
   /** Connections of live instances, as last reported. */
@@ -62,9 +48,9 @@ export class Leases {
 
   onLeadership(leading: boolean): void {
     this.#leases.clear()
-    this.#lastTickMs = this.#parts.env.nowMs()
+    this.#lastTickMs = this.#ports.parts.env.nowMs()
     if (!leading) return
-    const { machine, rows } = this.#parts
+    const { machine, rows } = this.#ports.parts
     for (const { transferId, transferBootId, alive } of machine.transfers.all(rows)) {
       if (alive) this.granted(transferId, transferBootId)
     }
@@ -73,7 +59,7 @@ export class Leases {
   /** Grants one full lease from now on. */
   granted(transferId: string, transferBootId: number, connections?: number): void {
     const id = instanceId(transferId, transferBootId)
-    const untilMs = this.#parts.env.nowMs() + this.#leaseMs
+    const untilMs = this.#ports.parts.env.nowMs() + this.#leaseMs
     const known = this.#leases.get(id)
     if (known !== undefined) {
       known.untilMs = untilMs
@@ -94,26 +80,26 @@ export class Leases {
   onRenew(from: EndpointId, request: Packet<'RENEW'>): void {
     const { transferId, transferBootId, connections } = request.payload
     if (from !== transferEndpoint(transferId)) {
-      this.#replies.error(from, request, 'FORBIDDEN')
+      this.#ports.replies.error(from, request, 'FORBIDDEN')
       return
     }
-    const code = this.#admission.leadership()
+    const code = this.#ports.admission.leadership()
     if (code !== undefined) {
-      this.#replies.error(from, request, code, this.#admission.hint(code, request.slot))
+      this.#ports.replies.error(from, request, code, this.#ports.admission.hint(code, request.slot))
       return
     }
-    const { machine, rows } = this.#parts
+    const { machine, rows } = this.#ports.parts
     if (machine.transfers.dead(rows, transferId, transferBootId)) {
-      this.#replies.error(from, request, 'TRANSFER_EXPIRED')
+      this.#ports.replies.error(from, request, 'TRANSFER_EXPIRED')
       return
     }
     this.granted(transferId, transferBootId, connections)
     this.evictions.renewed(from)
-    this.#replies.ok(from, request, 'RENEW_OK', { leaseMs: this.#leaseMs })
+    this.#ports.replies.ok(from, request, 'RENEW_OK', { leaseMs: this.#leaseMs })
   }
 
   tick(): void {
-    const nowMs = this.#parts.env.nowMs()
+    const nowMs = this.#ports.parts.env.nowMs()
     const stalledMs = nowMs - this.#lastTickMs
     this.#lastTickMs = nowMs
     for (const [id, lease] of this.#leases) {
@@ -123,19 +109,19 @@ export class Leases {
   }
 
   #expire(id: string, lease: Lease): void {
-    const { env, machine, rows } = this.#parts
+    const { env, machine, rows } = this.#ports.parts
     const { transferId, transferBootId } = lease
     if (!machine.transfers.alive(rows, transferId, transferBootId)) {
       // The instance never registered a route: there is nothing to drop.
       this.#leases.delete(id)
       return
     }
-    const writer = this.#proposals.open()
+    const writer = this.#ports.proposals.open()
     if (writer === undefined) return
     lease.expiring = true
     env.log.warn('transfer_lease_expired', { transferId, transferBootId })
     writeCommand(writer, 'expireTransfer', { transferId, transferBootId })
-    this.#proposals.own(() => {
+    this.#ports.proposals.own(() => {
       if (!machine.transfers.alive(rows, transferId, transferBootId)) this.#leases.delete(id)
       else lease.expiring = false
     })

@@ -7,10 +7,8 @@ import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import { hardLimits, type Message } from '../../../protocol/packets/layouts.ts'
 import { type Packet, packet } from '../../../protocol/packets/packet.ts'
 import type { RowPage } from '../../../raft/replica/store.ts'
-import type { Admission, RouterParts } from '../leader/admission.ts'
-import type { Proposals } from '../leader/proposals.ts'
-import { headerOf, type Replies } from '../leader/replies.ts'
-import type { SessionRoutes } from '../leader/session-routes.ts'
+import { headerOf } from '../leader/replies.ts'
+import type { SharedPorts } from '../leader/shared-ports.ts'
 import { isCommandError } from '../state/commands/command.ts'
 import { slotGroupRows } from '../state/groups/group-copies.ts'
 import { encodeBase } from '../state/retention/bases.ts'
@@ -23,14 +21,9 @@ import { proposeStep } from './step-proposal.ts'
 type SlotRead = Packet<'SLOT_READ'>
 type Answer = PayloadOf<'SLOT_READ_OK'>
 
-export interface SourcePorts {
+export interface SourcePorts extends SharedPorts {
   /** The set is lost, and this replica provides its remaining data, which no longer changes. */
   survives(): boolean
-  readonly parts: RouterParts
-  readonly admission: Admission
-  readonly routes: SessionRoutes
-  readonly proposals: Proposals
-  readonly replies: Replies
 }
 
 /** Limit for messages, and for each range of rows: the first answer has a page of each range. */
@@ -44,21 +37,11 @@ const empty: Answer = { sealed: false, next: '', sessions: [], messages: [], row
  * that any leader can continue. Data that changes before the seal is requested again after it.
  */
 export class SlotSource {
-  readonly #parts: RouterParts
-  readonly #admission: Admission
-  readonly #routes: SessionRoutes
-  readonly #proposals: Proposals
-  readonly #replies: Replies
-  readonly #survives: () => boolean
+  readonly #ports: SourcePorts
   #reading = 0
 
-  constructor({ parts, admission, routes, proposals, replies, survives }: SourcePorts) {
-    this.#survives = survives
-    this.#parts = parts
-    this.#admission = admission
-    this.#routes = routes
-    this.#proposals = proposals
-    this.#replies = replies
+  constructor(ports: SourcePorts) {
+    this.#ports = ports
   }
 
   /** Throws RingsetError for a malformed request. */
@@ -78,9 +61,9 @@ export class SlotSource {
   }
 
   #refusal(from: EndpointId, { payload, epoch }: SlotRead): ErrorCode | undefined {
-    const { env, machine, rows } = this.#parts
-    const survives = this.#survives()
-    const leadership = survives ? undefined : this.#admission.leadership()
+    const { env, machine, rows } = this.#ports.parts
+    const survives = this.#ports.survives()
+    const leadership = survives ? undefined : this.#ports.admission.leadership()
     if (leadership !== undefined) return leadership
     const view = env.table()
     const { slot, part } = payload
@@ -99,26 +82,31 @@ export class SlotSource {
   }
 
   #refuse(from: EndpointId, request: SlotRead, code: ErrorCode): void {
-    const { env } = this.#parts
-    this.#replies.error(from, request, code, this.#admission.hint(code, request.payload.slot))
+    const { env } = this.#ports.parts
+    this.#ports.replies.error(
+      from,
+      request,
+      code,
+      this.#ports.admission.hint(code, request.payload.slot)
+    )
     if (code === 'ROUTER_BEHIND') env.send(from, packet('TABLE_PULL', {}))
   }
 
   #answer(from: EndpointId, request: SlotRead, answer: Partial<Answer>): void {
-    const { machine, rows } = this.#parts
+    const { machine, rows } = this.#ports.parts
     const state = machine.ownership.state(rows, request.payload.slot)
-    const sealed = this.#survives() || state === 'sealed'
-    this.#replies.ok(from, request, 'SLOT_READ_OK', { ...empty, ...answer, sealed })
+    const sealed = this.#ports.survives() || state === 'sealed'
+    this.#ports.replies.ok(from, request, 'SLOT_READ_OK', { ...empty, ...answer, sealed })
   }
 
   #messages({ payload }: SlotRead): Partial<Answer> {
-    const { env, machine, rows } = this.#parts
-    const survives = this.#survives()
+    const { env, machine, rows } = this.#ports.parts
+    const survives = this.#ports.survives()
     const messages: { session: string; message: Message }[] = []
     const bases: { session: string; base: Buffer }[] = []
     let bytes = 0
     for (const { session, from, to } of payload.ranges) {
-      const { slot } = this.#routes.route(session)
+      const { slot } = this.#ports.routes.route(session)
       const row = machine.sessions.get(rows, slot, session)
       const base = encodeBase(machine, rows, row, from)
       if (base !== undefined) {
@@ -143,14 +131,14 @@ export class SlotSource {
   }
 
   #seal(from: EndpointId, request: SlotRead): void {
-    const { machine, rows } = this.#parts
+    const { machine, rows } = this.#ports.parts
     const { slot, epoch: move } = request.payload
-    if (this.#survives() || machine.ownership.state(rows, slot) === 'sealed') {
+    if (this.#ports.survives() || machine.ownership.state(rows, slot) === 'sealed') {
       this.#answer(from, request, {})
       return
     }
     const header = { ...headerOf(request), kind: request.kind, payload: request.payload }
-    const ports = { parts: this.#parts, proposals: this.#proposals }
+    const ports = { parts: this.#ports.parts, proposals: this.#ports.proposals }
     const step = { step: 'seal', slot, move, epoch: 0 } as const
     const proposed = proposeStep(ports, step, result => {
       if (isCommandError(result)) this.#refuse(from, header as SlotRead, result.error)
@@ -178,13 +166,13 @@ export class SlotSource {
 
   #copiesOf(slot: number, sessions: readonly string[]): Answer['sessions'] {
     return sessions
-      .filter(session => this.#routes.route(session).slot !== slot)
+      .filter(session => this.#ports.routes.route(session).slot !== slot)
       .map(session => ({ ...this.#stateOf(session), senders: Buffer.alloc(0) }))
   }
 
   #stateOf(session: string): Answer['sessions'][number] {
-    const { machine, rows } = this.#parts
-    const { slot } = this.#routes.route(session)
+    const { machine, rows } = this.#ports.parts
+    const { slot } = this.#ports.routes.route(session)
     const { latest, state, senders } = machine.sessions.get(rows, slot, session)
     return { session, msgid: latest, state: copyOf(state), senders: Buffer.from(senders, 'latin1') }
   }
@@ -192,7 +180,7 @@ export class SlotSource {
   #rows(from: EndpointId, request: SlotRead, move: 'copied' | 'appended'): void {
     const prefix = slotPrefix(request.payload.slot)
     const rows: Answer['rows'] = []
-    const ranges = this.#parts.machine.catalog.namesOf(move).map(kind => `${prefix}/${kind}/`)
+    const ranges = this.#ports.parts.machine.catalog.namesOf(move).map(kind => `${prefix}/${kind}/`)
     this.#gather(from, request, ranges, {
       take: (_, [key, value]) => {
         rows.push({ key, value })
@@ -232,7 +220,7 @@ export class SlotSource {
     let open = asked.length
     const read = (range: string, at: number): void => {
       const bounds = { after: whole ? range : after, before: endOf(range), maxBytes: pageBytes }
-      this.#parts.replica.readRows(bounds, found => {
+      this.#ports.parts.replica.readRows(bounds, found => {
         pages[at] = found
         open--
         if (open > 0) return

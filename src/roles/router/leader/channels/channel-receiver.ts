@@ -5,11 +5,10 @@ import { type Packet, type PacketHeader, packet } from '../../../../protocol/pac
 import type { ImportResult } from '../../state/commands/channel-commands.ts'
 import { type ImportItem, writeImport } from '../../state/commands/channel-commands.ts'
 import { isCommandError } from '../../state/commands/command.ts'
-import { type Admission, isBehind, type RouterParts } from '../admission.ts'
-import type { Proposals } from '../proposals.ts'
-import { headerOf, type Replies } from '../replies.ts'
+import { isBehind } from '../admission.ts'
+import { headerOf } from '../replies.ts'
 import type { ReadAhead } from '../requests/read-ahead.ts'
-import type { SessionRoutes } from '../session-routes.ts'
+import type { SharedPorts } from '../shared-ports.ts'
 
 type ChannelPacket = Packet<'CHANNEL'>
 
@@ -31,27 +30,12 @@ const waitingMax = 16
  * that is applied.
  */
 export class ChannelReceiver {
-  readonly #parts: RouterParts
-  readonly #admission: Admission
-  readonly #routes: SessionRoutes
-  readonly #proposals: Proposals
-  readonly #replies: Replies
+  readonly #ports: SharedPorts
   readonly #readAhead: ReadAhead
   readonly #channels = new Map<string, IncomingChannel>()
 
-  constructor(
-    parts: RouterParts,
-    admission: Admission,
-    routes: SessionRoutes,
-    proposals: Proposals,
-    replies: Replies,
-    readAhead: ReadAhead
-  ) {
-    this.#parts = parts
-    this.#admission = admission
-    this.#routes = routes
-    this.#proposals = proposals
-    this.#replies = replies
+  constructor(ports: SharedPorts, readAhead: ReadAhead) {
+    this.#ports = ports
     this.#readAhead = readAhead
   }
 
@@ -62,40 +46,40 @@ export class ChannelReceiver {
 
   /** Throws RingsetError for a malformed batch. */
   onChannel(from: EndpointId, request: ChannelPacket): void {
-    const { env, setId } = this.#parts
+    const { env, setId } = this.#ports.parts
     const { sourceSet, targetSet, firstPosition, items } = request.payload
     if (targetSet !== setId || sourceSet === setId) {
       throw new RingsetError('BAD_PACKET', 'the channel belongs to another set')
     }
     if (!from.startsWith(`router/${sourceSet}/`)) throw new RingsetError('FORBIDDEN')
     checkSize(request)
-    const code = this.#admission.leadership() ?? this.#admission.room()
+    const code = this.#ports.admission.leadership() ?? this.#ports.admission.room()
     if (code !== undefined) {
-      this.#replies.error(from, request, code, this.#admission.hint(code, request.slot))
+      this.#ports.replies.error(from, request, code, this.#ports.admission.hint(code, request.slot))
       return
     }
     // With an older table this replica could miss that a member lives in this set now, and omit the
     // session from that user's index.
-    if (request.epoch > env.table().epoch || isBehind(this.#parts)) {
-      this.#replies.error(from, request, 'ROUTER_BEHIND')
+    if (request.epoch > env.table().epoch || isBehind(this.#ports.parts)) {
+      this.#ports.replies.error(from, request, 'ROUTER_BEHIND')
       env.send(from, packet('TABLE_PULL', {}))
       return
     }
     if (request.payload.routeEpoch < env.table().epoch && this.#hasItemsWithoutMember(request)) {
       // The sender must learn first that it has to send these items to another set.
-      this.#replies.error(from, request, 'STALE_SLOT')
+      this.#ports.replies.error(from, request, 'STALE_SLOT')
       return
     }
     const channel = this.#channel(sourceSet)
     if (channel === undefined) {
-      this.#replies.error(from, request, 'OVERLOADED')
+      this.#ports.replies.error(from, request, 'OVERLOADED')
       return
     }
     const applied = this.#applied(sourceSet)
     channel.proposed = Math.max(channel.proposed, applied)
     const last = firstPosition + items.length - 1
     if (last <= applied || firstPosition > channel.proposed + 1) {
-      this.#replies.ok(from, request, 'CHANNEL_OK', { position: applied })
+      this.#ports.replies.ok(from, request, 'CHANNEL_OK', { position: applied })
       return
     }
     if (last <= channel.proposed) {
@@ -109,7 +93,7 @@ export class ChannelReceiver {
   /** Whether the batch has items without a member in this set. */
   #hasItemsWithoutMember(request: ChannelPacket): boolean {
     return request.payload.items.some(
-      ({ session }) => this.#routes.ofItem(session).localMembers === 0
+      ({ session }) => this.#ports.routes.ofItem(session).localMembers === 0
     )
   }
 
@@ -119,28 +103,28 @@ export class ChannelReceiver {
     const known = channel.proposed + 1 - firstPosition
     for (let i = known; i < items.length; i++) {
       const { session, message } = items[i]!
-      const { slot, localMembers } = this.#routes.ofItem(session)
+      const { slot, localMembers } = this.#ports.routes.ofItem(session)
       this.#readAhead.add(slot, session)
       fresh.push({ slot, localMembers, session, message })
     }
-    const writer = this.#proposals.open()
+    const writer = this.#ports.proposals.open()
     if (writer === undefined) {
-      this.#replies.error(from, request, 'OVERLOADED')
+      this.#ports.replies.error(from, request, 'OVERLOADED')
       return
     }
     writeImport(writer, sourceSet, channel.proposed + 1, fresh)
     const last = firstPosition + items.length - 1
     channel.proposed = last
-    this.#proposals.own(result => {
+    this.#ports.proposals.own(result => {
       if (isCommandError(result)) {
         channel.proposed = this.#applied(sourceSet)
-        this.#replies.error(from, request, result.error)
+        this.#ports.replies.error(from, request, result.error)
         this.#refuseWaiting(channel, result.error)
         return
       }
       const { applied } = result as ImportResult
       if (applied < last) channel.proposed = applied
-      this.#replies.ok(from, request, 'CHANNEL_OK', { position: applied })
+      this.#ports.replies.ok(from, request, 'CHANNEL_OK', { position: applied })
       this.#answerWaiting(channel, applied)
     })
   }
@@ -159,18 +143,18 @@ export class ChannelReceiver {
     if (waiting.length === 0) return
     channel.waiting = []
     for (const { from, header } of waiting) {
-      this.#replies.ok(from, header, 'CHANNEL_OK', { position })
+      this.#ports.replies.ok(from, header, 'CHANNEL_OK', { position })
     }
   }
 
   #refuseWaiting(channel: IncomingChannel, code: ErrorCode): void {
     const { waiting } = channel
     channel.waiting = []
-    for (const { from, header } of waiting) this.#replies.error(from, header, code)
+    for (const { from, header } of waiting) this.#ports.replies.error(from, header, code)
   }
 
   #applied(sourceSet: string): number {
-    return this.#parts.machine.channels.applied(this.#parts.rows, sourceSet)
+    return this.#ports.parts.machine.channels.applied(this.#ports.parts.rows, sourceSet)
   }
 }
 

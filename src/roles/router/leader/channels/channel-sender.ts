@@ -3,14 +3,12 @@ import { decodeMessage } from '../../../../protocol/content/stored-message.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import { priorities } from '../../../../protocol/packets/packet.ts'
 import { isGroup } from '../../../../protocol/session.ts'
-import type { RouterLimits } from '../../limits.ts'
 import { commandError, isCommandError } from '../../state/commands/command.ts'
 import { type CommandOf, writeCommand } from '../../state/commands.ts'
 import { isState } from '../../state/sessions/session-state.ts'
-import { isBehind, type RouterParts } from '../admission.ts'
-import type { Proposals } from '../proposals.ts'
-import type { SessionRoutes } from '../session-routes.ts'
+import { isBehind } from '../admission.ts'
 import type { CallResult, SetCall } from '../set-calls.ts'
+import type { SharedPorts } from '../shared-ports.ts'
 import { OutgoingChannel } from './outgoing-channel.ts'
 
 /** The outbox is trimmed after this many acknowledged items, or after this time. */
@@ -27,28 +25,17 @@ interface TargetSet {
 
 /** The leader's senders of the channels to all other sets. */
 export class ChannelSender {
-  readonly #parts: RouterParts
-  readonly #routes: SessionRoutes
-  readonly #limits: RouterLimits
-  readonly #proposals: Proposals
+  readonly #ports: SharedPorts
   readonly #targets = new Map<string, TargetSet>()
 
-  constructor(
-    parts: RouterParts,
-    routes: SessionRoutes,
-    limits: RouterLimits,
-    proposals: Proposals
-  ) {
-    this.#parts = parts
-    this.#routes = routes
-    this.#limits = limits
-    this.#proposals = proposals
+  constructor(ports: SharedPorts) {
+    this.#ports = ports
   }
 
   onLeadership(leading: boolean): void {
     this.#targets.clear()
     if (!leading) return
-    const { machine, rows } = this.#parts
+    const { machine, rows } = this.#ports.parts
     for (const targetSet of machine.channels.targetSets(rows)) this.#target(targetSet)
   }
 
@@ -57,18 +44,18 @@ export class ChannelSender {
   }
 
   flush(leading: boolean): void {
-    if (!leading || isBehind(this.#parts)) return
+    if (!leading || isBehind(this.#ports.parts)) return
     for (const { channel } of this.#targets.values()) this.#pump(channel)
   }
 
   tick(): void {
-    const nowMs = this.#parts.env.nowMs()
+    const nowMs = this.#ports.parts.env.nowMs()
     for (const target of this.#targets.values()) this.#trim(target, nowMs)
   }
 
   /** Unacknowledged items per target set. */
   depths(): { targetSet: string; items: number }[] {
-    const { machine, rows } = this.#parts
+    const { machine, rows } = this.#ports.parts
     return machine.channels.targetSets(rows).map(targetSet => {
       const outbox = machine.channels.outbox(rows, targetSet)
       const acked = this.#targets.get(targetSet)?.channel.acked ?? 0
@@ -78,13 +65,13 @@ export class ChannelSender {
 
   #target(targetSet: string): TargetSet {
     return getOrInsert(this.#targets, targetSet, () => {
-      const channel = new OutgoingChannel(this.#parts, this.#limits, targetSet)
-      return { channel, trimmedAtMs: this.#parts.env.nowMs(), trimming: false }
+      const channel = new OutgoingChannel(this.#ports.parts, this.#ports.limits, targetSet)
+      return { channel, trimmedAtMs: this.#ports.parts.env.nowMs(), trimming: false }
     })
   }
 
   #pump(channel: OutgoingChannel): void {
-    const { env, calls, setId: sourceSet } = this.#parts
+    const { env, calls, setId: sourceSet } = this.#ports.parts
     const { targetSet } = channel
     const routeEpoch = env.table().epoch
     for (;;) {
@@ -110,7 +97,7 @@ export class ChannelSender {
 
   /** The target set was removed from the cluster. A set name is never used again. */
   #targetGone({ targetSet }: OutgoingChannel): boolean {
-    const { table } = this.#parts.env.table()
+    const { table } = this.#ports.parts.env.table()
     return table !== undefined && !table.sets.some(({ id }) => id === targetSet)
   }
 
@@ -129,13 +116,13 @@ export class ChannelSender {
    */
   #redirect(channel: OutgoingChannel, { firstPosition, items }: Batch): boolean {
     if (channel.redirecting) return true
-    const { env } = this.#parts
+    const { env } = this.#ports.parts
     const redirections: { position: number; redirection: CommandOf<'redirect'> }[] = []
     for (const [i, { session, message }] of items.entries()) {
       const position = firstPosition + i
       // A slot that arrives in a set pulls the messages of its groups.
       if (channel.redirected.has(position) || isGroup(session)) continue
-      const route = this.#routes.ofItem(session)
+      const route = this.#ports.routes.ofItem(session)
       const { slot, localMembers } = route
       const targetSets = route.targetSets.filter(setId => setId !== channel.targetSet)
       const wanted = targetSets.length < route.targetSets.length
@@ -154,7 +141,7 @@ export class ChannelSender {
     let open = redirections.length
     channel.redirecting = open > 0
     for (const { position, redirection } of redirections) {
-      const writer = this.#proposals.open()
+      const writer = this.#ports.proposals.open()
       const settled = (result: unknown): void => {
         const done = !isCommandError(result) && (result as { done: boolean }).done
         if (done) channel.redirected.add(position)
@@ -165,26 +152,26 @@ export class ChannelSender {
         continue
       }
       writeCommand(writer, 'redirect', redirection)
-      this.#proposals.own(settled)
+      this.#ports.proposals.own(settled)
     }
     return redirections.length > 0
   }
 
   #answered(channel: OutgoingChannel, call: SetCall, result: CallResult<'CHANNEL'>): void {
-    const nowMs = this.#parts.env.nowMs()
+    const nowMs = this.#ports.parts.env.nowMs()
     if (result === 'redirected') channel.rewind(nowMs)
     else if (result === 'failed') channel.failed(nowMs)
     else if (this.#isInOutbox(channel, result.position)) {
       channel.answered(call, result.position, nowMs)
     } else {
-      this.#parts.calls.avoid(call)
+      this.#ports.parts.calls.avoid(call)
       channel.failed(nowMs)
       this.#reportPosition(channel, result.position)
     }
   }
 
   #isInOutbox({ targetSet }: OutgoingChannel, position: number): boolean {
-    const { machine, rows } = this.#parts
+    const { machine, rows } = this.#ports.parts
     return position <= machine.channels.outbox(rows, targetSet).last
   }
 
@@ -193,7 +180,7 @@ export class ChannelSender {
    * them, so it is an error only if a majority confirms this one.
    */
   #reportPosition(channel: OutgoingChannel, position: number): void {
-    const { env, replica } = this.#parts
+    const { env, replica } = this.#ports.parts
     replica.read(confirmed => {
       if (!confirmed || this.#isInOutbox(channel, position)) return
       const { targetSet } = channel
@@ -202,7 +189,7 @@ export class ChannelSender {
   }
 
   #trim(target: TargetSet, nowMs: number): void {
-    const { machine, rows } = this.#parts
+    const { machine, rows } = this.#ports.parts
     const { channel } = target
     const { acked } = machine.channels.outbox(rows, channel.targetSet)
     const items = channel.acked - acked
@@ -210,13 +197,13 @@ export class ChannelSender {
     // At whole seconds, so that all channels and the receipts share one entry.
     const isDue = Math.floor(nowMs / trimMs) > Math.floor(target.trimmedAtMs / trimMs)
     if (items < trimItems && !isDue) return
-    const writer = this.#proposals.open()
+    const writer = this.#ports.proposals.open()
     if (writer === undefined) return
     target.trimming = true
     target.trimmedAtMs = nowMs
     const { targetSet, acked: position } = channel
     writeCommand(writer, 'channelAcked', { targetSet, position })
-    this.#proposals.own(() => {
+    this.#ports.proposals.own(() => {
       target.trimming = false
     })
   }

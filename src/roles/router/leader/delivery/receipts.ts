@@ -5,10 +5,9 @@ import { type Packet, packet, priorities } from '../../../../protocol/packets/pa
 import { writeCommand } from '../../state/commands.ts'
 import { isContact } from '../../state/sessions/read-cursors.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
-import type { RouterParts } from '../admission.ts'
 import { blocks } from '../conversations/user-views.ts'
-import type { Proposals } from '../proposals.ts'
-import type { SessionRoute, SessionRoutes } from '../session-routes.ts'
+import type { SessionRoute } from '../session-routes.ts'
+import type { SharedPorts } from '../shared-ports.ts'
 import type { Notices } from './notices.ts'
 
 type Item = PayloadOf<'RECEIPTS'>['items'][number]
@@ -50,9 +49,7 @@ const itemsMax = 1_000
  * a session after some time, so one entry covers many messages.
  */
 export class Receipts {
-  readonly #parts: RouterParts
-  readonly #routes: SessionRoutes
-  readonly #proposals: Proposals
+  readonly #ports: SharedPorts
   readonly #notices: Notices
   /** Viewer → session → receipt. */
   readonly #byViewer = new Map<string, Map<string, Receipt>>()
@@ -62,10 +59,8 @@ export class Receipts {
   #outgoing = new Map<string, Item[]>()
   #repeatedNotices = 0
 
-  constructor(parts: RouterParts, routes: SessionRoutes, proposals: Proposals, notices: Notices) {
-    this.#parts = parts
-    this.#routes = routes
-    this.#proposals = proposals
+  constructor(ports: SharedPorts, notices: Notices) {
+    this.#ports = ports
     this.#notices = notices
   }
 
@@ -79,7 +74,7 @@ export class Receipts {
   take(from: EndpointId, received: Packet<'RECEIPTS'>): void {
     const isFromRouter = isFrom(from, 'router')
     if (!isFromRouter && !isFrom(from, 'transfer')) throw new RingsetError('FORBIDDEN')
-    const { env, replica, setId } = this.#parts
+    const { env, replica, setId } = this.#ports.parts
     if (replica.leading()) {
       for (const item of received.payload.items) this.#add(item, isFromRouter)
     } else if (isFromRouter && received.hop === 0 && replica.leader() !== 0) {
@@ -96,9 +91,9 @@ export class Receipts {
 
   /** @param checked by the set of the user. The copy here may have fewer messages. */
   #add(item: Item, checked: boolean): void {
-    const route = this.#routes.ofMember(item.session, item.uid)
+    const route = this.#ports.routes.ofMember(item.session, item.uid)
     if (route === undefined) return
-    const { machine, rows } = this.#parts
+    const { machine, rows } = this.#ports.parts
     const row = machine.sessions.get(rows, route.slot, item.session)
     if (this.#raise(item, route, row, checked)) this.#announce(item, route, row, checked)
   }
@@ -121,7 +116,7 @@ export class Receipts {
 
   /** A user of this set sends no receipts to a user whom this user has blocked. */
   isFrozen(uid: string, { members }: SessionRoute): boolean {
-    return blocks(this.#parts, uid, members[1 - members.indexOf(uid)]!)
+    return blocks(this.#ports.parts, uid, members[1 - members.indexOf(uid)]!)
   }
 
   #announce(item: Item, route: SessionRoute, row: SessionRow, checked: boolean): void {
@@ -130,7 +125,7 @@ export class Receipts {
     if ((route.localMembers & bit) !== 0) {
       this.#notices.delivered(row, bit)
       const receipt = this.#byViewer.get(route.members[1 - member]!)!.get(item.session)!
-      if (isContact(row, 1 - member)) receipt.shownAtMs = this.#parts.env.wallMs()
+      if (isContact(row, 1 - member)) receipt.shownAtMs = this.#ports.parts.env.wallMs()
     } else if (!checked) this.#send(route, member, item)
   }
 
@@ -141,7 +136,7 @@ export class Receipts {
    */
   unknownSinceMs({ session, state }: SessionRow, viewers: number): number {
     if (this.#queue.size === 0 || (viewers !== 1 && viewers !== 2)) return 0
-    const viewer = this.#routes.route(session).members[viewers >> 1]!
+    const viewer = this.#ports.routes.route(session).members[viewers >> 1]!
     const receipt = this.#byViewer.get(viewer)?.get(session)
     const isShown = receipt && receipt.msgid >= state.members[receipt.member]!.deliveredTo
     return isShown ? Math.max(0, receipt.shownAtMs - connectMarginMs) : 0
@@ -168,7 +163,7 @@ export class Receipts {
   }
 
   tick(): void {
-    const nowMs = this.#parts.env.nowMs()
+    const nowMs = this.#ports.parts.env.nowMs()
     this.#repeatedNotices = 0
     let room = storesPerTick
     for (const receipt of this.#queue) {
@@ -183,7 +178,7 @@ export class Receipts {
   /** Sends receipts to other sets. A lost packet is replaced when the receipt is stored. */
   flush(leading: boolean): void {
     if (!leading || this.#outgoing.size === 0) return
-    const { env, hints } = this.#parts
+    const { env, hints } = this.#ports.parts
     for (const [setId, items] of this.#outgoing) {
       const to = hints.endpoint(env.table(), setId)
       if (to !== undefined)
@@ -212,13 +207,13 @@ export class Receipts {
   }
 
   #delay(receipt: Receipt): void {
-    receipt.dueAtMs = Math.floor((this.#parts.env.nowMs() + storeAfterMs) / gridMs) * gridMs
+    receipt.dueAtMs = Math.floor((this.#ports.parts.env.nowMs() + storeAfterMs) / gridMs) * gridMs
     this.#queue.delete(receipt)
     this.#queue.add(receipt)
   }
 
   #send({ memberSlots }: SessionRoute, member: number, item: Item): void {
-    const setId = this.#parts.env.table().owner(memberSlots[1 - member]!)?.setId
+    const setId = this.#ports.parts.env.table().owner(memberSlots[1 - member]!)?.setId
     if (setId === undefined) return
     const items = this.#outgoing.get(setId)
     if (items === undefined) this.#outgoing.set(setId, [item])
@@ -227,9 +222,9 @@ export class Receipts {
 
   /** @param done called exactly once, also if nothing can be stored now. */
   #store(receipt: Receipt, done: () => void): void {
-    const { machine, rows } = this.#parts
+    const { machine, rows } = this.#ports.parts
     const { session, member, msgid } = receipt
-    const route = this.#routes.route(session)
+    const route = this.#ports.routes.route(session)
     const isStored = (): boolean => {
       const { state } = machine.sessions.get(rows, route.slot, session)
       return state.members[member]!.deliveredTo >= receipt.msgid
@@ -240,7 +235,7 @@ export class Receipts {
       return
     }
     this.#delay(receipt)
-    const writer = this.#proposals.open()
+    const writer = this.#ports.proposals.open()
     if (writer === undefined) {
       done()
       return
@@ -258,7 +253,7 @@ export class Receipts {
       position: member,
       msgid
     })
-    this.#proposals.own(() => {
+    this.#ports.proposals.own(() => {
       if (isStored()) this.#forget(receipt)
       done()
     })

@@ -11,22 +11,14 @@ import { writeCommand } from '../../state/commands.ts'
 import { memberRefusal } from '../../state/groups/group-rules.ts'
 import { keepingRoomRows } from '../../state/rooms/rooms.ts'
 import { slotRowKey, slotRowName } from '../../state/rows/row-keys.ts'
-import type { Admission, RouterParts } from '../admission.ts'
 import type { GroupRequests } from '../groups/group-requests.ts'
-import type { Proposer } from '../proposer.ts'
-import type { Replies } from '../replies.ts'
 import type { SenderPage } from '../retention/archive.ts'
-import type { SessionRoutes } from '../session-routes.ts'
+import type { SharedPorts } from '../shared-ports.ts'
 import type { Eraser } from './eraser.ts'
 
 type Request = Packet<'ERASE'> | Packet<'USER_ROOMS'>
 
-interface Ports {
-  readonly parts: RouterParts
-  readonly admission: Admission
-  readonly routes: SessionRoutes
-  readonly proposer: Proposer
-  readonly replies: Replies
+interface Ports extends SharedPorts {
   readonly groups: GroupRequests
   readonly eraser: Eraser
 }

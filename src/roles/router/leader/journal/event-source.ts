@@ -7,10 +7,8 @@ import type { Packet } from '../../../../protocol/packets/packet.ts'
 import { writeCommand } from '../../state/commands.ts'
 import { slotRowKey, slotRowName } from '../../state/rows/row-keys.ts'
 import { timelineRows } from '../../state/sessions/timelines.ts'
-import type { Admission, RouterParts } from '../admission.ts'
-import type { Proposer } from '../proposer.ts'
-import type { Replies } from '../replies.ts'
 import { scannedKinds } from '../retention/archive-position.ts'
+import type { SharedPorts } from '../shared-ports.ts'
 import { EventPage, mergedEvents } from './event-pages.ts'
 
 /** An exporter that has not renewed its lease for this time can be replaced. */
@@ -33,13 +31,6 @@ const kinds = new Set([
 type EventRequest = Packet<typeof kinds extends Set<infer K> ? K : never>
 type Pull = Packet<'EVENTS_PULL'>
 type Scan = SinkProgress & { readonly scanAfter: string }
-
-interface EventSourcePorts {
-  readonly parts: RouterParts
-  readonly admission: Admission
-  readonly proposer: Proposer
-  readonly replies: Replies
-}
 
 /** What the leader knows about a sink. */
 interface SinkState {
@@ -75,11 +66,11 @@ export interface SinkStatus {
  * exporter that fails, or a new leader, continues at the stored cursors.
  */
 export class EventSource {
-  readonly #ports: EventSourcePorts
+  readonly #ports: SharedPorts
   readonly #sinks = new Map<string, SinkState>()
   #ownershipChanges = 0
 
-  constructor(ports: EventSourcePorts) {
+  constructor(ports: SharedPorts) {
     this.#ports = ports
   }
 

@@ -3,9 +3,7 @@ import { isCommandError } from '../../state/commands/command.ts'
 import { type CommandOf, writeCommand } from '../../state/commands.ts'
 import { reportedRows } from '../../state/journal/journal-rows.ts'
 import { slotRowKey, slotRowName } from '../../state/rows/row-keys.ts'
-import type { RouterParts } from '../admission.ts'
-import type { Proposals } from '../proposals.ts'
-import type { DeletionClock } from '../retention/deletion-clock.ts'
+import type { SharedPorts } from '../shared-ports.ts'
 
 /** Each slot is checked for expired events once in this time, or in `keepMs` if that is shorter. */
 const trimRoundMs = 60_000
@@ -23,10 +21,8 @@ type Upkeep = 'configureJournal' | 'trimJournal' | 'trimSetAside' | 'reportLostC
  * that have ended without an event.
  */
 export class JournalUpkeep {
-  readonly #parts: RouterParts
-  readonly #proposals: Proposals
+  readonly #ports: SharedPorts
   readonly #options: EventOptions
-  readonly #clock: DeletionClock
   #isConfiguring = false
   #nextTrimSlot = 0
   #trimAtMs = 0
@@ -38,15 +34,8 @@ export class JournalUpkeep {
   #ownershipChanges = -1
   #expiries = 0
 
-  constructor(
-    parts: RouterParts,
-    proposals: Proposals,
-    options: EventOptions,
-    clock: DeletionClock
-  ) {
-    this.#clock = clock
-    this.#parts = parts
-    this.#proposals = proposals
+  constructor(ports: SharedPorts, options: EventOptions) {
+    this.#ports = ports
     this.#options = options
   }
 
@@ -59,11 +48,11 @@ export class JournalUpkeep {
   }
 
   onTable(): void {
-    if (this.#parts.replica.leading()) this.#configure()
+    if (this.#ports.parts.replica.leading()) this.#configure()
   }
 
   tick(): void {
-    const { env, machine, rows } = this.#parts
+    const { env, machine, rows } = this.#ports.parts
     if (machine.journal.settings.ofGroup(rows).enabled) this.#sweep()
     if (env.nowMs() < this.#trimAtMs) return
     this.#trimAtMs = env.nowMs() + trimStepMs
@@ -80,7 +69,7 @@ export class JournalUpkeep {
   }
 
   #configure(): void {
-    const { env, machine, rows } = this.#parts
+    const { env, machine, rows } = this.#ports.parts
     if (this.#isConfiguring || env.table().table === undefined) return
     const { keepMs, sinks } = this.#options
     const enabled = keepMs > 0 || sinks.length > 0
@@ -95,13 +84,13 @@ export class JournalUpkeep {
   }
 
   #trim(slot: number): void {
-    const { env, machine, rows } = this.#parts
+    const { env, machine, rows } = this.#ports.parts
     const { journal, ownership } = machine
     if (ownership.state(rows, slot) !== 'owned' || env.table().move(slot) !== undefined) return
     const { deleted, latest } = journal.heads.peek(rows, slot, `${slot}`)
     const { keepMs, backlogMs } = this.#options
     if (latest === 0) return
-    const wallMs = this.#clock.wallMs()
+    const wallMs = this.#ports.clock.wallMs()
     const slotEpoch = ownership.slotEpoch(rows, slot)
     const beforeMs = wallMs - Math.max(keepMs, backlogMs)
     if (journal.setAside(rows, slot).some(({ item }) => item.atMs < beforeMs)) {
@@ -123,7 +112,7 @@ export class JournalUpkeep {
 
   /** Searches all slots in a new term and after the end of a gateway, and a slot that arrives. */
   #sweep(): void {
-    const { machine, rows } = this.#parts
+    const { machine, rows } = this.#ports.parts
     const { ownership, transfers } = machine
     const hasExpiry = transfers.expiries !== this.#expiries
     if (hasExpiry || ownership.changes !== this.#ownershipChanges) {
@@ -143,7 +132,7 @@ export class JournalUpkeep {
   }
 
   #sweepSlot(slot: number, after: string): void {
-    const { replica, machine, rows } = this.#parts
+    const { replica, machine, rows } = this.#ports.parts
     const { journal, presence, ownership } = machine
     const before = `${slotRowKey(slot, reportedRows.name, '').slice(0, -1)}0`
     replica.readRows({ after, before, maxBytes: sweepBytes }, page => {
@@ -172,10 +161,10 @@ export class JournalUpkeep {
     command: CommandOf<K>,
     done: (isApplied: boolean) => void
   ): boolean {
-    const writer = this.#parts.replica.leading() ? this.#proposals.open() : undefined
+    const writer = this.#ports.parts.replica.leading() ? this.#ports.proposals.open() : undefined
     if (writer === undefined) return false
     writeCommand(writer, name, command)
-    this.#proposals.own(result => done(!isCommandError(result)))
+    this.#ports.proposals.own(result => done(!isCommandError(result)))
     return true
   }
 }

@@ -12,10 +12,9 @@ import { isGroup, parseSession, readSession } from '../../../../protocol/session
 import type { RecordOwner } from '../../state/records/records.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
 import { kindOf } from '../../state/sessions/timelines.ts'
-import type { Admission, NotificationOptions, RouterParts } from '../admission.ts'
+import type { NotificationOptions } from '../admission.ts'
 import { userOf } from '../conversations/user-views.ts'
-import type { Proposals } from '../proposals.ts'
-import type { Replies } from '../replies.ts'
+import type { SharedPorts } from '../shared-ports.ts'
 import { NotificationOutput } from './notification-output.ts'
 import { currentNotification, NotificationView } from './notification-view.ts'
 import { RecentMessages } from './recent-messages.ts'
@@ -54,13 +53,6 @@ interface Watch extends WheelEntry {
   silent: readonly string[]
 }
 
-interface NotifierPorts {
-  readonly parts: RouterParts
-  readonly admission: Admission
-  readonly proposals: Proposals
-  readonly replies: Replies
-}
-
 /**
  * Decides which devices get a push notification: see docs/reference/rules.md and ADR 121. A message
  * only starts a timer. When that ends, the rows say what is still unread, so a notification covers
@@ -69,7 +61,7 @@ interface NotifierPorts {
 export class Notifier {
   readonly groups: GroupRounds
   readonly output: NotificationOutput
-  readonly #ports: NotifierPorts
+  readonly #ports: SharedPorts
   readonly #options: NotificationOptions | undefined
   readonly #subscribers: Subscribers
   readonly #recent: RecentMessages
@@ -80,7 +72,7 @@ export class Notifier {
   readonly #due = new Set<Watch>()
   #wheel: TimerWheel<Watch> | undefined
 
-  constructor(ports: NotifierPorts, transferLeaseMs: number) {
+  constructor(ports: SharedPorts, transferLeaseMs: number) {
     const { parts, proposals } = ports
     this.#ports = ports
     this.#options = parts.notifications

@@ -21,22 +21,11 @@ import {
   slotRowName,
   sortable
 } from '../../state/rows/row-keys.ts'
-import type { Admission, RouterParts } from '../admission.ts'
-import type { Proposer } from '../proposer.ts'
-import type { Replies } from '../replies.ts'
-import type { DeletionClock } from '../retention/deletion-clock.ts'
+import type { SharedPorts } from '../shared-ports.ts'
 import { checkRecordNames } from './record-reads.ts'
 
 type Write = Packet<'RECORDS_WRITE'>
 type Due = Packet<'RECORDS_DUE'>
-
-interface Ports {
-  readonly parts: RouterParts
-  readonly admission: Admission
-  readonly proposer: Proposer
-  readonly replies: Replies
-  readonly clock: DeletionClock
-}
 
 /** One RECORDS_DUE reads this much of the index. */
 const duePageBytes = 8 * 1024
@@ -53,11 +42,11 @@ const followUpMs = 600_000
 
 /** Answers RECORDS_WRITE and RECORDS_DUE. */
 export class RecordRequests {
-  readonly #ports: Ports
+  readonly #ports: SharedPorts
   /** No record is due before this time, so the index need not be read. */
   #earliestMs = 0
 
-  constructor(ports: Ports) {
+  constructor(ports: SharedPorts) {
     this.#ports = ports
   }
 

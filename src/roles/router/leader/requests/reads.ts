@@ -83,9 +83,6 @@ type LongRead = Packet<(typeof longKinds)[number]>
 type ReadPacket = Packet<(typeof readKinds)[number]>
 
 interface ReadHandlers extends SyncPorts {
-  readonly admission: Admission
-  readonly replies: Replies
-  readonly proposals: Proposals
   readonly storage: StorageQuota
   readonly orders: OrderCache
   readonly orderBuilder: OrderBuilder
@@ -145,8 +142,8 @@ export class Reads {
   #busyUntilMs = 0
   #wakesAtMs = 0
 
-  constructor(handlers: ReadHandlers, limits: RouterLimits) {
-    const { parts, admission, routes, replies, proposals, receipts } = handlers
+  constructor(handlers: ReadHandlers) {
+    const { parts, limits, admission, routes, replies, proposals, receipts } = handlers
     this.#parts = parts
     this.#admission = admission
     this.#routes = routes
@@ -156,7 +153,7 @@ export class Reads {
     this.#receipts = receipts
     this.#storage = handlers.storage
     this.#pages = new MessagePages(parts, limits)
-    this.#sync = new DeviceSync(handlers, limits, this.#pages)
+    this.#sync = new DeviceSync(handlers, this.#pages)
     this.#conversations = new ConversationList(
       parts,
       limits,

@@ -22,7 +22,6 @@ import { type Packet, packet } from '../../../../protocol/packets/packet.ts'
 import type { RetentionPolicy } from '../../../../protocol/packets/retention-kinds.ts'
 import { checkUid, isGroup, p2pSession } from '../../../../protocol/session.ts'
 import { hasLevel } from '../../../../protocol/table/feature-level.ts'
-import type { RouterLimits } from '../../limits.ts'
 import { type AppendRouting, writeAppend } from '../../state/commands/append.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
@@ -30,7 +29,6 @@ import type { ArchivedTarget } from '../../state/conversations/amendment-rules.t
 import { rulesOf } from '../../state/participants/session-rules.ts'
 import { positionOf } from '../../state/sessions/session-state.ts'
 import type { Registration } from '../../state/users/presence.ts'
-import type { Admission, RouterParts } from '../admission.ts'
 import { blocksAtHome, hasDeactivated } from '../conversations/append-check.ts'
 import { withMarkedRecall } from '../conversations/marked-recall.ts'
 import type { Quotas } from '../conversations/quotas.ts'
@@ -51,24 +49,15 @@ import {
 } from '../groups/group-requests.ts'
 import { checkGroupFields, withIndexedMentions } from '../groups/thread-requests.ts'
 import type { Leases } from '../leases.ts'
-import type { Proposals } from '../proposals.ts'
-import type { Proposer } from '../proposer.ts'
-import type { Replies } from '../replies.ts'
 import { ArchivedTargets } from '../retention/archived-targets.ts'
 import { checkRetention, needsQuota, retentionOf } from '../retention/policy-requests.ts'
 import type { StorageQuota } from '../retention/storage-quota.ts'
-import type { SessionRoute, SessionRoutes } from '../session-routes.ts'
+import type { SessionRoute } from '../session-routes.ts'
+import type { SharedPorts } from '../shared-ports.ts'
 import type { ReadAhead } from './read-ahead.ts'
 import { type SequenceAllocator, sequenceCountMax } from './sequence-allocator.ts'
 
-interface RequestHandlers {
-  readonly parts: RouterParts
-  readonly limits: RouterLimits
-  readonly admission: Admission
-  readonly routes: SessionRoutes
-  readonly proposals: Proposals
-  readonly proposer: Proposer
-  readonly replies: Replies
+interface RequestHandlers extends SharedPorts {
   readonly readAhead: ReadAhead
   readonly leases: Leases
   readonly sequences: SequenceAllocator

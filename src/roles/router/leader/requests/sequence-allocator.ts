@@ -4,9 +4,8 @@ import type { Packet } from '../../../../protocol/packets/packet.ts'
 import { type CommandError, isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { SequenceRange } from '../../state/sequences.ts'
-import type { RouterParts } from '../admission.ts'
-import { type Proposals, refusalCode } from '../proposals.ts'
-import type { Replies } from '../replies.ts'
+import { refusalCode } from '../proposals.ts'
+import type { SharedPorts } from '../shared-ports.ts'
 
 type SequencePacket = Packet<'SEQUENCE'>
 
@@ -46,19 +45,15 @@ const waitingMax = 10_000
  * number could follow the higher ones of its successor.
  */
 export class SequenceAllocator {
-  readonly #parts: RouterParts
-  readonly #proposals: Proposals
-  readonly #replies: Replies
+  readonly #ports: SharedPorts
   readonly #allocations = new Map<string, Allocation>()
   /** Requests that the ranges in memory can serve, once leadership is confirmed. */
   #unconfirmed: Pending[] = []
   /** Requests without an answer, including `#unconfirmed`. */
   #waiting = 0
 
-  constructor(parts: RouterParts, proposals: Proposals, replies: Replies) {
-    this.#parts = parts
-    this.#proposals = proposals
-    this.#replies = replies
+  constructor(ports: SharedPorts) {
+    this.#ports = ports
   }
 
   onLeadership(): void {
@@ -73,7 +68,7 @@ export class SequenceAllocator {
     const { name, count } = request.payload
     const allocation = this.#allocation(name, request)
     if (allocation === undefined || this.#waiting >= waitingMax) {
-      this.#replies.error(from, request, 'OVERLOADED')
+      this.#ports.replies.error(from, request, 'OVERLOADED')
       return
     }
     this.#waiting++
@@ -86,7 +81,7 @@ export class SequenceAllocator {
     if (this.#unconfirmed.length === 0) return
     const batch = this.#unconfirmed
     this.#unconfirmed = []
-    const { replica } = this.#parts
+    const { replica } = this.#ports.parts
     const term = replica.term()
     const refusal = replica.read(confirmed => {
       const leads = confirmed && replica.leading() && replica.term() === term
@@ -102,7 +97,7 @@ export class SequenceAllocator {
   #serve(pending: Pending): void {
     const { name, count } = pending.request.payload
     const { slot, slotEpoch } = pending.request
-    const { machine, rows } = this.#parts
+    const { machine, rows } = this.#ports.parts
     // The slot may have left in the meantime, and its new set may have assigned higher numbers.
     const moved = machine.ownership.refusal(rows, slot, slotEpoch)
     const allocation = this.#allocation(name, pending.request)
@@ -128,7 +123,7 @@ export class SequenceAllocator {
 
   #answerError({ from, request }: Pending, code: ErrorCode): void {
     this.#waiting--
-    this.#replies.error(from, request, code)
+    this.#ports.replies.error(from, request, code)
   }
 
   #allocation(name: string, { slot, slotEpoch }: SequencePacket): Allocation | undefined {
@@ -171,16 +166,16 @@ export class SequenceAllocator {
     const { count } = request.payload
     const first = allocation.next
     allocation.next += count
-    this.#replies.ok(from, request, 'SEQUENCE_OK', { first, count })
+    this.#ports.replies.ok(from, request, 'SEQUENCE_OK', { first, count })
   }
 
   #raise(allocation: Allocation, slotEpoch: number): void {
-    const nowMs = this.#parts.env.nowMs()
+    const nowMs = this.#ports.parts.env.nowMs()
     if (nowMs - allocation.raisedAtMs < growWithinMs) {
       allocation.step = Math.min(allocation.step * 2, stepMax)
     }
     allocation.raisedAtMs = nowMs
-    const writer = this.#proposals.open()
+    const writer = this.#ports.proposals.open()
     if (writer === undefined) {
       this.#refuse(allocation, { error: 'OVERLOADED' })
       return
@@ -189,7 +184,7 @@ export class SequenceAllocator {
     const { slot, name } = allocation
     writeCommand(writer, 'raiseSequence', { slot, slotEpoch, name, step })
     allocation.raising = true
-    this.#proposals.own(result => this.#raised(allocation, slotEpoch, result))
+    this.#ports.proposals.own(result => this.#raised(allocation, slotEpoch, result))
   }
 
   #raised(allocation: Allocation, slotEpoch: number, result: unknown): void {
@@ -221,6 +216,6 @@ export class SequenceAllocator {
     allocation.waiting = []
     allocation.waitingNumbers = 0
     this.#waiting -= waiting.length
-    for (const { from, request } of waiting) this.#replies.error(from, request, error)
+    for (const { from, request } of waiting) this.#ports.replies.error(from, request, error)
   }
 }

@@ -1,4 +1,3 @@
-import type { RouterLimits } from '../../limits.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
 import { readScheduleKey, scheduleKey, schedulePrefix } from '../../state/retention/retention.ts'
@@ -7,12 +6,10 @@ import { expiryStep, nextTimerStep } from '../../state/retention/timer-steps.ts'
 import { tombstoneKey } from '../../state/retention/tombstones.ts'
 import { slotRowKey } from '../../state/rows/row-keys.ts'
 import { messagesOf } from '../../state/sessions/timelines.ts'
-import { isBehind, type RouterParts } from '../admission.ts'
+import { isBehind } from '../admission.ts'
 import type { GroupRequests } from '../groups/group-requests.ts'
-import type { Proposals } from '../proposals.ts'
-import type { SessionRoutes } from '../session-routes.ts'
+import type { SharedPorts } from '../shared-ports.ts'
 import { ArchiveProofs } from './archive-proofs.ts'
-import type { DeletionClock } from './deletion-clock.ts'
 import { type ExpiryPlan, planExpiry } from './expiry-plan.ts'
 
 /** A session in the schedule. */
@@ -58,32 +55,15 @@ const newTerm = (): Term => ({ nextMs: 0, queue: [], open: 0, pausedUntilMs: 0 }
  * of bounded work at a time, and does nothing while no session is due.
  */
 export class Expiry {
-  readonly #parts: RouterParts
-  readonly #limits: RouterLimits
-  readonly #routes: SessionRoutes
-  readonly #proposals: Proposals
+  readonly #ports: SharedPorts
   readonly #groups: GroupRequests
-  readonly #clock: DeletionClock
   readonly #proofs: ArchiveProofs
   #term = newTerm()
 
-  constructor(
-    shared: {
-      parts: RouterParts
-      routes: SessionRoutes
-      proposals: Proposals
-      clock: DeletionClock
-    },
-    limits: RouterLimits,
-    groups: GroupRequests
-  ) {
-    this.#parts = shared.parts
-    this.#routes = shared.routes
-    this.#proposals = shared.proposals
-    this.#clock = shared.clock
-    this.#limits = limits
+  constructor(ports: SharedPorts, groups: GroupRequests) {
+    this.#ports = ports
     this.#groups = groups
-    this.#proofs = new ArchiveProofs(shared.parts)
+    this.#proofs = new ArchiveProofs(ports.parts)
   }
 
   onLeadership(): void {
@@ -96,27 +76,27 @@ export class Expiry {
   }
 
   tick(): void {
-    const { env } = this.#parts
+    const { env } = this.#ports.parts
     const term = this.#term
     if (term.open > 0 || env.nowMs() < term.pausedUntilMs) return
     if (term.queue.length === 0 && term.nextMs > env.wallMs()) return
-    if (env.table().table === undefined || isBehind(this.#parts)) return
+    if (env.table().table === undefined || isBehind(this.#ports.parts)) return
     // Commands schedule by the time of their entry, which must not be far ahead either.
-    if (this.#clock.wallMs() === 0 || this.#clock.aheadMs > 0) return
+    if (this.#ports.clock.wallMs() === 0 || this.#ports.clock.aheadMs > 0) return
     if (term.queue.length > 0) this.#round(term)
     else this.#readSchedule(term)
   }
 
   /** Begins at `nextMs`, because LevelDB would iterate over all deleted rows before it. */
   #readSchedule(term: Term): void {
-    const { env, replica } = this.#parts
+    const { env, replica } = this.#ports.parts
     const after = scheduleKey(term.nextMs, '')
     const before = `${schedulePrefix.slice(0, -1)}0`
     term.nextMs = Number.POSITIVE_INFINITY
     term.open++
     replica.readRows({ after, before, maxBytes: pageBytes }, ({ rows, more }) => {
       term.open--
-      const wallMs = this.#clock.wallMs()
+      const wallMs = this.#ports.clock.wallMs()
       const found = rows.map(([key]) => readScheduleKey(key))
       term.queue = found.filter(({ dueMs }) => dueMs <= wallMs).reverse()
       const next = found[term.queue.length] ?? (more ? found.at(-1) : undefined)
@@ -140,7 +120,7 @@ export class Expiry {
 
   /** Deletes only what the archive has just proved to have. */
   #move(term: Term, steps: readonly Step[]): void {
-    const { machine, rows } = this.#parts
+    const { machine, rows } = this.#ports.parts
     const ranges = steps.map(({ slot, session, plan }) => {
       return { session, from: machine.sessions.get(rows, slot, session).first, to: plan.first - 1 }
     })
@@ -160,32 +140,32 @@ export class Expiry {
 
   /** False if the command cannot be proposed now. */
   #keepTombstones({ slot, slotEpoch, session }: Omit<Step, 'plan'>, first: number): boolean {
-    const { machine, rows } = this.#parts
+    const { machine, rows } = this.#ports.parts
     const row = machine.sessions.get(rows, slot, session)
     const msgids = [...messagesOf(rows, row, row.first, first - 1)]
       .filter(message => tombstoneKey(row, message) !== undefined)
       .map(({ msgid }) => msgid)
     if (msgids.length === 0) return true
-    const writer = this.#proposals.open()
+    const writer = this.#ports.proposals.open()
     if (writer === undefined) return false
     writeCommand(writer, 'keepTombstones', { slot, slotEpoch, session, msgids })
-    this.#proposals.own(() => {})
+    this.#ports.proposals.own(() => {})
     return true
   }
 
   /** Returns the work, in full steps. After a failure the session is still in the schedule. */
   #advanceTimer(term: Term, { slot, slotEpoch, session }: Step): number {
-    const { env, machine, rows } = this.#parts
+    const { env, machine, rows } = this.#ports.parts
     if (machine.ownership.state(rows, slot) !== 'owned') return 0
-    const atMs = this.#clock.wallMs()
+    const atMs = this.#ports.clock.wallMs()
     const step = nextTimerStep(machine, rows, machine.sessions.get(rows, slot, session), atMs)
     if (step === undefined) return 0
-    const routing = this.#groups.routing(this.#routes, { slot, slotEpoch, session })
-    const writer = this.#proposals.open()
+    const routing = this.#groups.routing(this.#ports.routes, { slot, slotEpoch, session })
+    const writer = this.#ports.proposals.open()
     if (writer === undefined) return 0
     writeCommand(writer, 'disappear', { slot, slotEpoch, session, atMs, ...routing })
     term.open++
-    this.#proposals.own(result => {
+    this.#ports.proposals.own(result => {
       term.open--
       if (!isCommandError(result))
         env.metrics.count('router_expired_messages_total', step.expired.length)
@@ -195,18 +175,22 @@ export class Expiry {
   }
 
   #plan(due: Due): Step {
-    const { machine, rows } = this.#parts
-    const slot = this.#routes.homeSlot(due.session)
+    const { machine, rows } = this.#ports.parts
+    const slot = this.#ports.routes.homeSlot(due.session)
     const step = { ...due, slot, slotEpoch: machine.ownership.slotEpoch(rows, slot) }
     if (machine.ownership.state(rows, slot) !== 'owned')
       return { ...step, version: 0, plan: noPlan }
     const row = machine.sessions.get(rows, slot, due.session)
     const { version } = machine.retention.ofSession(rows, row)
-    return { ...step, version, plan: planExpiry(this.#parts, row, this.#clock.wallMs()) }
+    return {
+      ...step,
+      version,
+      plan: planExpiry(this.#ports.parts, row, this.#ports.clock.wallMs())
+    }
   }
 
   #propose(term: Term, step: Step): void {
-    const { env, machine, rows } = this.#parts
+    const { env, machine, rows } = this.#ports.parts
     const isHere = machine.ownership.refusal(rows, step.slot, step.slotEpoch) === undefined
     const dueMs = isHere ? machine.retention.ofSession(rows, step).sendersDueMs : 0
     if (dueMs > 0 && dueMs <= env.wallMs()) this.#expireSenders(term, step, '')
@@ -214,19 +198,21 @@ export class Expiry {
   }
 
   #expireMessages(term: Term, { plan, ...step }: Step): void {
-    const { env } = this.#parts
+    const { env } = this.#ports.parts
     const { first, outcome, pauseMs } = plan
     const routing =
-      first === 0 ? { localMembers: 0, targetSets: [] } : this.#groups.routing(this.#routes, step)
+      first === 0
+        ? { localMembers: 0, targetSets: [] }
+        : this.#groups.routing(this.#ports.routes, step)
     const isReady =
-      !isBehind(this.#parts) &&
+      !isBehind(this.#ports.parts) &&
       (first === 0 || outcome !== 'archived' || this.#keepTombstones(step, first))
-    const writer = isReady ? this.#proposals.open() : undefined
+    const writer = isReady ? this.#ports.proposals.open() : undefined
     if (writer === undefined) {
       this.#retry(term, step)
       return
     }
-    const { deduplicationMs } = this.#limits.retention
+    const { deduplicationMs } = this.#ports.limits.retention
     writeCommand(writer, 'expire', {
       ...step,
       ...routing,
@@ -236,7 +222,7 @@ export class Expiry {
       deduplicationMs
     })
     term.open++
-    this.#proposals.own(result => {
+    this.#ports.proposals.own(result => {
       term.open--
       if (isCommandError(result)) this.#retry(term, step)
       else if (first > 0) env.metrics.count('router_expired_messages_total', plan.messages)
@@ -246,23 +232,23 @@ export class Expiry {
 
   /** Goes through the deduplication rows of the session, a page at a time. */
   #expireSenders(term: Term, step: Step, last: string): void {
-    const { env, replica } = this.#parts
+    const { env, replica } = this.#ports.parts
     const { slot, slotEpoch, session } = step
     const prefix = slotRowKey(slot, 'dedup', session)
     const range = { after: `${prefix}/${last}`, before: `${prefix}0`, maxBytes: pageBytes }
     term.open++
     replica.readRows(range, ({ rows, more }) => {
-      const writer = term === this.#term ? this.#proposals.open() : undefined
+      const writer = term === this.#term ? this.#ports.proposals.open() : undefined
       if (writer === undefined) {
         term.open--
         this.#retry(term, step)
         return
       }
       const senders = rows.map(([key]) => key.slice(prefix.length + 1))
-      const { deduplicationMs } = this.#limits.retention
+      const { deduplicationMs } = this.#ports.limits.retention
       const command = { slot, slotEpoch, session, senders, isLast: !more, deduplicationMs }
       writeCommand(writer, 'expireSenders', command)
-      this.#proposals.own(result => {
+      this.#ports.proposals.own(result => {
         term.open--
         if (isCommandError(result) || term !== this.#term) this.#retry(term, step)
         else if (more) this.#expireSenders(term, step, senders.at(-1)!)
@@ -275,6 +261,6 @@ export class Expiry {
   /** The session is still in the schedule. */
   #retry(term: Term, { dueMs }: Due): void {
     term.nextMs = Math.min(term.nextMs, dueMs)
-    term.pausedUntilMs = this.#parts.env.nowMs() + retryMs
+    term.pausedUntilMs = this.#ports.parts.env.nowMs() + retryMs
   }
 }

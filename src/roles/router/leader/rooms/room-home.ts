@@ -11,9 +11,7 @@ import { checkRoom, checkRoomMessage, leastCostBytes } from '../../../../protoco
 import { checkUid } from '../../../../protocol/session.ts'
 import { writeCommand } from '../../state/commands.ts'
 import { type Published, senderRefusal } from '../../state/rooms/room-commands.ts'
-import type { Admission, RouterParts } from '../admission.ts'
-import type { Proposer } from '../proposer.ts'
-import type { Replies } from '../replies.ts'
+import type { SharedPorts } from '../shared-ports.ts'
 import { type Audience, Subscriptions } from './subscriptions.ts'
 
 /** The input of a room from all users, and again from all back ends: 200 small messages. */
@@ -32,13 +30,6 @@ const kinds = new Set([
 ] as const)
 type RoomRequest = Packet<typeof kinds extends Set<infer K> ? K : never>
 
-interface RoomHomePorts {
-  readonly parts: RouterParts
-  readonly admission: Admission
-  readonly proposer: Proposer
-  readonly replies: Replies
-}
-
 interface News {
   readonly messages: RoomMessage[]
   banned: string[]
@@ -49,7 +40,7 @@ interface News {
  * leader that has proposed a message sends it once to each subscribed gateway, and never again.
  */
 export class RoomHome {
-  readonly #ports: RoomHomePorts
+  readonly #ports: SharedPorts
   readonly #subscriptions: Subscriptions
   readonly #rates = new TokenBuckets(
     rateOf(roomBytesPerSecond, burstMs),
@@ -60,7 +51,7 @@ export class RoomHome {
   readonly #news = new Map<Audience, News>()
   #recountAtMs = 0
 
-  constructor(ports: RoomHomePorts) {
+  constructor(ports: SharedPorts) {
     this.#ports = ports
     this.#subscriptions = new Subscriptions(ports.parts.env)
   }

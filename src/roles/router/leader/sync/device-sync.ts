@@ -2,13 +2,12 @@ import { eraMessages } from '../../../../protocol/eras.ts'
 import type { PayloadOf } from '../../../../protocol/packets/kinds.ts'
 import type { Cursor, Page, Position, ReadState } from '../../../../protocol/packets/layouts.ts'
 import { isInShare, wholeShare } from '../../../../protocol/share.ts'
-import type { RouterLimits } from '../../limits.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
-import type { RouterParts } from '../admission.ts'
 import { listedParticipant, shownState, userOf } from '../conversations/user-views.ts'
 import type { Receipts } from '../delivery/receipts.ts'
 import type { LeftGroups } from '../groups/left-groups.ts'
-import type { SessionRoute, SessionRoutes } from '../session-routes.ts'
+import type { SessionRoute } from '../session-routes.ts'
+import type { SharedPorts } from '../shared-ports.ts'
 import type { ChangeIndex } from './change-index.ts'
 import { type MessagePages, messageOverheadBytes } from './message-pages.ts'
 import { type StartTimes, skipBeforeStart } from './start-times.ts'
@@ -16,9 +15,7 @@ import { type StartTimes, skipBeforeStart } from './start-times.ts'
 type Request = PayloadOf<'SYNC'>
 type Answer = PayloadOf<'SYNC_OK'>
 
-export interface SyncPorts {
-  readonly parts: RouterParts
-  readonly routes: SessionRoutes
+export interface SyncPorts extends SharedPorts {
   readonly receipts: Receipts
   readonly changes: ChangeIndex
   readonly startTimes: StartTimes
@@ -54,23 +51,11 @@ const changedSessionsMax = 1_000
  * examines all sessions of the user (ADR 75).
  */
 export class DeviceSync {
-  readonly #parts: RouterParts
-  readonly #routes: SessionRoutes
-  readonly #limits: RouterLimits
-  readonly #receipts: Receipts
+  readonly #ports: SyncPorts
   readonly #pages: MessagePages
-  readonly #index: ChangeIndex
-  readonly #startTimes: StartTimes
-  readonly #leftGroups: LeftGroups
 
-  constructor(ports: SyncPorts, limits: RouterLimits, pages: MessagePages) {
-    this.#parts = ports.parts
-    this.#routes = ports.routes
-    this.#receipts = ports.receipts
-    this.#index = ports.changes
-    this.#startTimes = ports.startTimes
-    this.#leftGroups = ports.leftGroups
-    this.#limits = limits
+  constructor(ports: SyncPorts, pages: MessagePages) {
+    this.#ports = ports
     this.#pages = pages
   }
 
@@ -93,7 +78,7 @@ export class DeviceSync {
       compare: false,
       more: false,
       costBytes: 0,
-      roomBytes: this.#limits.pageBytes
+      roomBytes: this.#ports.limits.pageBytes
     }
     if (position !== undefined && skip === 0)
       yield* this.#addChanges(found, uid, position, reported)
@@ -117,14 +102,20 @@ export class DeviceSync {
    * others. False if it has to compare all sessions.
    */
   *#startByTime(found: Found, request: Request): Generator<void, boolean> {
-    const { machine, rows } = this.#parts
-    const { slot, uid } = userOf(this.#parts, request.uid)
+    const { machine, rows } = this.#ports.parts
+    const { slot, uid } = userOf(this.#ports.parts, request.uid)
     const { sessionCount, groupCount } = machine.users.counts(rows, slot, uid)
     const start =
-      sessionCount + groupCount > this.#limits.scannedSessions && this.#startTimes.now(slot)
+      sessionCount + groupCount > this.#ports.limits.scannedSessions &&
+      this.#ports.startTimes.now(slot)
     if (!start) return false
     const ofUser = machine.users.groups(rows, slot, uid)
-    const recent = yield* this.#index.changesOf(uid, start.index, changedSessionsMax, ofUser)
+    const recent = yield* this.#ports.changes.changesOf(
+      uid,
+      start.index,
+      changedSessionsMax,
+      ofUser
+    )
     if (recent.sessions === undefined) return false
     for (const session of new Set([...recent.sessions, ...recent.groups])) {
       yield
@@ -141,13 +132,18 @@ export class DeviceSync {
     since: Position,
     reported: ReadonlyMap<string, number>
   ): Generator<void, void> {
-    const { env, machine, rows } = this.#parts
+    const { env, machine, rows } = this.#ports.parts
     const slot = env.table().slotOf(uid)
     const slotEpoch = machine.ownership.slotEpoch(rows, slot)
     // An index of another epoch belongs to the log of another set.
     const sinceIndex = since.slotEpoch === slotEpoch ? since.index : Number.POSITIVE_INFINITY
     const ofUser = machine.users.groups(rows, slot, uid)
-    const changes = yield* this.#index.changesOf(uid, sinceIndex, changedSessionsMax, ofUser)
+    const changes = yield* this.#ports.changes.changesOf(
+      uid,
+      sinceIndex,
+      changedSessionsMax,
+      ofUser
+    )
     const { index, sessions, groups } = changes
     found.position = { slotEpoch, index }
     found.compare = sessions === undefined
@@ -155,11 +151,11 @@ export class DeviceSync {
     for (const session of new Set([...(sessions ?? []), ...groups])) {
       yield
       found.costBytes += sessionCostBytes
-      const participant = listedParticipant(this.#parts, uid, session)
-      if (!participant?.isPresent) this.#leftGroups.note(uid, session)
+      const participant = listedParticipant(this.#ports.parts, uid, session)
+      if (!participant?.isPresent) this.#ports.leftGroups.note(uid, session)
       // A former member learns nothing about later messages.
       if (participant === undefined || !(participant.isPresent || sessions!.has(session))) continue
-      const state = shownState(this.#parts, uid, participant)
+      const state = shownState(this.#ports.parts, uid, participant)
       if (participant.isInformed || state.settings !== undefined) found.reads.push(state)
       // Also for a reported session: this part may end before it is compared.
       const { latest } = participant
@@ -181,7 +177,7 @@ export class DeviceSync {
       else yield one
     }
     if (share === 0) return
-    const { env, machine, rows } = this.#parts
+    const { env, machine, rows } = this.#ports.parts
     for (const session of machine.users.sessions(rows, env.table().slotOf(uid), uid, left)) {
       const isListed = reported.has(session) || !isInShare(share, session)
       yield [session, isListed ? undefined : 0]
@@ -196,13 +192,13 @@ export class DeviceSync {
    */
   #compare(found: Found, request: Request, session: string, reported: number): void {
     const { uid, fromNewest, startMs } = request
-    const participant = listedParticipant(this.#parts, uid, session)
+    const participant = listedParticipant(this.#ports.parts, uid, session)
     if (participant === undefined) return
     const { row, latest } = participant
     const cursor = this.#cursorOf(reported, latest)
     const needsReceipt = this.#takeReceipt(uid, row, cursor)
     let skipped = fromNewest && cursor === 0 ? latest : cursor
-    if (startMs) skipped = skipBeforeStart(this.#parts.rows, participant, skipped, startMs)
+    if (startMs) skipped = skipBeforeStart(this.#ports.parts.rows, participant, skipped, startMs)
     const skips = cursor < latest && skipped === latest && found.roomBytes > 0
     if ((latest !== cursor && !skips) || needsReceipt) {
       found.heads.push({ session, msgid: latest })
@@ -216,7 +212,7 @@ export class DeviceSync {
       // A page has one period of membership. Its `first` moves the cursor to that period.
       const { from, to } = participant.received.find(period => period.to > skipped)!
       const next = [{ from: skipped > cursor ? Math.max(from, skipped + 1) : from, to }]
-      const count = this.#limits.pageMessages
+      const count = this.#ports.limits.pageMessages
       const read = this.#pages.ofUser(uid, participant, next, cursor + 1, count, found.roomBytes)
       found.pages.push(read.page)
       found.roomBytes -= read.bytes
@@ -226,17 +222,17 @@ export class DeviceSync {
 
   /** A device may have messages that the backup of a restored cluster lacked. */
   #cursorOf(reported: number, latest: number): number {
-    const era = this.#parts.env.table().table?.origin?.era ?? 0
+    const era = this.#ports.parts.env.table().table?.origin?.era ?? 0
     return reported < era * eraMessages ? Math.min(reported, latest) : reported
   }
 
   /** A cursor is a receipt for the other member of two. True if the device must report it again. */
   #takeReceipt(uid: string, row: SessionRow, msgid: number): boolean {
     const { session } = row
-    const route = this.#routes.ofMember(session, uid)
+    const route = this.#ports.routes.ofMember(session, uid)
     if (route === undefined) return false
-    this.#receipts.addFromHeartbeat({ uid, session, msgid }, route, row)
-    return lacksReceipt(row, route, uid) && !this.#receipts.isFrozen(uid, route)
+    this.#ports.receipts.addFromHeartbeat({ uid, session, msgid }, route, row)
+    return lacksReceipt(row, route, uid) && !this.#ports.receipts.isFrozen(uid, route)
   }
 }
 

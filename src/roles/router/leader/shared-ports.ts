@@ -1,0 +1,19 @@
+import type { RouterLimits } from '../limits.ts'
+import type { Admission, RouterParts } from './admission.ts'
+import type { Proposals } from './proposals.ts'
+import type { Proposer } from './proposer.ts'
+import type { Replies } from './replies.ts'
+import type { DeletionClock } from './retention/deletion-clock.ts'
+import type { SessionRoutes } from './session-routes.ts'
+
+/** What the parts of the leader have in common. */
+export interface SharedPorts {
+  readonly parts: RouterParts
+  readonly limits: RouterLimits
+  readonly admission: Admission
+  readonly routes: SessionRoutes
+  readonly proposals: Proposals
+  readonly proposer: Proposer
+  readonly replies: Replies
+  readonly clock: DeletionClock
+}
