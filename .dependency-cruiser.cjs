@@ -216,7 +216,7 @@ const layers = {
     'operations/backup',
     'operations/doctor'
   ],
-  'console/api': [],
+  'console/api': ['protocol/table', 'protocol', 'services/control', 'operations/doctor'],
   console: [
     'services/api',
     'services/foundation/accounts',
@@ -315,6 +315,7 @@ const homes = {
   '@exodus/bytes': ['services/foundation/parsing'],
   'web-push': ['services/features/push'],
   zod: [
+    'console/api',
     'operations/deploy',
     'operations/machines',
     'protocol',

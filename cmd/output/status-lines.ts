@@ -5,11 +5,10 @@ import type {
   ClusterStatus,
   GroupView,
   NodeView,
-  RelayView,
-  SetView,
-  SinkView
+  SetView
 } from '../../src/services/control/cluster-status.ts'
 import { pendingLevel } from '../../src/services/control/cluster-status.ts'
+import type { RelayView, SinkView } from '../../src/services/control/service-views.ts'
 import { withProgram } from '../invocation.ts'
 import type { Picture, SetRates } from './rates.ts'
 import { bytesText, type Colour, clean, durationText, paint, tableLines } from './terminal.ts'

@@ -12,7 +12,8 @@ import type { NodeParts } from '../node/node-parts.ts'
 import { allowedPages } from '../node/services/entry-points.ts'
 import { bearerOf, type Callers } from '../services/entry/service/callers.ts'
 import type { Directory } from '../services/foundation/directory/directory.ts'
-import { type Action, consoleHeader, type Issue, type Operator } from './api/console-api.ts'
+import { consoleHeader, type Operator } from './api/console-api.ts'
+import type { Action, Issue } from './api/orders.ts'
 
 /** More would only lengthen the header with the policy. */
 const originsMax = 8

@@ -4,10 +4,10 @@ import { reportsRefillMs } from '../operations/doctor/archive-checks.ts'
 import { pendingDeletions, untrustedClocks } from '../operations/doctor/deletion-checks.ts'
 import { publicExpiryMs } from '../operations/doctor/security-checks.ts'
 import { impairedSets, unstableGroups } from '../operations/doctor/service-checks.ts'
+import type { Alert } from '../protocol/records/operator-records.ts'
 import type { NodeStatus } from '../services/control/control-source.ts'
 import { ackQuantileMs } from '../services/control/history.ts'
 import { behindEntriesMax } from '../services/control/problems.ts'
-import type { Alert } from './api/console-api.ts'
 import type { Observation } from './observer.ts'
 
 export interface AlertRule {

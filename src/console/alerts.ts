@@ -1,10 +1,10 @@
 import type { ClusterConfig } from '../config/schema/schema.ts'
+import type { Alert } from '../protocol/records/operator-records.ts'
 import { operatorRecords } from '../protocol/records/operator-records.ts'
 import { auditKeepMs, operatorsOwner } from '../services/foundation/audit/audit-log.ts'
 import { type Collection, newestFirst } from '../services/foundation/records/collection.ts'
 import type { Records } from '../services/foundation/records/records.ts'
 import { alertRules } from './alert-rules.ts'
-import type { Alert } from './api/console-api.ts'
 import type { Observation } from './observer.ts'
 
 const pastListed = 100

@@ -11,7 +11,7 @@ import { placesOf } from '../operations/launch/running-cluster.ts'
 import type { PlannedCall } from '../services/api/dispatcher.ts'
 import { ClusterControl } from '../services/control/cluster-control.ts'
 import type { Directory } from '../services/foundation/directory/directory.ts'
-import type { ApiAction } from './api/console-api.ts'
+import type { ApiAction } from './api/orders.ts'
 
 export interface PlaceOptions {
   readonly parts: NodeParts

@@ -1,8 +1,10 @@
 import type { StartConsole } from '../node/services/entry-points.ts'
+import type { Finding } from '../operations/doctor/finding.ts'
 import { TraceOperator } from '../operations/operators/trace-operator.ts'
 import { Operators } from './access.ts'
 import { Alerts } from './alerts.ts'
-import type { Action, Finding, Operator, Overview } from './api/console-api.ts'
+import type { Operator, Overview } from './api/console-api.ts'
+import type { Action } from './api/orders.ts'
 import { ConsoleHost, type PlaceOptions } from './console-host.ts'
 import { LabFiles } from './lab/lab-files.ts'
 import {

@@ -7,13 +7,12 @@ import { errorCodes } from '../base/error-codes/error-codes.ts'
 import { RingsetError } from '../base/errors.ts'
 import { packagePath } from '../config/package-path.ts'
 import type { ClusterConfig } from '../config/schema/schema.ts'
-import { userRoles } from '../protocol/records/account-records.ts'
-import { apiScopes } from '../protocol/table/api-keys.ts'
 import { codedError, failureOf } from '../services/entry/http-errors.ts'
 import { refuseForeignHosts } from '../services/entry/known-hosts.ts'
 import type { Callers } from '../services/entry/service/callers.ts'
 import { failoverOrigins, type Operators, pagePolicy, refuseOtherPages } from './access.ts'
-import type { Action, Greeting, Issue, Operator, Reads, Writes } from './api/console-api.ts'
+import type { Greeting, Operator, Reads, Writes } from './api/console-api.ts'
+import { type Action, action, type Issue, issue } from './api/orders.ts'
 
 const query = z.object({
   /** A uid, the name of a group, or the position after a page. */
@@ -21,79 +20,6 @@ const query = z.object({
   /** The epoch of the ring, or the time of the newest point, that the page has. */
   known: z.coerce.number().min(0).default(0)
 })
-
-const id = z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/)
-const uid = z.string().min(1).max(64)
-const keyName = z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._:-]{0,63}$/)
-const scopes = z
-  .array(z.enum(Object.keys(apiScopes)))
-  .min(1)
-  .max(64)
-const role = z.enum(userRoles)
-const text = z.string().max(256)
-const perSecond = z.number().min(1).max(10_000).optional()
-
-const action: z.ZodType<Action> = z.discriminatedUnion('do', [
-  // The names of its nodes and of their folders begin with the name of a new set.
-  z.strictObject({
-    do: z.literal('add-set'),
-    set: z
-      .string()
-      .regex(/^[A-Za-z0-9][A-Za-z0-9_-]{0,59}$/)
-      .optional(),
-    perSecond
-  }),
-  z.strictObject({ do: z.literal('remove-set'), set: id, perSecond }),
-  z.strictObject({ do: z.literal('move'), slots: z.string().max(200), set: id, perSecond }),
-  z.strictObject({ do: z.literal('rebalance'), perSecond }),
-  z.strictObject({
-    do: z.literal('lead'),
-    set: id.or(z.literal('')),
-    replica: z.int().min(1).max(255)
-  }),
-  z.strictObject({ do: z.enum(['drain', 'undrain']), gateway: id }),
-  z.strictObject({ do: z.literal('backup') }),
-  z.strictObject({ do: z.literal('call'), method: id, request: z.looseObject({}) }),
-  z.strictObject({ do: z.literal('trace'), uid, minutes: z.int().min(0).max(15) }),
-  z.strictObject({ do: z.literal('revoke-key'), name: keyName }),
-  z.strictObject({
-    do: z.literal('setting'),
-    name: id,
-    value: z.string().max(8_192).optional(),
-    deletes: z.boolean().optional()
-  }),
-  z.strictObject({ do: z.enum(['default-group', 'pause-sink']), name: uid, on: z.boolean() }),
-  z.strictObject({ do: z.literal('remove-sink'), name: id }),
-  z.strictObject({ do: z.literal('key-scopes'), name: keyName, scopes }),
-  z.strictObject({ do: z.literal('traffic'), on: z.boolean() }),
-  z.strictObject({ do: z.enum(['kill', 'pause', 'cut', 'restore']), node: id })
-])
-
-const issue: z.ZodType<Issue> = z.discriminatedUnion('do', [
-  z.strictObject({ do: z.literal('invite'), user: text, name: text, role: role.optional() }),
-  z.strictObject({ do: z.literal('reset'), uid, secondFactors: z.boolean() }),
-  z.strictObject({
-    do: z.literal('team-link'),
-    limit: z.uint32(),
-    days: z.int().min(1).max(90),
-    prefix: text
-  }),
-  z.strictObject({
-    do: z.literal('key'),
-    name: keyName,
-    scopes,
-    tenant: text,
-    days: z.int().min(0).max(3_650)
-  }),
-  z.strictObject({
-    do: z.literal('sink'),
-    name: id,
-    isNew: z.boolean(),
-    url: z.string().max(1_000),
-    types: z.array(text),
-    prefixes: z.array(text)
-  })
-])
 
 const bodies = { issue, plan: action, run: action, stop: z.object({ id: z.string().max(32) }) }
 

@@ -3,7 +3,8 @@ import { within } from '../base/wait.ts'
 import { type AuditEntry, operatorRecords } from '../protocol/records/operator-records.ts'
 import { AuditLog, failureText, operatorsOwner } from '../services/foundation/audit/audit-log.ts'
 import type { Collection } from '../services/foundation/records/collection.ts'
-import type { Action, Plan, Task } from './api/console-api.ts'
+import type { Plan, Task } from './api/console-api.ts'
+import type { Action } from './api/orders.ts'
 import type { ConsoleHost } from './console-host.ts'
 
 export interface Progress {

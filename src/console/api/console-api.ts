@@ -3,6 +3,12 @@
  * release, so this is no stable interface. Times that end in `AtMs` are in ms since 1970.
  */
 
+import type { Finding } from '../../operations/doctor/finding.ts'
+import type { Alert, AuditEntry } from '../../protocol/records/operator-records.ts'
+import type { ApiKey } from '../../protocol/table/api-keys.ts'
+import type { RelayView, SinkView } from '../../services/control/service-views.ts'
+import type { Action, ApiAction, Fault, Issue } from './orders.ts'
+
 /** Every call has this header, so a browser sends none from another site without asking first. */
 export const consoleHeader = 'x-ringset-console'
 
@@ -96,120 +102,11 @@ export interface ClusterNode {
 
 export type Resource = 'cpu' | 'memory' | 'disk' | 'connections'
 
-export interface Sink {
-  readonly id: string
-  readonly state: string
-  readonly waiting: number
-  readonly lagMs: number
-  readonly missed: number
-  readonly setAside: number
-  readonly warning: string
-  readonly error: string
-  readonly exporters: readonly string[]
-}
-
-export interface Relay {
-  readonly id: string
-  readonly addresses: readonly string[]
-  /** The gateways that it reaches, and the others. */
-  readonly linked: readonly string[]
-  readonly unlinked: readonly string[]
-  readonly connections: number
-}
-
-export interface Alert {
-  /** As in cluster-configs/monitoring/alerts.yml, without `Ringset`. */
-  readonly name: string
-  readonly subject: string
-  readonly severity: 'warning' | 'critical'
-  readonly text: string
-  readonly remedy: string
-  readonly beganAtMs: number
-  /** False while its condition has not lasted long enough. */
-  readonly firing: boolean
-  readonly endedAtMs?: number | undefined
-}
-
-export type Fault = 'kill' | 'pause' | 'cut' | 'restore'
-
-export type LabOrder =
-  | { readonly do: 'traffic'; readonly on: boolean }
-  | { readonly do: Fault; readonly node: string }
-
-/** `perSecond`: limit of the moves that start; absent: none. `set` is empty for the arbiters. */
-export type Action =
-  | { readonly do: 'add-set'; readonly set?: string | undefined; readonly perSecond?: Pace }
-  | { readonly do: 'remove-set'; readonly set: string; readonly perSecond?: Pace }
-  | { readonly do: 'move'; readonly slots: string; readonly set: string; readonly perSecond?: Pace }
-  | { readonly do: 'rebalance'; readonly perSecond?: Pace }
-  | { readonly do: 'lead'; readonly set: string; readonly replica: number }
-  | { readonly do: 'drain' | 'undrain'; readonly gateway: string }
-  | { readonly do: 'backup' }
-  | { readonly do: 'trace'; readonly uid: string; readonly minutes: number }
-  | { readonly do: 'revoke-key'; readonly name: string }
-  | ApiAction
-  | SettingsAction
-  | LabOrder
-
-export type Role = 'none' | 'viewer' | 'administrator'
-
-/** A method of the server API that has a `confirmation`, such as `banUser`. */
-export interface ApiAction {
-  readonly do: 'call'
-  readonly method: string
-  readonly request: object
-}
-
-export const apiAction = (method: string, request: object): ApiAction => ({
+export const apiAction = (method: string, request: ApiAction['request']): ApiAction => ({
   do: 'call',
   method,
   request
 })
-
-/** `value`: YAML; absent: the file applies again. `deletes`: the plan has shown a deletion. */
-export type SettingsAction =
-  | {
-      readonly do: 'setting'
-      readonly name: string
-      readonly value?: string | undefined
-      readonly deletes?: boolean | undefined
-    }
-  | { readonly do: 'default-group' | 'pause-sink'; readonly name: string; readonly on: boolean }
-  | { readonly do: 'remove-sink'; readonly name: string }
-  | { readonly do: 'key-scopes'; readonly name: string; readonly scopes: readonly string[] }
-
-/** A change with a secret in its request or its answer. The audit log gets only a title. */
-export type Issue =
-  | {
-      readonly do: 'invite'
-      readonly user: string
-      readonly name: string
-      readonly role?: Role | undefined
-    }
-  | { readonly do: 'reset'; readonly uid: string; readonly secondFactors: boolean }
-  | {
-      readonly do: 'team-link'
-      readonly limit: number
-      readonly days: number
-      readonly prefix: string
-    }
-  /** `days`: 0 for no expiry. */
-  | {
-      readonly do: 'key'
-      readonly name: string
-      readonly scopes: readonly string[]
-      readonly tenant: string
-      readonly days: number
-    }
-  /** An empty `url` keeps the address and the secret of an existing sink. */
-  | {
-      readonly do: 'sink'
-      readonly name: string
-      readonly isNew: boolean
-      readonly url: string
-      readonly types: readonly string[]
-      readonly prefixes: readonly string[]
-    }
 
 /** A secret that begins with `#` is a link, relative to the chat page. */
 export interface Issued {
@@ -260,8 +157,6 @@ export interface Choices {
   }[]
 }
 
-type Pace = number | undefined
-
 /** What an action will do. Nothing has changed yet. */
 export interface Plan {
   readonly title: string
@@ -271,19 +166,8 @@ export interface Plan {
 }
 
 /** An entry of the audit log. */
-export interface Task {
-  readonly id: string
-  readonly atMs: number
-  readonly actor: string
-  readonly via: 'console' | 'control' | 'api'
-  /** The node that has run it. */
-  readonly node: string
-  readonly title: string
-  readonly state: 'running' | 'done' | 'failed' | 'stopped' | 'interrupted'
-  /** What it waits for, or its result. */
-  readonly text: string
-  /** From 0 to 1, if it is known. */
-  readonly share?: number | undefined
+export interface Task extends Omit<AuditEntry, 'updatedAtMs' | 'state' | 'action'> {
+  readonly state: AuditEntry['state'] | 'interrupted'
   /** The action that continues it. */
   readonly again?: Action | undefined
 }
@@ -352,8 +236,8 @@ export interface Overview {
   readonly watermarks: Readonly<Record<Resource, number>>
   /** 0: none. */
   readonly backupAtMs: number
-  readonly relays: readonly Relay[]
-  readonly sinks: readonly Sink[]
+  readonly relays: readonly RelayView[]
+  readonly sinks: readonly SinkView[]
   readonly alerts: readonly Alert[]
   /** The newest entries of the audit log. */
   readonly tasks: readonly Task[]
@@ -365,13 +249,6 @@ export interface Overview {
 export interface History {
   readonly atMs: readonly number[]
   readonly columns: Readonly<Record<string, readonly (number | null)[]>>
-}
-
-export interface Finding {
-  readonly check: string
-  readonly level: 'ok' | 'warn' | 'fail'
-  readonly text: string
-  readonly remedy: string
 }
 
 export interface Person {
@@ -441,14 +318,7 @@ export interface Trace {
   }[]
 }
 
-export interface ApiKeyFacts {
-  readonly name: string
-  readonly scopes: readonly string[]
-  readonly tenant: string
-  readonly createdAtMs: number
-  /** 0: never. */
-  readonly expiresAtMs: number
-}
+export type ApiKeyFacts = Pick<ApiKey, 'name' | 'scopes' | 'tenant' | 'createdAtMs' | 'expiresAtMs'>
 
 export interface SettingsFacts {
   readonly version: number

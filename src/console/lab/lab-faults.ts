@@ -6,7 +6,8 @@ import type { NodeSight } from '../../services/control/control-source.ts'
 import { type Disturbances, linkDisturbances } from '../../verify/chaos/faults/disturbances.ts'
 import { LeasedFaults } from '../../verify/chaos/faults/leased-faults.ts'
 import { plainFault } from '../../verify/chaos/scenario.ts'
-import type { Fault, Incident } from '../api/console-api.ts'
+import type { Incident } from '../api/console-api.ts'
+import type { Fault } from '../api/orders.ts'
 
 type Election = {
   -readonly [Field in keyof Incident['elections'][number]]: Incident['elections'][number][Field]

@@ -16,7 +16,8 @@ import type { DataFolder } from '../../config/data-folder.ts'
 import { textOf } from '../../config/text-of.ts'
 import { programArguments } from '../../operations/launch/entry.ts'
 import { holderLives, tryLock } from '../../operations/launch/launch-lock.ts'
-import type { LabOrder, LabState } from '../api/console-api.ts'
+import type { LabState } from '../api/console-api.ts'
+import type { LabOrder } from '../api/orders.ts'
 
 export const idleLab: LabState = {
   traffic: 'off',

@@ -1,5 +1,6 @@
 import { RingsetError } from '../../base/errors.ts'
-import type { LabOrder, Plan } from '../api/console-api.ts'
+import type { Plan } from '../api/console-api.ts'
+import type { LabOrder } from '../api/orders.ts'
 import type { ConsoleHost } from '../console-host.ts'
 import type { Observer } from '../observer.ts'
 import type { Prepared } from '../tasks.ts'

@@ -13,7 +13,7 @@ import {
   SettingsOperator
 } from '../../operations/operators/settings-operator.ts'
 import { operatorRecords, webhookOwner } from '../../protocol/records/operator-records.ts'
-import type { SettingsAction } from '../api/console-api.ts'
+import type { SettingsAction } from '../api/orders.ts'
 import { withoutSecrets } from '../overview.ts'
 import type { Of, Preparation, Scene } from '../scene.ts'
 

@@ -1,6 +1,7 @@
 import { counted } from '../../base/counted.ts'
 import type { ClusterSample } from '../../services/control/cluster-control.ts'
-import { clusterStatus, type SinkView } from '../../services/control/cluster-status.ts'
+import { clusterStatus } from '../../services/control/cluster-status.ts'
+import type { SinkView } from '../../services/control/service-views.ts'
 import { archiveChecks } from './archive-checks.ts'
 import { type Finding, orOk, warn } from './finding.ts'
 

@@ -2,15 +2,19 @@ import { z } from 'zod'
 import { collection } from './declaration.ts'
 
 const storedAlert = z.object({
+  /** As in cluster-configs/monitoring/alerts.yml, without `Ringset`. */
   name: z.string(),
   subject: z.string(),
   severity: z.enum(['warning', 'critical']),
   text: z.string(),
   remedy: z.string(),
   beganAtMs: z.number(),
+  /** False while its condition has not lasted long enough. */
   firing: z.boolean(),
   endedAtMs: z.number().optional()
 })
+
+export type Alert = Readonly<z.output<typeof storedAlert>>
 
 const entrySchema = z.object({
   /** Its key. Later entries sort first. */
@@ -20,10 +24,13 @@ const entrySchema = z.object({
   updatedAtMs: z.number(),
   actor: z.string(),
   via: z.enum(['console', 'control', 'api']),
+  /** The node that has run it. */
   node: z.string(),
   title: z.string(),
   state: z.enum(['running', 'done', 'failed', 'stopped']),
+  /** What it waits for, or its result. */
   text: z.string(),
+  /** From 0 to 1, if it is known. */
   share: z.number().optional(),
   /** Of an action that can be stopped and continued. */
   action: z.unknown().optional()

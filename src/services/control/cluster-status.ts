@@ -16,6 +16,7 @@ import type {
   ReplicaStatus,
   RouterStatus
 } from './control-source.ts'
+import type { RelayView, SinkView } from './service-views.ts'
 
 export interface GroupView {
   /** Node id of the leader; null while there is none. */
@@ -79,17 +80,6 @@ export interface EntryView {
   readonly url: string
   /** Whether it serves the web console. */
   readonly console: boolean
-}
-
-/** A relay, as the gateways that respond see it. */
-export interface RelayView {
-  readonly id: string
-  /** For clients. */
-  readonly addresses: readonly string[]
-  /** Ids of the gateways that it reaches, and of the others. */
-  readonly linked: readonly string[]
-  readonly unlinked: readonly string[]
-  readonly connections: number
 }
 
 export interface OutboxView {
@@ -163,29 +153,6 @@ export interface NodeView {
   readonly scrub: ScrubView | null
   /** Used share of the disk of its data folder, 0 to 1, if it is known. */
   readonly diskShare?: number | undefined
-}
-
-/** A sink of events, over all sets that have a leader. */
-export interface SinkView {
-  readonly id: string
-  /**
-   * `held`: the cluster is not in production. `scanning`: an archive gets the messages from before
-   * its first start.
-   */
-  readonly state: 'ok' | 'held' | 'paused' | 'failing' | 'behind' | 'scanning'
-  /** Events that it lacks, and the age of the oldest one. */
-  readonly waiting: number
-  readonly lagMs: number
-  /** Events that were deleted before it got them, since the last replay. */
-  readonly missed: number
-  /** Events that the receiver has refused for their content. */
-  readonly setAside: number
-  /** What the last check of the receiver has found; empty for nothing. */
-  readonly warning: string
-  /** Of a failed last attempt; otherwise empty. */
-  readonly error: string
-  /** The nodes that export to it. */
-  readonly exporters: readonly string[]
 }
 
 /** The whole cluster as `ringset status --json` prints it; field names are stable. */

@@ -1,6 +1,8 @@
-import type { Alert, Overview } from '../../../console/api/console-api.ts'
+import type { Overview } from '../../../console/api/console-api.ts'
 import { duration, moment, sentence, withoutCommands } from '../model/format.ts'
 import { Badge, Card, Loaded, Prose, Table, useRead } from './parts.tsx'
+
+type Alert = Overview['alerts'][number]
 
 const levels = { fail: 'bad', warn: 'warn', ok: 'good' } as const
 

@@ -1,7 +1,8 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import type { ListedPerson, Person, Reads, Role } from '../../../console/api/console-api.ts'
+import type { ListedPerson, Person, Reads } from '../../../console/api/console-api.ts'
 import { apiAction } from '../../../console/api/console-api.ts'
+import type { Issue } from '../../../console/api/orders.ts'
 import { inviteesMax, inviteesOf } from '../../chat/text/invitees.ts'
 import { greeting, mayAct, overview } from '../model/cluster.ts'
 import { moment, number, sentence } from '../model/format.ts'
@@ -195,9 +196,11 @@ async function inviteAll({ people = '', role }: Record<string, string>): Promise
       return { label: invitee.user, secret: '', note: `Not invited. ${sentence(failure.message)}` }
     }
     results.push(
-      await issue(invitee.user, { do: 'invite', ...invitee, role: role as Role | undefined }).catch(
-        refused
-      )
+      await issue(invitee.user, {
+        do: 'invite',
+        ...invitee,
+        role: role as (Issue & { do: 'invite' })['role']
+      }).catch(refused)
     )
   }
   return results
