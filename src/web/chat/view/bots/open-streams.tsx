@@ -1,6 +1,5 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
-import type { Chat } from '../../model/chat.ts'
-import type { OpenConversation } from '../../model/open-conversation.ts'
+import type { ConversationProps } from '../conversation/conversation-props.ts'
 import { lazy } from '../lazy.tsx'
 
 const Streams = lazy(
@@ -9,7 +8,7 @@ const Streams = lazy(
 )
 
 /** Loads the code for streamed messages when a conversation has one. */
-export function OpenStreams(props: { readonly chat: Chat; readonly open: OpenConversation }) {
+export function OpenStreams(props: ConversationProps) {
   const [isNeeded, setNeeded] = useState(false)
   useLayoutEffect(() => {
     const { client } = props.chat

@@ -1,13 +1,12 @@
 import { useEffect, useState } from 'preact/hooks'
 import { Bots, type StreamedMessage } from 'ringset/client'
 import { botTexts } from '../../language/bot-texts.ts'
-import type { Chat } from '../../model/chat.ts'
-import type { OpenConversation } from '../../model/open-conversation.ts'
 import { Avatar, Name } from '../avatar.tsx'
+import type { ConversationProps } from '../conversation/conversation-props.ts'
 import { MessageText } from '../message/message-text.tsx'
 
 /** The messages that bots are writing, as further items of the list of messages. */
-export function Streams({ chat, open }: { readonly chat: Chat; readonly open: OpenConversation }) {
+export function Streams({ chat, open }: ConversationProps) {
   const [streams, setStreams] = useState<StreamedMessage[]>([])
   useEffect(() => new Bots(chat.client).watchStreams(open.live.session, setStreams), [open])
   return streams

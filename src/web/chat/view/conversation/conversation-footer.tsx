@@ -14,6 +14,7 @@ import { isChangeable } from '../message/message-menu.tsx'
 import { placeholderOf, previewOf } from '../message/message-text.tsx'
 import { Composer } from './composer.tsx'
 import { blockItem } from './conversation-menu.tsx'
+import type { ConversationProps } from './conversation-props.ts'
 import { type Obstacle, ObstacleNote } from './obstacle-note.tsx'
 
 const UploadList = lazy(async () => (await import('../files/upload-list.tsx')).UploadList)
@@ -26,16 +27,11 @@ const OutsiderNote = lazy(async () => (await import('./outsider-note.tsx')).Outs
 /** A page that was loaded by plain HTTP gets no microphone. */
 const canRecord = 'MediaRecorder' in window && 'mediaDevices' in navigator
 
-interface FooterProps {
-  readonly chat: Chat
-  readonly open: OpenConversation
-}
-
 /** The longest delay of a timer. */
 const maxDelayMs = 2 ** 31 - 1
 
 /** The composer, or the reason why the user cannot write. */
-export function ConversationFooter({ chat, open }: FooterProps) {
+export function ConversationFooter({ chat, open }: ConversationProps) {
   const { group } = open.snapshot.value
   const mutedUntilMs = group?.mutedUntilMs ?? 0
   const [, setRenderedAtMs] = useState(0)
@@ -81,7 +77,7 @@ function groupObstacle(open: OpenConversation): Obstacle | undefined {
   return open.mayWrite ? undefined : { text: texts.adminsOnly }
 }
 
-function Writing({ chat, open }: FooterProps) {
+function Writing({ chat, open }: ConversationProps) {
   const { live, draft } = open
   const { members, items, waitsForSet } = open.snapshot.value
   const subject = open.subject.value
@@ -144,7 +140,7 @@ function RecordButton({ onClick }: { readonly onClick: () => void }) {
 }
 
 /** The message that the text answers or replaces. */
-function Subject({ open }: FooterProps) {
+function Subject({ open }: ConversationProps) {
   const subject = open.subject.value
   const cancel = (): void => {
     open.subject.value = undefined

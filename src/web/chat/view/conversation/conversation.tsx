@@ -2,8 +2,6 @@ import { useComputed } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import { t } from '../../language/language.ts'
-import type { Chat } from '../../model/chat.ts'
-import type { OpenConversation } from '../../model/open-conversation.ts'
 import { nameOf, profileOf } from '../../model/people/names.ts'
 import { callStepOf } from '../../text/call-text.ts'
 import { limitTexts, namesText } from '../../text/event-text.ts'
@@ -16,6 +14,7 @@ import { showOverlay } from '../overlays/overlay.tsx'
 import { hasKeyboard, returnToList } from '../page-state.ts'
 import { ConversationFooter } from './conversation-footer.tsx'
 import { showConversationMenu } from './conversation-menu.tsx'
+import type { ConversationProps } from './conversation-props.ts'
 import { MessageList } from './message-list.tsx'
 
 const PinnedMessages = lazy(
@@ -25,11 +24,6 @@ const PinnedMessages = lazy(
 const GroupDetails = lazyDialog(
   async () => (await import('../group/group-details.tsx')).GroupDetails
 )
-
-interface ConversationProps {
-  readonly chat: Chat
-  readonly open: OpenConversation
-}
 
 export function Conversation({ chat, open }: ConversationProps) {
   const title = open.title.value

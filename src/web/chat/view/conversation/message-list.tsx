@@ -13,19 +13,15 @@ import { OpenStreams } from '../bots/open-streams.tsx'
 import { dayText, timeText } from '../format.ts'
 import { DownIcon } from '../icons.tsx'
 import { Message } from '../message/message.tsx'
+import type { ConversationProps } from './conversation-props.ts'
 import { useScrolling } from './use-scrolling.ts'
-
-interface PartProps {
-  readonly chat: Chat
-  readonly open: OpenConversation
-}
 
 /** The footer explains these. */
 const refusals = new Set(['NOT_MEMBER', 'GROUP_CLOSED', 'GROUP_NOT_FOUND', 'GROUP_DISSOLVED'])
 
 const isOwn = (row: Row): row is MessageRow => row.kind === 'message' && row.item.own
 
-export function MessageList({ chat, open }: PartProps) {
+export function MessageList({ chat, open }: ConversationProps) {
   // Signals of their own: other changes of the conversation do not create the rows again.
   const items = useComputed(() => open.snapshot.value.items)
   const unreadAfter = useComputed(() => open.snapshot.value.unreadAfter)
@@ -146,7 +142,7 @@ function Separator({ row, uid }: { readonly row: Exclude<Row, MessageRow>; reado
   )
 }
 
-function Start({ chat, open }: PartProps) {
+function Start({ chat, open }: ConversationProps) {
   const { peer } = open
   const { group } = open.snapshot.value
   return (
@@ -165,7 +161,7 @@ function Start({ chat, open }: PartProps) {
 }
 
 /** Explains why messages are missing. */
-function Loading({ chat, open }: PartProps) {
+function Loading({ chat, open }: ConversationProps) {
   if (chat.connection.status.value.state !== 'connected') {
     return <li class="separator late">{t.conversation.notConnected}</li>
   }

@@ -1,12 +1,9 @@
 import type { GroupInfo } from 'ringset/client'
 import { t } from '../../language/language.ts'
-import type { Chat } from '../../model/chat.ts'
-import type { OpenConversation } from '../../model/open-conversation.ts'
+import type { ConversationProps } from './conversation-props.ts'
 import { type Obstacle, ObstacleNote } from './obstacle-note.tsx'
 
-interface OutsiderProps {
-  readonly chat: Chat
-  readonly open: OpenConversation
+interface OutsiderProps extends ConversationProps {
   readonly group: GroupInfo
 }
 

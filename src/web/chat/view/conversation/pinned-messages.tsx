@@ -1,29 +1,23 @@
 import { useComputed } from '@preact/signals'
 import type { MessageItem } from 'ringset/client'
 import { t } from '../../language/language.ts'
-import type { Chat } from '../../model/chat.ts'
-import type { OpenConversation } from '../../model/open-conversation.ts'
 import { labelOf } from '../../model/people/names.ts'
 import { IconButton } from '../icon-button.tsx'
 import { CloseIcon, PinIcon } from '../icons.tsx'
 import { showItem } from '../message/message-menu.tsx'
 import { previewOf } from '../message/message-text.tsx'
 import { Dialog, showOverlay, useOverlay } from '../overlays/overlay.tsx'
+import type { ConversationProps } from './conversation-props.ts'
 import './pinned-messages.css'
 
-interface PinnedProps {
-  readonly chat: Chat
-  readonly open: OpenConversation
-}
-
 /** The newest first. */
-function pinnedOf({ chat, open }: PinnedProps): MessageItem[] {
+function pinnedOf({ chat, open }: ConversationProps): MessageItem[] {
   const blocked = chat.contacts.blocked.value
   return open.snapshot.value.pinned.filter(({ from }) => !blocked.has(from)).reverse()
 }
 
 /** The newest pinned message, above the others. */
-export function PinnedMessages(props: PinnedProps) {
+export function PinnedMessages(props: ConversationProps) {
   const pinned = useComputed(() => pinnedOf(props)).value
   const [newest] = pinned
   if (!newest) return null
@@ -50,7 +44,7 @@ export function PinnedMessages(props: PinnedProps) {
   )
 }
 
-function PinnedDialog(props: PinnedProps) {
+function PinnedDialog(props: ConversationProps) {
   const { chat, open } = props
   const { notices, close } = useOverlay()
   const show = (item: MessageItem): void => {

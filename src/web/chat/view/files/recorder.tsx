@@ -1,9 +1,8 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { t } from '../../language/language.ts'
-import type { Chat } from '../../model/chat.ts'
 import { PageError } from '../../model/explanation.ts'
 import { durationText } from '../../model/files/size-text.ts'
-import type { OpenConversation } from '../../model/open-conversation.ts'
+import type { ConversationProps } from '../conversation/conversation-props.ts'
 import { IconButton } from '../icon-button.tsx'
 import { DeleteIcon, SendIcon } from '../icons.tsx'
 import './composing.css'
@@ -13,9 +12,7 @@ const maxRecordingMs = 900_000
 const audioBitsPerSecond = 32_000
 const formats = ['audio/webm;codecs=opus', 'audio/mp4', 'audio/ogg;codecs=opus']
 
-interface RecorderProps {
-  readonly chat: Chat
-  readonly open: OpenConversation
+interface RecorderProps extends ConversationProps {
   readonly onEnd: () => void
 }
 

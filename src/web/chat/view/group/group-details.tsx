@@ -4,7 +4,6 @@ import type { Group, GroupInfo, GroupMember } from 'ringset/client'
 import { botTexts } from '../../language/bot-texts.ts'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
-import type { OpenConversation } from '../../model/open-conversation.ts'
 import {
   labelOf,
   loadedMax,
@@ -17,6 +16,7 @@ import { Person } from '../avatar.tsx'
 import { WebhooksDialog } from '../bots/webhooks.tsx'
 import { copyText } from '../clipboard.ts'
 import { blockItem } from '../conversation/conversation-menu.tsx'
+import type { ConversationProps } from '../conversation/conversation-props.ts'
 import { countText, untilText } from '../format.ts'
 import { IconButton } from '../icon-button.tsx'
 import * as icons from '../icons.tsx'
@@ -39,13 +39,7 @@ interface PartProps {
 }
 
 /** The members of a group, and what the user's role allows. */
-export function GroupDetails({
-  chat,
-  open
-}: {
-  readonly chat: Chat
-  readonly open: OpenConversation
-}) {
+export function GroupDetails({ chat, open }: ConversationProps) {
   const { notices, close } = useOverlay()
   const { group: info, members } = open.snapshot.value
   const isActive = open.isActive.value

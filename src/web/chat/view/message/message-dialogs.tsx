@@ -2,20 +2,17 @@ import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import type { Group, MessageItem } from 'ringset/client'
 import { t } from '../../language/language.ts'
-import type { Chat } from '../../model/chat.ts'
 import { titleOf } from '../../model/destination.ts'
 import { findConversations } from '../../model/finder.ts'
-import type { OpenConversation } from '../../model/open-conversation.ts'
 import { labelOf } from '../../model/people/names.ts'
 import { Avatar, Name, Person } from '../avatar.tsx'
+import type { ConversationProps } from '../conversation/conversation-props.ts'
 import { Dialog, useOverlay } from '../overlays/overlay.tsx'
 import { usePeopleSearch } from '../use-people-search.ts'
 
 const maxRecipients = 30
 
-interface ForwardDialogProps {
-  readonly chat: Chat
-  readonly open: OpenConversation
+interface ForwardDialogProps extends ConversationProps {
   readonly item: MessageItem
 }
 

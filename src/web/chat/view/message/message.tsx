@@ -8,6 +8,7 @@ import { labelOf, nameOf } from '../../model/people/names.ts'
 import type { MessageRow } from '../../model/rows.ts'
 import { namesText } from '../../text/event-text.ts'
 import { Avatar, Name } from '../avatar.tsx'
+import type { ConversationProps } from '../conversation/conversation-props.ts'
 import { Attachments, Thumbnail } from '../files/attachments.tsx'
 import { timeText } from '../format.ts'
 import { ForwardIcon, MoreIcon, PinIcon } from '../icons.tsx'
@@ -130,9 +131,7 @@ function moveFocus(event: KeyboardEvent): void {
   buttons[buttons.indexOf(event.currentTarget as HTMLElement) + step]?.focus()
 }
 
-interface PartProps {
-  readonly chat: Chat
-  readonly open: OpenConversation
+interface PartProps extends ConversationProps {
   readonly item: MessageItem
 }
 

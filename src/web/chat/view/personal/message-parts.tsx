@@ -1,17 +1,14 @@
 import type { Content, MessageItem } from 'ringset/client'
 import { personalTexts } from '../../language/personal-texts.ts'
-import type { Chat } from '../../model/chat.ts'
 import { labelOf } from '../../model/people/names.ts'
 import { addressAt } from '../../text/links.ts'
 import { previewableLinks } from '../../text/markdown.ts'
 import { Avatar } from '../avatar.tsx'
+import type { ConversationProps } from '../conversation/conversation-props.ts'
 import { openThread } from '../message/message-menu.tsx'
 import './personal.css'
-import type { OpenConversation } from '../../model/open-conversation.ts'
 
-interface ThreadLineProps {
-  readonly chat: Chat
-  readonly open: OpenConversation
+interface ThreadLineProps extends ConversationProps {
   readonly item: MessageItem
 }
 

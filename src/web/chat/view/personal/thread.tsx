@@ -1,23 +1,17 @@
 import { t } from '../../language/language.ts'
 import { personalTexts } from '../../language/personal-texts.ts'
-import type { Chat } from '../../model/chat.ts'
 import { Avatar } from '../avatar.tsx'
 import { Header, Timer } from '../conversation/conversation.tsx'
 import { ConversationFooter } from '../conversation/conversation-footer.tsx'
+import type { ConversationProps } from '../conversation/conversation-props.ts'
 import { MessageList } from '../conversation/message-list.tsx'
 import { IconButton } from '../icon-button.tsx'
 import { BackIcon } from '../icons.tsx'
 import { goTo } from '../page-state.ts'
 import './personal.css'
-import type { OpenConversation } from '../../model/open-conversation.ts'
-
-interface ThreadProps {
-  readonly chat: Chat
-  readonly open: OpenConversation
-}
 
 /** A thread takes the place of its group. */
-export function ThreadView({ chat, open }: ThreadProps) {
+export function ThreadView({ chat, open }: ConversationProps) {
   const { session, root, group } = open.live
   const texts = personalTexts()
   const title = open.title.value
