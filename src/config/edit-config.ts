@@ -2,10 +2,9 @@ import { isMap, isSeq, parseDocument, type YAMLSeq } from 'yaml'
 import { RingsetError } from '../base/errors.ts'
 import { describeProblem } from './checked-yaml.ts'
 import { checkConfigText } from './config.ts'
-import type { ClusterConfigInput } from './schema/schema.ts'
+import type { ClusterConfigInput, NodeInput } from './schema/schema.ts'
 
 type SetInput = ClusterConfigInput['sets'][number]
-type NodeInput = ClusterConfigInput['nodes'][number]
 
 /**
  * Adds a set and its nodes to the text of a configuration. All other text, with comments, is

@@ -1,10 +1,13 @@
 import { hostPort, isLoopback, sdkAddresses } from '../base/host-port.ts'
 import type { FieldPath } from './checked-yaml.ts'
 import type { RelayConfig } from './schema/relay-schema.ts'
-import type { ClusterConfig, ClusterConfigInput, NodeConfig } from './schema/schema.ts'
-
-type NodeInput = ClusterConfigInput['nodes'][number]
-type RoleInput = NodeInput['roles'][number]
+import type {
+  ClusterConfig,
+  ClusterConfigInput,
+  NodeConfig,
+  NodeInput,
+  RoleInput
+} from './schema/schema.ts'
 
 /** A port that a node listens on. */
 export interface NodePort {

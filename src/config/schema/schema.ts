@@ -64,6 +64,8 @@ export const configSchema = z.strictObject({
 export type ClusterConfig = z.output<typeof configSchema>
 /** The input form: fields with defaults may be missing. */
 export type ClusterConfigInput = z.input<typeof configSchema>
+export type NodeInput = ClusterConfigInput['nodes'][number]
+export type RoleInput = NodeInput['roles'][number]
 export type NodeConfig = ClusterConfig['nodes'][number]
 export type RoleConfig = NodeConfig['roles'][number]
 /** The set that a role belongs to. Arbiters and entry points serve all sets. */

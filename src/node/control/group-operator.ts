@@ -4,19 +4,10 @@ import { successorOf, withLearner, without, withVoter } from '../../raft/operato
 import type { RaftStatus, Refusal } from '../../raft/raft-api.ts'
 import type { ReplicaApi } from '../../raft/replica/replica-api.ts'
 import type { MembershipTarget, ReplicaId } from '../../raft/types.ts'
-import type { MemberChange, Members } from '../../services/control/control-source.ts'
+import type { MemberChange, Members, ResponseOf } from '../../services/control/control-source.ts'
 
 /** Result of a planned change of the leader. */
-export interface HandOver {
-  readonly from: ReplicaId
-  readonly to: ReplicaId
-  readonly term: number
-  /**
-   * Time without a leader, as measured by the former leader. 0 when the replica was already the
-   * leader.
-   */
-  readonly gapMs: number
-}
+export type HandOver = ResponseOf<'transferLeadership'>
 
 export interface OperatorPorts {
   nowMs(): number

@@ -1,14 +1,8 @@
 import { RingsetError } from '../../base/errors.ts'
 import { isWebSocket, sdkAddresses } from '../../base/host-port.ts'
-import {
-  type ClusterConfig,
-  type ClusterConfigInput,
-  configSchema
-} from '../../config/schema/schema.ts'
+import type { NodeInput, RoleInput } from '../../config/schema/schema.ts'
+import { type ClusterConfig, configSchema } from '../../config/schema/schema.ts'
 import type { ClusterSample, NodeSample } from '../../services/control/cluster-control.ts'
-
-type NodeInput = ClusterConfigInput['nodes'][number]
-type RoleInput = NodeInput['roles'][number]
 
 /**
  * The nodes and roles of a cluster as its nodes report them, with the defaults of all settings. It

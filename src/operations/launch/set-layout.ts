@@ -3,10 +3,8 @@ import { RingsetError } from '../../base/errors.ts'
 import type { DataFolder } from '../../config/data-folder.ts'
 import { portsOf } from '../../config/node-ports.ts'
 import { zonesIn } from '../../config/rules/zone-rules.ts'
-import type { ClusterConfig, ClusterConfigInput } from '../../config/schema/schema.ts'
+import type { ClusterConfig, ClusterConfigInput, NodeInput } from '../../config/schema/schema.ts'
 import { dynamicPortsFrom, freePorts, isFree } from './free-ports.ts'
-
-type NodeInput = ClusterConfigInput['nodes'][number]
 
 /** Nodes of a set with their roles, as in cluster-configs/local.yaml. */
 export interface SetLayout {

@@ -1,8 +1,5 @@
-import type { ClusterConfigInput } from '../../config/schema/schema.ts'
+import type { ClusterConfigInput, NodeInput, RoleInput } from '../../config/schema/schema.ts'
 import { freePorts } from './free-ports.ts'
-
-type NodeInput = ClusterConfigInput['nodes'][number]
-type RoleInput = NodeInput['roles'][number]
 
 /**
  * Three arbiters and, per set, three routers, two gateways and two logic services on free ports, as

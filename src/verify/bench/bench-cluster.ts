@@ -7,16 +7,13 @@ import { RingsetError } from '../../base/errors.ts'
 import { checkConfigText, loadConfig } from '../../config/config.ts'
 import { portsOf } from '../../config/node-ports.ts'
 import { packagePath } from '../../config/package-path.ts'
-import type { ClusterConfigInput } from '../../config/schema/schema.ts'
+import type { ClusterConfigInput, NodeInput, RoleInput } from '../../config/schema/schema.ts'
 import { readSecrets } from '../../config/secrets.ts'
 import { freePorts } from '../../operations/launch/free-ports.ts'
 import { startCluster } from '../../operations/launch/launch.ts'
 import type { RunningCluster } from '../../operations/launch/running-cluster.ts'
 import { LogicClient } from '../../sdk/backend/logic-client.ts'
 import { type DeployedOptions, deployedLayout } from './deployed-layout.ts'
-
-type NodeInput = ClusterConfigInput['nodes'][number]
-type RoleInput = NodeInput['roles'][number]
 
 /** A cluster on free loopback ports. */
 export interface BenchCluster {

@@ -7,19 +7,15 @@ import { createWebClient } from '../../sdk/client/node/web-client.ts'
 import { MemoryStore } from '../../sdk/client/store/store.ts'
 import { contentOf, numberIn } from './api-values.ts'
 import { ConnectionLog } from './connection-log.ts'
-import type { GroupTraffic } from './group-traffic.ts'
+import type { GroupDevice, GroupTraffic } from './group-traffic.ts'
 import type { HistoryRecorder } from './history-recorder.ts'
 import type { WorkloadOptions } from './workload-options.ts'
 
-export interface Device {
-  readonly uid: string
-  readonly deviceId: string
+export interface Device extends GroupDevice {
   readonly store: MemoryStore
   client: BasicClient
   /** Timeout of the first connection. */
   readonly connectTimeoutMs: number
-  /** Session → highest msgid received. */
-  readonly held: Map<string, number>
 }
 
 interface DevicesOptions {

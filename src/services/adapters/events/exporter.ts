@@ -3,6 +3,8 @@ import { RingsetError } from '../../../base/errors.ts'
 import type { Log } from '../../../base/ports.ts'
 import { backoffMs, withJitter } from '../../../base/retry/backoff.ts'
 import type { SinkConfig } from '../../../config/schema/events-schema.ts'
+import type { DeliveryAttempt } from '../../../net/rpc/gen/ringset/control/v1/control_pb.ts'
+import type { Plain } from '../../../net/rpc/plain.ts'
 import type { EventOutcome, SinkProgress } from '../../../protocol/packets/event-kinds.ts'
 import type { AnswerKind, PayloadOf, RequestKind } from '../../../protocol/packets/kinds.ts'
 import type { Sink } from './sink.ts'
@@ -15,15 +17,7 @@ export type CallSet = <K extends RequestKind>(
 ) => Promise<PayloadOf<AnswerKind<K>>>
 
 /** One delivery of a batch. */
-export interface Attempt {
-  readonly sink: string
-  readonly set: string
-  readonly atMs: number
-  readonly durationMs: number
-  readonly events: number
-  /** Empty if it succeeded. */
-  readonly error: string
-}
+export type Attempt = Plain<DeliveryAttempt>
 
 export interface ExporterOptions {
   readonly setId: string

@@ -1,13 +1,10 @@
 import { portsOf } from '../../../config/node-ports.ts'
-import type { ClusterConfigInput } from '../../../config/schema/schema.ts'
+import type { ClusterConfigInput, NodeInput, RoleInput } from '../../../config/schema/schema.ts'
 import { freePorts } from '../../../operations/launch/free-ports.ts'
 import { wholeClusterConfig } from '../../../operations/launch/whole-cluster.ts'
 import { tenantPrefix } from '../../traffic/user-names.ts'
 import type { ClusterNames, Target } from '../faults/targets.ts'
 import type { Scenario } from '../scenario.ts'
-
-type NodeInput = ClusterConfigInput['nodes'][number]
-type RoleInput = NodeInput['roles'][number]
 
 /** Roles that run in their own processes. */
 const standAlone: Readonly<Record<Scenario['layout'], readonly RoleInput['role'][]>> = {

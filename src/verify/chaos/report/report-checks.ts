@@ -1,5 +1,6 @@
 import { counted } from '../../../base/counted.ts'
 import type { Judgement } from '../../check/check.ts'
+import type { Check } from '../../check/findings.ts'
 import type { EventReceiver } from '../../traffic/features/event-receiver.ts'
 import type { Features } from '../../traffic/features/features.ts'
 import type { MessageSample, OperationSample, ReadSample } from '../../traffic/message-sample.ts'
@@ -93,11 +94,7 @@ export interface RunFacts {
   readonly processors: ProcessorUse | null
 }
 
-export interface ReportCheck {
-  readonly name: string
-  readonly ok: boolean | 'unknown'
-  readonly detail: string
-  readonly examples: readonly string[]
+export interface ReportCheck extends Pick<Check, 'name' | 'ok' | 'detail' | 'examples'> {
   /** It fails only because something took too long, which the machine may have caused. */
   readonly timeLimit?: boolean
 }
