@@ -10,6 +10,7 @@ import type {
   SetWork
 } from '../src/operations/operators/set-operator.ts'
 import { slotsText } from '../src/operations/operators/slot-list.ts'
+import { secondsSince } from '../src/operations/operators/transfer-operator.ts'
 import { exitCodes } from './failure.ts'
 import type { JsonOptions } from './options.ts'
 import { note, print, printJson } from './output/terminal.ts'
@@ -113,8 +114,4 @@ export function sayWhatIsLeft({ aborted }: SetReport, signal: AbortSignal, again
   if (aborted.length === 0 && !signal.aborted) return
   note(`to continue: ${again}`)
   process.exitCode = exitCodes.refused
-}
-
-export function secondsSince(startMs: number): number {
-  return Math.round(performance.now() - startMs) / 1_000
 }

@@ -207,7 +207,7 @@ function perSecond(text: string): number {
  */
 export function withPace(command: Command, initial = `${movesAtOnce}`): void {
   const about = `slots that move at the same time; fewer disturb users less but take longer (default: ${initial})`
-  command.addOption(new Option('--at-once <n>', about).argParser(wholeNumber(1, slotsAtOnce)))
+  command.option('--at-once <n>', about, wholeNumber(1, slotsAtOnce))
   const rate = 'limit of moves started per second, such as 3 or 0.5, for a busy cluster'
-  command.addOption(new Option('--per-second <n>', rate).argParser(perSecond))
+  command.option('--per-second <n>', rate, perSecond)
 }

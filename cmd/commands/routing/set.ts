@@ -5,13 +5,13 @@ import { bringSet, newSetOf, planSet } from '../../../src/operations/launch/set-
 import type { SetLayout } from '../../../src/operations/launch/set-layout.ts'
 import { SetOperator } from '../../../src/operations/operators/set-operator.ts'
 import type { MovePace, PlannedMove } from '../../../src/operations/operators/slot-operator.ts'
+import { secondsSince } from '../../../src/operations/operators/transfer-operator.ts'
 import {
   leaveCluster,
   movedText,
   nodesToStop,
   type SetScene,
-  sayWhatIsLeft,
-  secondsSince
+  sayWhatIsLeft
 } from '../../leave-set.ts'
 import {
   type JsonOptions,

@@ -122,11 +122,7 @@ function configureRun(command: Command): void {
     )
     .argument('<scenario>', 'name of a built-in scenario (see chaos list), or a YAML file')
     .addOption(seedOption())
-    .addOption(
-      new Option('--duration <s>', 'seconds of load; a shorter load has shorter faults').argParser(
-        seconds
-      )
-    )
+    .option('--duration <s>', 'seconds of load; a shorter load has shorter faults', seconds)
     .option(
       '--report <dir>',
       'folder for report.html, report.json, junit.xml, history.jsonl and logs'
@@ -153,19 +149,17 @@ function configureSuite(command: Command): void {
     .description(
       'Runs several scenarios, one at a time, and prints a table. Exit code 0 only if all of them ran and passed.'
     )
-    .addOption(
-      new Option(
-        '--minutes <m>',
-        'total time; scenarios are shortened to fit (default: the full length of each scenario)'
-      ).argParser(minutes)
+    .option(
+      '--minutes <m>',
+      'total time; scenarios are shortened to fit (default: the full length of each scenario)',
+      minutes
     )
-    .addOption(
-      new Option('--only <names>', 'scenarios to run, separated by commas').argParser(names)
-    )
-    .addOption(
-      new Option('--runs <n>', 'number of runs of each scenario, each with the next seed')
-        .argParser(wholeNumber(1, runsMax))
-        .default(1)
+    .option('--only <names>', 'scenarios to run, separated by commas', names)
+    .option(
+      '--runs <n>',
+      'number of runs of each scenario, each with the next seed',
+      wholeNumber(1, runsMax),
+      1
     )
     .addOption(seedOption())
     .option(

@@ -51,7 +51,7 @@ export function configureSim(command: Command): void {
         'Equal seeds give equal runs. Without --seed or --seeds, new seeds are used. A failing seed is reduced: it is run again\n' +
         'with fewer faults and a simpler cluster as long as it still fails.'
     )
-    .addOption(new Option('--seed <n>', 'one seed').argParser(wholeNumber(0, seedMax)))
+    .option('--seed <n>', 'one seed', wholeNumber(0, seedMax))
     .addOption(
       new Option('--seeds <a..b>', 'all seeds from a to b').argParser(range).conflicts('seed')
     )
@@ -60,27 +60,21 @@ export function configureSim(command: Command): void {
         .argParser(minutes)
         .conflicts(['seed', 'seeds'])
     )
-    .addOption(
-      new Option('--seconds <s>', 'virtual time with faults, per seed')
-        .argParser(seconds)
-        .default(15)
-    )
+    .option('--seconds <s>', 'virtual time with faults, per seed', seconds, 15)
     .option('--trace', 'print the events of the run')
     .option(
       '--history <file>',
       'write the history of the run to a file, for ringset check; needs --seed'
     )
-    .addOption(
-      new Option(
-        '--faults <numbers>',
-        'use only these faults of the seed, such as 3,17 or none'
-      ).argParser(faultNumbers)
+    .option(
+      '--faults <numbers>',
+      'use only these faults of the seed, such as 3,17 or none',
+      faultNumbers
     )
-    .addOption(
-      new Option(
-        '--world <json>',
-        'replace parameters that the seed determines, such as {"users":2}'
-      ).argParser(world)
+    .option(
+      '--world <json>',
+      'replace parameters that the seed determines, such as {"users":2}',
+      world
     )
     .option('--no-shrink', 'do not reduce a failing run')
   withExample(

@@ -166,6 +166,6 @@ async function isLastGateway(node: DrainedNode, id: string): Promise<boolean> {
   return own?.transfers.every(({ id: other, state }) => other === id || state !== 'up') ?? false
 }
 
-function secondsSince(startMs: number): number {
+export function secondsSince(startMs: number): number {
   return Math.round(performance.now() - startMs) / 1_000
 }
