@@ -6,6 +6,7 @@
 import type { Finding } from '../../operations/doctor/finding.ts'
 import type { Alert, AuditEntry } from '../../protocol/records/operator-records.ts'
 import type { ApiKey } from '../../protocol/table/api-keys.ts'
+import type { TraceEvent } from '../../services/control/control-source.ts'
 import type { RelayView, SinkView } from '../../services/control/service-views.ts'
 import type { Action, ApiAction, Fault, Issue } from './orders.ts'
 
@@ -303,19 +304,7 @@ export interface GroupFacts {
 export interface Trace {
   /** 0: none. */
   readonly untilMs: number
-  readonly events: readonly {
-    readonly number: number
-    readonly atMs: number
-    readonly gateway: string
-    readonly device: string
-    readonly fromClient: boolean
-    readonly kind: string
-    readonly session: string
-    readonly msgid: number
-    readonly bodyBytes: number
-    readonly error: string
-    readonly tookMs?: number | undefined
-  }[]
+  readonly events: readonly (TraceEvent & { readonly gateway: string })[]
 }
 
 export type ApiKeyFacts = Pick<ApiKey, 'name' | 'scopes' | 'tenant' | 'createdAtMs' | 'expiresAtMs'>

@@ -6,7 +6,7 @@ import { FaultyTransport } from './faulty-transport.ts'
 export const clientPeer = 'clients'
 
 /** A fault of all links to one peer, as seen from this process. */
-export interface LinkFault {
+export interface LinkFault extends LinePlan {
   /** Node id, or `clients`. */
   readonly peer: string
   /**
@@ -15,15 +15,8 @@ export interface LinkFault {
    */
   readonly address: string
   readonly direction: 'out' | 'in' | 'both'
-  readonly cut: boolean
   /** With `cut`: duration of alternating outages and working periods. 0: permanent outage. */
   readonly flapMs: number
-  readonly delayMs: number
-  readonly jitterMs: number
-  /** 0 to 1; see `LinePlan`. */
-  readonly lossShare: number
-  /** 0: no limit. */
-  readonly bytesPerSecond: number
 }
 
 interface Watched {

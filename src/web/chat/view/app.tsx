@@ -19,6 +19,7 @@ import {
   placeInAddress,
   replaceAddress
 } from './page-state.ts'
+import type { SectionProps } from './settings/section-props.ts'
 import { useShortcuts } from './shortcuts.tsx'
 import { Sidebar } from './sidebar/sidebar.tsx'
 import { SignIn } from './sign-in/sign-in.tsx'
@@ -49,12 +50,7 @@ export function App({ account }: { readonly account: Account }) {
   )
 }
 
-interface MessengerProps {
-  readonly account: Account
-  readonly chat: Chat
-}
-
-function Messenger({ account, chat }: MessengerProps) {
+function Messenger({ account, chat }: SectionProps) {
   // Before the list creates its links.
   useMemo(() => beginAddresses(account.storesNothing), [chat])
   // `useSignalEffect` would leave the previous composer in place until the next frame.

@@ -1,3 +1,4 @@
+import type { MessageItem } from 'ringset/client'
 import type { Chat } from '../../model/chat.ts'
 import type { OpenConversation } from '../../model/open-conversation.ts'
 
@@ -5,4 +6,9 @@ import type { OpenConversation } from '../../model/open-conversation.ts'
 export interface ConversationProps {
   readonly chat: Chat
   readonly open: OpenConversation
+}
+
+/** Of the parts of one of its messages. */
+export interface ItemProps extends ConversationProps {
+  readonly item: MessageItem
 }

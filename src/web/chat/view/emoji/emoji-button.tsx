@@ -1,19 +1,14 @@
 import { useRef, useState } from 'preact/hooks'
 import { t } from '../../language/language.ts'
-import type { DraftStore } from '../../model/draft.ts'
 import { IconButton } from '../icon-button.tsx'
 import { SmileIcon } from '../icons.tsx'
 import { lazy } from '../lazy.tsx'
+import type { PickerProps } from './emoji-picker.tsx'
 
 const EmojiPicker = lazy(async () => (await import('./emoji-picker.tsx')).EmojiPicker)
 
-interface EmojiButtonProps {
-  readonly store: DraftStore
-  readonly onPick: (emoji: string) => void
-}
-
 /** Opens the picker above itself. */
-export function EmojiButton({ store, onPick }: EmojiButtonProps) {
+export function EmojiButton({ store, onPick }: PickerProps) {
   const panel = useRef<HTMLDivElement>(null)
   const [isOpen, setOpen] = useState(false)
   const open = ({ currentTarget }: MouseEvent): void => {

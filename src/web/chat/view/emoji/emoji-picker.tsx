@@ -36,7 +36,7 @@ const steps: Record<string, number> = {
   ArrowDown: columns
 }
 
-interface PickerProps {
+export interface PickerProps {
   /** Keeps the last choices like drafts: for one user, and until the sign-out. */
   readonly store: DraftStore
   readonly onPick: (emoji: string) => void

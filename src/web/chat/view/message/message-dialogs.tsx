@@ -6,17 +6,13 @@ import { titleOf } from '../../model/destination.ts'
 import { findConversations } from '../../model/finder.ts'
 import { labelOf } from '../../model/people/names.ts'
 import { Avatar, Name, Person } from '../avatar.tsx'
-import type { ConversationProps } from '../conversation/conversation-props.ts'
+import type { ItemProps } from '../conversation/conversation-props.ts'
 import { Dialog, useOverlay } from '../overlays/overlay.tsx'
 import { usePeopleSearch } from '../use-people-search.ts'
 
 const maxRecipients = 30
 
-interface ForwardDialogProps extends ConversationProps {
-  readonly item: MessageItem
-}
-
-export function ForwardDialog({ chat, open, item }: ForwardDialogProps) {
+export function ForwardDialog({ chat, open, item }: ItemProps) {
   const { notices, close } = useOverlay()
   const typed = useSignal('')
   const writable = chat.conversations.items.value.filter(

@@ -1,5 +1,4 @@
 import { useMemo } from 'preact/hooks'
-import type { MessageItem } from 'ringset/client'
 import { t } from '../../language/language.ts'
 import type { Chat } from '../../model/chat.ts'
 import { explanation } from '../../model/explanation.ts'
@@ -8,7 +7,7 @@ import { labelOf, nameOf } from '../../model/people/names.ts'
 import type { MessageRow } from '../../model/rows.ts'
 import { namesText } from '../../text/event-text.ts'
 import { Avatar, Name } from '../avatar.tsx'
-import type { ConversationProps } from '../conversation/conversation-props.ts'
+import type { ItemProps } from '../conversation/conversation-props.ts'
 import { Attachments, Thumbnail } from '../files/attachments.tsx'
 import { timeText } from '../format.ts'
 import { ForwardIcon, MoreIcon, PinIcon } from '../icons.tsx'
@@ -131,11 +130,7 @@ function moveFocus(event: KeyboardEvent): void {
   buttons[buttons.indexOf(event.currentTarget as HTMLElement) + step]?.focus()
 }
 
-interface PartProps extends ConversationProps {
-  readonly item: MessageItem
-}
-
-function Body({ chat, open, item }: Omit<PartProps, 'open'> & Pick<MessageProps, 'open'>) {
+function Body({ chat, open, item }: Omit<ItemProps, 'open'> & Pick<MessageProps, 'open'>) {
   const { forwarded, replyTo, mentions, files } = item.content
   return (
     <>
@@ -165,7 +160,7 @@ function Body({ chat, open, item }: Omit<PartProps, 'open'> & Pick<MessageProps,
   )
 }
 
-function Replied({ chat, open, item: { replied } }: PartProps) {
+function Replied({ chat, open, item: { replied } }: ItemProps) {
   if (typeof replied !== 'object' || chat.contacts.blocked.value.has(replied.from)) {
     return <p class="replied">{replied ? t.message.originalMissing : '…'}</p>
   }
@@ -182,7 +177,7 @@ function Replied({ chat, open, item: { replied } }: PartProps) {
   )
 }
 
-function Reactions({ chat, open, item }: PartProps) {
+function Reactions({ chat, open, item }: ItemProps) {
   return (
     <p class="reactions">
       {item.reactions.map(({ emoji, count, own, uids }) => (
@@ -228,7 +223,7 @@ function Meta({ row, isNewestOwn }: Pick<MessageProps, 'row' | 'isNewestOwn'>) {
   )
 }
 
-function Failure({ open, item }: Omit<PartProps, 'chat'>) {
+function Failure({ open, item }: Omit<ItemProps, 'chat'>) {
   const isTooLarge = item.error?.code === 'BODY_TOO_LARGE'
   return (
     <p class="failure">

@@ -1,19 +1,15 @@
-import type { Content, MessageItem } from 'ringset/client'
+import type { Content } from 'ringset/client'
 import { personalTexts } from '../../language/personal-texts.ts'
 import { labelOf } from '../../model/people/names.ts'
 import { addressAt } from '../../text/links.ts'
 import { previewableLinks } from '../../text/markdown.ts'
 import { Avatar } from '../avatar.tsx'
-import type { ConversationProps } from '../conversation/conversation-props.ts'
+import type { ItemProps } from '../conversation/conversation-props.ts'
 import { openThread } from '../message/message-menu.tsx'
 import './personal.css'
 
-interface ThreadLineProps extends ConversationProps {
-  readonly item: MessageItem
-}
-
 /** Opens the thread of a root, or of a reply that the main timeline shows too. */
-export function ThreadLine({ chat, open, item }: ThreadLineProps) {
+export function ThreadLine({ chat, open, item }: ItemProps) {
   const texts = personalTexts()
   const { replies, msgid } = item
   const { unread = 0 } =

@@ -1,7 +1,6 @@
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import { p2pSession } from 'ringset/client'
 import { t } from '../../language/language.ts'
-import type { Account } from '../../model/account.ts'
 import type { Chat } from '../../model/chat.ts'
 import { unreadOf } from '../../model/conversation-list.ts'
 import type { Destination } from '../../model/destination.ts'
@@ -26,6 +25,7 @@ import { lazyDialog } from '../lazy.tsx'
 import { showMenu } from '../overlays/menu.tsx'
 import { showOverlay } from '../overlays/overlay.tsx'
 import { addressOf, goTo, hasKeyboard, placeInAddress, signInQuery } from '../page-state.ts'
+import type { SectionProps } from '../settings/section-props.ts'
 import { showSettings } from '../settings/settings.tsx'
 import { SearchDialog } from '../shortcuts.tsx'
 import { FirstSteps, teamSteps } from '../team/first-steps.tsx'
@@ -42,12 +42,7 @@ const PeopleDialog = lazyDialog(
   async () => (await import('../overlays/people-dialog.tsx')).PeopleDialog
 )
 
-interface SidebarProps {
-  readonly account: Account
-  readonly chat: Chat
-}
-
-export function Sidebar({ account, chat }: SidebarProps) {
+export function Sidebar({ account, chat }: SectionProps) {
   const { uid } = chat
   return (
     <aside class="sidebar">
