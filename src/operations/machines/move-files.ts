@@ -2,7 +2,8 @@ import { appendFileSync, existsSync, readdirSync, rmSync, writeFileSync } from '
 import { open } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { Readable } from 'node:stream'
-import { setTimeout as sleep } from 'node:timers/promises'
+import pMap from 'p-map'
+import pRetry from 'p-retry'
 import { RingsetError } from '../../base/errors.ts'
 import { storedFilePath } from '../../config/data-folder.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
@@ -18,7 +19,7 @@ import { filesOfCluster, missingOf } from '../backup/takeover-files.ts'
 
 const copiesAtOnce = 8
 /** A new SeaweedFS refuses uploads for about 20 seconds. */
-const retryDelaysMs = [500, 2_000, 5_000, 10_000, 20_000]
+const backoff = { retries: 5, minTimeout: 500, factor: 3, maxTimeout: 20_000 } as const
 
 /**
  * Moves the files from a folder to the store of a configuration: `copy` while the nodes use the
@@ -65,9 +66,10 @@ export class FileMove {
     }
     const copied = new Set(this.#lines())
     let count = 0
-    await inParallel(this.#ids(), async id => {
+    const copy = async (id: string): Promise<void> => {
       if (await retried(() => this.#copyOne(id, copied))) count++
-    })
+    }
+    await pMap(this.#ids(), copy, { concurrency: copiesAtOnce })
     return count
   }
 
@@ -84,12 +86,13 @@ export class FileMove {
     let count = await this.copy()
     const named = new Map((await filesOfCluster(control)).map(file => [file.id, file.sizeBytes]))
     const known = new Set(this.#lines().filter(isFileId))
-    await inParallel([...known], async id => {
+    const copy = async (id: string): Promise<void> => {
       // The cluster has deleted this file since its copy, or its upload has failed.
       if (!named.has(id)) return this.#target.remove(id)
       if ((await this.#target.sizeOf(id)) === named.get(id)) return
       if (await retried(() => this.#copyOne(id, new Set()))) count++
-    })
+    }
+    await pMap(known, copy, { concurrency: copiesAtOnce })
     await checkAllFiles(control)
     for (const id of this.#ids()) rmSync(storedFilePath(this.#folder, id), { force: true })
     rmSync(this.#journal, { force: true })
@@ -148,21 +151,8 @@ async function entryNodes(control: ClusterControl): Promise<string[]> {
   return ids
 }
 
-async function retried<T>(attempt: () => Promise<T>): Promise<T> {
-  for (const delayMs of retryDelaysMs) {
-    try {
-      return await attempt()
-    } catch (error) {
-      if (!(error instanceof RingsetError) || error.facts.retryAfterMs === undefined) throw error
-    }
-    await sleep(delayMs)
-  }
-  return attempt()
-}
-
-async function inParallel(ids: string[], work: (id: string) => Promise<void>): Promise<void> {
-  const worker = async (): Promise<void> => {
-    while (ids.length > 0) await work(ids.pop()!)
-  }
-  await Promise.all(Array.from({ length: copiesAtOnce }, worker)).finally(() => ids.splice(0))
+function retried<T>(attempt: () => Promise<T>): Promise<T> {
+  const isTemporary = (error: Error): boolean =>
+    error instanceof RingsetError && error.facts.retryAfterMs !== undefined
+  return pRetry(attempt, { ...backoff, shouldRetry: ({ error }) => isTemporary(error) })
 }
