@@ -71,11 +71,6 @@ export interface ArbiterOptions {
    * least 2 × `announceMs`.
    */
   readonly downAfterMs: number
-  /**
-   * Minimum interval between changes of the table for one unstable process (up, down, restarts).
-   * Default `downAfterMs`.
-   */
-  readonly changeSpacingMs?: number | undefined
   /** The process's table keeper; it gets each applied table. */
   readonly keeper: TableKeeper
   /** The highest feature level that the node knows. Default: that of this program. */
@@ -137,8 +132,8 @@ export class Arbiter implements Role {
       this.#firstTable = firstTable({ clusterId, ...bootstrap }, founders)
     }
     this.#lastTickMs = env.nowMs()
-    const { downAfterMs, changeSpacingMs } = options
-    this.#liveness = new Liveness(downAfterMs, changeSpacingMs ?? downAfterMs)
+    const { downAfterMs } = options
+    this.#liveness = new Liveness(downAfterMs)
     this.#probes = new IndirectProbes(env, identity.nodeId, downAfterMs)
     const announcement = () => announcementOf(options, env.bootId)
     this.#announcer = new Announcer(env, () => this.#arbiters(), announcement, options.announceMs)

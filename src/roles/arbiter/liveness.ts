@@ -24,14 +24,13 @@ interface Heard {
  * the state up or down, never of the ownership of slots. It has one entry per process of the table.
  */
 export class Liveness {
+  /** Also the minimum interval between changes of the table for one unstable process. */
   readonly #downAfterMs: number
-  readonly #changeSpacingMs: number
   readonly #heard = new Map<EndpointId, Heard>()
   #graceFromMs = 0
 
-  constructor(downAfterMs: number, changeSpacingMs: number) {
+  constructor(downAfterMs: number) {
     this.#downAfterMs = downAfterMs
-    this.#changeSpacingMs = changeSpacingMs
   }
 
   /** Leadership begins: each process gets a full `downAfterMs`. */
@@ -77,7 +76,7 @@ export class Liveness {
   /** The table changed because of this process. */
   changed(endpoint: EndpointId, nowMs: number): void {
     const entry = this.#entry(endpoint)
-    entry.changesPaidMs = Math.max(entry.changesPaidMs, nowMs) + this.#changeSpacingMs
+    entry.changesPaidMs = Math.max(entry.changesPaidMs, nowMs) + this.#downAfterMs
   }
 
   /**
@@ -87,7 +86,7 @@ export class Liveness {
   changeWaitMs(endpoint: EndpointId, nowMs: number): number {
     const entry = this.#heard.get(endpoint)
     if (entry === undefined) return 0
-    return Math.max(0, entry.changesPaidMs - (changeBurst - 1) * this.#changeSpacingMs - nowMs)
+    return Math.max(0, entry.changesPaidMs - (changeBurst - 1) * this.#downAfterMs - nowMs)
   }
 
   #entry(endpoint: EndpointId): Heard {

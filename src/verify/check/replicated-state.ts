@@ -48,11 +48,11 @@ export class ReplicatedState {
   }
 
   presence(uid: string, operation: Operation<PresenceInput>): void {
-    push(this.#users, uid, operation)
+    getOrInsert(this.#users, uid, () => []).push(operation)
   }
 
   sequence(name: string, operation: Operation<SequenceResult>): void {
-    push(this.#sequences, name, operation)
+    getOrInsert(this.#sequences, name, () => []).push(operation)
   }
 
   sessionsCheck(messagesOf: (session: string) => SessionMessages): Check<'session-log'> {
@@ -120,8 +120,4 @@ function describe<State, Input>(
   const state = stuck.state === '' ? 'nothing' : stuck.state.replaceAll('\n', ' ')
   const progress = `at ${quote(state)} after ${stuck.linearized} of ${stuck.known}`
   return `${progress} none of these can be next: ${candidates.join(' · ')}`
-}
-
-function push<V>(lists: Map<string, V[]>, key: string, value: V): void {
-  getOrInsert(lists, key, () => []).push(value)
 }

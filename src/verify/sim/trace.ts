@@ -12,10 +12,6 @@ export class Trace {
     this.#story = story
   }
 
-  get told(): boolean {
-    return this.#story !== undefined
-  }
-
   /** Equal for the same events in the same order. 8 hex digits. */
   get hash(): string {
     return (this.#hash >>> 0).toString(16).padStart(8, '0')
