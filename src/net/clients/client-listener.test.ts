@@ -83,16 +83,6 @@ overEach('ClientListener', () => {
     const late = dial(under)
     await late.gone()
   })
-
-  it('stops accepting without closing connections', async () => {
-    const under = await start()
-    const [raw, connId] = await enter(under)
-    under.listener.stopAccepting()
-    const late = dial(under)
-    await late.gone()
-    under.listener.send(connId, bye)
-    await raw.first('BYE')
-  })
 })
 
 overEach('a client that sends more than its share', () => {

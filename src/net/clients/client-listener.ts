@@ -230,11 +230,6 @@ export class ClientListener implements ClientLinks, ClientLinkHost {
     this.#sweeper.tick()
   }
 
-  /** Accepts no new connections. Existing ones stay. */
-  stopAccepting(): void {
-    for (const server of this.#servers) server.close()
-  }
-
   /** Stops accepting, sends the queued data within `closingMs`, and closes all connections. */
   stop(): Promise<void> {
     this.#stopped ??= this.#stop()

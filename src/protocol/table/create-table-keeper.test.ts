@@ -75,8 +75,6 @@ describe('table keeper', () => {
 
   it('rejects tables of other clusters', () => {
     const other = encodedOf(9, 'default', '0b0000000001')
-    const expecting = createTableKeeper({ expectedClusterId: '0a0000000001' })
-    expect(expecting.adopt(other)).toBe('foreign')
     const learning = createTableKeeper()
     expect(learning.adopt(encodedOf(1))).toBe('adopted')
     expect(learning.adopt(other)).toBe('foreign')

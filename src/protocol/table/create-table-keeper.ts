@@ -12,8 +12,6 @@ export interface TableKeeperOptions {
    * content. The present table stays.
    */
   readonly onConflict?: (inForce: TableView, refused: TableLabel) => void
-  /** Only tables of this cluster are adopted. Undefined: the first adopted table decides. */
-  readonly expectedClusterId?: string | undefined
   /** Default: no sharing between keepers. */
   readonly work?: TableWork
 }
@@ -82,7 +80,7 @@ class Keeper implements TableKeeper {
     if (typeof encoded === 'string') return encoded
     const label = unlessMalformed(() => peekTable(encoded))
     if (label === undefined) return 'malformed'
-    const clusterId = this.#options.expectedClusterId ?? this.#view.table?.clusterId
+    const clusterId = this.#view.table?.clusterId
     if (clusterId !== undefined && label.clusterId !== clusterId) return 'foreign'
     if (label.epoch < this.#view.epoch) return 'older'
     if (label.epoch === this.#view.epoch && label.contentHash === this.#view.contentHash) {

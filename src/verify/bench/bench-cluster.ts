@@ -19,7 +19,6 @@ import { type DeployedOptions, deployedLayout } from './deployed-layout.ts'
 export interface BenchCluster {
   readonly cluster: RunningCluster
   /** The data folder. */
-  readonly directory: string
   readonly secret: Buffer
   readonly credential: string
   readonly config: ClusterConfigInput
@@ -179,7 +178,6 @@ async function start(
     return {
       cluster,
       config,
-      directory,
       ...readSecrets(directory),
       close,
       isClosing: () => closing !== undefined

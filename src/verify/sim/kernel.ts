@@ -25,14 +25,13 @@ export class Kernel {
     this.#push(this.#nowMs + Math.max(0, delayMs), event)
   }
 
-  /** Runs all events up to `untilMs` and sets the clock to it. `after` runs after each event. */
-  runUntil(untilMs: number, after?: () => void): void {
+  /** Runs all events up to `untilMs` and sets the clock to it. */
+  runUntil(untilMs: number): void {
     while (this.#size > 0 && this.#times[0]! <= untilMs) {
       this.#nowMs = this.#times[0]!
       const event = this.#pop()
       this.#ran += 1
       event()
-      after?.()
     }
     this.#nowMs = Math.max(this.#nowMs, untilMs)
   }
