@@ -28,3 +28,8 @@ export function entry(
 export function refusal(number: number, summary: string, remedy: string): ErrorCodeEntry {
   return entry(number, 'not-done', false, summary, remedy)
 }
+
+/** The request had no effect, and may succeed later. */
+export function temporaryRefusal(number: number, summary: string, remedy: string): ErrorCodeEntry {
+  return entry(number, 'not-done', true, summary, remedy)
+}

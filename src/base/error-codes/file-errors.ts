@@ -1,4 +1,4 @@
-import { entry, refusal } from './error-code-entry.ts'
+import { refusal, temporaryRefusal } from './error-code-entry.ts'
 
 /** Errors of files. */
 export const fileErrors = {
@@ -28,10 +28,8 @@ export const fileErrors = {
     'The file has its content already, or belongs to a message.',
     'Begin another upload, or recall the message.'
   ),
-  TRANSFER_TOO_SLOW: entry(
+  TRANSFER_TOO_SLOW: temporaryRefusal(
     556,
-    'not-done',
-    true,
     'The upload or download was too slow.',
     'Try again with a faster connection.'
   ),
@@ -55,10 +53,8 @@ export const fileErrors = {
     'The store for files does not name this cluster as its owner.',
     'An operator must mount or configure the right store. `ringset takeover` shows how to use the present one.'
   ),
-  FILE_STORE_FAILED: entry(
+  FILE_STORE_FAILED: temporaryRefusal(
     558,
-    'not-done',
-    true,
     'The store for files is full or has failed.',
     'Try again later. An operator finds the reason with `ringset doctor`.'
   )

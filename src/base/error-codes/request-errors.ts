@@ -1,4 +1,4 @@
-import { type ErrorCodeEntry, entry, refusal } from './error-code-entry.ts'
+import { type ErrorCodeEntry, entry, refusal, temporaryRefusal } from './error-code-entry.ts'
 
 /** Errors of requests, from the connection to the disk. */
 export const requestErrors = {
@@ -16,10 +16,8 @@ export const requestErrors = {
     'No response arrived before the timeout. The request may still take effect.',
     'Retry; a message needs the same key or id. If the error persists, check `ringset status`.'
   ),
-  UNREACHABLE: entry(
+  UNREACHABLE: temporaryRefusal(
     3,
-    'not-done',
-    true,
     'The peer could not be reached.',
     'Check that the process runs and that the address is correct.'
   ),
@@ -30,10 +28,8 @@ export const requestErrors = {
     'The caller or the process stopped before a response arrived.',
     'Repeat it if it is still needed. If it was a message, use the same key or id.'
   ),
-  OVERLOADED: entry(
+  OVERLOADED: temporaryRefusal(
     5,
-    'not-done',
-    true,
     'A bounded queue is full.',
     'Send more slowly, and retry after the time that the response gives.'
   ),
@@ -72,31 +68,23 @@ export const requestErrors = {
     'The packet is not allowed in the current state of the connection.',
     'Send CONNECT (or HELLO) first.'
   ),
-  HANDSHAKE_TIMEOUT: entry(
+  HANDSHAKE_TIMEOUT: temporaryRefusal(
     25,
-    'not-done',
-    true,
     'The first packet did not arrive in time.',
     'Send CONNECT as soon as the connection is open.'
   ),
-  SLOW_CONSUMER: entry(
+  SLOW_CONSUMER: temporaryRefusal(
     26,
-    'not-done',
-    true,
     'The client reads too slowly, and its backlog exceeded a limit.',
     'Reconnect. No message is lost: the client catches up from its cursors.'
   ),
-  IDLE_TIMEOUT: entry(
+  IDLE_TIMEOUT: temporaryRefusal(
     27,
-    'not-done',
-    true,
     'No data was received for twice the announced heartbeat interval.',
     'Send PING at the announced interval.'
   ),
-  TOO_MANY_CONNECTIONS: entry(
+  TOO_MANY_CONNECTIONS: temporaryRefusal(
     28,
-    'not-done',
-    true,
     'The gateway has reached its limit of connections, in total or from the address of the client.',
     'Connect to another gateway. If many clients share an address, raise the limits for addresses.'
   ),
@@ -141,38 +129,28 @@ export const requestErrors = {
     'The web page has an origin that may not use the cluster.',
     'Add the origin of the page to `cluster.origins`.'
   ),
-  MOVED: entry(
+  MOVED: temporaryRefusal(
     63,
-    'not-done',
-    true,
     'This set does not own the slot.',
     'Route the request again with the table in the response.'
   ),
-  SET_UNAVAILABLE: entry(
+  SET_UNAVAILABLE: temporaryRefusal(
     67,
-    'not-done',
-    true,
     'The set that has this user, group or room is down.',
     'Retry later. Other sets are not affected.'
   ),
-  SET_OVERLOADED: entry(
+  SET_OVERLOADED: temporaryRefusal(
     91,
-    'not-done',
-    true,
     'The home set of the session is overloaded.',
     'Retry after the time that the response gives. Other sets are not affected.'
   ),
-  NO_TABLE: entry(
+  NO_TABLE: temporaryRefusal(
     68,
-    'not-done',
-    true,
     'The process has no routing table yet.',
     'Wait until the arbiter has a leader.'
   ),
-  DISK_NEARLY_FULL: entry(
+  DISK_NEARLY_FULL: temporaryRefusal(
     73,
-    'not-done',
-    true,
     'The free space for the data folder of the leader is below `storage.reserveBytes`.',
     'Free space on the disk, or lower `storage.reserveBytes`. See docs/operate/troubleshooting.md.'
   ),
@@ -223,10 +201,8 @@ export const requestErrors = {
     'The message could not be examined.',
     'Send it again later. Operators: see `hook_failed` in the logs.'
   ),
-  RATE_LIMITED: entry(
+  RATE_LIMITED: temporaryRefusal(
     88,
-    'not-done',
-    true,
     'The connection sends faster than its limit.',
     'Send more slowly, and retry after the time that the response gives.'
   ),
@@ -277,17 +253,13 @@ export const requestErrors = {
     'The HTTP request is larger than the server API (1 MiB) or a proxy accepts.',
     'Send smaller batches, or raise the limit of the proxy, such as `client_max_body_size` of nginx.'
   ),
-  NO_ENTRY_POINT: entry(
+  NO_ENTRY_POINT: temporaryRefusal(
     97,
-    'not-done',
-    true,
     'The HTTP entry point, which signs users in, does not respond.',
     'Check the URL and the network. The client retries automatically.'
   ),
-  NO_GATEWAY: entry(
+  NO_GATEWAY: temporaryRefusal(
     98,
-    'not-done',
-    true,
     'No gateway has accepted the client before the timeout.',
     'Check the addresses and `ringset status`. `cause` is the error of the last attempt.'
   ),

@@ -1,4 +1,4 @@
-import { type ErrorCodeEntry, entry, refusal } from '../error-code-entry.ts'
+import { type ErrorCodeEntry, refusal, temporaryRefusal } from '../error-code-entry.ts'
 
 /** Errors of backups, restores and copied data folders. */
 export const backupErrors = {
@@ -12,10 +12,8 @@ export const backupErrors = {
     'The data folder is a copy of a node that is running elsewhere.',
     'To make a second cluster, use `ringset backup create` and `ringset restore`. To move a node, stop it and copy its folder again.'
   ),
-  BACKUP_INTERRUPTED: entry(
+  BACKUP_INTERRUPTED: temporaryRefusal(
     377,
-    'not-done',
-    true,
     'The backup was interrupted by a change of a leader, a restart or a timeout.',
     'Repeat the command. `ringset doctor` shows problems of the cluster.'
   ),

@@ -1,4 +1,4 @@
-import { type ErrorCodeEntry, entry, refusal } from '../error-code-entry.ts'
+import { type ErrorCodeEntry, entry, refusal, temporaryRefusal } from '../error-code-entry.ts'
 
 /** Errors for operators of several machines: supervisors, and the recovery of the arbiters. */
 export const machineErrors = {
@@ -24,17 +24,13 @@ export const machineErrors = {
     'The arbiters have a leader or can elect one, so they need no recovery.',
     'Replace a dead arbiter with `ringset arbiter add`, `promote` and `remove`. If there is no leader, check the network between the arbiters.'
   ),
-  NO_ARBITER: entry(
+  NO_ARBITER: temporaryRefusal(
     394,
-    'not-done',
-    true,
     'No arbiter responds that could continue the group.',
     'Start a node with a new arbiter (a new number, `join: true`, an empty folder), and add its address to `--connect`.'
   ),
-  TABLE_LOST: entry(
+  TABLE_LOST: temporaryRefusal(
     395,
-    'not-done',
-    true,
     'A set has acted on a newer routing table than any node that responds has.',
     'Start the other nodes, or restore the folder of an arbiter. If the table is on no disk any more, restore a backup.'
   ),
@@ -55,10 +51,8 @@ export const machineErrors = {
     'A machine lacks something that the installation needs.',
     'Correct this, then repeat the command.'
   ),
-  ACME_FAILED: entry(
+  ACME_FAILED: temporaryRefusal(
     397,
-    'not-done',
-    true,
     'The certificate authority has issued no public certificate.',
     'All addresses of the public name, also those of IPv6, must lead to running machines of the cluster, with port 80 open. The machines try again each hour, and at `ringset deploy install`.'
   )

@@ -1,4 +1,4 @@
-import { type ErrorCodeEntry, entry, refusal } from '../error-code-entry.ts'
+import { type ErrorCodeEntry, entry, refusal, temporaryRefusal } from '../error-code-entry.ts'
 
 /** Errors for operators: configuration, data, processes and Raft groups. */
 export const operationErrors = {
@@ -64,10 +64,8 @@ export const operationErrors = {
     'The cluster has no such slot.',
     'Slots are numbered from 0. `ringset table` shows the number of slots.'
   ),
-  SLOT_MOVING: entry(
+  SLOT_MOVING: temporaryRefusal(
     146,
-    'not-done',
-    true,
     'The slot is moving to another set.',
     'Wait until the move ends, or abort it with `ringset slot abort`.'
   ),
@@ -91,10 +89,8 @@ export const operationErrors = {
     'Another set of the cluster has or had that name.',
     'Choose another name. Names of sets cannot be reused.'
   ),
-  SET_NOT_EMPTY: entry(
+  SET_NOT_EMPTY: temporaryRefusal(
     156,
-    'not-done',
-    true,
     'The set still has slots, moves, messages for other sets, or data of slots that have moved.',
     '`ringset set remove` waits until the set is empty. `ringset status` shows what is left.'
   ),
@@ -123,10 +119,8 @@ export const operationErrors = {
     'The set has a leader or can elect one, so it is not lost.',
     'If the set has a leader, `ringset set remove` moves its slots away without data loss. If it has none, wait for the election.'
   ),
-  NO_SURVIVOR: entry(
+  NO_SURVIVOR: temporaryRefusal(
     163,
-    'not-done',
-    true,
     'No replica of the set that holds data responds.',
     'Start a node whose data folder still exists. If no data folder exists, see docs/operate/troubleshooting.md.'
   ),
@@ -180,45 +174,33 @@ export const operationErrors = {
     'The replica has no vote in its group.',
     'Promote it first (`ringset router promote SET REPLICA`), or name a voter.'
   ),
-  REPLICA_DOWN: entry(
+  REPLICA_DOWN: temporaryRefusal(
     134,
-    'not-done',
-    true,
     'The replica has not responded recently.',
     'Start its node, wait until `ringset status` shows the replica as ok, and repeat the command.'
   ),
-  REPLICA_QUARANTINED: entry(
+  REPLICA_QUARANTINED: temporaryRefusal(
     135,
-    'not-done',
-    true,
     'The replica may have lost data on its disk. It does not vote or count towards a majority until it has caught up.',
     'Wait until `ringset status` shows the replica as ok, and repeat the command.'
   ),
-  REPLICA_BEHIND: entry(
+  REPLICA_BEHIND: temporaryRefusal(
     136,
-    'not-done',
-    true,
     'The replica is too far behind the log of the leader.',
     'Wait until `ringset status` shows the replica as ok, and repeat the command.'
   ),
-  REPLICA_LEADS: entry(
+  REPLICA_LEADS: temporaryRefusal(
     137,
-    'not-done',
-    true,
     'The replica is the leader of its group.',
     'First hand leadership over (`ringset router hand-over SET`).'
   ),
-  CHANGE_PENDING: entry(
+  CHANGE_PENDING: temporaryRefusal(
     138,
-    'not-done',
-    true,
     'Another change of the members or the leader of the group is in progress.',
     'Wait a moment and repeat the command. The change in progress needs a majority to complete.'
   ),
-  QUORUM_AT_RISK: entry(
+  QUORUM_AT_RISK: temporaryRefusal(
     139,
-    'not-done',
-    true,
     'The change would leave the group without a reachable majority.',
     'First restart the other replicas, or add and promote a new one.'
   ),
@@ -237,10 +219,8 @@ export const operationErrors = {
     'A version of ringset before 1.1.0 has written the data, and this one cannot read it. It was not changed.',
     'To keep the data, use the version that wrote it. To start without it, move the data folder away, or name another one with `--data`.'
   ),
-  ZONE_DECIDES: entry(
+  ZONE_DECIDES: temporaryRefusal(
     142,
-    'not-done',
-    true,
     'After the change, the failure of one zone would cost the group its majority.',
     'Choose a node in another zone, or use `--force`.'
   ),
@@ -256,10 +236,8 @@ export const operationErrors = {
     'The cluster has no gateway of that name.',
     '`ringset status` lists the gateways of each set.'
   ),
-  LAST_TRANSFER: entry(
+  LAST_TRANSFER: temporaryRefusal(
     151,
-    'not-done',
-    true,
     'No other gateway or logic service of the set is up.',
     'Start another one or cancel its drain. `--force` drains a gateway anyway.'
   ),
@@ -283,10 +261,8 @@ export const operationErrors = {
     'This node has the last working entry point, so the console could not restore it.',
     'Restore another entry point first, or use `ringset node`.'
   ),
-  ACTION_IN_PROGRESS: entry(
+  ACTION_IN_PROGRESS: temporaryRefusal(
     583,
-    'not-done',
-    true,
     'Another long action of the console is running.',
     'Wait for its end, or stop it.'
   ),

@@ -1,4 +1,4 @@
-import { type ErrorCodeEntry, entry, refusal } from '../error-code-entry.ts'
+import { type ErrorCodeEntry, entry, refusal, temporaryRefusal } from '../error-code-entry.ts'
 
 /** Errors of links, routing and replication. Gateways never send them to clients. */
 export const routingErrors = {
@@ -7,17 +7,13 @@ export const routingErrors = {
     'One side of a connection does not accept the certificate of the other.',
     'Use a current credential of this cluster. `ringset pki show` lists authorities and expiry dates.'
   ),
-  WRONG_NODE: entry(
+  WRONG_NODE: temporaryRefusal(
     45,
-    'not-done',
-    true,
     'The process at this address is not the expected node.',
     'Check the address: the node may have moved, and another node may have its address now.'
   ),
-  NO_LEADER: entry(
+  NO_LEADER: temporaryRefusal(
     61,
-    'not-done',
-    true,
     'The group has no leader at the moment.',
     'Retry after a short time. If the error persists, the group has lost its majority.'
   ),
@@ -40,31 +36,23 @@ export const routingErrors = {
     'Another request changed the access of the user at the same time.',
     'Check the user with `ringset user show UID`, and repeat the command if it is still needed.'
   ),
-  NOT_LEADER: entry(
+  NOT_LEADER: temporaryRefusal(
     60,
-    'not-done',
-    true,
     'This replica is not the leader of its group.',
     'Send the request to the leader that the response names.'
   ),
-  STALE_SLOT: entry(
+  STALE_SLOT: temporaryRefusal(
     62,
-    'not-done',
-    true,
     'The request was routed with an outdated owner of its slot.',
     'Route the request again with the newer table in the response.'
   ),
-  SLOT_SEALED: entry(
+  SLOT_SEALED: temporaryRefusal(
     64,
-    'not-done',
-    true,
     'The slot is in the last phase of its move to another set.',
     'Retry after the time that the response gives.'
   ),
-  ROUTER_BEHIND: entry(
+  ROUTER_BEHIND: temporaryRefusal(
     65,
-    'not-done',
-    true,
     'The request was routed with a newer table than this router has.',
     'Retry after the time that the response gives. The router fetches the table.'
   ),
@@ -79,10 +67,8 @@ export const routingErrors = {
     'If the arbiters have all their data, stop all nodes, delete `table.bin` in the folder of each node, and start the nodes. If they have lost data, run `ringset arbiter recover`.'
   ),
   UNKNOWN_SESSION: refusal(83, 'The session does not exist.', 'Check the id.'),
-  NOT_CONTIGUOUS: entry(
+  NOT_CONTIGUOUS: temporaryRefusal(
     86,
-    'not-done',
-    true,
     'The copy of a session lacks messages before an imported one.',
     'Nothing: the copy fetches the missing messages automatically.'
   ),

@@ -1,4 +1,4 @@
-import { type ErrorCodeEntry, entry, refusal } from '../error-code-entry.ts'
+import { type ErrorCodeEntry, refusal, temporaryRefusal } from '../error-code-entry.ts'
 
 /** Errors of cluster-wide settings. */
 export const settingsErrors = {
@@ -17,10 +17,8 @@ export const settingsErrors = {
     'The change of the settings would delete data.',
     'Nothing was changed. If you want that, repeat the command with `--yes`. A duration without a unit is in milliseconds.'
   ),
-  SETTINGS_CHANGED: entry(
+  SETTINGS_CHANGED: temporaryRefusal(
     407,
-    'not-done',
-    true,
     'Another change of the settings came first.',
     'Repeat the command.'
   )
