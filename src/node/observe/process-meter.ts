@@ -1,4 +1,5 @@
 import { createHistogram } from 'node:perf_hooks'
+import type { Distribution } from './buckets.ts'
 
 export interface ProcessReading {
   readonly rssBytes: number
@@ -6,13 +7,7 @@ export interface ProcessReading {
   /** User and system time since the start of the process. */
   readonly cpuMicros: number
   /** Delay of ticks since about ten seconds before the last reading. */
-  readonly eventLoopDelayMs: {
-    readonly count: number
-    readonly mean: number
-    readonly p50: number
-    readonly p99: number
-    readonly max: number
-  }
+  readonly eventLoopDelayMs: Distribution
 }
 
 const windowMs = 10_000

@@ -12,6 +12,7 @@ import {
 import type { Callable, RequestOf } from '../../services/control/control-source.ts'
 import { outboxWait, remainsOf } from './move-waits.ts'
 import { type RecoveryPlan, ReplicaReports } from './set-recovery.ts'
+import type { MoveReport } from './slot-operator.ts'
 import {
   type CarryOptions,
   type MovePace,
@@ -40,12 +41,7 @@ export interface NewSet {
   }[]
 }
 
-export interface CarriedSlots {
-  readonly moved: number
-  readonly total: number
-  /** Slots whose moves were aborted, ascending. */
-  readonly aborted: readonly number[]
-}
+export type CarriedSlots = Omit<MoveReport, 'seconds'>
 
 /** Default of `atOnce`: `movesAtOnce`. */
 export interface SetWork extends MovePace {

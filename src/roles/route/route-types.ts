@@ -4,6 +4,7 @@ import type { EndpointId } from '../../protocol/endpoint.ts'
 import type { AnswerKind, RequestKind } from '../../protocol/packets/kinds.ts'
 import type { Packet } from '../../protocol/packets/packet.ts'
 import type { TableView } from '../../protocol/table/table-view.ts'
+import type { LaneOptions } from './set-quotas.ts'
 
 /** The services that a route client needs; every `RoleEnv` provides them. */
 export interface RouteEnv {
@@ -41,7 +42,7 @@ export interface RequestOptions<K extends RequestKind> {
   readonly onDone: (result: RouteResult<K>) => void
 }
 
-export interface RouteOptions {
+export interface RouteOptions extends LaneOptions {
   /** Requests in flight or waiting; more are refused with OVERLOADED. */
   readonly maxPending: number
   /** The same per set: a set that does not answer must leave room for the others. */
@@ -57,10 +58,6 @@ export interface RouteOptions {
   readonly firstWindow: number
   readonly minWindow: number
   readonly maxWindow: number
-  /** Blind retries allowed per first send, see `RetryBudget`. */
-  readonly retryShare: number
-  readonly retryFloorPerSecond: number
-  readonly retryBurst: number
 }
 
 export const defaultRouteOptions: RouteOptions = {

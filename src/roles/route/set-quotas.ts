@@ -33,7 +33,8 @@ export interface SetQuota {
   readonly budget: RetryBudget
 }
 
-interface LaneOptions {
+export interface LaneOptions {
+  /** Blind retries allowed per first send, see `RetryBudget`. */
   readonly retryShare: number
   readonly retryFloorPerSecond: number
   readonly retryBurst: number

@@ -10,6 +10,7 @@ import { isGroup } from '../../../../protocol/session.ts'
 import type { RouterLimits } from '../../limits.ts'
 import { unlessWithheld } from '../../state/conversations/message-view.ts'
 import type { SessionRow } from '../../state/sessions/sessions.ts'
+import type { SessionRef } from '../../state/sessions/timelines.ts'
 import { getMessage } from '../../state/sessions/timelines.ts'
 import { instanceId } from '../../state/users/transfers.ts'
 import type { RouterParts } from '../admission.ts'
@@ -23,9 +24,7 @@ const deliverBytes = 256 * 1024
 const deliverItems = 1_000
 
 /** A message in a timeline. */
-interface MessageRef {
-  readonly slot: number
-  readonly session: string
+interface MessageRef extends SessionRef {
   readonly msgid: number
 }
 
