@@ -132,7 +132,7 @@ export function createLeaderParts(ports: LeaderPorts) {
     storage,
     clock,
     journalLimits,
-    policies: new SlotPolicies(parts, limits, proposals),
+    policies: new SlotPolicies(shared),
     expiry: new Expiry(shared, groups),
     archiveWatch: new ArchiveWatch(parts, proposals),
     records: new RecordRequests(shared),
@@ -167,9 +167,10 @@ export function turnStepsOf(parts: readonly LeaderPart[]) {
 export type TurnSteps = ReturnType<typeof turnStepsOf>
 
 /** The parts that spare a read the visit of all conversations of its user. */
-function createIndexes({ parts, limits, routes, proposals, clock }: SharedPorts) {
-  const leftGroups = new LeftGroups(parts, routes, proposals)
-  const orderBuilder = new OrderBuilder(parts, limits, proposals)
+function createIndexes(shared: SharedPorts) {
+  const { parts, limits, clock } = shared
+  const leftGroups = new LeftGroups(shared)
+  const orderBuilder = new OrderBuilder(shared)
   const changes = new ChangeIndex(parts, limits.indexedChanges)
   const orders = new OrderCache(parts, limits, changes, leftGroups)
   return { changes, orders, orderBuilder, leftGroups, startTimes: new StartTimes(parts, clock) }

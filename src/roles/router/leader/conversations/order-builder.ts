@@ -1,26 +1,20 @@
-import type { RouterLimits } from '../../limits.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
 import type { UserRef } from '../../state/conversations/user-settings.ts'
-import type { RouterParts } from '../admission.ts'
-import type { Proposals } from '../proposals.ts'
+import type { SharedPorts } from '../shared-ports.ts'
 
 /** Conversations that one command adds. */
 const stepSessions = 128
 
 /** Builds the stored orders of users with many conversations, with at most one command per tick. */
 export class OrderBuilder {
-  readonly #parts: RouterParts
-  readonly #limits: RouterLimits
-  readonly #proposals: Proposals
+  readonly #ports: SharedPorts
   /** uid → slot. */
   readonly #wanted = new Map<string, number>()
   #isProposing = false
 
-  constructor(parts: RouterParts, limits: RouterLimits, proposals: Proposals) {
-    this.#parts = parts
-    this.#limits = limits
-    this.#proposals = proposals
+  constructor(ports: SharedPorts) {
+    this.#ports = ports
   }
 
   onLeadership(): void {
@@ -30,9 +24,9 @@ export class OrderBuilder {
 
   /** Whether the user has a complete stored order. If the user needs one, it will be built. */
   examine(user: UserRef): boolean {
-    const { machine, rows } = this.#parts
+    const { machine, rows } = this.#ports.parts
     const { sessionCount, groupCount } = machine.users.counts(rows, user.slot, user.uid)
-    if (sessionCount + groupCount <= this.#limits.unorderedSessions) return false
+    if (sessionCount + groupCount <= this.#ports.limits.unorderedSessions) return false
     if (machine.orders.of(rows, user).isComplete) return true
     this.#wanted.set(user.uid, user.slot)
     return false
@@ -41,15 +35,15 @@ export class OrderBuilder {
   tick(): void {
     const [next] = this.#wanted
     if (next === undefined || this.#isProposing) return
-    const { machine, rows } = this.#parts
+    const { machine, rows } = this.#ports.parts
     const [uid, slot] = next
-    const writer = this.#proposals.open()
+    const writer = this.#ports.proposals.open()
     if (writer === undefined) return
     const slotEpoch = machine.ownership.slotEpoch(rows, slot)
-    const count = Math.min(stepSessions, this.#limits.unorderedSessions)
+    const count = Math.min(stepSessions, this.#ports.limits.unorderedSessions)
     writeCommand(writer, 'buildOrder', { slot, slotEpoch, uid, count })
     this.#isProposing = true
-    this.#proposals.own(result => {
+    this.#ports.proposals.own(result => {
       this.#isProposing = false
       this.#wanted.delete(uid)
       if (!isCommandError(result)) this.examine({ slot, uid })

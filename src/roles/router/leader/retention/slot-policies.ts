@@ -5,13 +5,12 @@ import {
   policyFor,
   stricterPolicy
 } from '../../../../protocol/stricter-limits.ts'
-import type { RouterLimits } from '../../limits.ts'
 import { isCommandError } from '../../state/commands/command.ts'
 import { writeCommand } from '../../state/commands.ts'
 import { isLimited } from '../../state/retention/retention.ts'
 import { slotPrefix, slotRowName } from '../../state/rows/row-keys.ts'
 import type { RouterParts } from '../admission.ts'
-import type { Proposals } from '../proposals.ts'
+import type { SharedPorts } from '../shared-ports.ts'
 import { Grace } from './grace.ts'
 
 /** The rows of sessions that one command schedules. */
@@ -40,9 +39,7 @@ export function inheritedPolicy(
  */
 export class SlotPolicies {
   readonly grace: Grace
-  readonly #parts: RouterParts
-  readonly #limits: RouterLimits
-  readonly #proposals: Proposals
+  readonly #ports: SharedPorts
   /** The table and the settings with which all slots agree. */
   #settled: string | undefined
   #checkAtMs = 0
@@ -51,11 +48,9 @@ export class SlotPolicies {
   /** Commands and scans in progress. Each ends, also after the term. */
   #open = 0
 
-  constructor(parts: RouterParts, limits: RouterLimits, proposals: Proposals) {
-    this.grace = new Grace(parts.env, limits, 'router_pending_policies')
-    this.#parts = parts
-    this.#limits = limits
-    this.#proposals = proposals
+  constructor(ports: SharedPorts) {
+    this.grace = new Grace(ports.parts.env, ports.limits, 'router_pending_policies')
+    this.#ports = ports
   }
 
   onLeadership(): void {
@@ -64,12 +59,12 @@ export class SlotPolicies {
   }
 
   tick(): void {
-    const { env, machine, rows, setId } = this.#parts
+    const { env, machine, rows, setId } = this.#ports.parts
     const view = env.table()
     const { epoch, table } = view
     if (this.#open > 0 || env.nowMs() < this.#checkAtMs) return
     this.#checkAtMs = env.nowMs() + checkEveryMs
-    const { retention, storedBytesPerUser: quotaBytes } = this.#limits
+    const { retention, storedBytesPerUser: quotaBytes } = this.#ports.limits
     if (table === undefined) return
     if (
       this.grace.want([
@@ -96,14 +91,15 @@ export class SlotPolicies {
         continue
       }
       const row = machine.retention.ofSlot(rows, slot)
-      let policy = inheritedPolicy(this.#parts, this.#limits, slot)
+      let policy = inheritedPolicy(this.#ports.parts, this.#ports.limits, slot)
       // The policy has moved messages so far. One that deletes them is new, and has its grace
       // period.
-      if (this.#parts.lacksArchive() && machine.retention.archiveUse(rows, slot).isUsed) {
+      if (this.#ports.parts.lacksArchive() && machine.retention.archiveUse(rows, slot).isUsed) {
         policy = { maxAgeMs: 0, maxCount: 0 }
       }
       if (waits && machine.ownership.slotEpoch(rows, slot) > this.#emptyInEpoch) {
-        for (const what of stricterPolicy(row, policy, tenantOf(this.#parts, slot))) held.add(what)
+        for (const what of stricterPolicy(row, policy, tenantOf(this.#ports.parts, slot)))
+          held.add(what)
         policy = milderPolicy(row, policy)
       }
       const differs = row.maxAgeMs !== policy.maxAgeMs || row.maxCount !== policy.maxCount
@@ -114,7 +110,7 @@ export class SlotPolicies {
     this.grace.hold([...held])
     const countsBytes = quotaBytes > 0 && !machine.storedBytes.isCounting(rows)
     if (changed.length > 0 || countsBytes) {
-      const writer = this.#proposals.open()
+      const writer = this.#ports.proposals.open()
       if (writer === undefined) return
       writeCommand(writer, 'slotPolicies', {
         tableEpoch: epoch,
@@ -122,7 +118,7 @@ export class SlotPolicies {
         slots: changed
       })
       this.#open++
-      this.#proposals.own(() => this.#open--)
+      this.#ports.proposals.own(() => this.#open--)
     } else if (unscheduled.length > 0) {
       for (let i = 0; i < scansMax; i++) this.#scanNext(unscheduled)
     } else if (isComplete) this.#settled = wanted
@@ -131,7 +127,7 @@ export class SlotPolicies {
   #scanNext(slots: number[]): void {
     const slot = slots.pop()
     if (slot === undefined) return
-    const { machine, rows } = this.#parts
+    const { machine, rows } = this.#ports.parts
     const owned = { slot, slotEpoch: machine.ownership.slotEpoch(rows, slot) }
     this.#open++
     this.#scan(owned, `${slotPrefix(slot)}/session/`, isDone => {
@@ -145,16 +141,16 @@ export class SlotPolicies {
     after: string,
     done: (isDone: boolean) => void
   ): void {
-    const { env, replica } = this.#parts
+    const { env, replica } = this.#ports.parts
     const term = replica.term()
     const before = `${slotPrefix(owned.slot)}/session0`
     replica.readRows({ after, before, maxBytes: pageBytes }, ({ rows, more }) => {
       const leads = replica.leading() && replica.term() === term
-      const writer = leads ? this.#proposals.open() : undefined
+      const writer = leads ? this.#ports.proposals.open() : undefined
       if (writer === undefined) return done(false)
       const sessions = rows.map(([key]) => slotRowName(key).id)
       writeCommand(writer, 'scheduleSessions', { ...owned, sessions, isLast: !more })
-      this.#proposals.own(result => {
+      this.#ports.proposals.own(result => {
         if (isCommandError(result) || !more) done(!isCommandError(result))
         else this.#scan(owned, rows.at(-1)![0], done)
       })
