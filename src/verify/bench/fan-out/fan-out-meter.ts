@@ -1,7 +1,15 @@
-import { type BenchRun, measured, rounded } from '../bench.ts'
-import type { BenchCluster } from '../bench-cluster.ts'
+import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
+import {
+  type BenchOptions,
+  type BenchReport,
+  type BenchRun,
+  describeEnvironment,
+  measured,
+  rounded
+} from '../bench.ts'
+import { type BenchCluster, logicClientOf, startLayout } from '../bench-cluster.ts'
 import { LatencyRecorder } from '../latency.ts'
-import { type LoadResult, openLoop } from '../load.ts'
+import { type Operation, openLoop } from '../load.ts'
 import { ConversationGraph } from '../population/conversation-graph.ts'
 import { type BenchTransport, OnlineUsers } from '../population/online-users.ts'
 
@@ -10,11 +18,19 @@ const probeShape = { online: 100, conversationsEach: 4 }
 const probePerSecond = 100
 const warmupSeconds = 4
 
-/** Sends messages to the audience during the warm-up and the measured period. */
-export type Publisher = (plan: {
-  readonly warmupSeconds: number
-  readonly seconds: number
-}) => Promise<LoadResult>
+const bodyBytes = 128
+/** One of this many listeners records the latency of its messages. */
+export const sampleEvery = 500
+const acked =
+  'a listener has the message; further rows show the acknowledgement of the sender, and conversations of two at the same time'
+
+export interface FanOutOptions extends BenchOptions {
+  readonly layout: string
+  readonly transport: BenchTransport
+}
+
+/** Sends message number `n` to the audience. Its body begins with the time when it was due. */
+type Publisher = (body: Buffer, n: number) => Promise<unknown>
 
 /**
  * Measures messages to a large audience: the processor time per delivery, and the latency of
@@ -26,30 +42,55 @@ export class FanOutMeter {
   frames = 0
   /** From the sending of a message to its arrival, at a sample of the listeners. */
   readonly latencies = new LatencyRecorder()
-  readonly #own: BenchCluster
+  readonly own: BenchCluster
+  readonly backend: LogicClient
+  readonly #options: FanOutOptions
   readonly #probe: OnlineUsers
 
-  constructor(own: BenchCluster, transport: BenchTransport) {
-    this.#own = own
-    this.#probe = new OnlineUsers(own, new ConversationGraph(probeShape), transport)
+  /** Starts a cluster, connects the users of the probe, and calls `measure`. */
+  static async run(
+    suite: string,
+    options: FanOutOptions,
+    measure: (meter: FanOutMeter) => Promise<BenchRun[]>
+  ): Promise<BenchReport> {
+    const { layout, transport, onProgress } = options
+    onProgress(`starting the layout ${layout}`)
+    const meter = new FanOutMeter(await startLayout({ layout, transport }), options)
+    try {
+      await meter.#probe.signIn(() => {})
+      return { suite, acked, runs: await measure(meter), environment: describeEnvironment() }
+    } finally {
+      meter.#probe.close()
+      await meter.backend.close()
+      await meter.own.close()
+    }
   }
 
-  /** Connects the users of the probe. */
-  async signIn(): Promise<void> {
-    await this.#probe.signIn(() => {})
+  private constructor(own: BenchCluster, options: FanOutOptions) {
+    this.own = own
+    this.backend = logicClientOf(own)
+    this.#options = options
+    this.#probe = new OnlineUsers(own, new ConversationGraph(probeShape), options.transport)
   }
 
   /** The processor time includes that of the probe, of heartbeats and of all other roles. */
   async measure(
     name: string,
-    seconds: number,
     listeners: number,
+    rate: number,
     publish: Publisher
   ): Promise<BenchRun> {
+    const { layout, transport, seconds, onProgress } = this.#options
+    onProgress(`${rate} messages a second`)
     const period = { warmupSeconds, seconds }
-    const publishing = publish(period)
+    const send: Operation = (n, _worker, startedMs) => {
+      const body = Buffer.alloc(bodyBytes, 'x')
+      body.writeDoubleBE(startedMs)
+      return publish(body, n)
+    }
+    const publishing = openLoop(send, { ...period, perSecond: rate })
     let counted = { deliveries: 0, frames: 0, ...this.latencies.summary() }
-    const probed = await measured('conversations of two', this.#own.cluster.control, plan =>
+    const probed = await measured('conversations of two', this.own.cluster.control, plan =>
       openLoop((_n, _worker, startedMs) => this.#probe.message(startedMs), {
         ...period,
         perSecond: probePerSecond,
@@ -68,6 +109,8 @@ export class FanOutMeter {
     const { deliveries, frames, ...latencies } = counted
     const perSecond = deliveries / usage.seconds
     const facts = {
+      layout,
+      transport,
       listeners,
       cpuMicrosPerDelivery: rounded((usage.cpuPercent * 10_000) / Math.max(1, perSecond)),
       deliveriesPerFrame: rounded(deliveries / Math.max(1, frames)),
@@ -81,9 +124,5 @@ export class FanOutMeter {
       ...probed.rows
     ]
     return { name, rows, usage, facts }
-  }
-
-  close(): void {
-    this.#probe.close()
   }
 }

@@ -9,12 +9,10 @@ import { readIntervalMs } from '../../../sdk/client/conversations/read-marks.ts'
 import { CatchUp } from '../../../sdk/client/receiving/catch-up.ts'
 import { Inbox } from '../../../sdk/client/receiving/inbox.ts'
 import { Driver } from '../../traffic/driver.ts'
-import type { FanOutMeter } from './fan-out-meter.ts'
+import { type FanOutMeter, sampleEvery } from './fan-out-meter.ts'
 import { kindAt, type Listener, type ListenerScript, listenerUid } from './listeners.ts'
 
 const tickMs = 100
-/** One of this many members records the latency of its messages. */
-const sampleEvery = 500
 /** A PUSH is identified by its size and this many bytes, which include its first msgid. */
 const keyBytes = 48
 const decodedMax = 256

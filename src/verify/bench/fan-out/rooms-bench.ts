@@ -4,56 +4,33 @@ import { headerBytes } from '../../../protocol/packets/frame.ts'
 import { kinds } from '../../../protocol/packets/kinds.ts'
 import { packet } from '../../../protocol/packets/packet.ts'
 import { roomName } from '../../../protocol/packets/room-kinds.ts'
-import { type BenchOptions, type BenchReport, describeEnvironment } from '../bench.ts'
-import { logicClientOf, startLayout } from '../bench-cluster.ts'
-import { type Operation, openLoop } from '../load.ts'
-import type { BenchTransport } from '../population/online-users.ts'
-import { FanOutMeter } from './fan-out-meter.ts'
+import type { BenchReport } from '../bench.ts'
+import { FanOutMeter, type FanOutOptions, sampleEvery } from './fan-out-meter.ts'
 import { kindAt, type ListenerScript, Listeners } from './listeners.ts'
 
-const acked =
-  'a listener has the message; further rows show the acknowledgement of the sender, and conversations of two at the same time'
 const room = 'bench'
-const bodyBytes = 128
-/** One of this many listeners decodes its messages, for their latency. */
-const sampleEvery = 500
 
-export interface RoomsOptions extends BenchOptions {
-  readonly layout: string
+export interface RoomsOptions extends FanOutOptions {
   readonly listeners: number
   /** Messages per second. */
   readonly rate: number
-  readonly transport: BenchTransport
 }
 
 /** One room with many listeners, to which a back end sends at a fixed rate. */
-export async function benchRooms(options: RoomsOptions): Promise<BenchReport> {
-  const { layout, seconds, listeners: count, rate, transport, onProgress } = options
-  onProgress(`starting the layout ${layout}`)
-  const own = await startLayout({ layout, transport })
-  const backend = logicClientOf(own)
-  const meter = new FanOutMeter(own, transport)
-  const listeners = new Listeners(own, transport, roomScript(meter))
-  const publish: Operation = (_n, _worker, startedMs) => {
-    const body = Buffer.alloc(bodyBytes, 'x')
-    body.writeDoubleBE(startedMs)
-    return backend.publish({ room, uid: 'host', body })
-  }
-  try {
-    await meter.signIn()
-    await listeners.signIn(count, done => onProgress(`${grouped(done)} listeners have joined`))
-    onProgress(`${rate} messages a second`)
-    const run = await meter.measure('deliveries', seconds, count, plan =>
-      openLoop(publish, { ...plan, perSecond: rate })
-    )
-    const facts = { layout, transport, ...run.facts, disconnections: listeners.disconnections }
-    return { suite: 'rooms', acked, runs: [{ ...run, facts }], environment: describeEnvironment() }
-  } finally {
-    listeners.close()
-    meter.close()
-    await backend.close()
-    await own.close()
-  }
+export function benchRooms(options: RoomsOptions): Promise<BenchReport> {
+  const { listeners: count, rate, transport, onProgress } = options
+  return FanOutMeter.run('rooms', options, async meter => {
+    const listeners = new Listeners(meter.own, transport, roomScript(meter))
+    try {
+      await listeners.signIn(count, done => onProgress(`${grouped(done)} listeners have joined`))
+      const run = await meter.measure('deliveries', count, rate, body =>
+        meter.backend.publish({ room, uid: 'host', body })
+      )
+      return [{ ...run, facts: { ...run.facts, disconnections: listeners.disconnections } }]
+    } finally {
+      listeners.close()
+    }
+  })
 }
 
 function roomScript(meter: FanOutMeter): ListenerScript {
