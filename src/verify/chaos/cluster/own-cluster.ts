@@ -6,6 +6,7 @@ import { OpenChanges } from '../../../operations/launch/open-changes.ts'
 import type { RunningCluster } from '../../../operations/launch/running-cluster.ts'
 import { createToken } from '../../../sdk/backend/create-token.ts'
 import { EventReceiver } from '../../traffic/features/event-receiver.ts'
+import type { ChaosOptions } from '../chaos-options.ts'
 import type { Scenario } from '../scenario.ts'
 import type { Arena } from './arena.ts'
 import { clusterPlan } from './cluster-plan.ts'
@@ -13,11 +14,7 @@ import { drillFolder, sweepFolders } from './dead-drills.ts'
 import { LogKeeper } from './log-keeper.ts'
 import { detachDisks, NodeDisks } from './node-disks.ts'
 
-interface OwnClusterOptions {
-  readonly scenario: Scenario
-  readonly reportDirectory?: string | undefined
-  readonly signal: AbortSignal
-}
+type OwnClusterOptions = Pick<ChaosOptions, 'scenario' | 'reportDirectory' | 'signal'>
 
 const dayMs = 86_400_000
 /**

@@ -1,7 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import { p2pSession } from '../../../protocol/session.ts'
 import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
-import type { Conversation, History } from '../../../sdk/client/api.ts'
+import type { BasicClient, Conversation, History } from '../../../sdk/client/api.ts'
 import type { MeteredClient } from '../../../sdk/client/node/metered-client.ts'
 import { type CheckUsers, type Pair, sessionOf } from './check-users.ts'
 import { messages, otherNames } from './sending.ts'
@@ -53,24 +53,31 @@ function judgePage(users: CheckUsers, { first, latest, stale, messages: shown }:
   if (stale) users.late.push('a history read came from a copy, although all sets respond')
 }
 
+/** Ends with more than `most` conversations, so that a list without an end is noticed. */
+export async function listAll(
+  client: BasicClient,
+  most: number,
+  limit?: number
+): Promise<Conversation[]> {
+  const listed: Conversation[] = []
+  let after: string | undefined
+  do {
+    const { items, next } = await client.conversations({ limit, after })
+    listed.push(...items)
+    after = next
+  } while (after !== undefined && listed.length <= most)
+  return listed
+}
+
 /** Reads the list in pages. The conversation that began first has the newest message. */
 export async function listConversations(users: CheckUsers, pair: Pair): Promise<void> {
   const { client } = pair.laptop
   const count = 1 + otherNames.length
   let listed: Conversation[] = []
-  const list = async (): Promise<void> => {
-    listed = []
-    let after: string | undefined
-    do {
-      const { items, next } = await client.conversations({ limit: 2, after })
-      listed.push(...items)
-      after = next
-    } while (after !== undefined && listed.length <= count)
-  }
   await users.soon(
     'the conversation list is complete',
     async () => {
-      await list()
+      listed = await listAll(client, count, 2)
       return listed.length === count
     },
     () => `the pages of the conversation list have ${listed.length} entries instead of ${count}`

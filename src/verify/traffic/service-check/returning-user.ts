@@ -3,6 +3,7 @@ import type { LogicClient } from '../../../sdk/backend/logic-client.ts'
 import type { BasicClient, Conversation } from '../../../sdk/client/api.ts'
 import { MemoryStore } from '../../../sdk/client/store/store.ts'
 import type { CheckUsers } from './check-users.ts'
+import { listAll } from './reading.ts'
 
 /** More than a page of the list, and than a page of the index of a user. */
 const otherCount = 70
@@ -87,7 +88,7 @@ export class ReturningUser {
     await friend.send({ to: this.#uid }, 'welcome back')
     await users.soon('a message in a long conversation arrives', () => received > expected)
     await this.#judgeHistory(client, last + 1)
-    this.#judgeList(await listAll(client))
+    this.#judgeList(await listAll(client, 2 * otherCount))
     await client.close()
     const { msgid } = await friend.send({ to: this.#uid }, 'until later')
     // With several pages, the receipt for a later one would hide that another is missing.
@@ -152,15 +153,4 @@ export class ReturningUser {
       wrong.push(`${unread} messages are unread instead of ${longConversationMessages + 1}`)
     }
   }
-}
-
-async function listAll(client: BasicClient): Promise<Conversation[]> {
-  const listed: Conversation[] = []
-  let after: string | undefined
-  do {
-    const { items, next } = await client.conversations({ after })
-    listed.push(...items)
-    after = next
-  } while (after !== undefined && listed.length <= 2 * otherCount)
-  return listed
 }

@@ -5,14 +5,12 @@ import { groupSettings, inviteCode } from '../../../../protocol/packets/group-la
 import { uid } from '../../../../protocol/packets/layouts.ts'
 import { type Row, type RowCatalog, storedAs } from '../rows/row-kind.ts'
 import { type RowReader, SlotTable } from '../rows/row-table.ts'
+import type { SessionRef } from '../sessions/timelines.ts'
 import { allMembers, Threads } from '../threads/threads.ts'
 import { type Member, memberList } from './member.ts'
 
 /** A group: its session, and the home slot of that. */
-export interface GroupRef {
-  readonly slot: number
-  readonly session: string
-}
+export type GroupRef = SessionRef
 
 /** Part of the storage format. */
 export const shardCount = 64
