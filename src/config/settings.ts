@@ -1,6 +1,7 @@
 import { parse } from 'yaml'
 import { z } from 'zod'
 import { RingsetError } from '../base/errors.ts'
+import { parseJson } from '../base/parse-json.ts'
 import type { Setting } from '../protocol/table/table.ts'
 import { checkValue, fieldName } from './checked-yaml.ts'
 import { nearest } from './nearest.ts'
@@ -92,12 +93,9 @@ export function withOverrides(file: ClusterConfig, settings: readonly Setting[])
 
 function parsed({ name, json }: Setting): unknown {
   checkSettable(name)
-  let written: unknown
-  try {
-    written = JSON.parse(json)
-  } catch {
+  const written = parseJson(json)
+  if (written === undefined)
     throw new RingsetError('SETTING_INVALID', `the value of ${name} is not JSON`)
-  }
   const { schema } = fields.get(name)!
   const { value, problems } = checkValue(written, { schema, violations: () => [] })
   const [first] = problems

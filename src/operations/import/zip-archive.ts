@@ -5,6 +5,7 @@ import { promisify } from 'node:util'
 import { crc32 } from 'node:zlib'
 import { type Entry, open, type ZipFile } from 'yauzl'
 import { RingsetError, reasonOf } from '../../base/errors.ts'
+import { parseJson } from '../../base/parse-json.ts'
 
 /** See docs/reference/limits.md. */
 export const zipLimits = {
@@ -82,13 +83,8 @@ export class ZipArchive {
     const bytes = await this.read(name)
     if (countObjects(bytes) > zipLimits.jsonObjects)
       throw invalidExport(`${JSON.stringify(name)} has more than 2,000,000 objects and lists`)
-    const text = bytes.toString()
-    try {
-      const items: unknown = JSON.parse(text)
-      if (Array.isArray(items)) return items
-    } catch {
-      // The text of this error would quote a message.
-    }
+    const items = parseJson(bytes.toString())
+    if (Array.isArray(items)) return items
     throw invalidExport(`${JSON.stringify(name)} is not a JSON array`)
   }
 

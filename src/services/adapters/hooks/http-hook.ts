@@ -1,3 +1,4 @@
+import { parseJson } from '../../../base/parse-json.ts'
 import type { Log } from '../../../base/ports.ts'
 import { parseWebhookSecrets, webhookHeaders } from '../../../config/secrets.ts'
 import { HttpClient } from '../../../net/http-client.ts'
@@ -29,12 +30,9 @@ export class HttpHook {
     const answer = await this.#client.request(this.#url, request)
     if (answer.status === 204) return { action: 'allow' }
     if (answer.status !== 200) throw new Error(`status ${answer.status}`)
-    try {
-      return JSON.parse(answer.body.toString())
-    } catch {
-      // The error of the parser would put a part of a message into the log.
-      throw new Error('the answer is not JSON')
-    }
+    const verdict = parseJson(answer.body.toString())
+    if (verdict === undefined) throw new Error('the answer is not JSON')
+    return verdict
   }
 
   async close(): Promise<void> {

@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import type { IPublishPacket } from 'mqtt-packet'
 import { RingsetError } from '../../../base/errors.ts'
+import { parseJson } from '../../../base/parse-json.ts'
 import { decodeBody, type Encoded, encodeBody } from '../../../protocol/content/content.ts'
 import { messageTypes } from '../../../protocol/content/message-check.ts'
 import { isBreak } from '../../../protocol/eras.ts'
@@ -24,11 +25,9 @@ export function bodyOf({ payload, properties }: IPublishPacket): unknown {
   if (properties?.contentType !== structuredType) {
     return isText && properties?.contentType !== binaryType ? bytes.toString() : bytes
   }
-  try {
-    return JSON.parse(bytes.toString())
-  } catch {
-    throw new RingsetError('BAD_PACKET', 'the payload is not JSON')
-  }
+  const body = parseJson(bytes.toString())
+  if (body === undefined) throw new RingsetError('BAD_PACKET', 'the payload is not JSON')
+  return body
 }
 
 /** Throws like `bodyOf` and `encodeBody`. */

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import type { Readable } from 'node:stream'
 import { z } from 'zod'
 import { RingsetError } from '../../../base/errors.ts'
+import { parseJson } from '../../../base/parse-json.ts'
 import { fileRecords } from '../../../protocol/records/file-records.ts'
 import { familyOf, mustBeProduction } from '../../../protocol/table/lineage.ts'
 import type { RoutingTable } from '../../../protocol/table/table.ts'
@@ -167,11 +168,9 @@ export class OwnedStore implements FileStore {
 }
 
 function parseMarker(text: string): z.infer<typeof markerSchema> {
-  try {
-    return markerSchema.parse(JSON.parse(text))
-  } catch {
-    throw notOwned(`has a damaged ${markerName}`)
-  }
+  const { data } = markerSchema.safeParse(parseJson(text))
+  if (data === undefined) throw notOwned(`has a damaged ${markerName}`)
+  return data
 }
 
 const notOwned = (what: string): RingsetError =>

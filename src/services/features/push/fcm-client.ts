@@ -1,6 +1,7 @@
 import { createPrivateKey } from 'node:crypto'
 import { z } from 'zod'
 import { RingsetError } from '../../../base/errors.ts'
+import { parseJson } from '../../../base/parse-json.ts'
 import type { Clock } from '../../../base/ports.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import { readKeyFile } from '../../../config/secrets.ts'
@@ -117,14 +118,7 @@ export class FcmClient implements PushClient {
 }
 
 function readAccount(path: string) {
-  const json = readKeyFile(path)
-  try {
-    return serviceAccount.parse(JSON.parse(json))
-  } catch {
-    // The message of a parser may quote the key.
-    throw new RingsetError(
-      'CONFIG_INVALID',
-      '`push.fcm.keyFile` is not the key of a service account'
-    )
-  }
+  const { data } = serviceAccount.safeParse(parseJson(readKeyFile(path)))
+  if (data !== undefined) return data
+  throw new RingsetError('CONFIG_INVALID', '`push.fcm.keyFile` is not the key of a service account')
 }
