@@ -62,10 +62,6 @@ export class ClientPorts {
     this.#webSockets = new WebSocketAcceptor({ ...sizes, pages: undefined, log, metrics })
   }
 
-  get connections(): number {
-    return this.#clients.size
-  }
-
   /** Resolves with the used port. Rejects with a `listenFailure`. */
   listen(at: HostPort, isWebSocket: boolean): Promise<HostPort> {
     const server = createServer({ noDelay: true }, socket => this.#accept(socket, isWebSocket))
