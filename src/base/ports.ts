@@ -50,5 +50,12 @@ export interface Metrics {
   observe(name: string, value: number): void
 }
 
+/** What a server measures and reports with. */
+export interface Instruments {
+  readonly clock: Clock
+  readonly log: Log
+  readonly metrics: Metrics
+}
+
 export const silentLog: Log = { debug() {}, info() {}, warn() {}, error() {} }
 export const noMetrics: Metrics = { count() {}, gauge() {}, observe() {} }

@@ -5,7 +5,7 @@ import { type ErrorCode, errorCodeOf, errorCodes } from '../../base/error-codes/
 import { assert, type RingsetError } from '../../base/errors.ts'
 import type { ClientScheme } from '../../base/host-port.ts'
 import { withDefaults } from '../../base/live-options.ts'
-import type { Clock, Log, Metrics } from '../../base/ports.ts'
+import type { Instruments } from '../../base/ports.ts'
 import type { ClientEvents, ClientLinks } from '../../protocol/client-links.ts'
 import { encodeFrame, linkIndex } from '../../protocol/packets/frame.ts'
 import { answer, type Packet, packet, priorities } from '../../protocol/packets/packet.ts'
@@ -29,13 +29,10 @@ import { ClientPacer } from './client-pacer.ts'
 import { ClientAddresses } from './proxy-protocol.ts'
 import { RelayShares } from './relay-shares.ts'
 
-export interface ClientListenerOptions {
+export interface ClientListenerOptions extends Instruments {
   readonly limits?: Partial<ClientLimits> | undefined
   /** Tag of the cluster id; 0 while it is not known. */
   clusterTag(): number
-  readonly log: Log
-  readonly metrics: Metrics
-  readonly clock: Clock
   readonly pages?: AllowedPages | undefined
   /** Injects faults into connections. */
   readonly faults?: LinkFaults | undefined

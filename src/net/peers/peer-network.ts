@@ -4,7 +4,7 @@ import { connect } from 'node:tls'
 import { ByteWriter } from '../../base/bytes.ts'
 import { type ErrorCode, errorCodes } from '../../base/error-codes/error-codes.ts'
 import { assert, type RingsetError } from '../../base/errors.ts'
-import type { Clock, Log, Metrics, Random } from '../../base/ports.ts'
+import type { Instruments, Log, Metrics, Random } from '../../base/ports.ts'
 import type { CarryMode } from '../../protocol/carrier.ts'
 import type { EndpointId } from '../../protocol/endpoint.ts'
 import { encodeFrame, type Frame, linkIndex } from '../../protocol/packets/frame.ts'
@@ -31,7 +31,7 @@ import { type LinkHost, type LinkPurpose, PeerLink } from './peer-link.ts'
 import { type AnnouncedEndpoint, PeerProcess } from './peer-process.ts'
 import { PeerReceiver } from './peer-receiver.ts'
 
-export interface PeerNetworkOptions {
+export interface PeerNetworkOptions extends Instruments {
   readonly nodeId: string
   /** Random for each start of the process. */
   readonly bootId: number
@@ -42,9 +42,6 @@ export interface PeerNetworkOptions {
   readonly carry: CarryMode
   readonly limits?: Partial<PeerLimits> | undefined
   readonly keeper: TableKeeper
-  readonly log: Log
-  readonly metrics: Metrics
-  readonly clock: Clock
   readonly random: Random
   /** Injects faults into links. */
   readonly faults?: LinkFaults | undefined

@@ -1,5 +1,5 @@
 import { RingsetError, reasonOf } from '../../base/errors.ts'
-import type { Clock, Log, Metrics } from '../../base/ports.ts'
+import type { Clock, Instruments } from '../../base/ports.ts'
 import { pause, within } from '../../base/wait.ts'
 import type { ClusterConfig } from '../../config/schema/schema.ts'
 import { FailureLog } from '../../net/failure-log.ts'
@@ -23,11 +23,8 @@ const sourcesTimeoutMs = 1_000
 /** Gauge: 1 when the last user could not be verified, because a service did not respond. */
 const failingMetric = 'entry_sign_in_failing'
 
-export interface SignInOptions {
+export interface SignInOptions extends Instruments {
   readonly settings: ClusterConfig['entry']
-  readonly clock: Clock
-  readonly log: Log
-  readonly metrics: Metrics
   readonly records: Records
 }
 

@@ -2,7 +2,7 @@ import { createServer, type Server, type Socket } from 'node:net'
 import { ByteWriter } from '../../base/bytes.ts'
 import { errorCodes } from '../../base/error-codes/error-codes.ts'
 import { RingsetError } from '../../base/errors.ts'
-import type { Clock, Log, Metrics } from '../../base/ports.ts'
+import type { Instruments } from '../../base/ports.ts'
 import { type HostPort, listenOn } from '../../net/address.ts'
 import type { Certificate } from '../../net/certificate.ts'
 import { defaultClientLimits } from '../../net/clients/client-limits.ts'
@@ -25,15 +25,12 @@ export interface RelayLimits extends OriginLimits {
   readonly handshakeMs: number
 }
 
-export interface ClientPortsOptions {
+export interface ClientPortsOptions extends Instruments {
   /** Of the relay. */
   readonly id: string
   readonly upstreams: Pick<Upstreams, 'routeTo'>
   readonly certificate: Certificate | undefined
   readonly limits: RelayLimits
-  readonly clock: Clock
-  readonly log: Log
-  readonly metrics: Metrics
 }
 
 /** Limit of the connections that no gateway has accepted yet. */

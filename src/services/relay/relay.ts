@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { RingsetError } from '../../base/errors.ts'
-import type { Clock, Log, Metrics } from '../../base/ports.ts'
+import type { Instruments } from '../../base/ports.ts'
 import { shareDescriptors } from '../../config/descriptors.ts'
 import { loadRelayFile, type RelayFile, relayFiles } from '../../config/relay-file.ts'
 import { Certificate } from '../../net/certificate.ts'
@@ -11,12 +11,6 @@ import { type Credential, parseCredential, refuseExpired } from '../../net/tls/c
 import { ClientPorts } from './client-ports.ts'
 import { joinTunnel } from './tunnel.ts'
 import { Upstreams } from './upstreams.ts'
-
-export interface RelayEnv {
-  readonly clock: Clock
-  readonly log: Log
-  readonly metrics: Metrics
-}
 
 export interface RelayStatus {
   /** Clients of this relay and of the relays that connect through it. */
@@ -42,7 +36,7 @@ export class Relay {
    * @param folder as `ringset relay init` writes it.
    * Rejects with CONFIG_INVALID, BAD_CREDENTIAL and a `listenFailure`.
    */
-  static async start(folder: string, env: RelayEnv): Promise<Relay> {
+  static async start(folder: string, env: Instruments): Promise<Relay> {
     const relay = new Relay(folder, env)
     const { listenHost: host, tcpPort, wsPort, linkPort } = relay.config
     try {
@@ -56,7 +50,7 @@ export class Relay {
     return relay
   }
 
-  private constructor(folder: string, env: RelayEnv) {
+  private constructor(folder: string, env: Instruments) {
     this.config = loadRelayFile(join(folder, relayFiles.config))
     const { id, plaintext, tcpPort, wsPort, linkPort, via, upstreams, limits } = this.config
     const credential = credentialOf(join(folder, relayFiles.credential), id, env)
@@ -95,7 +89,7 @@ export class Relay {
     await Promise.all(closed)
   }
 
-  #newLinkPort({ clock, log }: RelayEnv): RelayPort {
+  #newLinkPort({ clock, log }: Instruments): RelayPort {
     return new RelayPort({
       clock,
       log,
@@ -111,7 +105,7 @@ export class Relay {
   }
 }
 
-function credentialOf(path: string, id: string, env: RelayEnv): Reloaded<Credential> {
+function credentialOf(path: string, id: string, env: Instruments): Reloaded<Credential> {
   const parse = ([text = '']: readonly string[]): Credential => {
     const credential = parseCredential(text, path)
     const { role, name, expiresAtMs } = credential

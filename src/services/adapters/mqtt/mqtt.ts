@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream'
-import type { Clock, Log, Metrics } from '../../../base/ports.ts'
+import type { Instruments } from '../../../base/ports.ts'
 import { Prng } from '../../../base/prng.ts'
 import type { Translate } from '../../../net/clients/client-listener.ts'
 import { FailureLog } from '../../../net/failure-log.ts'
@@ -8,12 +8,9 @@ import { Forwarder, type ForwarderOptions } from './forwarder.ts'
 import { MqttTransport } from './mqtt-transport.ts'
 import { SessionStore } from './stored-session.ts'
 
-export interface MqttOptions extends Omit<ForwarderOptions, 'adopt'> {
+export interface MqttOptions extends Omit<ForwarderOptions, 'adopt'>, Instruments {
   readonly bootId: number
   readonly records: Records
-  readonly clock: Clock
-  readonly log: Log
-  readonly metrics: Metrics
   /** Passes a connection to a gateway of this node. False if it has no such MQTT port. */
   adopt(gatewayId: string, stream: Duplex, translate: Translate): boolean
 }

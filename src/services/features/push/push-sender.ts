@@ -1,5 +1,5 @@
 import { RingsetError, reasonOf } from '../../../base/errors.ts'
-import type { Clock, Log, Metrics } from '../../../base/ports.ts'
+import type { Instruments } from '../../../base/ports.ts'
 import { FailureLog } from '../../../net/failure-log.ts'
 import type { Notification, NotificationRef } from '../../../protocol/push/notification-kinds.ts'
 import type { PushPayload } from '../../../protocol/push/payload.ts'
@@ -16,7 +16,7 @@ const failuresToWarn = 3
 /** Some services accept less than the standard requires. This size is tried after status 413. */
 const shortPayloadBytes = 1_536
 
-export interface SenderOptions {
+export interface SenderOptions extends Instruments {
   readonly clients: PushClients
   readonly subscriptions: Pick<Subscriptions, 'remove'>
   /** NOTIFICATION_READ. */
@@ -25,9 +25,6 @@ export interface SenderOptions {
   isProduction(): boolean
   /** Never rejects. */
   nameOf(uid: string): Promise<string>
-  readonly clock: Clock
-  readonly log: Log
-  readonly metrics: Metrics
 }
 
 /** The path of an endpoint is a secret, and so is a token. */

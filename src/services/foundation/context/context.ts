@@ -1,4 +1,4 @@
-import type { Clock, Log, Metrics } from '../../../base/ports.ts'
+import type { Instruments } from '../../../base/ports.ts'
 import type { ClusterConfig } from '../../../config/schema/schema.ts'
 import type { PayloadOf } from '../../../protocol/packets/kinds.ts'
 import type { TableView } from '../../../protocol/table/table-view.ts'
@@ -9,12 +9,9 @@ import type { NodeBackend } from './node-backend.ts'
 import type { UserCalls } from './user-calls.ts'
 
 /** All that a feature uses of its node: see docs/internals/extending.md and ADR 209. */
-export interface ServiceContext {
+export interface ServiceContext extends Instruments {
   /** Changes in place. */
   readonly config: ClusterConfig
-  readonly clock: Clock
-  readonly log: Log
-  readonly metrics: Metrics
   readonly records: Records
   readonly directory: Directory
   readonly accounts: Accounts
