@@ -141,6 +141,14 @@ export function wholeNumber(min: number, max: number): (text: string) => number 
   }
 }
 
+/** Accepts a text that matches the pattern. @param what completes "It must be". */
+export function matching(pattern: RegExp, what: string): (text: string) => string {
+  return text => {
+    if (pattern.test(text)) return text
+    throw new InvalidArgumentError(`It must be ${what}.`)
+  }
+}
+
 type TimeUnit = keyof typeof timeUnits
 
 /** A time in `unit`, which is also that of a plain number. NaN if the text is neither. */

@@ -1,7 +1,7 @@
 import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { generateIdentity, identityToRecipient } from 'age-encryption'
-import { type Command, InvalidArgumentError } from 'commander'
+import type { Command } from 'commander'
 import { counted } from '../../../src/base/counted.ts'
 import { RingsetError } from '../../../src/base/errors.ts'
 import { loadConfig } from '../../../src/config/config.ts'
@@ -26,6 +26,7 @@ import {
   type DataOptions,
   durationMs,
   type JsonOptions,
+  matching,
   wholeNumber,
   withCluster,
   withData,
@@ -395,7 +396,4 @@ function filesToKeep({ namedFiles }: Manifest): { file: string; why: string }[] 
   ]
 }
 
-function clusterId(text: string): string {
-  if (/^[0-9a-f]{12}$/.test(text)) return text
-  throw new InvalidArgumentError('It must be 12 lowercase hex digits.')
-}
+const clusterId = matching(/^[0-9a-f]{12}$/, '12 lowercase hex digits')

@@ -18,7 +18,7 @@ import {
 import { setsMax } from '../../../src/operations/deploy/templates.ts'
 import { isThisMachine } from '../../../src/operations/machines/shell.ts'
 import { withProgram } from '../../invocation.ts'
-import { type JsonOptions, wholeNumber, withExample, withJson } from '../../options.ts'
+import { type JsonOptions, matching, wholeNumber, withExample, withJson } from '../../options.ts'
 import { note, paint, print, printJson, tableLines } from '../../output/terminal.ts'
 import { addInstallCommands } from '../machines/install.ts'
 import { addLaterCommands } from '../machines/later-steps.ts'
@@ -104,10 +104,7 @@ function list(text: string): string[] {
   return text.split(',').map(item => item.trim())
 }
 
-function email(text: string): string {
-  if (/^[^\s@]+@[^\s@]+$/.test(text)) return text
-  throw new InvalidArgumentError('It must be an email address.')
-}
+const email = matching(/^[^\s@]+@[^\s@]+$/, 'an email address')
 
 function acmeServer(text: string): string {
   if (URL.canParse(text) && text.startsWith('https://')) return text

@@ -34,6 +34,7 @@ import {
   type ClusterOptions,
   type DataOptions,
   type JsonOptions,
+  matching,
   wholeTime,
   withCluster,
   withData,
@@ -81,10 +82,7 @@ export function configurePki(command: Command): void {
     .action(rotateStep)
 }
 
-function subjectName(text: string): string {
-  if (/^[A-Za-z0-9][A-Za-z0-9_-]{0,62}$/.test(text)) return text
-  throw new InvalidArgumentError('It must be 1 to 63 letters, digits, - or _.')
-}
+const subjectName = matching(/^[A-Za-z0-9][A-Za-z0-9_-]{0,62}$/, '1 to 63 letters, digits, - or _')
 
 function host(text: string, before: readonly string[] = []): string[] {
   if (/^[A-Za-z0-9._:-]{1,240}$/.test(text)) return [...before, text]

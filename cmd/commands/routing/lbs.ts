@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
 import { type Command, InvalidArgumentError } from 'commander'
 import type { ChosenGateway, ResponseOf } from '../../../src/services/control/control-source.ts'
-import { type ClusterOptions, withCluster, withExample } from '../../options.ts'
+import { type ClusterOptions, matching, withCluster, withExample } from '../../options.ts'
 import { paint, print, printJson, tableLines } from '../../output/terminal.ts'
 import { withControl } from '../../target.ts'
 
@@ -18,10 +18,7 @@ function ipAddress(text: string): string {
   throw new InvalidArgumentError('It must be an IP address.')
 }
 
-function sdkVersion(text: string): string {
-  if (/^\d+(\.\d+)*([-+]\S*)?$/.test(text)) return text
-  throw new InvalidArgumentError('It must be a version, such as 1.4.0.')
-}
+const sdkVersion = matching(/^\d+(\.\d+)*([-+]\S*)?$/, 'a version, such as 1.4.0')
 
 export function configureLbs(command: Command): void {
   withExample(command, 'ringset lbs explain --uid ann --ip 10.1.2.3')

@@ -1,4 +1,4 @@
-import { type Command, InvalidArgumentError } from 'commander'
+import type { Command } from 'commander'
 import { RingsetError } from '../../../src/base/errors.ts'
 import { clientPorts } from '../../../src/config/node-ports.ts'
 import { bringSet, newSetOf, planSet } from '../../../src/operations/launch/set-change.ts'
@@ -15,6 +15,7 @@ import {
 } from '../../leave-set.ts'
 import {
   type JsonOptions,
+  matching,
   wholeNumber,
   withData,
   withExample,
@@ -227,17 +228,13 @@ function showRemovePlan({ id, moves, nodes }: RemovePlan, { json }: JsonOptions)
     print(`then set ${id} is removed and these nodes are stopped: ${nodes.join(', ')}`)
 }
 
-function setId(text: string): string {
-  if (/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/.test(text)) return text
-  throw new InvalidArgumentError(
-    'It must be 1 to 64 characters of A-Z a-z 0-9 . _ - and start with a letter or digit.'
-  )
-}
+const setId = matching(
+  /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/,
+  '1 to 64 characters of A-Z a-z 0-9 . _ - and start with a letter or digit'
+)
 
 /** Shorter than other set names, because the names of its nodes begin with it. */
-function newSetId(text: string): string {
-  if (/^[A-Za-z0-9][A-Za-z0-9_-]{0,59}$/.test(text)) return text
-  throw new InvalidArgumentError(
-    'It must be 1 to 60 characters of A-Z a-z 0-9 _ - and start with a letter or digit.'
-  )
-}
+const newSetId = matching(
+  /^[A-Za-z0-9][A-Za-z0-9_-]{0,59}$/,
+  '1 to 60 characters of A-Z a-z 0-9 _ - and start with a letter or digit'
+)

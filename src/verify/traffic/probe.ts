@@ -117,7 +117,7 @@ export class Probe {
   }
 
   get errors(): number {
-    return sum(this.#workload.errors.values())
+    return [...this.#workload.errors.values()].reduce((sum, times) => sum + times, 0)
   }
 
   samples(): MessageSample[] {
@@ -157,7 +157,7 @@ export class Probe {
       .flatMap(({ dueMs, ackedMs, deliveredMs }) =>
         [ackedMs, deliveredMs].filter(atMs => atMs > 0).map(atMs => atMs - dueMs)
       )
-    const errors = sum(codes.values())
+    const { errors } = this
     const sound = judgement.verdict === 'pass' && missing.length === 0
     return {
       acked,
@@ -173,10 +173,4 @@ export class Probe {
       ]
     }
   }
-}
-
-function sum(numbers: Iterable<number>): number {
-  let total = 0
-  for (const number of numbers) total += number
-  return total
 }
