@@ -9,6 +9,7 @@ import {
   type MessageShape,
   toBinary
 } from '@bufbuild/protobuf'
+import { platformBytes } from '../../base/platform-bytes.ts'
 
 /** A protobuf message as a plain object, with numbers instead of bigints. All are below 2^53. */
 export type Plain<T> = T extends bigint
@@ -42,8 +43,7 @@ export const grpcPathOf = ({ parent, name }: DescMethod): string => `/${parent.t
 
 /** Absent fields get their defaults. */
 export function encodePlain(schema: DescMessage, plain: object): Buffer {
-  const { buffer, byteOffset, length } = toBinary(schema, create(schema, plain as Fields))
-  return Buffer.from(buffer, byteOffset, length)
+  return platformBytes.view(toBinary(schema, create(schema, plain as Fields)))
 }
 
 /** Ignores unknown fields. Throws for malformed bytes, and for an integer beyond 2^53. */
@@ -66,7 +66,7 @@ function plainValue(field: DescField, value: unknown): unknown {
   if (value === undefined || field.fieldKind === 'map' || isStruct(field)) return value
   if (Array.isArray(value)) return value.map(item => plainValue(field, item))
   if (field.message !== undefined) return plainMessage(field.message, value as object)
-  if (value instanceof Uint8Array) return Buffer.from(value.buffer, value.byteOffset, value.length)
+  if (value instanceof Uint8Array) return platformBytes.view(value)
   if (typeof value !== 'bigint') return value
   if (Number.isSafeInteger(Number(value))) return Number(value)
   throw new RangeError(`${field.jsonName} is too large`)

@@ -1,3 +1,4 @@
+import { platformBytes } from '../../base/platform-bytes.ts'
 import { type RecordScope, recordKey } from '../packets/record-kinds.ts'
 
 /** How the records of a collection are stored. */
@@ -71,7 +72,7 @@ export function collection<T>(rules: Omit<Declaration<T>, 'scope'>): Declaration
 export const keyIn = ({ scope, name }: CollectionFormat<unknown>, key = ''): string =>
   recordKey(scope, name, key)
 
-export const encodeValue = (value: unknown): Buffer => Buffer.from(JSON.stringify(value))
+export const encodeValue = (value: unknown): Buffer => platformBytes.encode(JSON.stringify(value))
 
 /** Undefined if the value does not match the schema. */
 export function decodeValue<T>({ schema }: CollectionFormat<T>, value: Buffer): T | undefined {
