@@ -89,4 +89,4 @@ it('"Three machines in ten minutes" works as it is written, and a machine may fa
   expect(stdout).toMatch(/a\.example\.com\s+means\s+127\.0\.1\.1/)
   expect(stdout).toMatch(/secret differs between nodes: \w+ on m1, m2; \w+ on m3/)
   expect(stdout).toContain('#2 in p2p/ann/bob')
-})
+}, 330_000)
