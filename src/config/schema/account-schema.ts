@@ -23,31 +23,25 @@ const claim = (about: string) =>
 
 /** Settings of the sign-in method `accounts`. */
 export const accounts = z.strictObject({
-  passwordMinLength: count(
-    { initial: 12, min: 8, max: 64 },
-    {
-      about: 'Least number of characters of a new password.',
-      tradeOff: 'More resists guessing better. Existing passwords stay valid.'
-    }
-  ),
+  passwordMinLength: count({
+    range: { initial: 12, min: 8, max: 64 },
+    about: 'Least number of characters of a new password.',
+    tradeOff: 'More resists guessing better. Existing passwords stay valid.'
+  }),
   secondFactor: word(['optional', 'administrators', 'all'], 'optional', {
     about: 'Who needs a passkey or an authenticator app. `administrators` includes viewers.',
     tradeOff: 'Users who have none are signed out, and add one at their next sign-in.'
   }),
-  linkMs: milliseconds(
-    { initial: 7 * dayMs, min: 60_000, max: 90 * dayMs },
-    {
-      about: 'Default lifetime of the links of `ringset user invite`.',
-      tradeOff: 'Anyone who has an unused link can take the account.'
-    }
-  ),
-  resetLinkMs: milliseconds(
-    { initial: 4 * 3_600_000, min: 60_000, max: 3 * dayMs },
-    {
-      about: 'Default lifetime of the links of `ringset user reset`.',
-      tradeOff: 'Without a second factor, anyone who has an unused link can read the messages.'
-    }
-  )
+  linkMs: milliseconds({
+    range: { initial: 7 * dayMs, min: 60_000, max: 90 * dayMs },
+    about: 'Default lifetime of the links of `ringset user invite`.',
+    tradeOff: 'Anyone who has an unused link can take the account.'
+  }),
+  resetLinkMs: milliseconds({
+    range: { initial: 4 * 3_600_000, min: 60_000, max: 3 * dayMs },
+    about: 'Default lifetime of the links of `ringset user reset`.',
+    tradeOff: 'Without a second factor, anyone who has an unused link can read the messages.'
+  })
 })
 
 /** Settings of the sign-in method `oidc`. */

@@ -3,13 +3,11 @@ import { z } from 'zod'
 import { count, file, line, listOf, text } from './fields.ts'
 
 const kept = (initial: number, period: string) =>
-  count(
-    { initial, min: 0, max: 1_000 },
-    {
-      about: `Also keep the newest backup of this many ${period} that have one, in UTC.`,
-      tradeOff: 'Deleted messages and erased users remain in backups for as long.'
-    }
-  )
+  count({
+    range: { initial, min: 0, max: 1_000 },
+    about: `Also keep the newest backup of this many ${period} that have one, in UTC.`,
+    tradeOff: 'Deleted messages and erased users remain in backups for as long.'
+  })
 
 const recipient = z
   .string()
@@ -36,13 +34,11 @@ export const backup = z.strictObject({
     about: 'A public key for which backups are encrypted. `ringset backup keygen` makes one.',
     tradeOff: 'Without one of the private keys, no backup can be restored.'
   }),
-  keepLast: count(
-    { initial: 3, min: 1, max: 1_000 },
-    {
-      about: 'Number of the newest backups that are kept.',
-      tradeOff: 'Each has all messages. The files of messages are stored once for all.'
-    }
-  ),
+  keepLast: count({
+    range: { initial: 3, min: 1, max: 1_000 },
+    about: 'Number of the newest backups that are kept.',
+    tradeOff: 'Each has all messages. The files of messages are stored once for all.'
+  }),
   keepDaily: kept(7, 'days'),
   keepWeekly: kept(4, 'weeks'),
   keepMonthly: kept(0, 'months')

@@ -21,14 +21,12 @@ const turn = z.strictObject({
     about: 'File on each node with the `static-auth-secret` of coturn.',
     tradeOff: keepPrivate
   }),
-  credentialMs: milliseconds(
-    { initial: 600_000, min: 60_000, max: 24 * hourMs },
-    {
-      about: 'How long a credential can create allocations. Existing ones continue.',
-      tradeOff:
-        'It must exceed the difference between the clocks of the nodes and of the TURN servers.'
-    }
-  )
+  credentialMs: milliseconds({
+    range: { initial: 600_000, min: 60_000, max: 24 * hourMs },
+    about: 'How long a credential can create allocations. Existing ones continue.',
+    tradeOff:
+      'It must exceed the difference between the clocks of the nodes and of the TURN servers.'
+  })
 })
 
 const mediaServer = z.strictObject({
@@ -77,23 +75,20 @@ const phone = z.strictObject({
       tradeOff: 'Each has one such call at a time.'
     })
   ),
-  maxDurationMs: milliseconds(
-    { initial: 2 * hourMs, min: 60_000, max: 24 * hourMs },
-    {
-      about: 'A call to a telephone ends after this time.',
-      tradeOff: 'It limits the cost of a forgotten call.'
-    }
-  )
+  maxDurationMs: milliseconds({
+    range: { initial: 2 * hourMs, min: 60_000, max: 24 * hourMs },
+    about: 'A call to a telephone ends after this time.',
+    tradeOff: 'It limits the cost of a forgotten call.'
+  })
 })
 
 /** Voice and video: see docs/operate/calls.md. */
 export const calls = z.strictObject({
-  enabled: settable(
-    yesOrNo(true, {
-      about: 'Whether users can start [calls](../use/calls.md).',
-      tradeOff: 'Running calls continue.'
-    })
-  ),
+  enabled: yesOrNo(true, {
+    about: 'Whether users can start [calls](../use/calls.md).',
+    tradeOff: 'Running calls continue.',
+    isSettable: true
+  }),
   streamers: settable(
     listOf(uid, 1_000, {
       about: 'The uid of a user who may publish live streams, also in read-only rooms.',

@@ -1,14 +1,13 @@
 import { z } from 'zod'
-import { absolutePath, settable, yesOrNo } from './fields.ts'
+import { absolutePath, yesOrNo } from './fields.ts'
 
 export const webConsole = z.strictObject({
-  enabled: settable(
-    yesOrNo(true, {
-      about: 'The entry points serve the [web console](../operate/console.md) at `/console/`.',
-      tradeOff:
-        'With it, the password or token of an administrator is enough to change the cluster from any network that reaches an entry point.'
-    })
-  ),
+  enabled: yesOrNo(true, {
+    about: 'The entry points serve the [web console](../operate/console.md) at `/console/`.',
+    tradeOff:
+      'With it, the password or token of an administrator is enough to change the cluster from any network that reaches an entry point.',
+    isSettable: true
+  }),
   backupFolder: absolutePath({
     about:
       'The folder in which the console creates backups, on the machine of the entry point. Default: `backups` in the data folder.',

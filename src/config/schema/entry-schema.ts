@@ -58,13 +58,11 @@ const webhook = z.strictObject({
       'File with a secret that is sent to the service, which should refuse requests without it: at least 32 bytes, without surrounding blanks.',
     tradeOff: 'Without such a check, anyone who reaches the service can test passwords there.'
   }),
-  timeoutMs: milliseconds(
-    { initial: 5_000, min: 100, max: 30_000 },
-    {
-      about: 'Timeout of a request to the service.',
-      tradeOff: 'Longer tolerates a slow service, but its users wait longer for an error.'
-    }
-  )
+  timeoutMs: milliseconds({
+    range: { initial: 5_000, min: 100, max: 30_000 },
+    about: 'Timeout of a request to the service.',
+    tradeOff: 'Longer tolerates a slow service, but its users wait longer for an error.'
+  })
 })
 
 const network = z.strictObject({
@@ -151,82 +149,60 @@ export const entry = z.strictObject({
       tradeOff: 'In addition to the roles that the sign-in method gives.'
     })
   ),
-  tokenMs: settable(
-    milliseconds(
-      { initial: 60 * minuteMs, min: minuteMs, max: 7 * dayMs },
-      {
-        about: 'Lifetime of the connect tokens that entry points issue.',
-        tradeOff: 'Shorter limits the use of a stolen token, but clients renew it more often.'
-      }
-    )
-  ),
-  signInMaxMs: milliseconds(
-    { initial: 90 * dayMs, min: minuteMs, max: 365 * dayMs },
-    {
-      about: 'A sign-in ends after this time, also if it is in use.',
-      tradeOff: 'Shorter limits the use of a stolen device, but asks users more often.'
-    }
-  ),
-  hstsMs: milliseconds(
-    { initial: 365 * dayMs, min: 0, max: 730 * dayMs },
-    {
-      about:
-        'If `publicUrl` has HTTPS, browsers refuse plain HTTP to its host for this time (HSTS). 0 sends no header.',
-      tradeOff:
-        'It applies to all ports of the host, and users cannot skip a warning about its certificate.'
-    }
-  ),
-  renewalMs: settable(
-    milliseconds(
-      { initial: 7 * dayMs, min: minuteMs, max: 365 * dayMs },
-      {
-        about:
-          'Time after a sign-in in which a client gets new connect tokens without new credentials. It ends earlier if the JWT of the user expires. For built-in accounts it begins again with each use.',
-        tradeOff:
-          'Longer asks users less often. A user whom your service has removed can connect for this time, unless you ban the uid.'
-      }
-    )
-  ),
-  requestsPerMinutePerAddress: settable(
-    count(
-      { initial: 600, min: 1, max: 1_000_000 },
-      {
-        about:
-          'Limit of requests without a user from one client address, after which they fail with RATE_LIMITED. An IPv6 network of 64 bits counts as one address.',
-        tradeOff: 'Many users can share one address, and all of them renew their tokens.'
-      }
-    )
-  ),
-  requestsPerMinutePerUser: settable(
-    count(
-      { initial: 1_200, min: 1, max: 1_000_000 },
-      {
-        about:
-          'Limit of requests of one signed-in user at one entry point, after which they fail with RATE_LIMITED.',
-        tradeOff: 'All devices of the user share it.'
-      }
-    )
-  ),
-  failuresPerMinutePerAddress: settable(
-    count(
-      { initial: 20, min: 1, max: 1_000_000 },
-      {
-        about: 'Limit of refused sign-ins of one client address.',
-        tradeOff: 'Less slows the guessing of passwords, but also users who share the address.'
-      }
-    )
-  ),
-  failuresPerMinutePerUser: settable(
-    count(
-      { initial: 10, min: 1, max: 1_000_000 },
-      {
-        about:
-          'Limit of refused sign-ins for one user name: from each known device or network, and from all others together.',
-        tradeOff:
-          'Less slows the guessing of passwords from many addresses. But a new device of a user under attack then waits longer for its turn.'
-      }
-    )
-  ),
+  tokenMs: milliseconds({
+    range: { initial: 60 * minuteMs, min: minuteMs, max: 7 * dayMs },
+    about: 'Lifetime of the connect tokens that entry points issue.',
+    tradeOff: 'Shorter limits the use of a stolen token, but clients renew it more often.',
+    isSettable: true
+  }),
+  signInMaxMs: milliseconds({
+    range: { initial: 90 * dayMs, min: minuteMs, max: 365 * dayMs },
+    about: 'A sign-in ends after this time, also if it is in use.',
+    tradeOff: 'Shorter limits the use of a stolen device, but asks users more often.'
+  }),
+  hstsMs: milliseconds({
+    range: { initial: 365 * dayMs, min: 0, max: 730 * dayMs },
+    about:
+      'If `publicUrl` has HTTPS, browsers refuse plain HTTP to its host for this time (HSTS). 0 sends no header.',
+    tradeOff:
+      'It applies to all ports of the host, and users cannot skip a warning about its certificate.'
+  }),
+  renewalMs: milliseconds({
+    range: { initial: 7 * dayMs, min: minuteMs, max: 365 * dayMs },
+    about:
+      'Time after a sign-in in which a client gets new connect tokens without new credentials. It ends earlier if the JWT of the user expires. For built-in accounts it begins again with each use.',
+    tradeOff:
+      'Longer asks users less often. A user whom your service has removed can connect for this time, unless you ban the uid.',
+    isSettable: true
+  }),
+  requestsPerMinutePerAddress: count({
+    range: { initial: 600, min: 1, max: 1_000_000 },
+    about:
+      'Limit of requests without a user from one client address, after which they fail with RATE_LIMITED. An IPv6 network of 64 bits counts as one address.',
+    tradeOff: 'Many users can share one address, and all of them renew their tokens.',
+    isSettable: true
+  }),
+  requestsPerMinutePerUser: count({
+    range: { initial: 1_200, min: 1, max: 1_000_000 },
+    about:
+      'Limit of requests of one signed-in user at one entry point, after which they fail with RATE_LIMITED.',
+    tradeOff: 'All devices of the user share it.',
+    isSettable: true
+  }),
+  failuresPerMinutePerAddress: count({
+    range: { initial: 20, min: 1, max: 1_000_000 },
+    about: 'Limit of refused sign-ins of one client address.',
+    tradeOff: 'Less slows the guessing of passwords, but also users who share the address.',
+    isSettable: true
+  }),
+  failuresPerMinutePerUser: count({
+    range: { initial: 10, min: 1, max: 1_000_000 },
+    about:
+      'Limit of refused sign-ins for one user name: from each known device or network, and from all others together.',
+    tradeOff:
+      'Less slows the guessing of passwords from many addresses. But a new device of a user under attack then waits longer for its turn.',
+    isSettable: true
+  }),
   networks: settable(z.array(network).max(256).default([])),
   rules: settable(z.array(rule).max(256).default([])),
   trustedProxies: listOf(networkText, 100, {

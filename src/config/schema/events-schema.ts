@@ -53,27 +53,21 @@ const sink = z.strictObject({
       'Filter: the sink gets an event only if its user, a member of its conversation of two, or its group begins with one of these texts, such as the prefix of a tenant.',
     tradeOff: 'Without any, the sink gets the events of all users.'
   }),
-  batchEvents: count(
-    { initial: 1_000, min: 1, max: 5_000 },
-    {
-      about: 'Maximum number of events in one request to the receiver.',
-      tradeOff: 'Larger batches are faster, and more events are repeated after a failure.'
-    }
-  ),
-  concurrency: count(
-    { initial: 2, min: 1, max: 16 },
-    {
-      about: 'Requests to the receiver that each set has in progress at most.',
-      tradeOff: 'More help if the receiver is slow to answer. The order is the same.'
-    }
-  ),
-  timeoutMs: milliseconds(
-    { initial: 15_000, min: 100, max: 120_000 },
-    {
-      about: 'Time limit of one request to the receiver.',
-      tradeOff: 'Shorter notices a failure earlier, but a slow receiver gets events repeatedly.'
-    }
-  )
+  batchEvents: count({
+    range: { initial: 1_000, min: 1, max: 5_000 },
+    about: 'Maximum number of events in one request to the receiver.',
+    tradeOff: 'Larger batches are faster, and more events are repeated after a failure.'
+  }),
+  concurrency: count({
+    range: { initial: 2, min: 1, max: 16 },
+    about: 'Requests to the receiver that each set has in progress at most.',
+    tradeOff: 'More help if the receiver is slow to answer. The order is the same.'
+  }),
+  timeoutMs: milliseconds({
+    range: { initial: 15_000, min: 100, max: 120_000 },
+    about: 'Time limit of one request to the receiver.',
+    tradeOff: 'Shorter notices a failure earlier, but a slow receiver gets events repeatedly.'
+  })
 })
 /** `record`: set for one of `events.webhooks`. */
 export type SinkConfig = z.output<typeof sink> & { readonly record?: string }
@@ -90,36 +84,27 @@ const webhook = sink.pick({ id: true, types: true, prefixes: true }).extend({
 
 /** The journal of events, and the systems that receive them. */
 export const events = z.strictObject({
-  keepMs: settable(
-    milliseconds(
-      { initial: 0, min: 0, max: 365 * dayMs },
-      {
-        about:
-          'How long the [journal](../build/events.md) keeps an event for `ringset events list` and for replays. With 0 and no sinks, there is no journal.',
-        tradeOff: 'An event takes about 40 bytes on each replica of its set.'
-      }
-    )
-  ),
-  backlogMs: settable(
-    milliseconds(
-      { initial: 7 * dayMs, min: 1_000, max: 365 * dayMs },
-      {
-        about:
-          'How long the journal keeps an event that a sink lacks, if that is longer than `keepMs`. The sink then gets `journal.gap` instead.',
-        tradeOff:
-          'Longer survives longer outages of a receiver, and takes more disk space: retention keeps the messages of these events.'
-      }
-    )
-  ),
-  lagWarningMs: settable(
-    milliseconds(
-      { initial: 60_000, min: 1_000, max: 365 * dayMs },
-      {
-        about: '`status` and `doctor` report a sink whose oldest waiting event has this age.',
-        tradeOff: 'Shorter warns earlier, also during short outages of a receiver.'
-      }
-    )
-  ),
+  keepMs: milliseconds({
+    range: { initial: 0, min: 0, max: 365 * dayMs },
+    about:
+      'How long the [journal](../build/events.md) keeps an event for `ringset events list` and for replays. With 0 and no sinks, there is no journal.',
+    tradeOff: 'An event takes about 40 bytes on each replica of its set.',
+    isSettable: true
+  }),
+  backlogMs: milliseconds({
+    range: { initial: 7 * dayMs, min: 1_000, max: 365 * dayMs },
+    about:
+      'How long the journal keeps an event that a sink lacks, if that is longer than `keepMs`. The sink then gets `journal.gap` instead.',
+    tradeOff:
+      'Longer survives longer outages of a receiver, and takes more disk space: retention keeps the messages of these events.',
+    isSettable: true
+  }),
+  lagWarningMs: milliseconds({
+    range: { initial: 60_000, min: 1_000, max: 365 * dayMs },
+    about: '`status` and `doctor` report a sink whose oldest waiting event has this age.',
+    tradeOff: 'Shorter warns earlier, also during short outages of a receiver.',
+    isSettable: true
+  }),
   paused: settable(
     listOf(z.string().max(63), 16, {
       about: 'A sink that gets no events for now. `ringset events pause` and `resume` set it.',

@@ -9,14 +9,14 @@ export interface FieldNote {
   readonly about: string
   /** The cost of a larger or smaller value. */
   readonly tradeOff: string
+  /** See `settable`. */
+  readonly isSettable?: boolean
 }
 
 export type Unit = 'milliseconds' | 'bytes' | 'count' | 'port' | 'text' | 'yes or no'
 
-interface Range {
-  readonly initial: number
-  readonly min: number
-  readonly max: number
+interface NumberNote extends FieldNote {
+  readonly range: { readonly initial: number; readonly min: number; readonly max: number }
 }
 
 export const kib = 1024
@@ -25,13 +25,14 @@ export const mib = 1024 * kib
 const meta = (unit: Unit, note: FieldNote) => ({
   description: note.about,
   unit,
-  tradeOff: note.tradeOff
+  tradeOff: note.tradeOff,
+  ...(note.isSettable && { settable: true })
 })
 
 const optionalMeta = (note: FieldNote) => ({ ...meta('text', note), optional: true })
 
 /**
- * Marks a field, or all fields of a section, as a cluster-wide setting: `ringset config set`
+ * Marks a list, or all fields of a section, as a cluster-wide setting: `ringset config set`
  * changes it while the nodes run. See "A limit" in docs/internals/extending.md.
  */
 export const settable = <T extends z.ZodType>(schema: T): T =>
@@ -48,18 +49,18 @@ export const withUnits = (units: Units, schema: z.ZodNumber, scale = 1) =>
     return z.NEVER
   }, schema)
 
-const bounded = ({ min, max }: Range) => z.int().min(min).max(max)
+const bounded = ({ range }: NumberNote) => z.int().min(range.min).max(range.max)
 
 /** The JSON schema of a field that is converted has no default, so `initial` repeats it. */
-const quantity = (unit: Unit, units: Units) => (range: Range, note: FieldNote) =>
-  withUnits(units, bounded(range))
-    .default(range.initial)
-    .meta({ ...meta(unit, note), initial: range.initial })
+const quantity = (unit: Unit, units: Units) => (note: NumberNote) =>
+  withUnits(units, bounded(note))
+    .default(note.range.initial)
+    .meta({ ...meta(unit, note), initial: note.range.initial })
 
 export const milliseconds = quantity('milliseconds', timeUnits)
 export const bytes = quantity('bytes', sizeUnits)
-export const count = (range: Range, note: FieldNote) =>
-  bounded(range).default(range.initial).meta(meta('count', note))
+export const count = (note: NumberNote) =>
+  bounded(note).default(note.range.initial).meta(meta('count', note))
 
 export const yesOrNo = (initial: boolean, note: FieldNote) =>
   z.boolean().default(initial).meta(meta('yes or no', note))

@@ -1,15 +1,5 @@
 import { z } from 'zod'
-import {
-  count,
-  file,
-  line,
-  listOf,
-  networkText,
-  settable,
-  webAddress,
-  word,
-  yesOrNo
-} from './fields.ts'
+import { count, file, line, listOf, networkText, webAddress, word, yesOrNo } from './fields.ts'
 
 /** Requests to addresses that users supply. */
 export const outbound = z.strictObject({
@@ -27,13 +17,12 @@ export const outbound = z.strictObject({
 })
 
 export const linkPreviews = z.strictObject({
-  enabled: settable(
-    yesOrNo(true, {
-      about:
-        'Whether entry points fetch [previews of links](../reference/rules.md#link-previews) for senders.',
-      tradeOff: 'The linked site learns the address of the node, and when the link was sent.'
-    })
-  ),
+  enabled: yesOrNo(true, {
+    about:
+      'Whether entry points fetch [previews of links](../reference/rules.md#link-previews) for senders.',
+    tradeOff: 'The linked site learns the address of the node, and when the link was sent.',
+    isSettable: true
+  }),
   allowedNetworks: listOf(networkText, 64, {
     about:
       'An IP address or network whose pages get previews although it is not public, also without TLS. `outbound.allowedNetworks` does not apply to previews.',
@@ -89,14 +78,11 @@ export const sms = z.strictObject({
       tradeOff: '`"+"` allows all, including expensive ones.'
     }
   ),
-  partsPerDay: settable(
-    count(
-      { initial: 100, min: 0, max: 1_000_000 },
-      {
-        about:
-          'The budget of each API key, and that of all operators, for a day in UTC. A long text has several parts.',
-        tradeOff: 'It limits the cost of a stolen key.'
-      }
-    )
-  )
+  partsPerDay: count({
+    range: { initial: 100, min: 0, max: 1_000_000 },
+    about:
+      'The budget of each API key, and that of all operators, for a day in UTC. A long text has several parts.',
+    tradeOff: 'It limits the cost of a stolen key.',
+    isSettable: true
+  })
 })

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { file, line, milliseconds, settable, webAddress, yesOrNo } from './fields.ts'
+import { file, line, milliseconds, webAddress, yesOrNo } from './fields.ts'
 
 const dayMs = 86_400_000
 
@@ -37,55 +37,41 @@ const fcm = z.strictObject({
 
 /** Push notifications: see docs/operate/push.md. */
 export const push = z.strictObject({
-  enabled: settable(
-    yesOrNo(true, {
-      about: 'Whether devices can get [push notifications](../operate/push.md).',
-      tradeOff:
-        'The push service of a browser learns when a user gets messages, but not their content.'
-    })
-  ),
-  showsText: settable(
-    yesOrNo(true, {
-      about: 'Whether notifications may contain the message. Each device can also decline it.',
-      tradeOff: 'A locked screen may show it. APNs and FCM can read it; Web Push is encrypted.'
-    })
-  ),
-  delayMs: settable(
-    milliseconds(
-      { initial: 2_000, min: 0, max: 20_000 },
-      {
-        about: 'Time from a message to its notification.',
-        tradeOff: 'A message that is read on another device in this time causes none.'
-      }
-    )
-  ),
-  pauseMs: settable(
-    milliseconds(
-      { initial: 10_000, min: 0, max: 300_000 },
-      {
-        about: 'Minimum time between two notifications of one conversation to one user.',
-        tradeOff: 'Longer merges more messages. Above 25 s, a change of the leader can lose some.'
-      }
-    )
-  ),
-  ttlMs: settable(
-    milliseconds(
-      { initial: dayMs, min: 0, max: 28 * dayMs },
-      {
-        about: 'How long a push service keeps a notification for a device that it cannot reach.',
-        tradeOff: 'A late notification may show a message that was read meanwhile.'
-      }
-    )
-  ),
-  subscriptionMs: settable(
-    milliseconds(
-      { initial: 30 * dayMs, min: 1_000, max: 365 * dayMs },
-      {
-        about: 'A subscription ends after this time, unless its device repeats it.',
-        tradeOff: 'A device that is not used for longer gets no more notifications.'
-      }
-    )
-  ),
+  enabled: yesOrNo(true, {
+    about: 'Whether devices can get [push notifications](../operate/push.md).',
+    tradeOff:
+      'The push service of a browser learns when a user gets messages, but not their content.',
+    isSettable: true
+  }),
+  showsText: yesOrNo(true, {
+    about: 'Whether notifications may contain the message. Each device can also decline it.',
+    tradeOff: 'A locked screen may show it. APNs and FCM can read it; Web Push is encrypted.',
+    isSettable: true
+  }),
+  delayMs: milliseconds({
+    range: { initial: 2_000, min: 0, max: 20_000 },
+    about: 'Time from a message to its notification.',
+    tradeOff: 'A message that is read on another device in this time causes none.',
+    isSettable: true
+  }),
+  pauseMs: milliseconds({
+    range: { initial: 10_000, min: 0, max: 300_000 },
+    about: 'Minimum time between two notifications of one conversation to one user.',
+    tradeOff: 'Longer merges more messages. Above 25 s, a change of the leader can lose some.',
+    isSettable: true
+  }),
+  ttlMs: milliseconds({
+    range: { initial: dayMs, min: 0, max: 28 * dayMs },
+    about: 'How long a push service keeps a notification for a device that it cannot reach.',
+    tradeOff: 'A late notification may show a message that was read meanwhile.',
+    isSettable: true
+  }),
+  subscriptionMs: milliseconds({
+    range: { initial: 30 * dayMs, min: 1_000, max: 365 * dayMs },
+    about: 'A subscription ends after this time, unless its device repeats it.',
+    tradeOff: 'A device that is not used for longer gets no more notifications.',
+    isSettable: true
+  }),
   contact: line(200, {
     about:
       'A `mailto:` or `https:` address at which push services can reach you. Default: the first HTTPS address of `cluster.origins`.',

@@ -4,23 +4,18 @@ import { count, id, milliseconds, yesOrNo } from './fields.ts'
 const dayMs = 86_400_000
 
 const policy = {
-  maxAgeMs: milliseconds(
-    { initial: 0, min: 0, max: 36_500 * dayMs },
-    {
-      about:
-        'Messages leave the routers at this age. Without an archive they are then lost. 0 keeps them.',
-      tradeOff:
-        'Shorter needs less disk space, but a device that is offline for longer misses them.'
-    }
-  ),
-  maxCount: count(
-    { initial: 0, min: 0, max: 1_000_000_000 },
-    {
-      about:
-        'The routers keep this many of the newest messages of each conversation, and up to a quarter more. 0 keeps all.',
-      tradeOff: 'Fewer need less disk space, but in a busy conversation they cover little time.'
-    }
-  )
+  maxAgeMs: milliseconds({
+    range: { initial: 0, min: 0, max: 36_500 * dayMs },
+    about:
+      'Messages leave the routers at this age. Without an archive they are then lost. 0 keeps them.',
+    tradeOff: 'Shorter needs less disk space, but a device that is offline for longer misses them.'
+  }),
+  maxCount: count({
+    range: { initial: 0, min: 0, max: 1_000_000_000 },
+    about:
+      'The routers keep this many of the newest messages of each conversation, and up to a quarter more. 0 keeps all.',
+    tradeOff: 'Fewer need less disk space, but in a busy conversation they cover little time.'
+  })
 }
 
 const tenant = z.strictObject({
@@ -46,20 +41,16 @@ export const retention = z.strictObject({
     tradeOff:
       'Such messages are deleted from the archive too. Turn it off if you must keep records.'
   }),
-  graceMs: milliseconds(
-    { initial: 3_600_000, min: 0, max: 30 * dayMs },
-    {
-      about:
-        'A change of the settings or the file that deletes messages or events takes effect after this time. Deletion also waits this long after a jump of the clock.',
-      tradeOff: 'Longer leaves more time to undo a mistake, but frees disk space later.'
-    }
-  ),
-  deduplicationMs: milliseconds(
-    { initial: 7 * dayMs, min: 60_000, max: 365 * dayMs },
-    {
-      about:
-        'The message ids of a sender are remembered for at least this time after all its messages in a conversation have expired.',
-      tradeOff: 'A retry that comes later is stored as a new message.'
-    }
-  )
+  graceMs: milliseconds({
+    range: { initial: 3_600_000, min: 0, max: 30 * dayMs },
+    about:
+      'A change of the settings or the file that deletes messages or events takes effect after this time. Deletion also waits this long after a jump of the clock.',
+    tradeOff: 'Longer leaves more time to undo a mistake, but frees disk space later.'
+  }),
+  deduplicationMs: milliseconds({
+    range: { initial: 7 * dayMs, min: 60_000, max: 365 * dayMs },
+    about:
+      'The message ids of a sender are remembered for at least this time after all its messages in a conversation have expired.',
+    tradeOff: 'A retry that comes later is stored as a new message.'
+  })
 })

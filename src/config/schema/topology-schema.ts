@@ -82,23 +82,20 @@ export const cluster = z.strictObject({
     about: 'Name of the cluster in status output and logs.',
     tradeOff: 'None. Processes identify the cluster by its generated id, not by this name.'
   }),
-  slotCount: count(
-    { initial: 1024, min: 16, max: 32_768 },
-    {
-      about:
-        'Number of slots that the uids are divided into. A power of two, fixed at the first start.',
-      tradeOff:
-        'More slots balance better and move in smaller steps. Fewer slots make the routing table smaller.'
-    }
-  ),
+  slotCount: count({
+    range: { initial: 1024, min: 16, max: 32_768 },
+    about:
+      'Number of slots that the uids are divided into. A power of two, fixed at the first start.',
+    tradeOff:
+      'More slots balance better and move in smaller steps. Fewer slots make the routing table smaller.'
+  }),
   tenants: z.array(tenant).max(64).default([]),
-  isolateTenants: settable(
-    yesOrNo(false, {
-      about:
-        'Whether users can reach only the users, groups and rooms of [their own tenant](../operate/sign-in.md#tenants). Users without a tenant count as one more tenant.',
-      tradeOff: 'The names of groups and rooms must then begin with the prefix of the tenant.'
-    })
-  ),
+  isolateTenants: yesOrNo(false, {
+    about:
+      'Whether users can reach only the users, groups and rooms of [their own tenant](../operate/sign-in.md#tenants). Users without a tenant count as one more tenant.',
+    tradeOff: 'The names of groups and rooms must then begin with the prefix of the tenant.',
+    isSettable: true
+  }),
   carry: word(['stamp', 'always'], 'stamp', {
     about:
       'Whether each packet carries only the stamp of the routing table (`stamp`) or the whole table (`always`). With `stamp`, a process sends the table only to peers that have an older one.',
@@ -137,14 +134,11 @@ export const set = z.strictObject({
     about: 'Failure domain of the set.',
     tradeOff: 'Sets of one zone are expected to fail together.'
   }),
-  weight: count(
-    { initial: 1, min: 1, max: 100 },
-    {
-      about: 'Target share of the slots, relative to the other sets.',
-      tradeOff:
-        'A set with twice the weight gets about twice the users and needs twice the capacity.'
-    }
-  )
+  weight: count({
+    range: { initial: 1, min: 1, max: 100 },
+    about: 'Target share of the slots, relative to the other sets.',
+    tradeOff: 'A set with twice the weight gets about twice the users and needs twice the capacity.'
+  })
 })
 
 const setOfRole = id({
@@ -224,13 +218,11 @@ const transferRole = z
         'Name of a group of gateways, for `entry.rules`. Users without a rule prefer the gateways of the pool `default`.',
       tradeOff: 'A preference only: when its own gateways are down, a client uses the others.'
     }),
-    weight: count(
-      { initial: 1, min: 1, max: 100 },
-      {
-        about: 'Target share of the users of the set, relative to its other gateways.',
-        tradeOff: 'A gateway with twice the weight gets about twice the connections.'
-      }
-    ),
+    weight: count({
+      range: { initial: 1, min: 1, max: 100 },
+      about: 'Target share of the users of the set, relative to its other gateways.',
+      tradeOff: 'A gateway with twice the weight gets about twice the connections.'
+    }),
     standby: yesOrNo(false, {
       about:
         'The gateway gets clients only when no other gateway of its set accepts them. See [load-balancers.md](../operate/load-balancers.md#a-standby-gateway).',
